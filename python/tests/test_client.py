@@ -216,7 +216,7 @@ def test_a_round_is_waited_for_through_an_outage(server: Server, monkeypatch: py
     server.campaign("outage", line="out", samples=200)
     server.client.wait_for_round("outage", 1, timeout=60)
     monkeypatch.setattr("hone._http.transport.PATIENCE", 0.1)
-    monkeypatch.setattr("hone._http.transport.LASTING", 0.1)
+    monkeypatch.setattr("hone._http.transport.RESTART_PATIENCE", 0.1)
     with proxy(server.port, lambda n, answer: b"" if 0 < n < 12 else answer) as network:
         client = hone.Client(network.url)
         client.status()

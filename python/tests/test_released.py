@@ -35,17 +35,19 @@ for program in sys.argv[1:]:
 DUMP = """
 import pickle, sys, hone
 
-sample = next(iter(hone.dataset("made")))
+data = hone.dataset("made")
+sample = next(iter(data))
 with open(sys.argv[1], "wb") as file:
-    pickle.dump((hone.Round("made", 1), sample, sample.digest, hone.HoneError("no lamp")), file)
+    pickle.dump((hone.Round("made", 1), hone.Client(), data, sample, sample.digest, hone.HoneError("no lamp")), file)
 """
 LOAD = """
 import pickle, sys, hone
 
 with open(sys.argv[1], "rb") as file:
-    round, sample, digest, error = pickle.load(file)
+    round, client, data, sample, digest, error = pickle.load(file)
 assert round == hone.Round("made", 1)
 assert isinstance(sample, hone.Sample) and sample.digest == digest and sample.members
+assert client.campaign("made") and data[0].scenario == sample.scenario
 assert isinstance(error, hone.HoneError)
 """
 CURRENT = ROOT / "python" / "src"

@@ -657,7 +657,7 @@ def test_many_refusals_are_not_many_warnings(server: Server, caplog: pytest.LogC
 def test_processes_of_one_parent_find_each_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """The last one knows what all have posted; one that died, or left, has no share."""
     monkeypatch.setattr(multiprocessing, "parent_process", multiprocessing.current_process)
-    monkeypatch.setattr("hone._outcomes.process_group.SHOW", 0)
+    monkeypatch.setattr("hone._outcomes.process_group.JOIN_WINDOW", 0)
     first, dead, last, other = (Siblings.join("http://127.0.0.1:9", f"net@{n}") for n in (1, 1, 1, 2))
     assert first
     assert dead

@@ -198,8 +198,8 @@ def test_a_dead_leader(cluster: Cluster) -> None:
 
 
 def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hone._http.request.SILENCE", 0.1)
-    monkeypatch.setattr("hone._http.request.LOOKS", 0.1)
+    monkeypatch.setattr("hone._http.request.FIRST_LEADER_CHECK", 0.1)
+    monkeypatch.setattr("hone._http.request.LEADER_CHECK_INTERVAL", 0.1)
     cluster.leader = 0
     cluster.silent.set()
     client = cluster.client(0, 1, 2)
@@ -212,8 +212,8 @@ def test_a_silent_leader(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_a_busy_leader_of_two_names(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hone._http.request.SILENCE", 0.1)
-    monkeypatch.setattr("hone._http.request.LOOKS", 0.1)
+    monkeypatch.setattr("hone._http.request.FIRST_LEADER_CHECK", 0.1)
+    monkeypatch.setattr("hone._http.request.LEADER_CHECK_INTERVAL", 0.1)
     cluster.leader, cluster.slow = 0, 1.0
     client = hone.Client(f"{cluster.urls[0].replace('127.0.0.1', 'localhost')},{cluster.urls[1]}")
     assert client.post("/v1/sql", {"query": "q"}) == {"node": "n0"}

@@ -10,18 +10,18 @@ from importlib.machinery import ModuleSpec
 from types import ModuleType
 from typing import Any
 
-# These modules need numpy, so they are imported only on request.
+# These modules need numpy, so they are imported only on request. Each has its old name, in the given subpackage.
 _LAZY_MODULES = {
-    "hone.arrays": "hone._scores.arrays",
-    "hone.assignment": "hone._detection.assignment",
-    "hone.examples": "hone._scores.examples",
-    "hone.matching": "hone._scores.matching",
-    "hone.object_targets": "hone._detection.object_targets",
-    "hone.objects": "hone._detection.objects",
-    "hone.scoring": "hone._scores.scoring",
-    "hone.selection": "hone._scores.selection",
-    "hone.targets": "hone._scores.targets",
-    "hone.weighting": "hone._scores.weighting",
+    "hone.arrays": "_scores",
+    "hone.assignment": "_detection",
+    "hone.examples": "_scores",
+    "hone.matching": "_scores",
+    "hone.object_targets": "_detection",
+    "hone.objects": "_detection",
+    "hone.scoring": "_scores",
+    "hone.selection": "_scores",
+    "hone.targets": "_scores",
+    "hone.weighting": "_scores",
 }
 
 
@@ -36,7 +36,7 @@ class _LazyModuleImporter:
 
     def exec_module(self, placeholder: ModuleType) -> None:
         name = placeholder.__name__
-        sys.modules[name] = import_module(_LAZY_MODULES[name])
+        sys.modules[name] = import_module(name.replace("hone", f"hone.{_LAZY_MODULES[name]}"))
 
 
 def register_old_names(package: dict[str, Any]) -> None:

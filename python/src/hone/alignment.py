@@ -44,12 +44,14 @@ def alignment(view: View, cache: Path) -> Gate:
     """The gate, on the features of ``view``. Those of the references are cached in the directory ``cache``."""
 
     @functools.lru_cache(maxsize=8)
-    def classes(reference: Reference, factor: str) -> tuple[dict[object, Floats], float]:
+    def embedded_references(reference: Reference, factor: str) -> tuple[dict[object, Floats], float]:
+        """The reference's unit vectors by class, and its brightest pixel value."""
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _reference_images(reference, factor)
-        every = [picture for group in pictures.values() for picture in group]
-        rows = Folder(str(cache)).seen([view], every, lambda _: None)
-        peak = brightest(picture.path.read_bytes() for picture in every)
+        all_pictures = [picture for group in pictures.values() for picture in group]
+        rows = Folder(str(cache)).seen([view], all_pictures, lambda _: None)
+        peak = brightest(picture.path.read_bytes() for picture in all_pictures)
+
         ends = np.cumsum([len(group) for group in pictures.values()])
         return dict(zip(pictures, np.split(unit(rows[view.name]), ends[:-1]))), peak
 
@@ -58,7 +60,7 @@ def alignment(view: View, cache: Path) -> Gate:
     @gate(version=f"1.{FORMAT}-{Path(view.name).name}", checks=CHECKS, fit_share=0.3, parameters=parameters)
     def judge(candidate: Candidate) -> Verdict:
         factor = candidate.parameters["class"]
-        references, peak = classes(candidate.parameters["reference"], factor)
+        references, peak = embedded_references(candidate.parameters["reference"], factor)
         try:
             name, content = picture_of(candidate.members)
             # A sample is taken to use at least as many bits as the reference, if that comes from a sensor.

@@ -9,6 +9,7 @@ import logging
 import re
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -116,25 +117,22 @@ class Unavailable(HoneError):
 def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, str] | None = None) -> HoneError:
     """The exception for an error response: a problem document (RFC 9457), or any other body."""
     by_name = {name.lower(): value for name, value in (headers or {}).items()}
-    detail = ""
-    mistakes = []
-    rows = []
-
+    document: Any = None
     if "json" in content_type:
-        try:
+        with suppress(ValueError, RecursionError):
             document = json.loads(body)
-        except (ValueError, RecursionError):
-            document = None
+    if not isinstance(document, dict):
+        document = {}
 
-        if isinstance(document, dict):
-            detail = _text(document.get("detail")) or _text(document.get("title"))
-            errors = document.get("errors")
-            mistakes = [_mistake(m) for m in errors if isinstance(m, dict)] if isinstance(errors, list) else []
-            invalid_rows = document.get("rows")
-            rows = [row for row in invalid_rows if isinstance(row, int)] if isinstance(invalid_rows, list) else []
-
+    # A proxy may send any JSON, so every field is checked for its type.
+    detail = _text(document.get("detail")) or _text(document.get("title"))
+    mistakes = [_mistake(item) for item in _items(document.get("errors"), dict)]
+    rows = _items(document.get("rows"), int)
     if not detail:
-        detail = _non_hone(status, printable(body.decode("utf-8", "replace")).strip(), by_name.get("location", ""))
+        detail = _describe_foreign(
+            status, printable(body.decode("utf-8", "replace")).strip(), by_name.get("location", "")
+        )
+
     if status not in (429, 502, 503, 504):
         return HoneError(detail, status=status, mistakes=mistakes, rows=rows)
 
@@ -153,12 +151,13 @@ _REMEDIES = {
 }
 
 
-def _non_hone(status: int, text: str, location: str) -> str:
+def _describe_foreign(status: int, text: str, location: str) -> str:
     """Describes a response that does not come from Hone, with a remedy."""
     summary = (text[:200] + "..." if len(text) > 200 else text) or f"HTTP status {status}"
     if text.startswith("<"):
         headings = re.findall(r"(?is)<(?:title|h1)[^>]*>(.*?)</(?:title|h1)>", text)
-        title = next(filter(None, (" ".join(html.unescape(h).split()) for h in headings)), "without a title")
+        titles = (" ".join(html.unescape(heading).split()) for heading in headings)
+        title = next(filter(None, titles), "without a title")
         summary = f"got a web page instead of a Hone response: {title[:200]!r}"
 
     remedy = _REMEDIES.get(status, "")
@@ -198,12 +197,18 @@ def _cut_remedy(message: str) -> tuple[str, str]:
     if not message.endswith(")"):
         return message, ""
 
+    # Search backwards for the parenthesis that the last one closes.
     depth = 0
     for i in range(len(message) - 1, 0, -1):
         depth += (message[i] == ")") - (message[i] == "(")
         if depth == 0:
             return (message[:i].rstrip(), message[i + 1 : -1]) if message[i - 1] == " " else (message, "")
     return message, ""
+
+
+def _items(value: object, kind: type) -> list[Any]:
+    """The items of a list that have the given type; none if the value is not a list."""
+    return [item for item in value if isinstance(item, kind)] if isinstance(value, list) else []
 
 
 def _text(value: object) -> str:

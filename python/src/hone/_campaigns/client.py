@@ -74,7 +74,8 @@ class Round:
             )
 
         object.__setattr__(self, "_opened", True)  # not a field: rounds stay equal, and frozen
-        return (SealedRun if sealed else Run)(space=space, model=self.model, client=client, **options)
+        run_class = SealedRun if sealed else Run
+        return run_class(space=space, model=self.model, client=client, **options)
 
     def ask(self, examples: Iterable[Any], *, classes: Iterable[Any] | None = None, pool: str = "") -> dict[str, Any]:
         """Asks people to label real examples, waits until all have a label, and returns the labels by name.
@@ -200,7 +201,7 @@ class Client(Transport):
             body["at_least"] = at_least
 
         table = self.post("/v1/sql", body)
-        body["at_least"] = table["sequence"]
+        body["at_least"] = table["sequence"]  # a rerun must not see older data
 
         def fetch(kind: str) -> contextlib.AbstractContextManager[IO[bytes]]:
             headers = {"Content-Type": "application/json", "Accept": kind}
@@ -237,11 +238,13 @@ class Client(Transport):
 
         body = b"\n".join(encode(row) for row in rows) + b"\n"
         query = {"space": space, "source": source, "from": _iso(start), "until": _iso(end), "weight": f"{weight:g}"}
+        query = {name: value for name, value in query.items() if value}
+
+        # A post with a window needs no key, because a source reports each window once.
         headers = {"Content-Type": "application/x-ndjson"}
         if key or not (start or end):
             headers["Idempotency-Key"] = key or uuid.uuid4().hex
 
-        query = {name: value for name, value in query.items() if value}
         with self.stream("POST", "/v1/observations", query=query, body=body, headers=headers) as response:
             accepted: int = json.loads(response.read())["accepted"]
             return accepted
@@ -297,7 +300,9 @@ class Client(Transport):
         name, _, version = a.partition("@")
         path = f"/v1/datasets/{quote(name, safe='')}"
         version = version or str(self.get(path)["datasets"][-1]["version"])
-        query = {name: value for name, value in {"with": b, "model": line, "eval_set": eval_set}.items() if value}
+
+        query = {"with": b, "model": line, "eval_set": eval_set}
+        query = {name: value for name, value in query.items() if value}
         impact: dict[str, Any] = self.get(f"{path}/{quote(version, safe='')}/impact", query)
         return impact
 
@@ -347,7 +352,8 @@ class Client(Transport):
             state = self.campaign(round.campaign)
 
             # The campaign waits for this model only while it is in this round and has further rounds to run.
-            if sealed >= round.number or not state["round"] == round.number < state["rounds"]:
+            is_waiting = state["round"] == round.number < state["rounds"]
+            if sealed >= round.number or not is_waiting:
                 return
             if time.monotonic() >= deadline:
                 raise HoneError(
@@ -364,8 +370,8 @@ class Client(Transport):
 
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
-        wait = 0.0
-        ended = False  # the first poll returns at once, in case the campaign has ended
+        wait = 0.0  # the first poll returns at once, in case the campaign has ended
+        ended = False
 
         # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
         while True:
@@ -385,16 +391,11 @@ class Client(Transport):
             # A 404 here propagates to the caller.
             state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
 
-            # The round will not come if the campaign finished before it, has fewer rounds, or was closed. A campaign
-            # that was closed in this round still publishes it once its samples are settled: none is pending or in
-            # flight.
-            done = state["state"] in ("done", "done_short") and state["round"] < number
-            closed = state["state"] == "closed"
-            settled = not any(c["pending"] + c["in_flight"] for c in (state, state.get("evaluation") or state))
-            ended = done or number > state["rounds"] > 0 or (closed and (settled or state["round"] < number))
-            if ended:  # the round may have been published just before the end: check once more
-                # A closed campaign's last round is published once all is settled; the server knows if it is not.
-                wait = LONG_POLL / 2 if closed else 0.0
+            ended = _ends_before(state, number)
+            if ended:
+                # The round may have been published just before the end, so poll once more. A closed campaign may
+                # still be publishing its last round, so that poll waits.
+                wait = LONG_POLL / 2 if state["state"] == "closed" else 0.0
                 continue
 
             if deadline is not None and time.monotonic() >= deadline:
@@ -404,11 +405,27 @@ class Client(Transport):
                     f"it is {state['state']} in round {state['round']}{waiting}"
                 )
 
-            wait = LONG_POLL / 2 if deadline is None else min(LONG_POLL / 2, max(0.0, deadline - time.monotonic()))
+            wait = LONG_POLL / 2
+            if deadline is not None:
+                wait = min(wait, max(0.0, deadline - time.monotonic()))
 
     def _state(self, campaign: str) -> str:
         state = self.campaign(campaign)
         return f"it is {state['state']} in round {state['round']} of {state['rounds']}"
+
+
+def _ends_before(campaign: dict[str, Any], number: int) -> bool:
+    """Whether a campaign has no more work to do for the round of that number."""
+    if number > campaign["rounds"] > 0:
+        return True
+
+    is_earlier = campaign["round"] < number
+    if campaign["state"] != "closed":
+        return is_earlier and campaign["state"] in ("done", "done_short")
+
+    # A campaign that was closed in this round still publishes it, once no sample is pending or in flight.
+    parts = (campaign, campaign.get("evaluation") or campaign)
+    return is_earlier or not any(part["pending"] + part["in_flight"] for part in parts)
 
 
 def _iso(moment: date | None) -> str:

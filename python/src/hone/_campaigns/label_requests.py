@@ -28,16 +28,18 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
 
     campaign = client.campaign(round.campaign)
     space = campaign["space"].partition("@")[0]
-    given = _names("classes", campaign.get("classes", []) if classes is None else classes)
+    class_by_name = _names("classes", campaign.get("classes", []) if classes is None else classes)
+
+    # If the server already has a request of this name, it returns that request.
     path = f"/v1/spaces/{space}/label-requests"
-    question = {"name": name, "campaign": round.campaign, "round": round.number, "dataset": pool.partition("@")[0]}
-    request = client.post(path, question | {"examples": list(names), "classes": list(given)})
+    body = {"name": name, "campaign": round.campaign, "round": round.number, "dataset": pool.partition("@")[0]}
+    request = client.post(path, body | {"examples": list(names), "classes": list(class_by_name)})
 
     if request["open"]:
-        # hone run prints the instructions itself.
-        is_told = "HONE_ARM" in os.environ or here().number > 0
+        # hone run prints the instructions itself, and in a distributed job the first rank does.
+        is_announced = "HONE_ARM" in os.environ or here().number > 0
         log.log(
-            logging.INFO if is_told else logging.WARNING,
+            logging.INFO if is_announced else logging.WARNING,
             f"waiting for {request['open']} labels: open {client.server.split(',')[0]}/labels/{space}/{name}, or run "
             f"`hone label export {name} {name}.csv`, fill it in, and run `hone label import {name} {name}.csv`",
         )
@@ -50,11 +52,11 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
         if all(other["name"] != name for other in waiting):
             request = client._poll(f"{path}/{name}/examples")
 
-    return {item["example"]: _label(item, given) for item in request.get("examples", [])}
+    return {item["example"]: _label(item, class_by_name) for item in request.get("examples", [])}
 
 
 def _names(argument: str, values: Iterable[Any]) -> dict[str, Any]:
-    """The values by their names, each once."""
+    """Maps each value's name to the value. ``argument`` names the list in an error."""
     if isinstance(values, (str, os.PathLike)):
         raise TypeError(f"{argument}={values!r}: pass a list")
     return {_name(value): value for value in values}

@@ -66,23 +66,25 @@ class Problems:
             raise ValueError("ahead must be from 0 to 1")
 
         self._client = client or Client()
-        described = self._client.campaign(campaign)
-        line, *others = set(described.get("model_lines", [campaign]))
+        details = self._client.campaign(campaign)
+        line, *others = set(details.get("model_lines", [campaign]))
         if others:
             raise HoneError("the campaign has several model lines: keep one in learn_from")
 
         # Campaigns that share a line tell their versions apart by name.
         self._model_prefix = f"{line}@" if line == campaign else f"{line}@{campaign}."
         self._campaign = campaign
-        self._space = described["space"].partition("@")[0]
+        self._space = details["space"].partition("@")[0]
         self._ahead = ahead
         self._shard = shard
-        self._ranks = rank, ranks
+        self._ranks = (rank, ranks)
         self._pid = os.getpid()  # 0 once the stream is closed
 
+        # The position in the campaign.
         self._round = 1
         self._taken = 0  # problems of the round, by all ranks together
         self._version = 1  # receives the rewards: the round's number, and the next once that version is being sealed
+
         self._rewards: Rewards = {}
         self._lock = Lock()  # guards _rewards
         self._samples: Iterator[Sample] | None = None
@@ -186,7 +188,9 @@ class Problems:
 
             previous = Dataset(client, f"{campaign}@{number - 1}") if number > 1 else None
             data = _new_problems(Dataset(client, published.dataset), previous, number)
-            samples = iter(data[taken:].shard(ranks.number % shards, shards, even=True))
+            own_shard = data[taken:].shard(ranks.number % shards, shards, even=True)
+
+            samples = iter(own_shard)
             first = list(islice(samples, 1))  # starts the download
             return len(data), chain(first, samples)
 
@@ -206,10 +210,10 @@ class Problems:
         fetched = receive(_in_background(fetch, self._round, self._taken, None))
         while fetched:
             size, samples = fetched
-            threshold = size * (1 - self._ahead)
-            upcoming = None
+            threshold = size * (1 - self._ahead)  # the version is sealed once this many problems are taken
+            upcoming = None  # the task that fetches the next round
 
-            # A job may resume behind the point at which it sealed the version.
+            # A job may resume after the point at which it sealed the version.
             if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
                 upcoming = seal()
 
@@ -303,7 +307,8 @@ def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset
     rows = with_erased(data)
     if previous is not None:
         earlier = with_erased(previous)
-        rows = rows[len(earlier) :] if rows._starts_with(earlier) else rows.without(earlier)
+        is_extension = rows._starts_with(earlier)
+        rows = rows[len(earlier) :] if is_extension else rows.without(earlier)
 
     rows = rows.shuffled(seed)
 
@@ -311,7 +316,9 @@ def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset
     if data.erased:
         remaining = set(rows._order).intersection(data.rows._order)
         substitutes = cycle(sorted(remaining))
-        rows = rows._with_order([row if row in remaining else next(substitutes) for row in rows._order if remaining])
+        order = rows._order if remaining else ()
+        rows = rows._with_order([row if row in remaining else next(substitutes) for row in order])
+
     return data._with_rows(rows)
 
 
@@ -320,6 +327,7 @@ def _outcome(row: Row, rewards: list[float]) -> dict[str, object]:
     count = len(rewards)
     # Equal rewards must have no spread, whatever the rounding error of their sum.
     mean = sum(rewards) / count if len(set(rewards)) > 1 else rewards[0]
+    # The population standard deviation.
     spread = math.dist(rewards, [mean] * count) / math.sqrt(count) if count > 1 else None
     return {"sample": Sample("", {}, row), "unseen": True, "reward": mean, "reward_spread": spread}
 

@@ -14,7 +14,8 @@ from typing import Any
 
 from ..errors import HoneError
 
-# Runs its arguments, and ends them when standard input closes: at the end of the block, or when this process dies.
+# A shell script that runs its arguments as a command, and kills the command when standard input closes. That happens
+# at the end of the block, or when this process dies.
 SUPERVISOR = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@"'
 POLL_INTERVAL = 0.1  # seconds
 GRACE = 30.0  # seconds in which the run notices that an arm has all its models
@@ -41,6 +42,7 @@ class Project:
         self.result: dict[str, Any] = {}
         """What ``hone run --output json`` prints, once :meth:`arms` is exhausted."""
         self._job_file = Path(folder).absolute() / ".hone" / "job.json"
+
         start = "--resume" if resume else "--fresh"
         flags = ["--external-training", start, f"--seeds={seeds}", f"--listen={listen}", "--output=json"]
         self._arguments = ["run", *flags, os.fspath(folder)]
@@ -48,7 +50,8 @@ class Project:
     def __enter__(self) -> Project:
         from ..__main__ import program
 
-        if any(b"{results}" in path.read_bytes() for path in self._job_file.parents[1].glob("hone.y*ml")):
+        documents = self._job_file.parents[1].glob("hone.y*ml")
+        if any(b"{results}" in path.read_bytes() for path in documents):
             raise HoneError("hone.yaml has a training command with placeholders: remove it, or use hone run")
 
         self._job_file.unlink(missing_ok=True)  # a killed run may have left it
@@ -78,6 +81,8 @@ class Project:
         """
         finished: dict[str, str] = {}
         finished_at = 0.0
+
+        # hone run announces each training job in a file, as the job's environment variables.
         while self._process.poll() is None:
             job: dict[str, str] = {}
             with suppress(FileNotFoundError):
@@ -87,8 +92,8 @@ class Project:
                 with ExitStack() as iteration:
                     self._resources.push(iteration)  # an exception in the loop's body leaves this generator suspended
                     for name, value in job.items():
-                        iteration.callback(set_variable, name, os.environ.get(name))
-                        set_variable(name, value)
+                        iteration.callback(_set_variable, name, os.environ.get(name))
+                        _set_variable(name, value)
                     yield job["HONE_ARM"]
                 finished = job
                 finished_at = time.monotonic()
@@ -104,7 +109,7 @@ class Project:
         self.result = json.load(self._output)
 
 
-def set_variable(name: str, value: str | None) -> None:
+def _set_variable(name: str, value: str | None) -> None:
     """Sets an environment variable, or removes it if the value is None."""
     if value is None:
         os.environ.pop(name, None)

@@ -27,10 +27,14 @@ def mask(regions: list[dict[str, Any]], values: dict[str, int]) -> NDArray[Any]:
 def _inside(points: list[list[float]], width: int, height: int) -> NDArray[np.bool_]:
     """The pixels whose centres are in a polygon, by the even-odd rule."""
     inside = np.zeros((height, width), bool)
-    ys = np.arange(height)[:, None] + 0.5
+    centres_y = np.arange(height)[:, None] + 0.5
+
+    # In each row that an edge crosses, flip the pixels to the left of the crossing.
     for (x0, y0), (x1, y1) in zip(points, points[1:] + points):
-        rows = np.flatnonzero((y0 <= ys) != (y1 <= ys))
-        inside[rows] ^= np.arange(width) + 0.5 < x0 + (ys[rows] - y0) * (x1 - x0) / (y1 - y0)
+        rows = np.flatnonzero((y0 <= centres_y) != (y1 <= centres_y))
+        crossings = x0 + (centres_y[rows] - y0) * (x1 - x0) / (y1 - y0)
+        inside[rows] ^= np.arange(width) + 0.5 < crossings
+
     return inside
 
 
@@ -46,11 +50,16 @@ def _decode(rle: list[int]) -> NDArray[np.uint8]:
         return int("".join(islice(bits, count)), 2)
 
     total = read(32)
-    word = read(5) + 1
-    sizes = [read(4) + 1 for _ in range(4)]
+    value_bits = read(5) + 1
+    length_bits = [read(4) + 1 for _ in range(4)]
+
     values = bytearray()
     while len(values) < total:
         repeats = read(1)
-        length = read(sizes[read(2)]) + 1
-        values += bytes([read(word)]) * length if repeats else bytes(read(word) for _ in range(length))
+        length = read(length_bits[read(2)]) + 1
+        if repeats:
+            values += bytes([read(value_bits)]) * length
+        else:
+            values.extend(read(value_bits) for _ in range(length))
+
     return np.frombuffer(values, np.uint8)

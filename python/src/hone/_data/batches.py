@@ -58,7 +58,8 @@ def mixed_batches(
     if not 0 <= real_share <= 1:
         raise ValueError(f"real_share={real_share}: pass a fraction from 0 to 1")
 
-    share = real_share if all(sizes) else float(sizes[1] > 0)
+    if not all(sizes):  # the other set fills the batches
+        real_share = float(sizes[1] > 0)
 
     # The batches are divided only on request: callers may give each rank its own seed, or let Accelerate divide them.
     if rank is None and ranks is None:
@@ -67,13 +68,24 @@ def mixed_batches(
             log.warning("every rank gets the same batches: pass ranks=%d, or ranks=1 if that is intended", here().of)
 
     own = process(rank, ranks)
-    return _Batches(sizes[0], sizes[1], batch_size, steps, share, operator.index(seed), own.number, own.of)
+    return _Batches(
+        synthetic=sizes[0],
+        real=sizes[1],
+        size=batch_size,
+        steps=steps,
+        share=real_share,
+        seed=operator.index(seed),
+        rank=own.number,
+        ranks=own.of,
+    )
 
 
 def _size(name: str, data: Any) -> int:
     """The number of examples. Rejects collections whose length is probably something else."""
-    if isinstance(data, (tuple, Mapping)) or str(getattr(data, "dtype", "")).endswith("bool"):
+    is_mask = str(getattr(data, "dtype", "")).endswith("bool")
+    if is_mask or isinstance(data, (tuple, Mapping)):
         raise ValueError(f"{name} is a tuple, a mapping or a mask: pass the number of examples, or the dataset")
+
     shape = getattr(data, "shape", ())
     if shape:
         return int(shape[0])
@@ -111,6 +123,7 @@ class _Batches:
         rng = random.Random(f"{self.seed}/{self.epoch}")
         samples = self._share_of(range(self.synthetic), rng)
         examples = self._share_of(range(self.synthetic, self.synthetic + self.real), rng)
+
         for step in range(self.steps):
             # Rounding the running total keeps the share exact, even with batches of one.
             real = round(self.share * self.size * (step + 1)) - round(self.share * self.size * step)
@@ -120,7 +133,7 @@ class _Batches:
         """This rank's share of the shuffled positions."""
         order = _shuffled(positions, rng)
         # Both sets use one generator. Each rank draws all ranks' positions, so that they all shuffle at the same step.
-        return (drawn[self.rank] for drawn in zip(*[order] * self.ranks))
+        return (one_per_rank[self.rank] for one_per_rank in zip(*[order] * self.ranks))
 
 
 def _shuffled(positions: range, rng: random.Random) -> Iterator[int]:

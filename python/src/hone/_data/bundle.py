@@ -61,11 +61,10 @@ def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
         if len(members) == MAX_MEMBERS:
             raise HoneError(f"samples: {key} has more than {MAX_MEMBERS} members")
 
-        content = _read_exactly(stream, size)
-        _read_exactly(stream, -size % BLOCK)
+        members[member] = _read_exactly(stream, size)
+        _read_exactly(stream, -size % BLOCK)  # the padding
         key = prefix
         last_member = member
-        members[member] = content
 
     if members:
         yield key, members
@@ -73,6 +72,7 @@ def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
 
 def _parse_header(block: bytes) -> tuple[str, int]:
     """The name and size of a member. Accepts little more of the tar format than what Hone writes."""
+    # The offsets are those of a ustar header. Its checksum counts its own field as eight spaces.
     raw_name = block[:100].rstrip(b"\0")
     raw_size = block[124:135]
     kind = block[156:157]
@@ -88,7 +88,9 @@ def _parse_header(block: bytes) -> tuple[str, int]:
         stored_checksum = -1
 
     key, dot, member = name.partition(".")
-    if stored_checksum != checksum or kind not in b"0" or not key or not dot or not MEMBER_NAME.match(member):
+    is_regular_file = stored_checksum == checksum and kind == b"0"
+    has_valid_name = key and dot and MEMBER_NAME.match(member)
+    if not (is_regular_file and has_valid_name):
         raise HoneError(f"samples: {raw_name!r} is not a member of a sample")
     if not 0 <= size <= MAX_MEMBER:
         raise HoneError(f"samples: {name} has {size} bytes; at most {MAX_MEMBER} are allowed")

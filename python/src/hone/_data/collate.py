@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import importlib
 import io
 import json
 import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from .serialize import PICTURES
+from .serialize import IMAGE_FORMATS
 
 if TYPE_CHECKING:
     from .sample import Sample
@@ -28,13 +27,15 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
     (torch.Size([64, 3, 224, 224]), ['bolt', 'nut'])
     >>> (correct * batch["importance_weight"]).mean()                           # doctest: +SKIP
     """
+    import numpy as np
+
     batch: dict[str, Any] = {}
     for name in sorted({name for sample in samples for name in sample.members}):
         files = [sample.members.get(name) for sample in samples]
         batch[name] = _merge([None if file is None else _decode(name, file) for file in files])
 
-    numpy = importlib.import_module("numpy")
-    batch["importance_weight"] = _tensor(numpy.array([sample.importance_weight for sample in samples], "float32"))
+    weights = np.array([sample.importance_weight for sample in samples], "float32")
+    batch["importance_weight"] = _tensor(weights)
     batch["digest"] = [sample.digest for sample in samples]
     return batch
 
@@ -51,37 +52,45 @@ def _collate_fn(samples: Sequence[Sample], **_: object) -> dict[str, Any]:
 
 
 def _decode(name: str, file: bytes) -> Any:
+    """Decodes a file according to its extension. A file of an unknown type stays bytes."""
+    import numpy as np
+
     extension = name.rpartition(".")[2]
     if extension == "json":
         return json.loads(file)
     if extension == "txt":
         return file.decode()
     if extension == "npy":
-        return importlib.import_module("numpy").load(io.BytesIO(file))
-    if extension not in PICTURES:
+        return np.load(io.BytesIO(file))
+    if extension not in IMAGE_FORMATS:
         return file
 
     try:
-        image = importlib.import_module("PIL.Image").open(io.BytesIO(file))
+        from PIL import Image
     except ModuleNotFoundError as error:
         raise ModuleNotFoundError(f"{name} needs Pillow to be decoded: install it, or give a collate_fn") from error
 
-    pixels = importlib.import_module("numpy").array(image)
+    pixels = np.array(Image.open(io.BytesIO(file)))
     return pixels[None] if pixels.ndim == 2 else pixels.transpose(2, 0, 1)
 
 
 def _merge(values: list[Any]) -> Any:
     """Merges a batch of values: stacks arrays, makes an array of numbers, and recurses into mappings of equal keys."""
+    import numpy as np
+
     first = values[0]
     if isinstance(first, Mapping) and all(isinstance(v, Mapping) and v.keys() == first.keys() for v in values):
         return {key: _merge([value[key] for value in values]) for key in first}
     if hasattr(first, "shape") and all(hasattr(v, "shape") and v.shape == first.shape for v in values):
-        return _tensor(importlib.import_module("numpy").stack(values))
+        return _tensor(np.stack(values))
     if all(isinstance(value, (int, float)) for value in values):
-        return _tensor(importlib.import_module("numpy").array(values))
+        return _tensor(np.array(values))
     return [_tensor(value) for value in values]
 
 
 def _tensor(value: Any) -> Any:
+    """Converts an array to a tensor, if PyTorch is imported. Returns any other value unchanged."""
     torch = sys.modules.get("torch")
-    return value if torch is None or not hasattr(value, "shape") else torch.from_numpy(value.copy("C"))
+    if torch is None or not hasattr(value, "shape"):
+        return value
+    return torch.from_numpy(value.copy("C"))

@@ -33,12 +33,12 @@ __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 
 
 BATCH = 512  # samples per request; the server's limit
-AHEAD = 256 << 20  # maximum bytes prefetched
-BATCHES = 4  # batches prefetched, in addition to their samples
-BUFFER = 1 << 18
+PREFETCH_BYTES = 256 << 20  # maximum bytes prefetched
+PREFETCH_BATCHES = 4  # batches prefetched, in addition to their samples
+READ_BUFFER = 1 << 18
 SPAN = struct.Struct("<QQ")  # the start and end of a line in a spool
 SEGMENT = struct.Struct("<QQ")  # the row and the position that follow a segment of scenarios
-KEPT = 4  # datasets whose latest version is kept
+KEPT_DATASETS = 4  # datasets whose latest version is kept
 
 
 class _Version(NamedTuple):
@@ -120,7 +120,9 @@ class Dataset:
         opened = _open(client, path, info)
         self.rows: Rows = opened.rows[:]
         """The manifest: a row per sample, in the order of iteration."""
-        erased = {row for erasure in info.get("erased", {}).get("erasures", ()) for row in erasure["rows"]}
+
+        erasures = info.get("erased", {}).get("erasures", ())
+        erased = {row for erasure in erasures for row in erasure["rows"]}
         self.erased: int = len(erased)
         """The number of samples whose bytes were erased. They are left out, and :attr:`advisory` says why."""
         samples = len(self.rows)
@@ -128,9 +130,13 @@ class Dataset:
             self.rows = self.rows.picked(row for row in range(samples) if row not in erased)
 
         self._client = client
-        self._shown = _ScenarioCache(client, f"{path}/{self.version}/rows", info["manifest_sha256"], not self.campaign)
+        # The scenarios that the samples show. Pickles of released versions have this attribute's name.
+        self._shown = _ScenarioCache(
+            client, f"{path}/{self.version}/rows", info["manifest_sha256"], imported=not self.campaign
+        )
         self._shown.spool = opened.scenarios
         self._shown.spool.expect(samples)  # now, so that processes that start later share the file
+
         self._trains = info["split"] != "evaluation"
         if self._trains:
             lessons.opened(f"{self.name}@{self.version}", self._shown, real=info.get("origin") == "real")
@@ -148,12 +154,15 @@ class Dataset:
     def __getitem__(self, at: slice) -> Dataset: ...
     def __getitem__(self, at: SupportsIndex | slice) -> Sample | Dataset:
         """Fetches one sample, or returns a lazy slice of the dataset."""
-        return self._with_rows(self.rows[at]) if isinstance(at, slice) else self.__getitems__([at])[0]
+        if isinstance(at, slice):
+            return self._with_rows(self.rows[at])
+        return self.__getitems__([at])[0]
 
     def __getitems__(self, places: Sequence[SupportsIndex]) -> list[Sample]:
         """Several samples in one request, as PyTorch's DataLoader asks for each of its batches."""
         introduce(Sample)
-        return list(self._with_rows(self.rows.picked([operator.index(place) for place in places]))._fetch())
+        rows = self.rows.picked(map(operator.index, places))
+        return list(self._with_rows(rows)._fetch())
 
     def __repr__(self) -> str:
         return f"<hone.Dataset {self.name}@{self.version}, {len(self)} samples>"
@@ -213,7 +222,9 @@ class Dataset:
         """
         if not 0 <= number < of:
             raise ValueError(f"there is no shard {number} of {of}: they are numbered from 0")
-        return self._with_rows(self.rows[number : len(self.rows) - len(self.rows) % of if even else None : of])
+
+        left_out = len(self) % of if even else 0
+        return self._with_rows(self.rows[number : len(self) - left_out : of])
 
     def batches(
         self, size: int, *, collate: Callable[[Sequence[Sample]], Any] = collate, drop_last: bool = False
@@ -239,7 +250,7 @@ class Dataset:
             if batch and not drop_last:
                 yield collate(batch)
 
-        return ahead(collated(), items=BATCHES, size=lambda _: 0, most=AHEAD)
+        return ahead(collated(), items=PREFETCH_BATCHES, size=lambda _: 0, most=PREFETCH_BYTES)
 
     def _with_rows(self, rows: Rows) -> Dataset:
         other = object.__new__(Dataset)
@@ -251,7 +262,7 @@ class Dataset:
             lessons.read(f"{self.name}@{self.version}")
 
     def __iter__(self) -> Iterator[Sample]:
-        return ahead(self._fetch(), items=BATCH, size=_size, most=AHEAD)
+        return ahead(self._fetch(), items=BATCH, size=_size, most=PREFETCH_BYTES)
 
     def _fetch(self) -> Generator[Sample, None, None]:
         """Yields the samples in order, resuming an interrupted download."""
@@ -269,7 +280,7 @@ class Dataset:
             while done < len(rows):
                 try:
                     for sample in self._fetch_batch(rows[done:]):
-                        done = done + 1
+                        done += 1
                         spent = 0.0
                         backoff = pauses()
                         yield sample
@@ -281,6 +292,7 @@ class Dataset:
                     time.sleep(pause)
 
     def _fetch_batch(self, wanted: Rows) -> Iterator[Sample]:
+        """Downloads samples in one request, and verifies each against its row of the manifest."""
         rows = list(wanted)
         numbers = wanted.numbers()
         body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": numbers}).encode()
@@ -299,7 +311,7 @@ class Dataset:
 
                 sample = Sample(key, members, row, self._shown)
                 sample._number = numbers[count]
-                count = count + 1
+                count += 1
                 yield sample
 
             if count < len(rows):
@@ -322,7 +334,7 @@ class _ChunkReader(io.RawIOBase):
 
 
 def _buffered(response: IO[bytes]) -> IO[bytes]:
-    return io.BufferedReader(_ChunkReader(response), BUFFER)
+    return io.BufferedReader(_ChunkReader(response), READ_BUFFER)
 
 
 def _size(sample: Sample) -> int:
@@ -347,27 +359,34 @@ class _ScenarioCache:
 
     def __reduce__(self) -> tuple[Any, ...]:
         arguments = self._client.made_of(), self._path, self._digest, self.imported
-        return _shown_here, arguments, {"spool": self.spool} if self.spool.inheritable() else None
+        state = {"spool": self.spool} if self.spool.inheritable() else None
+        return _shown_here, arguments, state
 
     def load(self, number: int = 0) -> None:
-        """Fetches the scenarios that the spool lacks, unless this or another process has fetched that of a row."""
+        """Downloads the scenarios that the spool lacks, unless the spool already has that of row ``number``."""
         if number < self._segments[-1][0]:
             return
 
         with self.spool.locked():
+            # Another process may have added segments.
             while any(header := self.spool.read(self._segments[-1][1], SEGMENT.size)):
                 self._segments.append(SEGMENT.unpack(header))
             if number >= self._segments[-1][0]:
                 patiently(self._download, self._client.patience)
 
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
-        number = self._numbers[row] if number is None else number
+        """See :meth:`Shown.by`."""
+        if number is None:
+            number = self._numbers[row]
         self.load(number)
 
-        first, position = self._segments[bisect_right(self._segments, number, key=operator.itemgetter(0)) - 1]
-        start, end = SPAN.unpack(self.spool.read(position + SEGMENT.size + (number - first) * SPAN.size, SPAN.size))
-        described: dict[str, Any] = json.loads(self.spool.read(start, end - start))
-        return described
+        segment = bisect_right(self._segments, number, key=operator.itemgetter(0)) - 1
+        first, position = self._segments[segment]
+        span_position = position + SEGMENT.size + (number - first) * SPAN.size
+        start, end = SPAN.unpack(self.spool.read(span_position, SPAN.size))
+
+        description: dict[str, Any] = json.loads(self.spool.read(start, end - start))
+        return description
 
     @functools.cached_property
     def _numbers(self) -> dict[Row, int]:
@@ -376,6 +395,7 @@ class _ScenarioCache:
         return {row: number for number, row in enumerate(rows)}
 
     def _download(self) -> None:
+        """Appends a segment with the rows that the spool lacks."""
         first, position = self._segments[-1]
         spans = position + SEGMENT.size
         with self._client.stream("GET", self._path, query={"from": str(first)}, patience=0) as body:
@@ -390,13 +410,15 @@ class _ScenarioCache:
             expected = header["samples"] - first
             self.spool.expect(expected)
             end = spans + expected * SPAN.size
+
             while chunk := list(islice(source, min(CHUNK, expected - count))):
                 if not self.imported:  # drop the manifest's fields and the provenance, which precede the scenario
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
+
                 starts = list(accumulate(map(len, chunk), initial=end))
                 self.spool.write(spans + count * SPAN.size, b"".join(map(SPAN.pack, starts, starts[1:])))
                 end = self.spool.write(end, b"".join(chunk))
-                count = count + len(chunk)
+                count += len(chunk)
 
         if count < expected:
             raise Torn(f"the response was truncated after {count} of {expected} rows")
@@ -421,13 +443,15 @@ def _open(client: Transport, path: str, info: dict[str, Any]) -> _Version:
     latest = _latest.pop(key, None)
 
     rows = _manifest(client, f"{path}/{number}/manifest", digest, latest)
-    scenarios = latest.scenarios if latest and rows._spool is latest.rows._spool else Spool()
+    scenarios = Spool()
+    if latest and rows._spool is latest.rows._spool:  # this version extends the latest
+        scenarios = latest.scenarios
     opened = _Version(number, digest, rows, scenarios)
 
     # Only a campaign's training data grows. Opening an earlier version does not displace the latest.
     if info["campaign"] and info["split"] != "evaluation":
         _latest[key] = latest if latest and latest.number > number else opened
-        for oldest in list(_latest)[:-KEPT]:
+        for oldest in list(_latest)[:-KEPT_DATASETS]:
             _latest.pop(oldest, None)
     return opened
 
@@ -437,7 +461,9 @@ def _manifest(client: Transport, path: str, digest: str, base: _Version | None =
 
     def attempt() -> Rows:
         body: Any
-        with client.stream("GET", path, query={"base": base.digest} if base else None, patience=0) as body:
+        query = {"base": base.digest} if base else None
+        with client.stream("GET", path, query=query, patience=0) as body:
+            # If the server sends only the appended rows, this header has the digest of what it sends.
             appended = base and body.getheader("Hone-Appended")
             actual, rows = read_manifest(_buffered(body), base.rows if base and appended else None)
 

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, MutableSequence, Sequence
 from dataclasses import asdict, dataclass
 from itertools import compress, islice
-from operator import eq, itemgetter
+from operator import itemgetter
 from typing import IO, Any, overload
 
 from .._utils.spool import Spool
@@ -22,9 +22,9 @@ from .bundle import Torn
 DIGEST = "sha256:"
 RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's bytes and the split's number
 CHUNK = 1000  # rows that are decoded, read or written together
-PARTS = 8  # passes of a comparison by digest; each holds that share of the digests in memory
+PASSES = 8  # passes of a comparison by digest; each holds that share of the digests in memory
 
-_sample_name = itemgetter("round", "component", "index", "attempt")
+_sample_identity = itemgetter("round", "component", "index", "attempt")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,18 +71,23 @@ class Rows(Sequence[Row]):
             if len(digest) != 32 or not row["digest"].startswith(DIGEST):
                 raise ValueError(f"{row['digest']!r} is not a digest")
             split = self._splits.setdefault(row["split"], len(self._splits))
-            records.append(RECORD.pack(*_sample_name(row), digest, row["importance_weight"], split))
+            records.append(RECORD.pack(*_sample_identity(row), digest, row["importance_weight"], split))
 
         self._spool.write(len(self) * RECORD.size, b"".join(records))
         self._order = self._numbers = range(len(self._order) + len(rows))
 
     def _records(self) -> Iterator[tuple[Any, ...]]:
+        """Yields each row as an unpacked RECORD, which is cheaper than a Row."""
         order = self._order
         size = RECORD.size
         # Consecutive rows are read a chunk at a time, and reordered ones singly.
         step = CHUNK if isinstance(order, range) and order.step == 1 else 1
         for index in range(0, len(order), step):
-            yield from RECORD.iter_unpack(self._spool.read(order[index] * size, min(step, len(order) - index) * size))
+            count = min(step, len(order) - index)
+            yield from RECORD.iter_unpack(self._spool.read(order[index] * size, count * size))
+
+    def _digests(self) -> Iterator[bytes]:
+        return map(itemgetter(4), self._records())
 
     def __iter__(self) -> Iterator[Row]:
         splits = list(self._splits)
@@ -135,7 +140,7 @@ class Rows(Sequence[Row]):
 
     def weights(self) -> list[float]:
         """The importance weight of each row."""
-        return [record[5] for record in self._records()]
+        return [weight for _, _, _, _, _, weight, _ in self._records()]
 
     def picked(self, places: Iterable[int]) -> Rows:
         """The rows at these positions, in the given order."""
@@ -145,19 +150,22 @@ class Rows(Sequence[Row]):
         """Whether the first rows have the digests of ``others``. Versions that share a spool are not read."""
         if self._spool is others._spool and self._order[: len(others)] == others._order:
             return True
-        return len(others) <= len(self) and all(map(eq, (row.digest for row in others), (row.digest for row in self)))
+        return len(others) <= len(self) and all(other.digest == own.digest for other, own in zip(others, self))
 
     def without(self, others: Rows) -> Rows:
         """The rows that remain if each of ``others`` removes the first row with its digest."""
         kept = bytearray(len(self))
-        # record[4] is the digest. Each pass handles the digests whose first byte falls into its part.
-        for part in range(PARTS):
-            unmatched = Counter(record[4] for record in others._records() if record[4][0] % PARTS == part)
-            for position, record in enumerate(self._records()):
-                if record[4][0] % PARTS == part:
-                    kept[position] = unmatched[record[4]] == 0
-                    if not kept[position]:
-                        unmatched[record[4]] -= 1
+
+        # To bound memory, each pass handles only the digests whose first byte falls into its part.
+        for part in range(PASSES):
+            unmatched = Counter(digest for digest in others._digests() if digest[0] % PASSES == part)
+            for position, digest in enumerate(self._digests()):
+                if digest[0] % PASSES != part:
+                    continue
+                if unmatched[digest]:
+                    unmatched[digest] -= 1
+                else:
+                    kept[position] = True
 
         return self.picked(compress(range(len(self)), kept))
 
@@ -188,10 +196,9 @@ def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]
     The rows follow those of ``base``, and share its spool, in which it must be the last version.
     """
     rows = base[:] if base else Rows()
-    # The first line is a header with the number of rows. ``expected`` is -1 until it has been read.
     hasher = hashlib.sha256()
-    expected = -1
     source = lines(body)
+    expected = -1  # the number of rows, once the header in the first line has been read
 
     while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
         hasher.update(b"".join(chunk))

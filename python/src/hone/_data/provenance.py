@@ -65,7 +65,10 @@ class Lessons:
         """Records that a version was opened. It counts as open while ``held`` is alive."""
         self._opened[name] = None
         self._open[held] = name
-        (self._real.add if real else self._real.discard)(name)
+        if real:
+            self._real.add(name)
+        else:
+            self._real.discard(name)
 
     def read(self, name: str) -> None:
         """Records that samples of a version were read."""
@@ -81,39 +84,43 @@ class Lessons:
         return [self._open[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._open]
 
     def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
-        """A model version's training data: ``said``, or else a guess. Later reads are attributed to the next model."""
+        """Returns a model version's training data. Later reads are attributed to the next model.
+
+        ``said`` is the user's ``trained_on``; without it, the result is inferred. ``judged_on`` is the evaluation set,
+        which is never training data, and ``scored`` the versions whose samples the run scored.
+        """
 
         def trainable(names: Iterable[str]) -> list[str]:
             return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
 
-        # ``fresh`` is what was read since the last run, or else opened, without the evaluation set ``judged_on``.
-        # ``repeat`` is set for a further run of the same model version, which keeps the data recorded ``before``.
-        read = bool(self._read)
-        fresh = trainable(self._read or self._opened)
-        repeat = self._last[0] == model
-        before = self._last[1]
+        recent = trainable(self._read or self._opened)
+        last_model, last_data = self._last
+        is_repeat = last_model == model  # a further run of one model version keeps the data that was recorded
 
         if said is not None:
-            found = said
+            attributed = said
         else:
-            candidates = fresh
-            if repeat:
-                candidates = trainable([*before, *fresh])
+            candidates = recent
+            if is_repeat:
+                candidates = trainable([*last_data, *recent])
             elif not (self._read or self._opened):
                 candidates = trainable(sorted({*self._open.values(), *self._disputed}))
 
-            found = self._choose(
-                model, candidates, trainable(_latest(scored)), before if repeat else [], certain=read or repeat
-            )
-            if found and not repeat and self._last[0].partition("@")[0] == model.partition("@")[0]:
-                self._warn_of_omission(model, found, before)
+            recorded = last_data if is_repeat else []
+            certain = bool(self._read) or is_repeat
+            attributed = self._choose(model, candidates, trainable(_latest(scored)), recorded, certain=certain)
 
-        if fresh:
-            self._disputed = [] if set(fresh) <= set(found) else fresh
+            is_same_line = last_model.partition("@")[0] == model.partition("@")[0]
+            if attributed and is_same_line and not is_repeat:
+                self._warn_of_omission(model, attributed, last_data)
+
+        if recent:
+            self._disputed = [] if set(recent) <= set(attributed) else recent
+
         self._read = {}
         self._opened = {}
-        self._last = (model, found)
-        return found
+        self._last = (model, attributed)
+        return attributed
 
     def _choose(
         self, model: str, candidates: list[str], scored: list[str], recorded: list[str], *, certain: bool
@@ -125,28 +132,27 @@ class Lessons:
         if scored_synthetic:
             synthetic = scored_synthetic
 
-        # The choice is ambiguous with several synthetic versions and no scores to tell them apart, with two versions of
-        # one real dataset, or if real data is only known to be open and is not the only candidate.
-        ambiguous = len(synthetic) > 1 and not scored_synthetic
-        ambiguous |= len({name.partition("@")[0] for name in real}) < len(real)
-        ambiguous |= not certain and bool(real) and len(real) + len(synthetic) > 1
-        if not ambiguous:
+        # Any of these makes the choice ambiguous.
+        has_several_synthetic = len(synthetic) > 1 and not scored_synthetic
+        has_two_real_versions = len({name.partition("@")[0] for name in real}) < len(real)
+        real_may_be_unused = not certain and real and len(real) + len(synthetic) > 1
+        if not (has_several_synthetic or has_two_real_versions or real_may_be_unused):
             return list(dict.fromkeys([*recorded, *synthetic, *real, *scored]))
 
-        found = list(dict.fromkeys([*recorded, *scored]))
-        if not set(candidates) <= set(found):
+        attributed = list(dict.fromkeys([*recorded, *scored]))
+        if not set(candidates) <= set(attributed):
             log.warning(
                 "%s may have been trained on %s: specify which, as in hone.Run(..., trained_on=%r), or list several",
                 model,
                 " or ".join(candidates),
-                (found or candidates)[0],
+                (attributed or candidates)[0],
             )
 
-        return found
+        return attributed
 
-    def _warn_of_omission(self, model: str, found: list[str], before: list[str]) -> None:
+    def _warn_of_omission(self, model: str, attributed: list[str], before: list[str]) -> None:
         """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
-        kinds = {name in self._real for name in found}
+        kinds = {name in self._real for name in attributed}
         omitted = [name for name in before if (name in self._real) not in kinds]
         if omitted:
             log.warning(
@@ -154,7 +160,7 @@ class Lessons:
                 "hone.Run(..., trained_on=%r)",
                 model,
                 " and ".join(omitted),
-                [*found, *omitted],
+                [*attributed, *omitted],
             )
 
 

@@ -28,7 +28,7 @@ class Sample:
     """
 
     __slots__ = ("_number", "_shown", "key", "members", "row")
-    _number: int  # of its row in the manifest; set by the Dataset
+    _number: int  # the number of the sample's row in the manifest; set by the Dataset
 
     def __init__(self, key: str, members: dict[str, bytes], row: Row, shown: Shown | None = None) -> None:
         self.key = key
@@ -41,7 +41,7 @@ class Sample:
 
     @property
     def digest(self) -> str:
-        """Of the content: ``sha256:`` and 64 hex digits. Several samples may have the same."""
+        """The digest of the content: ``sha256:`` and 64 hex digits. Several samples may have the same digest."""
         return self.row.digest
 
     @property
@@ -66,7 +66,10 @@ class Sample:
 
     @property
     def importance_weight(self) -> float:
-        """Its density in deployment over that in its round: for estimates of deployment, not for the training loss."""
+        """The sample's density in deployment divided by its density in its round.
+
+        Use it for estimates about deployment, not for the training loss.
+        """
         return self.row.importance_weight
 
     @property
@@ -81,7 +84,7 @@ class Sample:
         For an imported sample it is the name that the importer chose, fetched like ``scenario``.
         """
         if self._shown is not None and self._shown.imported:
-            name: str = self._described()["example"]
+            name: str = self._description()["example"]
             return name
         return f"r{self.round}-c{self.component}-i{self.index}"
 
@@ -92,21 +95,21 @@ class Sample:
         The first access downloads the scenarios of the whole dataset into a temporary file, which DataLoader workers
         share.
         """
-        return Known(self._described()["scenario"])
+        return Known(self._description()["scenario"])
 
     @property
     def levels(self) -> dict[str, str]:
         """The bin of each numeric factor; fetched like ``scenario``."""
-        levels: dict[str, str] = self._described().get("levels", {})
+        levels: dict[str, str] = self._description().get("levels", {})
         return levels
 
     @property
     def labels(self) -> dict[str, str]:
         """The space's derived labels; fetched like ``scenario``."""
-        labels: dict[str, str] = self._described().get("labels", {})
+        labels: dict[str, str] = self._description().get("labels", {})
         return labels
 
-    def _described(self) -> dict[str, Any]:
+    def _description(self) -> dict[str, Any]:
         if self._shown is None:
             raise HoneError("this sample was not read from a server, so its scenario is unknown")
         return self._shown.by(self.row, getattr(self, "_number", None))

@@ -19,9 +19,9 @@ from typing import Any
 from ..errors import log
 
 JPEGS = dict.fromkeys(("jpg", "jpeg", "jpe", "jfif"), "JPEG")
-PICTURES = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
+IMAGE_FORMATS = {"png": "PNG", "webp": "WEBP", "tif": "TIFF", "tiff": "TIFF"} | JPEGS
 """Image file extensions, with PIL's format names."""
-BINARY = {*PICTURES, "exr", "npy", "npz", "wav", "mp4"}
+BINARY = {*IMAGE_FORMATS, "exr", "npy", "npz", "wav", "mp4"}
 """Extensions of binary files. A value of the wrong type for one, such as a path, is a mistake."""
 MASK = "mask.png"
 """The file whose pixels are object numbers, not intensities."""
@@ -58,16 +58,20 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
         return functools.partial(bytes, value.getvalue())
 
     extension = name.rpartition(".")[2]
-    if extension in PICTURES or extension == "npy":
+    if extension in IMAGE_FORMATS or extension == "npy":
         pixels = _copy_pixels(name, value)
         if pixels is not None:
-            return functools.partial(_encode_npy if extension == "npy" else _encode_pixels, name, extension, pixels)
+            if extension == "npy":
+                return functools.partial(_encode_npy, pixels)
+            return functools.partial(_encode_pixels, name, extension, pixels)
 
-    if extension in PICTURES and hasattr(value, "save"):
+    if extension in IMAGE_FORMATS and hasattr(value, "save"):
+        # A PIL image. Its modes I and F have more than 8 bits.
         _check_depth(name, str(getattr(value, "mode", "")).startswith(("I", "F")))
-        return functools.partial(_encode_image, value.copy() if hasattr(value, "copy") else value, extension)
+        image = value.copy() if hasattr(value, "copy") else value
+        return functools.partial(_encode_image, image, extension)
 
-    array = _array(value)
+    array = _to_array(value)
     if extension == "npz" and (array is not None or isinstance(value, Mapping)):
         return functools.partial(bytes, _encode_npz(value, array))
     if extension in BINARY:
@@ -91,7 +95,7 @@ def rows(name: str, column: Any, count: int) -> list[Any]:
     """Splits a batch's values for one file name into one per sample. A GPU tensor is copied in a single transfer."""
     extension = name.rpartition(".")[2]
     if not isinstance(column, (str, bytes, Mapping)) and hasattr(column, "__len__") and len(column) == count:
-        pixels = _copy_pixels(name, column) if extension in PICTURES or extension == "npy" else None
+        pixels = _copy_pixels(name, column) if extension in IMAGE_FORMATS or extension == "npy" else None
         if pixels is None:
             return list(column)
         return [Pixels(row, planes_first=pixels.planes_first) for row in pixels.array]
@@ -107,6 +111,7 @@ def single(value: object) -> object:
 
 
 def kind(value: object) -> str:
+    """Describes a value's type for an error message, as in "a list"."""
     return "None" if value is None else f"a {type(value).__name__}"
 
 
@@ -116,7 +121,7 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
         return value
 
     if not _is_tensor(value):
-        array = _array(value)
+        array = _to_array(value)
         return None if array is None else Pixels(array.copy("K"), planes_first=False)
 
     on_device = getattr(getattr(value, "device", None), "type", "cpu") != "cpu"
@@ -127,7 +132,7 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
         _warn_of_rounding(name)
         value = value.detach().float().mul(255).add(0.5).byte()
 
-    array = _array(value)
+    array = _to_array(value)
     return Pixels(array if on_device else array.copy("K"), planes_first=True)
 
 
@@ -135,21 +140,24 @@ def _is_tensor(value: object) -> bool:
     return hasattr(value, "detach") and hasattr(value, "cpu")
 
 
-def _array(value: Any) -> Any:
+def _to_array(value: Any) -> Any:
     """Converts an array, or a tensor on any device, to a numpy array; None for anything else."""
     if _is_tensor(value):
         value = value.detach().cpu()
-        value = (value.float() if str(value.dtype).endswith("bfloat16") else value).numpy()  # which numpy lacks
+        if str(value.dtype).endswith("bfloat16"):  # numpy lacks this type
+            value = value.float()
+        value = value.numpy()
     elif hasattr(value, "__array__") and not hasattr(value, "save") and "numpy" in sys.modules:
         from .._scores.arrays import array
 
         value = array(value)  # includes JAX arrays; masked values become NaN
 
-    return value if hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim") else None
+    is_array = hasattr(value, "tobytes") and hasattr(value, "astype") and hasattr(value, "ndim")
+    return value if is_array else None
 
 
 def _array_to_list(value: object) -> object:
-    array = _array(value)
+    array = _to_array(value)
     if array is None:
         raise TypeError(f"{kind(value)} is not JSON")
     return array.tolist()
@@ -171,7 +179,7 @@ def _numpy() -> Any:
     return numpy
 
 
-def _encode_npy(_name: str, _ending: str, pixels: Pixels) -> bytes:
+def _encode_npy(pixels: Pixels) -> bytes:
     file = io.BytesIO()
     _numpy().save(file, pixels.array, allow_pickle=False)
     return file.getvalue()
@@ -180,7 +188,7 @@ def _encode_npy(_name: str, _ending: str, pixels: Pixels) -> bytes:
 def _encode_npz(value: object, array: Any) -> bytes:
     file = io.BytesIO()
     if isinstance(value, Mapping):
-        _numpy().savez(file, **{str(name): _array(inner) for name, inner in value.items()})
+        _numpy().savez(file, **{str(name): _to_array(inner) for name, inner in value.items()})
     else:
         _numpy().savez(file, array)
     return file.getvalue()
@@ -200,25 +208,26 @@ def _encode_pixels(name: str, extension: str, pixels: Pixels) -> bytes:
 
 def _encode_image(image: Any, extension: str) -> bytes:
     file = io.BytesIO()
-    image.save(file, PICTURES[extension])
+    image.save(file, IMAGE_FORMATS[extension])
     return file.getvalue()
 
 
 def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
-    """Height x width, or height x width x 3 or 4, of 8 or 16 bits.
+    """Converts pixels to the shape height x width, or height x width x 3 or 4, with 8 or 16 bits.
 
     Tensors are channels-first, as in torch, and arrays channels-last, unless the shape allows only the other layout.
     Floats range from 0 to 1, as in torchvision.
     """
     if array.ndim == 3:
-        first = array.shape[0] in (1, 3, 4)
-        last = array.shape[2] in (1, 3, 4)
-        if first and (planes_first or not last):
+        fits_first = array.shape[0] in (1, 3, 4)
+        fits_last = array.shape[2] in (1, 3, 4)
+        if fits_first and (planes_first or not fits_last):
             array = array.transpose(1, 2, 0)
         if array.shape[2] == 1:
             array = array[:, :, 0]
 
-    if (array.ndim != 2 and (array.ndim != 3 or array.shape[2] not in (3, 4))) or not array.size:
+    is_colour = array.ndim == 3 and array.shape[2] in (3, 4)
+    if not (array.ndim == 2 or is_colour) or not array.size:
         batch_hint = "; for a batch, pass one image per sample, as in images[i]" if array.ndim == 4 else ""
         raise TypeError(
             f"{name} has the shape {array.shape}: an image is height x width, with 1, 3 or 4 channels{batch_hint}"
@@ -237,7 +246,8 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
         return (array * 255 + 0.5).astype("uint8")
 
     # Wider integers that fit in 8 bits become 8-bit pixels. Only uint16 asks for a 16-bit image.
-    if array.dtype.itemsize > 1 and array.dtype.kind in "iu" and array.min() >= 0 and array.max() <= 255:
+    is_wide_integer = array.dtype.itemsize > 1 and array.dtype.kind in "iu"
+    if is_wide_integer and array.min() >= 0 and array.max() <= 255:
         return array.astype("uint8") if array.dtype != "uint16" else array
     if array.dtype not in ("uint8", "uint16"):
         raise TypeError(
@@ -250,7 +260,8 @@ def _mask_pixels(array: Any) -> Any:
     """The object numbers unchanged, in the smallest type that holds them."""
     low = array.min()
     high = array.max()
-    if not (low >= 0 and high <= 65535) or (array.dtype.kind == "f" and (array % 1).any()):
+    is_in_range = low >= 0 and high <= 65535
+    if not is_in_range or (array.dtype.kind == "f" and (array % 1).any()):
         raise ValueError(
             f"{MASK} has values from {low} to {high}: give whole numbers, 0 for the background and N for the N-th "
             "object, up to 65535; threshold probabilities first"
@@ -284,10 +295,10 @@ def _check_float_range(name: str, low: float, high: float) -> None:
 
 
 def _encode_png(array: Any) -> bytes:
-    """Equal pixels give equal bytes with the same zlib."""
+    """Encodes normalised pixels as a PNG, without PIL. Equal pixels give equal bytes with the same zlib."""
     height, width = array.shape[:2]
     # PNG's colour types: 0 is grey, 2 RGB and 6 RGBA. Each row starts with its filter type, 0 for none.
-    colour = {2: 0, 3: {3: 2, 4: 6}.get(array.shape[-1], 0)}[array.ndim]
+    colour = 0 if array.ndim == 2 else {3: 2, 4: 6}[array.shape[2]]
     rows = array.astype(array.dtype.newbyteorder(">")) if array.dtype.itemsize > 1 else array
     raw = b"".join(b"\0" + row.tobytes() for row in rows)
 

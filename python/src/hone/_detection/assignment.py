@@ -12,9 +12,10 @@ from .objects import Images, Objects
 
 Overlaps = Callable[[Objects, Objects], Floats]  # a row per detection, a column per true object
 
+# The tolerances of COCO's 17 keypoints, and that of any other keypoint.
 COCO_SIGMAS = np.array([26, 25, 25, 35, 35, 79, 79, 72, 72, 62, 62, 107, 107, 87, 87, 89, 89]) / 1000
-SIGMA = 0.05
-RARE = 5  # added to each class's total uncertainty, so that one stray detection does not dominate
+DEFAULT_SIGMA = 0.05
+CLASS_SMOOTHING = 5  # added to each class's total uncertainty, so that one stray detection does not dominate
 
 
 def box_overlaps(detections: Objects, objects: Objects) -> Floats:
@@ -30,9 +31,10 @@ def box_overlaps(detections: Objects, objects: Objects) -> Floats:
 
 def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
     """The object keypoint similarity with these tolerances, for objects of ``count`` keypoints."""
-    default = COCO_SIGMAS if count == len(COCO_SIGMAS) else SIGMA
+    default = COCO_SIGMAS if count == len(COCO_SIGMAS) else DEFAULT_SIGMA
     tolerances = array(default if sigmas is None else sigmas).astype(np.float64)
-    if tolerances.shape not in ((), (count,)) or not (np.isfinite(tolerances) & (tolerances > 0)).all():
+    are_positive = (np.isfinite(tolerances) & (tolerances > 0)).all()
+    if tolerances.shape not in ((), (count,)) or not are_positive:
         raise ValueError(f"sigmas must be one positive number, or one for each of the {count} keypoints")
 
     def overlaps(detections: Objects, objects: Objects) -> Floats:
@@ -42,7 +44,9 @@ def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
             if not counted.any():  # COCO measures the distance to the box, extended by its size on every side
                 points = detections.points.clip(2 * box[:2] - box[2:], 2 * box[2:] - box[:2])  # noqa: PLW2901
                 counted = ~counted
-            errors = ((detections.points - points) ** 2).sum(axis=2) / (8 * tolerances**2 * (area + np.spacing(1)))
+
+            squared_distances = ((detections.points - points) ** 2).sum(axis=2)
+            errors = squared_distances / (8 * tolerances**2 * (area + np.spacing(1)))
             result[:, index] = np.exp(-errors[:, counted]).mean(axis=1)
 
         return np.nan_to_num(result)  # an object with neither keypoints nor a box matches nothing
@@ -60,7 +64,10 @@ def outcomes(
     least: float,
     threshold: float,
 ) -> list[dict[str, Any]]:
-    """The outcome rows of all labelled images."""
+    """The outcome rows of all labelled images.
+
+    ``least`` is the overlap that a match needs, and ``threshold`` the score that a detection needs.
+    """
     rows: list[dict[str, Any]] = []
     least = min(least, 1 - 1e-10)  # rounding must not keep equal boxes apart
     for i, (detected, truth) in enumerate(zip(detections or (), objects)):
@@ -81,6 +88,7 @@ def outcomes(
         # The name of a true object does not depend on the model, so that the outcomes of two models can be paired.
         results = [(f"true:{classes[truth.labels[index]]}:{index}", float(matched[index])) for index in counted]
         results += [(f"false:{classes[detected.labels[index]]}:{index}", 0.0) for index in sorted(false_positives)]
+
         image = images.fields(i)
         for name, value in results:
             rows.append({**image, "object": name, "correct": value >= least, "loss": max(0.0, 1 - value)})
@@ -98,14 +106,15 @@ def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | 
     if any(detected.scores is None and len(detected.labels) and not detected.single for detected in detections):
         return None  # only images without detections have scores
 
-    sums = np.zeros((len(detections), 1 + max(int(detected.labels.max(initial=0)) for detected in detections)))
+    class_count = 1 + max(int(detected.labels.max(initial=0)) for detected in detections)
+    sums = np.zeros((len(detections), class_count))
     for index, detected in enumerate(detections):
         if detected.scores is not None:
             labels = np.broadcast_to(detected.labels, detected.scores.shape)  # a single object has a score per keypoint
             np.add.at(sums[index], labels, np.interp(detected.scores, (0, threshold, 1), (0, 1, 0)))
 
     # mAP weights classes equally, so a label of a rare class is worth more.
-    balanced: Floats = sums @ (1 / (sums.sum(axis=0) + RARE))
+    balanced: Floats = sums @ (1 / (sums.sum(axis=0) + CLASS_SMOOTHING))
     balanced *= sums.sum() / (balanced.sum() or 1)
     return balanced
 
@@ -129,8 +138,10 @@ def _assign(overlap: Floats, order: Indices, objects: Objects, min_overlap: floa
         candidates = (overlap[detection] >= min_overlap) & ((matched == 0) | objects.crowd)
         if (candidates & ~objects.ignored).any():
             candidates &= ~objects.ignored
+
         if candidates.any():
-            best = np.flatnonzero(candidates & (overlap[detection] == overlap[detection, candidates].max()))[-1]
+            highest = overlap[detection, candidates].max()
+            best = np.flatnonzero(candidates & (overlap[detection] == highest))[-1]
             matched[best] = overlap[detection, best]
         else:
             false_positives.append(int(detection))

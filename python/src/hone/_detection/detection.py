@@ -58,8 +58,10 @@ def match_boxes(
     images = Images(predicted, true, sizes, examples, scenarios)
     names, class_numbers = class_names(classes)
     detections, objects = read_boxes(images, class_numbers)
+
     rows = outcomes(images, detections, objects, names, overlaps=box_overlaps, least=iou, threshold=threshold)
-    return Matches(rows, *box_targets(objects, images.sizes, names), uncertainty(detections, threshold))
+    targets, columns = box_targets(objects, images.sizes, names)
+    return Matches(rows, targets, columns, uncertainty(detections, threshold))
 
 
 def match_keypoints(
@@ -112,9 +114,11 @@ def match_keypoints(
     images = Images(predicted, true, sizes, examples, scenarios)
     names, class_numbers = (["object"], None) if classes is None else class_names(classes)
     detections, objects, points = read_keypoints(images, class_numbers, keypoints)
+
     overlaps = keypoint_overlaps(sigmas, len(points))
     rows = outcomes(images, detections, objects, names, overlaps=overlaps, least=oks, threshold=threshold)
-    return Matches(rows, *keypoint_targets(objects, images.sizes, names, points), uncertainty(detections, threshold))
+    targets, columns = keypoint_targets(objects, images.sizes, names, points)
+    return Matches(rows, targets, columns, uncertainty(detections, threshold))
 
 
 def match_masks(

@@ -29,7 +29,7 @@ class Mask:
 
 
 class MaskReader:
-    """Knows which pixel value or channel stands for which class."""
+    """Converts the user's masks to :class:`Mask`, given which pixel value or channel stands for which class."""
 
     def __init__(self, classes: Any, background: int | None, ignore: int | None) -> None:
         self._background = background
@@ -38,6 +38,8 @@ class MaskReader:
 
         names, numbers = class_names(["object"] if classes is None else classes)
         by_value = {value: names[number] for value, number in numbers.items() if isinstance(value, int)}
+
+        # A list with a single name names the object, not the background.
         if len(names) == 1 and not isinstance(classes, Mapping) and background in by_value:
             by_value = {1: names[0]}
             self._is_binary = True
@@ -54,6 +56,7 @@ class MaskReader:
         """A true mask, and its ignored pixels."""
         if isinstance(entry, np.ma.MaskedArray) and self._ignore is not None:
             entry = np.where(entry.mask, np.array([self._ignore]), entry)
+
         values = self._array(entry)
         ignored = np.zeros(values.shape, bool) if self._ignore is None else values == self._ignore
         values = np.where(ignored, 0, values)
@@ -90,8 +93,12 @@ class MaskReader:
         if values.ndim == 2:
             return values
 
+        return self._channels_first(values, is_image=hasattr(entry, "getbands") or isinstance(entry, bytes))
+
+    def _channels_first(self, values: NDArray[Any], is_image: bool) -> NDArray[Any]:
+        """Finds the axis of the channels and moves it first. A grey image is reduced to (height, width)."""
+        # There may be a channel per class, or one per pixel value including the background.
         channels = (len(self._values), self._values[-1] + 1)
-        is_image = hasattr(entry, "getbands") or isinstance(entry, bytes)
         fits_last = values.shape[2] in channels or values.shape[2] < len(values)
         if is_image or (fits_last and len(values) not in channels):
             values = np.moveaxis(values, 2, 0)
@@ -112,11 +119,13 @@ class MaskReader:
         return values
 
     def _mask(self, values: NDArray[Any], ignored: Pixels, threshold: float) -> Mask:
+        """Reads values as class indices if they are a plane of whole numbers, and otherwise as probabilities."""
         is_whole = values.dtype.kind != "f" or (values == values.round()).all()
         if values.ndim == 2 and is_whole:
             mask = self._from_indices(values, np.unique(values[~ignored]).tolist())
         else:
             mask = self._from_probabilities(values.reshape(-1, *ignored.shape).astype(np.float32), ignored, threshold)
+
         mask.pixels = {number: pixels & ~ignored for number, pixels in mask.pixels.items()}
         return mask
 
@@ -152,17 +161,19 @@ class MaskReader:
 
         sums_to_one = (np.abs(channels.sum(axis=0) - 1)[~ignored] <= TOLERANCE).all()
         has_every_value = len(channels) == self._values[-1] + 1
-        if sums_to_one and not has_every_value and len(channels) > 1 and not np.isin(channels, (0, 1)).all():
+        lacks_classes = sums_to_one and not has_every_value and len(channels) > 1
+        if lacks_classes and not np.isin(channels, (0, 1)).all():
             raise ValueError(f"it is a softmax of {len(channels)} channels: name as many classes, with the background")
 
         probabilities = channels[self._values] if has_every_value else channels
-        if has_every_value and sums_to_one and len(self._values) > 1:
+        if has_every_value and sums_to_one and len(self._values) > 1:  # a softmax over several classes
             best = channels.argmax(axis=0)
             pixels = [best == value for value in self._values]
             threshold = 0.5
         else:
             pixels = list(probabilities >= np.float32(threshold))
 
+        # A probability is most uncertain at the threshold, and certain at 0 and 1.
         uncertainty = sum(np.interp(plane, (0, threshold, 1), (0, 1, 0)).mean() for plane in probabilities)
         return Mask(dict(enumerate(pixels)), float(uncertainty))
 

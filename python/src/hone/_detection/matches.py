@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import Any
 
@@ -24,8 +25,11 @@ class Matches:
     threshold, and linearly less towards 0 and 1. Scores of classes that are rare among the call's images count more."""
 
     def __repr__(self) -> str:
-        kinds = [(row.get("object", "").partition(":")[0], row["correct"]) for row in self.outcomes]
-        found, missed, false = (kinds.count(kind) for kind in (("true", True), ("true", False), ("false", False)))
+        kinds = Counter((row.get("object", "").partition(":")[0], row["correct"]) for row in self.outcomes)
+        found = kinds["true", True]
+        missed = kinds["true", False]
+        false = kinds["false", False]
+
         counts = f": {found} objects found, {missed} missed, {false} false detections" if kinds else ""
         return f"<hone.Matches of {len(self.targets)} images{counts}>"
 

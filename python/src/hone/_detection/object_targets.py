@@ -14,25 +14,31 @@ TYPICAL_SIZE = 0.2  # of the image's width and height; used only if no image has
 
 
 def box_targets(images: list[Objects | None], sizes: Floats, classes: list[str]) -> tuple[Floats, list[str]]:
-    """For each class, the logarithms of its count and of its boxes' relative width and height; and the column names."""
+    """Returns a matrix with a row per image, and the names of its columns.
+
+    Each class has three columns: the logarithm of its count, and the mean logarithms of its boxes' relative width and
+    height.
+    """
     counts = _counts(images, len(classes))
-    logs = np.zeros((len(images), len(classes), 2))
+    log_sizes = np.zeros((len(images), len(classes), 2))
     for i, objects in enumerate(images):
         if objects is not None:
             boxes = objects.boxes[~objects.ignored]
-            np.add.at(logs[i], objects.labels[~objects.ignored], np.log((boxes[:, 2:] - boxes[:, :2]) / sizes[i]))
+            relative_sizes = (boxes[:, 2:] - boxes[:, :2]) / sizes[i]
+            np.add.at(log_sizes[i], objects.labels[~objects.ignored], np.log(relative_sizes))
 
     present = counts > 0
-    logs /= np.maximum(counts, 1)[..., None]  # NaN for unlabelled images
+    log_sizes /= np.maximum(counts, 1)[..., None]  # NaN for unlabelled images
 
-    # Any constant would be an extreme size for some class, and the count already says that the class is absent.
-    overall = np.median(logs[present], axis=0) if present.any() else np.log(TYPICAL_SIZE)
+    # An image without the class gets the class's median size. Any constant would be an extreme size for some class,
+    # and the count already says that the class is absent.
+    overall = np.median(log_sizes[present], axis=0) if present.any() else np.log(TYPICAL_SIZE)
     for number in range(len(classes)):
-        observed = logs[present[:, number], number]
-        logs[counts[:, number] == 0, number] = np.median(observed, axis=0) if len(observed) else overall
+        observed = log_sizes[present[:, number], number]
+        log_sizes[counts[:, number] == 0, number] = np.median(observed, axis=0) if len(observed) else overall
 
     columns = [f"{name} {suffix}" for name in classes for suffix in (COUNT, WIDTH, HEIGHT)]
-    return np.dstack([np.log1p(counts), logs]).reshape(len(images), -1), columns
+    return np.dstack([np.log1p(counts), log_sizes]).reshape(len(images), -1), columns
 
 
 def drop_filled_sizes(targets: Floats, columns: list[str]) -> None:
@@ -46,13 +52,18 @@ def drop_filled_sizes(targets: Floats, columns: list[str]) -> None:
 def keypoint_targets(
     images: list[Objects | None], sizes: Floats, classes: list[str], keypoints: list[str]
 ) -> tuple[Floats, list[str]]:
-    """The relative coordinates of the largest object and the logarithm of each class's count; and the column names."""
+    """Returns a matrix with a row per image, and the names of its columns.
+
+    A row has the relative coordinates of the image's largest object, and then the logarithm of each class's count.
+    """
     coordinates = np.full((len(images), 2 * len(keypoints)), np.nan)
     for i, objects in enumerate(images):
         if objects is not None and not objects.ignored.all():
             largest = np.where(objects.ignored, -1, objects.areas).argmax()
             coordinates[i] = (objects.points[largest] / sizes[i]).ravel()
-    columns = [f"{name} {axis}" for name in keypoints for axis in "xy"] + [f"{c} {COUNT}" for c in classes]
+
+    columns = [f"{name} {axis}" for name in keypoints for axis in "xy"]
+    columns += [f"{name} {COUNT}" for name in classes]
     return np.hstack([coordinates, np.log1p(_counts(images, len(classes)))]), columns
 
 

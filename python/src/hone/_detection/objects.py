@@ -21,7 +21,8 @@ T = TypeVar("T")
 Fields = dict[str, Any]  # an image's entry in torchvision's form
 
 MARGIN = 0.05  # the fraction of the image's size by which a true box may extend beyond the image
-PLURALS = {"class": "labels", "score": "scores", "area": "area", "iscrowd": "iscrowd", "ignore": "ignore"}
+# The keys of an object in boxes.json, and the corresponding keys of torchvision's form.
+TORCHVISION_KEYS = {"class": "labels", "score": "scores", "area": "area", "iscrowd": "iscrowd", "ignore": "ignore"}
 
 
 @dataclass
@@ -53,10 +54,10 @@ class Images:
 
         self.predicted = None if predicted is None else _entries("predicted", predicted, count)
         self.scenarios = [None] * count if scenarios is None else _entries("scenarios", scenarios, count)
+
         given = range(count) if examples is None else _entries("examples", examples, count)
         self.examples = [example if isinstance(example, Sample) else text(example) for example in given]
         names = [example.example if isinstance(example, Sample) else example for example in self.examples]
-
         for name, times in Counter(names).items():
             if not isinstance(name, str) or not name:
                 raise ValueError(f"examples has the entry {name!r}: pass names, whole numbers or hone.Sample objects")
@@ -64,7 +65,8 @@ class Images:
                 raise ValueError(f"examples has the name {name!r} {times} times: give each image its own name")
 
         measured = _floats("sizes", aligned("sizes", sizes, ["width", "height"]))
-        if measured.shape not in ((2,), (count, 2)) or not (np.isfinite(measured) & (measured > 0)).all():
+        are_positive = (np.isfinite(measured) & (measured > 0)).all()
+        if measured.shape not in ((2,), (count, 2)) or not are_positive:
             raise ValueError(f"sizes must be one positive (width, height), or one for each of the {count} images")
         self.sizes: Floats = np.broadcast_to(measured, (count, 2))
 
@@ -87,8 +89,13 @@ def class_names(classes: Any) -> tuple[list[str], dict[Any, int]]:
     if not names or len(set(names)) < len(names):
         raise ValueError(f"classes={names}: name each class once")
 
-    labels: Iterable[Any] = range(len(names)) if all(isinstance(value, str) for value in values) else values
-    labels = map(plain, classes) if isinstance(classes, Mapping) else labels
+    # A label is a key of the dict, a position in a list of names, or else the list's own value.
+    labels: Iterable[Any] = values
+    if isinstance(classes, Mapping):
+        labels = map(plain, classes)
+    elif all(isinstance(value, str) for value in values):
+        labels = range(len(names))
+
     return names, {key: number for keys in (names, labels) for number, key in enumerate(keys)}
 
 
@@ -96,43 +103,49 @@ def read_boxes(images: Images, numbers: dict[Any, int]) -> tuple[list[Objects] |
     """The detections and the true objects of each image."""
 
     def read(entry: Any, size: Floats, is_true: bool) -> Objects:
-        fields = _fields(entry, "boxes", "box")
+        fields = _as_fields(entry, "boxes", "box")
         boxes = _boxes(fields["boxes"])
-        if is_true and (bad := (boxes[:, 2:] == boxes[:, :2]).any(axis=1)).any():
-            raise ValueError(f"box {bad.argmax()} has no area: omit it")
+        if is_true:
+            _check_true_boxes(boxes, size)
+        return _build_objects(fields, boxes, np.empty((len(boxes), 0, 2)), numbers, is_true)
 
-        if is_true and (bad := ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(1)).any():
-            raise ValueError(
-                f"box {bad.argmax()} has the corners {boxes[bad.argmax()].tolist()}, outside the image of "
-                f'{size[0]:g} x {size[1]:g}: check that sizes is (width, height) and that a "box" is x, y, width, '
-                "height, or clip the box"
-            )
-
-        return _objects(fields, boxes, np.empty((len(boxes), 0, 2)), numbers, is_true)
-
-    detections, objects = _read(images, images.predicted, images.true, read)
+    detections, objects = _read_both(images, images.predicted, images.true, read)
     for name, side in (("true", objects), ("predicted", detections or [])):
         _check_pixels(name, [found.boxes for found in side if found], images.sizes)
     return detections, objects
+
+
+def _check_true_boxes(boxes: Floats, size: Floats) -> None:
+    empty = (boxes[:, 2:] == boxes[:, :2]).any(axis=1)
+    if empty.any():
+        raise ValueError(f"box {empty.argmax()} has no area: omit it")
+
+    outside = ((boxes[:, :2] < -MARGIN * size) | (boxes[:, 2:] > (1 + MARGIN) * size)).any(axis=1)
+    if outside.any():
+        raise ValueError(
+            f"box {outside.argmax()} has the corners {boxes[outside.argmax()].tolist()}, outside the image of "
+            f'{size[0]:g} x {size[1]:g}: check that sizes is (width, height) and that a "box" is x, y, width, '
+            "height, or clip the box"
+        )
 
 
 def read_keypoints(
     images: Images, numbers: dict[Any, int] | None, keypoints: Iterable[str] | None
 ) -> tuple[list[Objects] | None, list[Objects | None], list[str]]:
     """The detections and the true objects of each image, and the names of the keypoints."""
-    true = _each("true", images.true, lambda _, entry: None if entry is None else _fields(entry, "keypoints", "points"))
-    predicted = images.predicted and _each(
-        "predicted", images.predicted, lambda _, e: _fields(e, "keypoints", "points")
-    )
+
+    def to_fields(_: int, entry: Any) -> Fields:
+        return _as_fields(entry, "keypoints", "points")
+
+    true = _read_each("true", images.true, lambda i, entry: None if entry is None else to_fields(i, entry))
+    predicted = images.predicted and _read_each("predicted", images.predicted, to_fields)
 
     # Find the keypoints' names. Without ``classes``, each side may use only one class.
     entries = [fields for fields in (*true, *(predicted or ())) if fields]
     names = _keypoint_names(keypoints, [fields["keypoints"] for fields in entries])
     if numbers is None:
-        for side in (true, predicted or []):
-            labels = {label for fields in side if fields for label in _to_list(fields.get("labels", ()))} - {None}
-            if len(labels) > 1:
-                raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
+        _check_one_class(true)
+        _check_one_class(predicted or [])
 
     placeholders: list[int] = []  # their number in each image
 
@@ -161,7 +174,7 @@ def read_keypoints(
         if len(boxes) != len(xy):
             raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
 
-        found = _objects(fields, boxes, xy, numbers, is_true)
+        found = _build_objects(fields, boxes, xy, numbers, is_true)
         found.ignored |= unlabelled
 
         # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
@@ -171,16 +184,17 @@ def read_keypoints(
         elif "boxes" not in fields:
             found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
 
-        if is_true and (bad := (found.areas <= 0) & ~found.ignored).any():
-            raise ValueError(f"object {bad.argmax()} has no area: correct its area or box, or omit them")
+        empty = (found.areas <= 0) & ~found.ignored
+        if is_true and empty.any():
+            raise ValueError(f"object {empty.argmax()} has no area: correct its area or box, or omit them")
 
         if fields.get("single") and not is_true:
             found.single = True
             if not np.isin(third, (0, 1, 2)).all():  # these would be visibility flags
-                found.scores = _scores(third.ravel())
+                found.scores = _checked_scores(third.ravel())
         return found
 
-    detections, objects = _read(images, predicted, true, read)
+    detections, objects = _read_both(images, predicted, true, read)
     if any(placeholders):
         log.warning(
             "%d true keypoints are placeholders such as (0, 0) or (-1, -1), and count as unlabelled: pass NaN for "
@@ -191,18 +205,28 @@ def read_keypoints(
     for name, side in (("true", objects), ("predicted", detections or [])):
         _check_pixels(name, [found.points for found in side if found], images.sizes)
 
-    # Reject the input if most true keypoints lie outside their images.
-    relative = [(found.points / size).reshape(-1, 2) for found, size in zip(objects, images.sizes) if found]
+    _check_inside(objects, images.sizes)
+    return detections, objects, names
+
+
+def _check_one_class(entries: list[Any]) -> None:
+    labels = {label for fields in entries if fields for label in _to_list(fields.get("labels", ()))} - {None}
+    if len(labels) > 1:
+        raise ValueError(f"the objects have the classes {sorted(labels, key=str)}: name them in classes=")
+
+
+def _check_inside(objects: list[Objects | None], sizes: Floats) -> None:
+    """Rejects true keypoints if most of them lie outside their images."""
+    relative = [(found.points / size).reshape(-1, 2) for found, size in zip(objects, sizes) if found]
     known = np.concatenate([np.empty((0, 2)), *relative])
     known = known[~np.isnan(known[:, 0])]
 
-    if 2 * (outside := int((np.abs(known - 0.5) > 0.5 + MARGIN).any(axis=1).sum())) > len(known):
+    outside = int((np.abs(known - 0.5) > 0.5 + MARGIN).any(axis=1).sum())
+    if 2 * outside > len(known):
         raise ValueError(
             f"{outside} of the {len(known)} true keypoints are outside their images: check that sizes is (width, "
             "height) in the keypoints' unit, and pass NaN for unlabelled keypoints"
         )
-
-    return detections, objects, names
 
 
 def _find_placeholders(xy: Floats, fields: Fields, *, has_visibility: bool) -> Any:
@@ -218,15 +242,17 @@ def _find_placeholders(xy: Floats, fields: Fields, *, has_visibility: bool) -> A
 
 
 def _entries(name: str, value: Any, count: int | None = None) -> list[Any]:
+    """Converts an argument to a list with one entry per image."""
     if isinstance(value, (Mapping, str, bytes)) or not hasattr(value, "__iter__") or hasattr(value, "columns"):
         raise ValueError(f"{name} is a {type(value).__name__}: pass a list with one entry per image")
+
     entries = list(array(value) if hasattr(value, "detach") else value)
     if count is not None and len(entries) != count:
         raise ValueError(f"{name} has {len(entries)} entries, but true has {count}: pass one per image, in one order")
     return entries
 
 
-def _each(name: str, entries: list[Any], read: Callable[[int, Any], T]) -> list[T]:
+def _read_each(name: str, entries: list[Any], read: Callable[[int, Any], T]) -> list[T]:
     """Reads each image's entry, and names the entry in an error."""
     results = []
     for i, entry in enumerate(entries):
@@ -237,14 +263,15 @@ def _each(name: str, entries: list[Any], read: Callable[[int, Any], T]) -> list[
     return results
 
 
-def _read(
+def _read_both(
     images: Images, predicted: list[Any] | None, true: list[Any], read: Callable[[Any, Floats, bool], Any]
 ) -> tuple[list[Objects] | None, list[Objects | None]]:
-    objects = _each("true", true, lambda i, entry: None if entry is None else read(entry, images.sizes[i], True))
+    """Returns the detections and the true objects. ``read`` gets an entry, its image's size, and whether it is true."""
+    objects = _read_each("true", true, lambda i, entry: None if entry is None else read(entry, images.sizes[i], True))
     if predicted is None:
         return None, objects
 
-    detections: list[Objects] = _each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
+    detections: list[Objects] = _read_each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
     # Detections must have scores in all images or in none. ``scored`` has an example image of each case.
     scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
     if len(scored) > 1 and not detections[scored[False]].single:
@@ -252,7 +279,7 @@ def _read(
     return detections, objects
 
 
-def _fields(entry: Any, plural: str, singular: str) -> Fields:
+def _as_fields(entry: Any, plural: str, singular: str) -> Fields:
     """An image's entry in torchvision's form. ``plural`` and ``singular`` are the coordinates' keys in both forms."""
     if entry is None:
         raise ValueError("it is None: pass [] for an image without detections")
@@ -266,21 +293,7 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
 
     # The form of boxes.json and keypoints.json: a list with a dict per object.
     if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
-        if not all(singular in obj for obj in entry):
-            raise ValueError(f'an object has no "{singular}"')
-
-        fields: Fields = {plural: [obj[singular] for obj in entry]}
-        for key, name in PLURALS.items():
-            if any(key in obj for obj in entry):
-                fields[name] = [plain(obj.get(key, 0 if key in ("iscrowd", "ignore") else None)) for obj in entry]
-
-        if any("box" in obj for obj in entry):
-            boxes = _floats("the boxes", [obj.get("box") for obj in entry])
-            if boxes.shape != (len(entry), 4) or (boxes[:, 2:] < 0).any():
-                raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
-            fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
-
-        return fields
+        return _list_as_fields(entry, plural, singular)
 
     # A bare array of keypoints. With two dimensions, it is a single object.
     values = _floats(f"the {plural}", entry)
@@ -291,6 +304,27 @@ def _fields(entry: Any, plural: str, singular: str) -> Fields:
     return {plural: values}
 
 
+def _list_as_fields(entry: Any, plural: str, singular: str) -> Fields:
+    """Converts a list with a dict per object to a dict with a list per field."""
+    if not all(singular in obj for obj in entry):
+        raise ValueError(f'an object has no "{singular}"')
+
+    fields: Fields = {plural: [obj[singular] for obj in entry]}
+    for key, name in TORCHVISION_KEYS.items():
+        if any(key in obj for obj in entry):
+            default = 0 if key in ("iscrowd", "ignore") else None
+            fields[name] = [plain(obj.get(key, default)) for obj in entry]
+
+    # Convert x, y, width, height to corners.
+    if any("box" in obj for obj in entry):
+        boxes = _floats("the boxes", [obj.get("box") for obj in entry])
+        if boxes.shape != (len(entry), 4) or (boxes[:, 2:] < 0).any():
+            raise ValueError('a "box" must be x, y, width, height, with a positive width and height')
+        fields["boxes"] = np.hstack([boxes[:, :2], boxes[:, :2] + boxes[:, 2:]])
+
+    return fields
+
+
 def _floats(name: str, value: Any) -> Floats:
     try:
         return array(value).astype(np.float64)
@@ -299,7 +333,9 @@ def _floats(name: str, value: Any) -> Floats:
 
 
 def _to_list(values: Any) -> list[Any]:
-    return [plain(value) for value in (values if isinstance(values, (list, tuple)) else array(values).ravel().tolist())]
+    if not isinstance(values, (list, tuple)):
+        values = array(values).ravel().tolist()
+    return list(map(plain, values))
 
 
 def _column(fields: Fields, name: str, count: int) -> Floats:
@@ -309,7 +345,7 @@ def _column(fields: Fields, name: str, count: int) -> Floats:
     return values
 
 
-def _scores(scores: Floats) -> Floats:
+def _checked_scores(scores: Floats) -> Floats:
     if not ((scores >= 0) & (scores <= 1)).all():
         raise ValueError(f"its scores range from {scores.min():g} to {scores.max():g}: pass probabilities, from 0 to 1")
     return scores
@@ -321,10 +357,13 @@ def _boxes(value: Any) -> Floats:
         return np.empty((0, 4))
     if boxes.ndim != 2 or boxes.shape[1] != 4:
         raise ValueError(f'"boxes" has the shape {boxes.shape}: pass a row of x1, y1, x2, y2 for each box')
-    if (bad := ~np.isfinite(boxes).all(axis=1)).any():
+
+    bad = ~np.isfinite(boxes).all(axis=1)
+    if bad.any():
         raise ValueError(f"box {bad.argmax()} has NaN or infinity")
 
-    if (bad := (boxes[:, 2:] < boxes[:, :2]).any(axis=1)).any():
+    bad = (boxes[:, 2:] < boxes[:, :2]).any(axis=1)
+    if bad.any():
         raise ValueError(
             f'box {bad.argmax()}, {boxes[bad.argmax()].tolist()}, ends before it starts: "boxes" are x1, y1, x2, '
             "y2, not x, y, width, height"
@@ -333,7 +372,9 @@ def _boxes(value: Any) -> Floats:
     return boxes
 
 
-def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, int] | None, is_true: bool) -> Objects:
+def _build_objects(
+    fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, int] | None, is_true: bool
+) -> Objects:
     count = len(boxes)
     labels = np.zeros(count, np.intp)
 
@@ -353,12 +394,17 @@ def _objects(fields: Fields, boxes: Floats, points: Floats, numbers: dict[Any, i
 
         labels[:] = [numbers[label] for label in given]
 
-    scores = _scores(_column(fields, "scores", count)) if "scores" in fields and not is_true else None
-    crowd, ignore = (
-        _column(fields, name, count) != 0 if name in fields and is_true else np.zeros(count, bool)
-        for name in ("iscrowd", "ignore")
-    )
-    return Objects(labels, boxes, scores, crowd, crowd | ignore, points, (boxes[:, 2:] - boxes[:, :2]).prod(axis=1))
+    def flags(name: str) -> Any:
+        return _column(fields, name, count) != 0 if name in fields and is_true else np.zeros(count, bool)
+
+    scores = None
+    if "scores" in fields and not is_true:
+        scores = _checked_scores(_column(fields, "scores", count))
+
+    crowd = flags("iscrowd")
+    ignored = crowd | flags("ignore")
+    areas = (boxes[:, 2:] - boxes[:, :2]).prod(axis=1)
+    return Objects(labels, boxes, scores, crowd, ignored, points, areas)
 
 
 def _has_named_points(objects: Any) -> bool:
@@ -366,6 +412,7 @@ def _has_named_points(objects: Any) -> bool:
 
 
 def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str]:
+    """The keypoints' names: the given ones, or else those in the entries, or else their positions."""
     if given is not None:
         names = [] if isinstance(given, (str, int, set, frozenset)) else [str(name) for name in given]
         if not names or len(set(names)) < len(names):
@@ -379,7 +426,8 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
         return list(orders[0])
 
     for objects in entries:
-        if (points := _floats("the keypoints", objects)).size:
+        points = _floats("the keypoints", objects)
+        if points.size:
             return [f"keypoint {number}" for number in range(points.shape[min(1, points.ndim - 1)])]
     raise ValueError("no image has a keypoint, so their number is unknown: list their names in keypoints=")
 
@@ -390,6 +438,7 @@ def _points(objects: Any, names: list[str]) -> Floats:
         unknown = [name for obj in objects for name in obj if name not in names]
         if unknown:
             raise ValueError(f"the keypoint {unknown[0]!r} is not one of {names}: add it to keypoints=")
+
         absent = (np.nan, np.nan, 0)
         # A point without a third number gets the visibility 2, which means visible.
         objects = [[absent if obj.get(name) is None else (*obj[name], 2)[:3] for name in names] for obj in objects]

@@ -18,7 +18,7 @@ TARGETS = ("log(area)", "log(thickness)")
 
 
 def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: float, metrics: list[str]) -> MaskMatches:
-    """Reads one image at a time, so that encoded masks are never all decoded at once."""
+    """Compares the masks of each image in turn, so that encoded masks are never all decoded at once."""
     shape = (len(images.true), len(reader.names))
     targets = np.full((*shape, len(TARGETS)), np.nan)
     ious = np.full(shape, np.nan)
@@ -31,28 +31,30 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
         if isinstance(entry, list) and not entry:  # an image without objects, as Round.ask returns it: of any size
             truth = Mask({})
         elif entry is not None:
-            with _naming(f"true[{i}]"):
+            with _errors_name(f"true[{i}]"):
                 truth, ignored = reader.truth(entry)
             has_ignored |= bool(ignored.any())
             for number, pixels in truth.pixels.items():
-                targets[i, number] = _describe(pixels)
+                targets[i, number] = _class_targets(pixels)
 
         if images.predicted is None:
             continue
 
-        with _naming(f"predicted[{i}]"):
+        with _errors_name(f"predicted[{i}]"):
             prediction = reader.prediction(images.predicted[i], ignored, threshold)
         uncertainty[i] = prediction.uncertainty
         if truth is None or (ignored is not None and ignored.all()):
             continue
 
+        # A class that is only in the prediction is a false detection.
         ious[i] = [_iou(prediction, truth, number) for number in range(len(reader.names))]
         kinds = np.where(np.isnan(targets[i, :, 0]), "false", "true")
         objects = [f"{kind}:{name}:0" for kind, name in zip(kinds, reader.names)]
-        outcomes += [{**images.fields(i), **row} for row in _rows(objects, ious[i], min_iou, metrics)]
+        outcomes += [{**images.fields(i), **row} for row in _outcome_rows(objects, ious[i], min_iou, metrics)]
 
     if has_ignored and np.isnan(targets).all():
         log.warning("the true masks have ignored pixels but no object: if that value marks the objects, omit ignore=")
+
     return MaskMatches(
         outcomes=outcomes,
         targets=targets.reshape(len(targets), -1),
@@ -64,14 +66,15 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
 
 
 @contextmanager
-def _naming(entry: str) -> Iterator[None]:
+def _errors_name(entry: str) -> Iterator[None]:
+    """Prefixes a ValueError with the entry that caused it."""
     try:
         yield
     except ValueError as error:
         raise ValueError(f"{entry}: {error}") from None
 
 
-def _describe(pixels: Pixels) -> Floats:
+def _class_targets(pixels: Pixels) -> Floats:
     """The TARGETS of one class. Twice the area over the perimeter is the width of a line, and the radius of a disc."""
     area = np.count_nonzero(pixels)
     if not area:
@@ -94,7 +97,9 @@ def _dice(iou: Any) -> Any:
     return 2 * iou / (1 + iou)
 
 
-def _rows(objects: list[str], ious: Floats, min_iou: float, metrics: list[str]) -> list[dict[str, Any]]:
+def _outcome_rows(objects: list[str], ious: Floats, min_iou: float, metrics: list[str]) -> list[dict[str, Any]]:
+    """An outcome for each class that is in either mask. An image without any gets one correct outcome."""
+
     def result(iou: float) -> dict[str, Any]:
         values = {"iou": iou, "dice": _dice(iou)}
         return {"correct": iou >= min_iou, "loss": 1 - iou, **{name: values[name] for name in metrics}}

@@ -10,9 +10,12 @@ from typing import Any
 
 from .._outcomes.rows import plain
 
-SHOWN = 12  # rows of the printed table
-OUTSIDE = 0.05  # the share of real values outside the generated range from which a column is not covered
+MAX_PRINTED = 12  # rows of the printed table
+MIN_OUTSIDE = 0.05  # the share of real values outside the generated range from which a column is not covered
 ALPHA = 0.05  # the chance that any column of two equal distributions is reported
+
+ComparedRow = tuple[bool, dict[str, Any]]
+"""Whether a column or class is uncovered, and its entry in the table."""
 
 
 @dataclass(frozen=True)
@@ -33,19 +36,19 @@ class TargetComparison:
             return "none" if math.isnan(values[0]) else "{1:.3g} ({0:.3g} to {2:.3g})".format(*values)
 
         lines = [["", "generated", "real", "difference", "outside"]]
-        for row in self.table[:SHOWN]:
+        for row in self.table[:MAX_PRINTED]:
             difference = "" if math.isnan(row["difference"]) else f"{row['difference']:+.2f}"
             outside = f"{100 * row['outside']:.0f} %"
             lines.append([row["name"], format_range(row["generated"]), format_range(row["real"]), difference, outside])
 
         widths = [max(map(len, cells)) for cells in zip(*lines)]
         text = ["  ".join([line[0].ljust(widths[0]), *map(str.rjust, line[1:], widths[1:])]) for line in lines]
-        if len(self.table) > SHOWN:
-            text.append(f"and {len(self.table) - SHOWN} more")
+        if len(self.table) > MAX_PRINTED:
+            text.append(f"and {len(self.table) - MAX_PRINTED} more")
         if not self.uncovered:
             return "\n".join([*text, "These labels show no real values that the generator does not cover."])
 
-        names = ", ".join(self.uncovered[:SHOWN]) + (" and others" if len(self.uncovered) > SHOWN else "")
+        names = ", ".join(self.uncovered[:MAX_PRINTED]) + (" and others" if len(self.uncovered) > MAX_PRINTED else "")
         return "\n".join([*text, f"The generator does not cover: {names}. Widen its ranges, or add what it lacks."])
 
     __repr__ = __str__
@@ -72,6 +75,7 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     from .._scores.arrays import label_array
     from .._scores.columns import aligned, are_default, column_names, without_empty_columns
 
+    # Find the order and the names of the columns.
     order = column_names(targets) or column_names(real_targets)
     if names is None:
         names = [] if are_default(order) else order
@@ -88,33 +92,41 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
 
     sides = [label_array(targets), label_array(real_targets)]
     if all(side.ndim == 1 for side in sides):
-        labels = [[plain(label) for label in side.tolist()] for side in sides]
-        if not any(isinstance(label, float) and not label.is_integer() for side in labels for label in side):
+        labels = [list(map(plain, side.tolist())) for side in sides]
+        has_fractions = any(isinstance(label, float) and not label.is_integer() for side in labels for label in side)
+        if not has_fractions:
             return _sorted_comparison(_compare_classes(labels, given or None))
-    return _sorted_comparison(_compare_columns([side[:, None] if side.ndim == 1 else side for side in sides], given))
+
+    matrices = [side[:, None] if side.ndim == 1 else side for side in sides]
+    return _sorted_comparison(_compare_columns(matrices, given))
 
 
-# In the functions below, a row of the comparison is a pair: whether it is uncovered, and its entry in the table.
-def _sorted_comparison(rows: list[tuple[bool, dict[str, Any]]]) -> TargetComparison:
-    def order(row: tuple[bool, dict[str, Any]]) -> tuple[bool, float]:
-        difference = row[1]["difference"]
-        return not row[0], 0 if math.isnan(difference) else -abs(difference)
+def _sorted_comparison(rows: list[ComparedRow]) -> TargetComparison:
+    def order(row: ComparedRow) -> tuple[bool, float]:
+        uncovered, entry = row
+        difference = entry["difference"]
+        return not uncovered, 0 if math.isnan(difference) else -abs(difference)
 
     rows.sort(key=order)
     return TargetComparison([row for _, row in rows], [row["name"] for uncovered, row in rows if uncovered])
 
 
-def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[tuple[bool, dict[str, Any]]]:
+def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[ComparedRow]:
+    """Compares the shares of classes. ``sides`` has the generated labels, and then the real ones."""
+
     def name(label: Any) -> str:
-        if isinstance(label, str) or names is None:
-            return label if isinstance(label, str) else str(int(label))
+        if isinstance(label, str):
+            return label
+        if names is None:
+            return str(int(label))
         if label >= len(names):
             raise ValueError(f"the label {label} has no name: names has {len(names)} entries")
         return names[int(label)]
 
-    sides = [
-        [label for label in side if isinstance(label, str) or (label is not None and label >= 0)] for side in sides
-    ]
+    def is_labelled(label: Any) -> bool:
+        return isinstance(label, str) or (label is not None and label >= 0)
+
+    sides = [list(filter(is_labelled, side)) for side in sides]
     _check_labelled(map(len, sides))
     if names is None and len({isinstance(label, str) for side in sides for label in side}) > 1:
         raise ValueError("some labels are names and some are numbers: pass the numbers' names as names=")
@@ -122,15 +134,23 @@ def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[tu
     generated, real = (Counter(map(name, side)) for side in sides)
     rows = []
     for label in sorted({*generated, *real}):
-        p = generated[label] / generated.total()
-        q = real[label] / real.total()
-        row = {"name": label, "generated": p, "real": q, "difference": _standardised(p - q, p - p * p, q - q * q)}
-        rows.append((not p, {**row, "outside": 0.0 if p else q}))
+        generated_share = generated[label] / generated.total()
+        real_share = real[label] / real.total()
+        variances = (share - share * share for share in (generated_share, real_share))
+        row = {
+            "name": label,
+            "generated": generated_share,
+            "real": real_share,
+            "difference": _standardised(generated_share - real_share, *variances),
+            "outside": 0.0 if generated_share else real_share,
+        }
+        rows.append((not generated_share, row))
 
     return rows
 
 
-def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dict[str, Any]]]:
+def _compare_columns(sides: list[Any], names: list[str]) -> list[ComparedRow]:
+    """Compares numeric columns. ``sides`` has the generated matrix, and then the real one."""
     import numpy as np
 
     from .object_targets import drop_filled_sizes
@@ -154,27 +174,38 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[tuple[bool, dic
     for side in sides:
         drop_filled_sizes(side, names)
 
+    def quantiles(values: Any) -> tuple[float, ...]:
+        return tuple(np.quantile(values, (0, 0.5, 1)).tolist()) if len(values) else (math.nan,) * 3
+
     rows = []
     for index, name in enumerate(names):
         generated, real = (side[~np.isnan(side[:, index]), index] for side in sides)
-        ranges = [tuple(np.quantile(v, (0, 0.5, 1)).tolist()) if len(v) else (math.nan,) * 3 for v in (generated, real)]
-        low, _, high = ranges[0]
+        low, median, high = quantiles(generated)
         rounding = 1e-6 * max(abs(low), abs(high))  # one side may have been in single precision
         outside = len(real) - int(((real >= low - rounding) & (real <= high + rounding)).sum())
+
         difference = math.nan
         if len(generated) and len(real):
             gap = float(generated.mean() - real.mean())
             difference = _standardised(gap if abs(gap) > rounding else 0, generated.var(), real.var())
 
         share = outside / max(1, len(real))
+
         # Real values outside the range count if the generator makes no value or only one, or if they are too many for
         # chance. Dividing by the number of columns is the Bonferroni correction.
         uncovered = outside > 0 and (
             not len(generated)
             or low == high
-            or (share >= OUTSIDE and _p_value_outside(outside, len(real), len(generated)) < ALPHA / width)
+            or (share >= MIN_OUTSIDE and _p_value_outside(outside, len(real), len(generated)) < ALPHA / width)
         )
-        row = {"name": name, "generated": ranges[0], "real": ranges[1], "difference": difference, "outside": share}
+
+        row = {
+            "name": name,
+            "generated": (low, median, high),
+            "real": quantiles(real),
+            "difference": difference,
+            "outside": share,
+        }
         rows.append((uncovered, row))
 
     return rows
@@ -187,8 +218,11 @@ def _check_labelled(counts: Iterable[int]) -> None:
 
 
 def _standardised(difference: float, variance: float, other: float) -> float:
+    """A difference in pooled standard deviations."""
     deviation = math.sqrt((variance + other) / 2)
-    return difference / deviation if deviation else math.copysign(math.inf, difference) if difference else 0.0
+    if deviation:
+        return difference / deviation
+    return math.copysign(math.inf, difference) if difference else 0.0
 
 
 def _p_value_outside(outside: int, real: int, made: int) -> float:

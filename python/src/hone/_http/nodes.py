@@ -32,22 +32,28 @@ class Servers:
     def __init__(self, given: str, token: str = "") -> None:
         token = token.strip()
         self._bearer = f"Bearer {token}" if token else ""
-        issued = parse(token)
-        self._token = issued or Token((), ())
+        hone_token = parse(token)  # None for a proxy's token
+        self._token = hone_token or Token((), ())
         self._credentials: dict[str, str] = {}
 
-        for entry in filter(None, map(str.strip, given.split(",") if given.strip() else self._token.servers)):
-            server, user = _url(entry, hidden(given) if "@" in given else entry, "https" if issued else "http")
-            if issued and server not in issued.servers and not _is_private(server):
+        entries = given.split(",") if given.strip() else self._token.servers
+        default_scheme = "https" if hone_token else "http"
+        for entry in filter(None, map(str.strip, entries)):
+            # A password may contain a comma, so an error must not show any single entry of such a list.
+            shown = hidden(given) if "@" in given else entry
+            server, basic_auth = _split_credentials(entry, shown, default_scheme)
+            if hone_token and server not in hone_token.servers and not _is_private(server):
                 raise HoneError(
                     f"{server} would receive the token unencrypted "
                     "(write https://, or omit the server and HONE_SERVER to use the token's addresses)"
                 )
-            self._credentials.setdefault(server, user or self._bearer)
+            self._credentials.setdefault(server, basic_auth or self._bearer)
 
         if not self._credentials:
             self._credentials[DEFAULT_SERVER] = self._bearer
-        self._given = self._order = tuple(self._credentials)
+
+        self._given = tuple(self._credentials)
+        self._order = self._given
         self.leader = ""
         """The server that responded last."""
 
@@ -55,7 +61,9 @@ class Servers:
         return ",".join(self._given)
 
     def credentials(self, server: str) -> str:
-        """The ``Authorization`` header for a server. One that was not configured gets a token only under its pin.
+        """The ``Authorization`` header for a server.
+
+        A server that was not configured gets the token only over TLS, and only if the token pins a CA.
 
         >>> servers = Servers("http://ann:secret@n1,n2", token="t")
         >>> servers.turn()
@@ -67,7 +75,10 @@ class Servers:
         return self._credentials.get(server, self._bearer if pinned else "")
 
     def trust(self, server: str) -> Trust:
-        """What a server must prove. With a pin, only those that the user added may have a public certificate."""
+        """The certificates that a server may present.
+
+        If the token pins a CA, a public certificate is accepted only from a server that the user added.
+        """
         added = server in self._given and server not in self._token.servers
         return Trust(self._token.pins, public=added or not self._token.pins)
 
@@ -79,8 +90,8 @@ class Servers:
         """Records that a server is, or is reported to be, the leader, so that it is tried first."""
         order = self._order
         if server in order:
-            at = order.index(server)
-            self._order = order[at:] + order[:at]
+            index = order.index(server)
+            self._order = order[index:] + order[:index]
         else:
             discovered = [other for other in order if other not in self._given]
             evicted = discovered[-1] if len(discovered) == MAX_LEARNT else ""
@@ -95,6 +106,7 @@ class Servers:
             self._order = tuple(other for other in order if other != server)
         elif order[0] == server:
             self._order = order[1:] + order[:1]
+
         if self.leader == server:
             self.leader = ""
 
@@ -125,16 +137,20 @@ def redirected(server: str, target: str, location: str) -> str:
 def _is_private(server: str) -> bool:
     """Whether traffic to a server is safe from eavesdropping: it uses TLS or loopback."""
     url = urlsplit(server)
+    if url.scheme == "https" or url.hostname == "localhost":
+        return True
+
     try:
-        return (
-            url.scheme == "https" or url.hostname == "localhost" or ipaddress.ip_address(url.hostname or "").is_loopback
-        )
+        return ipaddress.ip_address(url.hostname or "").is_loopback
     except ValueError:
         return False
 
 
-def _url(given: str, shown: str, scheme: str) -> tuple[str, str]:
-    """Splits a server's URL into the URL without credentials and the Basic ``Authorization`` header for them."""
+def _split_credentials(given: str, shown: str, scheme: str) -> tuple[str, str]:
+    """Splits a server's URL into the URL without credentials and the Basic ``Authorization`` header for them.
+
+    ``shown`` is the URL as an error may quote it. ``scheme`` applies if the URL has none.
+    """
     server = given if "://" in given else f"{scheme}://{given}"
     try:
         url: SplitResult = urlsplit(server)
@@ -149,7 +165,11 @@ def _url(given: str, shown: str, scheme: str) -> tuple[str, str]:
             + (escape if shown != given else "")
         )
 
-    user, at, host = url.netloc.rpartition("@")
+    user, separator, host = url.netloc.rpartition("@")
+    address = url._replace(netloc=host).geturl().rstrip("/")
+    if not separator:
+        return address, ""
+
     name, _, password = user.partition(":")
-    basic = base64.b64encode(f"{unquote(name)}:{unquote(password)}".encode()).decode() if at else ""
-    return url._replace(netloc=host).geturl().rstrip("/"), f"Basic {basic}" if at else ""
+    encoded = base64.b64encode(f"{unquote(name)}:{unquote(password)}".encode()).decode()
+    return address, f"Basic {encoded}"

@@ -4,24 +4,18 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from typing import Any, Protocol
+from typing import Any
 
 from ..errors import HoneError, Unavailable, log, problem
+from .transport import Transport
 
 Progress = Callable[[dict[str, Any]], object]
 
 ROUTE = "/v1/operations"
-WAIT = "1s"  # the long-poll duration, and thus the interval of progress reports
+POLL_INTERVAL = "1s"  # the long-poll duration, and thus the interval of progress reports
 
 
-class Asker(Protocol):
-    """The client methods that operations need."""
-
-    def get(self, path: str, query: dict[str, str] | None = None) -> Any: ...
-    def post(self, path: str, body: Any) -> Any: ...
-
-
-def operate(client: Asker, what: Mapping[str, Any], progress: Progress | None) -> dict[str, Any] | Unavailable:
+def operate(client: Transport, what: Mapping[str, Any], progress: Progress | None) -> dict[str, Any] | Unavailable:
     """The result of an operation. Unavailable is returned, not raised, once the client's retry budget is spent."""
     try:
         status = _follow(client, what, progress)
@@ -40,14 +34,15 @@ def operate(client: Asker, what: Mapping[str, Any], progress: Progress | None) -
     return result
 
 
-def _follow(client: Asker, spec: Mapping[str, Any], progress: Progress | None) -> dict[str, Any]:
+def _follow(client: Transport, spec: Mapping[str, Any], progress: Progress | None) -> dict[str, Any]:
+    """Starts an operation, and polls until it ends. Starts it again if a new leader does not know it."""
     while True:
-        status: dict[str, Any] = client.post(f"{ROUTE}?wait={WAIT}", spec)
+        status: dict[str, Any] = client.post(f"{ROUTE}?wait={POLL_INTERVAL}", spec)
         try:
             while status["state"] == "running":
                 if progress:
                     progress(status)
-                status = client.get(f"{ROUTE}/{status['id']}", {"wait": WAIT})
+                status = client.get(f"{ROUTE}/{status['id']}", {"wait": POLL_INTERVAL})
             return status
         except HoneError as error:
             if error.status != 404:

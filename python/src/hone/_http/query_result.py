@@ -13,7 +13,7 @@ from typing import IO, Any
 from ..errors import HoneError
 
 # Reruns the query, and opens its result in the given media type.
-Ask = Callable[[str], "AbstractContextManager[IO[bytes]]"]
+Rerun = Callable[[str], "AbstractContextManager[IO[bytes]]"]
 
 ARROW = "application/vnd.apache.arrow.stream"
 NDJSON = "application/x-ndjson"
@@ -25,7 +25,7 @@ class Answer(list[dict[str, Any]]):
     >>> client.sql("select * from parts.outcomes").to_pandas()                  # doctest: +SKIP
     """
 
-    def __init__(self, rows: Iterable[dict[str, Any]], ask: Ask) -> None:
+    def __init__(self, rows: Iterable[dict[str, Any]], ask: Rerun) -> None:
         super().__init__(rows)
         self._rerun = ask
 
@@ -46,9 +46,11 @@ class Answer(list[dict[str, Any]]):
         """A ``pandas.DataFrame`` of all rows; levels are categories, in the order of the space."""
         pyarrow = _import_optional("pyarrow")
         table = self.arrow()
-        _import_optional("pandas")
+        _import_optional("pandas")  # only for its error message
+
+        # DuckDB's sums of integers are decimals without a fraction. Convert those that fit in 64 bits.
         for index, field in enumerate(table.schema):
-            if pyarrow.types.is_decimal(field.type) and field.type.scale == 0:  # such as the result of sum(1)
+            if pyarrow.types.is_decimal(field.type) and field.type.scale == 0:
                 try:
                     table = table.set_column(index, field.name, table.column(index).cast("int64"))
                 except pyarrow.ArrowInvalid:  # it has more than 64 bits
@@ -65,6 +67,7 @@ class Answer(list[dict[str, Any]]):
             except (http.client.HTTPException, OSError) as error:
                 raise HoneError(f"the response was truncated: {error}") from None
 
+        # As in to_pandas. A number that does not fit becomes null, and its column then stays as it is.
         for name, kind in table.schema.items():
             if isinstance(kind, polars.Decimal) and kind.scale == 0:
                 numbers = table[name].cast(polars.Int64, strict=False)

@@ -22,12 +22,13 @@ if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
 
 
-SILENCE = 0.6  # seconds of silence before other nodes are asked who leads; an election has usually ended by then
-LOOKS = 1.0  # seconds between such leader checks
-CONNECTING = 5.0  # connect timeout, in seconds
-STALLED = 30.0  # idle timeout in the middle of a request or a response, in seconds
-LARGE = 1 << 16  # bodies of more bytes are sent with Expect: 100-continue
-WANTED = 1.0  # seconds to wait for 100 Continue
+# Durations are in seconds.
+FIRST_LEADER_CHECK = 0.6  # silence before other nodes are asked who leads; an election has usually ended by then
+LEADER_CHECK_INTERVAL = 1.0
+CONNECT_TIMEOUT = 5.0
+IDLE_TIMEOUT = 30.0  # in the middle of a request or a response
+CONTINUE_TIMEOUT = 1.0  # for the interim response 100 Continue
+LARGE_BODY = 1 << 16  # bodies of more bytes are sent with Expect: 100-continue
 PUBLIC = Trust()
 
 Reached = tuple[http.client.HTTPConnection, http.client.HTTPResponse]
@@ -63,26 +64,27 @@ def send(
     """Sends a request to one server, once. Raises HoneError for a non-2xx response, and Unavailable for none.
 
     A server that is silent for ``timeout`` counts as down. While it is silent, other nodes are asked who leads, and the
-    wait ends as soon as another server does.
+    wait ends as soon as another server does. ``elsewhere`` does the asking: it returns the other leader, or "".
     """
     url = urlsplit(server)
-    connection = _connect(url, trust, min(timeout, CONNECTING))
+    connection = _connect(url, trust, min(timeout, CONNECT_TIMEOUT))
     headers = {"User-Agent": "hone-python", "Connection": "close", **request.headers}
     if credentials:
         headers["Authorization"] = credentials
 
     try:
         sock = connection.sock  # the connection drops this reference once it has the response
-        sock.settimeout(STALLED)
+        sock.settimeout(IDLE_TIMEOUT)
         response = _send_request(connection, url.path, request, headers)
         if response is None:
             _wait_for_response(connection, server, elsewhere, timeout)
             sock.settimeout(timeout)  # with TLS, a readable socket does not mean that the response has begun
             response = connection.getresponse()
-            sock.settimeout(STALLED)
+            sock.settimeout(IDLE_TIMEOUT)
 
         is_html = (response.getheader("Content-Type") or "").startswith("text/html")  # the API never returns HTML
-        if response.status // 100 == 2 and not is_html:
+        is_success = response.status // 100 == 2
+        if is_success and not is_html:
             return connection, response
         text = response.read(1 << 20)
     except Elsewhere:
@@ -98,7 +100,7 @@ def send(
         raise Elsewhere(f"it names {leader} as the leader", leader)
 
     failure = problem(response.status, response.getheader("Content-Type") or "", text, dict(response.getheaders()))
-    if response.status // 100 == 2:
+    if is_success:  # a web page, such as a proxy's login page
         raise HoneError(f"{server}: {failure.detail} (check the server's URL and any proxy in front of it)")
     raise failure
 
@@ -126,7 +128,7 @@ def _send_request(
 ) -> http.client.HTTPResponse | None:
     """Sends the request, a large body only after 100 Continue or a timeout. Returns any early response."""
     with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # a server that rejects a request stops reading it
-        if request.body is None or len(request.body) <= LARGE:
+        if request.body is None or len(request.body) <= LARGE_BODY:
             connection.request(request.method, path + request.target, request.body, headers)
             return None
 
@@ -143,33 +145,36 @@ def _send_request(
 def _wait_for_response(
     connection: http.client.HTTPConnection, server: str, find_leader: Callable[[str], str] | None, timeout: float
 ) -> None:
-    """Waits until a response is readable."""
+    """Waits until a response is readable. Raises Elsewhere if another server becomes the leader meanwhile."""
     end = time.monotonic() + timeout
-    wait = SILENCE if find_leader else timeout
+    wait = FIRST_LEADER_CHECK if find_leader else timeout
     with selectors.DefaultSelector() as selector:
         selector.register(connection.sock, selectors.EVENT_READ)
         while not selector.select(min(wait, end - time.monotonic())):
             if time.monotonic() >= end:
                 raise TimeoutError(f"no response within {timeout:g} s")
-            if find_leader and (leader := find_leader(server)):
+
+            leader = find_leader(server) if find_leader else ""
+            if leader:
                 raise Elsewhere(f"no response, and {leader} is now the leader", leader)
-            wait = LOOKS * jitter.uniform(0.5, 1.0)
+            wait = LEADER_CHECK_INTERVAL * jitter.uniform(0.5, 1.0)
 
 
 def _early_response(connection: http.client.HTTPConnection, method: str) -> http.client.HTTPResponse | None:
     """The server's early response to Expect: 100-continue; None if it accepts the body or does not respond in time."""
-    connection.sock.settimeout(WANTED)
+    connection.sock.settimeout(CONTINUE_TIMEOUT)
     try:
         first = connection.sock.recv(1)
     except TimeoutError:
         return None
     finally:
-        connection.sock.settimeout(STALLED)
+        connection.sock.settimeout(IDLE_TIMEOUT)
 
+    # Read without a buffer, so that no byte of the final response is consumed.
     rest = connection.sock.makefile("rb", 0)
     line = first + rest.readline()
     if line.split()[1:2] == [b"100"]:
-        while rest.readline().strip():
+        while rest.readline().strip():  # skip the interim response's headers
             pass
         return None
 
@@ -194,6 +199,7 @@ class _ReplayedResponse(io.RawIOBase):
     def readinto(self, buffer: WriteableBuffer) -> int | None:
         if not self._line:
             return self._rest.readinto(buffer)
+
         with memoryview(buffer) as view:
             size = min(len(view), len(self._line))
             view[:size] = self._line[:size]

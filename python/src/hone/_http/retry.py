@@ -10,11 +10,11 @@ from typing import TypeVar
 from ..errors import HoneError, Unavailable, log
 
 MAX_PAUSE = 5.0  # maximum backoff, in seconds
-MAX_ELECTION = 1.0  # maximum backoff while a node responds but knows no leader
+MAX_ELECTION_PAUSE = 1.0  # maximum backoff while a node responds but knows no leader
 # The longest attempt that counts against the retry budget: nodes without a leader hold a request for seconds. A longer
 # attempt was a long poll or an upload.
-MAX_HOLD = 15.0
-TELL_AFTER = 1.0  # seconds of retrying before a warning is logged
+MAX_COUNTED_ATTEMPT = 15.0
+WARN_AFTER = 1.0  # seconds of retrying before a warning is logged
 
 T = TypeVar("T")
 
@@ -34,21 +34,22 @@ def pauses(first: float = 0.1, most: float = MAX_PAUSE) -> Iterator[float]:
 def pause_after(error: HoneError, pause: float) -> float:
     """The delay after an error: capped if a server responded, as an election ends soon, but at least Retry-After."""
     retry_after = error.retry_after if isinstance(error, Unavailable) else 0.0
-    return max(min(pause, MAX_ELECTION) if error.status else pause, retry_after * jitter.uniform(1.0, 1.125))
+    if error.status:
+        pause = min(pause, MAX_ELECTION_PAUSE)
+    return max(pause, retry_after * jitter.uniform(1.0, 1.125))
 
 
 def patiently(attempt: Callable[[], T], patience: float) -> T:
     """Calls ``attempt``, and retries on Unavailable for up to ``patience`` seconds after the first failure."""
     spent = 0.0
-    first = True
     warned = False
-    for pause in pauses():
+    for retries, pause in enumerate(pauses()):
         started = time.monotonic()
         try:
             return attempt()
         except Unavailable as error:
             elapsed = time.monotonic() - started
-            if not first and elapsed <= MAX_HOLD:
+            if retries > 0 and elapsed <= MAX_COUNTED_ATTEMPT:
                 spent += elapsed
 
             wait = pause_after(error, pause)
@@ -56,11 +57,10 @@ def patiently(attempt: Callable[[], T], patience: float) -> T:
                 raise
 
             spent += wait
-            if spent > TELL_AFTER and not warned:
+            if spent > WARN_AFTER and not warned:
                 log.warning("%s; retrying for %.0f s", error, patience - spent + wait)
                 warned = True
 
-        first = False
         time.sleep(wait)
 
     raise AssertionError("the backoff sequence is infinite")

@@ -39,11 +39,12 @@ def parse(text: str) -> Token | None:
         raw = base64.urlsafe_b64decode(text.removeprefix(PREFIX) + "==")
         if zlib.crc32(raw[:-4]).to_bytes(4, "big") == raw[-4:]:
             # The layout is: flags and secret (33 bytes), the ID's length and the ID, the number of pins and 32 bytes
-            # for each, the comma-separated servers, and a CRC-32. ``count`` is the offset of the number of pins.
-            count = 34 + raw[33]  # after the flags, the secret and the ID
-            end = count + 1 + 32 * raw[count]
-            pins = tuple(raw[offset : offset + 32] for offset in range(count + 1, end, 32))
-            return Token(tuple(filter(None, raw[end:-4].decode().split(","))), pins)
+            # for each, the comma-separated servers, and a CRC-32.
+            pins_start = 35 + raw[33]
+            pins_end = pins_start + 32 * raw[pins_start - 1]
+            pins = tuple(raw[offset : offset + 32] for offset in range(pins_start, pins_end, 32))
+            servers = raw[pins_end:-4].decode().split(",")
+            return Token(tuple(filter(None, servers)), pins)
 
     raise HoneError("the token is truncated or mistyped (copy the whole line that hone token create printed)")
 
@@ -72,7 +73,8 @@ def from_login(servers: str) -> str:
     """The token that ``hone login`` saved, or "" if there is none or it is not for all of ``servers``."""
     folder = os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config")
     with contextlib.suppress(OSError, HoneError), open(f"{folder}/hone/token", encoding="latin-1") as file:
-        token = parse(text := file.read().strip())
+        text = file.read().strip()
+        token = parse(text)
         given = [server.rstrip("/") for server in servers.replace(",", " ").split()]
         if token and all(server in token.servers or f"https://{server}" in token.servers for server in given):
             return text
@@ -127,9 +129,14 @@ def _contexts(url: SplitResult, trust: Trust, timeout: float) -> Iterator[ssl.SS
     if trust.public:
         yield ssl.create_default_context()
 
-    if trust.pins and (cas := [der for der in _offered_cas(url, timeout) if _pin(der) in trust.pins]):
+    if not trust.pins:
+        return
+
+    # A token has only the hashes of its CAs, so the certificates are downloaded from the server.
+    pinned = [der for der in _offered_cas(url, timeout) if _pin(der) in trust.pins]
+    if pinned:
         context = _node_context()
-        context.load_verify_locations(cadata=b"".join(cas))
+        context.load_verify_locations(cadata=b"".join(pinned))
         yield context
 
 
@@ -185,7 +192,7 @@ def _element(der: bytes, offset: int, tag: int) -> tuple[int, int]:
 
     start = offset + 2
     length = der[offset + 1]
-    if length > 0x80:
+    if length > 0x80:  # the long form: the lower seven bits count the bytes of the length
         start += length - 0x80
         length = int.from_bytes(der[offset + 2 : start], "big")
     return start, start + length

@@ -18,13 +18,13 @@ from .retry import MAX_PAUSE, jitter, patiently
 from .tokens import Untrusted, from_environment, from_login
 
 PATIENCE = 30.0  # retry budget in seconds, for a server that has never responded
-LASTING = 300.0  # retry budget once a server has responded: it may be restarting
+RESTART_PATIENCE = 300.0  # retry budget once a server has responded: it may be restarting
 MAX_HOPS = 5  # redirects of one request
-LOOK_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
+OTHER_NODE_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
 SELF_TIMEOUT = 0.4  # seconds within which a server responds unless it is paused
 STATUS = "/v1/status"
 LONG_POLL = 60.0  # seconds; the server's longest long poll
-WHO_LEADS = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
+LEADER_PROBE = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
 
 
 class Transport:
@@ -35,11 +35,14 @@ class Transport:
 
     def __init__(self, server: str | None = None, *, patience: float | None = None, token: str | None = None) -> None:
         self._given = server or os.environ.get("HONE_SERVER", "")
-        self._token = (from_environment() or from_login(self._given)) if token is None else token
-        self._servers = Servers(self._given, self._token)
+        self._has_explicit_server = bool(server or token)  # a token lists its servers
+        if token is None:
+            token = from_environment() or from_login(self._given)
+
+        self._token = token
+        self._servers = Servers(self._given, token)
         self.server = str(self._servers)
         """The configured servers, without credentials."""
-        self._has_explicit_server = bool(server or token)  # a token lists its servers
         self._patience = patience
         self._has_responded = False
 
@@ -48,7 +51,7 @@ class Transport:
         """The current retry budget of a request, in seconds."""
         if self._patience is not None:
             return self._patience
-        return LASTING if self._has_responded else PATIENCE
+        return RESTART_PATIENCE if self._has_responded else PATIENCE
 
     @patience.setter
     def patience(self, seconds: float | None) -> None:
@@ -134,6 +137,8 @@ class Transport:
                 except Unavailable as error:
                     failures[server] = error
                     self._servers.failed(server)
+
+                    # Follow a redirect to the leader, or else go on to the next server.
                     server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
                     hops += 1
                 except HoneError:
@@ -144,18 +149,7 @@ class Transport:
                     self._has_responded = True
                     return reply
 
-        if all(isinstance(failure, Untrusted) for failure in failures.values()):  # a retry would not help
-            raise HoneError(next(iter(failures.values())).detail)
-
-        hint = "(hone serve starts one; HONE_SERVER names another)"
-        # The status is 0 if no server sent an HTTP response.
-        status = max(error.status for error in failures.values())
-        if len(failures) == 1:
-            ((only, failure),) = failures.items()
-            raise failure if status else Unavailable(f"no server answers at {only}: {failure.detail} {hint}")
-
-        details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
-        raise Unavailable(f"no server is available: {details}" + ("" if status else " " + hint), status=status)
+        raise _combined_error(failures)
 
     def _other_leader(self, server: str) -> str:
         """Asks another node who leads while ``server`` is silent. Returns the leader if it is another server, or ""."""
@@ -163,7 +157,7 @@ class Transport:
         if not others:
             return ""
 
-        leader = self._query_leader(jitter.choice(others), LOOK_TIMEOUT)
+        leader = self._query_leader(jitter.choice(others), OTHER_NODE_TIMEOUT)
         # The leader may be this server under another name; if it is merely busy, it responds quickly.
         if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
             return ""
@@ -174,7 +168,7 @@ class Transport:
         try:
             credentials = self._servers.credentials(server)
             trust = self._servers.trust(server)
-            hang_up(send(server, WHO_LEADS, credentials, timeout=timeout, trust=trust))
+            hang_up(send(server, LEADER_PROBE, credentials, timeout=timeout, trust=trust))
         except Elsewhere as redirect:
             return redirect.server
         except HoneError:
@@ -185,13 +179,29 @@ class Transport:
     def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:
         """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely."""
         while True:
-            remaining = LASTING if deadline is None else max(0.0, deadline - time.monotonic())
+            remaining = RESTART_PATIENCE if deadline is None else max(0.0, deadline - time.monotonic())
             try:
                 return self._json("GET", path, query, None, min(self.patience, remaining))
             except Unavailable:
                 expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
                 if self._patience is not None or not self._has_responded or expired:
                     raise
+
+
+def _combined_error(failures: dict[str, Unavailable]) -> HoneError:
+    """The error of a request that failed on every server. ``failures`` has each server's error."""
+    server, first = next(iter(failures.items()))
+    if all(isinstance(failure, Untrusted) for failure in failures.values()):
+        return HoneError(first.detail)  # not Unavailable: a retry would not help
+
+    # The status is 0 if no server sent an HTTP response.
+    status = max(error.status for error in failures.values())
+    hint = "" if status else " (hone serve starts one; HONE_SERVER names another)"
+    if len(failures) == 1:
+        return first if status else Unavailable(f"no server answers at {server}: {first.detail}{hint}")
+
+    details = "; ".join(f"{url}: {failure.detail}" for url, failure in failures.items())
+    return Unavailable(f"no server is available: {details}{hint}", status=status)
 
 
 def _request_target(path: str, query: dict[str, str] | None) -> str:

@@ -10,10 +10,11 @@ from math import isfinite
 from typing import Any
 
 from ..errors import HoneError
-from .rows import CONVERT, MEMBERS, plain, text, yes_or_no
+from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
 
-ON_DEMAND = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
-OWN = [name for name in MEMBERS if name not in ON_DEMAND]  # used if present
+# A column that is named like a field of an outcome is posted automatically, except for these fields.
+OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
+AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in OPT_IN_FIELDS]
 
 
 def lines(
@@ -30,12 +31,13 @@ def lines(
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
 
-    # Map the fields of an outcome to columns: the example, the metrics, and any column that is named like a field and
-    # is not a factor.
+    unclaimed = set(available) - set(factors)
+
+    # ``wanted`` maps the fields of an outcome to columns.
     wanted = {"example": example} if example is not None else {}
-    wanted.update(
-        (name, name) for name in (*OWN, *metrics) if name in metrics or (name in available and name not in factors)
-    )
+    for name in (*AUTOMATIC_FIELDS, *metrics):
+        if name in metrics or name in unclaimed:
+            wanted[name] = name
 
     # Columns with these names may hold anything, so they are posted only if they are asked for or needed.
     has_verdict = "correct" in wanted or len(metrics) > 0
@@ -43,7 +45,7 @@ def lines(
     for name, chosen in {"label": label, "prediction": prediction, "reward": None, "reward_spread": None}.items():
         if chosen is not None:
             wanted[name] = chosen
-        elif uses_answers and name in available and name not in factors:
+        elif uses_answers and name in unclaimed:
             wanted[name] = name
 
     for column in (*wanted.values(), *factors.values()):
@@ -55,28 +57,35 @@ def lines(
 
     # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
     labels = dict(zip(available, frame.columns))
-    columns = [_column(frame[labels[column]], CONVERT.get(name, plain)) for name, column in wanted.items()]
-    columns += [_column(frame[labels[column]], plain) for column in factors.values()]
-    own = ",".join(f"{_quoted(name)}:%s" for name in wanted)
-    inner = ",".join(f"{_quoted(factor)}:%s" for factor in factors)
-    rows = map(("{" + own + (',"scenario":{' + inner + "}" if factors else "") + "}").__mod__, zip(*columns))
+    columns = [_encode_column(frame[labels[column]], CONVERTERS.get(name, plain)) for name, column in wanted.items()]
+    columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
+
+    fields = ",".join(f"{_template_key(name)}:%s" for name in wanted)
+    if factors:
+        fields += ',"scenario":{' + ",".join(f"{_template_key(factor)}:%s" for factor in factors) + "}"
+    template = "{" + fields + "}"
+
+    rows = map(template.__mod__, zip(*columns))
     while chunk := list(islice(rows, size)):
         yield "\n".join(chunk).encode().split(b"\n")
 
 
-def _quoted(name: str) -> str:
+def _template_key(name: str) -> str:
     """A field name, quoted and escaped for a %-format template."""
     return json.dumps(name, ensure_ascii=False).replace("%", "%%")
 
 
-def _column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:
+def _encode_column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:
     """The values of a column in JSON."""
     values = column.to_list() if hasattr(column, "to_list") else list(column)
+
+    # Columns of plain numbers need no JSON encoder.
     kinds = set(map(type, values))
     if kinds <= {float, int, type(None)} and convert is plain:
         return ("null" if value is None or not isfinite(value) else repr(value) for value in values)
     if kinds <= {int} and convert is not yes_or_no:
-        return map(('"%d"' if convert is text else "%d").__mod__, values)
+        template = '"%d"' if convert is text else "%d"
+        return map(template.__mod__, values)
 
     cache: dict[tuple[type, Any], str] = {}  # most columns have few different values
 

@@ -20,9 +20,11 @@ def check_version(model: str) -> None:
     if VERSION.fullmatch(model):
         return
 
+    # Suggest the name without its invalid characters.
     line, _, version = model.rpartition("@")
     line, version = (re.sub(r"[^A-Za-z0-9_.-]+", "-", part) for part in (line, version))
     suggestion = f"{line.lstrip('0123456789_.-')[:63]}@{version}"
+
     problem = f"{model!r} is not a model version: write LINE@VERSION, as in detector@7"
     remedy = "a line is a letter, then up to 62 letters, digits, '_', '.' or '-'; a version may begin with any of them"
     if VERSION.fullmatch(suggestion):

@@ -11,7 +11,7 @@ import time
 from pathlib import Path
 from typing import IO
 
-SHOW = 3.0  # seconds allowed for processes that start together to create their runs
+JOIN_WINDOW = 3.0  # seconds allowed for processes that start together to create their runs
 
 
 class Siblings:
@@ -23,7 +23,7 @@ class Siblings:
 
     def __init__(self, file: IO[str]) -> None:
         self._file = file
-        self._since = time.monotonic()
+        self._joined_at = time.monotonic()
 
     @staticmethod
     def join(server: str, model: str) -> Siblings | None:
@@ -56,23 +56,23 @@ class Siblings:
         """The row counts of all runs if this one is the last to finish; an empty list while others are active."""
         import fcntl
 
-        time.sleep(max(0.0, self._since + SHOW - time.monotonic()))
+        time.sleep(max(0.0, self._joined_at + JOIN_WINDOW - time.monotonic()))
+
         folder = Path(self._file.name).parent
         with (folder / "one-at-a-time").open("w", encoding="utf-8") as lock_file:
             fcntl.flock(lock_file, fcntl.LOCK_EX)
             self._file.write(str(rows))
             self._file.close()  # releases the lock
-            runs = list(folder.glob("[0-9]*"))
-            counts = []
 
-            for run in runs:
+            counts = []
+            for run in list(folder.glob("[0-9]*")):
                 with run.open(encoding="utf-8") as file:
                     try:
                         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                    except OSError:
+                    except OSError:  # that run is still active
                         return []
                     counts.append(file.read())
 
             shutil.rmtree(folder, ignore_errors=True)
 
-        return [int(rows) for rows in counts if rows]  # a run that died or left has no count
+        return [int(count) for count in counts if count]  # a run that died or left has no count

@@ -100,10 +100,13 @@ def text(value: object) -> object:
     """Converts a name to text: strings unchanged, integers and paths formatted."""
     if isinstance(value, (os.PathLike, uuid.UUID)):
         return str(value)
+
     value = plain(value)
     if isinstance(value, float) and value.is_integer():  # pandas turns an id column with a missing value into floats
         value = int(value)
-    return str(value) if isinstance(value, int) and not isinstance(value, bool) else value
+
+    is_integer = isinstance(value, int) and not isinstance(value, bool)
+    return str(value) if is_integer else value
 
 
 def yes_or_no(value: object) -> object:
@@ -132,7 +135,7 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
                 line[str(name)] = value
             else:
                 line[str(name)] = convert.get(name, plain)(value)
-    except HoneError:  # of a factor
+    except HoneError:  # from a nested scenario; it already names the factor
         raise
     except Exception as error:  # whatever a value's own conversion raises
         raise HoneError(str(error), mistakes=[Mistake(str(name), str(error))]) from None
@@ -140,9 +143,9 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
     return line
 
 
-_BY_TYPE: dict[Any, Callable[[object], object]] = {Name: text, bool: yes_or_no, Scenario: _scenario}
+_CONVERTERS_BY_TYPE: dict[Any, Callable[[object], object]] = {Name: text, bool: yes_or_no, Scenario: _scenario}
 
-CONVERT = {name: _BY_TYPE[kind] for name, kind in MEMBERS.items() if kind in _BY_TYPE}
+CONVERTERS = {name: _CONVERTERS_BY_TYPE[kind] for name, kind in MEMBERS.items() if kind in _CONVERTERS_BY_TYPE}
 """Converters for particular fields; all others use :func:`plain`."""
 
 
@@ -150,14 +153,16 @@ def encode(row: object) -> bytes:
     """Encodes a row as an NDJSON line. An unsupported value raises a :class:`HoneError` that names the column."""
     if not isinstance(row, Mapping):
         to_dict = getattr(row, "to_dict", None)  # a row of pandas
-        if not callable(to_dict) or not isinstance(row := to_dict(), Mapping):
+        if callable(to_dict):
+            row = to_dict()
+        if not isinstance(row, Mapping):
             raise HoneError(f"a row is a dict, not a {type(row).__name__}")
 
     sample = row.get("sample")
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}
 
-    line = _convert_fields(row, CONVERT)
+    line = _convert_fields(row, CONVERTERS)
     try:
         return _to_json(line).encode()
     except ValueError as error:  # half a surrogate pair

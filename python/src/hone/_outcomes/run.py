@@ -35,7 +35,7 @@ __all__ = ["Run"]
 
 
 AT_EXIT = 10.0  # timeout for flushing a run that was never closed, in seconds
-OPEN = 16  # batches filled at once, one per task and evaluation set
+MAX_OPEN_BATCHES = 16  # batches filled at once, one per task and evaluation set
 FRAME = 10_000  # rows of a table that are posted together
 SCORES = 50_000  # scores that are posted together: the server looks their samples up in one scan
 
@@ -129,23 +129,33 @@ class Run(Posting):
         """How many sample scores were logged; they are no part of :attr:`rows`."""
         self.posted_scores = 0
         """How many sample scores the server has acknowledged."""
+
+        # What the rows describe.
         self._task = task or ""
         self._eval_set = eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
         self._scored_data: list[str] = []
-        self._spool = Spool()  # the lines of scores
-        self._recorded = self._failed = False
+
+        # Buffering.
         self._batch_size = batch
         self._queue_limit = queue
         self._block_timeout = block
         self._open_batches: dict[tuple[str, str], Batch] = {}  # by task and evaluation set, the oldest first
+        self._spool = Spool()  # the lines of scores
         self._thread: threading.Thread | None = None
-        self._sealed = self._warned_of_drop = self._warned_of_fork = False
+
+        self._recorded = False  # whether the training data has been recorded
+        self._failed = False  # whether the block ended in an exception
+        self._sealed = False
+        self._warned_of_drop = False
+        self._warned_of_fork = False
+
+        # The other processes of the evaluation.
         self._pid = os.getpid()
         self._explicit_ranks = (rank, ranks)
         self._in_group = False
-        alone = rank is None and ranks is None and self._ranks.of == 1
-        self._siblings = Siblings.join(self._client.server, model) if alone else None
+        has_no_rank = rank is None and ranks is None and self._ranks.of == 1
+        self._siblings = Siblings.join(self._client.server, model) if has_no_rank else None
         self._detect_process_group()
 
     def log(
@@ -162,16 +172,17 @@ class Run(Posting):
         ...           "correct": False, "loss": 1.2, "origin": "real", "uri": "s3://field/3/a17.png"}],
         ...         eval_set="field@3")                                         # doctest: +SKIP
         """
-        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        key = self._batch_key(task, eval_set)
         self._detect_process_group()
         if is_frame(rows):
             problem = HoneError("a table is logged by log_frame(table, example='...', scenario=['...'])")
             self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
 
-        for row in (rows,) if isinstance(rows, Mapping) or hasattr(rows, "to_dict") else rows:
+        is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")
+        for row in (rows,) if is_single else rows:
             if os.getpid() == self._pid:
-                self._add(row, *key)
+                self._add_row(row, key)
             else:
                 self._drop_after_fork()
 
@@ -203,14 +214,16 @@ class Run(Posting):
             self._drop_after_fork()
             return
 
-        key = (self._task if task is None else task, self._eval_set if eval_set is None else eval_set)
+        key = self._batch_key(task, eval_set)
         self._detect_process_group()
         try:
             for rows in lines(frame, example, scenario, metrics, FRAME, label=label, prediction=prediction):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
                         continue
-                    self._queue.append(Batch(list(range(self.rows, self.rows + len(rows))), rows, *key))
+
+                    positions = list(range(self.rows, self.rows + len(rows)))
+                    self._queue.append(Batch(positions, rows, *key))
                     self.rows += len(rows)
                     self._queued_rows += len(rows)
                     self._changed.notify_all()
@@ -254,7 +267,7 @@ class Run(Posting):
 
         with self._changed:
             first = self.scores
-            self.scores = self.scores + count + len(missing)
+            self.scores += count + len(missing)
             if missing:
                 problem = HoneError(f"score {first + missing[0] + 1} of the run is NaN, infinite or None")
                 self._record_rejection(len(missing), problem, scores=True)
@@ -279,6 +292,7 @@ class Run(Posting):
             if positions:
                 if not batches or len(batches[-1].places) + len(positions) > SCORES:
                     batches.append(Batch(array("Q"), [], "", "", scores=True))
+
                 text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
                 spool.expect(self.scores + count)
                 batches[-1].places.extend(positions)
@@ -302,12 +316,14 @@ class Run(Posting):
         with self._changed:
             while self._open_batches:
                 self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
-            if not self._wait(lambda: not self._queue, timeout, idle=not self._failed):
+
+            delivered = self._wait(lambda: not self._queue, timeout, extend=not self._failed)
+            if not delivered:
                 raise Unavailable(
                     f"{self._queued_rows} of {self.rows} rows"
                     + (f" and {self.scores - self.posted_scores} scores" if self.scores else "")
                     + f" of {self.model} were not delivered in {timeout:g} s"
-                    + (f": {self._last.detail}" if self._last else "")
+                    + (f": {self._last_error.detail}" if self._last_error else "")
                 )
 
     def close(self, timeout: float = 60.0) -> None:
@@ -360,6 +376,7 @@ class Run(Posting):
             raise
 
         self._record_training_data(patience)
+
         # Report this run's row count. Among siblings, which are processes without ranks, only the last to finish
         # reports: it sends every sibling's count, as if each were a rank. The others have no shares to send.
         shares = [self.rows if rows is None else rows]
@@ -370,10 +387,12 @@ class Run(Posting):
         for number, share in enumerate(shares):
             if len(shares) > 1:
                 ranks = Ranks(number, len(shares), str(os.getpid()))
+
             body: dict[str, Any] = {"rows": share}
+            started = None
             if rows is None and ranks.of > 1:
                 body.update(rank=ranks.number, ranks=ranks.of, job=ranks.job)
-            started = ranks.started if "ranks" in body else None
+                started = ranks.started
             response = self._post_seal(body, started, patience)
 
         self._sealed = True
@@ -382,9 +401,11 @@ class Run(Posting):
 
     def _record_training_data(self, patience: float) -> None:
         """Records what the model was trained on. A failure is logged, and does not prevent sealing."""
-        recorded = self._recorded
+        if self._recorded:
+            return
         self._recorded = True
-        data = [] if recorded else lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
+
+        data = lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
 
@@ -397,6 +418,7 @@ class Run(Posting):
         line, _, version = self.model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
         times = {"started_ms": int(started * 1000), "finished_ms": int(time.time() * 1000)} if started else {}
+
         try:
             response: dict[str, Any] = self._client.post(path, body | times, patience=patience)
         except HoneError as error:
@@ -469,7 +491,11 @@ class Run(Posting):
                 self._siblings.leave()
                 self._siblings = None
 
-    def _add(self, row: object, task: str, eval_set: str) -> None:
+    def _batch_key(self, task: str | None, eval_set: str | None) -> tuple[str, str]:
+        """A call's task and evaluation set, which default to those of the run."""
+        return self._task if task is None else task, self._eval_set if eval_set is None else eval_set
+
+    def _add_row(self, row: object, key: tuple[str, str]) -> None:
         try:
             line = encode(row)
         except Exception as error:  # includes errors from a value's own conversion
@@ -478,20 +504,21 @@ class Run(Posting):
 
         with self._changed:
             # While this thread waits for queue space, another may open a batch or close the run.
-            while not self._closed and (task, eval_set) not in self._open_batches and len(self._open_batches) >= OPEN:
+            while not self._closed and key not in self._open_batches and len(self._open_batches) >= MAX_OPEN_BATCHES:
                 self._enqueue_batch(next(iter(self._open_batches)))
             if not self._ensure_started(1):
                 return
 
-            batch = self._open_batches.get((task, eval_set))
+            batch = self._open_batches.get(key)
             if batch is None:
-                batch = self._open_batches[task, eval_set] = Batch([], [], task, eval_set)
+                batch = Batch([], [], *key)
+                self._open_batches[key] = batch
 
             batch.rows.append(line)
             batch.places.append(self.rows)
             self.rows += 1
             if len(batch.rows) >= self._batch_size:
-                self._enqueue_batch((task, eval_set))
+                self._enqueue_batch(key)
 
     def _ensure_started(self, rows: int) -> bool:
         """Starts the posting thread on the first rows. Drops the rows and returns False if the run is closed."""
@@ -513,6 +540,7 @@ class Run(Posting):
         with self._changed:
             first = self.rows + 1
             self.rows += rows
+
             location = f"row {first} of the run" if rows == 1 else f"rows {first} to {self.rows} of the run"
             mistakes = [replace(m, field=f"{location}, column {m.field}") for m in error.mistakes]
             mistakes = mistakes or [Mistake(location, error.detail)]
@@ -531,7 +559,8 @@ class Run(Posting):
 
         if self._closed or full():
             self.dropped += len(batch.rows)
-            self._warn_drop(self._last.detail if self._last else f"the server is slower than {self._queue_limit} rows")
+            error = self._last_error
+            self._warn_drop(error.detail if error else f"the server is slower than {self._queue_limit} rows")
             return
 
         self._queue.append(batch)
@@ -576,6 +605,7 @@ class Run(Posting):
             raise HoneError(f"{self.scores - self.posted_scores} of {self.scores} scores were not posted")
 
     def _stop(self) -> None:
+        """Ends the posting thread, whether or not rows remain."""
         with self._changed:
             self._closed = True
             self._spool = Spool()  # frees the file

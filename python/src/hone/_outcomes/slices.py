@@ -64,7 +64,7 @@ class Findings(Sequence[Finding]):
         return Findings(self._findings[at], self.notes) if isinstance(at, slice) else self._findings[at]
 
     def __repr__(self) -> str:
-        lines = [f"{i}. {finding.sentence}" for i, finding in enumerate(self, 1)] or [_NONE]
+        lines = [f"{i}. {finding.sentence}" for i, finding in enumerate(self, 1)] or [_NO_FINDINGS]
         return "\n".join([*lines, "", *self.notes])
 
     def _repr_html_(self) -> str:
@@ -74,10 +74,12 @@ class Findings(Sequence[Finding]):
             return f'<{tag} style="text-align:left">{escaped}</{tag}>'
 
         head = "".join(cell(title, "th") for title in ("slice", "rows", "rate", "finding", "SQL"))
-        rows = "".join(
-            f"<tr>{''.join(map(cell, (f.name, f'{f.n:,}', f'{f.rate:.3g}', f.sentence, f.sql)))}</tr>" for f in self
-        )
-        table = f"<table><tr>{head}</tr>{rows}</table>" if self else f"<p>{_NONE}</p>"
+        rows = ""
+        for finding in self:
+            cells = (finding.name, f"{finding.n:,}", f"{finding.rate:.3g}", finding.sentence, finding.sql)
+            rows += f"<tr>{''.join(map(cell, cells))}</tr>"
+
+        table = f"<table><tr>{head}</tr>{rows}</table>" if self else f"<p>{_NO_FINDINGS}</p>"
         notes = "".join(cell(note, "li") for note in self.notes)
         return f"{table}<details{'' if self else ' open'}><summary>Notes</summary><ul>{notes}</ul></details>"
 
@@ -95,15 +97,17 @@ class Findings(Sequence[Finding]):
             _, ax = pyplot.subplots(figsize=(8, 1.4 + 0.45 * len(self)), layout="constrained")
 
         positions = range(len(self))
-        paired = any(f.kind == "regression" for f in self)
         colours = ["C1" if f.kind in ("possible_leakage", "unknown_error") else "C0" for f in self]
         ax.barh(positions, [f.rate for f in self], height=0.6, color=colours)
+
         with_interval = [(i, f) for i, f in enumerate(self) if f.kind != "regression"]
         if with_interval:
             bounds = [f.lower for _, f in with_interval], [f.upper for _, f in with_interval]
             ax.hlines([i for i, _ in with_interval], *bounds, color="black", label="expected on new data (95 %)")
 
+        paired = any(f.kind == "regression" for f in self)
         ax.plot([f.elsewhere for f in self], positions, "D", color="C3", label="baseline" if paired else "elsewhere")
+
         suffix = {"possible_leakage": ", possible leakage", "unknown_error": ", share without an outcome"}
         labels = [f"{f.name}\n({f.n:,} rows{suffix.get(f.kind, '')})" for f in self]
         ax.set_yticks(positions, [label.replace("$", r"\$") for label in labels])
@@ -114,7 +118,7 @@ class Findings(Sequence[Finding]):
         return ax
 
 
-_NONE = "No slice was found among the columns that were searched; the notes name those that were not."
+_NO_FINDINGS = "No slice was found among the columns that were searched; the notes name those that were not."
 
 
 def slices(
@@ -150,7 +154,9 @@ def slices(
             flags["compare"] = compare if isinstance(compare, str) else _save_table(compare, Path(folder, "baseline"))
 
         for flag, names in (("example", example), ("factors", factors), ("ignore", ignore)):
-            flags[flag] = (names if isinstance(names, str) else ",".join(names)) or None
+            joined = names if isinstance(names, str) else ",".join(names)
+            flags[flag] = joined or None
+
         command = [_find_binary(), "slices", "--output=json"]
         command += [f"--{flag}={value}" for flag, value in flags.items() if value is not None]
         command += [f"--column={name}={kind}" for name, kind in (columns or {}).items()]
@@ -166,6 +172,7 @@ def slices(
 def _finding(document: dict[str, Any]) -> Finding:
     if "sql" not in document:
         raise HoneError("the hone binary is older than this package: install both from the same release")
+
     document["examples"] = [example["values"] for example in document["examples"]]
     if "baseline" in document:
         document["elsewhere"] = document["baseline"]["rate"]
@@ -182,7 +189,7 @@ def _find_binary() -> str:
 
 
 def _save_table(table: Any, path: Path) -> str:
-    """The path of a file that holds the table."""
+    """Writes the table to ``path`` as Parquet or JSON, unless it is a file already. Returns the file's path."""
     if isinstance(table, (str, os.PathLike)):
         return os.path.abspath(table)
 
@@ -191,6 +198,7 @@ def _save_table(table: Any, path: Path) -> str:
         return str(path)
 
     if hasattr(table, "reset_index"):  # pandas
+        # The index becomes a column, unless it only numbers the rows. Levels of column names are joined by dots.
         has_named_index = any(name is not None and name not in table.columns for name in table.index.names)
         table = table.reset_index(drop=not has_named_index and table.index.dtype.kind in "iu")
         table.columns = [".".join(filter(None, map(str, c))) if isinstance(c, tuple) else str(c) for c in table.columns]

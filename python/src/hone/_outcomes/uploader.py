@@ -20,7 +20,7 @@ from .._http.transport import Transport
 from .._utils.ranks import Ranks
 from ..errors import HoneError, Mistake, Unavailable, log
 
-WARNINGS = 3  # rejections that are logged
+LOGGED_REJECTIONS = 3  # rejections that are logged
 TOO_LARGE = 413  # from the server, or a proxy in front of it
 
 
@@ -66,19 +66,23 @@ class Posting:
         self._client = client
         self._ranks = ranks
         self._observer = observer
+
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
         self._queued_rows = 0  # rows in the queue
         self._replies = 0  # posts that the server has acknowledged or rejected
         self._body_counts: Counter[str] = Counter()  # the number of posted batches, by content digest
         self._process_id = uuid.uuid4().hex
-        self._closed = self._sealed_before = False
+        self._closed = False
+
+        self._sealed_before = False  # whether the server has said that the version is already sealed
         self._warned: set[str] = set()
         self._rejections = 0
         self._first_rejection: HoneError | None = None
-        self._last: HoneError | None = None  # the error of the last attempt to post, if it will be retried
+        self._last_error: HoneError | None = None  # the error of the last attempt to post, if it will be retried
 
     def _post_all(self) -> None:
+        """The posting thread's loop, which ends when the run is closed."""
         while True:
             with self._changed:
                 self._changed.wait_for(lambda: self._queue or self._closed)
@@ -90,7 +94,6 @@ class Posting:
             # is posted again without them. Both need the rows in memory, so a rejected part is first read from its
             # spool.
             pending = [batch]
-
             while pending:
                 part = pending.pop()
                 rejection = self._post(part)
@@ -107,8 +110,10 @@ class Posting:
                     elif rejection.status == TOO_LARGE and len(part.rows) > 1:
                         half = len(part.rows) // 2
                         pending += [part.cut(half, None), part.cut(0, half)]
-                    elif (remainder := self._drop_invalid_rows(part, rejection)).rows:
-                        pending.append(remainder)
+                    else:
+                        remainder = self._drop_invalid_rows(part, rejection)
+                        if remainder.rows:
+                            pending.append(remainder)
 
                     if not pending:
                         self._queue.popleft()
@@ -117,10 +122,14 @@ class Posting:
                     self._replies += 1
                     self._changed.notify_all()
 
-    def _wait(self, done: Callable[[], bool], timeout: float, *, idle: bool = True) -> bool:
-        """Waits for ``done``, with the lock held. If ``idle``, each response of the server restarts the timeout."""
+    def _wait(self, done: Callable[[], bool], timeout: float, *, extend: bool = True) -> bool:
+        """Waits for ``done``, with the lock held. If ``extend``, each response of the server restarts the timeout."""
+
+        def has_progress() -> bool:
+            return done() or (extend and seen != self._replies)
+
         seen = self._replies
-        while self._changed.wait_for(lambda: done() or (idle and seen != self._replies), timeout) and not done():  # noqa: B023
+        while self._changed.wait_for(has_progress, timeout) and not done():
             seen = self._replies
         return done()
 
@@ -135,21 +144,23 @@ class Posting:
         """Posts a batch, retrying until it is accepted or rejected, or the run is closed."""
         query = {"space": self.space, "model": self.model, "run": self.name, "task": batch.task}
         query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
-        path = "/v1/scores" if batch.scores else "/v1/outcomes"
         query = {name: value for name, value in query.items() if value}
+
+        row_kind = "scores" if batch.scores else "outcomes"
+        path = f"/v1/{row_kind}"
         body = batch.body()
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
 
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
-                    self._read_warnings(response, "scores" if batch.scores else "outcomes")
-                self._last = None
+                    self._read_warnings(response, row_kind)
+                self._last_error = None
                 return None
             except HoneError as error:
                 if not isinstance(error, Unavailable) and error.status < 500:
                     return error
-                self._last = error
+                self._last_error = error
                 wait = pause_after(error, pause)
             except Exception as error:  # a bug here must not kill the thread: close() would wait in vain
                 return HoneError(f"a batch was not posted: {type(error).__name__}: {error}")
@@ -183,6 +194,7 @@ class Posting:
         content = ""
         if self.name:
             content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
+
         self._body_counts[content] += 1
         prefix = f"rank-{self._ranks.number}-{content}" if self.name else self._process_id
         return f"{prefix}-{self._body_counts[content]}"
@@ -191,11 +203,11 @@ class Posting:
         self.refused += rows
         self._rejections += 1
         self._first_rejection = self._first_rejection or error
-        if self._rejections <= WARNINGS:
+        if self._rejections <= LOGGED_REJECTIONS:
             row_kind = "scores" if scores else "outcomes"
             log.warning("%d %s of %s were rejected: %s", rows, row_kind, self.model, error.detail)
 
-        if self._rejections == WARNINGS:
+        if self._rejections == LOGGED_REJECTIONS:
             log.warning("further rejected outcomes of %s are counted but not logged", self.model)
 
 
@@ -211,9 +223,10 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
         if word != "row" or not number.isdecimal() or not 1 <= int(number) <= len(batch.rows):
             return mistake
 
-        text = batch.rows[int(number) - 1].decode()
+        index = int(number) - 1
+        text = batch.rows[index].decode()
         shown = text if len(text) <= 200 else text[:200] + "..."
-        where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[int(number) - 1] + 1} of the run"
+        where = f"{'score' if batch.scores else 'row'} {batch.first + batch.places[index] + 1} of the run"
         return replace(mistake, field=f"{where}{comma}{column}", problem=f"{mistake.problem} in {shown}")
 
     mistakes = [renumber(mistake) for mistake in error.mistakes]

@@ -22,7 +22,7 @@ class Waiter:
         return self._run(value) if inspect.isawaitable(value) else value
 
     def each(self, values: Sequence[Any]) -> list[Any]:
-        """The results of all, awaited concurrently, with its exception in place of each that has failed."""
+        """Awaits all values concurrently, and returns their results. The result of a failed value is its exception."""
         if not any(isinstance(value, Future) or inspect.isawaitable(value) for value in values):
             return list(values)
 

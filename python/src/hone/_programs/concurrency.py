@@ -12,7 +12,7 @@ from threading import Thread
 from typing import Any
 
 from . import ratelimit
-from .notices import Say, report_waiting
+from .notices import Send, report_waiting
 from .ratelimit import Backoff, requested_delay
 from .requests import Questions
 from .tracebacks import Blamed, blaming, explained
@@ -44,7 +44,7 @@ class Concurrent:
     A rate-limited call is retried, and keeps its place meanwhile, so that the load on the service falls.
     """
 
-    def __init__(self, fn: Callable[[Any], Any], concurrency: int, say: Say) -> None:
+    def __init__(self, fn: Callable[[Any], Any], concurrency: int, say: Send) -> None:
         self._fn = fn
         self._concurrency = concurrency
         self._send = say
@@ -64,6 +64,7 @@ class Concurrent:
         loop.set_default_executor(ThreadPoolExecutor(self._concurrency + 8))
 
         def listen() -> None:
+            """Passes lines to the event loop. Runs in a thread, because reading blocks."""
             while (line := questions.line()) is not None:
                 loop.call_soon_threadsafe(lines.put_nowait, line)
             loop.call_soon_threadsafe(lines.put_nowait, None)
@@ -83,6 +84,7 @@ class Concurrent:
         reporter.cancel()
 
     async def _serve(self, request: Request) -> None:
+        """Handles all samples of a request, and then sends its final response."""
         self._apportion_time()
         request.unanswered = request.queued = len(request.samples)
         self._requests.add(request)
@@ -107,7 +109,8 @@ class Concurrent:
     async def _handle_sample(self, request: Request, sample: Any) -> None:
         async with self._slots:
             request.queued -= 1
-            request.backoffs.append(backoff := Backoff())
+            backoff = Backoff()
+            request.backoffs.append(backoff)
             try:
                 result = await self._call_with_retry(sample, backoff)
             finally:
@@ -134,8 +137,9 @@ class Concurrent:
         result = self._fn(sample) if is_async else await asyncio.to_thread(self._fn, sample)
         if isinstance(result, Future):
             result = asyncio.wrap_future(result)
+        if inspect.isawaitable(result):
+            result = await result
 
-        result = await result if inspect.isawaitable(result) else result
         if isinstance(result, Exception):
             raise result
         return result
@@ -144,8 +148,9 @@ class Concurrent:
         """Divides the time since the last call among the unanswered samples, so that requests' times add up."""
         now = time.monotonic()
         samples = sum(request.unanswered for request in self._requests)
-        for request in self._requests if samples else ():
-            request.worked += (now - self._accounted_until) * request.unanswered / samples
+        if samples:
+            for request in self._requests:
+                request.worked += (now - self._accounted_until) * request.unanswered / samples
         self._accounted_until = now
 
     async def _report_waiting(self) -> None:
@@ -153,6 +158,9 @@ class Concurrent:
         while True:
             await asyncio.sleep(ratelimit.REPORT_EVERY)
             reasons = {request: b.reason for request in self._requests for b in request.backoffs if b.lasts()}
-            for request in self._requests if reasons else ():
+            if not reasons:
+                continue
+
+            for request in self._requests:
                 if request in reasons or request.queued:
                     report_waiting(request.id, reasons.get(request) or next(iter(reasons.values())))

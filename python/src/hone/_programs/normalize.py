@@ -33,7 +33,8 @@ def each(returned: Any, indices: Sequence[int], outputs: Sequence[str]) -> list[
     >>> each({8: {"a": 1}, 7: {"a": 2}}, [7, 8], ["a"]) == each({"a": [2, 1]}, [7, 8], ["a"]) == [{"a": 2}, {"a": 1}]
     True
     """
-    if isinstance(returned, Mapping) and returned and all(isinstance(key, str) for key in returned):
+    is_by_output = isinstance(returned, Mapping) and returned and all(isinstance(key, str) for key in returned)
+    if is_by_output:
         columns = {name: rows(name, column, len(indices)) for name, column in checked(returned, outputs).items()}
         return [dict(zip(columns, sample)) for sample in zip(*columns.values())]
 

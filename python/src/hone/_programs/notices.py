@@ -11,12 +11,15 @@ from typing import Any
 
 from ..errors import HoneError
 
-Say = Callable[[dict[str, Any]], None]
+Send = Callable[[dict[str, Any]], None]
+"""Sends a message to Hone."""
+
+# The protocol's limits on usage.
 NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,62}\Z")
 MAX_NAMES = 64
 MAX_AMOUNT = 1 << 50
 
-_senders: list[Say] = []
+_senders: list[Send] = []
 
 
 def supported(extension: str) -> bool:
@@ -25,7 +28,7 @@ def supported(extension: str) -> bool:
 
 
 @contextmanager
-def sending(say: Say) -> Iterator[None]:
+def sending(say: Send) -> Iterator[None]:
     """Sends notices with ``say``."""
     _senders.append(say)
     try:
@@ -41,6 +44,7 @@ def report_usage(request: str, amounts: Mapping[str, object]) -> None:
         raise ValueError(f"usage has {len(validated)} names; at most {MAX_NAMES} are allowed")
     if not request or not validated or not supported("usage"):
         return
+
     if not _senders:
         raise HoneError("usage can be reported only in the process that called hone.serve, or a fork of it")
     _senders[-1]({"type": "usage", "id": request, "amounts": validated})
@@ -49,7 +53,8 @@ def report_usage(request: str, amounts: Mapping[str, object]) -> None:
 def report_waiting(request: str, reason: str) -> None:
     """Tells Hone that a request is rate limited, which restarts its timeout."""
     if request and _senders and supported("waiting"):
-        _senders[-1]({"type": "waiting", "id": request, "reason": reason[:500].encode(errors="replace").decode()})
+        reason = reason[:500].encode(errors="replace").decode()  # replaces unpaired surrogates
+        _senders[-1]({"type": "waiting", "id": request, "reason": reason})
 
 
 def _amount(name: str, amount: Any) -> int:

@@ -19,23 +19,23 @@ from threading import Condition, Thread
 from typing import Any
 
 from .._data.serialize import writer
-from .notices import Say, supported
+from .notices import Send, supported
 from .ratelimit import StillLimited
 from .tracebacks import Blamed, Misshapen, blaming, explained, explained_sample
 
 WRITERS = min(8, os.cpu_count() or 1)
 """How many threads write a generator's files."""
-AHEAD = 0.25
+PREFETCH_SECONDS = 0.25
 """The minimum amount of prefetched work, in seconds."""
-MOST_AHEAD = 512
+MAX_PREFETCHED = 512
 """The maximum number of prefetched samples, unless the batch size is larger."""
-SWITCH = 0.0005
+SWITCH_INTERVAL = 0.0005
 """The GIL switch interval in seconds: how long a writer thread may block the function while the GPU idles. Python's
 default is ten times as long.
 """
-INLINE = 4096
+MAX_INLINE = 4096
 """A member of up to this many bytes is sent in the response, without a file. 64 of them fit a line of 1 MiB."""
-HOPELESS = 8
+MAX_INITIAL_FAILURES = 8
 """The rest of a unit is skipped after this many failed samples without a success."""
 OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
 
@@ -52,23 +52,23 @@ class Unit:
     samples: int
     drafts: deque[Any]
     """The samples not yet started."""
-    left: int
+    unfinished: int
     """How many samples are unfinished."""
     worked: float = 0
     """The working time spent on it, in seconds."""
-    works: bool = False
+    has_success: bool = False
     """Whether any of its samples has succeeded."""
     failures: list[Exception] = field(default_factory=list)
     """The errors of its samples before the first success."""
     error: BaseException | None = None
     """Why it cannot be made."""
-    over: bool = False
+    answered: bool = False
     """Whether its final response has been sent."""
 
     def fail(self, error: BaseException) -> None:
         """Abandons the unit."""
         self.error = self.error or error
-        self.left = 0
+        self.unfinished = 0
         self.drafts.clear()
 
 
@@ -108,7 +108,7 @@ def write(
     files = {name: f"{index}.{name}" for name in contents}
     with blaming(f"sample {index}", fn):  # a full disk is not the sample's fault: it fails the unit
         for name, content in contents.items():
-            if len(content) <= INLINE and supported("inline"):
+            if len(content) <= MAX_INLINE and supported("inline"):
                 files[name] = "data:;base64," + b64encode(content).decode()
             else:
                 (directory / files[name]).write_bytes(content)
@@ -129,7 +129,7 @@ class Units:
         fn: Callable[[Any], Any],
         make: Callable[[list[Any]], list[Any]],
         batch: int,
-        say: Say,
+        say: Send,
         *,
         eager: bool,
         partial: bool = False,
@@ -144,13 +144,15 @@ class Units:
         self._requested = 0  # samples requested but not yet received
         self._latency = 0.0  # seconds per sample, measured on the last batch
         self._pipe_closed = False  # the response pipe has no reader
+
         self._writers = ThreadPoolExecutor(WRITERS)
         self._responses = SimpleQueue[_Response | None]()
-        self._unwritten = 0
-        self._written = Condition()  # samples made but not written; signals a decrease
+        self._unwritten = 0  # samples made but not written
+        self._written = Condition()  # signals a decrease of _unwritten
         self._responder = Thread(target=self._send_responses)
+
         self._saved_switch_interval = sys.getswitchinterval()
-        sys.setswitchinterval(SWITCH)
+        sys.setswitchinterval(SWITCH_INTERVAL)
         self._responder.start()
 
     def __bool__(self) -> bool:
@@ -167,12 +169,12 @@ class Units:
     def add(self, directory: str, drafts: list[Any]) -> None:
         """Queues a unit."""
         self._requested = max(0, self._requested - len(drafts))
-        self._units.append(Unit(Path(directory), len(drafts), deque(drafts), len(drafts)))
+        self._units.append(Unit(Path(directory), samples=len(drafts), drafts=deque(drafts), unfinished=len(drafts)))
         self._finish_units()
 
     def refuse(self, error: Exception) -> None:
         """Queues a failure response to an invalid request, keeping the response order."""
-        self._units.append(Unit(Path(), 0, deque(), 0, error=error))
+        self._units.append(Unit(Path(), samples=0, drafts=deque(), unfinished=0, error=error))
         self._finish_units()
 
     def go_on(self) -> None:
@@ -180,8 +182,8 @@ class Units:
         # Fill a batch with drafts from the oldest units.
         batch: list[tuple[Unit, Any]] = []
         for unit in self._units:
-            if unit.over:  # a file could not be written
-                unit.left = 0
+            if unit.answered:  # a file could not be written
+                unit.unfinished = 0
                 unit.drafts.clear()
             if unit.drafts and batch and unit.drafts[0].settings != batch[0][1].settings:
                 break  # a batch must not mix settings
@@ -206,7 +208,7 @@ class Units:
         for unit, entries in groupby(batch, lambda entry: entry[0]):
             count = len(list(entries))
             unit.worked += count * self._latency
-            unit.left = max(0, unit.left - count)
+            unit.unfinished = max(0, unit.unfinished - count)
             samples = results.get(unit)
             if samples:
                 with self._written:
@@ -215,11 +217,11 @@ class Units:
             self._finish_units()
 
     def _request_more(self) -> None:
-        # Keep enough samples queued or requested for AHEAD seconds of work, and at least one batch.
-        left = sum(len(unit.drafts) for unit in self._units)
-        wanted = max(self._batch, min(MOST_AHEAD, math.ceil(AHEAD / self._latency)) if self._latency else 1)
-        if left + self._requested < wanted:
-            more = wanted - left - self._requested
+        # Keep enough samples queued or requested for PREFETCH_SECONDS seconds of work, and at least one batch.
+        samples = min(MAX_PREFETCHED, math.ceil(PREFETCH_SECONDS / self._latency)) if self._latency else 1
+        queued = sum(len(unit.drafts) for unit in self._units)
+        more = max(self._batch, samples) - queued - self._requested
+        if more > 0:
             self._requested += more
             self._send({"type": "more", "samples": more})
 
@@ -243,25 +245,26 @@ class Units:
 
             members = members_of(self._fn, draft.index, sample)
             if isinstance(members, Exception):
-                if not unit.works:
+                if not unit.has_success:
                     unit.failures.append(members)
                 if not self._partial:
                     unit.fail(members)
                     continue
             else:
-                unit.works = True
+                unit.has_success = True
 
             results.setdefault(unit, []).append((draft.index, members))
 
-        # Give up on a unit whose first HOPELESS samples all failed, unless it has no others to skip.
+        # Give up on a unit whose first MAX_INITIAL_FAILURES samples all failed, unless it has no others to skip.
         for unit, _ in batch:
-            if not unit.works and HOPELESS <= len(unit.failures) < unit.samples:
+            if not unit.has_success and MAX_INITIAL_FAILURES <= len(unit.failures) < unit.samples:
                 unit.fail(unit.failures[-1])
 
     def _retry_in_parts(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples], error: Exception) -> None:
         """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
         # Do not retry per sample after running out of memory: every batch would silently degrade to single samples.
-        if self._partial and not isinstance(error, Misshapen) and not OUT_OF_MEMORY.search(str(error)):
+        is_fault_of_batch = isinstance(error, Misshapen) or OUT_OF_MEMORY.search(str(error))
+        if self._partial and not is_fault_of_batch:
             print(
                 f"{error}; trying each alone. Return a sample's exception in its place to avoid that", file=sys.stderr
             )
@@ -270,11 +273,13 @@ class Units:
             parts = [list(entries) for _, entries in groupby(batch, lambda entry: entry[0])]
 
         if len(parts) == 1:
-            batch[0][0].fail(error)
+            unit, _ = batch[0]
+            unit.fail(error)
             return
 
         for part in parts:
-            if not part[0][0].error:
+            unit, _ = part[0]
+            if not unit.error:
                 self._call(part, results)
 
     def _submit_writes(self, unit: Unit, samples: Samples) -> list[Future[dict[str, Any]]]:
@@ -284,7 +289,7 @@ class Units:
 
     def _finish_units(self) -> None:
         """Queues the final response of each finished unit."""
-        while self._units and not self._units[0].left:
+        while self._units and not self._units[0].unfinished:
             unit = self._units.popleft()
             done: dict[str, Any] = {"type": "done", "samples": unit.samples}
             if self._eager:
@@ -304,12 +309,12 @@ class Units:
                     self._written.notify()
 
     def _send_response(self, unit: Unit, response: dict[str, Any] | BaseException) -> None:
-        if unit.over:
+        if unit.answered:
             return
         if isinstance(response, BaseException):
             response = explained(response)
 
-        unit.over = response["type"] != "sample"
+        unit.answered = response["type"] != "sample"
         try:
             self._send(response)
         except BrokenPipeError:

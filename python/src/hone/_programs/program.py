@@ -24,7 +24,7 @@ from .asset import Asset, assets_of
 from .awaitables import Waiter
 from .concurrency import Concurrent, Request
 from .normalize import checked, each
-from .notices import Say
+from .notices import Send
 from .pipeline import Units, members_of, write
 from .ratelimit import Backoff, requested_delay
 from .requests import Questions
@@ -35,11 +35,10 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 # Hone starts the user's script as a child process. It writes one JSON request per line to standard input: "describe",
 # and then "unit" for a generator or "judge" for a gate. The program responds with one line per sample, followed by
 # "done" or "failed". The decorators wrap the user's function in a Generator or a Gate, and serve() runs its request
-# loop. Generators batch and write files through units.py; with concurrency, both kinds use concurrency.py instead.
+# loop. Generators batch and write files through pipeline.py; with concurrency, both kinds use concurrency.py instead.
 
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
-"""Sends a message to Hone."""
 
 
 @dataclass(frozen=True)
@@ -174,7 +173,7 @@ class _Program:
         """The response to ``describe``, adapted to the version of Hone that started the program."""
         return self.description
 
-    def _handle_requests(self, requests: Questions, send: Say) -> None:
+    def _handle_requests(self, requests: Questions, send: Send) -> None:
         """Handles requests in order, until the input ends."""
         raise NotImplementedError
 
@@ -185,8 +184,9 @@ class _Program:
     def _is_concurrent(self) -> bool:
         return self._concurrency > 0 and notices.supported("concurrency")
 
-    def _serve(self, requests: Questions, send: Say) -> None:
+    def _serve(self, requests: Questions, send: Send) -> None:
         def read(line: bytes) -> Request | None:
+            """Returns a line's work request. Responds to any other line at once."""
             request: dict[str, Any] = {}
             try:
                 request = _parse_request(line)
@@ -207,13 +207,17 @@ class _Program:
         finally:
             self._waiter.close()
 
-    def _describe(self, request: dict[str, Any], send: Say) -> None:
+    def _describe(self, request: dict[str, Any], send: Send) -> None:
         kind = request.get("type")
         if kind != "describe":
             raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
         if request.get("protocol") != PROTOCOL:
             raise HoneError(f"protocol {request.get('protocol')} was requested; this package supports {PROTOCOL}")
-        send({**self._description_response(), **({"concurrency": self._concurrency} if self._is_concurrent() else {})})
+
+        response = self._description_response()
+        if self._is_concurrent():
+            response = {**response, "concurrency": self._concurrency}
+        send(response)
 
 
 class Generator(_Program):
@@ -235,6 +239,8 @@ class Generator(_Program):
         super().__init__(fn, description, concurrency)
         self._batch = batch
         self._memory = memory
+
+        # A setting is a list of choices that begins with the default, or only a default.
         settings = settings or {}
         self._choices = {name: [] if isinstance(values, str) else list(values) for name, values in settings.items()}
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
@@ -248,7 +254,7 @@ class Generator(_Program):
     def __call__(self, draft: Any) -> Any:
         return self._fn(draft)
 
-    def _handle_requests(self, requests: Questions, send: Say) -> None:
+    def _handle_requests(self, requests: Questions, send: Send) -> None:
         partial = "HONE_SAMPLE_ERRORS" in os.environ
         units = Units(self._fn, self._generate, self._batch, send, eager=_pipelined(), partial=partial)
         try:
@@ -292,22 +298,23 @@ class Generator(_Program):
         """Like ``_attempt``, but retries the drafts that are rate limited."""
         samples: dict[int, Mapping[str, Any] | Blamed] = {}
         backoff = Backoff()
-        todo = list(range(len(drafts)))
+        remaining = list(range(len(drafts)))
         while True:
             try:
                 # A retry gets copies of the drafts, which have a fresh rng.
-                samples.update(zip(todo, self._attempt([replace(drafts[i]) if samples else drafts[i] for i in todo])))
+                batch = [replace(drafts[i]) for i in remaining] if samples else drafts
+                samples.update(zip(remaining, self._attempt(list(batch))))
             except Blamed as error:
                 # If the call failed for all drafts, and not for a rate limit, the caller isolates the cause. Otherwise
                 # the error counts for the drafts of this call.
-                if len(todo) == len(drafts) and requested_delay(error) is None:
+                if len(remaining) == len(drafts) and requested_delay(error) is None:
                     raise
-                samples.update(dict.fromkeys(todo, error))
+                samples.update(dict.fromkeys(remaining, error))
 
-            todo = [i for i in todo if requested_delay(samples[i]) is not None]
-            if not todo:
+            remaining = [i for i in remaining if requested_delay(samples[i]) is not None]
+            if not remaining:
                 return [samples[i] for i in range(len(drafts))]
-            backoff.sleep(cast("Blamed", samples[todo[0]]), (draft._request for draft in drafts))
+            backoff.sleep(cast("Blamed", samples[remaining[0]]), (draft._request for draft in drafts))
 
     def _attempt(self, drafts: list[Draft]) -> list[Mapping[str, Any] | Blamed]:
         """Calls the function on drafts, and returns a sample or an error for each."""
@@ -353,18 +360,22 @@ class Gate(_Program):
         self._batch = batch
 
     def _description_response(self) -> dict[str, Any]:
-        return {**self.description, "batch": self._batch} if self._batch and _pipelined() else self.description
+        if self._batch and _pipelined():
+            return {**self.description, "batch": self._batch}
+        return self.description
 
     def __call__(self, candidate: Any) -> Any:
-        return self._fn([self._defaulted(c) for c in candidate] if self._batch else self._defaulted(candidate))
+        if self._batch:
+            return self._fn(list(map(self._with_defaults, candidate)))
+        return self._fn(self._with_defaults(candidate))
 
-    def _defaulted(self, candidate: Candidate) -> Candidate:
+    def _with_defaults(self, candidate: Candidate) -> Candidate:
         """The candidate with the defaults of the parameters that it lacks."""
         if not self._defaults:
             return candidate
         return replace(candidate, parameters={**self._defaults, **candidate.parameters})
 
-    def _handle_requests(self, requests: Questions, send: Say) -> None:
+    def _handle_requests(self, requests: Questions, send: Send) -> None:
         while (line := requests.line()) is not None:
             try:
                 request = _parse_request(line)
@@ -386,9 +397,10 @@ class Gate(_Program):
     def _concurrent_request(self, request: dict[str, Any]) -> Request:
         return Request(request["id"], self._candidates(request), self._response)
 
-    def _judge_unit(self, unit: dict[str, Any], send: Say) -> None:
+    def _judge_unit(self, unit: dict[str, Any], send: Send) -> None:
         candidates = self._candidates(unit)
-        for batch in [candidates] if self._batch else [[candidate] for candidate in candidates]:
+        batches = [candidates] if self._batch else [[candidate] for candidate in candidates]
+        for batch in batches:
             for candidate, result in zip(batch, self._call_with_retry(batch)):
                 send(self._response(candidate, result))
         send({"type": "done", "samples": len(candidates)})
@@ -399,6 +411,7 @@ class Gate(_Program):
 
         with blaming(f"sample {candidate.index}", self._fn):
             verdict = self._verdict(result)
+
         response = {"type": "verdict", "index": candidate.index, "accepted": verdict.accepted}
         if verdict.reason:
             response["reason"] = verdict.reason
@@ -423,9 +436,11 @@ class Gate(_Program):
         with blaming(subject, self._fn):
             if not self._batch:
                 return [self._waiter.one(self(candidates[0]))]
+
             returned = self._waiter.one(self(candidates))
             if isinstance(returned, (str, bytes, Mapping, Set)) or not isinstance(returned, Iterable):
                 raise TypeError(f"the gate returned {kind(returned)}; return a list with an answer for each candidate")
+
             results = list(returned)
             if len(results) != len(candidates):
                 raise ValueError(f"{len(results)} answers for {len(candidates)} candidates; return one for each")
@@ -433,6 +448,7 @@ class Gate(_Program):
         return results
 
     def _verdict(self, result: object) -> Verdict:
+        """Converts what the function returned to a validated Verdict."""
         result = single(result)
         if isinstance(result, bool):
             result = Verdict(result)
@@ -551,8 +567,10 @@ def generator(
         description["deterministic"] = True
 
     for name, values in (settings or {}).items():
-        if not isinstance(values, (str, list, tuple)) or not all(isinstance(v, str) for v in values) or values == []:
+        is_text = isinstance(values, (str, list, tuple)) and all(isinstance(value, str) for value in values)
+        if not is_text or values == []:
             raise ValueError(f"settings[{name!r}] is {values!r}: give its default as a string, or a list of strings")
+
     return lambda fn: Generator(fn, description, batch, memory, settings, concurrency=concurrency)
 
 
@@ -716,13 +734,14 @@ def _standard_streams() -> Iterator[tuple[int, IO[bytes]]]:
     inherited_out = os.dup(1)
     stdin = sys.stdin
     stdout = sys.stdout
+
     devnull = os.open(os.devnull, os.O_RDONLY)
     os.dup2(devnull, 0)
     os.close(devnull)
     os.dup2(2, 1)
     stdout.flush()  # after the redirect, so that output buffered during import goes to stderr too
-    sys.stdin = open(os.devnull)
-    sys.stdout = sys.stderr  # noqa: SIM115
+    sys.stdin = open(os.devnull)  # noqa: SIM115
+    sys.stdout = sys.stderr
 
     with open(inherited_out, "wb") as responses:
         try:

@@ -14,7 +14,7 @@ from ..errors import _retry_after
 from .notices import report_waiting
 from .tracebacks import Blamed
 
-STATUSES = (429, 503, 529)
+RATE_LIMIT_STATUSES = (429, 503, 529)
 """Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""
 NO_CREDIT = re.compile(r"insufficient_quota|billing_hard_limit_reached|credit balance is too low")
 """How OpenAI and Anthropic say that waiting will not help. Other services use the status 402, Payment Required."""
@@ -62,9 +62,11 @@ def requested_delay(error: object) -> float | None:
         for source in (error, getattr(error, "response", None)):
             values = (getattr(source, name, None) for name in ("status_code", "status", "code"))
             statuses = {value for value in values if isinstance(value, int)}
-            if 402 in statuses or (statuses & {400, 403, 429} and NO_CREDIT.search(f"{error} {_body_of(error)}")):
+            if 402 in statuses:
                 return math.inf
-            if statuses.intersection(STATUSES):
+            if statuses & {400, 403, 429} and NO_CREDIT.search(f"{error} {_body_of(error)}"):
+                return math.inf
+            if statuses.intersection(RATE_LIMIT_STATUSES):
                 return _delay_of(error) or _delay_of(getattr(error, "response", None))
 
         error = error.__cause__
@@ -80,6 +82,7 @@ def _body_of(error: Any) -> object:
 
 
 def _delay_of(source: object) -> float:
+    """The seconds in the Retry-After header of an error or a response; 0 if it has none."""
     with suppress(AttributeError):
         header = str(source.headers.get("Retry-After") or "")  # type: ignore[attr-defined]
         with suppress(ValueError):
@@ -92,7 +95,7 @@ class Backoff:
     """The delays between the retries of one call."""
 
     def __init__(self) -> None:
-        self._since: float | None = None
+        self._limited_since: float | None = None
         self._max_delay = FIRST_DELAY
         self.reason = ""
         """The latest rate limit's message."""
@@ -103,9 +106,11 @@ class Backoff:
             raise StillLimited("API quota exhausted", error.reason) from error.__cause__  # the server knows these words
 
         now = time.monotonic()
-        self._since = now if self._since is None else self._since
+        if self._limited_since is None:
+            self._limited_since = now
         self.reason = error.reason
-        remaining = self._since + PATIENCE - now
+
+        remaining = self._limited_since + PATIENCE - now
         if remaining <= 0:
             raise StillLimited(f"rate limited for {PATIENCE / 60:g} minutes", error.reason) from error.__cause__
 
@@ -115,16 +120,18 @@ class Backoff:
 
     def lasts(self) -> bool:
         """Whether the rate limit has lasted long enough to be reported."""
-        return self._since is not None and time.monotonic() - self._since >= REPORT_AFTER
+        return self._limited_since is not None and time.monotonic() - self._limited_since >= REPORT_AFTER
 
     def sleep(self, error: Blamed, requests: Iterable[str]) -> None:
         """Blocks for the next delay, and keeps the requests from timing out."""
         until = time.monotonic() + self.delay(error)
         requests = set(requests)
         while (remaining := until - time.monotonic()) > 0:
-            for request in requests if self.lasts() else ():
-                report_waiting(request, self.reason)
+            if self.lasts():
+                for request in requests:
+                    report_waiting(request, self.reason)
             time.sleep(min(remaining, REPORT_EVERY))
 
 
+# Tracebacks then show the public name.
 RateLimited.__module__ = "hone"

@@ -10,7 +10,8 @@ from collections import deque
 class Questions:
     """The lines of a pipe, with a non-blocking check for the next one.
 
-    They end when the pipe closes, or when the response pipe loses its reader.
+    ``pipe`` and ``answers`` are the file descriptors of the requests and of the responses. The input ends when the
+    first closes, or when the second loses its reader.
     """
 
     def __init__(self, pipe: int, answers: int) -> None:
@@ -18,6 +19,7 @@ class Questions:
         self._lines = deque[bytes]()
         self._partial_line = b""
         self._eof = False
+
         self._poll = select.poll()
         self._poll.register(pipe, select.POLLIN)
         self._poll.register(answers, 0)  # reports only hang-ups and errors

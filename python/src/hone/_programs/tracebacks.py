@@ -39,7 +39,9 @@ def explained(error: BaseException) -> dict[str, Any]:
     cause = error.__cause__ if isinstance(error, Blamed) and error.__cause__ else error
     traceback.print_exception(type(cause), cause, cause.__traceback__, file=sys.stderr)
     sys.stderr.flush()
-    return {"type": "failed", "error": str(error) if isinstance(error, Blamed) else _summary(error)}
+
+    message = str(error) if isinstance(error, Blamed) else _summary(error)
+    return {"type": "failed", "error": message}
 
 
 def explained_sample(index: int, error: BaseException) -> dict[str, Any]:
@@ -52,8 +54,11 @@ def explained_sample(index: int, error: BaseException) -> dict[str, Any]:
 def _source_location(error: BaseException, fn: Callable[[Any], Any]) -> str:
     """The innermost traceback line in the function's own file."""
     code = getattr(inspect.unwrap(fn), "__code__", None)
-    frames = [f for f in traceback.extract_tb(error.__traceback__) if code and f.filename == code.co_filename]
-    return f" ({Path(frames[-1].filename).name}, line {frames[-1].lineno})" if frames else ""
+    frames = traceback.extract_tb(error.__traceback__)
+    for frame in reversed(frames):
+        if code and frame.filename == code.co_filename:
+            return f" ({Path(frame.filename).name}, line {frame.lineno})"
+    return ""
 
 
 def _summary(error: BaseException) -> str:

@@ -30,19 +30,19 @@ def array(value: Any) -> NDArray[Any]:
     if _is_sparse(value) and math.prod(value.shape) > DENSE_LIMIT:
         raise MemoryError(f"a sparse matrix of the shape {value.shape} is too large as labels: pass fewer columns")
 
-    if hasattr(value, "detach"):
+    if hasattr(value, "detach"):  # a tensor
         value = value.detach().cpu()
         value = value.to_dense() if hasattr(value, "to_dense") else value
         return np.asarray(value.float() if value.is_floating_point() else value)  # numpy has no bfloat16
 
-    if isinstance(value, (list, tuple)) and any(
-        hasattr(item, "detach") or isinstance(item, MaskedArray) for item in value
-    ):
+    is_list = isinstance(value, (list, tuple))
+    if is_list and any(hasattr(item, "detach") or isinstance(item, MaskedArray) for item in value):
         value = [array(item) for item in value]
 
     values = np.asarray(value.toarray() if hasattr(value, "toarray") else value)
     if isinstance(value, MaskedArray) and value.mask.any():
-        return np.where(value.mask, np.nan if values.dtype.kind in "biuf" else np.array(None), values)
+        is_numeric = values.dtype.kind in "biuf"
+        return np.where(value.mask, np.nan if is_numeric else np.array(None), values)
 
     if values.dtype == object:
         missing = np.vectorize(lambda item: type(item).__name__ in MISSING, [bool])(values)
@@ -59,7 +59,10 @@ class Matrix:
     """A matrix with one row per example, read in chunks: a memory map or a GPU tensor is never copied whole."""
 
     def __init__(self, name: str, value: Any, rows: int | None = None, *, pool: Pool | None = None) -> None:
-        """With ``pool``, an example may be a feature map, which it reduces, or tokens, which are averaged."""
+        """``name`` is the argument's name for errors, and ``rows`` the expected number of rows.
+
+        With ``pool``, an example may be a feature map, which ``pool`` reduces, or tokens, which are averaged.
+        """
         self.name = name
         self._pool = pool or np.mean
         if pool and isinstance(value, (list, tuple)) and value and hasattr(value[0], "shape"):
@@ -76,8 +79,7 @@ class Matrix:
         if rows is not None and shape[0] != rows:
             raise ValueError(f"{name} has {shape[0]} rows, but the embeddings have {rows}")
 
-        # A last axis that is much longer than the two before it, or longer than two equal ones, suggests channels last.
-        if len(shape) == 4 and shape[3] > max(shape[1:3]) and (shape[1] == shape[2] or shape[3] >= 2 * max(shape[1:3])):
+        if len(shape) == 4 and _seems_channels_last(*shape[1:]):
             log.warning(
                 "%s has the shape %s, and is read as (examples, channels, height, width): if the last axis has the "
                 "channels, move it to the second place",
@@ -124,7 +126,14 @@ class Matrix:
         return self._value[at]
 
 
+def _seems_channels_last(height: int, width: int, last: int) -> bool:
+    """Whether a feature map's last axis is much longer than the other two, or longer than two equal ones."""
+    side = max(height, width)
+    return last > side and (height == width or last >= 2 * side)
+
+
 def _indexable(value: Any) -> Any:
+    """Converts a matrix to a form from which rows can be selected, without making a sparse one dense."""
     if hasattr(value, "detach"):
         return value.to_sparse_coo().coalesce() if _is_sparse(value) else value
     return value.tocsr() if _is_sparse(value) else array(value)
@@ -150,9 +159,13 @@ def _pooled_example(name: str, example: NDArray[Any], pool: Pool) -> Floats:
 
 
 def _pooled(values: NDArray[Any], pool: Pool) -> Floats:
+    """A row per example: feature maps are reduced by ``pool``, and tokens are averaged."""
     floats: Floats = values.astype(np.float32, copy=False)
     positions = tuple(axis for axis in range(1, floats.ndim) if axis != _channel_axis(floats.shape))
-    return (pool if len(positions) > 1 else np.mean)(floats, positions) if positions else floats
+    if positions:
+        reduce = pool if len(positions) > 1 else np.mean
+        floats = reduce(floats, positions)
+    return floats
 
 
 def unit(rows: Floats) -> Floats:

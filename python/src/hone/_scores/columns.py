@@ -24,16 +24,17 @@ def are_default(names: list[Any]) -> bool:
 
 def aligned(argument: str, table: Any, names: list[Any]) -> Any:
     """A table with its columns in the order of ``names``. Without names on either side, it is unchanged."""
-    own = column_names(table)
-    if len(own) != len(names) or len(own) < 2 or own == names:
+    actual = column_names(table)
+    if len(actual) != len(names) or len(actual) < 2 or actual == names:
         return table
-    if len(set(own)) == len(own) and set(own) == set(names):
-        return array(table)[:, [own.index(name) for name in names]]
-    if are_default(own) or are_default(names):
+    if len(set(actual)) == len(actual) and set(actual) == set(names):
+        return array(table)[:, [actual.index(name) for name in names]]
+    if are_default(actual) or are_default(names):
         return table
 
-    problem = f"{argument} has the columns {own[:10]}, but {names[:10]} are expected"
-    if any(name != expected and name in names for name, expected in zip(own, names)):
+    # Pairing by position is safe only if no name occurs at different positions on the two sides.
+    problem = f"{argument} has the columns {actual[:10]}, but {names[:10]} are expected"
+    if any(name != expected and name in names for name, expected in zip(actual, names)):
         raise ValueError(f"{problem}: give both the same names")
 
     log.warning("%s: they are paired by position", problem)
@@ -47,5 +48,6 @@ def without_empty_columns(first: Any, second: Any) -> tuple[Any, Any, Any]:
     """
     if not all(hasattr(side, "tocsr") and side.shape[-1] == first.shape[-1] > WIDE for side in (first, second)):
         return first, second, None
+
     kept = np.union1d(first.nonzero()[1], second.nonzero()[1])
     return first.tocsr()[:, kept], second.tocsr()[:, kept], kept

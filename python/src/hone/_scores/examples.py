@@ -40,6 +40,8 @@ class Examples:
         matrix = Matrix(prefix + "embeddings", embeddings, pool=pool)
         self.rows = matrix.rows
         self.width = matrix.width
+
+        # Reduce the embeddings to at most WIDEST columns: very wide ones by hashing, and others by a dense projection.
         self._embeddings = Hashed(matrix) if self.width > WIDE else matrix
         self.projection: Floats | None = None
         if self._embeddings.width > WIDEST:
@@ -47,19 +49,18 @@ class Examples:
 
         self.probabilities: Matrix | None = None
         if probabilities is not None:
-            if _one_column(probabilities):
+            if _has_one_column(probabilities):
                 positive = array(probabilities).astype(np.float64)  # the probability of class 1 of two
                 probabilities = np.column_stack([1 - positive, positive])
             self.probabilities = Matrix(prefix + "probabilities", probabilities, self.rows)
 
-        self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)
+        self.labels: Indices = np.full(self.rows, -1, dtype=np.intp)  # class numbers; -1 is unlabelled
         self.class_names = column_names(probabilities)
 
     def chunks(self, rows: Indices, width: int = 0) -> Iterator[Indices]:
         """Splits rows so that their embeddings, probabilities and ``width`` more columns take bounded memory."""
-        size = max(
-            1, CHUNK // max(self._embeddings.width, width, self.probabilities.width if self.probabilities else 0)
-        )
+        classes = self.probabilities.width if self.probabilities else 0
+        size = max(1, CHUNK // max(self._embeddings.width, width, classes))
         return (rows[start : start + size] for start in range(0, len(rows), size))
 
     def embeddings(self, rows: Indices) -> Floats:
@@ -67,7 +68,7 @@ class Examples:
         return self._embeddings[rows] if self.projection is None else self._embeddings[rows] @ self.projection
 
     def directions(self, rows: Indices) -> Floats:
-        """Their embeddings with length 1."""
+        """The embeddings of some rows, scaled to length 1."""
         return unit(self.embeddings(rows))
 
     def centre(self) -> Floats:
@@ -76,9 +77,9 @@ class Examples:
         total = np.zeros(first.size)
         varies = self.rows == 1
         for rows in self.chunks(np.arange(self.rows)):
-            h = self._embeddings[rows]
-            total += h.sum(axis=0, dtype=np.float64)
-            varies = varies or bool((h != first).any())
+            chunk = self._embeddings[rows]
+            total += chunk.sum(axis=0, dtype=np.float64)
+            varies = varies or bool((chunk != first).any())
 
         if not varies:
             raise ValueError(
@@ -90,17 +91,17 @@ class Examples:
         return mean if self.projection is None else mean @ self.projection
 
     def predicted(self, rows: Indices) -> Floats:
-        """Their probabilities."""
+        """The probabilities of some rows. Raises if they are not those of a softmax."""
         assert self.probabilities is not None
-        p = self.probabilities[rows]
-        if p.min() < 0 or np.abs(p.sum(axis=1) - 1).max() > 0.05:
+        probabilities = self.probabilities[rows]
+        if probabilities.min() < 0 or np.abs(probabilities.sum(axis=1) - 1).max() > 0.05:
             raise ValueError(
                 f"the rows of {self.probabilities.name} do not sum to 1 or have negative values: apply softmax to "
                 "logits; for regression, detection and multi-label tasks, pass None instead, with targets= for "
                 "usefulness or uncertainty= for to_label"
             )
 
-        return p
+        return probabilities
 
     def warn_of_one_class(self, predicted: Indices) -> None:
         """Warns if the model gives many examples all the same class."""
@@ -115,14 +116,14 @@ class Examples:
 
     def residuals(self, rows: Indices) -> Floats:
         """onehot(label) - probabilities: the negative gradient of the cross entropy by the logits."""
-        r = -self.predicted(rows)
+        residuals = -self.predicted(rows)
         label_cells = (np.arange(len(rows)), self.labels[rows])
-        r[label_cells] = 0
-        r[label_cells] = -r.sum(axis=1)  # 1 - p would round to 0 for a confident model
-        return r
+        residuals[label_cells] = 0
+        residuals[label_cells] = -residuals.sum(axis=1)  # 1 - probability would round to 0 for a confident model
+        return residuals
 
 
-def _one_column(value: Any) -> bool:
+def _has_one_column(value: Any) -> bool:
     shape = value.shape if hasattr(value, "shape") else array(value[:1]).shape
     return tuple(shape[1:]) in ((), (1,))
 
@@ -148,7 +149,7 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
             "compute both with the same layer of the same model"
         )
 
-    widths = {p.width for p in (made.probabilities, real.probabilities) if p}
+    widths = {side.probabilities.width for side in (made, real) if side.probabilities}
     if len(widths) > 1:
         raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
 
@@ -163,6 +164,8 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
             raise ValueError("real_labels need labels of the training samples, too")
         if made.probabilities or real.probabilities:
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
+
+        # Without labels, all examples form one class.
         made.labels[:] = 0
         real.labels[:] = 0
         made.probabilities = None
@@ -185,7 +188,7 @@ def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any
         made.labels = classes("labels", labels, made.rows, known)
         if real_labels is not None:
             real.labels = classes("real_labels", real_labels, real.rows, known)
-        if len(known) == len(keys):
+        if len(known) == len(keys):  # every label was among the keys
             break
 
     if made.labels.min() < 0:

@@ -18,11 +18,17 @@ class Kernel:
     """A Gaussian kernel to some samples followed by some real examples, in columns standardised by the samples."""
 
     def __init__(self, made: Floats, real: Floats, *, same_unit: bool = True) -> None:
-        """Without ``same_unit``, a column with large numbers does not damp the others."""
-        # ``made`` is the synthetic samples. The floor keeps a nearly constant column from dominating the distances.
+        """``made`` has a row per synthetic sample, and ``real`` one per real example.
+
+        Without ``same_unit``, a column with large numbers does not damp the others.
+        """
         self._rows = np.concatenate([made, real])
         self._centre = made.mean(axis=0)
+
+        # A constant column gets a spread of exactly 0, whatever the rounding error of its standard deviation.
         spread = np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
+
+        # The floor keeps a nearly constant column from dominating the distances.
         floor = FLOOR * spread.mean() or 1
         if not same_unit:
             floor = np.where(np.ptp(self._rows, axis=0), np.minimum(floor, self._rows.std(axis=0)), 1)
@@ -43,7 +49,7 @@ class Kernel:
         return kernel
 
     def log(self, rows: Floats) -> Floats:
-        """Their logarithms."""
+        """The logarithms of the similarities, with a row for each given row."""
         exponents = self._distances(rows)
         exponents /= -self._scale
         return exponents
@@ -53,11 +59,12 @@ class Kernel:
         return self(self._rows)
 
     def _distances(self, rows: Floats) -> Floats:
-        x = (rows - self._centre) / self._std
-        squared: Floats = x @ self._points.T
+        """Squared distances to the kernel's points, as |a|² - 2 a·b + |b|², computed in place."""
+        standardised = (rows - self._centre) / self._std
+        squared: Floats = standardised @ self._points.T
         squared *= -2
         squared += self._norms
-        squared += np.square(x).sum(axis=1, keepdims=True)
+        squared += np.square(standardised).sum(axis=1, keepdims=True)
         return squared
 
 
@@ -81,11 +88,13 @@ def witness(
     # if the samples are much less similar to the real examples than to each other. Subtracting 1 removes a sample's
     # similarity to itself, here and below.
     probe = kernel(synthetic[:: 1 + count // 500])
-    disjoint = probe[:, count:].mean() < OVERLAP * (probe[:, :count].sum(axis=1).mean() - 1) / max(count - 1, 1)
+    sum_to_others = probe[:, :count].sum(axis=1).mean() - 1
+    disjoint = probe[:, count:].mean() < OVERLAP * sum_to_others / max(count - 1, 1)
+
     values = np.empty(len(rows))
     step = max(1, CHUNK // max(count + len(real), real.shape[1]))
-
-    for chunk in (slice(start, start + step) for start in range(0, len(rows), step)):
+    for start in range(0, len(rows), step):
+        chunk = slice(start, start + step)
         if disjoint:
             # Log-sum-exp, relative to the nearest real example so that it does not underflow.
             logs = kernel.log(read(rows[chunk]))[:, count:]
@@ -121,9 +130,12 @@ def neighbour_contrast(
         among_samples[rows] = _neighbour_distance(points, sample_points)
         to_real[rows] = _neighbour_distance(points, real_points)
 
-    of_real = _neighbour_distance(real_points, sample_points) - _neighbour_distance(real_points, real_points)
-    of_samples = np.sort((among_samples - to_real)[fitted])
-    separation = max(0.0, 2 * float(np.searchsorted(of_samples, of_real).mean()) / len(fitted) - 1)
+    # The AUC is the mean share of the samples whose contrast is below a real example's.
+    real_contrast = _neighbour_distance(real_points, sample_points) - _neighbour_distance(real_points, real_points)
+    sample_contrast = np.sort((among_samples - to_real)[fitted])
+    mean_rank = float(np.searchsorted(sample_contrast, real_contrast).mean())
+    separation = max(0.0, 2 * mean_rank / len(fitted) - 1)
+
     contrast = (1 - OUTLIER_PENALTY * separation) * among_samples - to_real
     return contrast.round(4), separation
 
@@ -133,6 +145,7 @@ def _whitened_directions(synthetic: Floats, real: Floats) -> Callable[[Floats], 
     both = np.concatenate([synthetic, real])
     _, deviations, axes = np.linalg.svd(both - both.mean(axis=0), full_matrices=False)
     variances = np.square(deviations / max(deviations[0], 1e-30))
+    # The share of each principal component that is removed grows with its variance, relative to the mean variance.
     removed = 1 - 1 / np.sqrt(1 + variances * both.shape[1] / max(1, variances.sum()))
     centre = synthetic.mean(axis=0)
 
@@ -147,6 +160,6 @@ def _neighbour_distance(points: Floats, others: Floats) -> Floats:
     """The mean cosine distance of each point to its nearest others. A point is not its own neighbour."""
     k = min(len(others) - 1, max(2, round(0.4 * len(others) ** 0.5)))
     nearest = np.sort(np.partition(1 - points @ others.T, k, axis=1)[:, : k + 1], axis=1)
-    is_member = nearest[:, 0] < 1e-5
+    is_member = nearest[:, 0] < 1e-5  # the nearest one is the point itself
     distances: Floats = np.where(is_member, nearest[:, 1:].mean(axis=1), nearest[:, :-1].mean(axis=1))
     return distances

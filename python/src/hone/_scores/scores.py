@@ -117,6 +117,7 @@ class ScoreCheck:
     """Real examples on which the model of the low-scoring half is better."""
 
     def __bool__(self) -> bool:
+        # A sign test: the difference must exceed two standard deviations.
         return self.wins - self.losses > 2 * math.sqrt(self.wins + self.losses)
 
     def __str__(self) -> str:
@@ -166,9 +167,10 @@ def check_scores(
     # Predict the ranks from the factors. Each factor adds the mean rank of its levels, and then the mean of what
     # remains for each pair of a level and a class.
     for factor in sorted({name for sample in levels for name in sample}):
-        level = np.unique([str(sample.get(factor)) for sample in levels], return_inverse=True)[1]
+        _, level = np.unique([str(sample.get(factor)) for sample in levels], return_inverse=True)
+        _, level_and_class = np.unique(level * len(class_numbers) + numbers, return_inverse=True)
         residuals = ranks.copy()
-        for cell in (level, np.unique(level * len(class_numbers) + numbers, return_inverse=True)[1]):
+        for cell in (level, level_and_class):
             effects = (np.bincount(cell, residuals) / (np.bincount(cell) + 10))[cell]  # ridge regression
             predicted += effects
             residuals -= effects
@@ -178,7 +180,8 @@ def check_scores(
     ordered = [rows[np.lexsort((ties[rows], predicted[rows]))] for rows in groups]
     low = np.sort(np.concatenate([rows[: len(rows) // 2] for rows in ordered]))
     high = np.sort(np.concatenate([rows[len(rows) - len(rows) // 2 :] for rows in ordered]))
-    better, worse = (array(evaluate(half)).astype(float).ravel() for half in (high, low))
-    if better.shape != worse.shape or len(better) < 2:
+
+    high_results, low_results = (array(evaluate(half)).astype(float).ravel() for half in (high, low))
+    if high_results.shape != low_results.shape or len(high_results) < 2:
         raise ValueError("evaluate must return one value for each real example, not an accuracy")
-    return ScoreCheck(int((better > worse).sum()), int((better < worse).sum()))
+    return ScoreCheck(wins=int((high_results > low_results).sum()), losses=int((high_results < low_results).sum()))

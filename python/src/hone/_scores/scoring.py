@@ -15,13 +15,13 @@ from .targets import Targets
 
 DAMPING = 0.1  # of the embeddings' second moments, relative to their mean eigenvalue
 RIDGE = 0.3  # of the kernel regression
-GAP = 2
-ENOUGH = 100  # no domain gap: below GAP standard deviations, with at least ENOUGH real examples
-POOLED = 3  # the weight of the comparison across classes, if it tells all real examples from samples
-BORROWED = 0.25  # the least number of real examples of a class, relative to an equal share of the unlabelled ones
+MIN_GAP = 2  # a domain gap of fewer standard deviations counts as none
+ENOUGH_REAL = 100  # with fewer real examples, the absence of a gap cannot be shown
+POOLED_WEIGHT = 3  # the weight of the comparison across classes, if it tells all real examples from samples
+BORROWED_SHARE = 0.25  # the least number of real examples of a class, relative to an equal share of the unlabelled ones
 
 
-# In this module, ``made`` and ``synth`` are the synthetic training samples. The domain gap is how much their
+# In this module, ``made`` is the synthetic training samples. The domain gap is how much their
 # distribution differs from that of the real examples, in standard deviations: see _gap.
 def score(
     made: Examples, real: Examples, labels: Any, real_labels: Any, subsample: int, *, targets: Targets | None = None
@@ -30,54 +30,62 @@ def score(
     names = number_classes(made, real, labels, real_labels)
     random = np.random.default_rng(0)
     labelled = np.flatnonzero(real.labels >= 0)
-    influence = (
-        _influence(made, real, labelled) if made.probabilities and real.probabilities and len(labelled) else None
-    )
+    influence = None
+    if made.probabilities and real.probabilities and len(labelled):
+        influence = _influence(made, real, labelled)
+    influence_weight = 2 * (len(labelled) / real.rows) ** 0.5  # lower if few real examples are labelled
 
-    # Influence counts for less if few real examples are labelled.
-    weight = 2 * (len(labelled) / real.rows) ** 0.5
     real_by_class = _real_by_class(made, real, len(names))
     pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
-    empty = np.zeros(made.rows, bool) if targets is None or targets.made_empty is None else targets.made_empty
+    empty: Any = np.zeros(made.rows, bool)
+    if targets and targets.made_empty is not None:
+        empty = targets.made_empty
+
     scores = np.full(made.rows, 0.5)
-    no_real = []
+    classes_without_real = []
     gaps = []
 
     # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
-    for name, rows, reals in zip(names, by_class(made.labels, len(names)), real_by_class):
-        if len(rows) and not len(reals):
-            no_real.append(str(name))
-        elif len(rows):
-            fitted = np.sort(random.permutation(len(rows))[:subsample])
-            examples = real.embeddings(np.sort(random.permutation(reals)[:subsample]))
-            ranks = percentiles(witness(made.embeddings, rows, fitted, examples))
-            if targets:  # likeness would favour crowded images, and miss the size of objects
-                matched, target_gap = _match_targets(targets, rows, reals, subsample, random)
-                ranks += matched
-                gap = max(target_gap, _kernel_gap(made.embeddings(rows[fitted]), examples))
-            else:
-                likeness, gap = _likeness(made, rows, fitted, unit(examples))
-                ranks += percentiles(likeness) + pooled[rows]
+    for name, rows, real_rows in zip(names, by_class(made.labels, len(names)), real_by_class):
+        if not len(rows):
+            continue
+        if not len(real_rows):
+            classes_without_real.append(str(name))
+            continue
 
-            gaps += [gap] if len(reals) > 1 else []
-            if influence is not None:
-                ranks += weight * percentiles(influence[rows])
+        fitted = np.sort(random.permutation(len(rows))[:subsample])
+        examples = real.embeddings(np.sort(random.permutation(real_rows)[:subsample]))
+        ranks = percentiles(witness(made.embeddings, rows, fitted, examples))
 
-            # Most real images may be empty, and empty samples must not outrank those with objects.
-            for part in (empty[rows], ~empty[rows]):
-                scores[rows[part]] = percentiles(ranks[part])
+        if targets:  # likeness would favour crowded images, and miss the size of objects
+            matched, target_gap = _match_targets(targets, rows, real_rows, subsample, random)
+            ranks += matched
+            gap = max(target_gap, _kernel_gap(made.embeddings(rows[fitted]), examples))
+        else:
+            likeness, gap = _likeness(made, rows, fitted, unit(examples))
+            ranks += percentiles(likeness) + pooled[rows]
+
+        if len(real_rows) > 1:
+            gaps.append(gap)
+        if influence is not None:
+            ranks += influence_weight * percentiles(influence[rows])
+
+        # Most real images may be empty, and empty samples must not outrank those with objects.
+        for part in (empty[rows], ~empty[rows]):
+            scores[rows[part]] = percentiles(ranks[part])
 
     # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
-    if real.rows >= ENOUGH and gaps and sum(gaps) < GAP * len(gaps) ** 0.5 and max(gaps) < 3 * GAP:
+    has_no_gap = gaps and sum(gaps) < MIN_GAP * len(gaps) ** 0.5 and max(gaps) < 3 * MIN_GAP
+    if has_no_gap and real.rows >= ENOUGH_REAL:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
         return np.full(made.rows, 0.5)
 
-    if no_real:
+    if classes_without_real:
         log.warning(
             "%d of %d classes have no real example, so all their samples score 0.5: %s",
-            len(no_real),
+            len(classes_without_real),
             len(names),
-            ", ".join(no_real[:10]) + (" ..." if len(no_real) > 10 else ""),
+            ", ".join(classes_without_real[:10]) + (" ..." if len(classes_without_real) > 10 else ""),
         )
 
     return scores
@@ -93,6 +101,7 @@ def _real_by_class(made: Examples, real: Examples, count: int) -> list[Indices]:
     if not len(unlabelled):
         return by_class(real.labels, count)
 
+    # Guess each unlabelled example's class. The classes' mean affinities come from a random subset, the candidates.
     candidates = np.sort(np.random.default_rng(0).permutation(unlabelled)[: max(1, CHUNK // count)])
     affinity = class_affinity(made, real, count)
     affinities = np.concatenate([affinity(rows) for rows in real.chunks(candidates, count)])
@@ -101,26 +110,30 @@ def _real_by_class(made: Examples, real: Examples, count: int) -> list[Indices]:
         real.labels[rows] = (affinity(rows) / usual).argmax(axis=1)
 
     members = by_class(real.labels, count)
-    wanted = min(ENOUGH // 10, math.ceil(BORROWED * len(unlabelled) / count))
+    wanted = min(ENOUGH_REAL // 10, math.ceil(BORROWED_SHARE * len(unlabelled) / count))
     for label, own in enumerate(members):
         if len(own) < wanted:
-            members[label] = np.union1d(own, candidates[np.argsort(-affinities[:, label], kind="stable")[:wanted]])
+            likeliest = np.argsort(-affinities[:, label], kind="stable")[:wanted]
+            members[label] = np.union1d(own, candidates[likeliest])
     return members
 
 
 def _pooled_ranks(made: Examples, real: Examples, subsample: int) -> Floats:
-    """Weighted ranks from a comparison with all real examples. It counts where the gap makes guessed classes wrong."""
-    if min(made.rows, real.rows) < ENOUGH // 5:
+    """Weighted ranks from a comparison with all real examples, regardless of their classes.
+
+    The weight is high only if the domain gap is so large that the guessed classes are likely to be wrong.
+    """
+    if min(made.rows, real.rows) < ENOUGH_REAL // 5:
         return np.zeros(made.rows)
 
     random = np.random.default_rng(0)
     fitted = np.sort(random.permutation(made.rows)[:subsample])
     examples = real.embeddings(np.sort(random.permutation(real.rows)[:subsample]))
     contrast, separation = neighbour_contrast(made.embeddings, made.rows, fitted, examples)
-    return POOLED * separation**8 * percentiles(contrast)  # negligible below a separation of about 0.7
+    return POOLED_WEIGHT * separation**8 * percentiles(contrast)  # negligible below a separation of about 0.7
 
 
-def _influence(synth: Examples, real: Examples, labelled: Indices) -> Floats:
+def _influence(made: Examples, real: Examples, labelled: Indices) -> Floats:
     """How much a step on each sample lowers the real loss, through the last layer: h' (C + damping)^-1 G r / |r|.
 
     C has the second moments of the samples' embeddings and G is the gradient of the real loss. Only the direction of
@@ -128,55 +141,62 @@ def _influence(synth: Examples, real: Examples, labelled: Indices) -> Floats:
     """
 
     def with_bias(examples: Examples, rows: Indices) -> Floats:
-        return np.pad(examples.embeddings(rows), ((0, 0), (0, 1)), constant_values=1)  # the bias
+        return np.pad(examples.embeddings(rows), ((0, 0), (0, 1)), constant_values=1)
 
-    every = np.arange(synth.rows)
-    moments: Any = sum((h.T @ h).astype(np.float64) for h in (with_bias(synth, r) for r in synth.chunks(every)))
-    gradient: Any = sum(with_bias(real, rows).T @ real.residuals(rows) for rows in real.chunks(labelled))
+    all_rows = np.arange(made.rows)
+    inputs = (with_bias(made, rows) for rows in made.chunks(all_rows))
+    moments: Any = sum((h.T @ h).astype(np.float64) for h in inputs)
     moments[np.diag_indices_from(moments)] += DAMPING * np.trace(moments) / len(moments)
-    step = np.linalg.solve(moments / synth.rows, gradient).astype(np.float32)
-    influence = np.empty(synth.rows)
-    for rows in synth.chunks(every):
-        r = synth.residuals(rows)
-        influence[rows] = (with_bias(synth, rows) @ step * r).sum(axis=1) / np.maximum(np.abs(r).sum(axis=1), 1e-30)
+
+    gradient: Any = sum(with_bias(real, rows).T @ real.residuals(rows) for rows in real.chunks(labelled))
+    step = np.linalg.solve(moments / made.rows, gradient).astype(np.float32)
+
+    influence = np.empty(made.rows)
+    for rows in made.chunks(all_rows):
+        residuals = made.residuals(rows)
+        norms = np.maximum(np.abs(residuals).sum(axis=1), 1e-30)
+        influence[rows] = (with_bias(made, rows) @ step * residuals).sum(axis=1) / norms
     return influence
 
 
 def _match_targets(
-    targets: Targets, rows: Indices, reals: Indices, subsample: int, random: np.random.Generator
+    targets: Targets, rows: Indices, real_rows: Indices, subsample: int, random: np.random.Generator
 ) -> tuple[Floats, float]:
     """Ranks the samples by the witness function of their targets, 0.5 if unlabelled. Also returns the targets' gap."""
     ranks = np.full(len(rows), 0.5)
     known = targets.made_known[rows]
-    reals = reals[targets.real_known[reals]]
-    if known.sum() < 2 or not len(reals):
+    real_rows = real_rows[targets.real_known[real_rows]]
+    if known.sum() < 2 or not len(real_rows):
         return ranks, 0
 
     fitted = np.sort(random.permutation(known.sum())[:subsample])
-    real = targets.real[np.sort(random.permutation(reals)[:subsample])]
+    real = targets.real[np.sort(random.permutation(real_rows)[:subsample])]
     ranks[known] = percentiles(witness(targets.made.__getitem__, rows[known], fitted, real, same_unit=False))
     return ranks, _kernel_gap(targets.made[rows[known][fitted]], real, same_unit=False)
 
 
-def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
+def _likeness(made: Examples, rows: Indices, fitted: Indices, real: Floats) -> tuple[Floats, float]:
     """How real each sample of a class looks to a kernel ridge regression of real (+1) against synthetic (-1).
 
     The regression is fitted to the directions ``real`` and to the positions ``fitted`` in ``rows``, which get their
     leave-one-out prediction. Also returns the class's domain gap.
     """
-    x = np.concatenate([synth.directions(rows[fitted]), real])
-    distances = np.maximum(1 - (x @ x.T).astype(np.float64), 0)
+    points = np.concatenate([made.directions(rows[fitted]), real])
+    distances = np.maximum(1 - (points @ points.T).astype(np.float64), 0)
     bandwidth = max(float(distances.mean()), 1e-6)
     gram = np.exp(distances / -bandwidth)
-    inverse = np.linalg.inv(gram + RIDGE * np.eye(len(x)))
-    sides = np.where(np.arange(len(x)) < len(fitted), -1.0, 1.0)
+
+    inverse = np.linalg.inv(gram + RIDGE * np.eye(len(points)))
+    sides = np.where(np.arange(len(points)) < len(fitted), -1.0, 1.0)
     weights = inverse @ sides
-    likeness = np.empty(len(rows))
 
     # The leave-one-out prediction of a kernel ridge regression has this closed form.
+    likeness = np.empty(len(rows))
     likeness[fitted] = (sides - weights / np.diag(inverse))[: len(fitted)]
-    for chunk in synth.chunks(np.setdiff1d(np.arange(len(rows)), fitted), len(x)):
-        kernel = synth.directions(rows[chunk]) @ x.T
+
+    # The other samples get the ordinary prediction.
+    for chunk in made.chunks(np.setdiff1d(np.arange(len(rows)), fitted), len(points)):
+        kernel = made.directions(rows[chunk]) @ points.T
         kernel -= 1
         kernel /= bandwidth
         likeness[chunk] = np.exp(kernel, out=kernel) @ weights.astype(np.float32)
@@ -184,9 +204,10 @@ def _likeness(synth: Examples, rows: Indices, fitted: Indices, real: Floats) -> 
     return likeness.round(6), _gap(gram, sides)  # equal samples tie, whatever the rounding errors
 
 
-def _kernel_gap(synth: Floats, real: Floats, *, same_unit: bool = True) -> float:
-    gram = Kernel(synth, real, same_unit=same_unit).gram()
-    return _gap(gram.astype(np.float64), np.repeat([-1.0, 1.0], [len(synth), len(real)]))
+def _kernel_gap(made: Floats, real: Floats, *, same_unit: bool = True) -> float:
+    """The domain gap under the kernel that matching uses."""
+    gram = Kernel(made, real, same_unit=same_unit).gram()
+    return _gap(gram.astype(np.float64), np.repeat([-1.0, 1.0], [len(made), len(real)]))
 
 
 def _gap(gram: Floats, sides: Floats) -> float:
@@ -197,6 +218,8 @@ def _gap(gram: Floats, sides: Floats) -> float:
     means = gram.mean(axis=0)
     centred = gram - means - means[:, None] + means.mean()
     np.fill_diagonal(centred, 0)
+
+    # The statistic's mean and variance over permutations of the sides.
     expected = -(s @ s) * centred.sum() / (n * (n - 1))
     variance = 2 * np.square(centred).sum() / (n * (n - 1)) * ((s @ s) ** 2 - (s**4).sum())
     return float((s @ centred @ s - expected) / max(variance, 1e-30) ** 0.5)

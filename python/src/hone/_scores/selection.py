@@ -7,17 +7,15 @@ the nearest labelled example. It is submodular, so an example's gain only falls 
 from __future__ import annotations
 
 import heapq
-import logging
 import operator
 from collections.abc import Callable, Iterator, Mapping, Set
 from typing import Any
 
 import numpy as np
 
+from ..errors import log
 from .arrays import Floats, Indices, array, unit
 from .examples import WIDEST, Examples
-
-log = logging.getLogger("hone")
 
 BLOCK = 5000  # candidates whose kernel matrix is in memory at once
 CANDIDATES = 16  # for each example that is chosen, if that makes more than one block
@@ -26,8 +24,8 @@ FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples 
 SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
 REFRESHED = 32  # gains that are recomputed at a time
 NARROW = 16  # embeddings with fewer dimensions are compared by their length too
-DOUBTED = 0.5  # the share of the pool, by least confidence, whose prior probability of being in scope is below 1
-ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matrix is inverted
+UNCERTAIN_SHARE = 0.5  # the least confident share of the pool, whose prior probability of being in scope is below 1
+MAX_ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matrix is inverted
 RIDGE = 0.1  # the regularisation of that fit
 
 
@@ -54,6 +52,7 @@ def select(
 
     # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
     scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
+
     distinct = _merge_duplicates(pool, known, weights)
     count = min(n, len(distinct))
     chosen = []
@@ -87,36 +86,45 @@ def _choose(
     # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
     random = np.random.default_rng(len(known))
     candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
-    some = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
+    probe = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
 
     # In few dimensions the angle alone carries too little information. An extra constant coordinate makes the angle
     # depend on the length too.
-    lift = float(np.sqrt(np.square(pool.embeddings(some) - centre).sum(axis=1).mean())) if pool.width < NARROW else 0
+    lift = 0.0
+    if pool.width < NARROW:
+        lift = float(np.sqrt(np.square(pool.embeddings(probe) - centre).sum(axis=1).mean()))
 
     def directions(rows: Indices) -> Floats:
         """Unit vectors. With probabilities, examples are similar only if the model also gives them similar classes."""
-        x: Floats = pool.embeddings(rows) - centre
-        x = unit(np.pad(x, ((0, 0), (0, 1)), constant_values=lift) if lift else x)
-        return unit(np.hstack([x, np.sqrt(pool.predicted(rows))])) if pool.probabilities else x
+        vectors: Floats = pool.embeddings(rows) - centre
+        if lift:
+            vectors = np.pad(vectors, ((0, 0), (0, 1)), constant_values=lift)
+        vectors = unit(vectors)
+        if pool.probabilities:
+            vectors = unit(np.hstack([vectors, np.sqrt(pool.predicted(rows))]))
+        return vectors
 
-    mean_direction = directions(some).mean(axis=0)
-    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * max(1 - float(mean_direction @ mean_direction), 1e-3)
+    mean_direction = directions(probe).mean(axis=0)
+    mean_distance = max(1 - float(mean_direction @ mean_direction), 1e-3)
+    bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * mean_distance
+
     if outside is not None:
-        answered = random.permutation(known)[:ANSWERS]
+        answered = random.permutation(known)[:MAX_ANSWERS]
         in_scope = _in_scope(pool, directions, candidates, answered, outside=outside, bandwidth=bandwidth)
         weights[candidates] *= in_scope
         scale[candidates] *= in_scope
 
     best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
+
     # Within each block, start from how well the labelled rows cover each candidate, and then select greedily. A block's
     # gains only fall, so it is left at the first gain that does not enter the heap.
     for block, region_labelled in _blocks(pool, directions, candidates, known, random):
-        x = directions(block)
+        vectors = directions(block)
         nearest = np.full(len(block), -np.inf, np.float32)
         for part in pool.chunks(region_labelled, len(block)):
-            nearest = np.maximum(nearest, (x @ directions(part).T).max(axis=1))
+            nearest = np.maximum(nearest, (vectors @ directions(part).T).max(axis=1))
 
-        kernel = _kernel(x @ x.T, bandwidth)
+        kernel = _kernel(vectors @ vectors.T, bandwidth)
         covered = _kernel(nearest, bandwidth)
         gains = _greedy(kernel, covered, weights[block].astype(np.float32), scale[block])
         for rank, (gain, index) in enumerate(gains):
@@ -145,15 +153,18 @@ def _in_scope(
     if pool.probabilities:
         confidence = np.concatenate([pool.predicted(part).max(axis=1) for part in pool.chunks(np.arange(pool.rows))])
         ranks = np.searchsorted(np.sort(confidence), confidence, side="right")
-        prior = np.minimum(ranks / (DOUBTED * pool.rows), 1)
+        prior = np.minimum(ranks / (UNCERTAIN_SHARE * pool.rows), 1)
 
     estimate = prior[rows]
     if len(known):
-        x = directions(known)
+        vectors = directions(known)
         residuals = ~np.isin(known, outside) - prior[known]
-        coefficients = np.linalg.solve(_kernel(x @ x.T, bandwidth) + RIDGE * np.eye(len(x)), residuals)
-        parts = pool.chunks(rows, len(x))
-        estimate += np.concatenate([_kernel(directions(part) @ x.T, bandwidth) @ coefficients for part in parts])
+        gram = _kernel(vectors @ vectors.T, bandwidth)
+        coefficients = np.linalg.solve(gram + RIDGE * np.eye(len(gram)), residuals)
+
+        parts = pool.chunks(rows, len(vectors))
+        kernels = (_kernel(directions(part) @ vectors.T, bandwidth) for part in parts)
+        estimate += np.concatenate([kernel @ coefficients for kernel in kernels])
 
     return estimate.clip(0.01, 1)  # no example is ruled out
 
@@ -195,17 +206,20 @@ def _weights(pool: Examples, uncertainty: Any, unlabelled: Indices) -> Floats:
         if weights.shape not in ((pool.rows,), (pool.rows, 1)):
             raise ValueError(f"uncertainty has the shape {weights.shape}: pass a number for each of {pool.rows} rows")
         weights = weights.ravel()
-        if (invalid := ~(np.isfinite(weights) & (weights >= 0))).any():
+
+        invalid = ~(np.isfinite(weights) & (weights >= 0))
+        if invalid.any():
             i = invalid.argmax()
             raise ValueError(f"uncertainty[{i}] is {weights[i]}: pass finite numbers from 0, which means certain")
 
     if pool.probabilities:
         predicted = np.empty(pool.rows, np.intp)
         for rows in pool.chunks(np.arange(pool.rows)):
-            p = pool.predicted(rows)
-            top = np.partition(p, -2, axis=1)
+            probabilities = pool.predicted(rows)
+            # The uncertainty is 1 minus the difference of the two highest probabilities.
+            top = np.partition(probabilities, -2, axis=1)
             weights[rows] *= np.maximum(1 - top[:, -1], 0) + top[:, -2]
-            predicted[rows] = p.argmax(axis=1)
+            predicted[rows] = probabilities.argmax(axis=1)
         pool.warn_of_one_class(predicted)
 
     if not len(unlabelled):
@@ -222,6 +236,7 @@ def _merge_duplicates(pool: Examples, known: Indices, weights: Floats) -> Indice
     # Hash each embedding's bits with random odd multipliers, to group equal rows without holding all of them in memory.
     factors = np.random.default_rng(0).integers(0, 1 << 63, min(pool.width, WIDEST), np.uint64) * 2 + 1
     hashes = [pool.embeddings(rows).view(np.uint32) @ factors for rows in pool.chunks(np.arange(pool.rows))]
+
     _, first, group = np.unique(np.concatenate(hashes), return_index=True, return_inverse=True)
     weights[first] = np.bincount(group, weights)
     return np.sort(np.delete(first, group[known]))
@@ -231,6 +246,7 @@ def _sample(rows: Indices, weights: Floats, count: int, random: np.random.Genera
     """Priority sampling of ``count`` rows. Raises the weights so that the sample's sums estimate those of all rows."""
     if len(rows) <= count:
         return rows
+
     priorities = weights[rows] / (1 - random.random(len(rows)))
     order = np.argsort(-priorities, kind="stable")
     np.maximum(weights, priorities[order[count]], out=weights)
@@ -252,8 +268,9 @@ def _blocks(
     rows = np.concatenate([candidates, known])
     projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH), np.float32)
     sketch = np.concatenate([directions(part) @ projection for part in pool.chunks(rows)])
-    regions = [np.arange(len(rows))]
 
+    # A region has ascending positions in ``rows``, so its ``count`` candidates precede its labelled rows.
+    regions = [np.arange(len(rows))]
     while regions:
         region = regions.pop()
         count = int(np.searchsorted(region, len(candidates)))
@@ -262,7 +279,9 @@ def _blocks(
             continue
 
         # Halve the region at the candidates' median along their first principal component.
-        projected = sketch[region] @ np.linalg.eigh(np.cov(sketch[region[: count : 1 + count // BLOCK]].T))[1][:, -1]
+        subsample = sketch[region[: count : 1 + count // BLOCK]]
+        _, components = np.linalg.eigh(np.cov(subsample.T))
+        projected = sketch[region] @ components[:, -1]
         low = projected < np.median(projected[:count])
         if not low[:count].any():  # most candidates have the same direction
             low = np.arange(len(region)) % 2 == 0

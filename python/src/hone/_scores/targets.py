@@ -15,7 +15,10 @@ from .columns import aligned, column_names, without_empty_columns
 
 @dataclass(frozen=True)
 class Targets:
-    """Matrices without NaN and with the same columns, and which of their rows are labelled."""
+    """The targets of the synthetic samples (``made``) and of the real examples.
+
+    Both matrices have the same columns, and no NaN. The ``known`` arrays mark the labelled rows.
+    """
 
     made: Floats
     made_known: NDArray[np.bool_]
@@ -48,9 +51,9 @@ def read_targets(targets: Any, rows: int, real_targets: Any, real_rows: int) -> 
         log.warning("no column has values in both targets and real_targets, so only the embeddings are matched")
 
     made_empty = np.asarray(np.isnan(made).all(axis=1))
-    made = made[:, shared]
-    real = real[:, shared]
-    return Targets(*_impute_means(made), *_impute_means(real), made_empty)
+    made, made_known = _impute_means(made[:, shared])
+    real, real_known = _impute_means(real[:, shared])
+    return Targets(made, made_known, real, real_known, made_empty)
 
 
 def _matrix(name: str, value: Any, rows: int) -> Floats:
@@ -69,7 +72,8 @@ def _matrix(name: str, value: Any, rows: int) -> Floats:
         )
 
     targets = targets.reshape(rows, -1)
-    if (infinite := np.isinf(targets).any(axis=1)).any():
+    infinite = np.isinf(targets).any(axis=1)
+    if infinite.any():
         raise ValueError(
             f"row {infinite.argmax()} of {name} has infinity: use finite numbers, such as log(1 + count) for an image "
             "without objects"
@@ -79,5 +83,7 @@ def _matrix(name: str, value: Any, rows: int) -> Floats:
 
 
 def _impute_means(targets: Floats) -> tuple[Floats, NDArray[np.bool_]]:
+    """Replaces each NaN with its column's mean. Also returns which rows had any value."""
     missing = np.isnan(targets)
-    return np.where(missing, np.nanmean(targets, axis=0), targets), ~np.asarray(missing.all(axis=1))
+    filled = np.where(missing, np.nanmean(targets, axis=0), targets)
+    return filled, ~np.asarray(missing.all(axis=1))

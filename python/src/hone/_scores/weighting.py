@@ -11,11 +11,14 @@ from .arrays import Floats, Indices, by_class, percentiles
 from .examples import Examples, guess_classes
 from .matching import Kernel
 
-BLOCK = 3000
-PER_CLASS = 30  # samples that are weighted together: at least this many, in all and for each class
-REAL = 3000  # the most real examples that a block uses
-MATCHING = 8, 1.0  # the most steps, and the range of the log weights' change in one step
-INFLUENCE = 12, 1.4
+BLOCK = 3000  # the fewest samples that are weighted together
+PER_CLASS = 30  # a block also has at least this many samples per class
+MAX_REAL = 3000  # the most real examples that a block uses
+
+# The schedule of each stage: the most steps, and the range of the log weights' change in one step.
+MATCHING = (8, 1.0)
+INFLUENCE = (12, 1.4)
+
 FEATURES = 512  # random Fourier features of the kernel regression
 RIDGE = 1 / 2000  # for each sample
 SHARPNESS = 8  # turns the regression's outputs into logits
@@ -25,7 +28,7 @@ Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
 
 
 def weigh(made: Examples, real: Examples, count: int) -> Floats:
-    """See :func:`hone.sample_weights`. ``count`` is the number of classes."""
+    """See :func:`hone.sample_weights`. ``made`` is the synthetic samples, and ``count`` the number of classes."""
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
 
@@ -35,19 +38,24 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
     weights = np.ones(made.rows)
 
     # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
-    # ``synth`` and ``actual`` are pairs of embeddings and labels.
-    for block in np.array_split(random.permutation(made.rows), max(1, made.rows // max(BLOCK, PER_CLASS * count))):
+    blocks = max(1, made.rows // max(BLOCK, PER_CLASS * count))
+    for block in np.array_split(random.permutation(made.rows), blocks):
         rows = random.permutation(real.rows)
-        rows = rows[np.argsort(~labelled[rows], kind="stable")[:REAL]]  # the labelled ones first
-        synth = (made.embeddings(block), made.labels[block])
-        actual = (real.embeddings(rows), real.labels[rows])
-        groups = [group for group in by_class(synth[1], count) if len(group)]
-        fitted = _fit(_matching(*synth, *actual, count), weights[block], groups, actual[1], MATCHING)
+        rows = rows[np.argsort(~labelled[rows], kind="stable")[:MAX_REAL]]  # the labelled ones first
+
+        embeddings = made.embeddings(block)
+        labels = made.labels[block]
+        real_embeddings = real.embeddings(rows)
+        real_labels = real.labels[rows]
+        groups = [group for group in by_class(labels, count) if len(group)]
+
+        matching = _matching(embeddings, labels, real_embeddings, real_labels, count)
+        weights[block] = _fit(matching, weights[block], groups, real_labels, MATCHING)
+
         known = int(labelled[rows].sum())
         if known >= 2:
-            influence = _influence(*synth, actual[0][:known], actual[1][:known], count)
-            fitted = _fit(influence, fitted, groups, actual[1][:known], INFLUENCE)
-        weights[block] = fitted
+            influence = _influence(embeddings, labels, real_embeddings[:known], real_labels[:known], count)
+            weights[block] = _fit(influence, weights[block], groups, real_labels[:known], INFLUENCE)
 
     if np.allclose(weights, 1):
         log.warning("no weights bring the samples closer to held-out real examples, so all weights are 1")
@@ -65,41 +73,49 @@ def _fit(
     steps, rate = schedule
 
     def path(fitted: Indices, held_out: Indices) -> Iterator[tuple[float, Floats]]:
+        """Yields the held-out loss and the weights at each step."""
         weights = start
         for _ in range(steps + 1):
             values, loss = evaluate(weights, fitted, held_out)
             yield loss, weights
+
             weights = weights.copy()
             for rows in groups:
                 weights[rows] *= np.exp(rate * (percentiles(values[rows]) - 0.5))
                 weights[rows] /= weights[rows].mean()
 
     order = np.argsort(labels, kind="stable")  # so that both halves have each class
-    halves = order[::2], order[1::2]
-    (_, first), (_, second) = min(zip(path(*halves), path(*halves[::-1])), key=lambda step: step[0][0] + step[1][0])
+    even = order[::2]
+    odd = order[1::2]
+
+    # Each step is a pair with the (loss, weights) of both folds.
+    paired_steps = zip(path(even, odd), path(odd, even))
+    (_, first), (_, second) = min(paired_steps, key=lambda step: step[0][0] + step[1][0])
     return (first + second) / 2
 
 
 def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
     """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function."""
-    classes = [
-        (sample_rows, real_rows, Kernel(synthetic[sample_rows], real[real_rows])(synthetic[sample_rows]))
-        for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count))
-        if len(sample_rows) > 1 and len(real_rows) > 1
-    ]
+    # Each class's kernel has a row per sample, and a column per sample and then per real example.
+    classes = []
+    for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count)):
+        if len(sample_rows) > 1 and len(real_rows) > 1:
+            samples = synthetic[sample_rows]
+            classes.append((sample_rows, real_rows, Kernel(samples, real[real_rows])(samples)))
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
         values = np.zeros(len(synthetic))
         loss = 0.0
         for sample_rows, real_rows, kernel in classes:
-            w = weights[sample_rows] / len(sample_rows)
-            to_samples = kernel[:, : len(sample_rows)] @ w
-            to_fitted, to_held_out = (
-                kernel[:, len(sample_rows) :][:, np.isin(real_rows, half)].mean(axis=1) for half in (fitted, held_out)
-            )
-            # (to_samples - w) / (1 - w) is a sample's mean kernel to the other samples, without itself.
-            values[sample_rows] = to_fitted - (to_samples - w) / (1 - w)
-            loss += len(real_rows) * float(w @ (to_samples - 2 * to_held_out))
+            share = weights[sample_rows] / len(sample_rows)
+            to_samples = kernel[:, : len(sample_rows)] @ share
+            to_real = kernel[:, len(sample_rows) :]
+            to_fitted = to_real[:, np.isin(real_rows, fitted)].mean(axis=1)
+            to_held_out = to_real[:, np.isin(real_rows, held_out)].mean(axis=1)
+
+            # (to_samples - share) / (1 - share) is a sample's mean kernel to the other samples, without itself.
+            values[sample_rows] = to_fitted - (to_samples - share) / (1 - share)
+            loss += len(real_rows) * float(share @ (to_samples - 2 * to_held_out))
 
         return values, loss
 
@@ -118,15 +134,20 @@ def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: In
     y, real_y = (np.equal.outer(side, np.arange(count)).astype(np.float32) for side in (labels, real_labels))
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
+        # Solve the weighted ridge regression.
         root = np.sqrt(weights, dtype=np.float32)[:, None]
         scaled = x * root
         inverse = np.linalg.inv(scaled.T @ scaled + RIDGE * len(x) * np.eye(FEATURES, dtype=np.float32))
         coefficients = inverse @ (scaled.T @ (y * root))
+
+        # Predict the real examples by a softmax.
         logits = SHARPNESS * real_x @ coefficients
-        p = np.exp(logits - logits.max(axis=1, keepdims=True))
-        p /= p.sum(axis=1, keepdims=True)
-        step = inverse @ (real_x[fitted].T @ (real_y - p)[fitted])
+        probabilities = np.exp(logits - logits.max(axis=1, keepdims=True))
+        probabilities /= probabilities.sum(axis=1, keepdims=True)
+
+        # A sample's influence is its gradient times the Newton step that lowers the loss on the fitted examples.
+        step = inverse @ (real_x[fitted].T @ (real_y - probabilities)[fitted])
         values = (x @ step * (y - x @ coefficients)).sum(axis=1)
-        return values, float(-np.log(p[held_out, real_labels[held_out]] + 1e-9).sum())
+        return values, float(-np.log(probabilities[held_out, real_labels[held_out]] + 1e-9).sum())
 
     return evaluate

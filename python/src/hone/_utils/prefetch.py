@@ -28,18 +28,22 @@ def ahead(source: Generator[T, None, None], *, items: int, size: Callable[[T], i
 
 
 class _Reader(Generic[T]):
+    """A buffer between the thread that runs the generator and its consumer, bounded by count and by size."""
+
     def __init__(self, source: Generator[T, None, None], items: int, size: Callable[[T], int], max_bytes: int) -> None:
         self._source = source
         self._max_items = items
         self._size_of = size
         self._max_bytes = max_bytes
         self._pid = os.getpid()
+
         self._changed = threading.Condition()
         self._buffer: deque[tuple[T, int] | BaseException | None] = deque()  # an item and its size; None marks the end
         self._bytes = 0
         self._stopped = False
 
     def run(self) -> None:
+        """Fills the buffer until the generator ends or the consumer stops."""
         try:
             for value in self._source:
                 if not self._put((value, self._size_of(value))):
@@ -56,6 +60,7 @@ class _Reader(Generic[T]):
             self._changed.notify_all()
 
     def take(self) -> tuple[T, int] | None:
+        """Blocks for the next item and its size. Returns None at the end, and raises the generator's exception."""
         if os.getpid() != self._pid:  # after a fork there is no reader thread
             raise HoneError("this iteration was started in another process: start a new iteration in this one")
 

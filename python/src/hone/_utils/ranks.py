@@ -17,7 +17,7 @@ LAUNCHERS = (
 )
 # Variables that are equal in all processes of a job, and often differ between jobs. MASTER_ADDR is excluded: some
 # Kubernetes operators set it to localhost on the master only.
-JOB = ("TORCHELASTIC_RUN_ID", "MASTER_PORT", "SLURM_JOB_ID", "SLURM_RESTART_COUNT")
+JOB_VARIABLES = ("TORCHELASTIC_RUN_ID", "MASTER_PORT", "SLURM_JOB_ID", "SLURM_RESTART_COUNT")
 SPECIAL_STEP = 0xFFFFFFF0  # Slurm's step ids from here on are not srun's: the batch script, the shell of salloc
 
 
@@ -60,9 +60,13 @@ def here(environment: Mapping[str, str] | None = None) -> Ranks:
             return Ranks(*torch_rank, _job(environment, torch_rank[1]), _started())
 
     candidates = [(environment.get(number, ""), environment.get(of, "")) for number, of in LAUNCHERS]
-    for rank, ranks in [*candidates, (environment.get("SLURM_PROCID", ""), _step_tasks(environment))]:
+    candidates.append((environment.get("SLURM_PROCID", ""), _step_tasks(environment)))
+    for rank, ranks in candidates:
         if rank.isdecimal() and ranks.isdecimal() and int(rank) < int(ranks):
-            return Ranks(int(rank), int(ranks), _job(environment, int(ranks)) if int(ranks) > 1 else "")
+            size = int(ranks)
+            job = _job(environment, size) if size > 1 else ""
+            return Ranks(int(rank), size, job)
+
     return Ranks(0, 1)
 
 
@@ -77,7 +81,7 @@ def _step_tasks(environment: Mapping[str, str]) -> str:
 
 def _job(environment: Mapping[str, str], ranks: int) -> str:
     """The job's identifier. The server adds up only ranks with the same identifier."""
-    names = list(JOB)
+    names = list(JOB_VARIABLES)
     if environment.get("LOCAL_WORLD_SIZE") == str(ranks):  # the torchrun of each node counts its own restarts
         names.append("TORCHELASTIC_RESTART_COUNT")
     if _step_tasks(environment) == str(ranks):  # otherwise each node may be in a step of its own
@@ -91,7 +95,9 @@ def _started() -> float | None:
         return None
 
     try:
-        ticks = int(Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()[19])  # starttime in proc(5)
+        # The command's name is in parentheses, and may contain spaces.
+        fields = Path("/proc/self/stat").read_bytes().rpartition(b")")[2].split()
+        ticks = int(fields[19])  # starttime in proc(5)
         age = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
     except (OSError, IndexError, ValueError):
         return None
@@ -107,7 +113,10 @@ def process(rank: int | None, ranks: int | None) -> Ranks:
     if ranks is None:
         ranks = detected.of
 
-    number = (detected.number if detected.of == ranks else 0) if rank is None else rank
-    if not 0 <= number < ranks:
-        raise ValueError(f"there is no rank {number} of {ranks}: ranks are numbered from 0")
-    return replace(detected, number=number) if detected.of == ranks else Ranks(number, ranks, detected.job)
+    is_detected_job = detected.of == ranks
+    if rank is None:
+        rank = detected.number if is_detected_job else 0
+    if not 0 <= rank < ranks:
+        raise ValueError(f"there is no rank {rank} of {ranks}: ranks are numbered from 0")
+
+    return replace(detected, number=rank) if is_detected_job else Ranks(rank, ranks, detected.job)

@@ -25,14 +25,16 @@ class Spool:
 
     def __init__(self, data: bytes | bytearray = b"", inherited: Any = None) -> None:
         self._memory = bytearray(data)
-        self._file = -1
+        self._file = -1  # the file descriptor, once the bytes have moved to a file
         self._lock = threading.RLock()
         self._end = len(data)
         if inherited:
             self._adopt_file(inherited.detach())
 
     def __reduce__(self) -> tuple[type[Spool], tuple[Any, ...]]:
-        return Spool, (b"", reduction.DupFd(self._file)) if self.inheritable() else (self.read(0, self._end),)
+        if self.inheritable():
+            return Spool, (b"", reduction.DupFd(self._file))
+        return Spool, (self.read(0, self._end),)
 
     def inheritable(self) -> bool:
         """Whether this thread is pickling for a new process of multiprocessing, which can be given the file."""
@@ -50,12 +52,15 @@ class Spool:
 
     def read(self, at: int, size: int) -> bytes:
         """Up to ``size`` bytes, which must be less than 2 GiB."""
-        return bytes(self._memory[at : at + size]) if self._file < 0 else os.pread(self._file, size, at)
+        if self._file < 0:
+            return bytes(self._memory[at : at + size])
+        return os.pread(self._file, size, at)
 
     def write(self, at: int, data: bytes) -> int:
         """Writes at any position, and returns the position after the data."""
+        end = at + len(data)
         with self._lock:
-            self._end = max(self._end, end := at + len(data))
+            self._end = max(self._end, end)
             if self._file < 0:
                 self._memory += bytes(self._end - len(self._memory))
                 self._memory[at:end] = data
@@ -63,7 +68,8 @@ class Spool:
 
             try:
                 while data:
-                    data = data[os.pwrite(self._file, data, end - len(data)) :]
+                    written = os.pwrite(self._file, data, end - len(data))
+                    data = data[written:]
             except OSError as error:
                 raise HoneError(
                     f"cannot write a temporary file in {tempfile.gettempdir()}: {error.strerror}; "
@@ -75,7 +81,9 @@ class Spool:
     def append(self, data: bytes) -> tuple[int, int]:
         """Writes after all that this process has written, and returns the arguments of :meth:`read`."""
         with self._lock:
-            return self.write(self._end, data) - len(data), len(data)
+            start = self._end
+            self.write(start, data)
+            return start, len(data)
 
     @contextlib.contextmanager
     def locked(self) -> Iterator[None]:

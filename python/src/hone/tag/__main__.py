@@ -18,6 +18,7 @@ def main() -> None:
         result = functions[sys.argv[1]](**json.loads(sys.argv[2]))
     except HoneError as error:
         print(f"hone: {error}", file=sys.stderr)
+        # The binary exits with 3 for "not found", 4 for a conflict, and 6 if no server is available.
         sys.exit(6 if isinstance(error, Unavailable) else {404: 3, 409: 4}.get(error.status, 1))
     except (KeyboardInterrupt, EOFError):
         sys.exit(130)

@@ -21,7 +21,7 @@ from .._scores.arrays import unit
 from .._scores.scores import usefulness
 from ..errors import HoneError
 from .encoder import Encoder
-from .pictures import KINDS, brightest, decoded
+from .pictures import EXTENSIONS, brightest, decoded
 from .views import Array
 
 T = TypeVar("T")
@@ -36,7 +36,7 @@ DECODED_SIDE = 1024
 ZOOMS = (1, 2, 4, 8, 16)
 PROBE = 64  # the samples, and the real images, from which the zoom is chosen
 CLEARLY_NEARER = 0.8  # crops replace whole images if their distance to the samples is below this share
-IMAGE_NAMES = ["image.png", *(prefix + kind[1:] for prefix in ("image.", "") for kind in sorted(KINDS))]
+IMAGE_NAMES = ["image.png", *(prefix + kind[1:] for prefix in ("image.", "") for kind in sorted(EXTENSIONS))]
 
 
 def steer(client: Client, encoder: Encoder, *, campaign: str, reference: str, model_line: str) -> None:
@@ -61,29 +61,30 @@ class Scorer:
     """Compares recent samples with the real images, and keeps the embeddings between rounds."""
 
     def __init__(self, encoder: Encoder, real: Dataset, samples: Dataset) -> None:
-        first = [image for _, image in _images(samples, _of_round(samples, 1)[:PROBE])]
-        if not first:
+        probe = [image for _, image in _images(samples, _digests_of_round(samples, 1)[:PROBE])]
+        if not probe:
             raise HoneError(f"{samples.name} has no readable image: the generator must write image.png or image.jpg")
 
-        self._size = first[0].size
+        self._size = probe[0].size
         self._encoder = encoder
         self._encoder._prefer_side(min(max(*self._size, MIN_SIDE), MAX_SIDE))
         self._samples: dict[str, Array] = {}
 
-        steering = sorted({row.digest for row in real.rows if not _is_held_out(row.digest)})[:MAX_REAL]
-        zoom = choose_zoom(encoder, [image for _, image in _images(real, steering[:PROBE])], first)
+        # Embed the real images that are not held out, cropped to the scale of the samples.
+        real_digests = sorted({row.digest for row in real.rows if not _is_held_out(row.digest)})[:MAX_REAL]
+        zoom = choose_zoom(encoder, [image for _, image in _images(real, real_digests[:PROBE])], probe)
         if zoom > 1:
             print(f"The encoder compares the samples with crops of 1/{zoom} of the real images' size.", file=sys.stderr)
 
-        photographs = (image for _, image in _images(real, steering))
-        crops = _crops(photographs, self._size, zoom, each=min(zoom**2, MAX_REAL // len(steering)))
+        photographs = (image for _, image in _images(real, real_digests))
+        crops = _crops(photographs, self._size, zoom, each=min(zoom**2, MAX_REAL // len(real_digests)))
         self._real = _embed(encoder, crops, self._size)
 
     def score(self, data: Dataset, last_round: int) -> tuple[list[str], Array]:
         """The digests and scores of the recent rounds' samples."""
         recent: set[str] = set()
         for number in range(last_round - RECENT_ROUNDS + 1, last_round + 1):
-            recent.update(_of_round(data, number)[:MAX_PER_ROUND])
+            recent.update(_digests_of_round(data, number)[:MAX_PER_ROUND])
 
         for batch in _batches(_images(data, recent - self._samples.keys())):
             images = dict(batch)
@@ -111,7 +112,9 @@ def choose_zoom(encoder: Encoder, real: list[Image.Image], samples: list[Image.I
         crops = unit(_embed(encoder, _crops(real, size, zoom, each=1), size))
         # Crops need only lie among the samples: the first round's ranges may be much too wide.
         distances.append(1 - (crops @ generated.T).max(axis=1).mean())
-    return zooms[np.argmin(distances)] if min(distances) < CLEARLY_NEARER * distances[0] else 1
+
+    crops_are_nearer = min(distances) < CLEARLY_NEARER * distances[0]
+    return zooms[np.argmin(distances)] if crops_are_nearer else 1
 
 
 def _crops(images: Iterable[Image.Image], size: tuple[int, int], zoom: int, *, each: int) -> Iterator[Image.Image]:
@@ -140,7 +143,7 @@ def _batches(items: Iterator[T]) -> Iterator[list[T]]:
     return iter(lambda: list(islice(items, BATCH)), [])
 
 
-def _of_round(data: Dataset, number: int) -> list[str]:
+def _digests_of_round(data: Dataset, number: int) -> list[str]:
     """The sorted digests of a round's samples. Any prefix is a random subset."""
     return sorted({row.digest for row in data.rows if row.round == number})
 
@@ -155,6 +158,7 @@ def _images(data: Dataset, digests: Iterable[str]) -> Iterator[tuple[str, Image.
     wanted = set(digests)
     positions = {row.digest: i for i, row in enumerate(data.rows) if row.digest in wanted}
     peak = brightest(map(_main_image, data.shuffle(0)))
+
     for sample in data._with_rows(data.rows.picked(positions.values())):
         try:
             image = decoded(_main_image(sample), sample.key, DECODED_SIDE, peak)
@@ -168,6 +172,7 @@ def _main_image(sample: Sample) -> bytes:
 
 
 def _exit_with_parent() -> None:
+    """Ends this process when its standard input closes."""
     os.read(sys.stdin.fileno(), 1)
     os._exit(0)
 

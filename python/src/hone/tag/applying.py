@@ -19,9 +19,9 @@ from .progress import Progress
 
 __all__ = ["apply"]
 
-ENOUGH = 1000
+MAX_FOR_SHARES = 1000
 """How many images are used to estimate shares: more would hardly narrow intervals that rest on fifty checked ones."""
-FORMULA = tuple("=+-@\t\r")
+FORMULA_STARTS = tuple("=+-@\t\r")
 """The first characters of text that a spreadsheet runs as a formula."""
 
 
@@ -58,7 +58,8 @@ def apply(
         )
 
     total = len(distinct)
-    distinct = distinct if tags else distinct[: max(ENOUGH, count)]
+    if not tags:
+        distinct = distinct[: max(MAX_FOR_SHARES, count)]
     with Progress("pictures seen", len(distinct)) as progress:
         features = folder.seen(views(learnt.encoders), distinct, progress.at)
 
@@ -71,6 +72,7 @@ def apply(
         if clear < LEAST:
             skipped.append({"factor": name, "checked": clear, "unclear": count - clear})
             continue
+
         estimate = judge(factor, features, np.arange(count), labels, np.random.default_rng(0))
         judged[name] = estimate
         reports.append(_factor_report(name, estimate, clear, len(distinct)))
@@ -97,19 +99,20 @@ def checked(distinct: Sequence[Picture], answers: Answers) -> int:
     return next((index for index, picture in enumerate(distinct) if picture.digest not in answers), len(distinct))
 
 
-def _factor_report(name: str, e: Judged, checked: int, pictures: int) -> dict[str, Any]:
+def _factor_report(name: str, estimate: Judged, checked: int, pictures: int) -> dict[str, Any]:
     """One factor's entry in the result of :func:`apply`."""
+    shares = estimate.shares
     levels = [
         {"level": level, "share": round(float(share), 4), "low": round(float(low), 4), "high": round(float(high), 4)}
-        for level, share, low, high in zip(e.levels, e.shares.share, e.shares.low, e.shares.high)
+        for level, share, low, high in zip(estimate.levels, shares.share, shares.low, shares.high)
     ]
-    tagged = sum(map(bool, e.tags))
+    tagged = sum(map(bool, estimate.tags))
     return {
         "factor": name,
         "levels": levels,
         "checked": checked,
-        "right": e.right,
-        "view": e.view,
+        "right": estimate.right,
+        "view": estimate.view,
         "tagged": round(tagged / pictures, 4) if tagged > checked else 0.0,
     }
 
@@ -137,13 +140,15 @@ def _write_tags(
     judged: Mapping[str, Judged],
     excluded: Mapping[tuple[str, str], Sequence[str]],
 ) -> None:
-    places = {picture.digest: index for index, picture in enumerate(distinct)}
+    """Writes the images' table with a column per factor. A factor that another tag excludes is left empty."""
+    positions = {picture.digest: index for index, picture in enumerate(distinct)}
     with Path(path).open("w", newline="", encoding="utf-8") as file:
         writer = csv.DictWriter(file, list(dict.fromkeys([*table.columns, *judged])), lineterminator="\n")
         # The user's table names the columns. Factors' names, as in _write_counts, cannot begin a formula.
-        writer.writerow({name: "'" + name if name.startswith(FORMULA) else name for name in writer.fieldnames})
+        writer.writerow({name: "'" + name if name.startswith(FORMULA_STARTS) else name for name in writer.fieldnames})
+
         for row, picture in zip(table.rows, table.pictures):
-            index = places[picture.digest]
+            index = positions[picture.digest]
             tags = {name: estimate.tags[index] for name, estimate in judged.items()}
             absent = [name for pair in tags.items() for name in excluded.get(pair, ())]
             tags = {name: "" if tag in (ABSENT, NONE) or name in absent else tag for name, tag in tags.items()}
@@ -158,5 +163,6 @@ def _write_counts(path: str, judged: Mapping[str, Judged], max_count: int) -> No
         for name, estimate in judged.items():
             effective_size = min(float(max_count), estimate.shares.worth)
             for level, share in zip(estimate.levels, estimate.shares.share):
-                if level not in (ABSENT, UNCLEAR) and round(share * effective_size):
-                    writer.writerow({name: level, "count": round(share * effective_size)})
+                count = round(share * effective_size)
+                if count and level not in (ABSENT, UNCLEAR):
+                    writer.writerow({name: level, "count": count})

@@ -11,7 +11,7 @@ __all__ = ["MOST_WRONG", "threshold"]
 
 MOST_WRONG = 0.1
 """The maximum error rate of the assigned tags."""
-ENOUGH = 22
+MIN_CHECKED = 22
 """The number of error-free checked images that proves this rate. With fewer, a failed test does not end the search."""
 
 
@@ -22,7 +22,7 @@ def threshold(surety: Array, checked: Array, right: Array) -> float:
     El-Yaniv 2017). ``surety`` is the confidence on all images, ``checked`` that on the checked ones, and ``right``
     marks the checked images that the tagger got right.
     """
-    best = 2.0
+    best = 2.0  # above any confidence
     for tenths in range(2, 11):
         cutoff = float(np.quantile(surety, 1 - tenths / 10))
         accepted = checked >= cutoff
@@ -33,7 +33,7 @@ def threshold(surety: Array, checked: Array, right: Array) -> float:
         bound = beta.ppf(0.9, wrong + 1, count - wrong) if count > wrong else 1.0
         if bound <= MOST_WRONG:
             best = cutoff
-        elif count >= ENOUGH:
+        elif count >= MIN_CHECKED:
             break
 
     return best

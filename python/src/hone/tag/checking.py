@@ -40,9 +40,12 @@ def check(
 
     for _ in read(chosen):  # report an unreadable image now, not after fifty answers
         pass
+
     questions = Questions(folder, learnt, chosen)
     if terminal:
         ask(questions)
     else:
         serve(questions, port, tell)
-    return {"checked": sum(map(questions.done, range(len(chosen)))), "pictures": len(chosen), "tagger": tagger}
+
+    answered = sum(map(questions.done, range(len(chosen))))
+    return {"checked": answered, "pictures": len(chosen), "tagger": tagger}

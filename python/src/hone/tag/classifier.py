@@ -22,7 +22,7 @@ PENALTIES = (0.05, 0.5, 5.0)
 """Candidate L2 penalties: weights of half the sum of squared coefficients, relative to the mean loss.
 The best is kept.
 """
-HELD_BACK = 0.3
+HELD_OUT = 0.3
 """The fraction of samples held out for choosing the penalty and for calibration."""
 
 
@@ -50,32 +50,44 @@ def fit(seen: Array, levels: Levels, count: int, penalty: float, counts: Array |
     mean = seen.mean(axis=0)
     spread = seen.std(axis=0)
     spread = np.where(spread > 1e-9, spread, 1.0)
-    seen, width = (seen - mean) / spread, seen.shape[1]
+    seen = (seen - mean) / spread
+    width = seen.shape[1]
+
+    rows = np.arange(len(levels))
     counts = np.ones(len(levels)) if counts is None else counts
     sample_weights = counts / counts.sum()
 
+    def unpack(theta: Array) -> tuple[Array, Array]:
+        """Splits the optimiser's vector into the weights and the bias."""
+        return theta[: width * count].reshape(width, count), theta[width * count :]
+
     def loss(theta: Array) -> tuple[float, Array]:
-        weights = theta[: width * count].reshape(width, count)
-        bias = theta[width * count :]
-        logs = log_softmax(seen @ weights + bias, axis=1)
-        delta = np.exp(logs)
-        delta[np.arange(len(levels)), levels] -= 1
-        delta *= sample_weights[:, None]
-        value = -(sample_weights * logs[np.arange(len(levels)), levels]).sum() + penalty / 2 * (weights**2).sum()
-        return value, np.concatenate([(seen.T @ delta + penalty * weights).ravel(), delta.sum(axis=0)])
+        """The penalised cross entropy, and its gradient."""
+        weights, bias = unpack(theta)
+        log_probabilities = log_softmax(seen @ weights + bias, axis=1)
+        value = -(sample_weights * log_probabilities[rows, levels]).sum() + penalty / 2 * (weights**2).sum()
+
+        logit_gradient = np.exp(log_probabilities)
+        logit_gradient[rows, levels] -= 1
+        logit_gradient *= sample_weights[:, None]
+        weight_gradient = seen.T @ logit_gradient + penalty * weights
+        return value, np.concatenate([weight_gradient.ravel(), logit_gradient.sum(axis=0)])
 
     solution = minimize(loss, np.zeros(width * count + count), jac=True, method="L-BFGS-B", options={"maxiter": 200}).x
-    return Classifier(mean, spread, solution[: width * count].reshape(width, count), solution[width * count :])
+    return Classifier(mean, spread, *unpack(solution))
 
 
 def train(seen: Array, levels: Levels, count: int, random: np.random.Generator) -> tuple[Classifier, float]:
     """The regression with the lowest held-out loss, calibrated on the held-out samples, and its accuracy on them."""
     order = random.permutation(len(levels))
-    held_out, rest = np.split(order, [int(len(order) * HELD_BACK)])
+    held_out, rest = np.split(order, [int(len(order) * HELD_OUT)])
     candidates = [fit(seen[rest], levels[rest], count, penalty) for penalty in PENALTIES]
-    calibrated = [_calibrate(model, seen[held_out], levels[held_out]) for model in candidates]
-    best = min(calibrated, key=lambda model: _loss(model, seen[held_out], levels[held_out]))
-    return best, float((best.chances(seen[held_out]).argmax(axis=1) == levels[held_out]).mean())
+
+    features = seen[held_out]
+    truth = levels[held_out]
+    calibrated = [_calibrate(model, features, truth) for model in candidates]
+    best = min(calibrated, key=lambda model: _loss(model, features, truth))
+    return best, float((best.chances(features).argmax(axis=1) == truth).mean())
 
 
 def _loss(model: Classifier, features: Array, levels: Levels) -> float:
@@ -88,13 +100,16 @@ def _calibrate(model: Classifier, features: Array, levels: Levels) -> Classifier
     rows = np.arange(len(levels))
 
     def loss(theta: Array) -> tuple[float, Array]:
-        logs = log_softmax(scores * np.exp(theta[0]) + theta[1:], axis=1)
-        delta = np.exp(logs)
-        delta[rows, levels] -= 1
-        delta /= len(rows)
+        """The cross entropy and its gradient. ``theta`` has the logarithm of the scale, and then the biases."""
+        log_probabilities = log_softmax(scores * np.exp(theta[0]) + theta[1:], axis=1)
         # A small L2 penalty: the bias of a level without held-out samples would be unconstrained.
-        value = -logs[rows, levels].mean() + 1e-3 * (theta**2).sum()
-        return value, np.concatenate([[(delta * scores).sum() * np.exp(theta[0])], delta.sum(axis=0)]) + 2e-3 * theta
+        value = -log_probabilities[rows, levels].mean() + 1e-3 * (theta**2).sum()
+
+        logit_gradient = np.exp(log_probabilities)
+        logit_gradient[rows, levels] -= 1
+        logit_gradient /= len(rows)
+        scale_gradient = (logit_gradient * scores).sum() * np.exp(theta[0])
+        return value, np.concatenate([[scale_gradient], logit_gradient.sum(axis=0)]) + 2e-3 * theta
 
     best = minimize(loss, np.zeros(scores.shape[1] + 1), jac=True, method="L-BFGS-B").x
     scale = np.exp(best[0])

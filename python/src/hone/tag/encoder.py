@@ -14,11 +14,11 @@ from .views import Array
 __all__ = ["DEFAULT", "Encoder"]
 
 DEFAULT = "facebook/dinov2-small"
-PIXELS = 98
+INPUT_SIDE = 98
 """The side of the square that images are resized to. With 140, taggers are no more accurate on the images of
 bench/belts.py, and take twice the time. A model that rejects this size gets the one that it was trained on.
 """
-INSTALL = 'pip install torch transformers timm, or ".[tag]" in a clone of Hone; --encoder none needs none'
+INSTALL_HINT = 'pip install torch transformers timm, or ".[tag]" in a clone of Hone; --encoder none needs none'
 
 
 class Encoder:
@@ -30,7 +30,7 @@ class Encoder:
             import torch
             import transformers
         except ImportError as error:
-            raise HoneError(f"the encoder {name} needs {error.name}, which is not installed: {INSTALL}") from None
+            raise HoneError(f"the encoder {name} needs {error.name}, which is not installed: {INSTALL_HINT}") from None
 
         transformers.logging.set_verbosity_error()
         transformers.logging.disable_progress_bar()
@@ -45,7 +45,9 @@ class Encoder:
 
         # Weights that the checkpoint lacks are random, and differ between `learn` and `apply`.
         used = {id(weights) for weights in self._model.parameters()}
-        missing = [key for key, p in model.named_parameters() if key in loaded["missing_keys"] and id(p) in used]
+        missing = [
+            key for key, weights in model.named_parameters() if key in loaded["missing_keys"] and id(weights) in used
+        ]
         self._pooled = not any("pooler" in key for key in missing)
         needed = [key for key in missing if "pooler" not in key and "mask_token" not in key]
         if needed:
@@ -54,11 +56,12 @@ class Encoder:
         self._torch: Any = torch
         self._device = "cuda" if torch.cuda.is_available() else "cpu"
         self._model.to(self._device)
-        norm = settings.get("data_config", settings)  # timm keeps its own names
-        self._mean = np.array(norm.get("image_mean") or norm.get("mean") or [0.5] * 3)
-        self._std = np.array(norm.get("image_std") or norm.get("std") or [0.5] * 3)
-        self._native_size = _native_size(self._model.config, norm)
-        self._prefer_side(PIXELS)
+
+        preprocessing = settings.get("data_config", settings)  # timm keeps its own names
+        self._mean = np.array(preprocessing.get("image_mean") or preprocessing.get("mean") or [0.5] * 3)
+        self._std = np.array(preprocessing.get("image_std") or preprocessing.get("std") or [0.5] * 3)
+        self._native_size = _native_size(self._model.config, preprocessing)
+        self._prefer_side(INPUT_SIDE)
 
     def _prefer_side(self, side: int) -> None:
         """Uses this input size if the model accepts it, or else its own, and checks that the output is repeatable."""
@@ -82,12 +85,13 @@ class Encoder:
         """The embedding of each whole image."""
         resized = [np.asarray(picture.resize(self._size, Image.Resampling.BICUBIC)) / 255 for picture in pictures]
         planes = ((np.stack(resized) - self._mean) / self._std).transpose(0, 3, 1, 2)
+
         with self._torch.inference_mode():
             tensor = self._torch.tensor(planes, dtype=self._torch.float32, device=self._device)
             output = self._model(pixel_values=tensor)
             pooled = output.get("pooler_output") if self._pooled else None
             if pooled is None:
-                pooled = output.last_hidden_state[:, 0]
+                pooled = output.last_hidden_state[:, 0]  # the class token
             vectors: Array = pooled.flatten(1).double().cpu().numpy()
             return vectors
 

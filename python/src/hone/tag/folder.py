@@ -27,7 +27,7 @@ Answers = dict[str, dict[str, str]]
 
 FORMAT = 2
 """Increment this when encoder features change, because stored features are then no longer comparable."""
-KEEP = 10.0
+SAVE_INTERVAL = 10.0
 """The interval in seconds at which features are saved, which bounds the work lost by an interruption."""
 
 
@@ -64,6 +64,7 @@ class Folder:
 
         for view, values in next(iter(learnt.factors.values())).samples.items():
             arrays[f"samples/{view}"] = values.astype(np.float32)
+
         meta = {
             "format": FORMAT,
             "dataset": learnt.dataset,
@@ -71,6 +72,7 @@ class Folder:
             "encoders": learnt.encoders,
             "factors": {name: list(factor.levels) for name, factor in learnt.factors.items()},
         }
+
         self.place.mkdir(parents=True, exist_ok=True)
         _replace(self.place / "learnt.npz", lambda file: np.savez_compressed(file, **arrays))  # type: ignore[arg-type]
         _replace(self.place / "tagger.json", lambda file: file.write(json.dumps(meta, indent=1).encode()))
@@ -81,24 +83,25 @@ class Folder:
             meta = json.loads((self.place / "tagger.json").read_bytes())
             if meta["format"] != FORMAT:
                 raise HoneError(f"{self.place} was written by another version of Hone: learn again")
-            with np.load(self.place / "learnt.npz") as arrays:
-                kept = {name: arrays[name] for name in arrays.files}
+            with np.load(self.place / "learnt.npz") as archive:
+                arrays = dict(archive)
         except FileNotFoundError:
             raise HoneError(f"{self.place} is not a tagger: hone tag learn creates one", status=404) from None
         except (ValueError, KeyError, OSError) as error:
             raise HoneError(f"{self.place} is an incomplete tagger: {error}; learn again") from None
 
-        samples = {
-            name.removeprefix("samples/"): kept[name].astype(np.float64) for name in kept if name.startswith("samples/")
-        }
-        factors = {}
+        samples = {}
+        for key, values in arrays.items():
+            if key.startswith("samples/"):
+                samples[key.removeprefix("samples/")] = values.astype(np.float64)
 
+        factors = {}
         for name, levels in meta["factors"].items():
-            taggers = {
-                view: Classifier(*(kept[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")))
-                for view in samples
-            }
-            factors[name] = Factor(levels, kept[f"{name}/truth"], samples, taggers)
+            taggers = {}
+            for view in samples:
+                parts = [arrays[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")]
+                taggers[view] = Classifier(*parts)
+            factors[name] = Factor(levels, arrays[f"{name}/truth"], samples, taggers)
 
         return Learnt(meta["dataset"], meta["space"], meta["encoders"], factors)
 
@@ -126,8 +129,12 @@ class Folder:
         """Appends an answer and syncs it to disk."""
         line = json.dumps({"picture": picture.digest, "name": picture.name, "levels": levels}, ensure_ascii=False)
         with (self.place / "checks.ndjson").open("ab+") as file:
-            if file.tell() and (file.seek(-1, os.SEEK_END), file.read(1))[1] != b"\n":
-                file.write(b"\n")
+            # End a last line that was truncated, so that it does not corrupt this one.
+            if file.tell():
+                file.seek(-1, os.SEEK_END)
+                if file.read(1) != b"\n":
+                    file.write(b"\n")
+
             file.write(line.encode() + b"\n")
             file.flush()
             os.fsync(file.fileno())
@@ -149,7 +156,7 @@ class Folder:
         return {view.name: self._cached_features(view, pictures, progress) for view in views}
 
     def _cached_features(self, view: View, pictures: Sequence[Picture], progress: Callable[[int], None]) -> Array:
-        """The features of one view. Computes those that the cache lacks, and saves them every KEEP seconds."""
+        """The features of one view. Computes those that the cache lacks, and saves them every SAVE_INTERVAL seconds."""
         file = self.place / f"seen-{FORMAT}" / (view.name.replace("/", "--") + ".npz")
         cache: dict[str, Array] = {}
         if file.exists():
@@ -162,11 +169,9 @@ class Folder:
         for number, (picture, row) in enumerate(zip(new, features(view, read(new, peak))), 1):
             cache[picture.digest] = row.astype(np.float32)
             progress(number)
-            if number == len(new) or time.monotonic() - saved_at > KEEP:
+            if number == len(new) or time.monotonic() - saved_at > SAVE_INTERVAL:
                 file.parent.mkdir(exist_ok=True)
-                digests = np.array(list(cache))
-                rows = np.stack(list(cache.values()))
-                _replace(file, lambda to, digests=digests, rows=rows: np.savez(to, digests=digests, rows=rows))  # type: ignore[misc]
+                _replace(file, lambda to: np.savez(to, digests=list(cache), rows=np.stack(list(cache.values()))))
                 saved_at = time.monotonic()
 
         return np.stack([cache[picture.digest] for picture in pictures]).astype(np.float64)

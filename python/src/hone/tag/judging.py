@@ -20,14 +20,15 @@ UNCLEAR = "cannot tell"
 """The answer for an image in which the factor is not visible. Dropping such images would bias the other shares."""
 LEAST = 20
 """The minimum number of checked images for reporting shares."""
-FEW = 0.8
+RETRAIN_BELOW = 0.8
 """If a smaller fraction of the images is tagged, the tagger is retrained with the checked ones."""
-# In retraining, a checked image counts as WEIGHT samples, and is itself predicted by FOLDS-fold cross-validation.
-WEIGHT = 10.0
+CHECKED_WEIGHT = 10.0
+"""In retraining, a checked image counts as this many samples."""
 FOLDS = 4
-BETTER = 3
+"""The folds of the cross-validation by which a retrained tagger predicts the checked images."""
+CLEARLY_BETTER = 3
 """Shares use the retrained tagger only if it gets more than this many additional images right; fewer may be chance."""
-DOUBTFUL = 0.25
+MAX_DISAGREEMENT = 0.25
 """A tagger that contradicts a larger fraction of the answers is itself suspect."""
 
 
@@ -73,38 +74,41 @@ def judge(
 
     ``seen`` has the features by view, with a row per image.
     """
-    # Choose the view, or feature extractor, whose tagger does best on the answers other than UNCLEAR.
     levels = [*factor.levels, *(other for other in (NONE, UNCLEAR) if other in answers)]
     truth = np.array([levels.index(answer) for answer in answers])
     clear = np.array([answer != UNCLEAR for answer in answers])
     clear_rows = checked[clear]
     clear_labels = truth[clear]
+
+    # Choose the view, or feature extractor, whose tagger does best on the answers other than UNCLEAR.
     by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
     view = _best_view(by_view, clear_rows, clear_labels)
-    probs = by_view[view]
-    right = int((probs.argmax(axis=1)[clear_rows] == clear_labels).sum())
+    probabilities = by_view[view]
+    right = int((probabilities.argmax(axis=1)[clear_rows] == clear_labels).sum())
 
     # The images are stratified by predicted level, and their probabilities adjusted for label shift.
-    strata = probs.argmax(axis=1)
-    adjusted = moved(probs, factor.trained)
+    strata = probabilities.argmax(axis=1)
+    adjusted = moved(probabilities, factor.trained)
 
     # If few images can be tagged, try a tagger that is retrained with the checked images. It replaces the first one for
     # the tags if it tags more, and for the shares if it is clearly more accurate.
-    confident, tags = _confident_tags(probs, clear_rows, clear_labels)
-    if confident.mean() < FEW:
+    confident, tags = _confident_tags(probabilities, clear_rows, clear_labels)
+    if confident.mean() < RETRAIN_BELOW:
         retrained = _retrain_with_checked(factor, view, seen[view], clear_rows, clear_labels)
         confident_after, tags_after = _confident_tags(retrained, clear_rows, clear_labels)
         if confident_after.mean() > confident.mean():
             confident = confident_after
             tags = tags_after
-        if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + BETTER:
+        if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + CLEARLY_BETTER:
             strata = retrained.argmax(axis=1)
             adjusted = retrained
 
-    # NONE and UNCLEAR get the probability 0. A person's answer overrides the tag of a checked image.
-    padded = np.zeros((len(probs), len(levels)))
-    padded[:, : probs.shape[1]] = adjusted
+    # NONE and UNCLEAR get the probability 0.
+    padded = np.zeros((len(probabilities), len(levels)))
+    padded[:, : probabilities.shape[1]] = adjusted
     shares = by_strata(strata, padded, checked, truth, random)
+
+    # A person's answer overrides the tag of a checked image.
     labels = [levels[level] if is_confident else "" for level, is_confident in zip(tags, confident)]
     for index, answer in zip(checked, answers):
         labels[index] = "" if answer == UNCLEAR else answer
@@ -115,18 +119,18 @@ def _best_view(by_view: Mapping[str, Array], checked: Levels, truth: Levels) -> 
     """The view whose tagger is most accurate, with ties broken by log-likelihood."""
 
     def score(view: str) -> tuple[int, float]:
-        probs = by_view[view][checked]
-        known = truth < probs.shape[1]
-        log_likelihood = np.log(probs[known, truth[known]] + 1e-3).sum()
-        return int((probs.argmax(axis=1) == truth).sum()), float(log_likelihood)
+        probabilities = by_view[view][checked]
+        known = truth < probabilities.shape[1]
+        log_likelihood = np.log(probabilities[known, truth[known]] + 1e-3).sum()
+        return int((probabilities.argmax(axis=1) == truth).sum()), float(log_likelihood)
 
     return max(by_view, key=score)
 
 
-def _confident_tags(probs: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
+def _confident_tags(probabilities: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
     """A mask of the images that are confident enough to tag, and the predicted levels."""
-    confidence = probs.max(axis=1)
-    tags = probs.argmax(axis=1)
+    confidence = probabilities.max(axis=1)
+    tags = probabilities.argmax(axis=1)
     cutoff = threshold(confidence, confidence[checked], tags[checked] == truth)
     return (confidence >= cutoff).astype(np.float64), tags
 
@@ -140,17 +144,18 @@ def _retrain_with_checked(factor: Factor, view: str, features: Array, checked: L
     samples = factor.samples[view][usable]
 
     def retrain(included: Levels) -> Classifier:
-        counts = np.concatenate([np.ones(len(samples)), np.full(len(included), WEIGHT)])
+        counts = np.concatenate([np.ones(len(samples)), np.full(len(included), CHECKED_WEIGHT)])
         rows = np.concatenate([samples, features[checked[included]]])
-        return fit(rows, np.concatenate([factor.truth[usable], truth[included]]), len(factor.levels), 0.5, counts)
+        labels = np.concatenate([factor.truth[usable], truth[included]])
+        return fit(rows, labels, len(factor.levels), penalty=0.5, counts=counts)
 
     all_rows = np.arange(len(checked))
-    probs = retrain(all_rows).chances(features)
+    probabilities = retrain(all_rows).chances(features)
     for fold in range(FOLDS):
         held_out = all_rows % FOLDS == fold
         if held_out.any():
-            probs[checked[held_out]] = retrain(all_rows[~held_out]).chances(features[checked[held_out]])
-    return probs
+            probabilities[checked[held_out]] = retrain(all_rows[~held_out]).chances(features[checked[held_out]])
+    return probabilities
 
 
 def doubted(factor: Factor, seen: Mapping[str, Array], answers: Sequence[str], most: int) -> list[int]:
@@ -163,9 +168,13 @@ def doubted(factor: Factor, seen: Mapping[str, Array], answers: Sequence[str], m
     truth = np.array([levels.index(answer) for answer in answers])
     all_rows = np.arange(len(truth))
     by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
-    probs = by_view[_best_view(by_view, all_rows, truth)]
-    chance = np.where(truth < probs.shape[1], probs[all_rows, np.minimum(truth, probs.shape[1] - 1)], 0.0)
-    wrong = probs.argmax(axis=1) != truth
-    if wrong.mean() > DOUBTFUL:
+    probabilities = by_view[_best_view(by_view, all_rows, truth)]
+
+    wrong = probabilities.argmax(axis=1) != truth
+    if wrong.mean() > MAX_DISAGREEMENT:
         return []
-    return [int(i) for i in np.argsort(chance / probs.max(axis=1)) if wrong[i]][:most]
+
+    # Rank the answers by their probability, relative to that of the predicted level. NONE has the probability 0.
+    with_none = np.pad(probabilities, ((0, 0), (0, 1)))
+    order = np.argsort(with_none[all_rows, truth] / probabilities.max(axis=1))
+    return [int(i) for i in order if wrong[i]][:most]

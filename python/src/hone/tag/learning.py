@@ -25,10 +25,11 @@ __all__ = ["ABSENT", "learn", "learn_from"]
 
 ABSENT = "(absent)"
 """The level of a factor that a sample does not have, such as handedness in an image without a hand."""
-LEAST_OF_LEVEL = 10
+MIN_PER_LEVEL = 10
 """The minimum number of samples for learning a level."""
 EXAMPLES = 4
-EXAMPLE_SIZE = 96
+"""The example images per level that a person sees while labelling."""
+EXAMPLE_SIZE = 96  # pixels
 
 
 def learn(
@@ -50,6 +51,7 @@ def learn(
     data = Dataset(client, dataset)
     space = client.campaign(data.campaign)["space"].partition("@")[0] if data.campaign else ""
     views_ = views(encoders)  # before the download: a name may be wrong
+
     data = data.shuffle(0)[:samples]
     peak = brightest(picture_of(sample.members, member)[1] for sample in data)
     pictures: list[Image.Image] = []
@@ -74,7 +76,10 @@ def learn_from(
     *,
     wanted: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Trains taggers on images whose factor levels are known."""
+    """Trains taggers on images whose factor levels are known, and saves them in ``folder``.
+
+    ``shown`` has the levels of each image. ``about`` describes their source, and ``wanted`` selects factors.
+    """
     known = dict.fromkeys(name for levels in shown for name in levels)
     unknown = [name for name in wanted if name not in known]
     if unknown:
@@ -89,11 +94,12 @@ def learn_from(
     reports = []
     for name in wanted or known:
         labels = [levels.get(name, ABSENT) for levels in shown]
-        levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= LEAST_OF_LEVEL]
+        levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= MIN_PER_LEVEL]
         if len(levels) < 2:
             print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
 
+        # Train a tagger on each view, without the samples of levels that are too rare.
         truth = np.array([levels.index(level) if level in levels else -1 for level in labels])
         rows = truth >= 0
         taggers: dict[str, Classifier] = {}
@@ -104,6 +110,7 @@ def learn_from(
         learnt[name] = Factor(levels, truth, samples, taggers)
         best = max(accuracy, key=lambda name: accuracy[name])
         reports.append({"factor": name, "levels": levels, "view": best, "right": round(accuracy[best], 4)})
+
         for level in range(len(levels)):
             example_rows = np.flatnonzero(truth == level)[:EXAMPLES]
             for number, index in enumerate(example_rows):

@@ -17,7 +17,7 @@ from .questions import Questions
 
 __all__ = ["serve", "server"]
 
-SHOWN = 1600
+MAX_SIDE = 1600
 """The maximum length of an image's longer side, in pixels."""
 LOOPBACK = re.compile(r"(localhost|127\.0\.0\.1|\[::1\])(:\d+)?")
 """The accepted Host headers. Any other indicates DNS rebinding by another site."""
@@ -35,15 +35,20 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
+            picture = re.fullmatch(r"/picture/(\d+)", self.path)
+            example = re.fullmatch(r"/example/([^/]+)/(\d+)/(\d+)", self.path)
+
             if self.path == "/":
                 self._respond(Path(__file__).with_name("page.html").read_bytes(), "text/html; charset=utf-8")
             elif self.path == "/questions":
                 self._respond_json(_state(questions))
-            elif match := re.fullmatch(r"/picture/(\d+)", self.path):
-                self._respond(_png(questions.asked[int(match[1])].picture.path), "image/png")
-            elif match := re.fullmatch(r"/example/([^/]+)/(\d+)/(\d+)", self.path):
-                examples = questions.folder.examples(match[1], int(match[2]))
-                self._respond(examples[int(match[3])].read_bytes(), "image/png")
+            elif picture:
+                question = questions.asked[int(picture[1])]
+                self._respond(_png(question.picture.path), "image/png")
+            elif example:
+                factor, level, number = example.groups()
+                paths = questions.folder.examples(factor, int(level))
+                self._respond(paths[int(number)].read_bytes(), "image/png")
             else:
                 self.send_error(HTTPStatus.NOT_FOUND)
 
@@ -120,5 +125,5 @@ def _state(questions: Questions) -> dict[str, Any]:
 def _png(path: Path) -> bytes:
     """Converts an image to PNG for the browser, with the orientation and brightness that taggers see."""
     png = io.BytesIO()
-    decoded(path.read_bytes(), str(path), SHOWN).save(png, "PNG", compress_level=1)
+    decoded(path.read_bytes(), str(path), MAX_SIDE).save(png, "PNG", compress_level=1)
     return png.getvalue()

@@ -15,28 +15,29 @@ from typing import Any
 import numpy as np
 from PIL import Image, ImageOps, UnidentifiedImageError
 
-from .._data.serialize import PICTURES
+from .._data.serialize import IMAGE_FORMATS
 from ..errors import HoneError
 
 try:  # HEIC, the format of phone cameras
     from pillow_heif import register_heif_opener
 except ImportError:
-    HEIC = False
+    HAS_HEIF = False
 else:
     register_heif_opener()
-    HEIC = True
+    HAS_HEIF = True
 
 __all__ = ["Picture", "Table", "decoded", "find", "picture_of", "read"]
 
-PHONES = {".heic", ".heif"}
-KINDS = {f".{extension}" for extension in PICTURES} | {".bmp", ".gif", ".ppm", ".pgm"} | PHONES
+HEIF_EXTENSIONS = {".heic", ".heif"}
+EXTENSIONS = {f".{extension}" for extension in IMAGE_FORMATS} | {".bmp", ".gif", ".ppm", ".pgm"} | HEIF_EXTENSIONS
 SIDE = 256
 """The longer side of a decoded image, in pixels: no view needs more."""
 DEPTHS = (255, 1023, 4095, 16383, 65535)
 """The maximum pixel values at 8, 10, 12, 14 and 16 bits."""
 PROBED = 200
-SHALLOW = 8
-"""The images from which a set's bit depth is inferred: at most, and while all have 8 bits."""
+"""The most images from which a set's bit depth is inferred."""
+PROBED_AT_8_BITS = 8
+"""Probing ends after this many images if none has more than 8 bits."""
 COLUMNS = ("path", "file", "file_name", "image", "filename")
 """The recognised names of the column with image paths, as in ``hone import``."""
 
@@ -65,7 +66,8 @@ class Table:
 
         This order is random but reproducible: any prefix is a random sample, even after the folder has grown.
         """
-        return [unique for _, unique in sorted({picture.digest: picture for picture in self.pictures}.items())]
+        by_digest = {picture.digest: picture for picture in self.pictures}
+        return [by_digest[digest] for digest in sorted(by_digest)]
 
 
 def find(place: str, column: str = "") -> Table:
@@ -76,7 +78,7 @@ def find(place: str, column: str = "") -> Table:
         files = sorted(
             path
             for path in root.rglob("*")
-            if path.suffix.lower() in KINDS and not path.name.startswith(".") and path.is_file()
+            if path.suffix.lower() in EXTENSIONS and not path.name.startswith(".") and path.is_file()
         )
         rows = [{"path": path.relative_to(root).as_posix()} for path in files]
         table = Table(["path"], rows, [_picture(row["path"], path) for row, path in zip(rows, files)])
@@ -86,7 +88,7 @@ def find(place: str, column: str = "") -> Table:
         raise HoneError(f"{place}: there is no such folder or table", status=404)
 
     if not table.pictures:
-        raise HoneError(f"{place} has no images: expected files ending in {', '.join(sorted(KINDS))}")
+        raise HoneError(f"{place} has no images: expected files ending in {', '.join(sorted(EXTENSIONS))}")
     return table
 
 
@@ -128,7 +130,7 @@ def decoded(content: bytes, name: str, side: int = SIDE, peak: float = 0) -> Ima
             small.thumbnail((side, side))
             return small
     except (UnidentifiedImageError, OSError, ValueError, Image.DecompressionBombError) as error:
-        needs_heif = Path(name).suffix.lower() in PHONES and not HEIC
+        needs_heif = Path(name).suffix.lower() in HEIF_EXTENSIONS and not HAS_HEIF
         why = "HEIF images need another package: pip install pillow-heif" if needs_heif else error
         raise HoneError(f"{name} is not a readable image: {why}") from None
 
@@ -139,8 +141,9 @@ def brightest(contents: Iterable[bytes]) -> float:
     for count, content in enumerate(islice(contents, PROBED), 1):
         with suppress(OSError, ValueError, Image.DecompressionBombError):  # decoded reports these
             values = _deep_values(content)
-            peak = peak if values is None else max(peak, values.max())
-        if count == SHALLOW and not peak:
+            if values is not None:
+                peak = max(peak, values.max())
+        if count == PROBED_AT_8_BITS and not peak:
             break
 
     return peak
@@ -154,7 +157,7 @@ def _upright(image: Image.Image) -> Image.Image:
 def _deep_values(content: bytes) -> Any:
     """The upright pixels of an image with more than 8 bits, as floats; None for other images."""
     image: Any = Image.open(io.BytesIO(content))
-    if image.mode[0] in "IF":
+    if image.mode[0] in "IF":  # one channel of integers or floats
         return np.asarray(_upright(image), np.float64)
     if image.format != "PNG" or not image.tile or image.tile[0][3] not in ("RGB;16B", "RGBA;16B"):
         return None
@@ -187,10 +190,12 @@ def read(pictures: list[Picture], peak: float = 0) -> Iterator[Image.Image]:
 
 def picture_of(members: Mapping[str, bytes], named: str = "") -> tuple[str, bytes]:
     """A sample's image member: the named one, or else the first image."""
-    pictures = [name for name in members if name == named or (not named and Path(name).suffix.lower() in KINDS)]
+    pictures = [name for name in members if name == named or (not named and Path(name).suffix.lower() in EXTENSIONS)]
     if not pictures:
         raise HoneError(f"the samples have no image {named}: their files are {', '.join(members)}; pass --member NAME")
+
     # Prefer image.EXT, if it has the first image's extension.
-    first = "image" if f"image{Path(pictures[0]).suffix}" in pictures else ""
-    name = next((name for name in pictures if first and Path(name).stem == first), pictures[0])
+    name = pictures[0]
+    if f"image{Path(name).suffix}" in pictures:
+        name = next(other for other in pictures if Path(other).stem == "image")
     return name, members[name]

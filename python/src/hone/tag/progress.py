@@ -11,9 +11,8 @@ from typing import TypeVar
 __all__ = ["Progress"]
 
 T = TypeVar("T")
-LATE = 1.0
-EVERY = 0.2
-"""The seconds before progress is first shown, and between updates."""
+FIRST_UPDATE = 1.0  # seconds before progress is first shown
+UPDATE_INTERVAL = 0.2  # seconds
 
 
 class Progress:
@@ -28,7 +27,8 @@ class Progress:
     def at(self, number: int) -> None:
         """Reports that ``number`` items are done."""
         now = time.monotonic()
-        if sys.stderr.isatty() and now - self._started > LATE and now - self._last_update > EVERY:
+        is_due = now - self._started > FIRST_UPDATE and now - self._last_update > UPDATE_INTERVAL
+        if is_due and sys.stderr.isatty():
             self._last_update = now
             self._shown = True
             print(f"\r{number} of {self._total} {self._label}", end="", file=sys.stderr, flush=True)
@@ -46,4 +46,4 @@ class Progress:
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         if self._shown:
-            print("\r\033[K", end="", file=sys.stderr, flush=True)
+            print("\r\033[K", end="", file=sys.stderr, flush=True)  # erases the line

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-
-import numpy as np
 
 from ..errors import HoneError
 from .folder import Folder, Learnt, views
@@ -15,7 +14,7 @@ from .pictures import Picture
 
 __all__ = ["Question", "Questions"]
 
-AGAIN = 0.1
+RECHECK_SHARE = 0.1
 """The maximum fraction of each factor's answers that is asked again: about the human error rate."""
 
 
@@ -37,8 +36,11 @@ class Questions:
         self.asked = [Question(picture, tuple(learnt.factors)) for picture in pictures]
         saved = folder.answers()
         self.answers = [self._answers_to(question, saved.get(question.picture.digest, {})) for question in self.asked]
+
         # Compute the features in the background while the person answers, since encoders are slow.
-        self._seen = ThreadPoolExecutor(1).submit(lambda: folder.seen(views(learnt.encoders), pictures, lambda _: None))
+        self._features = ThreadPoolExecutor(1).submit(
+            lambda: folder.seen(views(learnt.encoders), pictures, lambda _: None)
+        )
 
     @staticmethod
     def _answers_to(question: Question, levels: dict[str, str]) -> dict[str, str]:
@@ -54,6 +56,7 @@ class Questions:
         for factor, level in levels.items():
             if factor not in question.factors or level not in ("", *self.choices(factor)):
                 raise HoneError(f"{factor}={level} is not a valid answer to any question")
+
         self.folder.say(question.picture, levels)
         self.answers[number] |= levels
 
@@ -66,17 +69,22 @@ class Questions:
 
         The person sees neither their earlier answer nor the tagger's prediction.
         """
-        first = [(question.picture, answer) for question, answer in zip(self.asked, self.answers) if not question.again]
-        features = self._seen.result()
-        suspect: dict[int, list[str]] = {}
+        first_pass = [number for number, question in enumerate(self.asked) if not question.again]
+        features = self._features.result()
+
+        suspect: dict[int, list[str]] = {}  # the factors to ask again, by question
         for name, factor in self.learnt.factors.items():
-            answered = [i for i, (_, answer) in enumerate(first) if answer.get(name)]
+            answered = [number for number in first_pass if self.answers[number].get(name)]
             if len(answered) < LEAST:
                 continue
-            rows = {view: numbers[answered] for view, numbers in features.items()}
-            for i in doubted(factor, rows, [first[j][1][name] for j in answered], int(np.ceil(AGAIN * len(answered)))):
-                suspect.setdefault(answered[i], []).append(name)
 
-        self.asked += [Question(first[i][0], tuple(names), again=True) for i, names in sorted(suspect.items())]
+            rows = {view: matrix[answered] for view, matrix in features.items()}
+            levels = [self.answers[number][name] for number in answered]
+            most = math.ceil(RECHECK_SHARE * len(answered))
+            for position in doubted(factor, rows, levels, most):
+                suspect.setdefault(answered[position], []).append(name)
+
+        for number, names in sorted(suspect.items()):
+            self.asked.append(Question(self.asked[number].picture, tuple(names), again=True))
         self.answers += [{} for _ in suspect]
         return len(suspect)

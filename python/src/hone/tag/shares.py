@@ -20,9 +20,9 @@ DRAWS = 1500
 """The number of posterior draws from which the intervals are computed."""
 PRIOR = 2.0
 """The prior's weight per stratum, in checked images. With more, the intervals of bad taggers are too narrow."""
-TRUST = 0.5
+TAGGER_TRUST = 0.5
 """The fraction of the prior that follows the tagger; the rest is uniform over the levels."""
-HEED = 0.8
+CHECKED_WEIGHT = 0.8
 """The weight of a checked image in an interval. It is below 1: the same images chose the tagger, and people err."""
 
 
@@ -42,7 +42,10 @@ class Shares:
 
 
 def moved(chances: Array, trained: Array, rounds: int = 200) -> Array:
-    """Adjusts the probabilities by EM from the training shares to the level shares of these images."""
+    """Adjusts the probabilities ``chances`` for label shift, by expectation-maximisation.
+
+    ``trained`` has the shares of the levels in training. The result fits their shares among these images instead.
+    """
     shares = trained.copy()
     adjusted = chances
     for _ in range(rounds):
@@ -62,18 +65,18 @@ def by_strata(strata: Levels, weighed: Array, checked: Levels, levels: Levels, r
     ``strata`` assigns each image to a stratum, and ``weighed`` has its probabilities, with a column per level.
     """
     count = weighed.shape[1]
-    # Each stratum's level shares have a Dirichlet posterior: a weak prior plus its checked images.
     sizes = []
     means = []
     stratum_draws = []
 
+    # Each stratum's level shares have a Dirichlet posterior: a weak prior plus its checked images.
     for stratum in np.unique(strata):
         members = strata == stratum
         counts = np.bincount(levels[members[checked]], minlength=count)
-        posterior = PRIOR * (TRUST * weighed[members].mean(axis=0) + (1 - TRUST) / count) + counts
+        posterior = PRIOR * (TAGGER_TRUST * weighed[members].mean(axis=0) + (1 - TAGGER_TRUST) / count) + counts
         sizes.append(members.sum())
         means.append(posterior / posterior.sum())
-        stratum_draws.append(random.dirichlet(HEED * posterior, DRAWS))
+        stratum_draws.append(random.dirichlet(CHECKED_WEIGHT * posterior, DRAWS))
 
     # The strata's sizes are uncertain too. Each draw weights the strata's shares by a draw of their sizes.
     stratum_weights = random.dirichlet(sizes, DRAWS)

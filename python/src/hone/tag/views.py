@@ -65,7 +65,9 @@ class Statistics:
             for step in (1, 2, 4, 8)
             if step < min(gray.shape)
         ] or [0.0]  # an image of one row or column has none
-        log_differences = np.log(np.array([*differences, *differences[-1:] * (4 - len(differences))]) + 1e-3)
+        differences += differences[-1:] * (4 - len(differences))  # a small image repeats its longest distance
+        log_differences = np.log(np.array(differences) + 1e-3)
+
         curvature = np.abs(gray[2:] - 2 * gray[1:-1] + gray[:-2]).mean() if height > 2 else 0.0
         return np.array(
             [
