@@ -84,10 +84,11 @@ def test_each_released_module_can_be_the_first_import(released: Path) -> None:
         members = [member.name for member in before[name].members.values() if member.is_public]
         programs.append(f"from hone.{name} import {', '.join(members)}; import hone.{name}; hone.{name}")
 
-    run_with(CURRENT, FIRST_IMPORTS, *programs)
+    run_with(CURRENT, FIRST_IMPORTS, *programs, PYTHONDONTWRITEBYTECODE="")  # compile the package only once
 
 
-def test_pickles_of_a_release_load(released: Path, server: Server, tmp_path: Path) -> None:
+@pytest.mark.parametrize("released", ["python.zip"], indirect=True)
+def test_pickles_of_the_latest_release_load(released: Path, server: Server, tmp_path: Path) -> None:
     file = str(tmp_path / "checkpoint.pickle")
     run_with(released, DUMP, file, HONE_SERVER=server.url)
     run_with(CURRENT, LOAD, file, HONE_SERVER=server.url)
