@@ -14,7 +14,7 @@ import numpy as np  # noqa: E402
 from PIL import Image  # noqa: E402
 
 from hone import HoneError  # noqa: E402
-from hone.tag.encoder import PIXELS, Encoder  # noqa: E402
+from hone.tag.encoder import INPUT_SIDE, Encoder  # noqa: E402
 
 TINY = {"hidden_size": 16, "intermediate_size": 16, "num_hidden_layers": 1, "num_attention_heads": 2}
 VISION = {**TINY, "image_size": 32, "patch_size": 16}
@@ -52,7 +52,7 @@ def test_two_loads_give_the_same(tmp_path: Path, kind: str, settings: dict[str, 
 def test_a_model_of_any_size_gets_small_images(tmp_path: Path) -> None:
     """Stored taggers were learnt at this size."""
     model = save(tmp_path, "Dinov2Model", {**VISION, "image_size": 28, "patch_size": 14})
-    want = model(torch.ones(1, 3, PIXELS, PIXELS)).pooler_output.detach().numpy()
+    want = model(torch.ones(1, 3, INPUT_SIDE, INPUT_SIDE)).pooler_output.detach().numpy()
     assert np.allclose(Encoder(str(tmp_path)).look([Image.new("RGB", (9, 9), "white")]), want, atol=1e-5)
 
 
