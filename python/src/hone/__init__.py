@@ -31,26 +31,79 @@ Make samples; this module is then a generator, run by ``hone work --generator-cm
 ...     hone.serve(make)
 
 The package needs only the standard library, plus numpy for functions on arrays. It logs to the logger ``hone``.
+
+Import every name from ``hone`` itself. The source is organised as follows:
+
+- ``_campaigns``: the client, rounds, label requests, streams of problems, and projects
+- ``_outcomes``: runs, which post outcomes and scores, and slice discovery
+- ``_data``: datasets, samples and batches
+- ``_programs``: generators and gates
+- ``_scores``: scores and weights of samples, and the choice of examples to label
+- ``_detection``: outcomes and targets from boxes, keypoints and masks
+- ``_http``: requests, retries and tokens
+- ``_utils`` and ``errors``: shared helpers and the exceptions
+- ``tag`` and ``alignment``: the programs behind ``hone tag`` and the gate ``alignment``
 """
 
-from ._problems import Problems
-from ._project import Project
-from .asset import Asset
-from .batches import mixed_batches
-from .client import Client, Round
-from .collate import collate
-from .dataset import Dataset, Sample, dataset
-from .detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
+from typing import TYPE_CHECKING
+
+from ._campaigns.client import Client, Round
+from ._campaigns.problems import Problems
+from ._campaigns.project import Project
+from ._data.batches import mixed_batches
+from ._data.collate import collate
+from ._data.dataset import Dataset, Sample, dataset
+from ._data.manifest import Row
+from ._detection.detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
+from ._detection.target_comparison import TargetComparison, compare_targets
+from ._outcomes.rows import Outcome
+from ._outcomes.run import Run
+from ._outcomes.slices import Finding, Findings, slices
+from ._programs.asset import Asset
+from ._programs.program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
+from ._programs.ratelimit import RateLimited
+from ._scores.labelling import to_label
+from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
 from .errors import HoneError, Mistake, Unavailable
-from .findings import Finding, Findings, slices
-from .labelling import to_label
-from .manifest import Row
-from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
-from .ratelimit import RateLimited
-from .rows import Outcome
-from .run import Run
-from .scores import ScoreCheck, check_scores, sample_weights, usefulness
-from .target_comparison import TargetComparison, compare_targets
+
+# isort: split
+# The modules of earlier releases, under their old names. See _compat.
+# ruff: noqa: F401
+from . import _compat
+from ._campaigns import client
+from ._data import batches, bundle, manifest, provenance as training, sample, serialize as contents
+from ._detection import detection, target_comparison
+from ._http import nodes as servers, operations, query_result as answer, request as sending, retry as patience, tokens
+from ._outcomes import (
+    frame,
+    model_names as versions,
+    process_group as siblings,
+    rows,
+    run,
+    score_rows,
+    slices as findings,
+    uploader as posting,
+)
+from ._programs import (
+    asset,
+    awaitables as pending,
+    concurrency,
+    normalize as returns,
+    notices,
+    pipeline as units,
+    program,
+    ratelimit,
+    requests as questions,
+    tracebacks as blame,
+)
+from ._scores import labelling, scores
+from ._utils import keys as known, prefetch as ahead, ranks, spool
+
+if TYPE_CHECKING:
+    from ._detection import assignment, object_targets, objects
+    from ._scores import arrays, examples, matching, scoring, selection, targets, weighting
+
+_compat.register_old_names(globals())
 
 __version__ = "0.2.0"
 

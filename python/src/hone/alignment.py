@@ -20,9 +20,9 @@ from typing import Any
 
 import numpy as np
 
-from .arrays import Floats, unit
+from ._programs.program import Candidate, Check, Gate, Reference, Verdict, gate, serve
+from ._scores.arrays import Floats, unit
 from .errors import HoneError
-from .program import Candidate, Check, Gate, Reference, Verdict, gate, serve
 from .tag.encoder import DEFAULT
 from .tag.folder import FORMAT, Folder, views
 from .tag.pictures import DEPTHS, Picture, brightest, decoded, picture_of
@@ -44,12 +44,14 @@ def alignment(view: View, cache: Path) -> Gate:
     """The gate, on the features of ``view``. Those of the references are cached in the directory ``cache``."""
 
     @functools.lru_cache(maxsize=8)
-    def classes(reference: Reference, factor: str) -> tuple[dict[object, Floats], float]:
+    def embedded_references(reference: Reference, factor: str) -> tuple[dict[object, Floats], float]:
+        """The reference's unit vectors by class, and its brightest pixel value."""
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _reference_images(reference, factor)
-        every = [picture for group in pictures.values() for picture in group]
-        rows = Folder(str(cache)).seen([view], every, lambda _: None)
-        peak = brightest(picture.path.read_bytes() for picture in every)
+        all_pictures = [picture for group in pictures.values() for picture in group]
+        rows = Folder(str(cache)).seen([view], all_pictures, lambda _: None)
+        peak = brightest(picture.path.read_bytes() for picture in all_pictures)
+
         ends = np.cumsum([len(group) for group in pictures.values()])
         return dict(zip(pictures, np.split(unit(rows[view.name]), ends[:-1]))), peak
 
@@ -58,18 +60,20 @@ def alignment(view: View, cache: Path) -> Gate:
     @gate(version=f"1.{FORMAT}-{Path(view.name).name}", checks=CHECKS, fit_share=0.3, parameters=parameters)
     def judge(candidate: Candidate) -> Verdict:
         factor = candidate.parameters["class"]
-        references, peak = classes(candidate.parameters["reference"], factor)
+        references, peak = embedded_references(candidate.parameters["reference"], factor)
         try:
             name, content = picture_of(candidate.members)
             # A sample is taken to use at least as many bits as the reference, if that comes from a sensor.
             picture = decoded(content, name, peak=peak if peak <= DEPTHS[-2] else 0)
         except HoneError as error:
             return Verdict(False, str(error))
+
         vector = unit(view.look([picture]))[0]
         distances = {label: _distance(rows, vector) for label, rows in references.items()}
         own_distance = distances.pop(_class_of(factor, candidate.scenario, candidate.levels), None)
         if own_distance is None:  # without scores, Hone marks the sample for review
             return Verdict(True)
+
         scores = {"distance": own_distance}
         if distances:
             scores["label_ratio"] = max(own_distance, 1e-3) / max(min(distances.values()), 1e-3)
@@ -94,6 +98,7 @@ def _reference_images(reference: Reference, factor: str) -> dict[object, list[Pi
             name, _ = picture_of(dict.fromkeys(sample["files"], b""))
             path = reference.directory / sample["files"][name]
             by_label.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
+
     by_label.pop(None, None)
     usable = {
         label: sorted(group, key=lambda picture: picture.digest)[:PER_CLASS]

@@ -37,11 +37,15 @@ def check(
     chosen = find(pictures, column).distinct[:count]
     if len(chosen) < LEAST:
         raise HoneError(f"{pictures} has {len(chosen)} distinct images, but shares need {LEAST} checked images")
+
     for _ in read(chosen):  # report an unreadable image now, not after fifty answers
         pass
+
     questions = Questions(folder, learnt, chosen)
     if terminal:
         ask(questions)
     else:
         serve(questions, port, tell)
-    return {"checked": sum(map(questions.done, range(len(chosen)))), "pictures": len(chosen), "tagger": tagger}
+
+    answered = sum(map(questions.done, range(len(chosen))))
+    return {"checked": answered, "pictures": len(chosen), "tagger": tagger}

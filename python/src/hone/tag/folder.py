@@ -27,7 +27,7 @@ Answers = dict[str, dict[str, str]]
 
 FORMAT = 2
 """Increment this when encoder features change, because stored features are then no longer comparable."""
-KEEP = 10.0
+SAVE_INTERVAL = 10.0
 """The interval in seconds at which features are saved, which bounds the work lost by an interruption."""
 
 
@@ -61,8 +61,10 @@ class Folder:
             arrays[f"{name}/truth"] = factor.truth
             for view, tagger in factor.taggers.items():
                 arrays |= {f"{name}/{view}/{part}": value for part, value in vars(tagger).items()}
+
         for view, values in next(iter(learnt.factors.values())).samples.items():
             arrays[f"samples/{view}"] = values.astype(np.float32)
+
         meta = {
             "format": FORMAT,
             "dataset": learnt.dataset,
@@ -70,6 +72,7 @@ class Folder:
             "encoders": learnt.encoders,
             "factors": {name: list(factor.levels) for name, factor in learnt.factors.items()},
         }
+
         self.place.mkdir(parents=True, exist_ok=True)
         _replace(self.place / "learnt.npz", lambda file: np.savez_compressed(file, **arrays))  # type: ignore[arg-type]
         _replace(self.place / "tagger.json", lambda file: file.write(json.dumps(meta, indent=1).encode()))
@@ -80,22 +83,26 @@ class Folder:
             meta = json.loads((self.place / "tagger.json").read_bytes())
             if meta["format"] != FORMAT:
                 raise HoneError(f"{self.place} was written by another version of Hone: learn again")
-            with np.load(self.place / "learnt.npz") as arrays:
-                kept = {name: arrays[name] for name in arrays.files}
+            with np.load(self.place / "learnt.npz") as archive:
+                arrays = dict(archive)
         except FileNotFoundError:
             raise HoneError(f"{self.place} is not a tagger: hone tag learn creates one", status=404) from None
         except (ValueError, KeyError, OSError) as error:
             raise HoneError(f"{self.place} is an incomplete tagger: {error}; learn again") from None
-        samples = {
-            name.removeprefix("samples/"): kept[name].astype(np.float64) for name in kept if name.startswith("samples/")
-        }
+
+        samples = {}
+        for key, values in arrays.items():
+            if key.startswith("samples/"):
+                samples[key.removeprefix("samples/")] = values.astype(np.float64)
+
         factors = {}
         for name, levels in meta["factors"].items():
-            taggers = {
-                view: Classifier(*(kept[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")))
-                for view in samples
-            }
-            factors[name] = Factor(levels, kept[f"{name}/truth"], samples, taggers)
+            taggers = {}
+            for view in samples:
+                parts = [arrays[f"{name}/{view}/{part}"] for part in ("mean", "spread", "weights", "bias")]
+                taggers[view] = Classifier(*parts)
+            factors[name] = Factor(levels, arrays[f"{name}/truth"], samples, taggers)
+
         return Learnt(meta["dataset"], meta["space"], meta["encoders"], factors)
 
     def answers(self) -> Answers:
@@ -105,6 +112,7 @@ class Folder:
             lines = (self.place / "checks.ndjson").read_bytes().splitlines()
         except FileNotFoundError:
             return labels
+
         for number, line in enumerate(lines, 1):
             try:
                 row = json.loads(line)
@@ -114,14 +122,19 @@ class Folder:
                     raise HoneError(
                         f"{self.place / 'checks.ndjson'}, line {number} is not a valid answer: fix or delete it"
                     ) from None
+
         return labels
 
     def say(self, picture: Picture, levels: Mapping[str, str]) -> None:
         """Appends an answer and syncs it to disk."""
         line = json.dumps({"picture": picture.digest, "name": picture.name, "levels": levels}, ensure_ascii=False)
         with (self.place / "checks.ndjson").open("ab+") as file:
-            if file.tell() and (file.seek(-1, os.SEEK_END), file.read(1))[1] != b"\n":
-                file.write(b"\n")
+            # End a last line that was truncated, so that it does not corrupt this one.
+            if file.tell():
+                file.seek(-1, os.SEEK_END)
+                if file.read(1) != b"\n":
+                    file.write(b"\n")
+
             file.write(line.encode() + b"\n")
             file.flush()
             os.fsync(file.fileno())
@@ -143,23 +156,24 @@ class Folder:
         return {view.name: self._cached_features(view, pictures, progress) for view in views}
 
     def _cached_features(self, view: View, pictures: Sequence[Picture], progress: Callable[[int], None]) -> Array:
-        """The features of one view. Computes those that the cache lacks, and saves them every KEEP seconds."""
+        """The features of one view. Computes those that the cache lacks, and saves them every SAVE_INTERVAL seconds."""
         file = self.place / f"seen-{FORMAT}" / (view.name.replace("/", "--") + ".npz")
         cache: dict[str, Array] = {}
         if file.exists():
             with np.load(file) as saved:
                 cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
+
         new = [picture for picture in pictures if picture.digest not in cache]
         peak = brightest(picture.path.read_bytes() for picture in pictures) if new else 0
         saved_at = time.monotonic()
         for number, (picture, row) in enumerate(zip(new, features(view, read(new, peak))), 1):
             cache[picture.digest] = row.astype(np.float32)
             progress(number)
-            if number == len(new) or time.monotonic() - saved_at > KEEP:
+            if number == len(new) or time.monotonic() - saved_at > SAVE_INTERVAL:
                 file.parent.mkdir(exist_ok=True)
-                digests, rows = np.array(list(cache)), np.stack(list(cache.values()))
-                _replace(file, lambda to, digests=digests, rows=rows: np.savez(to, digests=digests, rows=rows))  # type: ignore[misc]
+                _replace(file, lambda to: np.savez(to, digests=list(cache), rows=np.stack(list(cache.values()))))
                 saved_at = time.monotonic()
+
         return np.stack([cache[picture.digest] for picture in pictures]).astype(np.float64)
 
 

@@ -10,8 +10,8 @@ from typing import Any
 import numpy as np
 from PIL import Image
 
-from ..client import Client
-from ..dataset import Dataset, Sample
+from .._campaigns.client import Client
+from .._data.dataset import Dataset, Sample
 from ..errors import HoneError
 from .classifier import Classifier, train
 from .encoder import DEFAULT
@@ -25,9 +25,11 @@ __all__ = ["ABSENT", "learn", "learn_from"]
 
 ABSENT = "(absent)"
 """The level of a factor that a sample does not have, such as handedness in an image without a hand."""
-LEAST_OF_LEVEL = 10
+MIN_PER_LEVEL = 10
 """The minimum number of samples for learning a level."""
-EXAMPLES, EXAMPLE_SIZE = 4, 96
+EXAMPLES = 4
+"""The example images per level that a person sees while labelling."""
+EXAMPLE_SIZE = 96  # pixels
 
 
 def learn(
@@ -49,15 +51,18 @@ def learn(
     data = Dataset(client, dataset)
     space = client.campaign(data.campaign)["space"].partition("@")[0] if data.campaign else ""
     views_ = views(encoders)  # before the download: a name may be wrong
+
     data = data.shuffle(0)[:samples]
     peak = brightest(picture_of(sample.members, member)[1] for sample in data)
     pictures: list[Image.Image] = []
     sample_levels: list[dict[str, str]] = []
+
     with Progress("samples read", len(data)) as progress:
         for sample in data:
             pictures.append(decoded(picture_of(sample.members, member)[1], sample.key, peak=peak))
             sample_levels.append(_levels(sample))
             progress.at(len(pictures))
+
     about = Learnt(f"{data.name}@{data.version}", space, list(encoders), {})
     return learn_from(pictures, sample_levels, about, views_, Folder(tagger), wanted=factors)
 
@@ -71,35 +76,46 @@ def learn_from(
     *,
     wanted: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Trains taggers on images whose factor levels are known."""
+    """Trains taggers on images whose factor levels are known, and saves them in ``folder``.
+
+    ``shown`` has the levels of each image. ``about`` describes their source, and ``wanted`` selects factors.
+    """
     known = dict.fromkeys(name for levels in shown for name in levels)
-    if unknown := [name for name in wanted if name not in known]:
+    unknown = [name for name in wanted if name not in known]
+    if unknown:
         raise HoneError(f"{about.dataset} has no factor {', '.join(unknown)}: it has {', '.join(known)}")
+
     samples = {}
     for view in views_:
         with Progress(f"samples seen by {view.name}", len(pictures)) as progress:
             samples[view.name] = np.stack(list(progress.each(features(view, pictures))))
+
     learnt: dict[str, Factor] = {}
     reports = []
     for name in wanted or known:
         labels = [levels.get(name, ABSENT) for levels in shown]
-        levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= LEAST_OF_LEVEL]
+        levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= MIN_PER_LEVEL]
         if len(levels) < 2:
             print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
+
+        # Train a tagger on each view, without the samples of levels that are too rare.
         truth = np.array([levels.index(level) if level in levels else -1 for level in labels])
         rows = truth >= 0
         taggers: dict[str, Classifier] = {}
         accuracy: dict[str, float] = {}
         for key, matrix in samples.items():
             taggers[key], accuracy[key] = train(matrix[rows], truth[rows], len(levels), np.random.default_rng(0))
+
         learnt[name] = Factor(levels, truth, samples, taggers)
         best = max(accuracy, key=lambda name: accuracy[name])
         reports.append({"factor": name, "levels": levels, "view": best, "right": round(accuracy[best], 4)})
+
         for level in range(len(levels)):
             example_rows = np.flatnonzero(truth == level)[:EXAMPLES]
             for number, index in enumerate(example_rows):
                 folder.keep_example(name, level, number, _thumbnail(pictures[index]))
+
     if not learnt:
         raise HoneError(f"{about.dataset} has no factor that varies: there is nothing to learn")
     folder.write(replace(about, factors=learnt))

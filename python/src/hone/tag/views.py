@@ -58,13 +58,16 @@ class Statistics:
         height, width = gray.shape
         middle = gray[height // 4 : height - height // 4, width // 4 : width - width // 4]
         border = np.concatenate([gray[0], gray[-1], gray[:, 0], gray[:, -1]])
+
         # Mean differences at distances of 1, 2, 4 and 8 pixels: blur reduces those at short distances.
         differences = [
             np.abs(gray[step:] - gray[:-step]).mean() + np.abs(gray[:, step:] - gray[:, :-step]).mean()
             for step in (1, 2, 4, 8)
             if step < min(gray.shape)
         ] or [0.0]  # an image of one row or column has none
-        log_differences = np.log(np.array([*differences, *differences[-1:] * (4 - len(differences))]) + 1e-3)
+        differences += differences[-1:] * (4 - len(differences))  # a small image repeats its longest distance
+        log_differences = np.log(np.array(differences) + 1e-3)
+
         curvature = np.abs(gray[2:] - 2 * gray[1:-1] + gray[:-2]).mean() if height > 2 else 0.0
         return np.array(
             [

@@ -1,0 +1,177 @@
+"""Tracks the datasets that this process trains on, so that its runs can record them."""
+
+from __future__ import annotations
+
+import os
+import weakref
+from collections.abc import Iterable
+from typing import Protocol, runtime_checkable
+from urllib.parse import quote
+
+from .._http.transport import Transport
+from ..errors import log
+
+
+@runtime_checkable
+class Version(Protocol):
+    """A published version of a dataset, as :class:`hone.Dataset` is one."""
+
+    name: str
+    version: int
+
+
+TrainedOn = str | Version | Iterable[str | Version]
+
+
+def named(data: TrainedOn) -> list[str]:
+    """The names of dataset versions. A Dataset yields NAME@VERSION even if it was opened as NAME."""
+    if isinstance(data, str):
+        return [data]
+    if isinstance(data, Version):
+        return [f"{data.name}@{data.version}"]
+    return [name for item in data for name in named(item)]
+
+
+def record_training_data(client: Transport, model: str, on: TrainedOn, patience: float | None) -> list[str]:
+    """See :meth:`hone.Client.trained`."""
+    line, _, version = model.partition("@")
+    path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/trained-on"
+    recorded: list[str] = client.post(path, {"datasets": named(on)}, patience=patience)["datasets"]
+    return recorded
+
+
+class Lessons:
+    """Tracks the training data that a process reads, and attributes it to model versions.
+
+    Data read between two runs belongs to the second run's model. A process may also train models that have no run,
+    such as a control, so this holds only for one synthetic dataset version, with any imported real data beside it.
+    Among several, those whose samples the run scored count; without scores, nothing is recorded.
+
+    Reads in DataLoader workers are not visible here, so a version counts as read once a worker may have received it.
+    If nothing was read, the candidates are the versions that were opened since the last run, or are still open.
+    """
+
+    def __init__(self) -> None:
+        # _read and _opened are ordered sets of the versions that were read, or opened, since the last run.
+        self._read: dict[str, None] = {}
+        self._opened: dict[str, None] = {}
+        self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
+        self._real: set[str] = set()
+        self._disputed: list[str] = []  # the versions last read, if the next model was not assigned all of them
+        # The model of the last run, and the versions that were attributed to it.
+        self._last: tuple[str, list[str]] = ("", [])
+
+    def opened(self, name: str, held: object, *, real: bool = False) -> None:
+        """Records that a version was opened. It counts as open while ``held`` is alive."""
+        self._opened[name] = None
+        self._open[held] = name
+        if real:
+            self._real.add(name)
+        else:
+            self._real.discard(name)
+
+    def read(self, name: str) -> None:
+        """Records that samples of a version were read."""
+        self._read[name] = None
+
+    def forked(self) -> None:
+        """Records that a child process can read the versions that were opened since the last run."""
+        open_names = set(self._open.values())
+        self._read.update(dict.fromkeys(name for name in list(self._opened) if name in open_names))
+
+    def held_by(self, holders: Iterable[object]) -> list[str]:
+        """The open versions that these objects hold."""
+        return [self._open[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._open]
+
+    def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
+        """Returns a model version's training data. Later reads are attributed to the next model.
+
+        ``said`` is the user's ``trained_on``; without it, the result is inferred. ``judged_on`` is the evaluation set,
+        which is never training data, and ``scored`` the versions whose samples the run scored.
+        """
+
+        def trainable(names: Iterable[str]) -> list[str]:
+            return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
+
+        recent = trainable(self._read or self._opened)
+        last_model, last_data = self._last
+        is_repeat = last_model == model  # a further run of one model version keeps the data that was recorded
+
+        if said is not None:
+            attributed = said
+        else:
+            candidates = recent
+            if is_repeat:
+                candidates = trainable([*last_data, *recent])
+            elif not (self._read or self._opened):
+                candidates = trainable(sorted({*self._open.values(), *self._disputed}))
+
+            recorded = last_data if is_repeat else []
+            certain = bool(self._read) or is_repeat
+            attributed = self._choose(model, candidates, trainable(_latest(scored)), recorded, certain=certain)
+
+            is_same_line = last_model.partition("@")[0] == model.partition("@")[0]
+            if attributed and is_same_line and not is_repeat:
+                self._warn_of_omission(model, attributed, last_data)
+
+        if recent:
+            self._disputed = [] if set(recent) <= set(attributed) else recent
+
+        self._read = {}
+        self._opened = {}
+        self._last = (model, attributed)
+        return attributed
+
+    def _choose(
+        self, model: str, candidates: list[str], scored: list[str], recorded: list[str], *, certain: bool
+    ) -> list[str]:
+        """The candidates that the model was trained on. ``certain`` is false if they are only known to be open."""
+        real = [name for name in candidates if name in self._real]
+        synthetic = [name for name in candidates if name not in real]
+        scored_synthetic = [name for name in scored if name not in self._real]
+        if scored_synthetic:
+            synthetic = scored_synthetic
+
+        # Any of these makes the choice ambiguous.
+        has_several_synthetic = len(synthetic) > 1 and not scored_synthetic
+        has_two_real_versions = len({name.partition("@")[0] for name in real}) < len(real)
+        real_may_be_unused = not certain and real and len(real) + len(synthetic) > 1
+        if not (has_several_synthetic or has_two_real_versions or real_may_be_unused):
+            return list(dict.fromkeys([*recorded, *synthetic, *real, *scored]))
+
+        attributed = list(dict.fromkeys([*recorded, *scored]))
+        if not set(candidates) <= set(attributed):
+            log.warning(
+                "%s may have been trained on %s: specify which, as in hone.Run(..., trained_on=%r), or list several",
+                model,
+                " or ".join(candidates),
+                (attributed or candidates)[0],
+            )
+
+        return attributed
+
+    def _warn_of_omission(self, model: str, attributed: list[str], before: list[str]) -> None:
+        """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
+        kinds = {name in self._real for name in attributed}
+        omitted = [name for name in before if (name in self._real) not in kinds]
+        if omitted:
+            log.warning(
+                "%s is recorded without %s, which was not read again: if it was trained on that too, pass "
+                "hone.Run(..., trained_on=%r)",
+                model,
+                " and ".join(omitted),
+                [*attributed, *omitted],
+            )
+
+
+def _latest(names: Iterable[str]) -> list[str]:
+    """The latest version of each dataset: samples that a job kept from earlier rounds are in it too."""
+    ordered = sorted(names, key=lambda name: int(name.partition("@")[2]))
+    return list({name.partition("@")[0]: name for name in ordered}.values())
+
+
+lessons = Lessons()
+"""This process's tracker."""
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_parent=lessons.forked)

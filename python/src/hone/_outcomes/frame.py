@@ -1,0 +1,103 @@
+"""Encodes pandas and polars DataFrames as outcome rows, column by column."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import islice
+from json.encoder import encode_basestring
+from math import isfinite
+from typing import Any
+
+from ..errors import HoneError
+from .rows import CONVERTERS, MEMBERS, plain, text, yes_or_no
+
+# A column that is named like a field of an outcome is posted automatically, except for these fields.
+OPT_IN_FIELDS = ("example", "scenario", "label", "prediction", "reward", "reward_spread")
+AUTOMATIC_FIELDS = [name for name in MEMBERS if name not in OPT_IN_FIELDS]
+
+
+def lines(
+    frame: Any,
+    example: str | None,
+    scenario: Sequence[str] | Mapping[str, str],
+    metrics: Sequence[str],
+    size: int,
+    *,
+    label: str | None = None,
+    prediction: str | None = None,
+) -> Iterator[list[bytes]]:
+    """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
+    factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
+    available = [str(name) for name in frame.columns]
+
+    unclaimed = set(available) - set(factors)
+
+    # ``wanted`` maps the fields of an outcome to columns.
+    wanted = {"example": example} if example is not None else {}
+    for name in (*AUTOMATIC_FIELDS, *metrics):
+        if name in metrics or name in unclaimed:
+            wanted[name] = name
+
+    # Columns with these names may hold anything, so they are posted only if they are asked for or needed.
+    has_verdict = "correct" in wanted or len(metrics) > 0
+    uses_answers = label is not None or prediction is not None or not has_verdict
+    for name, chosen in {"label": label, "prediction": prediction, "reward": None, "reward_spread": None}.items():
+        if chosen is not None:
+            wanted[name] = chosen
+        elif uses_answers and name in unclaimed:
+            wanted[name] = name
+
+    for column in (*wanted.values(), *factors.values()):
+        if column not in available:
+            raise HoneError(f"the table has no column {column!r}: it has {', '.join(available[:20])}")
+
+    if not wanted.keys() & {"example", "sample"}:
+        raise HoneError("specify the column that identifies the examples: example='...'")
+
+    # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
+    labels = dict(zip(available, frame.columns))
+    columns = [_encode_column(frame[labels[column]], CONVERTERS.get(name, plain)) for name, column in wanted.items()]
+    columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
+
+    fields = ",".join(f"{_template_key(name)}:%s" for name in wanted)
+    if factors:
+        fields += ',"scenario":{' + ",".join(f"{_template_key(factor)}:%s" for factor in factors) + "}"
+    template = "{" + fields + "}"
+
+    rows = map(template.__mod__, zip(*columns))
+    while chunk := list(islice(rows, size)):
+        yield "\n".join(chunk).encode().split(b"\n")
+
+
+def _template_key(name: str) -> str:
+    """A field name, quoted and escaped for a %-format template."""
+    return json.dumps(name, ensure_ascii=False).replace("%", "%%")
+
+
+def _encode_column(column: Any, convert: Callable[[object], object]) -> Iterator[str]:
+    """The values of a column in JSON."""
+    values = column.to_list() if hasattr(column, "to_list") else list(column)
+
+    # Columns of plain numbers need no JSON encoder.
+    kinds = set(map(type, values))
+    if kinds <= {float, int, type(None)} and convert is plain:
+        return ("null" if value is None or not isfinite(value) else repr(value) for value in values)
+    if kinds <= {int} and convert is not yes_or_no:
+        template = '"%d"' if convert is text else "%d"
+        return map(template.__mod__, values)
+
+    cache: dict[tuple[type, Any], str] = {}  # most columns have few different values
+
+    def encode_value(value: Any) -> str:
+        if type(value) is str:
+            return encode_basestring(value)
+
+        encoded = cache.get((type(value), value))
+        if encoded is None:
+            encoded = json.dumps(convert(value), ensure_ascii=False, allow_nan=False)
+            if len(cache) < 10_000:
+                cache[type(value), value] = encoded
+        return encoded
+
+    return map(encode_value, values)
