@@ -25,41 +25,53 @@ var ErrBehind = errors.New("behind the retained catalogue")
 func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []loop.Change) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+
 	spaces := maps.Clone(s.spaces)
-	sequence, completeAt := s.sequence, s.completeAt
+	sequence := s.sequence
+	completeAt := s.completeAt
 	if err := s.setVacuum(ctx, changes); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
+
 	err := s.transact(ctx, func(conn *sql.Conn) error {
 		b := batch{conn: conn, parts: parts, scope: scope, spaces: spaces}
 		defer b.release()
+
 		for i := range changes {
 			// A gap means that the catalogue no longer retains some changes. The file is then incomplete until it has
 			// applied the changes that replace them, up to the sequence Whole.
 			if changes[i].Sequence != sequence+1 {
 				completeAt = max(completeAt, changes[i].Whole)
 			}
+
 			// Insert pending parts first: a void, for example, deletes their rows.
 			if changes[i].Part == nil {
 				if err := b.flush(ctx); err != nil {
 					return err
 				}
 			}
+
 			b.completeAt = completeAt
 			if err := b.applyChange(ctx, &changes[i]); err != nil {
 				return fmt.Errorf("change %d: %w", changes[i].Sequence, err)
 			}
 			sequence = changes[i].Sequence
 		}
+
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
-		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`, sequence, completeAt, changes[0].Purged, s.tainted.Load())
+		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`,
+			sequence, completeAt, changes[0].Purged, s.tainted.Load())
 	})
 	if err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
-	s.sequence, s.completeAt, s.purged = sequence, completeAt, changes[0].Purged
+
+	s.sequence = sequence
+	s.completeAt = completeAt
+	s.purged = changes[0].Purged
+
 	// Readers use the map of layouts without a lock of its own. They are excluded only while a space changes, so the
 	// map must not be replaced at any other time.
 	if !maps.Equal(spaces, s.spaces) {
@@ -131,6 +143,7 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
+
 	name := c.Space.Name
 	old := b.spaces[name]
 	if old == nil {
@@ -139,10 +152,12 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 			return err
 		}
 	}
+
 	next := old.withVersion(c.Space)
 	if err := b.migrate(ctx, old, next); err != nil {
 		return fmt.Errorf("space %q: %w", name, err)
 	}
+
 	b.spaces[name] = next
 	if err := b.insertSpaceAssets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", name, err)
@@ -150,7 +165,8 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	if err := b.insertTargets(ctx, c.Space); err != nil {
 		return fmt.Errorf("space %q: %w", name, err)
 	}
-	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`, name, c.Space.Version, next.schema, string(document), c.Sequence)
+	return b.exec(ctx, `INSERT INTO spaces VALUES (?, ?, ?, ?, ?)`,
+		name, c.Space.Version, next.schema, string(document), c.Sequence)
 }
 
 // migrate creates the tables of the next layout and copies the rows of the old layout into them.
@@ -167,15 +183,20 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			}
 			return b.exec(ctx, next.gapsDDL()) // only the risk weights changed
 		}
+
 		if err := b.exec(ctx, "DROP MACRO TABLE "+old.table("lineage_of")); err != nil {
 			return err
 		}
-		for _, view := range []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"} {
+
+		for _, view := range []string{
+			"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined",
+		} {
 			if err := b.exec(ctx, "DROP VIEW "+old.table(view)); err != nil {
 				return err
 			}
 		}
 	}
+
 	// Create each table. An existing one is copied into _next, which then takes its name.
 	for _, kind := range partKinds {
 		table := string(kind)
@@ -188,12 +209,14 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 				"ALTER TABLE " + next.table("_next") + " RENAME TO " + ident(table),
 			}
 		}
+
 		for _, statement := range statements {
 			if err := b.exec(ctx, statement); err != nil {
 				return err
 			}
 		}
 	}
+
 	for _, view := range next.viewsDDL() {
 		if err := b.exec(ctx, view); err != nil {
 			return err
@@ -212,15 +235,20 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
+
 	space := l.versions[r.SpaceVersion]
 	if space == nil {
-		return fmt.Errorf("round %d of %q: version %d of space %q has not been added", r.Number, r.Campaign, r.SpaceVersion, l.space)
+		return fmt.Errorf("round %d of %q: version %d of space %q has not been added",
+			r.Number, r.Campaign, r.SpaceVersion, l.space)
 	}
+
 	for _, table := range roundTables {
-		if err := b.exec(ctx, "DELETE FROM "+table+" WHERE campaign = ? AND round = ?", r.Campaign, r.Number); err != nil {
+		if err := b.exec(ctx,
+			"DELETE FROM "+table+" WHERE campaign = ? AND round = ?", r.Campaign, r.Number); err != nil {
 			return err
 		}
 	}
+
 	var evidence any
 	if !r.Evidence.IsZero() {
 		evidence = r.Evidence.String()
@@ -229,15 +257,19 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	if err != nil {
 		return err
 	}
+
 	rules, err := settingsRules(c.Round.SettingsFor, space)
 	if err != nil {
 		return err
 	}
+
 	// The failure rate is NULL if the round had no evidence, or if its strategy does not learn from evidence.
 	var failureRate any = r.FailureRate
-	if r.EvidenceRows == 0 || r.Focus != nil || slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
+	if r.EvidenceRows == 0 || r.Focus != nil ||
+		slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
 		failureRate = nil
 	}
+
 	err = b.exec(ctx, queries.Text("insert_round", settingsRulesType),
 		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy,
 		string(settings), string(rules),
@@ -252,12 +284,14 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	if err := b.insertRequested(ctx, r, space); err != nil {
 		return fmt.Errorf("requested samples of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
+
 	if err := b.insertTilts(ctx, r, space); err != nil {
 		return fmt.Errorf("the tilt of round %d of %q: %w", r.Number, r.Campaign, err)
 	}
 	if err := b.storeLearnFrom(ctx, r.Campaign, space, c.Learn); err != nil {
 		return fmt.Errorf("learn_from of campaign %q: %w", r.Campaign, err)
 	}
+
 	for _, m := range c.Round.Models {
 		if err := b.exec(ctx, `INSERT INTO evidence_models VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
 			r.Campaign, r.Number, m.ModelLine, m.Version, m.Age, m.EvalSet, m.Task, m.Metric); err != nil {
@@ -295,23 +329,40 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 	rows := make([]componentRow, len(r.Components))
 	for i, c := range r.Components {
 		fixed := c.Fixed()
-		rows[i] = componentRow{Split: c.Domain.String(), Component: c.Number, Slice: space.Describe(fixed), Share: float64(c.Share) / (1 << 32),
-			Quota: c.Quota, Source: string(c.Source), Factors: make([]string, len(fixed)), Fixed: make([]string, len(fixed)), Levels: make([][]string, len(fixed))}
+		rows[i] = componentRow{
+			Split:     c.Domain.String(),
+			Component: c.Number,
+			Slice:     space.Describe(fixed),
+			Share:     float64(c.Share) / (1 << 32),
+			Quota:     c.Quota,
+			Source:    string(c.Source),
+			Factors:   make([]string, len(fixed)),
+			Fixed:     make([]string, len(fixed)),
+			Levels:    make([][]string, len(fixed)),
+		}
 		if c.Replay {
 			rows[i].Slice = api.ReplayName
 		}
+
 		for k, p := range fixed {
 			f := &space.Factors[p.Factor]
-			rows[i].Factors[k], rows[i].Fixed[k] = f.Name, f.Spell(p)
+			rows[i].Fixed[k] = f.Spell(p)
+			rows[i].Factors[k] = f.Name
 			for _, l := range f.Levels[p.Level : p.Last()+1] {
 				rows[i].Levels[k] = append(rows[i].Levels[k], l.Name)
 			}
 		}
+
 		if reason := c.Reason; reason != nil {
-			rows[i].Rows, rows[i].Failures, rows[i].Rate = &reason.Rows, &reason.Failures, &reason.Rate
-			rows[i].Lift, rows[i].Q, rows[i].Sentence = &reason.Lift, &reason.Q, &reason.Sentence
+			rows[i].Rows = &reason.Rows
+			rows[i].Failures = &reason.Failures
+			rows[i].Rate = &reason.Rate
+			rows[i].Lift = &reason.Lift
+			rows[i].Q = &reason.Q
+			rows[i].Sentence = &reason.Sentence
 		}
 	}
+
 	text, err := json.Marshal(rows)
 	if err != nil {
 		return err
@@ -335,10 +386,12 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	if err := b.exec(ctx, deleteParts, string(r.Part.Kind), r.Part.Space, r.First, r.Last); err != nil {
 		return err
 	}
+
 	// A complete file has exactly the rows of the replaced parts, so only their references change.
 	if c.Sequence > b.completeAt {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}
+
 	// The file may have some, all or none of the rows, so delete them by the sequence that first added them.
 	if err := b.removeAdded(ctx, l, r.Part.Kind, r.First, r.Last); err != nil {
 		return err
@@ -355,7 +408,8 @@ func (b *batch) renumber(ctx context.Context, table string, c *loop.Change) erro
 		return err
 	}
 	if n, err := result.RowsAffected(); err != nil || n != r.Part.Object.Rows {
-		return fmt.Errorf("part %s: it has %d rows, but the parts that it replaces have %d: %w", r.Part.Object.Key, r.Part.Object.Rows, n, errors.Join(errPart, err))
+		return fmt.Errorf("part %s: it has %d rows, but the parts that it replaces have %d: %w",
+			r.Part.Object.Key, r.Part.Object.Rows, n, errors.Join(errPart, err))
 	}
 	return b.exec(ctx, "INSERT INTO parts VALUES "+partsRow(c, &r.Part, r.First))
 }
@@ -390,11 +444,13 @@ func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) 
 			err = b.exec(ctx, statement, args...)
 		}
 	}
+
 	if d.Campaign != "" {
 		for _, table := range append([]string{"learned_from"}, roundTables...) {
 			exec("DELETE FROM "+table+" WHERE campaign = ?", d.Campaign)
 		}
 	}
+
 	for _, l := range sortedLayouts(b.spaces) {
 		if d.Space == l.space && err == nil {
 			err = b.removeAdded(ctx, l, d.Kind, d.First, d.Last)

@@ -27,56 +27,88 @@ var assetColumns = []sqlColumn{
 	integerColumn("files", "The number of files, including those that it refers to."),
 	bigintColumn("bytes", "The size of its content."),
 	{name: "tags", kind: "VARCHAR[]", source: "coalesce(tags, [])", comment: "Its tags: 'glass' IN tags."},
-	{name: "attributes", kind: "MAP(VARCHAR, VARCHAR)", source: "coalesce(attributes, MAP {})", comment: "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE."},
+	{
+		name:    "attributes",
+		kind:    "MAP(VARCHAR, VARCHAR)",
+		source:  "coalesce(attributes, MAP {})",
+		comment: "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE.",
+	},
 	varcharColumn("source", "Where it came from; NULL if unknown."),
 	varcharColumn("license", "Its licence, as an SPDX expression."),
 	varcharColumn("attribution", "The credit that exports carry; NULL without one."),
 	timestampColumn("imported_at", "When it was imported.").from("make_timestamptz($2::BIGINT)"),
-	{name: "_fingerprint", kind: "BLOB", source: "from_base64(fingerprint)", comment: "Internal: what finds near duplicates of an image or a text."},
+	{
+		name:    "_fingerprint",
+		kind:    "BLOB",
+		source:  "from_base64(fingerprint)",
+		comment: "Internal: what finds near duplicates of an image or a text.",
+	},
 }
 
 const addressType = `STRUCT(key VARCHAR, "offset" BIGINT, length BIGINT)`
 
-var assetVersionsTable = sqlTable{name: "asset_versions", comment: "Every content that an asset's name has had, with its latest description.", columns: slices.Concat(assetColumns, []sqlColumn{
-	booleanColumn("replaced", "Whether a later import has given the name other content.").from("false"),
-	{name: "_content", kind: addressType, source: "content", comment: "Internal: where the content lies."},
-	{name: "_thumbnail", kind: addressType, source: "thumbnail", comment: "Internal: where the thumbnail lies."},
-})}
+var assetVersionsTable = sqlTable{
+	name:    "asset_versions",
+	comment: "Every content that an asset's name has had, with its latest description.",
+	columns: slices.Concat(assetColumns, []sqlColumn{
+		booleanColumn("replaced", "Whether a later import has given the name other content.").from("false"),
+		{name: "_content", kind: addressType, source: "content", comment: "Internal: where the content lies."},
+		{name: "_thumbnail", kind: addressType, source: "thumbnail", comment: "Internal: where the thumbnail lies."},
+	}),
+}
 
 // assetTables are among the sharedTables.
 var assetTables = []sqlTable{
 	assetVersionsTable,
-	{name: "asset_withdrawals", comment: "The withdrawals of assets.", columns: []sqlColumn{
-		varcharColumn("digest", "The asset's digest."),
-		booleanColumn("samples", "Whether its samples were withdrawn too."),
-		varcharColumn("author", "Who withdrew it."),
-		varcharColumn("reason", "The reason."),
-		timestampColumn("withdrawn_at", "When it was withdrawn."),
-	}},
-	{name: "space_assets", comment: "The assets that each version of a space draws from: the frozen results of its queries.", columns: []sqlColumn{
-		spaceNameColumn,
-		versionColumn,
-		varcharColumn("factor", "The factor that draws the asset."),
-		varcharColumn("name", "The asset's name."),
-		varcharColumn("digest", "The asset's digest."),
-		integerColumn("_slot", "Internal: the asset's position in the version's list."),
-	}},
+	{
+		name:    "asset_withdrawals",
+		comment: "The withdrawals of assets.",
+		columns: []sqlColumn{
+			varcharColumn("digest", "The asset's digest."),
+			booleanColumn("samples", "Whether its samples were withdrawn too."),
+			varcharColumn("author", "Who withdrew it."),
+			varcharColumn("reason", "The reason."),
+			timestampColumn("withdrawn_at", "When it was withdrawn."),
+		},
+	},
+	{
+		name:    "space_assets",
+		comment: "The assets that each version of a space draws from: the frozen results of its queries.",
+		columns: []sqlColumn{
+			spaceNameColumn,
+			versionColumn,
+			varcharColumn("factor", "The factor that draws the asset."),
+			varcharColumn("name", "The asset's name."),
+			varcharColumn("digest", "The asset's digest."),
+			integerColumn("_slot", "Internal: the asset's position in the version's list."),
+		},
+	},
 }
 
-var assetsView = sqlTable{name: "assets", view: true, comment: "The asset catalogue: one row per name.", columns: slices.Concat(assetColumns, []sqlColumn{
-	viewColumn("thumbnail", "Whether it has a thumbnail."),
-	viewColumn("withdrawn", "Whether it is withdrawn. The queries of spaces leave such assets out."),
-})}
+var assetsView = sqlTable{
+	name:    "assets",
+	view:    true,
+	comment: "The asset catalogue: one row per name.",
+	columns: slices.Concat(assetColumns, []sqlColumn{
+		viewColumn("thumbnail", "Whether it has a thumbnail."),
+		viewColumn("withdrawn", "Whether it is withdrawn. The queries of spaces leave such assets out."),
+	}),
+}
 
 // sampleAssetsView is in the schema of each space.
-var sampleAssetsView = sqlTable{name: "sample_assets", view: true, comment: "The assets of each committed sample: one row per sample and factor that draws assets.", columns: []sqlColumn{
-	viewColumn("sample", "The sample's digest."),
-	campaignColumn, roundColumn, splitColumn, componentColumn, indexColumn,
-	viewColumn("attempt", "The number of earlier attempts at this index."),
-	viewColumn("factor", "The factor that drew the asset."),
-	viewColumn("name", "The asset's name. With digest, it joins asset_versions."),
-	viewColumn("digest", "The asset's digest."),
-}}
+var sampleAssetsView = sqlTable{
+	name:    "sample_assets",
+	view:    true,
+	comment: "The assets of each committed sample: one row per sample and factor that draws assets.",
+	columns: []sqlColumn{
+		viewColumn("sample", "The sample's digest."),
+		campaignColumn, roundColumn, splitColumn, componentColumn, indexColumn,
+		viewColumn("attempt", "The number of earlier attempts at this index."),
+		viewColumn("factor", "The factor that drew the asset."),
+		viewColumn("name", "The asset's name. With digest, it joins asset_versions."),
+		viewColumn("digest", "The asset's digest."),
+	},
+}
 
 // applyAssets applies an import or a withdrawal.
 func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
@@ -84,6 +116,7 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 		return b.exec(ctx, queries.Text("insert_withdrawals"),
 			digestStrings(w.Digests), w.Samples, w.Author, w.Reason, c.At)
 	}
+
 	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is
 	// its path), and the mapping from its fields to the table's columns.
 	var m columnMapping
@@ -92,6 +125,7 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 		m.add(column.name, cmp.Or(column.source, ident(column.name)))
 		types += ", " + literal(column.name) + ": " + literal(column.kind)
 	}
+
 	list := "read_json($1, format = 'newline_delimited', columns = {" + types + "})"
 	return b.readList(ctx, &c.Assets.Import.List, func(path string) (sql.Result, error) {
 		if err := b.exec(ctx, queries.Text("delete_reimported_assets", list), path); err != nil {
@@ -121,6 +155,7 @@ func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(pat
 		return fmt.Errorf("list %s: %w", list.Key, err)
 	}
 	defer done()
+
 	result, err := insert(path)
 	if err != nil {
 		return fmt.Errorf("list %s: %w", list.Key, err)
@@ -133,7 +168,9 @@ func (b *batch) readList(ctx context.Context, list *loop.Object, insert func(pat
 
 // Assets returns the name, licence, attribution, source and addresses of the assets with these digests, including
 // replaced ones. Unknown digests are omitted.
-func (v *View) Assets(ctx context.Context, digests []loop.Digest, atLeast uint64) (found []loop.StoredAsset, err error) {
+func (v *View) Assets(
+	ctx context.Context, digests []loop.Digest, atLeast uint64,
+) (found []loop.StoredAsset, err error) {
 	condition := queries.Text("digest_is_listed")
 	var arg any = digestStrings(digests)
 	if len(digests) == 1 { // the case of every download; a scan applies this filter without a join
@@ -194,9 +231,12 @@ func (v *View) AssetPage(ctx context.Context, q api.ListQuery, atLeast uint64) (
 
 // SamplesContaining returns the first limit committed samples that contain any of the assets, and the number of all. An
 // empty campaign stands for all campaigns.
-func (v *View) SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) (samples []loop.KeptSample, total int64, err error) {
+func (v *View) SamplesContaining(
+	ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64,
+) (samples []loop.KeptSample, total int64, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		samples, total = nil, 0
+		samples = nil
+		total = 0
 		for _, l := range sortedLayouts(spaces) {
 			usesAssets := false
 			for _, s := range l.versions {
@@ -222,6 +262,7 @@ func (v *View) SamplesContaining(ctx context.Context, assets []loop.Digest, camp
 				return err
 			}
 		}
+
 		return nil
 	})
 	if err != nil {

@@ -56,8 +56,8 @@ type request struct {
 	Limits QueryLimits `json:"limits"`
 	// Attach has the paths of the two copies, if Path is a union file.
 	Attach []string `json:"attach,omitempty"`
-	// Unlink lists the files to remove once they are open. DuckDB lets a query read the bytes of its own file, and those include deleted
-	// rows (C35).
+	// Unlink lists the files to remove once they are open. DuckDB lets a query read the bytes of its own file, and
+	// those include deleted rows (C35).
 	Unlink []string `json:"unlink,omitempty"`
 	// Live has the rows of tables that are not in the file. Comments requests their SQL comments.
 	Live     liveRows `json:"live,omitempty"`
@@ -92,6 +92,7 @@ func childMain(in io.Reader, out io.Writer) int {
 		fmt.Fprintln(os.Stderr, "analytics: a query process was started without a query:", err)
 		return 2
 	}
+
 	// Exit when the parent closes the pipe or dies.
 	go func() {
 		_, _ = io.Copy(io.Discard, in)
@@ -122,7 +123,8 @@ func deprioritize() {
 	go func() {
 		for range time.Tick(demoteAfter / 10) {
 			var used syscall.Rusage
-			if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil || used.Utime.Nano()+used.Stime.Nano() > int64(demoteAfter) {
+			err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
+			if err != nil || used.Utime.Nano()+used.Stime.Nano() > int64(demoteAfter) {
 				lowerPriority(laterNiceness)
 				return
 			}
@@ -138,10 +140,12 @@ func confine(limits QueryLimits) {
 	if err != nil {
 		return
 	}
+
 	pages, err := strconv.ParseUint(strings.SplitN(string(statm), " ", 2)[0], 10, 64)
 	if err != nil {
 		return
 	}
+
 	// Address space is the only limit available. Beyond the memory that DuckDB accounts for, it must cover rows in
 	// transit, thread stacks and arenas, and the Go heap.
 	total := pages*uint64(os.Getpagesize()) + 2*uint64(limits.Memory) + 512<<20
@@ -157,24 +161,30 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 		return response{Failure: err.Error(), Damaged: true}
 	}
 	defer db.Close()
+
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return response{Failure: err.Error()}
 	}
 	defer conn.Close()
+
 	var r response
-	if q.Text, err = rewriteLevelComparisons(ctx, conn, q.Text); err == nil {
+	q.Text, err = rewriteLevelComparisons(ctx, conn, q.Text)
+	if err == nil {
 		r, err = do(ctx, conn)
 	}
 	if err == nil {
 		return r
 	}
-	if duckErr, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
+
+	duckErr, ok := errors.AsType[*duckdb.Error](err)
+	if ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
 		return response{Refusal: invalid.Errorf("query", "it needs more than its %d MiB of memory and %d MiB of disk",
 			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy(lessData)}
 	} else if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
+
 	if queryErr, ok := invalid.As(err); ok {
 		return response{Refusal: queryErr}
 	}
@@ -200,8 +210,11 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 	if err := q.prepare(ctx, conn, conn); err != nil {
 		return response{}, err
 	}
+
 	s := statement{text: q.Text, first: q.First}
-	r, size := response{Rows: []json.RawMessage{}}, 0
+	r := response{Rows: []json.RawMessage{}}
+	size := 0
+
 	// Fetch one extra row to detect truncation.
 	err := s.rows(ctx, conn, s.withLimit(q.Limit+1), func(columns []Column) error {
 		r.Columns = columns
@@ -211,14 +224,17 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 			r.Truncated = true
 			return errStopRead
 		}
+
 		text, err := json.Marshal(row)
 		if err != nil {
 			return err
 		}
-		if size += len(text); size > q.Limits.Bytes {
+		size += len(text)
+		if size > q.Limits.Bytes {
 			return invalid.Errorf("query", "the result exceeds %d bytes", q.Limits.Bytes).
 				WithRemedy("select fewer rows or columns")
 		}
+
 		r.Rows = append(r.Rows, text)
 		return nil
 	})
@@ -230,37 +246,48 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 
 // rows runs text, a form of the statement. It calls onColumns with the columns, then onRow with every row, encoded as
 // Result.Rows describes. A row is valid only during the call.
-func (s *statement) rows(ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error) error {
+func (s *statement) rows(
+	ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error,
+) error {
 	kinds, err := checkSingleStatement(conn, text)
 	if err != nil {
 		return s.originalError(ctx, conn, err)
 	}
+
 	rows, err := conn.QueryContext(ctx, text)
 	if err != nil {
 		return s.originalError(ctx, conn, err)
 	}
 	defer rows.Close()
+
 	types, err := rows.ColumnTypes()
 	if err != nil {
 		return err
 	}
+
 	columns := make([]Column, len(types))
 	for i, t := range types {
 		columns[i] = Column{Name: t.Name(), Type: t.DatabaseTypeName()}
 	}
+
 	if err := onColumns(columns); err != nil {
 		return err
 	}
+
 	if len(kinds) != len(types) { // the types of a PIVOT are known only once it runs
 		kinds = make([]duckdb.TypeInfo, len(types))
 		for i, t := range types {
 			kinds[i] = plainType(t.DatabaseTypeName())
 		}
 	}
-	cells, dest, row := make([]any, len(types)), make([]any, len(types)), make([]any, len(types))
+
+	cells := make([]any, len(types))
+	dest := make([]any, len(types))
+	row := make([]any, len(types))
 	for i := range cells {
 		dest[i] = &cells[i]
 	}
+
 	for rows.Next() {
 		if err := rows.Scan(dest...); err != nil {
 			return err
@@ -319,13 +346,17 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+
 	child, stdin, err := newChildCommand(ctx)
 	if err != nil {
 		return Result{}, err
 	}
+
 	// The child limits the size of the rows; the rest of the response is small.
-	stdout, stderr := new(bytes.Buffer), &cappedBuffer{limit: 4 << 10}
-	child.Stdout, child.Stderr = stdout, stderr
+	stdout := new(bytes.Buffer)
+	stderr := &cappedBuffer{limit: 4 << 10}
+	child.Stdout = stdout
+	child.Stderr = stderr
 	if err := child.Start(); err != nil {
 		return Result{}, err
 	}
@@ -333,18 +364,22 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 		// The child exited before reading the request; its exit status has the cause.
 		text = nil // marks the request as undelivered, which counts as a crash below
 	}
+
 	err = child.Wait()
 	if ctx.Err() != nil {
 		return Result{}, ctx.Err()
 	}
+
 	var r response
 	decoder := json.NewDecoder(stdout)
-	if decodeErr := decoder.Decode(&r); err != nil || decodeErr != nil || text == nil {
+	decodeErr := decoder.Decode(&r)
+	if err != nil || decodeErr != nil || text == nil {
 		return Result{}, &crashError{cause: errors.Join(err, decodeErr), stderr: string(stderr.kept)}
 	}
 	if err := r.err(); err != nil {
 		return Result{}, err
 	}
+
 	answer := Result{Columns: r.Columns, Rows: make([][]any, len(r.Rows)), Truncated: r.Truncated}
 	for i, row := range r.Rows {
 		cells := json.NewDecoder(bytes.NewReader(row))
@@ -362,8 +397,11 @@ func newChildCommand(ctx context.Context) (*exec.Cmd, io.Writer, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	child := exec.CommandContext(ctx, program)
-	child.Env = []string{childEnv + "=1", "GOGC=off"} // childMain turns the garbage collector on; initialization makes no garbage
+
+	// childMain turns the garbage collector on; initialization makes no garbage.
+	child.Env = []string{childEnv + "=1", "GOGC=off"}
 	for _, name := range []string{"LD_LIBRARY_PATH", "DYLD_LIBRARY_PATH"} {
 		if value, ok := os.LookupEnv(name); ok {
 			child.Env = append(child.Env, name+"="+value) // may be needed to find a recent C++ library
@@ -394,7 +432,8 @@ type crashError struct {
 }
 
 func (e *crashError) Error() string {
-	return fmt.Sprintf("the query process exited without a response: %v: %s", e.cause, cmp.Or(e.stderr, "no output on stderr"))
+	return fmt.Sprintf("the query process exited without a response: %v: %s",
+		e.cause, cmp.Or(e.stderr, "no output on stderr"))
 }
 
 // executablePath returns a path to this executable. On Linux it stays valid after the file is replaced.

@@ -20,7 +20,9 @@ import (
 // wantsComments reports whether a query may read SQL comments.
 func (s *statement) wantsComments() bool {
 	text := strings.ToLower(s.text)
-	return slices.ContainsFunc([]string{"duckdb_", "information_schema", "comment"}, func(word string) bool { return strings.Contains(text, word) })
+	return slices.ContainsFunc([]string{"duckdb_", "information_schema", "comment"}, func(word string) bool {
+		return strings.Contains(text, word)
+	})
 }
 
 // writeComments writes the comments of all tables, views and columns, unless the file already has the current ones.
@@ -29,6 +31,7 @@ func (s *store) writeComments(ctx context.Context) error {
 	for _, name := range lists.SortedKeys(s.spaces) {
 		tables = append(tables, s.spaces[name].tablesAndViews()...)
 	}
+
 	// The comment on _view ends in a checksum of all comments.
 	sum := crc32.NewIEEE()
 	fmt.Fprint(sum, tables)
@@ -40,6 +43,7 @@ func (s *store) writeComments(ctx context.Context) error {
 	if stored.String == tables[0].comment {
 		return nil
 	}
+
 	return s.transact(ctx, func(conn *sql.Conn) error {
 		for i := range tables {
 			tables[i].view = tables[i].view || s.onlyViews
@@ -57,10 +61,12 @@ func (t *sqlTable) commentOn(ctx context.Context, conn execer) error {
 	if t.view {
 		kind = "VIEW"
 	}
+
 	var s strings.Builder
 	fmt.Fprintf(&s, "COMMENT ON %s %s IS %s;", kind, t.name, literal(t.comment))
 	for i := range t.columns {
-		fmt.Fprintf(&s, "COMMENT ON COLUMN %s.%s IS %s;", t.name, ident(t.columns[i].name), literal(t.columns[i].comment))
+		fmt.Fprintf(&s, "COMMENT ON COLUMN %s.%s IS %s;",
+			t.name, ident(t.columns[i].name), literal(t.columns[i].comment))
 	}
 	_, err := conn.ExecContext(ctx, s.String())
 	return err
@@ -74,7 +80,10 @@ func (l *layout) tablesAndViews() []sqlTable {
 		t.columns = l.tableColumns(kind)
 		all = append(all, t)
 	}
-	examined, judged, lineage := examinedView, judgedView, lineageView
+
+	examined := examinedView
+	judged := judgedView
+	lineage := lineageView
 	examined.columns = slices.Concat(examined.columns, l.outcomeColumnsAfter(examinedView.columns))
 	judged.columns = slices.Concat(judged.columns, l.outcomeColumnsAfter(examinedView.columns))
 	lineage.columns = l.lineageColumns()

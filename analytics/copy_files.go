@@ -24,14 +24,17 @@ const reclaimAfter = 200 * time.Millisecond
 // the refresh waits for the queries.
 func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error {
 	a.mu.Lock()
-	damaged, shared := old.damaged, old.shared
+	damaged := old.damaged
+	shared := old.shared
 	a.mu.Unlock()
+
 	// Queries with their own hard links are not affected when a damaged file is deleted, so they need not be detached.
 	if shared || !damaged {
 		if err := a.detachQueries(ctx, old, f.path, shared); err != nil {
 			return err
 		}
 	}
+
 	if damaged {
 		a.v.o.Logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "reason", errDamaged)
 		return f.discardFile()
@@ -44,6 +47,7 @@ func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error 
 func (a *analyst) detachQueries(ctx context.Context, old *replica, path string, shared bool) error {
 	timeout := time.NewTimer(reclaimAfter)
 	defer timeout.Stop()
+
 	select {
 	case <-old.drained:
 		return nil
@@ -57,9 +61,11 @@ func (a *analyst) detachQueries(ctx context.Context, old *replica, path string, 
 			return nil
 		}
 		if ctx.Err() == nil {
-			a.v.o.Logger.Warn("cannot copy the view; new rows become visible when running queries end", "file", filepath.Base(path), "reason", err)
+			a.v.o.Logger.Warn("cannot copy the view; new rows become visible when running queries end",
+				"file", filepath.Base(path), "reason", err)
 		}
 	}
+
 	select {
 	case <-old.drained:
 		return nil
@@ -75,12 +81,14 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 		return err
 	}
 	defer from.Close()
+
 	tempPath := filepath.Join(filepath.Dir(path), queryDir+filepath.Base(path))
 	to, err := os.OpenFile(tempPath, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.Remove(tempPath) }() // unless it was renamed
+
 	for err == nil {
 		select {
 		case <-drained:
@@ -91,6 +99,7 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 			_, err = io.CopyN(to, from, 64<<20) // many file systems share the blocks (reflink)
 		}
 	}
+
 	if !errors.Is(err, io.EOF) {
 		return errors.Join(err, to.Close())
 	}
@@ -106,6 +115,7 @@ func (v *View) discardCopies(ctx context.Context) error {
 	v.mu.Lock()
 	analysts := maps.Clone(v.analysts)
 	v.mu.Unlock()
+
 	for _, a := range analysts {
 		select {
 		case a.refreshLock <- struct{}{}:
@@ -114,9 +124,11 @@ func (v *View) discardCopies(ctx context.Context) error {
 			return ctx.Err()
 		}
 		a.mu.Lock()
-		a.current, a.replicas = nil, [2]*replica{}
+		a.current = nil
+		a.replicas = [2]*replica{}
 		a.mu.Unlock()
 	}
+
 	files, err := os.ReadDir(v.o.Dir)
 	for _, file := range files {
 		if strings.HasPrefix(file.Name(), "_copy") {
@@ -144,9 +156,11 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 		}
 		copySequence = f.store.sequence
 	}
+
 	latest := v.highestSequence()
 	v.follower.mu.RLock()
 	defer v.follower.mu.RUnlock()
+
 	s := v.follower.store
 	if s == nil || s.tainted.Load() || copySequence >= latest {
 		return nil
@@ -155,10 +169,12 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	if err != nil {
 		return err
 	}
+
 	// Keep an existing copy if inserting the rows and changes that it lacks costs less than copying the file.
 	var rows int64
 	err = s.db.QueryRowContext(ctx, queries.Text("rows_added_after"), copySequence).Scan(&rows)
-	if err != nil || copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow {
+	if err != nil ||
+		(copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow) {
 		return err
 	}
 	if err := errors.Join(f.close(), removeFile(f.path)); err != nil {
@@ -174,14 +190,18 @@ func (s *store) copyTo(ctx context.Context, path string) (err error) {
 		_, err := s.db.ExecContext(context.WithoutCancel(ctx), "SET GLOBAL wal_autocheckpoint = '"+kibibytes(bytes)+"'")
 		return err
 	}
+
 	// Checkpoint while writes are paused, and prevent further checkpoints until the copy is done: the lock excludes the
 	// follower's, and an unreachable WAL limit excludes DuckDB's automatic ones.
 	s.checkpointing.Lock()
 	defer s.checkpointing.Unlock()
+
 	s.writing.Lock()
 	defer func() { err = errors.Join(err, limitWAL(autoCheckpointBytes)) }()
+
 	err = errors.Join(limitWAL(1<<50), s.checkpoint(ctx))
 	s.writing.Unlock()
+
 	if err != nil {
 		return err
 	}

@@ -50,8 +50,17 @@ var (
 
 // newEntry returns the entry for from, with its metric resolved. The caller adds the models and the statistics.
 func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
-	x := evidenceEntry{value: "loss", learned: loop.Learned{ModelLine: from.ModelLine, EvalSet: from.EvalSet, Task: from.Task, Metric: from.Metric,
-		Importance: cmp.Or(from.Importance, 1)}}
+	x := evidenceEntry{
+		value: "loss",
+		learned: loop.Learned{
+			ModelLine:  from.ModelLine,
+			EvalSet:    from.EvalSet,
+			Task:       from.Task,
+			Metric:     from.Metric,
+			Importance: cmp.Or(from.Importance, 1),
+		},
+	}
+
 	switch from.Metric {
 	case "":
 		return x, nil
@@ -61,11 +70,15 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 		metrics := r.space.Metrics()
 		i := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
 		if i < 0 {
-			return x, loop.NotFound("metric", "version %d of space %q has no metric %q", r.space.Version, r.space.Name, from.Metric)
+			return x, loop.NotFound("metric", "version %d of space %q has no metric %q",
+				r.space.Version, r.space.Name, from.Metric)
 		}
-		x.metric, x.value = &metrics[i], ident(r.layout.metric(from.Metric).base)
+		x.metric = &metrics[i]
+		x.value = ident(r.layout.metric(from.Metric).base)
 	}
-	x.learned.Unit, x.learned.Better = x.metric.Unit, x.metric.Better
+
+	x.learned.Unit = x.metric.Unit
+	x.learned.Better = x.metric.Better
 	return x, nil
 }
 
@@ -101,17 +114,21 @@ func (x *evidenceEntry) ageSQL() string {
 	for rest := x.models; len(rest) > 0; {
 		// Take the next run of models that differ only in version and age: they share a map. A repeated version also
 		// ends the run, because a map's keys must be unique.
-		first, versions := rest[0], []string(nil)
-		first.Version, first.Age = "", 0
+		first := rest[0]
+		versions := []string(nil)
+		first.Version = ""
+		first.Age = 0
 		for seen := map[string]bool{}; len(rest) > 0 && !seen[rest[0].Version]; rest = rest[1:] {
 			m := rest[0]
-			m.Version, m.Age = "", 0
+			m.Version = ""
+			m.Age = 0
 			if m != first {
 				break
 			}
 			seen[rest[0].Version] = true
 			versions = append(versions, fmt.Sprintf("%s: %d::UTINYINT", literal(rest[0].Version), rest[0].Age))
 		}
+
 		where := "model_line = " + literal(first.ModelLine)
 		if first.EvalSet != "" {
 			where += " AND " + api.OnEvalSet("eval_set", literal(first.EvalSet))
@@ -119,13 +136,16 @@ func (x *evidenceEntry) ageSQL() string {
 		if first.Task != "" {
 			where += " AND _task = " + literal(first.Task)
 		}
+
 		age := "map_extract_value(MAP {" + sqlList(versions) + "}, model_version)"
+
 		// A sole, unfiltered run needs no CASE: outcomesQuery selects its model line.
 		if len(rest) > 0 || len(all) > 0 || first.EvalSet != "" || first.Task != "" {
 			age = "CASE WHEN " + where + " THEN " + age + " END"
 		}
 		all = append(all, age)
 	}
+
 	return "coalesce(" + sqlList(all) + ")"
 }
 
@@ -146,9 +166,13 @@ func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is
 	// better). The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore
 	// outliers.
-	best, worse, quantile := "least(0, quantile_disc(_value, 0.01))", ">", "0.99"
+	best := "least(0, quantile_disc(_value, 0.01))"
+	worse := ">"
+	quantile := "0.99"
 	if x.metric.Better == loop.Higher {
-		best, worse, quantile = "quantile_disc(_value, 0.99)", "<", "0.01"
+		best = "quantile_disc(_value, 0.99)"
+		worse = "<"
+		quantile = "0.01"
 	}
 
 	var found struct{ Best, Cap sql.NullFloat64 }

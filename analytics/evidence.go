@@ -32,17 +32,26 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 	sequence, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		space := l.current
 		if q.SpaceVersion != 0 {
-			if space = l.versions[q.SpaceVersion]; space == nil {
+			space = l.versions[q.SpaceVersion]
+			if space == nil {
 				return loop.NotFound("space", "there is no version %d of space %q", q.SpaceVersion, q.Space)
 			}
 		}
 		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
-		r := evidenceReader{conn: conn, layout: l, space: space, preaggregateRatio: v.preaggregateRatio, executor: lists.ParallelFor(v.o.Threads)}
+
+		r := evidenceReader{
+			conn:              conn,
+			layout:            l,
+			space:             space,
+			preaggregateRatio: v.preaggregateRatio,
+			executor:          lists.ParallelFor(v.o.Threads),
+		}
 		r.positions = q.Accumulate || q.Objective != ""
 		read := r.read
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats
 		}
+
 		err := read(ctx, &q)
 		if err == nil && q.Scores && q.TiltBy != "" && q.TiltBy != loop.LikenessGate {
 			err = r.readGateScores(ctx, &q)
@@ -50,6 +59,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		if err == nil && q.Objective != "" && len(r.first.models) > 0 {
 			err = r.readMeasured(ctx, q.Objective, r.first)
 		}
+
 		evidence = r.evidence
 		return err
 	})
@@ -86,20 +96,25 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	if len(learn) == 0 {
 		learn = make([]loop.LearnFrom, 1)
 	}
+
 	entries := make([]evidenceEntry, len(learn))
 	for i := range learn {
 		var err error
-		if entries[i], err = r.newEntry(&learn[i]); err != nil {
+		entries[i], err = r.newEntry(&learn[i])
+		if err != nil {
 			return err
 		}
 	}
+
 	for _, m := range q.Models {
 		if int(m.From) >= len(entries) {
 			return fmt.Errorf("model %s@%s is of entry %d of %d", m.ModelLine, m.Version, m.From, len(entries))
 		}
 		entries[m.From].models = append(entries[m.From].models, m)
 	}
+
 	r.first = entries[0]
+
 	// Find the metrics' ranges before any rows are read: one graded entry adds the severity columns to all.
 	var learned []loop.Learned
 	for i := range entries {
@@ -109,12 +124,20 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 		r.graded = r.graded || entries[i].learned.Graded()
 		learned = append(learned, entries[i].learned)
 	}
+
 	// Collect the rows of all entries, then aggregate them.
 	r.codes = packCodes(r.layout, r.space)
-	r.rows = loop.EvidenceRows{Codes: make([][]uint64, r.codes.numWords), Places: r.codes.places, Sources: evidenceSources, Origins: evidenceOrigins}
-	if r.graded {
-		r.rows.Severity, r.rows.Squares = []int64{}, []int64{}
+	r.rows = loop.EvidenceRows{
+		Codes:   make([][]uint64, r.codes.numWords),
+		Places:  r.codes.places,
+		Sources: evidenceSources,
+		Origins: evidenceOrigins,
 	}
+	if r.graded {
+		r.rows.Severity = []int64{}
+		r.rows.Squares = []int64{}
+	}
+
 	for i := range entries {
 		if len(entries[i].models) == 0 {
 			continue
@@ -123,15 +146,18 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 			return err
 		}
 	}
+
 	r.codes.recode(r.rows.Codes)
 	levels := make([]int, len(r.space.Factors))
 	for f := range levels {
 		levels[f] = len(r.space.Factors[f].Levels)
 	}
+
 	r.evidence = r.rows.Evidence(levels, r.executor)
 	if len(q.Learn) > 0 {
 		r.evidence.Learned = learned
 	}
+
 	if q.Scores {
 		if err := r.readLatestScores(ctx, q); err != nil {
 			return err
@@ -145,19 +171,24 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 	if err := entry.loadStats(ctx, r); err != nil || entry.rows == 0 {
 		return err
 	}
+
 	var kinds [3][]uint8 // ages, sources and origins of a batch
 	var weights []int64
 	var groupHashes []uint64 // the hashes of the groups' names
-	columns := append(r.appenders(entry, &groupHashes), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values), columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
-		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values), columnAppender(&weights, 0, (*array.Int64).Int64Values))
+	columns := append(r.appenders(entry, &groupHashes), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values),
+		columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
+		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values),
+		columnAppender(&weights, 0, (*array.Int64).Int64Values))
 	query, args := entry.rowsQuery(r)
 	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
-		kinds, weights = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}, weights[:0]
+		kinds = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}
+		weights = weights[:0]
 		for i, appendColumn := range columns {
 			if !appendColumn(b.Column(i)) {
 				return fmt.Errorf("column %d is %s", i, b.Column(i).DataType())
 			}
 		}
+
 		for i, weight := range weights {
 			r.rows.Kinds = append(r.rows.Kinds, loop.KindOf(from, kinds[0][i], kinds[1][i], kinds[2][i], weight))
 		}
@@ -166,11 +197,13 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 	if err != nil || entry.preaggregate {
 		return err
 	}
+
 	groups, err := entry.groupNumbers(ctx, r, groupHashes)
 	if groups != nil {
 		out := &r.rows
 		// Earlier entries may have had no groups: pad their rows with 0.
-		out.Group = append(append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...), groups...)
+		out.Group = append(append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...),
+			groups...)
 	}
 	return err
 }
@@ -179,20 +212,25 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 // all rows unless DuckDB preaggregates them. The columns Group, Loss and Rows are optional, so it first pads them for
 // the existing rows of earlier entries: no group, no loss, and one outcome per row.
 func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) (all []func(arrow.Array) bool) {
-	out, existing, rows := &r.rows, len(r.rows.Kinds), entry.rows
+	out := &r.rows
+	existing := len(r.rows.Kinds)
+	rows := entry.rows
 	if entry.preaggregate {
 		rows = 0
 	}
+
 	out.Kinds = slices.Grow(out.Kinds, rows)
 	for i := range out.Codes {
 		all = append(all, columnAppender(&out.Codes[i], rows, (*array.Uint64).Uint64Values))
 	}
+
 	if entry.preaggregate {
 		out.Group = append(out.Group, make([]uint32, existing-len(out.Group))...)
 		all = append(all, columnAppender(&out.Group, rows, (*array.Uint32).Uint32Values))
 	} else {
 		all = append(all, columnAppender(groupHashes, rows, (*array.Uint64).Uint64Values))
 	}
+
 	numbers := []*[]int64{&out.Failures}
 	if !entry.noLoss {
 		out.Loss = append(out.Loss, make([]int64, existing-len(out.Loss))...)
@@ -201,6 +239,7 @@ func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) 
 	if r.graded {
 		numbers = append(numbers, &out.Severity, &out.Squares)
 	}
+
 	if entry.preaggregate {
 		for range existing - len(out.Rows) {
 			out.Rows = append(out.Rows, 1)
@@ -283,21 +322,27 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 	var p packedCodes
 	valueCounts := make([]int, len(space.Factors))
 	for f, factor := range space.Factors {
-		codes, levels := append(l.codes(space, f), loop.Unknown), len(factor.Levels)
-		recoded, same := make([]uint64, len(codes)), true
+		codes := append(l.codes(space, f), loop.Unknown)
+		levels := len(factor.Levels)
+		recoded := make([]uint64, len(codes))
+		same := true
 		for i, code := range codes {
 			number := int(code)
 			if !code.IsLevel() {
 				number = levels + int(code-loop.Absent)
 			}
-			recoded[i], same = uint64(number), same && number == i
+			recoded[i] = uint64(number)
+			same = same && number == i
 		}
+
 		if same {
 			recoded = nil
 		}
 		valueCounts[f] = max(len(codes), levels+2)
-		p.nulls, p.recoded = append(p.nulls, len(codes)-1), append(p.recoded, recoded)
+		p.nulls = append(p.nulls, len(codes)-1)
+		p.recoded = append(p.recoded, recoded)
 	}
+
 	p.places, p.numWords = loop.PlaceCodes(valueCounts)
 	return p
 }

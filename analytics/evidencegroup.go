@@ -92,6 +92,7 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 			offsets[chunk][h>>partitionShift]++
 		}
 	})
+
 	offset := uint32(0)
 	for partition := range numPartitions {
 		for chunk := range offsets {
@@ -99,12 +100,14 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 		}
 		d.ends[partition+1] = offset
 	}
+
 	executor(len(offsets), func(chunk int) {
 		next := &offsets[chunk]
 		for i := n * chunk / len(offsets); i < n*(chunk+1)/len(offsets); i++ {
 			h := hashes[i]
 			to := next[h>>partitionShift]
-			d.hashes[to], d.indices[to] = h, uint32(i)
+			d.hashes[to] = h
+			d.indices[to] = uint32(i)
 			next[h>>partitionShift] = to + 1
 		}
 	})
@@ -112,7 +115,8 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 }
 
 func (d *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
-	from, to := d.ends[partition], d.ends[partition+1]
+	from := d.ends[partition]
+	to := d.ends[partition+1]
 	return d.hashes[from:to], d.indices[from:to]
 }
 
@@ -124,7 +128,8 @@ func (d *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 		table := newHashTable(len(hashes))
 		for i := 0; i < len(hashes) && !found.Load(); i++ {
 			if slot := table.find(hashes[i]); table.numbers[slot] == 0 {
-				table.hashes[slot], table.numbers[slot] = hashes[i], 1
+				table.hashes[slot] = hashes[i]
+				table.numbers[slot] = 1
 			} else {
 				found.Store(true)
 			}
@@ -141,13 +146,16 @@ func (d *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32
 		table := newHashTable(len(hashes))
 		for i, h := range hashes {
 			slot := table.find(h)
-			table.hashes[slot], table.numbers[slot] = h, indices[i]+1
+			table.hashes[slot] = h
+			table.numbers[slot] = indices[i] + 1
 		}
+
 		hashes, indices = d.partition(partition)
 		for i, h := range hashes {
 			numbers[indices[i]] = table.numbers[table.find(h)]
 		}
 	})
+
 	return numbers
 }
 

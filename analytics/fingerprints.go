@@ -49,6 +49,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 					return err
 				})
 			})
+
 			for i := 0; err == nil && i < len(samples); i++ {
 				if !yield(samples[i], nil) {
 					return
@@ -99,32 +100,59 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6) {
 		return nil, unexpectedTypes(b)
 	}
+
 	for i := range int(b.NumRows()) {
 		domain, ok := loop.ParseDomain(split.Value(i))
 		if !ok {
 			return nil, fmt.Errorf("%q is not a split", split.Value(i))
 		}
+
 		digest, err := loop.ParseDigest(digests.Value(i))
 		if err != nil {
 			return nil, err
 		}
+
 		// Clone the bytes: the next batch reuses Arrow's memory.
-		samples = append(samples, loop.Fingerprinted{Digest: digest, Fingerprint: slices.Clone(fingerprints.Value(i)), Name: loop.Name{
-			Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: uint64(index.Value(i)), Attempt: int(attempt.Value(i))}})
+		samples = append(samples, loop.Fingerprinted{
+			Digest:      digest,
+			Fingerprint: slices.Clone(fingerprints.Value(i)),
+			Name: loop.Name{
+				Domain:    domain,
+				Round:     int(round.Value(i)),
+				Component: int(component.Value(i)),
+				Index:     uint64(index.Value(i)),
+				Attempt:   int(attempt.Value(i)),
+			},
+		})
 	}
+
 	return samples, nil
 }
 
 // SamplesByName returns the rows of a campaign's committed samples by name, at sequence atLeast or later. Names that
 // are not committed are omitted.
-func (v *View) SamplesByName(ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64) (map[loop.Name]loop.KeptSample, error) {
+func (v *View) SamplesByName(
+	ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64,
+) (map[loop.Name]loop.KeptSample, error) {
 	n := len(names)
-	rounds, splits, components, indices, attempts := make([]int64, n), make([]string, n), make([]int64, n), make([]uint64, n), make([]int64, n)
-	first, last := math.MaxInt32, 0
+	rounds := make([]int64, n)
+	splits := make([]string, n)
+	components := make([]int64, n)
+
+	indices := make([]uint64, n)
+	attempts := make([]int64, n)
+	first := math.MaxInt32
+	last := 0
 	for i, name := range names {
-		rounds[i], splits[i], components[i], indices[i], attempts[i] = int64(name.Round), name.Domain.String(), int64(name.Component), name.Index, int64(name.Attempt)
-		first, last = min(first, name.Round), max(last, name.Round)
+		rounds[i] = int64(name.Round)
+		splits[i] = name.Domain.String()
+		components[i] = int64(name.Component)
+		indices[i] = name.Index
+		attempts[i] = int64(name.Attempt)
+		first = min(first, name.Round)
+		last = max(last, name.Round)
 	}
+
 	var samples []loop.KeptSample
 	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		return appendKept(ctx, conn, &samples, queries.Text("samples_by_name", l.keptQuery()),
@@ -133,6 +161,7 @@ func (v *View) SamplesByName(ctx context.Context, space, campaign string, names 
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)
 	}
+
 	byName := make(map[loop.Name]loop.KeptSample, len(samples))
 	for _, k := range samples {
 		byName[k.Name] = k

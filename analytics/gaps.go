@@ -10,18 +10,24 @@ import (
 )
 
 // gapsView is in the schema of each space. It compares each slice's share of deployment, of training and of evaluation.
-var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of each campaign: one row per level, and per pair of levels of two factors. " +
-	"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
-	"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
+var gapsView = sqlTable{
+	name: "gaps",
+	view: true,
+	comment: "Coverage gaps of each campaign: one row per level, and per pair of levels of two factors. " +
+		"Sort by deployment - made to find under-represented scenarios, by failing to find combinations that break the model, and by cost to find the rare ones that matter. " +
+		"hone gaps reports which differences are statistically significant. The view covers the first 12 factors that have at most 50 levels.",
 	columns: []sqlColumn{
 		campaignViewColumn,
 		viewColumn("slice", "The levels, as text."),
 		viewColumn("fixed", "The levels by factor: fixed['light']."),
-		viewColumn("deployment", "The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
+		viewColumn("deployment",
+			"The slice's share of deployment, as observed. With few observations it tends to the target, which is estimated from the importance weights of the training samples."),
 		viewColumn("made", "The slice's share of the campaign's training samples."),
-		viewColumn("evaluated", "The slice's share of the newest model's evaluation examples, among those drawn from the target."),
+		viewColumn("evaluated",
+			"The slice's share of the newest model's evaluation examples, among those drawn from the target."),
 		viewColumn("failing", "The model's failure rate on these examples."),
-		viewColumn("cost", "Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."),
+		viewColumn("cost",
+			"Expected failures in the slice per 1,000 items in deployment, weighted by the space's risks."),
 		viewColumn("things", "The number of observed items in the slice."),
 		viewColumn("samples", "The number of training samples in the slice."),
 		viewColumn("examples", "The number of evaluation examples in the slice."),
@@ -29,11 +35,14 @@ var gapsView = sqlTable{name: "gaps", view: true, comment: "Coverage gaps of eac
 		viewColumn("_things", "Internal: the denominator of the share of observed items."),
 		viewColumn("_samples", "Internal: the denominator of the share of training samples."),
 		viewColumn("_examples", "Internal: the denominator of the share of examples."),
-	}}
+	},
+}
 
 const (
 	// The number of level pairs is limited so that the view fits in one query result.
-	maxGapFactors, maxGapLevels, maxGapPairs = 12, 50, 8000
+	maxGapFactors = 12
+	maxGapLevels  = 50
+	maxGapPairs   = 8000
 	// targetPriorWeight is the weight of the target as a prior, in observed items (a pseudo-count).
 	targetPriorWeight = 10
 )
@@ -48,25 +57,32 @@ func (l *layout) gapsDDL() string {
 	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row
 	// counts for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
-	columns, keys := []string{"NULL::BIGINT AS f0"}, []string{"f0"}
+	columns := []string{"NULL::BIGINT AS f0"}
+	keys := []string{"f0"}
 	var factors []string
 	var levels [][]string
-	totalLevels, pairs := 0, 0
+	totalLevels := 0
+	pairs := 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
 		of := l.column(f.Name).levels
 		if len(of) > maxGapLevels || len(factors) == maxGapFactors || pairs+totalLevels*len(of) > maxGapPairs {
 			continue
 		}
-		totalLevels, pairs = totalLevels+len(of), pairs+totalLevels*len(of)
+
+		pairs += totalLevels * len(of)
+		totalLevels += len(of)
 		factors = append(factors, f.Name)
 		levels = append(levels, of)
 		code := fmt.Sprintf("f%d", len(factors))
 		level := l.levelSQL(f)
-		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END", level, literal(loop.AbsentName), gapAbsent)
+		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END",
+			level, literal(loop.AbsentName), gapAbsent)
 		if f.When != nil { // a conditional factor is present if its parent is known and it is not marked absent
-			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)", coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
+			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)",
+				coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
 		}
+
 		columns = append(columns, fmt.Sprintf("(%d + %s)::BIGINT AS %s", len(factors)<<16, coded, code))
 		for before := 1; before < len(factors); before++ {
 			keys = append(keys, fmt.Sprintf("(f%d << 32) | %s", before, code))

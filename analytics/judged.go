@@ -56,10 +56,12 @@ func (l *layout) examinedDDL() string {
 // or metric whose name collides with a leading column gets a numeric suffix. The source of each column is its name in
 // the table.
 func (l *layout) outcomeColumnsAfter(leading []sqlColumn) []sqlColumn {
-	columns, taken := l.tableColumns(loop.OutcomeParts), names{}
+	columns := l.tableColumns(loop.OutcomeParts)
+	taken := names{}
 	for _, c := range columns {
 		taken[strings.ToLower(c.name)] = true
 	}
+
 	for i := range columns {
 		c := &columns[i]
 		c.source = c.name
@@ -75,8 +77,11 @@ func (l *layout) outcomeColumnsAfter(leading []sqlColumn) []sqlColumn {
 }
 
 // storeLearnFrom replaces a campaign's rows of learned_from with the entries of its latest round.
-func (b *batch) storeLearnFrom(ctx context.Context, campaign string, space *loop.Space, entries *[]loop.LearnFrom) error {
-	if err := b.exec(ctx, "DELETE FROM learned_from WHERE campaign = ?", campaign); err != nil || entries == nil || len(*entries) == 0 {
+func (b *batch) storeLearnFrom(
+	ctx context.Context, campaign string, space *loop.Space, entries *[]loop.LearnFrom,
+) error {
+	err := b.exec(ctx, "DELETE FROM learned_from WHERE campaign = ?", campaign)
+	if err != nil || entries == nil || len(*entries) == 0 {
 		return err
 	}
 	return b.exec(ctx, "INSERT INTO learned_from "+learnFromValues(campaign, space, *entries))
@@ -107,13 +112,16 @@ func (b *batch) recordEvaluations(ctx context.Context, l *layout, first uint64) 
 
 // JudgedModels returns the model versions that a campaign is judged by, among the sealed versions, which are listed by
 // model line. It waits until the view has applied atLeast. The campaign need not have a round yet.
-func (v *View) JudgedModels(ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64) (judged []loop.JudgedModel, err error) {
+func (v *View) JudgedModels(
+	ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64,
+) (judged []loop.JudgedModel, err error) {
 	var sealedRows []string
 	for line, versions := range sealed {
 		for _, version := range versions {
 			sealedRows = append(sealedRows, valuesRow(line, version))
 		}
 	}
+
 	slices.Sort(sealedRows)
 	_, err = v.readSpace(ctx, c.Space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		if len(sealedRows) == 0 {

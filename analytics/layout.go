@@ -82,16 +82,24 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 	if next.versions == nil {
 		next.versions = map[int]*loop.Space{}
 	}
+
 	next.versions[s.Version] = s
+
 	// Each factor keeps the levels that it had before, under this name or a former one.
 	for _, c := range s.Columns() {
-		merged := column{name: c.Name, numeric: c.Kind == loop.Numeric, hasValues: c.Kind == loop.Numeric, levels: slices.Clone(c.Levels)}
+		merged := column{
+			name:      c.Name,
+			numeric:   c.Kind == loop.Numeric,
+			hasValues: c.Kind == loop.Numeric,
+			levels:    slices.Clone(c.Levels),
+		}
 		if old := l.column(c.Name); old != nil {
 			merged.merge(old)
 		}
 		if was := s.Factors[c.Factor].Was; was != "" && !slices.Contains(merged.formerNames, was) {
 			merged.formerNames = append(merged.formerNames, was)
 		}
+
 		for _, name := range merged.formerNames {
 			if old := l.column(name); old != nil {
 				merged.merge(old)
@@ -99,21 +107,26 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 		}
 		next.columns = append(next.columns, merged)
 	}
+
 	for _, m := range s.Metrics() {
 		next.metrics = append(next.metrics, metric{name: m.Name})
 	}
+
 	// Append the factors and metrics that this version dropped. The counts mark where they begin.
-	factors, metrics := len(next.columns), len(next.metrics)
+	factors := len(next.columns)
+	metrics := len(next.metrics)
 	for _, c := range l.columns {
 		if next.column(c.name) == nil {
 			next.columns = append(next.columns, c)
 		}
 	}
+
 	for _, m := range l.metrics {
 		if next.metric(m.name) == nil {
 			next.metrics = append(next.metrics, m)
 		}
 	}
+
 	// The current version's columns get their names first; dropped columns get names that are still free.
 	names := newNames()
 	names.nameFactors(next.columns[:factors])
@@ -135,7 +148,9 @@ func (c *column) merge(old *column) {
 // storageColumn returns the column that stores a factor of any version, following renames.
 func (l *layout) storageColumn(factor string) *column {
 	for i := range l.columns {
-		if slices.ContainsFunc(l.columns[i].formerNames, func(was string) bool { return strings.EqualFold(was, factor) }) {
+		if slices.ContainsFunc(l.columns[i].formerNames, func(was string) bool {
+			return strings.EqualFold(was, factor)
+		}) {
 			return &l.columns[i]
 		}
 	}
@@ -145,20 +160,24 @@ func (l *layout) storageColumn(factor string) *column {
 // levelRenames maps the names that other versions use for f's levels to the names in f's own version.
 func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	c := l.storageColumn(f.Name)
+
 	// Each rename links two names, in both directions.
 	aliases := map[string][]string{}
 	for _, s := range l.versions {
 		for _, factor := range s.Factors {
 			for _, level := range factor.Levels {
 				if level.Was != "" && l.storageColumn(factor.Name) == c {
-					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was], level.Name), append(aliases[level.Name], level.Was)
+					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was],
+						level.Name), append(aliases[level.Name], level.Was)
 				}
 			}
 		}
 	}
+
 	if len(aliases) == 0 {
 		return nil
 	}
+
 	// From each stored name, search the links breadth first for the nearest name that f has.
 	names := map[string]string{}
 	for _, name := range c.levels {
@@ -202,6 +221,7 @@ func newNames() names {
 	for _, c := range internalColumns {
 		n[c.name] = true
 	}
+
 	for _, t := range partTables {
 		for _, c := range t.columns {
 			if !c.renamable {
@@ -269,8 +289,10 @@ func (l *layout) metric(name string) *metric {
 // sameShape reports whether both layouts have the same tables.
 func (l *layout) sameShape(m *layout) bool {
 	return slices.EqualFunc(l.columns, m.columns, func(a, b column) bool {
-		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.hasValues == b.hasValues && slices.Equal(a.levels, b.levels) && slices.Equal(a.formerNames, b.formerNames)
-	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) && maps.Equal(l.builtinNames, m.builtinNames)
+		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.hasValues == b.hasValues &&
+			slices.Equal(a.levels, b.levels) && slices.Equal(a.formerNames, b.formerNames)
+	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) &&
+		maps.Equal(l.builtinNames, m.builtinNames)
 }
 
 // levelSQL returns SQL for a factor's level as one version of the space defines it. If versions have different bins,
@@ -279,22 +301,28 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 	c := l.storageColumn(f.Name)
 	label := ident(c.levelColumn())
 	sameBins := func(s *loop.Space) bool {
-		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool { return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric })
+		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool {
+			return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric
+		})
 		return i < 0 || slices.EqualFunc(s.Factors[i].Levels, f.Levels, func(a, b loop.Level) bool {
 			return a.Name == b.Name && a.Low == b.Low && a.High == b.High
 		})
 	}
+
 	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
 		label = renameSQL(label+"::VARCHAR", renamed) + "::" + c.enumType()
 	}
+
 	rebinned := false
 	for _, s := range l.versions {
 		rebinned = rebinned || !sameBins(s)
 	}
+
 	if f.Kind != loop.Numeric || !c.hasValues || !rebinned {
 		return label
 	}
+
 	// Bin the value by f's bounds. A row without a value keeps its stored level.
 	value := ident(c.valueColumn())
 	number := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) + "::DOUBLE" }
@@ -302,6 +330,7 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 		low, period := number(f.Levels[0].Low), number(f.Levels[len(f.Levels)-1].High-f.Levels[0].Low)
 		value = "(" + value + " - " + period + " * floor((" + value + " - " + low + ") / " + period + "))"
 	}
+
 	var s strings.Builder
 	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + label + "::VARCHAR")
 	for i, bin := range f.Levels {
@@ -309,8 +338,10 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 		if i == len(f.Levels)-1 { // as loop.Factor.Code
 			upperOp = " <= "
 		}
-		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) + " AND " + value + upperOp + number(bin.High) + " THEN " + literal(bin.Name))
+		s.WriteString(" WHEN " + value + " >= " + number(bin.Low) +
+			" AND " + value + upperOp + number(bin.High) + " THEN " + literal(bin.Name))
 	}
+
 	s.WriteString(" END)::" + c.enumType())
 	return s.String()
 }
@@ -332,11 +363,13 @@ func renameSQL(expression string, renamed map[string]string) string {
 // lacks maps to Unknown.
 func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 	f := &s.Factors[factor]
-	c, renamed := l.storageColumn(f.Name), l.levelRenames(f)
+	c := l.storageColumn(f.Name)
+	renamed := l.levelRenames(f)
 	codeByName := make(map[string]loop.Code, len(f.Levels))
 	for i, level := range f.Levels {
 		codeByName[level.Name] = loop.Code(i)
 	}
+
 	codes := make([]loop.Code, len(c.levels)+1)
 	for i, name := range c.levels {
 		code, ok := codeByName[cmp.Or(renamed[name], name)]
@@ -345,6 +378,7 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 		}
 		codes[i] = code
 	}
+
 	codes[len(c.levels)] = loop.Absent
 	return codes
 }
@@ -359,12 +393,18 @@ func (l *layout) addDerivedLabels(n names) {
 	for i := range l.current.Derived {
 		d := &l.current.Derived[i]
 		label := "NULL" // over the size limit, fall back to unknown
-		if budget -= l.labelSize(d); budget >= 0 {
+		budget -= l.labelSize(d)
+		if budget >= 0 {
 			label = l.labelSQL(d)
 		}
+
 		base := n.reserve(d.Name, singleColumn)
-		l.derived = append(l.derived, derived{name: d.Name, base: base,
-			definition: fmt.Sprintf("%s GENERATED ALWAYS AS (TRY_CAST(%s AS %s)) VIRTUAL", enum(d.Levels), label, enum(d.Levels))})
+		l.derived = append(l.derived, derived{
+			name: d.Name,
+			base: base,
+			definition: fmt.Sprintf("%s GENERATED ALWAYS AS (TRY_CAST(%s AS %s)) VIRTUAL",
+				enum(d.Levels), label, enum(d.Levels)),
+		})
 	}
 }
 
@@ -396,10 +436,14 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 	var levels, mayMatch, mustMatch []string
 	for _, r := range d.Rules {
 		sets := lists.Map(r.When, func(set loop.LevelSet) string { return "(" + l.inSetSQL(set) + ")" })
-		condition, level := strings.Join(sets, " AND "), literal(d.Levels[r.Level])
+		condition := strings.Join(sets, " AND ")
+		level := literal(d.Levels[r.Level])
 		fmt.Fprintf(&firstMatch, " WHEN %s THEN %s WHEN (%s) IS NULL THEN NULL", condition, level, condition)
-		levels, mayMatch, mustMatch = append(levels, level), append(mayMatch, "("+condition+") IS DISTINCT FROM false"), append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
+		levels = append(levels, level)
+		mayMatch = append(mayMatch, "("+condition+") IS DISTINCT FROM false")
+		mustMatch = append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
 	}
+
 	otherwise := literal(d.Levels[d.Otherwise])
 	list := func(of []string, last string) string { return "[" + sqlList(append(of, last)) + "]" }
 	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"
@@ -417,6 +461,7 @@ func (l *layout) inSetSQL(set loop.LevelSet) string {
 	for _, level := range set.Levels {
 		bits[level] = '1' // the column lists the current version's levels first
 	}
+
 	code := "enum_code(" + ident(c.levelColumn()) + ")"
 	condition := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
 	if n := len(f.Levels); n < len(c.levels) {

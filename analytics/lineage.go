@@ -22,6 +22,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 			columns = append(columns, c)
 		}
 	}
+
 	sharedColumns := func(name string) []sqlColumn {
 		return sharedTables[slices.IndexFunc(sharedTables, func(t sqlTable) bool { return t.name == name })].columns
 	}
@@ -34,8 +35,10 @@ func (l *layout) lineageColumns() []sqlColumn {
 	settings.source = queries.Text("sample_settings", l.inSliceSQL("_rule", "samples"))
 	settings.comment = "The sample's generator settings: settings['fidelity']."
 	addColumns("components", sharedColumns("components"), "slice", "share", "sentence")
+
 	for _, c := range outcomesTable.columns {
-		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") { // the first two would be mistaken for the sample's own columns
+		// The first two would be mistaken for the sample's own columns.
+		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") {
 			continue
 		}
 		c.source = "outcomes." + ident(l.builtinName(c.name))

@@ -28,59 +28,90 @@ type Machines interface {
 
 // These tables are not stored in any file. A query that names one of them gets a snapshot of its current rows.
 var (
-	holdsTable = sqlTable{name: "holds", comment: "Past and current holds (cordons) of workers: the latest 4,096 automatic holds, and the latest manual decisions. A held worker gets no work.", columns: []sqlColumn{
-		varcharColumn("worker", "The worker. It need not be connected."),
-		varcharColumn("generator", "The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine.").
-			nullIfEmpty(),
-		varcharColumn("gate", "The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL.").
-			nullIfEmpty(),
-		varcharColumn("author", "The author of a manual hold, if given.").nullIfEmpty(),
-		varcharColumn("reason", "The reason for the hold."),
-		timestampColumn("clean_at", "When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."),
-		timestampColumn("held_at", "When the hold began."),
-		timestampColumn("until", "When the worker is retried, or was released; NULL if it is held until a user releases it."),
-	}}
-	gpusTable = sqlTable{name: "gpus", comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.", columns: []sqlColumn{
-		varcharColumn("worker", "The worker that has the GPU."),
-		{name: "card", kind: "VARCHAR", source: "p.id", part: "id", comment: "The GPU's UUID."},
-		{name: "model", kind: "VARCHAR", source: "p.name", part: "name", comment: "The GPU model, such as NVIDIA L4."},
-		timestampColumn("read_at", "The time of the reading."),
-		integerColumn("busy", "Utilization, in percent. This and the other numbers are NULL if the GPU does not report them.").
-			from("nullif(p.busy, -1)"),
-		bigintColumn("used", "Memory in use, in MiB.").from("nullif(p.used, -1)"),
-		bigintColumn("others", "Memory used by processes other than the worker's, in MiB.").
-			from("coalesce(p.others, 0)"),
-		bigintColumn("memory", "Total memory, in MiB.").from("nullif(p.memory, -1)"),
-		integerColumn("celsius", "The temperature.").from("nullif(p.celsius, -1)"),
-		integerColumn("watts", "The power draw.").from("nullif(p.watts, -1)"),
-		varcharColumn("slowed", "The cause of throttling: heat or power. NULL if the GPU was not throttled.").
-			nullIfEmpty(),
-		bigintColumn("errors", "Uncorrected memory errors since the driver was loaded.").from("nullif(p.errors, -1)"),
-		varcharColumn("fault", "The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error.").
-			nullIfEmpty(),
-	}}
+	holdsTable = sqlTable{
+		name:    "holds",
+		comment: "Past and current holds (cordons) of workers: the latest 4,096 automatic holds, and the latest manual decisions. A held worker gets no work.",
+		columns: []sqlColumn{
+			varcharColumn("worker", "The worker. It need not be connected."),
+			varcharColumn("generator",
+				"The generator that the hold applies to; NULL for a manual hold, which applies to all, and for a gate machine.").
+				nullIfEmpty(),
+			varcharColumn("gate",
+				"The gate that gave a wrong verdict, if the worker is a gate machine; otherwise NULL.").
+				nullIfEmpty(),
+			varcharColumn("author", "The author of a manual hold, if given.").nullIfEmpty(),
+			varcharColumn("reason", "The reason for the hold."),
+			timestampColumn("clean_at",
+				"When the worker was last known to be healthy: its later samples may be bad. NULL for a manual hold."),
+			timestampColumn("held_at", "When the hold began."),
+			timestampColumn("until",
+				"When the worker is retried, or was released; NULL if it is held until a user releases it."),
+		},
+	}
+	gpusTable = sqlTable{
+		name:    "gpus",
+		comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.",
+		columns: []sqlColumn{
+			varcharColumn("worker", "The worker that has the GPU."),
+			{name: "card", kind: "VARCHAR", source: "p.id", part: "id", comment: "The GPU's UUID."},
+			{
+				name:    "model",
+				kind:    "VARCHAR",
+				source:  "p.name",
+				part:    "name",
+				comment: "The GPU model, such as NVIDIA L4.",
+			},
+			timestampColumn("read_at", "The time of the reading."),
+			integerColumn("busy",
+				"Utilization, in percent. This and the other numbers are NULL if the GPU does not report them.").
+				from("nullif(p.busy, -1)"),
+			bigintColumn("used", "Memory in use, in MiB.").from("nullif(p.used, -1)"),
+			bigintColumn("others", "Memory used by processes other than the worker's, in MiB.").
+				from("coalesce(p.others, 0)"),
+			bigintColumn("memory", "Total memory, in MiB.").from("nullif(p.memory, -1)"),
+			integerColumn("celsius", "The temperature.").from("nullif(p.celsius, -1)"),
+			integerColumn("watts", "The power draw.").from("nullif(p.watts, -1)"),
+			varcharColumn("slowed", "The cause of throttling: heat or power. NULL if the GPU was not throttled.").
+				nullIfEmpty(),
+			bigintColumn("errors", "Uncorrected memory errors since the driver was loaded.").
+				from("nullif(p.errors, -1)"),
+			varcharColumn("fault",
+				"The fault that the driver reports: the GPU is lost or needs a reset, or the last Xid error.").
+				nullIfEmpty(),
+		},
+	}
 	cardsView     = sqlTable{name: "cards", view: true, comment: "The former name of gpus.", columns: gpusTable.columns}
-	promisesTable = sqlTable{name: "promises", comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.", columns: []sqlColumn{
-		campaignColumn,
-		varcharColumn("priority", "The scheduling priority: high, normal or low."),
-		timestampColumn("deadline", "When all samples are due; NULL if there is no deadline."),
-		timestampColumn("ends", "The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."),
-		timestampColumn("earliest", "The start of the 90% interval of the ETA."),
-		timestampColumn("latest", "The end of that interval."),
-		varcharColumn("keeps", "Whether the deadline is kept, at risk or missed.").nullIfEmpty(),
-	}}
-	doubtfulView = sqlTable{name: "doubtful", view: true, comment: "Suspect samples: those that a worker made, and gates passed, between the time it was last known to be healthy and its automatic hold.", columns: []sqlColumn{
-		viewColumn("worker", "The worker."),
-		viewColumn("generator", "The generator, as NAME@VERSION."),
-		viewColumn("space", "The schema that has the sample."),
-		viewColumn("campaign", "The campaign that it was made for."),
-		viewColumn("round", "The campaign's round, from 1."),
-		viewColumn("split", splitColumn.comment),
-		viewColumn("digest", "The digest of the sample's bytes."),
-		viewColumn("committed_at", "When it was committed."),
-		viewColumn("held_at", "When the worker was held."),
-		viewColumn("reason", "The reason for the hold."),
-	}}
+	promisesTable = sqlTable{
+		name:    "promises",
+		comment: "The deadlines and ETAs of campaigns. Only the leader knows the ETAs.",
+		columns: []sqlColumn{
+			campaignColumn,
+			varcharColumn("priority", "The scheduling priority: high, normal or low."),
+			timestampColumn("deadline", "When all samples are due; NULL if there is no deadline."),
+			timestampColumn("ends",
+				"The ETA of all samples, excluding training time; NULL if the campaign has ended or there is no estimate yet."),
+			timestampColumn("earliest", "The start of the 90% interval of the ETA."),
+			timestampColumn("latest", "The end of that interval."),
+			varcharColumn("keeps", "Whether the deadline is kept, at risk or missed.").nullIfEmpty(),
+		},
+	}
+	doubtfulView = sqlTable{
+		name:    "doubtful",
+		view:    true,
+		comment: "Suspect samples: those that a worker made, and gates passed, between the time it was last known to be healthy and its automatic hold.",
+		columns: []sqlColumn{
+			viewColumn("worker", "The worker."),
+			viewColumn("generator", "The generator, as NAME@VERSION."),
+			viewColumn("space", "The schema that has the sample."),
+			viewColumn("campaign", "The campaign that it was made for."),
+			viewColumn("round", "The campaign's round, from 1."),
+			viewColumn("split", splitColumn.comment),
+			viewColumn("digest", "The digest of the sample's bytes."),
+			viewColumn("committed_at", "When it was committed."),
+			viewColumn("held_at", "When the worker was held."),
+			viewColumn("reason", "The reason for the hold."),
+		},
+	}
 )
 
 // machineTables lists the tables and views above, in dependency order.
@@ -105,7 +136,8 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		if string(text) == "null" { // a nil slice
 			text = []byte("[]")
 		}
-		rows[t.name], err = text, errors.Join(err, marshalErr)
+		rows[t.name] = text
+		err = errors.Join(err, marshalErr)
 	}
 	records := func() loop.Records { return loop.Records{} }
 	if scope != nil {
@@ -134,11 +166,14 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		if v.o.Machines != nil {
 			promises = append(promises, v.o.Machines.Promises()...)
 		}
+
 		// A scoped reader sees only the campaigns of its records.
 		if scope != nil {
 			visible := records().Campaigns
 			promises = slices.DeleteFunc(promises, func(p loop.Promise) bool {
-				return !slices.ContainsFunc(visible, func(c loop.CampaignRecord) bool { return c.Campaign == p.Campaign })
+				return !slices.ContainsFunc(visible, func(c loop.CampaignRecord) bool {
+					return c.Campaign == p.Campaign
+				})
 			})
 		}
 		addTable(&promisesTable, promises)
@@ -165,9 +200,11 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 
 	for _, t := range liveTables {
 		temporary := *t
-		temporary.name, temporary.temporary = "temp.main."+t.name, true
+		temporary.name = "temp.main." + t.name
+		temporary.temporary = true
 		rows, hasRows := l[t.name]
 		view, isView := views[t]
+
 		// Create a table if its rows were sent, and a view if the rows of the table that it reads were.
 		switch {
 		case hasRows:
@@ -184,6 +221,7 @@ func (l liveRows) createTables(ctx context.Context, target execer, conn *sql.Con
 		default:
 			continue
 		}
+
 		if comments {
 			if err := temporary.commentOn(ctx, target); err != nil {
 				return err

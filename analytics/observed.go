@@ -13,36 +13,52 @@ import (
 // observedView and driftView are in the schema of each space. A change of the target does not change their statements,
 // because they read it from the table targets.
 var (
-	observedView = sqlTable{name: "observed", view: true, comment: "How often each value of each factor was observed in deployment, as hone space drift counts it: a group of rows is one item.",
+	observedView = sqlTable{
+		name:    "observed",
+		view:    true,
+		comment: "How often each value of each factor was observed in deployment, as hone space drift counts it: a group of rows is one item.",
 		columns: []sqlColumn{
 			viewColumn("factor", "The factor."),
 			viewColumn("value", "A level, absent, or a value that matched no level of the space."),
 			viewColumn("source", "The source of the observations."),
 			viewColumn("observed_from", "The start of the observation period."),
 			viewColumn("observed_until", "The end of the observation period."),
-			viewColumn("things", "The weighted number of items with this value. A group whose rows differ is split among their values."),
+			viewColumn("things",
+				"The weighted number of items with this value. A group whose rows differ is split among their values."),
 			viewColumn("counted", "The unweighted number."),
-		}}
-	driftView = sqlTable{name: "drift", view: true, comment: "The share of each level in the target, in observed deployment, in the samples that rounds requested, in the training samples, and in the evaluation examples. " +
-		"Absent and unknown values are left out, so the levels of a factor sum to 1. hone space drift reports which differences are statistically significant.",
+		},
+	}
+	driftView = sqlTable{
+		name: "drift",
+		view: true,
+		comment: "The share of each level in the target, in observed deployment, in the samples that rounds requested, in the training samples, and in the evaluation examples. " +
+			"Absent and unknown values are left out, so the levels of a factor sum to 1. hone space drift reports which differences are statistically significant.",
 		columns: []sqlColumn{
 			viewColumn("factor", "The factor."),
 			viewColumn("level", "The level, or a value that matches no level of the space."),
 			viewColumn("target", "Its share in the newest version of the space; NULL if that version lacks the level."),
 			viewColumn("observed", "Its share of the observations; NULL if there are none."),
-			viewColumn("requested", "Its share of the training samples that rounds requested. If made is lower, gates rejected samples."),
+			viewColumn("requested",
+				"Its share of the training samples that rounds requested. If made is lower, gates rejected samples."),
 			viewColumn("made", "Its share of the training samples, which oversample the model's failures."),
 			viewColumn("evaluated", "Its share of the outcomes."),
 			viewColumn("things", "The number of observed items with this level."),
-		}}
+		},
+	}
 )
 
 // thingsView is internal. Counts over several factors at once are built on it. A "thing" is one item that was observed
 // in deployment. A row stands for as many items as its count says, but all rows of a group together are one item.
-var thingsView = sqlTable{name: "_things", view: true, comment: "Internal: the observations, with the number of items that each represents.", columns: []sqlColumn{
-	viewColumn("_counted", "Internal: the number of items that the row represents. The rows of a group sum to one."),
-	viewColumn("_things", "Internal: that number times the weight."),
-}}
+var thingsView = sqlTable{
+	name:    "_things",
+	view:    true,
+	comment: "Internal: the observations, with the number of items that each represents.",
+	columns: []sqlColumn{
+		viewColumn("_counted",
+			"Internal: the number of items that the row represents. The rows of a group sum to one."),
+		viewColumn("_things", "Internal: that number times the weight."),
+	},
+}
 
 // unionOverFactors returns the UNION ALL of one query per factor of the current version.
 func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) string) string {
@@ -85,10 +101,12 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 	if err != nil {
 		return nil //nolint:nilerr // the view drift has no target then
 	}
+
 	var rows []string
 	for f, factor := range s.Factors {
 		for l, share := range shares[f] {
-			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %v::DOUBLE, %d)", literal(s.Name), s.Version, literal(factor.Name), literal(factor.Levels[l].Name), share, len(rows)))
+			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %v::DOUBLE, %d)",
+				literal(s.Name), s.Version, literal(factor.Name), literal(factor.Levels[l].Name), share, len(rows)))
 		}
 	}
 	return b.exec(ctx, "INSERT INTO targets VALUES "+sqlList(rows))
@@ -102,17 +120,21 @@ func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Spac
 	if err != nil {
 		return nil //nolint:nilerr // the view drift then lacks this round
 	}
+
 	samples, err := sampler.Requested(levels)
 	if err != nil {
 		return nil //nolint:nilerr // as above
 	}
+
 	var rows []string
 	for i, n := range samples {
 		if n > 0 {
 			f := &s.Factors[levels[i][0].Factor]
-			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %s, %v::DOUBLE)", literal(r.Campaign), r.Number, literal(s.Name), literal(f.Name), literal(f.Levels[levels[i][0].Level].Name), n))
+			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %s, %v::DOUBLE)", literal(r.Campaign),
+				r.Number, literal(s.Name), literal(f.Name), literal(f.Levels[levels[i][0].Level].Name), n))
 		}
 	}
+
 	if len(rows) == 0 {
 		return nil
 	}

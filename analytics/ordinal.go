@@ -37,14 +37,18 @@ func tokenize(query string) (tokens sqlTokens) {
 		last := len(tokens) - 1
 		switch c := query[i]; {
 		case blank:
-		case last >= 0 && tokens[last].end == i && (c == '\'' || c == '"') && tokens[last].text[0] == c, // a doubled quote
-			last >= 0 && tokens[last].end == i && strings.IndexByte(operatorChars, c) >= 0 && strings.IndexByte(operatorChars, tokens[last].text[0]) >= 0:
-			tokens[last].text, tokens[last].end = query[tokens[last].start:i+n], i+n
+		case last >= 0 && tokens[last].end == i && (c == '\'' || c == '"') &&
+			tokens[last].text[0] == c, // a doubled quote
+			last >= 0 && tokens[last].end == i && strings.IndexByte(operatorChars, c) >= 0 &&
+				strings.IndexByte(operatorChars, tokens[last].text[0]) >= 0:
+			tokens[last].text = query[tokens[last].start : i+n]
+			tokens[last].end = i + n
 		default:
 			tokens = append(tokens, sqlToken{query[i : i+n], i, i + n})
 		}
 		i += n
 	}
+
 	return tokens
 }
 
@@ -67,7 +71,7 @@ func (t sqlTokens) isName(i int) bool {
 // extendsOperand reports whether token i is an operator that makes the adjacent token part of a larger expression.
 func (t sqlTokens) extendsOperand(i int) bool {
 	text := t.at(i)
-	return text == "[" || text == "collate" || text != "" && strings.IndexByte(operatorChars, text[0]) >= 0
+	return text == "[" || text == "collate" || (text != "" && strings.IndexByte(operatorChars, text[0]) >= 0)
 }
 
 func (t sqlTokens) isString(i int) bool { return strings.HasPrefix(t.at(i), "'") }
@@ -77,17 +81,21 @@ func (t sqlTokens) isString(i int) bool { return strings.HasPrefix(t.at(i), "'")
 // is a column, a function call or a parenthesised expression.
 func (t sqlTokens) operandEnd(adjacent, step int) int {
 	end := adjacent
+
 	// Skip the parts of a qualified name, such as s.light.
 	for t.isName(end) && t.at(end+step) == "." && t.isName(end+2*step) {
 		end += 2 * step
 	}
+
 	if step > 0 && t.isName(end) && t.at(end+1) == "(" {
 		end++
 	}
+
 	// At a parenthesis, find the matching one. To the left, a function's name may precede it.
 	if opening := map[int]string{1: "(", -1: ")"}[step]; t.at(end) == opening {
 		for depth := 1; depth > 0; {
-			switch end += step; t.at(end) {
+			end += step
+			switch t.at(end) {
 			case "":
 				return -1
 			case opening:
@@ -96,6 +104,7 @@ func (t sqlTokens) operandEnd(adjacent, step int) int {
 				depth--
 			}
 		}
+
 		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(end-1)) {
 			return -1
 		}
@@ -105,8 +114,10 @@ func (t sqlTokens) operandEnd(adjacent, step int) int {
 	} else if !t.isName(end) {
 		return -1
 	}
+
 	// Reject an operand that continues beyond this point.
-	if t.extendsOperand(end+step) || t.at(end+step) == "." || step > 0 && slices.Contains([]string{"over", "filter"}, t.at(end+1)) {
+	if t.extendsOperand(end+step) || t.at(end+step) == "." ||
+		(step > 0 && slices.Contains([]string{"over", "filter"}, t.at(end+1))) {
 		return -1
 	}
 	return end
@@ -120,15 +131,18 @@ type stringComparison struct{ literal, operandFirst, operandLast int }
 func (t sqlTokens) stringComparisons() (found []stringComparison) {
 	// addLeftOperand records a comparison whose operand ends at the token adjacent, left of the operator.
 	addLeftOperand := func(literalAt, adjacent int) {
-		if end := t.operandEnd(adjacent, -1); end >= 0 && t.isString(literalAt) && !t.extendsOperand(literalAt+1) {
+		end := t.operandEnd(adjacent, -1)
+		if end >= 0 && t.isString(literalAt) && !t.extendsOperand(literalAt+1) {
 			found = append(found, stringComparison{literalAt, end, adjacent})
 		}
 	}
+
 	for i := range t {
 		switch t.at(i) {
 		case "<", "<=", ">", ">=":
 			addLeftOperand(i+1, i-1)
-			if end := t.operandEnd(i+1, 1); end >= 0 && t.isString(i-1) && !t.extendsOperand(i-2) && !t.isName(i-2) {
+			end := t.operandEnd(i+1, 1)
+			if end >= 0 && t.isString(i-1) && !t.extendsOperand(i-2) && !t.isName(i-2) {
 				found = append(found, stringComparison{i - 1, i + 1, end})
 			}
 		case "between":
@@ -136,11 +150,13 @@ func (t sqlTokens) stringComparisons() (found []stringComparison) {
 			if t.at(adjacent) == "not" {
 				adjacent--
 			}
-			if addLeftOperand(i+1, adjacent); t.at(i+2) == "and" {
+			addLeftOperand(i+1, adjacent)
+			if t.at(i+2) == "and" {
 				addLeftOperand(i+3, adjacent)
 			}
 		}
 	}
+
 	return found
 }
 
@@ -165,7 +181,8 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 		isEnumColumn := t.isName(c.operandLast) &&
 			strings.Contains(enums.Columns, `"`+strings.Trim(t.at(c.operandLast), `"`)+`"`)
 		if (isLevel || isEnumColumn) && token.start >= copied {
-			out.WriteString(query[copied:token.start] + "cast_to_type(" + token.text + ", " + query[t[c.operandFirst].start:t[c.operandLast].end] + ")")
+			out.WriteString(query[copied:token.start] + "cast_to_type(" + token.text +
+				", " + query[t[c.operandFirst].start:t[c.operandLast].end] + ")")
 			copied = token.end
 		}
 	}
@@ -175,8 +192,10 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 // explainLevelError replaces DuckDB's message about a string that is not a value of the ENUM that it was cast to.
 func explainLevelError(message string) string {
 	rest, ok := strings.CutPrefix(message, "Conversion Error: Could not convert string ")
-	if text, _, found := strings.Cut(rest, " to UINT"); ok && found && strings.Contains(message, "cast_to_type") {
-		return text + " is not a level of the factor that it is compared with; levels compare in the order of the space, and FACTOR::VARCHAR compares as text"
+	text, _, found := strings.Cut(rest, " to UINT")
+	if ok && found && strings.Contains(message, "cast_to_type") {
+		return text +
+			" is not a level of the factor that it is compared with; levels compare in the order of the space, and FACTOR::VARCHAR compares as text"
 	}
 	return message
 }

@@ -31,8 +31,8 @@ type pendingPart struct {
 	columns map[string]string
 }
 
-// hidesVirtualColumns reports whether a factor or a metric has the name of a virtual column of read_parquet. Such a part
-// is inserted alone, and its rows are counted as they are read.
+// hidesVirtualColumns reports whether a factor or a metric has the name of a virtual column of read_parquet. Such a
+// part is inserted alone, and its rows are counted as they are read.
 func (p *pendingPart) hidesVirtualColumns() bool {
 	return p.columns["file_index"] != "" || p.columns["file_row_number"] != ""
 }
@@ -44,18 +44,22 @@ var errPart = errors.New("the part does not match its reference")
 func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
 	if fault.Planted("skip the void bitmap") {
 		unvoided := *part
-		unvoided.Void, part = nil, &unvoided
+		part = &unvoided
+		unvoided.Void = nil
 	}
+
 	if _, err := b.layout(part.Space); err != nil {
 		return err
 	}
 	if partTables[part.Kind] == nil {
 		return fmt.Errorf("unknown kind of part %q", part.Kind)
 	}
+
 	path, done, err := b.parts.Path(ctx, part.Object.Key)
 	if err != nil {
 		return fmt.Errorf("part %s: %w", part.Object.Key, err)
 	}
+
 	b.releases = append(b.releases, done)
 	columns, rows, err := readFooter(path)
 	if err != nil {
@@ -64,7 +68,14 @@ func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, fi
 	if rows != part.Object.Rows {
 		return fmt.Errorf("part %s: %d rows, expected %d: %w", part.Object.Key, rows, part.Object.Rows, errPart)
 	}
-	b.pending = append(b.pending, pendingPart{change: c, part: part, first: first, path: path, columns: columns})
+
+	b.pending = append(b.pending, pendingPart{
+		change:  c,
+		part:    part,
+		first:   first,
+		path:    path,
+		columns: columns,
+	})
 	return nil
 }
 
@@ -77,11 +88,13 @@ func readFooter(path string) (columns map[string]string, rows int64, err error) 
 			err = fmt.Errorf("%w: %v", errPart, p)
 		}
 	}()
+
 	f, err := file.OpenParquetFile(path, false)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer f.Close()
+
 	schema := f.MetaData().Schema
 	columns = make(map[string]string, schema.NumColumns())
 	for i := range schema.NumColumns() {
@@ -100,7 +113,8 @@ type insertGroup struct {
 // accepts reports whether a part can be inserted together with the others.
 func (s *insertGroup) accepts(p *pendingPart) bool {
 	first := &s.parts[0]
-	return !p.hidesVirtualColumns() && first.part.Kind == p.part.Kind && first.part.Space == p.part.Space && s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
+	return !p.hidesVirtualColumns() && first.part.Kind == p.part.Kind && first.part.Space == p.part.Space &&
+		s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
 }
 
 // maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).
@@ -116,6 +130,7 @@ func (b *batch) flush(ctx context.Context) error {
 	if len(b.pending) == 0 {
 		return nil
 	}
+
 	// Put each part into the first group that accepts it, or into a new one.
 	var inserts []*insertGroup
 	rows := make([]string, len(b.pending))
@@ -129,8 +144,10 @@ func (b *batch) flush(ctx context.Context) error {
 		inserts[n].rows += pending.part.Object.Rows
 		rows[i] = partsRow(pending.change, pending.part, pending.first)
 	}
+
 	first := b.pending[0].change.Sequence
 	b.pending = nil
+
 	partByTable := map[[2]string]*loop.Part{} // one part for each table that received rows
 	for _, s := range inserts {
 		if err := b.insert(ctx, s); err != nil {
@@ -139,6 +156,7 @@ func (b *batch) flush(ctx context.Context) error {
 		part := s.parts[0].part
 		partByTable[[2]string{part.Space, string(part.Kind)}] = part
 	}
+
 	// Update the summaries of those tables with the new rows, which have a reference from first onwards.
 	for _, part := range partByTable {
 		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
@@ -149,6 +167,7 @@ func (b *batch) flush(ctx context.Context) error {
 			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)
 		}
 	}
+
 	b.release()
 	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(rows))
 }
@@ -156,7 +175,8 @@ func (b *batch) flush(ctx context.Context) error {
 // partsRow returns the row of the table parts for a part that a change added.
 func partsRow(c *loop.Change, part *loop.Part, first uint64) string {
 	o := part.Object
-	return fmt.Sprintf("(%d, %s, %s, %s, %s, %d, make_timestamptz(%d::BIGINT), %d)", c.Sequence, literal(string(part.Kind)),
+	return fmt.Sprintf("(%d, %s, %s, %s, %s, %d, make_timestamptz(%d::BIGINT), %d)",
+		c.Sequence, literal(string(part.Kind)),
 		literal(part.Space), literal(o.Key), literal(o.Digest.String()), o.Rows, c.At, first)
 }
 
@@ -176,6 +196,7 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	if err != nil {
 		return err
 	}
+
 	// Identify each voided row by one number: its file's index in the upper 32 bits, and its row in the lower.
 	var void []uint64
 	for i, pending := range s.parts {
@@ -183,11 +204,13 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 			void = append(void, uint64(i)<<32|uint64(row))
 		}
 	}
+
 	var args []any
 	if len(void) > 0 {
 		statement += " WHERE " + queries.Text("is_not_voided")
 		args = append(args, void)
 	}
+
 	// DuckDB reads each file as a separate chunk, however small, and a table with derived labels rebinds their
 	// expressions for each chunk. Sorting coalesces many small chunks into a few large ones.
 	if n := int64(len(s.parts)); n > 1 && s.rows < n*chunkRows {
@@ -197,6 +220,7 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 	if err != nil {
 		return err
 	}
+
 	// Each file's row count matches the catalogue, and only voided rows are filtered out. So if the total is right, the
 	// count of every part is right.
 	if n, err := result.RowsAffected(); err != nil || n != s.rows-int64(len(void)) {
@@ -207,7 +231,8 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 
 // insertSQL returns the INSERT statement for the group, up to and including its FROM clause.
 func (s *insertGroup) insertSQL(l *layout) (string, error) {
-	kind, columnTypes := s.parts[0].part.Kind, s.parts[0].columns
+	kind := s.parts[0].part.Kind
+	columnTypes := s.parts[0].columns
 	// Per-part values, as lists indexed by _file.
 	var paths []string
 	var references []uint64
@@ -236,6 +261,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		for _, factorName := range slices.Concat([]string{column.name}, column.formerNames) {
 			name := strings.ToLower(loop.PartColumn(factorName))
 			labels := name + levelSuffix
+
 			// A numeric factor has two columns in a part, its values and its bins. Any other has one, of strings.
 			if columnTypes[labels] != "" {
 				m.add(column.levelColumn(), "p."+ident(labels))
@@ -244,6 +270,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 				}
 				break
 			}
+
 			if columnTypes[name] == "BYTE_ARRAY" {
 				m.add(column.levelColumn(), "p."+ident(name))
 				break
@@ -261,9 +288,11 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 	}
 	for _, c := range partTables[kind].columns {
 		if c.source == changeTime {
-			m.add(l.builtinName(c.name), fmt.Sprintf("make_timestamptz(%s)", columnOr(atColumn, perFile(times, "BIGINT"))))
+			m.add(l.builtinName(c.name),
+				fmt.Sprintf("make_timestamptz(%s)", columnOr(atColumn, perFile(times, "BIGINT"))))
 			continue
 		}
+
 		required := cmp.Or(c.part, c.name)
 		if columnTypes[required] == "" {
 			if c.optional {

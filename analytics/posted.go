@@ -22,15 +22,18 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 	var posted loop.Posted
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		posted = loop.Posted{}
-		voids, scoreVoids := map[uint64]*loop.Void{}, map[uint64]*loop.Void{}
+		voids := map[uint64]*loop.Void{}
+		scoreVoids := map[uint64]*loop.Void{}
 		for _, l := range sortedLayouts(spaces) {
 			if err := l.postedScores(ctx, conn, line, version, &posted, scoreVoids); err != nil {
 				return err
 			}
+
 			sets, err := l.postedSets(ctx, conn, line, version)
 			if err != nil {
 				return err
 			}
+
 			for i := range sets {
 				set := &sets[i]
 				set.Space = l.space
@@ -57,7 +60,9 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 				}
 			}
 		}
-		posted.Repeated, posted.RepeatedScores = byReference(voids), byReference(scoreVoids)
+
+		posted.Repeated = byReference(voids)
+		posted.RepeatedScores = byReference(scoreVoids)
 		return nil
 	})
 	if err != nil {
@@ -125,13 +130,16 @@ func (l *layout) keySQL(render func(column string) string) string {
 }
 
 // voidSuperseded adds to voids the rows of a FROM clause that a later row with the same key supersedes.
-func voidSuperseded(ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void) error {
+func voidSuperseded(
+	ctx context.Context, conn *sql.Conn, from, key string, args []any, voids map[uint64]*loop.Void,
+) error {
 	return duck.ReadArrow(ctx, conn, queries.Text("superseded_rows", from, key), args, func(b arrow.RecordBatch) error {
 		references, ok0 := b.Column(0).(*array.Uint64)
 		rows, ok1 := b.Column(1).(*array.Uint32)
 		if !ok0 || !ok1 {
 			return unexpectedTypes(b)
 		}
+
 		for i, reference := range references.Uint64Values() {
 			void := voids[reference]
 			if void == nil {
@@ -160,14 +168,17 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			if !c.Key {
 				continue
 			}
+
 			texts := make([]string, len(post.Rows))
 			for r := range post.Rows {
 				texts[r] = c.Get(p, &post.Rows[r]).Text
 			}
+
 			name := ident(c.Name)
 			postedColumns = append(postedColumns, "unnest(?::VARCHAR[]) AS "+name)
 			storedColumns = append(storedColumns, "coalesce("+ident(l.builtinName(c.Name))+", '') AS "+name)
-			joinColumns, args = append(joinColumns, name), append(args, texts)
+			joinColumns = append(joinColumns, name)
+			args = append(args, texts)
 		}
 		args = append(args, p.ModelLine, p.Version, p.Task, p.EvalSet)
 

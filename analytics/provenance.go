@@ -47,7 +47,8 @@ func (v *View) SharedSamples(ctx context.Context, s loop.Selection, begin func()
 		begin()
 		return eachRow(ctx, conn, query, append(args, s.Domain == loop.Train), func(rows *sql.Rows) error {
 			var sample loop.SharedSample
-			if err := rows.Scan(&sample.Place.Round, &sample.Place.Component, &sample.Place.Index, &sample.With); err != nil {
+			if err := rows.Scan(&sample.Place.Round, &sample.Place.Component,
+				&sample.Place.Index, &sample.With); err != nil {
 				return err
 			}
 			each(sample)
@@ -60,8 +61,8 @@ func (v *View) SharedSamples(ctx context.Context, s loop.Selection, begin func()
 	return nil
 }
 
-// settingsRulesType is the SQL type of a campaign's settings_for. A NULL split means both, and levels is as in the table
-// components.
+// settingsRulesType is the SQL type of a campaign's settings_for. A NULL split means both, and levels is as in the
+// table components.
 const settingsRulesType = "STRUCT(split VARCHAR, levels MAP(VARCHAR, VARCHAR[]), settings MAP(VARCHAR, VARCHAR))[]"
 
 // settingsRules returns the rules as JSON that can be cast to settingsRulesType.
@@ -75,9 +76,12 @@ func settingsRules(rules loop.SettingsRules, space *loop.Space) ([]byte, error) 
 				levels[f.Name] = append(levels[f.Name], l.Name)
 			}
 		}
-		if rows[i] = map[string]any{"split": nil, "levels": levels, "settings": r.Settings}; r.Split != "" {
+
+		rows[i] = map[string]any{"split": nil, "levels": levels, "settings": r.Settings}
+		if r.Split != "" {
 			rows[i]["split"] = r.Split
 		}
 	}
+
 	return json.Marshal(rows)
 }

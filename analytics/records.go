@@ -13,129 +13,189 @@ type Records interface{ Records() loop.Records }
 
 // These tables are not stored in any file. A query that names one of them gets a snapshot of the replicated state.
 var (
-	campaignsTable = sqlTable{name: "campaigns", comment: "The status of each campaign: its request, its progress and its cost.", columns: []sqlColumn{
-		campaignColumn,
-		varcharColumn("state", "running, paused, done, done_short (some samples were abandoned) or closed."),
-		varcharColumn("owner", "The owner, if the campaign's document names one.").nullIfEmpty(),
-		varcharColumn("space", "Its space, as NAME@VERSION."),
-		varcharColumn("policy", "Its policy, as NAME@VERSION; NULL for a campaign that lists its scenarios.").
-			nullIfEmpty(),
-		varcharColumn("generator", "The generator of its samples."),
-		{name: "gates", kind: "VARCHAR[]", source: "coalesce(p.gates, [])", comment: "The gates that each sample must pass."},
-		ubigintColumn("samples", "The total number of training samples requested."),
-		ubigintColumn("committed", "The number of training samples committed."),
-		ubigintColumn("rejected", "The number of attempts that gates rejected, including those of evaluation samples."),
-		ubigintColumn("abandoned", "The number of abandoned samples, including evaluation samples."),
-		integerColumn("round", "The latest round, from 1; 0 before the first."),
-		integerColumn("rounds", "The planned number of rounds."),
-		doubleColumn("budget", "The cost limit; NULL if none is set."),
-		doubleColumn("spent", "The cost so far, from the workers' metered usage; NULL if the campaign sets no price for generation."),
-		varcharColumn("currency", "The currency of budget and spent.").nullIfEmpty(),
-		doubleColumn("seconds", "Generator time, summed over all slots."),
-		varcharColumn("document", "The campaign's document, as written."),
-		timestampColumn("began_at", "When the campaign was submitted."),
-	}}
-	datasetsTable = sqlTable{name: "datasets", comment: "Every version of every dataset.", columns: []sqlColumn{
-		varcharColumn("dataset", "The dataset."),
-		versionColumn,
-		varcharColumn("campaign", "The campaign that made its samples; NULL for an imported version.").
-			nullIfEmpty(),
-		varcharColumn("split", "The split of its samples: train, evaluation or mixed.").nullIfEmpty(),
-		varcharColumn("origin", "Whether an imported version is real or synthetic; NULL for a generated one.").
-			nullIfEmpty(),
-		ubigintColumn("samples", "The number of samples."),
-		ubigintColumn("revoked", "The number of its samples that were revoked later; hone dataset show warns about them."),
-		varcharColumn("manifest", "The digest of its list of samples. Versions with equal content have equal digests."),
-		ubigintColumn("sequence", "The catalogue sequence at which its samples were selected."),
-		timestampColumn("published_at", "When it was published."),
-	}}
-	contentsTable = sqlTable{name: "contents", comment: "The samples of each dataset version, counted by component. Join it with components to get their slices. Imported versions have no rows here.", columns: []sqlColumn{
-		varcharColumn("dataset", "The dataset."),
-		integerColumn("version", "Its version."),
-		varcharColumn("campaign", "The campaign that made the samples."),
-		roundColumn,
-		varcharColumn("split", splitColumn.comment),
-		componentColumn,
-		ubigintColumn("samples", "The number of the component's samples in the version."),
-	}}
-	modelsTable = sqlTable{name: "models", comment: "Every model version with posted outcomes.", columns: []sqlColumn{
-		modelLineColumn,
-		modelVersionColumn,
-		ubigintColumn("outcomes", "The number of outcomes."),
-		booleanColumn("sealed", "Whether the outcomes are complete, so that campaigns learn from them."),
-		timestampColumn("sealed_at", "When the version was sealed."),
-		ubigintColumn("sequence", "The catalogue sequence that includes all its outcomes; NULL until it is sealed."),
-		{name: "trained_on", kind: "VARCHAR[]", source: "coalesce(p.trained_on, [])", comment: "The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3')."},
-	}}
-	policiesTable = sqlTable{name: "policies", comment: "Every version of every policy, as it was written.", columns: []sqlColumn{
-		varcharColumn("policy", "The policy."),
-		versionColumn,
-		varcharColumn("strategy", "Its strategy."),
-		doubleColumn("canary", "The share of each round on which it was tried; NULL if the version is not a canary.").
-			from("nullif(p.canary, 0)"),
-		varcharColumn("author", "The author of the version.").nullIfEmpty(),
-		varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
-		varcharColumn("document", "The policy's document."),
-		timestampColumn("put_at", "When the version was submitted."),
-	}}
-	labelRequestsTable = sqlTable{name: "label_requests", comment: "The examples of each request for labels. Join it with labels or samples by example.", columns: []sqlColumn{
-		varcharColumn("space", "The space."),
-		varcharColumn("request", "The request's name."),
-		varcharColumn("example", "The example's name."),
-		varcharColumn("campaign", "The campaign that asked, if any.").nullIfEmpty(),
-		integerColumn("round", "Its round.").from("nullif(p.round, 0)"),
-		varcharColumn("dataset", "The imported pool, if any.").nullIfEmpty(),
-		timestampColumn("requested_at", "When the request was stored."),
-		bigintColumn("_position", "Internal: the example's number in its space."),
-	}}
-	labelsTable = sqlTable{name: "labels", comment: "The labels of examples, including replaced ones.", columns: []sqlColumn{
-		varcharColumn("space", "The space."),
-		varcharColumn("example", "The example's name."),
-		varcharColumn("class", "The class, if any.").nullIfEmpty(),
-		booleanColumn("none", "Whether the answer is: none of these."),
-		varcharColumn("annotation", "Boxes or masks, as JSON.").nullIfEmpty(),
-		varcharColumn("author", "Who answered."),
-		timestampColumn("labelled_at", "When the label was recorded."),
-		booleanColumn("current", "Whether this is the example's latest label."),
-	}}
-	auditTable = sqlTable{name: "audit", comment: "The changes that clients made, oldest first: at least the latest 100,000 of each author. Posts of rows have one entry per token, model line or space, and hour.", columns: []sqlColumn{
-		timestampColumn("changed_at", "When the change was committed."),
-		varcharColumn("author", "The token's name. If role is NULL, it is only what the client stated.").
-			nullIfEmpty(),
-		varcharColumn("token_id", "The token's ID; NULL without a token, and for the nodes' own requests.").
-			nullIfEmpty(),
-		varcharColumn("role", "The token's role; NULL without a token.").nullIfEmpty(),
-		varcharColumn("operation", "The route's ID in /openapi.json, such as pause-campaign."),
-		varcharColumn("kind", "The kind of resource, such as campaign, space, policy, model, dataset or token; NULL if only the path names it.").
-			nullIfEmpty(),
-		varcharColumn("name", "The resource's name.").nullIfEmpty(),
-		varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
-		varcharColumn("path", "The request's path."),
-		varcharColumn("command", "The command in the Raft log. A request that takes several has a row for each."),
-	}}
-	spendingView = sqlTable{name: "spending", view: true, comment: "The cost of each slice: the campaign's cost, apportioned by the generation time of its samples. It includes rejected attempts.", columns: []sqlColumn{
-		campaignViewColumn,
-		viewColumn("owner", "The campaign's owner."),
-		viewColumn("split", splitColumn.comment),
-		viewColumn("slice", "The slice, as text; everything for the base."),
-		viewColumn("samples", "The number of samples."),
-		viewColumn("seconds", "Their generator time."),
-		viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
-		viewColumn("currency", "The currency of money."),
-	}}
-	gatesView = sqlTable{name: "gates", view: true, comment: "The samples that each gate passed and the attempts that it rejected, by campaign and generator.", columns: []sqlColumn{
-		campaignViewColumn,
-		viewColumn("generator", "The generator, as NAME@VERSION."),
-		viewColumn("gate", "The gate."),
-		viewColumn("passed", "The number of committed samples, which passed this gate and all others."),
-		viewColumn("rejected", "The number of attempts that the gate rejected."),
-		viewColumn("seconds", "The generator time of the rejected attempts; NULL if unknown."),
-		viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
-		viewColumn("currency", "The currency of money."),
-	}}
+	campaignsTable = sqlTable{
+		name:    "campaigns",
+		comment: "The status of each campaign: its request, its progress and its cost.",
+		columns: []sqlColumn{
+			campaignColumn,
+			varcharColumn("state", "running, paused, done, done_short (some samples were abandoned) or closed."),
+			varcharColumn("owner", "The owner, if the campaign's document names one.").nullIfEmpty(),
+			varcharColumn("space", "Its space, as NAME@VERSION."),
+			varcharColumn("policy", "Its policy, as NAME@VERSION; NULL for a campaign that lists its scenarios.").
+				nullIfEmpty(),
+			varcharColumn("generator", "The generator of its samples."),
+			{
+				name:    "gates",
+				kind:    "VARCHAR[]",
+				source:  "coalesce(p.gates, [])",
+				comment: "The gates that each sample must pass.",
+			},
+			ubigintColumn("samples", "The total number of training samples requested."),
+			ubigintColumn("committed", "The number of training samples committed."),
+			ubigintColumn("rejected",
+				"The number of attempts that gates rejected, including those of evaluation samples."),
+			ubigintColumn("abandoned", "The number of abandoned samples, including evaluation samples."),
+			integerColumn("round", "The latest round, from 1; 0 before the first."),
+			integerColumn("rounds", "The planned number of rounds."),
+			doubleColumn("budget", "The cost limit; NULL if none is set."),
+			doubleColumn("spent",
+				"The cost so far, from the workers' metered usage; NULL if the campaign sets no price for generation."),
+			varcharColumn("currency", "The currency of budget and spent.").nullIfEmpty(),
+			doubleColumn("seconds", "Generator time, summed over all slots."),
+			varcharColumn("document", "The campaign's document, as written."),
+			timestampColumn("began_at", "When the campaign was submitted."),
+		},
+	}
+	datasetsTable = sqlTable{
+		name:    "datasets",
+		comment: "Every version of every dataset.",
+		columns: []sqlColumn{
+			varcharColumn("dataset", "The dataset."),
+			versionColumn,
+			varcharColumn("campaign", "The campaign that made its samples; NULL for an imported version.").
+				nullIfEmpty(),
+			varcharColumn("split", "The split of its samples: train, evaluation or mixed.").nullIfEmpty(),
+			varcharColumn("origin", "Whether an imported version is real or synthetic; NULL for a generated one.").
+				nullIfEmpty(),
+			ubigintColumn("samples", "The number of samples."),
+			ubigintColumn("revoked",
+				"The number of its samples that were revoked later; hone dataset show warns about them."),
+			varcharColumn("manifest",
+				"The digest of its list of samples. Versions with equal content have equal digests."),
+			ubigintColumn("sequence", "The catalogue sequence at which its samples were selected."),
+			timestampColumn("published_at", "When it was published."),
+		},
+	}
+	contentsTable = sqlTable{
+		name:    "contents",
+		comment: "The samples of each dataset version, counted by component. Join it with components to get their slices. Imported versions have no rows here.",
+		columns: []sqlColumn{
+			varcharColumn("dataset", "The dataset."),
+			integerColumn("version", "Its version."),
+			varcharColumn("campaign", "The campaign that made the samples."),
+			roundColumn,
+			varcharColumn("split", splitColumn.comment),
+			componentColumn,
+			ubigintColumn("samples", "The number of the component's samples in the version."),
+		},
+	}
+	modelsTable = sqlTable{
+		name:    "models",
+		comment: "Every model version with posted outcomes.",
+		columns: []sqlColumn{
+			modelLineColumn,
+			modelVersionColumn,
+			ubigintColumn("outcomes", "The number of outcomes."),
+			booleanColumn("sealed", "Whether the outcomes are complete, so that campaigns learn from them."),
+			timestampColumn("sealed_at", "When the version was sealed."),
+			ubigintColumn("sequence",
+				"The catalogue sequence that includes all its outcomes; NULL until it is sealed."),
+			{
+				name:    "trained_on",
+				kind:    "VARCHAR[]",
+				source:  "coalesce(p.trained_on, [])",
+				comment: "The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3').",
+			},
+		},
+	}
+	policiesTable = sqlTable{
+		name:    "policies",
+		comment: "Every version of every policy, as it was written.",
+		columns: []sqlColumn{
+			varcharColumn("policy", "The policy."),
+			versionColumn,
+			varcharColumn("strategy", "Its strategy."),
+			doubleColumn("canary",
+				"The share of each round on which it was tried; NULL if the version is not a canary.").
+				from("nullif(p.canary, 0)"),
+			varcharColumn("author", "The author of the version.").nullIfEmpty(),
+			varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
+			varcharColumn("document", "The policy's document."),
+			timestampColumn("put_at", "When the version was submitted."),
+		},
+	}
+	labelRequestsTable = sqlTable{
+		name:    "label_requests",
+		comment: "The examples of each request for labels. Join it with labels or samples by example.",
+		columns: []sqlColumn{
+			varcharColumn("space", "The space."),
+			varcharColumn("request", "The request's name."),
+			varcharColumn("example", "The example's name."),
+			varcharColumn("campaign", "The campaign that asked, if any.").nullIfEmpty(),
+			integerColumn("round", "Its round.").from("nullif(p.round, 0)"),
+			varcharColumn("dataset", "The imported pool, if any.").nullIfEmpty(),
+			timestampColumn("requested_at", "When the request was stored."),
+			bigintColumn("_position", "Internal: the example's number in its space."),
+		},
+	}
+	labelsTable = sqlTable{
+		name:    "labels",
+		comment: "The labels of examples, including replaced ones.",
+		columns: []sqlColumn{
+			varcharColumn("space", "The space."),
+			varcharColumn("example", "The example's name."),
+			varcharColumn("class", "The class, if any.").nullIfEmpty(),
+			booleanColumn("none", "Whether the answer is: none of these."),
+			varcharColumn("annotation", "Boxes or masks, as JSON.").nullIfEmpty(),
+			varcharColumn("author", "Who answered."),
+			timestampColumn("labelled_at", "When the label was recorded."),
+			booleanColumn("current", "Whether this is the example's latest label."),
+		},
+	}
+	auditTable = sqlTable{
+		name:    "audit",
+		comment: "The changes that clients made, oldest first: at least the latest 100,000 of each author. Posts of rows have one entry per token, model line or space, and hour.",
+		columns: []sqlColumn{
+			timestampColumn("changed_at", "When the change was committed."),
+			varcharColumn("author", "The token's name. If role is NULL, it is only what the client stated.").
+				nullIfEmpty(),
+			varcharColumn("token_id", "The token's ID; NULL without a token, and for the nodes' own requests.").
+				nullIfEmpty(),
+			varcharColumn("role", "The token's role; NULL without a token.").nullIfEmpty(),
+			varcharColumn("operation", "The route's ID in /openapi.json, such as pause-campaign."),
+			varcharColumn("kind",
+				"The kind of resource, such as campaign, space, policy, model, dataset or token; NULL if only the path names it.").
+				nullIfEmpty(),
+			varcharColumn("name", "The resource's name.").nullIfEmpty(),
+			varcharColumn("reason", "The reason given for the change.").nullIfEmpty(),
+			varcharColumn("path", "The request's path."),
+			varcharColumn("command", "The command in the Raft log. A request that takes several has a row for each."),
+		},
+	}
+	spendingView = sqlTable{
+		name:    "spending",
+		view:    true,
+		comment: "The cost of each slice: the campaign's cost, apportioned by the generation time of its samples. It includes rejected attempts.",
+		columns: []sqlColumn{
+			campaignViewColumn,
+			viewColumn("owner", "The campaign's owner."),
+			viewColumn("split", splitColumn.comment),
+			viewColumn("slice", "The slice, as text; everything for the base."),
+			viewColumn("samples", "The number of samples."),
+			viewColumn("seconds", "Their generator time."),
+			viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
+			viewColumn("currency", "The currency of money."),
+		},
+	}
+	gatesView = sqlTable{
+		name:    "gates",
+		view:    true,
+		comment: "The samples that each gate passed and the attempts that it rejected, by campaign and generator.",
+		columns: []sqlColumn{
+			campaignViewColumn,
+			viewColumn("generator", "The generator, as NAME@VERSION."),
+			viewColumn("gate", "The gate."),
+			viewColumn("passed", "The number of committed samples, which passed this gate and all others."),
+			viewColumn("rejected", "The number of attempts that the gate rejected."),
+			viewColumn("seconds", "The generator time of the rejected attempts; NULL if unknown."),
+			viewColumn("money", "Their cost; NULL if the campaign sets no price for generation."),
+			viewColumn("currency", "The currency of money."),
+		},
+	}
 )
 
-var recordTables = []*sqlTable{&campaignsTable, &datasetsTable, &contentsTable, &modelsTable, &policiesTable, &reviewsTable,
+var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
+	&contentsTable, &modelsTable, &policiesTable, &reviewsTable,
 	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
@@ -194,7 +254,7 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 		&reviewsTable:   r.Reviews,
 	}
 	for table, rows := range tables {
-		if mentions(table) || table == &campaignsTable && mentions(&spendingView, &gatesView) {
+		if mentions(table) || (table == &campaignsTable && mentions(&spendingView, &gatesView)) {
 			addTable(table, rows)
 		}
 	}

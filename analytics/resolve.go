@@ -25,18 +25,25 @@ import (
 // the bytes several times, the result is marked ambiguous, and [View.ResolvePlaced] distinguishes the samples.
 //
 // Resolve reads the view at its current sequence. To be sure of a digest, Wait for the catalogue's sequence first.
-func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loop.Digest) (map[loop.Digest]loop.Resolved, error) {
+func (v *View) Resolve(
+	ctx context.Context, space, evalSet string, digests []loop.Digest,
+) (map[loop.Digest]loop.Resolved, error) {
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
+
 	// lookup resolves the remaining digests among the samples that match an SQL condition. Samples arrive
 	// in order of preference, so the first with a digest wins. A later one makes it ambiguous only if it is of the same
 	// campaign, is on the same side of the train/evaluation divide and, if imported, is of the same version.
 	lookup := func(condition string, args ...any) error {
-		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool { _, ok := resolved[d]; return ok })
+		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
+			_, ok := resolved[d]
+			return ok
+		})
 		if len(unresolved) == 0 {
 			return nil
 		}
+
 		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
 		var campaignOf map[loop.Digest]string
 		samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
@@ -45,14 +52,21 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 		err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args,
 			func(sample *loop.Resolved, campaign string) {
 				if first, ok := found[sample.Digest]; !ok {
-					found[sample.Digest], campaignOf[sample.Digest] = *sample, campaign
-				} else if campaign == campaignOf[sample.Digest] && (sample.Domain == loop.Train) == (first.Domain == loop.Train) && (sample.Example == "" || sample.Place.Round == first.Place.Round) {
+					found[sample.Digest] = *sample
+					campaignOf[sample.Digest] = campaign
+				} else if campaign == campaignOf[sample.Digest] &&
+					(sample.Domain == loop.Train) == (first.Domain == loop.Train) &&
+					(sample.Example == "" || sample.Place.Round == first.Place.Round) {
 					found[sample.Digest] = mergeAmbiguous(first, sample)
 				}
-			}, func() { clear(found); campaignOf = make(map[loop.Digest]string, len(unresolved)) })
+			}, func() {
+				clear(found)
+				campaignOf = make(map[loop.Digest]string, len(unresolved))
+			})
 		maps.Copy(resolved, found)
 		return err
 	}
+
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
 		const inSet = `round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train')
@@ -61,6 +75,7 @@ func (v *View) Resolve(ctx context.Context, space, evalSet string, digests []loo
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
+
 	if err := lookup("true"); err != nil {
 		return nil, fmt.Errorf("resolve: %w", err)
 	}
@@ -78,7 +93,8 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 	first.Ambiguous = true
 	for f, code := range other.Scenario.Codes {
 		if code != first.Scenario.Codes[f] {
-			first.Scenario.Codes[f], first.Scenario.Fractions[f] = loop.Unknown, 0
+			first.Scenario.Codes[f] = loop.Unknown
+			first.Scenario.Fractions[f] = 0
 			if first.Values != nil {
 				first.Values[f] = math.NaN()
 			}
@@ -88,13 +104,19 @@ func mergeAmbiguous(first loop.Resolved, other *loop.Resolved) loop.Resolved {
 }
 
 // ResolvePlaced looks up committed samples by digest and place, like Resolve.
-func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples []loop.PlacedSample) (map[loop.PlacedSample]loop.Resolved, error) {
+func (v *View) ResolvePlaced(
+	ctx context.Context, space, evalSet string, samples []loop.PlacedSample,
+) (map[loop.PlacedSample]loop.Resolved, error) {
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
-	digests, places := make([]string, len(samples)), make([]string, len(samples))
-	first, last := math.MaxInt32, 0
+	digests := make([]string, len(samples))
+	places := make([]string, len(samples))
+	first := math.MaxInt32
+	last := 0
 	for i, s := range samples {
-		digests[i], places[i] = s.Digest.String(), s.Place.String()
-		first, last = min(first, s.Place.Round), max(last, s.Place.Round)
+		digests[i] = s.Digest.String()
+		places[i] = s.Place.String()
+		first = min(first, s.Place.Round)
+		last = max(last, s.Place.Round)
 	}
 
 	placed := func(schema string) string { return queries.Text("samples_at_places", schema, api.PlaceOf("samples")) }
@@ -112,7 +134,9 @@ func (v *View) ResolvePlaced(ctx context.Context, space, evalSet string, samples
 }
 
 // ResolveExamples looks up samples of an imported version by example name, like Resolve.
-func (v *View) ResolveExamples(ctx context.Context, space, set string, version int, examples []string) (map[string]loop.Resolved, error) {
+func (v *View) ResolveExamples(
+	ctx context.Context, space, set string, version int, examples []string,
+) (map[string]loop.Resolved, error) {
 	resolved := make(map[string]loop.Resolved, len(examples))
 	if len(examples) == 0 {
 		return resolved, nil
@@ -162,7 +186,13 @@ type resolver struct {
 
 func newResolver(l *layout) *resolver {
 	n := len(l.current.Factors)
-	r := &resolver{l: l, codes: make([][]loop.Code, n), levels: make([]sql.NullInt64, n), values: make([]sql.NullFloat64, n)}
+	r := &resolver{
+		l:      l,
+		codes:  make([][]loop.Code, n),
+		levels: make([]sql.NullInt64, n),
+		values: make([]sql.NullFloat64, n),
+	}
+
 	for f := range n {
 		r.codes[f] = l.codes(l.current, f)
 	}
@@ -187,13 +217,16 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	var digest, split, example, origin, source string
 	var weight float64
 	var place loop.Place
-	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component, &place.Index, &r.content, &weight, &example, &origin, &source)
+
+	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component,
+		&place.Index, &r.content, &weight, &example, &origin, &source)
 	for f := range r.l.current.Factors {
 		dest = append(dest, &r.levels[f])
 		if r.l.column(r.l.current.Factors[f].Name).numeric {
 			dest = append(dest, &r.values[f])
 		}
 	}
+
 	r.dest = dest
 	if err := rows.Scan(dest...); err != nil {
 		return loop.Resolved{}, err
@@ -202,12 +235,27 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	if err != nil {
 		return loop.Resolved{}, err
 	}
+
 	domain, ok := loop.ParseDomain(split)
 	if !ok {
 		return loop.Resolved{}, fmt.Errorf("%q is not a domain", split)
 	}
-	sample := loop.Resolved{SpaceVersion: r.l.current.Version, Domain: domain, Source: loop.Source(source), Weight: weight, Digest: d, Place: place, Example: example, Origin: loop.Origin(origin), Scenario: loop.Scenario{
-		Codes: make([]loop.Code, len(r.codes)), Fractions: make([]uint32, len(r.codes))}}
+
+	sample := loop.Resolved{
+		SpaceVersion: r.l.current.Version,
+		Domain:       domain,
+		Source:       loop.Source(source),
+		Weight:       weight,
+		Digest:       d,
+		Place:        place,
+		Example:      example,
+		Origin:       loop.Origin(origin),
+		Scenario: loop.Scenario{
+			Codes:     make([]loop.Code, len(r.codes)),
+			Fractions: make([]uint32, len(r.codes)),
+		},
+	}
+
 	// A factor's code comes from its value if it has one, and otherwise from its stored level. Only an imported sample
 	// (one with an example name) also reports its exact values, with NaN for none.
 	for f := range r.codes {
@@ -215,13 +263,16 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 		if r.levels[f].Valid {
 			sample.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
 		}
+
 		if factor := &r.l.current.Factors[f]; r.values[f].Valid {
 			if code, ok := factor.Code(r.values[f].Float64); ok { // the bin edges may have changed
-				sample.Scenario.Codes[f], sample.Scenario.Fractions[f] = code, factor.Fraction(code, factor.Wrap(r.values[f].Float64))
+				sample.Scenario.Fractions[f] = factor.Fraction(code, factor.Wrap(r.values[f].Float64))
+				sample.Scenario.Codes[f] = code
 			} else {
 				sample.Scenario.Codes[f] = loop.Unknown
 			}
 		}
+
 		if example != "" {
 			sample.Values = append(sample.Values, math.NaN())
 			if r.values[f].Valid {
@@ -229,5 +280,6 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 			}
 		}
 	}
+
 	return sample, nil
 }

@@ -15,25 +15,35 @@ import (
 	"hone/loop"
 )
 
-var reviewsTable = sqlTable{name: "reviews", comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.", columns: []sqlColumn{
-	campaignColumn,
-	varcharColumn("sample", "The sample's name, as hone review lists it."),
-	varcharColumn("digest", "The digest of the sample's bytes."),
-	roundColumn,
-	varcharColumn("split", splitColumn.comment),
-	componentColumn,
-	ubigintColumn("index", "The sample's index in its component."),
-	integerColumn("attempt", "The attempt that was reviewed, from 0."),
-	varcharColumn("verdict", "accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
-	varcharColumn("author", "The reviewer."),
-	varcharColumn("reason", "The reviewer's reason.").nullIfEmpty(),
-	{name: "queues", kind: "VARCHAR[]", source: "coalesce(p.queues, [])", comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it."},
-	varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
-		nullIfEmpty(),
-	booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
-	booleanColumn("overruled", "Whether a later verdict replaced this one."),
-	timestampColumn("reviewed_at", "When the verdict was recorded."),
-}}
+var reviewsTable = sqlTable{
+	name:    "reviews",
+	comment: "Reviewers' verdicts on samples. A sample has a second row if its acceptance was overruled.",
+	columns: []sqlColumn{
+		campaignColumn,
+		varcharColumn("sample", "The sample's name, as hone review lists it."),
+		varcharColumn("digest", "The digest of the sample's bytes."),
+		roundColumn,
+		varcharColumn("split", splitColumn.comment),
+		componentColumn,
+		ubigintColumn("index", "The sample's index in its component."),
+		integerColumn("attempt", "The attempt that was reviewed, from 0."),
+		varcharColumn("verdict",
+			"accept, reject or wrong_label. The last two withdrew the sample, unless a gate had rejected it."),
+		varcharColumn("author", "The reviewer."),
+		varcharColumn("reason", "The reviewer's reason.").nullIfEmpty(),
+		{
+			name:    "queues",
+			kind:    "VARCHAR[]",
+			source:  "coalesce(p.queues, [])",
+			comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it.",
+		},
+		varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
+			nullIfEmpty(),
+		booleanColumn("calibrates", "Whether its scores are passed to the gates for calibration."),
+		booleanColumn("overruled", "Whether a later verdict replaced this one."),
+		timestampColumn("reviewed_at", "When the verdict was recorded."),
+	},
+}
 
 // ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score
 // of each flag must be GATE.review or GATE.suspected_label.
@@ -57,15 +67,19 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 
 		// First, the committed samples that the query names. With q.Only, no later sample can affect their ranks below,
 		// so rankFilter excludes those.
-		placeJoin, rankFilter := "", ""
+		placeJoin := ""
+		rankFilter := ""
 		if len(q.Places) > 0 {
-			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int { return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index)) })
+			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int {
+				return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Index, b.Index))
+			})
 			places := lists.Map(q.Places, func(n loop.Name) string {
 				return valuesRow(n.Round, n.Domain.String(), n.Component, n.Index)
 			})
 			placeJoin = queries.Text("place_join", sqlList(places))
 			if q.Only { // the first condition lets DuckDB skip row groups
-				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`, last.Round, last.Index)
+				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`,
+					last.Round, last.Index)
 			}
 			if err := read(-1, queries.Text("named_samples", columns, l.schema, placeJoin), q.Campaign); err != nil {
 				return err
@@ -73,15 +87,18 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		}
 		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or,
 		// with q.Only, if no named sample has the flag.
-		requestedRows, flagged := found, q.Only
+		requestedRows := found
+		flagged := q.Only
 		if len(q.Flags) > 0 && !q.Only {
 			if err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&flagged); err != nil {
 				return err
 			}
 		}
 		for i, f := range q.Flags {
-			hasFlag := func(r loop.ReviewRow) bool { return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1}) }
-			if !flagged || q.Only && !slices.ContainsFunc(requestedRows, hasFlag) {
+			hasFlag := func(r loop.ReviewRow) bool {
+				return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1})
+			}
+			if !flagged || (q.Only && !slices.ContainsFunc(requestedRows, hasFlag)) {
 				continue
 			}
 			strata := []string{"true"}

@@ -27,13 +27,16 @@ import (
 // Committed yields the committed samples of a selection in manifest order (round, component, index), from one snapshot
 // that has applied s.AtLeast. A duplicate name ends the iteration with an error (I2). An error is always the last item.
 // The loop body must not read from the view. If indices are given, only the samples with those indices are read.
-func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint64) iter.Seq2[loop.CommittedSample, error] {
+func (v *View) Committed(
+	ctx context.Context, s loop.Selection, indices ...uint64,
+) iter.Seq2[loop.CommittedSample, error] {
 	return func(yield func(loop.CommittedSample, error) bool) {
 		_, err := v.readSpace(ctx, s.Space, s.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 			pages, err := committedPages(ctx, conn, l, &s, indices, v.pageSize)
 			if err != nil {
 				return err
 			}
+
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
 				query := queries.Text("committed_page", l.schema, page)
@@ -42,7 +45,8 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 					return eachCommitted(b, s.Domain, func(c loop.CommittedSample) error {
 						name := c.Row.Name
 						if name.Round == last.Round && name.Component == last.Component && name.Index == last.Index {
-							return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d", name.Key(), s.Campaign, last.Attempt, name.Attempt)
+							return fmt.Errorf("%s of campaign %q is committed twice, as attempts %d and %d",
+								name.Key(), s.Campaign, last.Attempt, name.Attempt)
 						}
 						last = name
 						if !yield(c, nil) {
@@ -55,6 +59,7 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 					return err
 				}
 			}
+
 			return nil
 		})
 		if err != nil && !errors.Is(err, errStopRead) {
@@ -64,10 +69,14 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, indices ...uint6
 }
 
 // committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
-func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int) (pages []string, err error) {
+func committedPages(
+	ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int,
+) (pages []string, err error) {
 	if len(indices) > 0 {
 		list := strings.Trim(sqlfile.Literal(indices), "[]")
-		return []string{fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list)}, nil
+		return []string{
+			fmt.Sprintf(`round BETWEEN %d AND %d AND "index" IN (%s)`, s.FirstRound, s.LastRound, list),
+		}, nil
 	}
 
 	// A page is a run of consecutive blocks.
@@ -78,7 +87,9 @@ func committedPages(ctx context.Context, conn *sql.Conn, l *layout, s *loop.Sele
 
 	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
 	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
-	previousEnd, first, count := "", s.FirstRound, 0
+	previousEnd := ""
+	first := s.FirstRound
+	count := 0
 	endPage := func(last int, end string) {
 		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
 		if previousEnd != "" {
@@ -122,28 +133,44 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 	if !(ok0 && ok1 && ok2 && ok3 && ok4 && ok5 && ok6 && ok7 && ok8) {
 		return unexpectedTypes(b)
 	}
+
 	for i := range int(b.NumRows()) {
 		d, err := loop.ParseDigest(digest.Value(i))
 		if err != nil {
 			return err
 		}
+
 		// Clone strings: the next batch reuses Arrow's memory.
 		if err := each(loop.CommittedSample{
-			Row: loop.ManifestRow{Digest: d, Weight: weight.Value(i), Split: domain.String(), Name: loop.Name{
-				Domain: domain, Round: int(round.Value(i)), Component: int(component.Value(i)), Index: index.Value(i), Attempt: int(attempt.Value(i))}},
+			Row: loop.ManifestRow{
+				Digest: d,
+				Weight: weight.Value(i),
+				Split:  domain.String(),
+				Name: loop.Name{
+					Domain:    domain,
+					Round:     int(round.Value(i)),
+					Component: int(component.Value(i)),
+					Index:     index.Value(i),
+					Attempt:   int(attempt.Value(i)),
+				},
+			},
 			Address: loop.Address{Key: strings.Clone(pack.Value(i)), Offset: offset.Value(i), Length: length.Value(i)},
 		}); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
 // ImportedSamples returns up to limit samples of an imported version in index order, starting at from, and the space
 // version whose codes they use. It waits until the view has applied atLeast.
-func (v *View) ImportedSamples(ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64) (current *loop.Space, samples []loop.ImportedSample, err error) {
+func (v *View) ImportedSamples(
+	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
+) (current *loop.Space, samples []loop.ImportedSample, err error) {
 	_, err = v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		current, samples = l.current, nil
+		current = l.current
+		samples = nil
 		r := newResolver(l)
 		query := r.query(queries.Text("imported_page", l.schema), "")
 		return eachRow(ctx, conn, query, []any{set, version, from, limit}, func(rows *sql.Rows) error {
@@ -151,8 +178,16 @@ func (v *View) ImportedSamples(ctx context.Context, space, set string, version i
 			if err != nil {
 				return err
 			}
+
 			content, _ := loop.ParseDigest(r.content) // zero for NULL
-			samples = append(samples, loop.ImportedSample{Index: sample.Place.Index, Content: content, Digest: sample.Digest, Example: sample.Example, Scenario: sample.Scenario, Values: sample.Values})
+			samples = append(samples, loop.ImportedSample{
+				Index:    sample.Place.Index,
+				Content:  content,
+				Digest:   sample.Digest,
+				Example:  sample.Example,
+				Scenario: sample.Scenario,
+				Values:   sample.Values,
+			})
 			return nil
 		})
 	})
@@ -179,7 +214,8 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		for _, l := range sortedLayouts(spaces) {
 			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
 			args := []any{digestStrings(digests)}
-			if len(digests) == 1 { // as for each thumbnail of a page: planning the join would take longer than the lookup
+			// As for each thumbnail of a page: planning the join would take longer than the lookup.
+			if len(digests) == 1 {
 				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
 				args = nil
 			}
@@ -194,6 +230,7 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 				}
 			}
 		}
+
 		return nil
 	})
 	if err != nil {
@@ -203,7 +240,9 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 }
 
 // SamplesByDigest returns the rows of committed samples, in any space, at sequence atLeast or later.
-func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLeast uint64) (samples []loop.KeptSample, err error) {
+func (v *View) SamplesByDigest(
+	ctx context.Context, digests []loop.Digest, atLeast uint64,
+) (samples []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		samples = nil
 		for _, l := range sortedLayouts(spaces) {
@@ -222,7 +261,9 @@ func (v *View) SamplesByDigest(ctx context.Context, digests []loop.Digest, atLea
 
 // digestPrefixes returns an SQL list of the digests' values in the column _digest.
 func digestPrefixes(digests []loop.Digest) string {
-	all := lists.Map(digests, func(d loop.Digest) string { return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10) })
+	all := lists.Map(digests, func(d loop.Digest) string {
+		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
+	})
 	return sqlList(all)
 }
 
@@ -256,7 +297,9 @@ func digestStrings(digests []loop.Digest) []string {
 // PassedBy returns up to limit committed samples, in any space, that a gate machine judged and that were committed from
 // since until before until (C29). It omits samples at the last possible attempt, which cannot be withdrawn. The rows
 // have only campaigns, names and positions.
-func (v *View) PassedBy(ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64) (passed []loop.KeptSample, err error) {
+func (v *View) PassedBy(
+	ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64,
+) (passed []loop.KeptSample, err error) {
 	_, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
 		passed = nil
 		for _, l := range sortedLayouts(spaces) {

@@ -39,6 +39,7 @@ func fingerprint(formatRevision int) int32 {
 	for i := range sharedTables {
 		fmt.Fprintln(h, sharedTables[i].createSQL())
 	}
+
 	for _, kind := range partKinds {
 		fmt.Fprintln(h, l.createSQL(kind, string(kind)))
 		for _, c := range partTables[kind].columns {
@@ -62,6 +63,7 @@ func schemaName(space string, taken map[string]*layout) string {
 		}
 		return !slices.Contains(reservedSchemas, strings.ToLower(name))
 	}
+
 	name := space
 	for n := 2; !isFree(name); n++ {
 		name = space + "_" + strconv.Itoa(n)
@@ -86,22 +88,42 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		if c.numeric {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
-				sqlColumn{name: c.levelColumn(), kind: levels, comment: "The bin that the value of " + c.name + " lies in; absent where the scenario has no such factor, NULL where it is not known."})
+				sqlColumn{
+					name: c.levelColumn(),
+					kind: levels,
+					comment: "The bin that the value of " + c.name +
+						" lies in; absent where the scenario has no such factor, NULL where it is not known.",
+				})
 			continue
 		}
-		columns = append(columns, sqlColumn{name: c.levelColumn(), kind: levels, comment: "The factor " + c.name + ": its level; absent where the scenario has no such factor, NULL where it is not known."})
+
+		columns = append(columns, sqlColumn{
+			name: c.levelColumn(),
+			kind: levels,
+			comment: "The factor " + c.name +
+				": its level; absent where the scenario has no such factor, NULL where it is not known.",
+		})
 		if c.hasValues {
-			columns = append(columns, doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
+			columns = append(columns,
+				doubleColumn(c.valueColumn(), "The values that "+c.name+" had while it was a number."))
 		}
 	}
+
 	for _, d := range l.derived {
-		columns = append(columns, sqlColumn{name: d.base, kind: d.definition, comment: "The derived label " + d.name + ", by the rules of the space's newest version; NULL where it is not known."})
+		columns = append(columns, sqlColumn{
+			name: d.base,
+			kind: d.definition,
+			comment: "The derived label " + d.name +
+				", by the rules of the space's newest version; NULL where it is not known.",
+		})
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
 			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
+
 	for _, c := range partTables[kind].columns {
 		c.name = l.builtinName(c.name)
 		columns = append(columns, c)
@@ -167,6 +189,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 				old = l.column(was)
 			}
 		}
+
 		if old == nil {
 			continue
 		}
@@ -175,6 +198,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			m.add(c.valueColumn(), ident(old.valueColumn()))
 		}
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
@@ -182,6 +206,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 			}
 		}
 	}
+
 	for _, c := range partTables[kind].columns {
 		m.add(next.builtinName(c.name), ident(l.builtinName(c.name)))
 	}
@@ -195,7 +220,8 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 type columnMapping struct{ into, from []string }
 
 func (m *columnMapping) add(column, expression string) {
-	m.into, m.from = append(m.into, ident(column)), append(m.from, expression)
+	m.into = append(m.into, ident(column))
+	m.from = append(m.from, expression)
 }
 
 // insertSQL returns the statement that inserts the rows of source, a table or an aliased subquery, into table.

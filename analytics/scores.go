@@ -28,7 +28,9 @@ import (
 func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	models := slices.Clone(q.Models)
 	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
-	found, tried := map[string]bool{}, map[string]bool{}
+
+	found := map[string]bool{}
+	tried := map[string]bool{}
 	for _, m := range models {
 		s := loop.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
 		if found[m.ModelLine] || tried[s.Model] {
@@ -50,6 +52,7 @@ func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQ
 		}
 		r.evidence.Scores = append(r.evidence.Scores, s)
 	}
+
 	slices.SortFunc(r.evidence.Scores, func(a, b loop.SampleScores) int { return strings.Compare(a.Model, b.Model) })
 	return nil
 }
@@ -78,16 +81,20 @@ func (r *evidenceReader) readScores(
 
 // readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
 func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQuery) error {
-	s, sign, scores := loop.SampleScores{Model: q.TiltBy}, "", ident(r.layout.builtinName("scores"))
+	s := loop.SampleScores{Model: q.TiltBy}
+	sign := ""
+	scores := ident(r.layout.builtinName("scores"))
 	name, lowIsBetter := strings.CutPrefix(q.TiltBy, "-")
 	if lowIsBetter {
 		sign = "-"
 	}
+
 	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
 	own := queries.Text("training_samples", r.layout.schema, q.Campaign, q.LastRound)
 	if err := sqlfile.ScanRow(ctx, r.conn, &s, queries.Text("count_gate_scores", value, own)); err != nil {
 		return err
 	}
+
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
 		err := r.conn.QueryRowContext(ctx, queries.Text("gate_score_names", scores, own)).Scan(&known)
@@ -103,7 +110,8 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 // subsample returns how many scores a decision may read, and the greatest _digest that selects about that many of the
 // scored samples.
 func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64) {
-	limit, maxDigest = int64(loop.MaxScored(len(r.space.Factors))), math.MaxUint64
+	limit = int64(loop.MaxScored(len(r.space.Factors)))
+	maxDigest = math.MaxUint64
 	if scored > limit {
 		maxDigest = maxDigest / uint64(scored) * uint64(limit)
 	}
@@ -153,16 +161,19 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
 			return unexpectedTypes(b)
 		}
+
 		for f := range s.Codes {
 			column, ok := b.Column(2 + f).(*array.Int32)
 			if !ok {
 				return unexpectedTypes(b)
 			}
-			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...) // shifted by one: -1 stands for NULL
+			// Shifted by one: -1 stands for NULL.
+			codes := append([]loop.Code{loop.Unknown}, r.layout.codes(r.space, f)...)
 			for _, number := range column.Int32Values() {
 				s.Codes[f] = append(s.Codes[f], codes[number+1])
 			}
 		}
+
 		for i, f := range positioned {
 			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(b.Column(2 + len(s.Codes) + i)) {
 				return unexpectedTypes(b)
@@ -185,7 +196,9 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 
 // postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
 // score of the same sample replaces.
-func (l *layout) postedScores(ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void) error {
+func (l *layout) postedScores(
+	ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void,
+) error {
 	scores := queries.Text("version_scores", l.schema)
 	args := []any{line, version}
 
@@ -222,16 +235,22 @@ func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Spac
 	if r.Tilt == nil {
 		return nil
 	}
+
 	var factors, levels, strata []string
 	var from, to []float64
 	for _, l := range r.Tilt.Levels(space, r.Base) {
-		f, stratum := &space.Factors[l.Factor], loop.Slice(nil)
+		f := &space.Factors[l.Factor]
+		stratum := loop.Slice(nil)
 		if l.Stratum >= 0 {
 			stratum = loop.Slice{{Factor: *r.Tilt.By, Level: l.Stratum}}
 		}
-		factors, levels, strata = append(factors, f.Name), append(levels, f.Levels[l.Level].Name), append(strata, space.Describe(stratum))
-		from, to = append(from, l.From), append(to, l.To)
+		factors = append(factors, f.Name)
+		levels = append(levels, f.Levels[l.Level].Name)
+		strata = append(strata, space.Describe(stratum))
+		from = append(from, l.From)
+		to = append(to, l.To)
 	}
+
 	return b.exec(ctx, queries.Text("insert_tilts"),
 		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
 }

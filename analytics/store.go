@@ -42,8 +42,8 @@ type store struct {
 	// completeAt is the sequence from which the file is complete. It is set if the file fell so far behind that the
 	// catalogue compacted changes that the file had not applied.
 	completeAt uint64
-	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep the
-	// bytes of purged rows (C35).
+	// purged is the last purge that the file knows of. tainted is set if the file was begun before it, and so may keep
+	// the bytes of purged rows (C35).
 	purged  uint64
 	tainted atomic.Bool
 	// writing is held during a transaction that applies changes, and checkpointing while no other goroutine may
@@ -79,9 +79,11 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 			return nil, rebuildReason, err
 		}
 	}
+
 	if err := os.WriteFile(marker, nil, 0o600); err != nil {
 		return nil, rebuildReason, fmt.Errorf("open: %w", err)
 	}
+
 	s, err = tryOpen(ctx, path, settings, cluster)
 	if err != nil && ctx.Err() == nil {
 		rebuildReason = err
@@ -90,6 +92,7 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 		}
 		s, err = tryOpen(ctx, path, settings, cluster)
 	}
+
 	// The process survived, so remove the marker even if the file did not open.
 	removeErr := os.Remove(marker)
 	if err != nil {
@@ -105,6 +108,7 @@ func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error
 	if err != nil {
 		return nil, err
 	}
+
 	s := &store{path: path, db: db, spaces: map[string]*layout{}}
 	if exists {
 		err = s.load(ctx, cluster)
@@ -191,6 +195,7 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 		return err
 	}
 	defer conn.Close()
+
 	// Do not cancel BEGIN: the transaction might start anyway.
 	if _, err := conn.ExecContext(context.WithoutCancel(ctx), "BEGIN TRANSACTION"); err != nil {
 		return err
@@ -199,10 +204,12 @@ func (s *store) transact(ctx context.Context, f func(*sql.Conn) error) error {
 	if err == nil {
 		err = ctx.Err()
 	}
+
 	// Do not cancel COMMIT either: its outcome would be unknown.
 	if err == nil {
 		_, err = conn.ExecContext(context.WithoutCancel(ctx), "COMMIT")
 	}
+
 	if err != nil {
 		// ROLLBACK fails after a failed commit, or if a late interrupt hits it. Then discard the connection, which also
 		// ends the transaction.
@@ -221,6 +228,7 @@ func eachRow(ctx context.Context, conn *sql.Conn, query string, args []any, scan
 		return err
 	}
 	defer rows.Close()
+
 	for rows.Next() {
 		if err := scan(rows); err != nil {
 			return err
@@ -300,6 +308,7 @@ func lockDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
+
 	if err := filelock.TryLock(f); err != nil {
 		_ = f.Close()
 		if errors.Is(err, filelock.ErrLocked) {

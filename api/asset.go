@@ -97,7 +97,14 @@ func (c *Client) ImportAssets(ctx context.Context, batch io.ReadSeeker) (AssetsI
 	if err != nil {
 		return AssetsImported{}, err
 	}
-	return do[AssetsImported](ctx, c, request{method: http.MethodPost, path: "/v1/assets", header: http.Header{"Content-Type": {"application/x-tar"}}, body: open, size: size})
+
+	return do[AssetsImported](ctx, c, request{
+		method: http.MethodPost,
+		path:   "/v1/assets",
+		header: http.Header{"Content-Type": {"application/x-tar"}},
+		body:   open,
+		size:   size,
+	})
 }
 
 // WithdrawAssets withdraws assets, and names the samples that contain them.
@@ -123,21 +130,31 @@ func (c *Client) AssetContent(ctx context.Context, digest loop.Digest, size int6
 
 // SpaceAssets writes the list of assets of a space's version, like AssetContent.
 func (c *Client) SpaceAssets(ctx context.Context, space *loop.Space, to io.Writer) error {
-	return c.downloadVerified(ctx, v1Path("spaces", space.Name, number(space.Version), "assets"), space.Assets.Digest, space.Assets.Bytes, to)
+	return c.downloadVerified(ctx, v1Path("spaces", space.Name, number(space.Version), "assets"),
+		space.Assets.Digest, space.Assets.Bytes, to)
 }
 
 // downloadVerified writes the size bytes at path, resuming after interruptions, and then checks their digest.
-func (c *Client) downloadVerified(ctx context.Context, path string, digest loop.Digest, size int64, to io.Writer) error {
-	sum, written := sha256.New(), int64(0)
+func (c *Client) downloadVerified(
+	ctx context.Context, path string, digest loop.Digest, size int64, to io.Writer,
+) error {
+	sum := sha256.New()
+	written := int64(0)
 	err := c.readResuming(ctx, func() (progressed bool, err error) {
-		resp, err := c.tryServers(ctx, request{method: http.MethodGet, path: path, query: url.Values{"from": {fmt.Sprint(written)}}})
+		resp, err := c.tryServers(ctx, request{
+			method: http.MethodGet,
+			path:   path,
+			query:  url.Values{"from": {fmt.Sprint(written)}},
+		})
 		if err != nil {
 			return false, err
 		}
 		defer resp.Body.Close()
+
 		body := &recordingReader{Reader: resp.Body}
 		n, err := io.CopyN(io.MultiWriter(to, sum), body, size-written)
 		written += n
+
 		// A failed read or an early end of the response can be resumed. A failed write cannot.
 		if err != nil && (body.err != nil || errors.Is(err, io.EOF)) {
 			err = &truncatedError{err}
@@ -178,7 +195,8 @@ func DecodeLines[T any](r io.Reader) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		for lines := json.NewDecoder(r); ; {
 			var value T
-			if err := lines.Decode(&value); errors.Is(err, io.EOF) || !yield(value, err) || err != nil {
+			err := lines.Decode(&value)
+			if errors.Is(err, io.EOF) || !yield(value, err) || err != nil {
 				return
 			}
 		}

@@ -25,7 +25,12 @@ func SQLText(text string) string { return sqlfile.Literal(text) }
 
 // Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. runQuery runs a
 // query, as [Client.SQL] does.
-func Schema(ctx context.Context, runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error), space string, atLeast uint64) (string, error) {
+func Schema(
+	ctx context.Context,
+	runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error),
+	space string,
+	atLeast uint64,
+) (string, error) {
 	table, err := runQuery(ctx, queries.Text("schema_of_space", space), atLeast)
 	if err != nil {
 		return "", err
@@ -41,7 +46,9 @@ func Schema(ctx context.Context, runQuery func(ctx context.Context, query string
 // OnEvalSet returns a condition that is true if column names any version of the evaluation set, or names no set if
 // set is [loop.NoEvalSet]. Both arguments are SQL expressions.
 func OnEvalSet(column, set string) string {
-	return fmt.Sprintf("(%[1]s = %[2]s OR starts_with(%[1]s, %[2]s || '@') OR %[2]s = '%[3]s' AND coalesce(%[1]s, '') = '')", column, set, loop.NoEvalSet)
+	return fmt.Sprintf(
+		"(%[1]s = %[2]s OR starts_with(%[1]s, %[2]s || '@') OR %[2]s = '%[3]s' AND coalesce(%[1]s, '') = '')",
+		column, set, loop.NoEvalSet)
 }
 
 // Fails returns a condition that is true if the metric value in column is a failure. It is always false for a
@@ -79,7 +86,8 @@ func InSlice(space *loop.Space, slice loop.Slice) string {
 func levelNames(f *loop.Factor, p loop.Predicate) string {
 	var names []string
 	for _, l := range f.Levels[p.Level : p.Last()+1] {
-		if names = append(names, SQLText(l.Name)); l.Was != "" {
+		names = append(names, SQLText(l.Name))
+		if l.Was != "" {
 			names = append(names, SQLText(l.Was))
 		}
 	}
@@ -105,9 +113,12 @@ type JudgedBy struct {
 // _fixed, which maps factors to the levels fixed by the component that generated the evaluated sample.
 func (j *JudgedBy) Query() string {
 	// generatedBy is the campaign whose evaluation samples the outcomes refer to. An exam may be another campaign's.
-	view, generatedBy, where := "judged", j.Campaign.Name, j.Where
+	view := "judged"
+	generatedBy := j.Campaign.Name
+	where := j.Where
 	if j.Exam != "" {
-		view, where = "examined", OnEvalSet("eval_set", SQLText(j.Exam))+" AND "+where
+		view = "examined"
+		where = OnEvalSet("eval_set", SQLText(j.Exam)) + " AND " + where
 		if by := loop.EvaluatedCampaign(j.Exam); by != "" {
 			generatedBy = by
 		}
@@ -136,7 +147,8 @@ func SamplesByPlace(schema, where string) string {
 // OfSample returns the condition that joins outcomes with [SamplesByPlace]: by digest and place if the example
 // belongs to a campaign's evaluation set, and otherwise by digest alone.
 func OfSample(outcomes, samples string) string {
-	return fmt.Sprintf(`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
+	return fmt.Sprintf(
+		`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
 		outcomes, samples, loop.EvaluationSet(""))
 }
 
@@ -162,14 +174,17 @@ func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	if quotaBy != "" {
 		factors = append(factors, quotaBy) // every component fixes one level of this factor
 	}
+
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		factors = append(factors, f.Name)
 		// The predicate is a range of levels. If the component fixes this factor, it must allow the whole range.
 		if p.Run > 0 {
-			rangeConditions = append(rangeConditions, fmt.Sprintf(" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
+			rangeConditions = append(rangeConditions, fmt.Sprintf(
+				" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}
 	}
+
 	// Every factor that the component fixes must be one of factors.
 	return "list_has_all(" + sqlfile.Literal(factors) + ", map_keys(_fixed))" + strings.Join(rangeConditions, "")
 }

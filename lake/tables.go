@@ -27,19 +27,28 @@ var queries = sqlfile.MustParse(sqlFiles)
 // WriteTables rewrites tables.sql as of a sequence, with one view per space and kind of part.
 func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Added) error {
 	b, inBucket := l.store.(*bucket)
-	prefix, usage := "", "in this folder: duckdb -init "+tablesPath
+	prefix := ""
+	usage := "in this folder: duckdb -init " + tablesPath
 	if inBucket {
-		prefix, usage = "s3://"+b.name+"/"+b.prefix, "with credentials for the bucket: CREATE SECRET (TYPE s3, PROVIDER credential_chain)"
+		prefix = "s3://" + b.name + "/" + b.prefix
+		usage = "with credentials for the bucket: CREATE SECRET (TYPE s3, PROVIDER credential_chain)"
 	}
-	text := fmt.Sprintf("-- The tables of this lake for DuckDB, as of change %d. A server writes the file anew within ten seconds of the next.\n-- Run it %s\n%s", sequence, usage, tables(prefix, parts))
+
+	text := fmt.Sprintf(
+		"-- The tables of this lake for DuckDB, as of change %d. A server writes the file anew within ten seconds of the next.\n-- Run it %s\n%s",
+		sequence, usage, tables(prefix, parts))
 	var err error
 	if inBucket {
-		_, err = b.client.PutObject(ctx, b.name, b.prefix+tablesPath, strings.NewReader(text), int64(len(text)), minio.PutObjectOptions{ContentType: "application/sql"})
+		_, err = b.client.PutObject(ctx, b.name, b.prefix+tablesPath, strings.NewReader(text),
+			int64(len(text)), minio.PutObjectOptions{ContentType: "application/sql"})
 		err = b.explain(ctx, err)
 	} else {
 		d := directory{l}
-		err = d.writeViaDraft(strings.TrimSuffix(text, "\n"), func(draft string) error { return l.disk.rename(draft, tablesPath) })
+		err = d.writeViaDraft(strings.TrimSuffix(text, "\n"), func(draft string) error {
+			return l.disk.rename(draft, tablesPath)
+		})
 	}
+
 	if err != nil {
 		return fmt.Errorf("lake: write %s: %w", tablesPath, err)
 	}
@@ -54,10 +63,12 @@ func tables(prefix string, parts []loop.Added) string {
 		table := p.Space + " " + string(p.Kind)
 		byTable[table] = append(byTable[table], p)
 	}
+
 	var s strings.Builder
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		t := &byTable[table][0]
-		fmt.Fprintf(&s, "\nCREATE SCHEMA IF NOT EXISTS %s;\nCREATE OR REPLACE VIEW %s.%s AS", api.SQLName(t.Space), api.SQLName(t.Space), api.SQLName(string(t.Kind)))
+		fmt.Fprintf(&s, "\nCREATE SCHEMA IF NOT EXISTS %s;\nCREATE OR REPLACE VIEW %s.%s AS",
+			api.SQLName(t.Space), api.SQLName(t.Space), api.SQLName(string(t.Kind)))
 		for i, distinct := range splitDuplicates(byTable[table]) {
 			if i > 0 {
 				s.WriteString("\nUNION ALL BY NAME")
@@ -86,7 +97,8 @@ func splitDuplicates(parts []loop.Part) (lists [][]loop.Part) {
 
 // columnAliases renames and scales columns to match Hone's own SQL tables.
 var columnAliases = map[loop.PartKind]string{
-	loop.SampleParts: " RENAME (domain AS split)", loop.VerdictParts: " RENAME (domain AS split)",
+	loop.SampleParts:  " RENAME (domain AS split)",
+	loop.VerdictParts: " RENAME (domain AS split)",
 	loop.ScoreParts:   " RENAME (_score AS score)",
 	loop.OutcomeParts: fmt.Sprintf(" REPLACE (loss / %d AS loss)", int64(loop.MicroUnits)),
 }

@@ -51,13 +51,19 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 	if err != nil {
 		return nil, err
 	}
+
 	// locate reports a validation error at the key assets of factor f.
 	locate := func(f int, err error) error {
 		if fieldErr, ok := invalid.As(err); ok {
-			return Locate(doc, &loop.Error{Field: indexPath("factors", f) + ".assets", Problem: fieldErr.Problem, Remedy: fieldErr.Remedy})
+			return Locate(doc, &loop.Error{
+				Field:   indexPath("factors", f) + ".assets",
+				Problem: fieldErr.Problem,
+				Remedy:  fieldErr.Remedy,
+			})
 		}
 		return err
 	}
+
 	// Run the queries, and add a level for each asset to the document where that applies.
 	out := &FrozenSpace{Document: doc}
 	results := make([][]assetRow, len(space.Factors))
@@ -66,22 +72,28 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 		if q == nil {
 			continue
 		}
-		if results[f], err = runAssetQuery(q, run); err != nil {
+
+		results[f], err = runAssetQuery(q, run)
+		if err != nil {
 			return nil, locate(f, err)
 		}
 		if len(q.Match) > 0 || len(results[f]) > MaxAssetLevels {
 			continue
 		}
+
 		names := lists.Map(results[f], func(row assetRow) string { return row.Name })
 		slices.Sort(names)
 		if edited, ok := setAssetLevels(out.Document, f, names); ok {
 			out.Document = edited
 		}
 	}
+
 	// Parse the document again for the added levels, and build the list from the results.
-	if out.Space, err = ParseSpace(out.Document); err != nil {
+	out.Space, err = ParseSpace(out.Document)
+	if err != nil {
 		return nil, err
 	}
+
 	out.Space.Assets = &loop.AssetList{}
 	for f, rows := range results {
 		if rows == nil {
@@ -91,7 +103,9 @@ func FreezeAssets(doc []byte, run func(query string) ([]byte, error)) (*FrozenSp
 			return nil, locate(f, err)
 		}
 	}
-	out.Space.Assets.Digest, out.Space.Assets.Bytes = sha256.Sum256(out.List), int64(len(out.List))
+
+	out.Space.Assets.Digest = sha256.Sum256(out.List)
+	out.Space.Assets.Bytes = int64(len(out.List))
 	return out, nil
 }
 
@@ -107,13 +121,18 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 	if err != nil {
 		return nil, err
 	}
+
 	for line := range bytes.Lines(result) {
 		var row assetRow
 		if err := json.Unmarshal(line, &row); err != nil || row.Validate() != nil || len(row.Levels) != len(q.Match) {
-			return nil, &loop.Error{Problem: "the query returns rows that are no assets", Remedy: "write a condition, such as kind = 'model'"}
+			return nil, &loop.Error{
+				Problem: "the query returns rows that are no assets",
+				Remedy:  "write a condition, such as kind = 'model'",
+			}
 		}
 		rows = append(rows, row)
 	}
+
 	if len(rows) == 0 {
 		return nil, invalid.Errorf("", "no asset matches %s", q.Where).
 			WithRemedy("import assets first; hone asset list --where tries a condition")
@@ -125,7 +144,9 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 // cell starts. It returns an error if a cell that a round could draw is empty.
 func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 	s := &frozen.Space
-	factor, numQueried := &s.Factors[f], len(rows)
+	factor := &s.Factors[f]
+	numQueried := len(rows)
+
 	// Index the levels of f and of its matched factors by name.
 	codesByName := make(map[int]map[string]loop.Code)
 	for _, m := range append([]loop.AssetMatch{{Factor: f}}, factor.Assets.Match...) {
@@ -134,6 +155,7 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 			codesByName[m.Factor][level.Name] = loop.Code(l)
 		}
 	}
+
 	// firstLevel returns the first of the names that is a level of factor f, or Unknown.
 	firstLevel := func(f int, names ...string) loop.Code {
 		for _, name := range names {
@@ -143,30 +165,35 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		}
 		return loop.Unknown
 	}
-	// Find each asset's cell. Its level of f is the one with its own name or, failing that, the catch-all level that the
-	// factor has: any if it names no assets, or other if it names some. An asset that lacks a level of f or of a matched
-	// factor is in no cell, and is dropped.
+
+	// Find each asset's cell. Its level of f is the one with its own name or, failing that, the catch-all level that
+	// the factor has: any if it names no assets, or other if it names some. An asset that lacks a level of f or of a
+	// matched factor is in no cell, and is dropped.
 	codes := make([]loop.Code, len(s.Factors))
 	for i := range rows {
 		row := &rows[i]
 		codes[f] = firstLevel(f, row.Name, loop.AnyAsset, loop.OtherAssets)
 		for k, m := range factor.Assets.Match {
-			if codes[m.Factor] = loop.Unknown; row.Levels[k] != nil {
+			codes[m.Factor] = loop.Unknown
+			if row.Levels[k] != nil {
 				codes[m.Factor] = firstLevel(m.Factor, *row.Levels[k])
 			}
 		}
 		row.cell = s.AssetCell(f, codes)
 	}
+
 	rows = slices.DeleteFunc(rows, func(row assetRow) bool { return row.cell < 0 })
 	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
 		return invalid.Errorf("", "the space would have more than %d assets", loop.MaxListed).
 			WithRemedy("select fewer")
 	}
-	// Sort by cell, and within a cell by digest. An asset that fails is replaced by the next one in its cell, and digests
-	// are unrelated to names, so the replacement is a random choice.
+
+	// Sort by cell, and within a cell by digest. An asset that fails is replaced by the next one in its cell, and
+	// digests are unrelated to names, so the replacement is a random choice.
 	slices.SortFunc(rows, func(a, b assetRow) int {
 		return cmp.Or(a.cell-b.cell, bytes.Compare(a.Digest[:], b.Digest[:]), strings.Compare(a.Name, b.Name))
 	})
+
 	// Write the list, counting each cell's assets in the entry after its own. Summing these counts, from this factor's
 	// first slot, then gives the first slot of each cell, followed by the end of the last.
 	cellStarts := make([]uint32, s.AssetCells(f)+1)
@@ -180,14 +207,17 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		s.Assets.Rows++
 		cellStarts[rows[i].cell+1]++
 	}
+
 	for cell := range cellStarts[1:] {
 		cellStarts[cell+1] += cellStarts[cell]
 	}
+
 	factor.Assets.Cells = cellStarts
 	empty, err := s.EmptyAssetCell(f)
 	if err != nil {
 		return err
 	}
+
 	if empty != nil {
 		// Leave f's only level out of the message, if the matched factors' levels describe the cell.
 		empty = slices.DeleteFunc(empty, func(p loop.Predicate) bool {
@@ -196,8 +226,10 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		return invalid.Errorf("", "none of the %d assets that the query matches has %s", numQueried, s.Describe(empty)).
 			WithRemedy("import one, remove the level, or forbid the combination under constraints")
 	}
+
 	// Tell the user how many assets the factor draws from, and how many were dropped.
-	if frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows)); len(rows) > 1 {
+	frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows))
+	if len(rows) > 1 {
 		frozen.Note += "s"
 	}
 	if len(rows) > 1 && len(rows) == len(factor.Levels) {
@@ -206,6 +238,7 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 	if unused := numQueried - len(rows); unused > 0 {
 		frozen.Note += fmt.Sprintf("; %d more match the query, but none of the levels", unused)
 	}
+
 	frozen.Note += "\n"
 	return nil
 }

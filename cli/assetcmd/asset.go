@@ -48,12 +48,17 @@ func listCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			where, limit := "true", int(min(c.Uint("limit"), 1<<30))
+
+			where := "true"
+			limit := int(min(c.Uint("limit"), 1<<30))
 			if c.IsSet("where") {
 				where = c.String("where")
 			}
+
 			assets := []api.CatalogueAsset{}
-			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means all.
+
+			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means
+			// all.
 			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {
 					return err
@@ -75,6 +80,7 @@ func writeAssets(w io.Writer, assets []api.CatalogueAsset) {
 		fmt.Fprintln(w, "no assets")
 		return
 	}
+
 	var rows [][]string
 	for _, a := range assets {
 		labels := slices.Clone(a.Tags)
@@ -113,15 +119,25 @@ Examples:
 			if c.IsSet("where") == (c.NArg() > 0) {
 				return cmdutil.Misusef(c, "needs either names or --where")
 			}
+
 			client, progress := cmdutil.OperationClient(c)
 			digests, err := selectedDigests(c, client)
 			if err != nil {
 				return err
 			}
 			defer progress.Close()
-			request := api.WithdrawAssets{Digests: digests, Samples: c.Bool("samples"), Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"), Steer: cmdutil.AuditInfo(c)}
+
+			request := api.WithdrawAssets{
+				Digests: digests,
+				Samples: c.Bool("samples"),
+				Delete:  c.Bool("delete"),
+				DryRun:  c.Bool("dry-run"),
+				Steer:   cmdutil.AuditInfo(c),
+			}
 			out, err := client.WithdrawAssets(c.Context, request)
-			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) { writeWithdrawn(w, &request, out) })
+			return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.AssetsWithdrawn) {
+				writeWithdrawn(w, &request, out)
+			})
 		},
 	}
 }
@@ -150,13 +166,16 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 		delete(missing, a.Digest.String())
 		digests = append(digests, a.Digest)
 	}
-	switch digests = slices.Compact(digests); {
+	digests = slices.Compact(digests)
+	switch {
 	case len(missing) > 0:
-		return nil, loop.NotFound("asset", "there is no asset %q; hone asset list shows them", slices.Min(slices.Collect(maps.Keys(missing))))
+		return nil, loop.NotFound("asset", "there is no asset %q; hone asset list shows them",
+			slices.Min(slices.Collect(maps.Keys(missing))))
 	case len(digests) == 0:
 		return nil, loop.NotFound("--where", "no asset matches")
 	case len(digests) > loop.MaxWithdrawnAssets:
-		return nil, invalid.Errorf("--where", "%d assets match; at most %d can be withdrawn at once", len(digests), loop.MaxWithdrawnAssets)
+		return nil, invalid.Errorf("--where", "%d assets match; at most %d can be withdrawn at once",
+			len(digests), loop.MaxWithdrawnAssets)
 	}
 	return digests, nil
 }
@@ -165,10 +184,13 @@ func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWit
 	for _, s := range out.Named {
 		fmt.Fprintln(w, s.Name, s.Digest)
 	}
+
 	if omitted := out.Samples - int64(len(out.Named)); omitted > 0 {
 		fmt.Fprintf(w, "and %s more\n", humanize.Thousands(omitted))
 	}
-	assets, samples := cmdutil.CountNoun(len(request.Digests), "asset"), cmdutil.CountNoun(out.Samples, "sample")
+
+	assets := cmdutil.CountNoun(len(request.Digests), "asset")
+	samples := cmdutil.CountNoun(out.Samples, "sample")
 	switch {
 	case request.DryRun:
 		fmt.Fprintf(w, "%s in %s; nothing was withdrawn\n", assets, samples)
@@ -177,8 +199,10 @@ func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWit
 	default:
 		fmt.Fprintf(w, "%s withdrawn; %s kept (--samples withdraws samples too)\n", assets, samples)
 	}
+
 	if request.Delete && !request.DryRun {
-		fmt.Fprintln(w, "The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
+		fmt.Fprintln(w,
+			"The assets are deleted. To remove their bytes from the lake now: hone lake gc --replace-snapshots")
 	}
 	cmdutil.WriteOptional(w, "advisory on %s\n", out.Versions...)
 }

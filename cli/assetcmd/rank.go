@@ -58,7 +58,9 @@ Example:
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, ranking, func(w io.Writer) { ranking.write(w, int(min(c.Uint("top"), math.MaxInt32))) })
+			return cmdutil.Show(c, ranking, func(w io.Writer) {
+				ranking.write(w, int(min(c.Uint("top"), math.MaxInt32)))
+			})
 		}),
 	}
 }
@@ -111,7 +113,12 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Ranking{Evaluated: len(evaluated), Scored: len(scored), Failing: significant(evaluated, failureTail), Helpful: significant(scored, scoreTail)}, nil
+	return &Ranking{
+		Evaluated: len(evaluated),
+		Scored:    len(scored),
+		Failing:   significant(evaluated, failureTail),
+		Helpful:   significant(scored, scoreTail),
+	}, nil
 }
 
 // failureTail is the probability of at least as many failures. If the model versions differ in their rates, it is an
@@ -157,11 +164,21 @@ func (r *Ranking) write(w io.Writer, top int) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		fmt.Fprintf(w, "%s: %s of %s with %s.\n", list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
+
+		fmt.Fprintf(w, "%s: %s of %s with %s.\n",
+			list.title, humanize.Thousands(len(list.effects)), humanize.Thousands(list.tested), list.evidence)
 		if shown := lists.Head(list.effects, top); len(shown) > 0 {
-			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"}, shown, func(e Effect) []string {
-				return []string{e.Factor, e.Name, humanize.Thousands(e.Samples), humanize.Percent(e.Mean), humanize.Percent(e.Expected), fmt.Sprintf("%.2g", e.Q)}
-			})
+			cmdutil.WriteList(w, []string{"factor", "asset", "samples", list.mean, list.expected, "q"},
+				shown, func(e Effect) []string {
+					return []string{
+						e.Factor,
+						e.Name,
+						humanize.Thousands(e.Samples),
+						humanize.Percent(e.Mean),
+						humanize.Percent(e.Expected),
+						fmt.Sprintf("%.2g", e.Q),
+					}
+				})
 		}
 	}
 }

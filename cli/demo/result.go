@@ -68,10 +68,12 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		if n, ok := shapes.SamplesTo(arm.scores, worstGoal); ok {
 			arm.result.SamplesToWorst = &n
 		}
+
 		c, err := d.client.Campaign(ctx, arm.name)
 		if err != nil {
 			return nil, err
 		}
+
 		r.Samples.Requested += c.Requested
 		r.Samples.Committed += c.Committed
 		r.Samples.Rejected += c.Rejected
@@ -81,19 +83,28 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		if err != nil {
 			return nil, err
 		}
+
 		r.Samples.DuplicateIndices += listed - distinct
+
 		// The quotas are exact if, in both arms, the server's counts and the manifest have each requested sample once.
 		r.Samples.QuotaExact = r.Samples.QuotaExact && c.State == api.CampaignDone &&
 			c.Committed == c.Requested && distinct == c.Requested && listed == distinct
-		if arm.result.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence); err != nil {
+		arm.result.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence)
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	version, err := d.client.Dataset(ctx, ArmLoop, d.size.Rounds)
 	if err != nil {
 		return nil, err
 	}
-	r.Dataset = demoDataset{Version: humanize.Versioned(version.Name, version.Version), Manifest: version.Manifest, Samples: version.Samples}
+
+	r.Dataset = demoDataset{
+		Version:  humanize.Versioned(version.Name, version.Version),
+		Manifest: version.Manifest,
+		Samples:  version.Samples,
+	}
 	r.Elapsed = float64(time.Since(d.started).Round(100*time.Millisecond)) / float64(time.Second)
 	return r, nil
 }
@@ -118,7 +129,9 @@ func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct 
 // noiseShare returns the unlearnable slice's share of an arm's training samples.
 func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
-	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string { return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor]) })
+	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string {
+		return fmt.Sprintf(`"%s" = '%s'`, factor, slice[factor])
+	})
 	query := queries.Text("sliceShare", "shapes", arm, strings.Join(conditions, " AND "))
 	table, err := d.client.SQL(ctx, query, minSequence)
 	if err != nil {

@@ -40,7 +40,8 @@ func findWorker(ctx context.Context, client *api.Client, name string) (shownWork
 	connected := false
 	for _, w := range status.Workers {
 		if w.Name == name {
-			worker.Worker, connected = w, true
+			worker.Worker = w
+			connected = true
 		}
 	}
 
@@ -64,12 +65,16 @@ func writeHolds(w io.Writer, worker shownWorker) {
 	if len(worker.Holds) == 0 {
 		return
 	}
+
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"}, worker.Holds, func(h shownHold) []string {
-		return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
-	})
+	cmdutil.WriteList(w, []string{"HELD SINCE", "UNTIL", "GENERATOR", "DOUBTFUL", "WHY"},
+		worker.Holds, func(h shownHold) []string {
+			return []string{cmdutil.UTC(h.Since), cmdutil.UTC(h.Until), h.Generator, h.Doubtful.String(), h.Why}
+		})
+
 	if slices.ContainsFunc(worker.Holds, func(h shownHold) bool { return h.Doubtful != "0" }) {
 		fmt.Fprintf(w, "\nDoubtful samples passed the gates while the worker was already suspect. To list them:\n"+
-			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n", humanize.Printable(worker.Name))
+			"   hone sql \"SELECT campaign, digest FROM doubtful WHERE worker = '%s'\"\n",
+			humanize.Printable(worker.Name))
 	}
 }

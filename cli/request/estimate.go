@@ -49,7 +49,14 @@ const measuredSamples = 5_000
 
 // Measure estimates the time and cost of generating samples, from the generator's past throughput in the space with
 // these settings and from the workers connected now. A pricePerHour of 0 means unknown.
-func Measure(ctx context.Context, server Measurer, space, generator string, settings loop.Settings, samples uint64, pricePerHour float64) (e Estimate, err error) {
+func Measure(
+	ctx context.Context,
+	server Measurer,
+	space, generator string,
+	settings loop.Settings,
+	samples uint64,
+	pricePerHour float64,
+) (e Estimate, err error) {
 	status, err := server.Status(ctx)
 	if err != nil {
 		return e, err
@@ -106,7 +113,8 @@ type throughput struct{ Samples, Millis, Rejected float64 }
 func measureLatest(
 	ctx context.Context, server Measurer, schema, generator, condition string, minSequence uint64,
 ) (throughput, error) {
-	table, err := server.SQL(ctx, queries.Text("throughput", schema, generator, condition, measuredSamples), minSequence)
+	table, err := server.SQL(ctx, queries.Text("throughput", schema, generator, condition, measuredSamples),
+		minSequence)
 	if err != nil {
 		return throughput{}, err
 	}
@@ -139,16 +147,19 @@ func (e *Estimate) Time(generator string) string {
 	if e.Measured == 0 {
 		return fmt.Sprintf("No time estimate: %s has not generated any samples yet.", generator)
 	}
+
 	qualifier := ""
 	if e.OtherSettings {
 		qualifier = " with other settings"
 	}
+
 	rate := fmt.Sprintf("%s generated %s accepted samples per second and slot%s (%s measured, %s rejected)",
 		generator, rateText(e.Rate), qualifier, humanize.Thousands(e.Measured), humanize.Percent(e.Rejected))
 	if e.Slots == 0 {
 		return fmt.Sprintf("It takes about %s of one slot: %s.", duration(e.SlotHours*3600), rate)
 	}
-	return fmt.Sprintf("It takes about %s on the %d slots that are connected, if they run nothing else: %s.", duration(e.Seconds), e.Slots, rate)
+	return fmt.Sprintf("It takes about %s on the %d slots that are connected, if they run nothing else: %s.",
+		duration(e.Seconds), e.Slots, rate)
 }
 
 // rateText formats a rate with three significant digits and without an exponent.

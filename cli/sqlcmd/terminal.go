@@ -30,6 +30,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	}{input, c.App.Writer}, "")
 	history := openSQLHistory()
 	defer history.close()
+
 	screen.History = history
 	runQuery := func(query string) (api.Table, error) {
 		// Ctrl-C cancels the query, not the program.
@@ -43,26 +44,33 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 		return t, err
 	}
 	screen.AutoCompleteCallback = completer(func() []string { return sqlNames(runQuery) })
-	shell := &sqlShell{out: c.App.Writer, query: runQuery, readLine: func(prompt string) (string, error) {
-		oldState, err := term.MakeRaw(int(in.Fd()))
-		if err != nil {
-			return "", err
-		}
-		defer func() { _ = term.Restore(int(in.Fd()), oldState) }()
-		if width, height, err := term.GetSize(int(in.Fd())); err == nil && width > 0 {
-			_ = screen.SetSize(width, height)
-		}
-		screen.SetPrompt(prompt)
-		line, err := screen.ReadLine()
-		if input.interrupted {
-			input.interrupted = false
-			return "", errDiscarded
-		}
-		if errors.Is(err, term.ErrPasteIndicator) {
-			err = nil
-		}
-		return line, err
-	}}
+	shell := &sqlShell{
+		out:   c.App.Writer,
+		query: runQuery,
+		readLine: func(prompt string) (string, error) {
+			oldState, err := term.MakeRaw(int(in.Fd()))
+			if err != nil {
+				return "", err
+			}
+			defer func() { _ = term.Restore(int(in.Fd()), oldState) }()
+
+			if width, height, err := term.GetSize(int(in.Fd())); err == nil && width > 0 {
+				_ = screen.SetSize(width, height)
+			}
+
+			screen.SetPrompt(prompt)
+			line, err := screen.ReadLine()
+			if input.interrupted {
+				input.interrupted = false
+				return "", errDiscarded
+			}
+			if errors.Is(err, term.ErrPasteIndicator) {
+				err = nil
+			}
+			return line, err
+		},
+	}
+
 	return shell.run()
 }
 
@@ -109,6 +117,7 @@ func openSQLHistory() *sqlHistory {
 		}
 		dir = filepath.Join(home, ".local", "state")
 	}
+
 	name := filepath.Join(dir, "hone", "sql_history")
 	if text, err := os.ReadFile(name); err == nil {
 		h.lines = slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" })
@@ -117,6 +126,7 @@ func openSQLHistory() *sqlHistory {
 			_ = os.WriteFile(name, []byte(strings.Join(h.lines, "\n")+"\n"), 0o600)
 		}
 	}
+
 	if os.MkdirAll(filepath.Dir(name), 0o700) == nil {
 		h.file, _ = os.OpenFile(name, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	}
@@ -125,7 +135,7 @@ func openSQLHistory() *sqlHistory {
 
 // Add implements term.History.
 func (h *sqlHistory) Add(line string) {
-	if strings.TrimSpace(line) == "" || len(h.lines) > 0 && h.lines[len(h.lines)-1] == line {
+	if strings.TrimSpace(line) == "" || (len(h.lines) > 0 && h.lines[len(h.lines)-1] == line) {
 		return
 	}
 	h.lines = append(h.lines, line)
@@ -159,6 +169,7 @@ func sqlNames(runQuery func(query string) (api.Table, error)) (names []string) {
 			}
 		}
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }
@@ -174,9 +185,12 @@ func completer(names func() []string) func(line string, pos int, key rune) (stri
 		if known == nil {
 			known = names()
 		}
+
 		inName := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || r == '_' || r == '.' }
 		begin := len(strings.TrimRightFunc(line[:pos], inName))
-		word, common := line[begin:pos], ""
+
+		word := line[begin:pos]
+		common := ""
 		for _, name := range known {
 			switch {
 			case len(name) < len(word) || !strings.EqualFold(name[:len(word)], word):
@@ -190,6 +204,7 @@ func completer(names func() []string) func(line string, pos int, key rune) (stri
 				common = common[:n]
 			}
 		}
+
 		if word == "" || common == "" {
 			return line, pos, true
 		}

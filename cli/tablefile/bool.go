@@ -14,8 +14,12 @@ import (
 // passWords and failWords are the verdicts that test reports and evaluation tools write, in lower case. They mean true
 // and false only in a column that is known to hold verdicts.
 var (
-	passWords = slices.Concat(spec.YesWords, []string{"pass", "passed", "ok", "correct", "c", "right", "success", "succeeded", "hit", "good", "✓", "✔", "✔️", "✅"})
-	failWords = slices.Concat(spec.NoWords, []string{"fail", "failed", "nok", "ng", "incorrect", "i", "wrong", "failure", "miss", "bad", "✗", "✘", "❌"})
+	passWords = slices.Concat(spec.YesWords, []string{
+		"pass", "passed", "ok", "correct", "c", "right", "success", "succeeded", "hit", "good", "✓", "✔", "✔️", "✅",
+	})
+	failWords = slices.Concat(spec.NoWords, []string{
+		"fail", "failed", "nok", "ng", "incorrect", "i", "wrong", "failure", "miss", "bad", "✗", "✘", "❌",
+	})
 )
 
 // parseVerdict parses a boolean or a verdict; ok is false for any other word.
@@ -27,7 +31,8 @@ func parseVerdict(word string) (passed, ok bool) {
 
 // verdictSQL is parseVerdict in SQL: it yields true, false, or NULL for any other text.
 func verdictSQL(text string) string {
-	return "CASE WHEN list_contains([" + quotedWords(passWords) + "], lower(" + text + ")) THEN true WHEN list_contains([" + quotedWords(failWords) + "], lower(" + text + ")) THEN false END"
+	return "CASE WHEN list_contains([" + quotedWords(passWords) + "], lower(" + text +
+		")) THEN true WHEN list_contains([" + quotedWords(failWords) + "], lower(" + text + ")) THEN false END"
 }
 
 // booleanCandidates returns the candidate that parses true and false, in any spelling, as booleans. A column with only
@@ -39,8 +44,11 @@ func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
 		if _, ok := spec.Truth(word); !ok && col.declaration.kind == "" {
 			return nil
 		}
-		hasTrueFalse = hasTrueFalse || slices.Contains([]string{"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero"}, word)
+		hasTrueFalse = hasTrueFalse || slices.Contains([]string{
+			"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero",
+		}, word)
 	}
+
 	if len(sample) == 0 || !hasTrueFalse {
 		return nil
 	}
@@ -54,19 +62,25 @@ const maxSpellings = 200
 // most frequent one.
 func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	c := candidate{kind: KindText, sql: col.raw}
+
 	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
 	// meaning. Otherwise it is the folded string, except for strings whose case seems to matter.
 	key := spec.Fold
-	if !slices.ContainsFunc(sample, func(s valueCount) bool { _, ok := spec.Truth(s.Text); return !ok }) {
+	if !slices.ContainsFunc(sample, func(s valueCount) bool {
+		_, ok := spec.Truth(s.Text)
+		return !ok
+	}) {
 		c.kind = KindYesNo
 		key = func(s string) string {
 			yes, _ := spec.Truth(s)
 			return fmt.Sprint(yes)
 		}
 	}
+
 	caseSensitive := distinctCases(sample)
 	if c.kind == KindText && len(caseSensitive) > 0 {
-		c.note = fmt.Sprintf("%q and %q differ only by case and are kept apart", truncate(caseSensitive[0]), truncate(caseSensitive[1]))
+		c.note = fmt.Sprintf("%q and %q differ only by case and are kept apart",
+			truncate(caseSensitive[0]), truncate(caseSensitive[1]))
 		key = func(s string) string {
 			if slices.Contains(caseSensitive, s) {
 				return "\x00" + s
@@ -74,17 +88,20 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 			return spec.Fold(s)
 		}
 	}
+
 	// Build an SQL CASE that maps each variant to the first, and so most frequent, string with its key.
 	canonicalOf := make(map[string]string)
 	var cases strings.Builder
 	var example string
-	spellings, rows := 0, int64(0)
+	spellings := 0
+	rows := int64(0)
 	for _, s := range sample { // the most frequent first
 		canonical, ok := canonicalOf[key(s.Text)]
 		if !ok {
 			canonicalOf[key(s.Text)] = s.Text
 			continue
 		}
+
 		spellings++
 		rows += s.Rows
 		if example == "" {
@@ -92,15 +109,18 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 		}
 		cases.WriteString(" WHEN " + literal(s.Text) + " THEN " + literal(canonical))
 	}
+
 	if spellings == 0 || spellings > maxSpellings || len(canonicalOf) > manyLevels {
 		return c
 	}
+
 	c.sql = "CASE " + col.raw + cases.String() + " ELSE " + col.raw + " END"
 	more := ""
 	if spellings > 1 {
 		more = ", and likewise " + plural(spellings-1, "more spelling")
 	}
-	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart", example, more, plural(int(rows), "row"), col.shellName()))
+	c.note = appendNote(c.note, fmt.Sprintf("%s%s (%s); --column %s=text keeps them apart",
+		example, more, plural(int(rows), "row"), col.shellName()))
 	return c
 }
 
@@ -126,6 +146,7 @@ func distinctCases(sample []valueCount) (caseSensitive []string) {
 			varying[key] = true
 		}
 	}
+
 	if len(varying)*2 < len(canonicalOf) {
 		caseSensitive = append(caseSensitive, frequent...)
 	}

@@ -66,38 +66,49 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 	var errorExpr expression
 	var err error
 	if s.Error != "" {
-		if errorExpr, err = t.expression(ctx, "error", s.Error); err != nil {
+		errorExpr, err = t.expression(ctx, "error", s.Error)
+		if err != nil {
 			return nil, err
 		}
 		if err := t.checkError(ctx, &errorExpr); err != nil {
 			return nil, err
 		}
 	}
-	if s.Group, err = t.column("group", s.Group); err != nil {
+
+	s.Group, err = t.column("group", s.Group)
+	if err != nil {
 		return nil, err
 	}
+
 	for _, flag := range []struct {
 		name  string
 		names []string
 	}{{"factors", s.Factors}, {"ignore", s.Ignore}} {
 		for i, name := range flag.names {
-			if flag.names[i], err = t.column(flag.name, name); err != nil {
+			flag.names[i], err = t.column(flag.name, name)
+			if err != nil {
 				return nil, err
 			}
 		}
 	}
-	// Sort the columns into possible factors and those that the error is computed from. The latter must not be searched,
-	// but are encoded too, for Rows.Told. With a deployment file, the levels are chosen from the rows of both files.
+
+	// Sort the columns into possible factors and those that the error is computed from. The latter must not be
+	// searched, but are encoded too, for Rows.Told. With a deployment file, the levels are chosen from the rows of both
+	// files.
 	var columns, errorColumns []Column
-	relation, all := "evals", t.Columns
+	relation := "evals"
+	all := t.Columns
 	if t.pooled != nil {
-		relation, all = "pooled", t.pooled
+		relation = "pooled"
+		all = t.pooled
 	}
+
 	for _, column := range all {
 		// A flag that names a list column also applies to its tag columns.
 		fileColumn := t.File.Column(column.Name)
 		listedIn := func(names []string) bool {
-			return slices.Contains(names, column.Name) || fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf)
+			return slices.Contains(names, column.Name) ||
+				(fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf))
 		}
 		switch {
 		case len(s.Factors) > 0 && !listedIn(s.Factors), listedIn(s.Ignore), fileColumn != nil && fileColumn.list != "":
@@ -112,6 +123,7 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 			columns = append(columns, column)
 		}
 	}
+
 	// Choose the levels of each column from its statistics.
 	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
 	if err != nil {
@@ -121,26 +133,38 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 	if err != nil {
 		return nil, err
 	}
+
 	errorFactors, _, err := t.factors(ctx, relation, profiles[len(columns):], nil, len(factors))
 	if err != nil {
 		return nil, err
 	}
-	c.factors, c.LeftOut, c.errorSQL, profiles = factors, append(c.LeftOut, leftOut...), errorExpr.text, profiles[:len(columns)]
-	// Infer what the user did not say: a column to group by, a column that names the rows, and missing values that matter.
+
+	c.factors = factors
+	c.LeftOut = append(c.LeftOut, leftOut...)
+	c.errorSQL = errorExpr.text
+	profiles = profiles[:len(columns)]
+
+	// Infer what the user did not say: a column to group by, a column that names the rows, and missing values that
+	// matter.
 	if s.AutoGroup && s.Group == "" {
-		if s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors); err != nil {
+		s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors)
+		if err != nil {
 			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
+
 	c.noteClasses()
-	if id, ok := lists.First(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) }); ok {
+	id, ok := lists.First(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) })
+	if ok {
 		c.identifier = id.Name
 	}
+
 	if s.Search {
 		if err := c.addMissingIndicators(ctx, profiles); err != nil {
 			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
+
 	// Read the codes of all rows, with the error's columns after the factors, and then separate the two again.
 	if err := t.readCodes(ctx, "evals", c, slices.Concat(c.factors, errorFactors), &errorExpr, s.Group); err != nil {
 		return nil, err
@@ -153,8 +177,12 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 // noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
 func (c *Encoded) noteClasses() {
 	for _, f := range c.factors {
-		if fileColumn := c.table.File.Column(f.column.Name); fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber && f.factor.Kind == loop.Categorical {
-			c.Notes = append(c.Notes, fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order", fileColumn.Name, humanize.ShellQuote(fileColumn.Name)))
+		fileColumn := c.table.File.Column(f.column.Name)
+		if fileColumn != nil && !fileColumn.classIDs && fileColumn.Kind == KindNumber &&
+			f.factor.Kind == loop.Categorical {
+			c.Notes = append(c.Notes,
+				fmt.Sprintf("%s: its integers are treated as categories; --column %s=number gives them an order",
+					fileColumn.Name, humanize.ShellQuote(fileColumn.Name)))
 		}
 	}
 }
@@ -163,22 +191,32 @@ func (c *Encoded) noteClasses() {
 func (c *Encoded) dropUnknown(keep bool) {
 	known := make([]bool, len(c.Error))
 	for i, e := range c.Error {
-		if known[i] = !math.IsNaN(e) && !math.IsInf(e, 0); !known[i] {
+		known[i] = !math.IsNaN(e) && !math.IsInf(e, 0)
+		if !known[i] {
 			c.Unknown++
 		}
 	}
+
 	if c.Unknown == 0 {
 		return
 	}
+
 	if keep {
 		n := len(c.factors)
-		c.All = &loop.Rows{Space: &loop.Space{Name: "rows", Factors: slices.Clone(c.Space.Factors[:n])}, Codes: c.Codes[:n], Group: c.Group, Error: make([]float64, len(known))}
+		c.All = &loop.Rows{
+			Space: &loop.Space{Name: "rows", Factors: slices.Clone(c.Space.Factors[:n])},
+			Codes: c.Codes[:n],
+			Group: c.Group,
+			Error: make([]float64, len(known)),
+		}
+
 		for i := range known {
 			if !known[i] {
 				c.All.Error[i] = 1
 			}
 		}
 	}
+
 	c.Rows = *c.Where(known)
 	if c.Baseline != nil {
 		c.Baseline = (&loop.Rows{Error: c.Baseline}).Where(known).Error
@@ -188,9 +226,15 @@ func (c *Encoded) dropUnknown(keep bool) {
 // splitErrorColumns moves the columns that the error is computed from, which follow the factors, to c.Told.
 func (c *Encoded) splitErrorColumns(factors int) {
 	if factors < len(c.Columns) {
-		c.Told = &loop.Rows{Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])}, Codes: slices.Clone(c.Codes[factors:]), Error: c.Error}
+		c.Told = &loop.Rows{
+			Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])},
+			Codes: slices.Clone(c.Codes[factors:]),
+			Error: c.Error,
+		}
 	}
-	c.Columns, c.Codes, c.Space.Factors = slices.Clip(c.Columns[:factors]), slices.Clip(c.Codes[:factors]), slices.Clip(c.Space.Factors[:factors])
+	c.Columns = slices.Clip(c.Columns[:factors])
+	c.Codes = slices.Clip(c.Codes[:factors])
+	c.Space.Factors = slices.Clip(c.Space.Factors[:factors])
 }
 
 // column resolves the column name given to a flag, ignoring case as SQL does.
@@ -217,12 +261,16 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 	case s == integerFamily || s == floatFamily:
 		e.text = "(" + e.text + "\n)::DOUBLE"
 	default:
-		return e.invalid(fmt.Sprintf("the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected", strings.ToLower(e.kind)))
+		return e.invalid(fmt.Sprintf(
+			"the expression has type %s; a condition such as 'correct = false', 0 or 1, or a loss is expected",
+			strings.ToLower(e.kind)))
 	}
+
 	var low, high *float64
 	if err := t.conn.QueryRowContext(ctx, queries.Text("lossRange", e.text)).Scan(&low, &high); err != nil {
 		return e.evalError(ctx, err)
 	}
+
 	switch {
 	case low != nil && *low < 0:
 		return e.invalid(fmt.Sprintf("the expression yields %v; a loss is 0 or more", *low))
@@ -234,7 +282,9 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 
 // factors turns columns into factors and lists the columns that it cannot use. existing is the number of factors that
 // were created earlier.
-func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []profile, requested []string, existing int) ([]codedColumn, []LeftOut, error) {
+func (t *LoadedTable) factors(
+	ctx context.Context, relation string, profiles []profile, requested []string, existing int,
+) ([]codedColumn, []LeftOut, error) {
 	var factors []codedColumn
 	var leftOut []LeftOut
 	for i := range profiles {
@@ -246,11 +296,18 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 		if reason == "" && len(factors) == loop.MaxFactors {
 			reason = fmt.Sprintf("there are %d factors already", loop.MaxFactors)
 		}
+
 		if reason != "" {
 			// Constant columns and unique identifiers are Redundant.
-			leftOut = append(leftOut, LeftOut{p.Name, reason, p.family != unsupportedFamily && p.distinct <= 1 || p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1})
+			leftOut = append(leftOut, LeftOut{
+				p.Name,
+				reason,
+				(p.family != unsupportedFamily && p.distinct <= 1) ||
+					(p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1),
+			})
 			continue
 		}
+
 		if c.enum != "" {
 			name := fmt.Sprintf("_levels%d", existing+len(factors))
 			if _, err := t.conn.ExecContext(ctx, "DROP TYPE IF EXISTS "+name); err != nil {
@@ -261,32 +318,41 @@ func (t *LoadedTable) factors(ctx context.Context, relation string, profiles []p
 			}
 			c.code = strings.Replace(c.code, "%s", name, 1)
 		}
+
 		if fileColumn := t.File.Column(p.Name); fileColumn != nil && fileColumn.tagOf != "" {
-			c.yes, c.no = fileColumn.tagOf+" has "+fileColumn.tag, fileColumn.tagOf+" lacks "+fileColumn.tag
+			c.yes = fileColumn.tagOf + " has " + fileColumn.tag
+			c.no = fileColumn.tagOf + " lacks " + fileColumn.tag
 		}
 		factors = append(factors, c)
 	}
+
 	return factors, leftOut, nil
 }
 
 // readCodes loads the encoded rows into c. An unknown error is NaN.
-func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded, factors []codedColumn, e *expression, group string) error {
+func (t *LoadedTable) readCodes(
+	ctx context.Context, relation string, c *Encoded, factors []codedColumn, e *expression, group string,
+) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
+
 	// The query's columns are the error, the group, the code of each factor and, if paired, the baseline's error.
 	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}
 	if group != "" {
 		columns[1] = ident(group) + "::VARCHAR"
 		c.Group = []uint32{}
 	}
+
 	for _, f := range factors {
 		c.Columns = append(c.Columns, f.column)
 		c.Space.Factors = append(c.Space.Factors, f.factor)
 		columns = append(columns, "("+f.code+")::USMALLINT")
 	}
+
 	if t.paired {
 		columns = append(columns, baselineColumn)
 	}
+
 	groups := make(map[string]uint32)
 	ungrouped := uint32(0)
 	err := duck.ReadArrow(ctx, t.conn, selectFrom(relation, columns...), nil, func(b arrow.RecordBatch) error {
@@ -298,15 +364,18 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 		if baseline, ok := b.Column(int(b.NumCols()) - 1).(*array.Float64); ok && t.paired {
 			c.Baseline = append(c.Baseline, baseline.Float64Values()...)
 		}
+
 		for i := range errors.Len() {
 			v := errors.Value(i)
 			if errors.IsNull(i) {
 				v = math.NaN()
 			}
+
 			c.Error = append(c.Error, v)
 			if group == "" {
 				continue
 			}
+
 			// A row without a group is a group of its own.
 			key := "\x00" + fmt.Sprint(ungrouped)
 			if names.IsNull(i) {
@@ -314,6 +383,7 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 			} else {
 				key = names.Value(i)
 			}
+
 			n, known := groups[key]
 			if !known {
 				n = uint32(len(groups))
@@ -321,11 +391,13 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 			}
 			c.Group = append(c.Group, n)
 		}
+
 		for f := range factors {
 			codes, ok := b.Column(2 + f).(*array.Uint16)
 			if !ok {
 				return fmt.Errorf("codes of %s", b.Column(2+f).DataType())
 			}
+
 			column := c.Codes[f]
 			for i := range codes.Len() {
 				if codes.IsNull(i) {
@@ -336,6 +408,7 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 			}
 			c.Codes[f] = column
 		}
+
 		return nil
 	})
 	if err != nil {
@@ -344,5 +417,6 @@ func (t *LoadedTable) readCodes(ctx context.Context, relation string, c *Encoded
 		}
 		return fmt.Errorf("read: %w", err)
 	}
+
 	return nil
 }

@@ -26,21 +26,24 @@ func quoteIfNeeded(name string) string {
 
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
 func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
-	column, text := quoteIfNeeded(p.Name), func(l int) string { return literal(values[l].Text) }
+	column := quoteIfNeeded(p.Name)
+	text := func(l int) string { return literal(values[l].Text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
-		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as its
-		// period. For readability, the plain column replaces the check for infinite timestamps in it.
+		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as
+		// its period. For readability, the plain column replaces the check for infinite timestamps in it.
 		plain := column
 		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.family == timestampFamily {
 			plain += "::TIMESTAMP"
 		}
-		if column = p.value; p.family == timestampFamily {
+		column = p.value
+		if p.family == timestampFamily {
 			column = strings.ReplaceAll(column, valueOf(p.Column, timestampFamily), plain)
 		}
 	case p.Type == "BOOLEAN" || p.classIDs || p.family != textFamily:
 		text = func(l int) string { return levels[l].Name }
 	}
+
 	return func(q loop.Predicate) string {
 		if q.Run == 0 {
 			return column + " = " + text(q.Level)
@@ -56,12 +59,15 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 		column += "::DOUBLE"
 	}
 	return func(q loop.Predicate) string {
-		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s", column, humanize.Edge(edges[q.Level]), humanize.Edge(edges[q.Last()+1]))
+		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s",
+			column, humanize.Edge(edges[q.Level]), humanize.Edge(edges[q.Last()+1]))
 	}
 }
 
 // renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors.
-func (c *Encoded) renderPredicates(space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string) []string {
+func (c *Encoded) renderPredicates(
+	space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string,
+) []string {
 	return lists.Map(slice, func(p loop.Predicate) string {
 		name := space.Factors[p.Factor].Name
 		return render(lists.Find(c.factors, func(f *codedColumn) bool { return f.factor.Name == name }), p)
@@ -70,7 +76,9 @@ func (c *Encoded) renderPredicates(space *loop.Space, slice loop.Slice, render f
 
 // Condition is the SQL that selects the rows of a slice, over the columns as they were read.
 func (c *Encoded) Condition(space *loop.Space, slice loop.Slice) string {
-	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string { return f.condition(p) }), " AND ")
+	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
+		return f.condition(p)
+	}), " AND ")
 }
 
 // Describe is [loop.Space.Describe] with words for tags and missing values.
@@ -106,19 +114,21 @@ type exampleRow struct {
 // [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
 // The table must still be open.
 func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, n int) ([]Example, error) {
-	t, excess := c.table, c.errorSQL
+	t := c.table
+	excess := c.errorSQL
 	if t.paired {
 		excess += " - " + baselineColumn
 	}
 	failed := "isfinite(" + excess + ") AND " + excess + " > 0"
 	if unknown {
-		failed, excess = "isfinite("+c.errorSQL+") IS NOT TRUE", "NULL::DOUBLE"
+		failed = "isfinite(" + c.errorSQL + ") IS NOT TRUE"
+		excess = "NULL::DOUBLE"
 	}
 	var values []string
 	for _, column := range t.Columns {
 		value := ident(column.Name)
 		switch fileColumn := t.File.Column(column.Name); {
-		case fileColumn.tagOf != "" || fileColumn.list == "" && familyOf(column.Type) == unsupportedFamily:
+		case fileColumn.tagOf != "" || (fileColumn.list == "" && familyOf(column.Type) == unsupportedFamily):
 			continue
 		case column.Type == "VARCHAR":
 			value = "left(" + value + ", 200)"
@@ -127,7 +137,8 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		}
 		values = append(values, literal(column.Name), value)
 	}
-	name, position := "NULL", cmp.Or(t.rowSQL, "NULL")
+	name := "NULL"
+	position := cmp.Or(t.rowSQL, "NULL")
 	if c.identifier != "" {
 		name = ident(c.identifier) + "::VARCHAR"
 	}

@@ -22,33 +22,50 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 	if t.paired {
 		errorSQL = "sign(" + errorSQL + " - " + baselineColumn + ")"
 	}
+
 	for i := range profiles {
 		p := &profiles[i]
 		fileColumn := t.File.Column(p.Name)
-		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel || fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
+		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel ||
+			fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
 			continue
 		}
+
 		r, err := selectRow[missingCorrelations](ctx, t.conn, queries.Text("missingCorrelations", p.value, errorSQL))
 		if err != nil {
 			return err
 		}
+
 		// A correlation times √n is approximately its z-score.
 		significant := func(correlation float64) bool { return correlation*math.Sqrt(r.Rows) >= 2 }
 		if !significant(r.WithError) && !significant(r.WithUnknown) {
 			continue
 		}
-		name, missing := p.Name+" is missing", quoteIfNeeded(p.Name)+" IS NULL"
+
+		name := p.Name + " is missing"
+		missing := quoteIfNeeded(p.Name) + " IS NULL"
 		if p.family == floatFamily && !strings.HasPrefix(fileColumn.storedType, "VARCHAR") {
 			missing = "isfinite(" + quoteIfNeeded(p.Name) + ") IS NOT TRUE"
 		}
-		c.factors = append(c.factors, codedColumn{column: Column{Name: name, Type: "BOOLEAN"}, code: "(" + p.value + " IS NULL)::INT", yes: name, no: p.Name + " is present",
-			factor: loop.Factor{Name: name, Kind: loop.Categorical, Levels: []loop.Level{{Name: "false"}, {Name: "true"}}},
+
+		c.factors = append(c.factors, codedColumn{
+			column: Column{Name: name, Type: "BOOLEAN"},
+			code:   "(" + p.value + " IS NULL)::INT",
+			yes:    name,
+			no:     p.Name + " is present",
+			factor: loop.Factor{
+				Name:   name,
+				Kind:   loop.Categorical,
+				Levels: []loop.Level{{Name: "false"}, {Name: "true"}},
+			},
 			condition: func(q loop.Predicate) string {
 				if q.Level == 0 {
 					return "NOT (" + missing + ")"
 				}
 				return missing
-			}})
+			},
+		})
 	}
+
 	return nil
 }

@@ -45,6 +45,7 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 	if b.Table != nil {
 		source = b.Table
 	}
+
 	e, err := source.expression(ctx, "compare", b.Error)
 	if err == nil {
 		err = source.checkError(ctx, &e)
@@ -58,53 +59,67 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 	if err != nil {
 		return "", err
 	}
+
 	if b.Table == nil && b.Column == "" {
 		t.compared = e.columns
 		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+e.text)
 	} else {
 		note, err = t.joinBaseline(ctx, source, b, e.text)
 	}
+
 	if err != nil {
 		return "", err
 	}
+
 	before := t.Rows
-	if _, err := t.conn.ExecContext(ctx, "DELETE FROM evals WHERE isfinite("+baselineColumn+") IS NOT TRUE"); err != nil {
+	if _, err := t.conn.ExecContext(ctx,
+		"DELETE FROM evals WHERE isfinite("+baselineColumn+") IS NOT TRUE"); err != nil {
 		return "", err
 	}
 	if err := t.restrict(ctx, ""); err != nil {
 		return "", err
 	}
-	if t.paired = true; t.Rows == 0 {
+
+	t.paired = true
+	if t.Rows == 0 {
 		return "", invalid.Errorf("--compare", "no example has an error of both models").
 			WithRemedy("name the columns that identify an example with --example")
 	}
 	if t.Rows < before {
-		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.", plural(before-t.Rows, "row"), isOrAre(before-t.Rows)))
+		note = strings.TrimSpace(note + fmt.Sprintf(" %s without an error of the baseline %s left out.",
+			plural(before-t.Rows, "row"), isOrAre(before-t.Rows)))
 	}
 	return note, nil
 }
 
 // joinBaseline copies the baseline's rows into a separate relation, and sets the baseline's error of each of t's rows
 // by joining on the example columns.
-func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b Baseline, errorSQL string) (note string, err error) {
+func (t *LoadedTable) joinBaseline(
+	ctx context.Context, source *LoadedTable, b Baseline, errorSQL string,
+) (note string, err error) {
 	baselineFilter := "true"
 	if b.Column != "" {
-		if b.Column, err = t.column("compare", b.Column); err != nil {
+		b.Column, err = t.column("compare", b.Column)
+		if err != nil {
 			return "", err
 		}
-		if baselineFilter, err = t.modelCondition(ctx, b.Column, b.Value); err != nil {
+		baselineFilter, err = t.modelCondition(ctx, b.Column, b.Value)
+		if err != nil {
 			return "", err
 		}
 		t.compared = []string{b.Column}
 	}
+
 	// The source may be another DuckDB instance, so the baseline's rows travel through a Parquet file. Only the columns
 	// that both tables have can identify an example.
 	var shared, copied []string
 	for _, c := range t.Columns {
 		if s := familyOf(c.Type); source.Has(c.Name) && s != unsupportedFamily {
-			shared, copied = append(shared, c.Name), append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
+			shared = append(shared, c.Name)
+			copied = append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
 		}
 	}
+
 	file := filepath.Join(t.store.dir, "baseline.parquet")
 	copied = append(copied, errorSQL+" AS "+baselineColumn)
 	statement := queries.Text("copyBaseline", humanize.List(copied), baselineFilter, file)
@@ -114,6 +129,7 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+literal(file)+")"); err != nil {
 		return "", err
 	}
+
 	// If one table holds both models, keep only the model's rows, now that the baseline's are copied.
 	if b.Column != "" {
 		modelFilter, err := t.modelCondition(ctx, b.Column, b.Model)
@@ -124,11 +140,15 @@ func (t *LoadedTable) joinBaseline(ctx context.Context, source *LoadedTable, b B
 			return "", err
 		}
 	}
+
 	keys, err := t.exampleColumns(ctx, b.Example, shared)
 	if err != nil {
 		return "", err
 	}
-	joinConditions := lists.Map(keys, func(key string) string { return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key) })
+
+	joinConditions := lists.Map(keys, func(key string) string {
+		return "evals." + ident(key) + "::VARCHAR = baseline." + ident(key)
+	})
 	_, err = t.conn.ExecContext(ctx, queries.Text("pairRows", baselineColumn, strings.Join(joinConditions, " AND ")))
 	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
 }
@@ -140,6 +160,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 	if err != nil {
 		return "", err
 	}
+
 	names := lists.Map(values, func(v valueCount) string { return v.Text })
 	if !slices.Contains(names, value) {
 		return "", invalid.Errorf("--compare", "no row has %s=%s", column, value).
@@ -156,20 +177,29 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 		err = t.conn.QueryRowContext(ctx, queries.Text("isUniqueKey", humanize.List(keys))).Scan(&ok)
 		return ok, err
 	}
-	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " + joinNames(shared)
+
+	remedy := "name the columns that identify an example together, as --example doc_id,filter, or select rows with --where; both sides have " +
+		joinNames(shared)
 	if len(requested) > 0 {
 		for i, name := range requested {
 			var err error
-			if requested[i], err = resolveColumn("--example", name, shared); err != nil {
+			requested[i], err = resolveColumn("--example", name, shared)
+			if err != nil {
 				return nil, err
 			}
 		}
+
 		ok, err := unique(requested...)
 		if err == nil && !ok {
-			err = &loop.Error{Field: "--example", Problem: "a model has several rows with the same " + strings.Join(requested, " and "), Remedy: remedy}
+			err = &loop.Error{
+				Field:   "--example",
+				Problem: "a model has several rows with the same " + strings.Join(requested, " and "),
+				Remedy:  remedy,
+			}
 		}
 		return requested, err
 	}
+
 	var likely, others []string
 	for _, c := range t.Columns {
 		switch p := (profile{Column: c, family: familyOf(c.Type)}); {
@@ -180,10 +210,16 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 			others = append(others, c.Name)
 		}
 	}
+
 	for _, name := range slices.Concat(likely, others) {
 		if ok, err := unique(name); ok || err != nil {
 			return []string{name}, err
 		}
 	}
-	return nil, &loop.Error{Field: "--compare", Problem: "no column identifies the examples of both models", Remedy: remedy}
+
+	return nil, &loop.Error{
+		Field:   "--compare",
+		Problem: "no column identifies the examples of both models",
+		Remedy:  remedy,
+	}
 }

@@ -15,11 +15,13 @@ import (
 )
 
 // exampleName matches the names of columns that identify or contain the evaluated example.
-var exampleName = regexp.MustCompile(`(?i)(^|[_ .-])(example|sample|question|qid|doc|document|image|img|filename|prompt|input|query|problem|item|instance|key|utterance)$`)
+var exampleName = regexp.MustCompile(
+	`(?i)(^|[_ .-])(example|sample|question|qid|doc|document|image|img|filename|prompt|input|query|problem|item|instance|key|utterance)$`)
 
 // looksLikeID reports whether the column's name and type suggest an identifier.
 func (p *profile) looksLikeID() bool {
-	return (p.family == textFamily || p.family == integerFamily) && (idName.MatchString(p.Name) || groupName.MatchString(p.Name) || exampleName.MatchString(p.Name))
+	return (p.family == textFamily || p.family == integerFamily) &&
+		(idName.MatchString(p.Name) || groupName.MatchString(p.Name) || exampleName.MatchString(p.Name))
 }
 
 // minGroups is the minimum number of distinct values of a grouping column.
@@ -32,8 +34,8 @@ type groupStats struct {
 	// These are the sums of the group sizes and their squares, of the errors and their squares, and of each group's
 	// squared sum divided by its size.
 	Rows, SquaredSizes, Sum, Squares, GroupSquares float64
-	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors within a
-	// group correlate significantly.
+	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors
+	// within a group correlate significantly.
 	designEffect float64
 }
 
@@ -41,7 +43,8 @@ type groupStats struct {
 // about three standard deviations above 1, it sets the design effect to 1 + (m - 1) × ICC, where m is the size-weighted
 // mean group size and ICC the intraclass correlation.
 func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
-	rows, err := sqlfile.Scan[groupStats](c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.value, c.errorSQL)))
+	rows, err := sqlfile.Scan[groupStats](
+		c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.value, c.errorSQL)))
 	if len(rows) > 0 {
 		r = rows[0]
 	}
@@ -66,42 +69,53 @@ func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, 
 // note suggests --group.
 func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
 	const minEffect = 1.15
+
 	// best is the column to group by, and suspect the one to warn of. Each has the largest design effect of its kind.
 	var best, suspect groupStats
 	for i := range profiles {
 		p := &profiles[i]
-		if p.family != textFamily && p.family != integerFamily || p.distinct < minGroups || p.distinct == p.nonNull {
+		if (p.family != textFamily && p.family != integerFamily) || p.distinct < minGroups || p.distinct == p.nonNull {
 			continue
 		}
+
 		r, err := c.measureGroups(ctx, p)
 		if err != nil {
 			return "", err
 		}
+
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
-		searched := factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric || slices.Contains(requested, p.Name)
+		searched := (factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric) ||
+			slices.Contains(requested, p.Name)
 		balanced := r.Smallest == r.Largest
-		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its values
-		// are not searched as levels and it is clearly an identifier: by its name, or because it is no factor and every value
-		// has the same number of rows. Any one of these signs is enough for a warning, given 100 groups.
+
+		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its
+		// values are not searched as levels and it is clearly an identifier: by its name, or because it is no factor
+		// and every value has the same number of rows. Any one of these signs is enough for a warning, given 100
+		// groups.
 		switch {
 		case r.designEffect < minEffect || r.Largest*10 > float64(p.nonNull):
-		case !searched && (p.looksLikeID() || balanced && factorIndex < 0):
+		case !searched && (p.looksLikeID() || (balanced && factorIndex < 0)):
 			if r.designEffect > best.designEffect {
 				best = r
 			}
-		case (p.looksLikeID() || balanced || factorIndex < 0) && r.Groups >= 100 && r.designEffect > suspect.designEffect:
+		case (p.looksLikeID() || balanced || factorIndex < 0) &&
+			r.Groups >= 100 && r.designEffect > suspect.designEffect:
 			suspect = r
 		}
 	}
+
 	switch {
 	case best.column != "":
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
-		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }), LeftOut{best.column, "the rows are grouped by it", true})
-		c.Notes = append(c.Notes, fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
-			best.column, best.Groups, c.table.Rows, humanize.ShellQuote(best.column)))
+		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }),
+			LeftOut{best.column, "the rows are grouped by it", true})
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
+				best.column, best.Groups, c.table.Rows, humanize.ShellQuote(best.column)))
 	case suspect.column != "":
-		c.Notes = append(c.Notes, fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
-			suspect.column, suspect.Groups, humanize.ShellQuote(suspect.column)))
+		c.Notes = append(c.Notes,
+			fmt.Sprintf("Warning: rows with the same %s fail together (%.0f values). If it identifies an example, findings may be chance: add --group %s",
+				suspect.column, suspect.Groups, humanize.ShellQuote(suspect.column)))
 	}
 	return best.column, nil
 }

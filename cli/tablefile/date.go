@@ -23,6 +23,7 @@ func clockFormat(s string) string {
 	if m == nil {
 		return ""
 	}
+
 	format := "%H:%M"
 	if m[3] != "" {
 		format = "%I:%M"
@@ -66,11 +67,13 @@ func (d *dateFormats) observe(s string) {
 			d.hasTime = true
 			timeFormat = zone.ReplaceAllString(m[7], "")
 			d.hasZone = d.hasZone || timeFormat != m[7]
-			if timeFormat = clockFormat(strings.TrimSpace(timeFormat)); timeFormat == "" {
+			timeFormat = clockFormat(strings.TrimSpace(timeFormat))
+			if timeFormat == "" {
 				return
 			}
 			timeFormat = m[6] + timeFormat
 		}
+
 		sep := m[2]
 		switch {
 		case len(m[1]) == 4 && len(m[5]) <= 2:
@@ -88,6 +91,7 @@ func (d *dateFormats) observe(s string) {
 					d.add("ymd", "%y-%m-%d"+timeFormat)
 				}
 			}
+
 			d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
 			if sep != "." {
 				d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
@@ -105,27 +109,32 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 	if col.declaration.kind == "date" && col.numbers == col.nonNull {
 		return serialDateCandidates(col)
 	}
+
 	d := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
 		d.observe(s.Text)
 	}
+
 	if d.matched*2 <= len(sample) {
 		return namedMonthCandidates(rawSQL, sample)
 	}
 	if d.iso && d.orders["dmy"] == nil && (col.declaration.detail == "" || col.declaration.detail == "ymd") {
 		return []candidate{d.isoCandidate(rawSQL)}
 	}
+
 	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows.
 	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
 		formats := d.orders[order]
-		if formats == nil || col.declaration.detail != "" && col.declaration.detail != order || d.hasZone {
+		if formats == nil || (col.declaration.detail != "" && col.declaration.detail != order) || d.hasZone {
 			continue
 		}
+
 		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])"}
 		if !d.hasTime {
 			c.sql += "::DATE"
 		}
+
 		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].Text) {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
 			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].Text))
@@ -135,14 +144,17 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 		}
 		candidates = append(candidates, c)
 	}
+
 	return candidates
 }
 
 // isoCandidate returns the candidate that parses ISO 8601 dates.
 func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 	c := candidate{kind: KindDate}
+
 	// Only text that starts with a four-digit year is cast.
-	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL + ", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
+	guarded := "CASE WHEN " + rawSQL + " >= '1000' AND substr(" + rawSQL +
+		", 5, 1) IN ('-', '/') THEN " + rawSQL + " END"
 	switch {
 	case d.hasZone:
 		c.sql = "TRY_CAST(" + guarded + " AS TIMESTAMPTZ)"
@@ -186,6 +198,7 @@ func timeCandidates(rawSQL string, sample []valueCount) []candidate {
 			}
 		}
 	}
+
 	if matched*2 <= len(sample) || matched == 0 {
 		return nil
 	}

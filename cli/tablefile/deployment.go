@@ -14,7 +14,8 @@ import (
 // ReadDeployment reads a second file, with rows from deployment. Encode then chooses levels that suit the rows of both
 // files. The column options in r apply only to columns that this file has.
 func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOptions) (*TableFile, error) {
-	r.AllowMissingColumns, r.noneIsLevel = true, true
+	r.AllowMissingColumns = true
+	r.noneIsLevel = true
 	f, err := t.store.read(ctx, "field_file", path, r)
 	if err != nil {
 		return nil, err
@@ -22,10 +23,12 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 	if err := t.alignDeployment(ctx, f); err != nil {
 		return nil, err
 	}
+
 	columns, err := f.createTypedTable(ctx, "field")
 	if err != nil {
 		return nil, err
 	}
+
 	var shared []string
 	for _, c := range columns {
 		if _, ok := findFolded(t.names(), c.Name); ok {
@@ -33,9 +36,15 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 			t.deploymentColumns = append(t.deploymentColumns, c.Name)
 		}
 	}
+
 	if len(shared) == 0 {
-		return nil, &loop.Error{Field: "--field", Problem: path + " has no column of " + t.Path, Remedy: "the columns of " + path + " are " + joinNames(columnNames(columns))}
+		return nil, &loop.Error{
+			Field:   "--field",
+			Problem: path + " has no column of " + t.Path,
+			Remedy:  "the columns of " + path + " are " + joinNames(columnNames(columns)),
+		}
 	}
+
 	if _, err := t.conn.ExecContext(ctx, queries.Text("createPooled", humanize.List(shared))); err != nil {
 		return nil, cleanDuckError(err)
 	}
@@ -51,6 +60,7 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 		if c == nil {
 			continue
 		}
+
 		switch {
 		case evalColumn.Type == "BOOLEAN" && (c.Kind == KindYesNo || c.zeroOne):
 			c.sql = verdictSQL(c.text)
@@ -62,12 +72,15 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 			if len(words) > manyLevels {
 				continue
 			}
+
 			levels := lists.Map(words, func(w valueCount) string { return w.Text })
-			if c.sql, err = f.levelSQL(ctx, c, levels); err != nil {
+			c.sql, err = f.levelSQL(ctx, c, levels)
+			if err != nil {
 				return err
 			}
 		}
 	}
+
 	return nil
 }
 

@@ -32,26 +32,35 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 	if err := e.checkSingle(); err != nil {
 		return e, err
 	}
+
 	refs, err := t.references(ctx, text)
 	if err != nil {
 		return e, e.evalError(ctx, err)
 	}
+
 	for _, ref := range refs {
 		if name, ok := findFolded(e.tableColumns, ref); ok && !slices.Contains(e.columns, name) {
 			e.columns = append(e.columns, name)
 		}
 	}
+
 	if len(e.columns) == 0 {
 		for _, name := range e.tableColumns {
 			if strings.Contains(text, literal(name)) {
-				return e, &loop.Error{Field: "--" + flag, Problem: literal(name) + " is a string, not a column", Remedy: "write a column name in double quotes: " + ident(name)}
+				return e, &loop.Error{
+					Field:   "--" + flag,
+					Problem: literal(name) + " is a string, not a column",
+					Remedy:  "write a column name in double quotes: " + ident(name),
+				}
 			}
 		}
 	}
+
 	err = t.conn.QueryRowContext(ctx, queries.Text("expressionType", text)).Scan(&e.kind)
 	if err == nil {
 		return e, nil
 	}
+
 	for _, ref := range refs {
 		if _, ok := findFolded(e.tableColumns, ref); !ok {
 			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, QuoteNames(e.tableColumns))
@@ -64,7 +73,8 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 
 // checkSingle rejects multiple statements, and unbalanced parentheses that would escape the enclosing query.
 func (e *expression) checkSingle() error {
-	depth, empty := 0, true
+	depth := 0
+	empty := true
 	for i := 0; i < len(e.text); {
 		n, blank := duck.Token(e.text[i:])
 		if !blank {
@@ -77,12 +87,14 @@ func (e *expression) checkSingle() error {
 			case ')':
 				depth--
 			}
+
 			if depth < 0 {
 				return e.invalid("a closing parenthesis has no opening one")
 			}
 		}
 		i += n
 	}
+
 	switch {
 	case strings.ContainsRune(e.text, 0):
 		return e.invalid("the expression contains a NUL byte")
@@ -104,7 +116,11 @@ func (e *expression) evalError(ctx context.Context, err error) error {
 }
 
 func (e *expression) invalid(problem string) *loop.Error {
-	return &loop.Error{Field: "--" + e.flag, Problem: problem, Remedy: "the columns are " + joinNames(QuoteNames(e.tableColumns))}
+	return &loop.Error{
+		Field:   "--" + e.flag,
+		Problem: problem,
+		Remedy:  "the columns are " + joinNames(QuoteNames(e.tableColumns)),
+	}
 }
 
 // QuoteNames returns column names as written in an expression, quoted where necessary.
@@ -126,6 +142,7 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 	if err := t.conn.QueryRowContext(ctx, queries.Text("syntaxTree", text)).Scan(&tree); err != nil {
 		return nil, err
 	}
+
 	var root any
 	if err := json.Unmarshal([]byte(tree), &root); err != nil {
 		return nil, err
@@ -133,6 +150,7 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 	if m, ok := root.(map[string]any); ok && m["error"] == true {
 		return nil, fmt.Errorf("%v", m["error_message"])
 	}
+
 	var names []string
 	var walk func(v any)
 	walk = func(v any) {
@@ -150,6 +168,7 @@ func (t *LoadedTable) references(ctx context.Context, text string) ([]string, er
 					}
 				}
 			}
+
 			for _, key := range lists.SortedKeys(v) {
 				walk(v[key])
 			}

@@ -13,26 +13,31 @@ import (
 // flatten turns the fields of nested objects into columns called OBJECT.FIELD. Fields of scenario keep their own names.
 func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool) error {
 	conn := f.store.conn
-	// Each pass creates a view that unnests one more level. The pass that finds nothing to unnest creates f.relation, and
-	// also removes any missing-value markers.
+
+	// Each pass creates a view that unnests one more level. The pass that finds nothing to unnest creates f.relation,
+	// and also removes any missing-value markers.
 	for depth := 0; ; depth++ {
 		columns, err := describe(ctx, conn, from)
 		if err != nil {
 			return err
 		}
+
 		taken := lists.Set(lists.Map(columnNames(columns), strings.ToLower))
 		var selects []string
 		flat := true
 		for _, c := range columns {
-			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") || depth == 5 || scenarioOnly && !strings.EqualFold(c.Name, "scenario") {
+			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") ||
+				depth == 5 || (scenarioOnly && !strings.EqualFold(c.Name, "scenario")) {
 				selects = append(selects, ident(c.Name))
 				continue
 			}
+
 			flat = false
 			members, err := describe(ctx, conn, selectFrom(from, "unnest("+ident(c.Name)+")"))
 			if err != nil {
 				return err
 			}
+
 			for _, m := range members {
 				name := c.Name + "." + m.Name
 				if strings.EqualFold(c.Name, "scenario") && !taken[strings.ToLower(m.Name)] {
@@ -45,6 +50,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 				selects = append(selects, "struct_extract("+ident(c.Name)+", "+literal(m.Name)+") AS "+ident(name))
 			}
 		}
+
 		name := fmt.Sprintf("%s_flat%d", f.relation, depth)
 		if flat {
 			name = f.relation
@@ -54,6 +60,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 				}
 			}
 		}
+
 		if _, err := conn.ExecContext(ctx, "CREATE VIEW "+name+" AS "+selectFrom(from, selects...)); err != nil {
 			return err
 		}
@@ -67,5 +74,6 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 // cleanSQL returns SQL that trims a string column and turns missing-value markers into NULL.
 func (f *TableFile) cleanSQL(column string) string {
 	words := lists.Filter(lists.SortedKeys(f.missing), func(w string) bool { return f.missing[w] })
-	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) + ")) THEN trim(" + ident(column) + ") END"
+	return "CASE WHEN NOT list_contains([" + quotedWords(words) + "], trim(" + ident(column) +
+		")) THEN trim(" + ident(column) + ") END"
 }

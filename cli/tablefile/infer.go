@@ -41,8 +41,11 @@ const sampleSize = 2000
 // missing-value marker.
 func (f *TableFile) inferStringColumn(ctx context.Context, col *columnScan) (candidate, error) {
 	c, err := f.bestCandidate(ctx, col)
-	if word, rows := f.commonestMarker(col.Name); rows > 0 && c.kind == KindText && err == nil {
-		c.note = appendNote(c.note, fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value", word, plural(rows, "row"), humanize.ShellQuote(word)))
+	word, rows := f.commonestMarker(col.Name)
+	if rows > 0 && c.kind == KindText && err == nil {
+		c.note = appendNote(c.note,
+			fmt.Sprintf("%q (%s) is treated as a missing value; --keep %s makes it an ordinary value",
+				word, plural(rows, "row"), humanize.ShellQuote(word)))
 	}
 	return c, err
 }
@@ -62,12 +65,15 @@ func placeholders(col *columnScan, sample []valueCount) []string {
 	const maxWords = 5
 	var words []string
 	for _, s := range sample {
-		if word := strings.ToLower(s.Text); !strings.ContainsFunc(word, unicode.IsDigit) && !slices.Contains(words, word) {
-			if words = append(words, word); len(words) > maxWords {
+		word := strings.ToLower(s.Text)
+		if !strings.ContainsFunc(word, unicode.IsDigit) && !slices.Contains(words, word) {
+			words = append(words, word)
+			if len(words) > maxWords {
 				break
 			}
 		}
 	}
+
 	if len(words) > maxWords || col.distinct <= 3*fewLevels {
 		return numericPlaceholders
 	}
@@ -77,8 +83,9 @@ func placeholders(col *columnScan, sample []valueCount) []string {
 // commonestMarker returns a column's most frequent missing-value marker and its count.
 func (f *TableFile) commonestMarker(column string) (word string, rows int) {
 	for w, n := range f.markerCounts[column] {
-		if n > rows || n == rows && w < word {
-			word, rows = w, n
+		if n > rows || (n == rows && w < word) {
+			word = w
+			rows = n
 		}
 	}
 	return word, rows
@@ -91,26 +98,34 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	if col.declaration.kind == "text" || col.nonNull == 0 {
 		return asText, nil
 	}
+
 	// A column of plain numbers needs no further candidates. Leading zeros suggest identifiers instead.
 	allNumbers := col.numbers == col.nonNull
-	if allNumbers && (col.zeroPadded == 0 && col.declaration.kind == "" || col.declaration.kind == "number") {
+	if allNumbers && ((col.zeroPadded == 0 && col.declaration.kind == "") || col.declaration.kind == "number") {
 		return f.plainNumberCandidate(ctx, col)
 	}
 	sample, complete, err := f.sample(ctx, col)
 	if err != nil {
 		return asText, err
 	}
+
 	if allNumbers && col.zeroPadded > 0 && col.declaration.kind == "" {
 		if col.integers < col.numbers { // 007.5 is a zero-padded number
 			return col.plainCandidate(), nil
 		}
-		asText.note = fmt.Sprintf("its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers", firstZeroPadded(sample), col.shellName())
+		asText.note = fmt.Sprintf(
+			"its numbers begin with zeros (%q), so they are read as text; --column %s=number reads them as numbers",
+			firstZeroPadded(sample), col.shellName())
 		return asText, nil
 	}
+
 	// Propose candidates from the sample, and count the rows that each parses. Placeholders are left out of the sample:
 	// they mark a missing value if the other values are not words.
 	col.placeholders = placeholders(col, sample)
-	rest := lists.Filter(sample, func(t valueCount) bool { return !slices.Contains(col.placeholders, strings.ToLower(t.Text)) })
+	rest := lists.Filter(sample, func(t valueCount) bool {
+		return !slices.Contains(col.placeholders, strings.ToLower(t.Text))
+	})
+
 	candidates := f.candidates(col, rest)
 	if col.numbers > 0 {
 		c, err := f.plainNumberCandidate(ctx, col)
@@ -119,9 +134,13 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		}
 		candidates = append(candidates, c)
 	}
+
 	if col.declaration.kind != "" {
-		candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return string(c.kind) != col.declaration.kind })
+		candidates = slices.DeleteFunc(candidates, func(c candidate) bool {
+			return string(c.kind) != col.declaration.kind
+		})
 	}
+
 	placeholderRows, err := f.countMatches(ctx, col, candidates)
 	if err != nil {
 		return asText, err
@@ -129,34 +148,44 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	if col.declaration.kind != "" {
 		return f.asDeclared(ctx, col, candidates)
 	}
+
 	// A candidate matches if it parses every row. Except for yes-no, it also matches if the rest are placeholders,
 	// provided that these are a minority or the column has many distinct values. runnerUp is the best of the others.
 	var matching []candidate
 	runnerUp := candidate{}
 	for _, c := range candidates {
 		switch {
-		case c.matched == col.nonNull, c.kind != KindYesNo && (c.matched > placeholderRows || col.distinct > 3*fewLevels) && c.matched+placeholderRows == col.nonNull:
+		case c.matched == col.nonNull, c.kind != KindYesNo &&
+			(c.matched > placeholderRows || col.distinct > 3*fewLevels) && c.matched+placeholderRows == col.nonNull:
 			matching = append(matching, c)
 		case c.matched > runnerUp.matched:
 			runnerUp = c
 		}
 	}
+
 	// Take the first match, unless two orders of day and month both match, or the user must opt in to it.
 	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
-		asText.note = fmt.Sprintf("%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy", commonestValue(sample), col.shellName())
+		asText.note = fmt.Sprintf(
+			"%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy",
+			commonestValue(sample), col.shellName())
 		return asText, nil
 	}
+
 	if len(matching) > 0 && !matching[0].optIn {
 		if matching[0].matched < col.nonNull {
-			matching[0].note = appendNote(matching[0].note, fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders), matching[0].kind, col.shellName()))
+			matching[0].note = appendNote(matching[0].note,
+				fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
+					plural(int(placeholderRows), "value"), firstPlaceholder(sample,
+						col.placeholders), matching[0].kind, col.shellName()))
 		}
 		return matching[0], nil
 	}
+
 	if len(matching) > 0 {
 		asText.note = matching[0].note
 		return asText, nil
 	}
+
 	// Nothing matches, so the column is text, unless runnerUp fails on only a few typos.
 	if complete {
 		asText = foldSpellings(col, sample)
@@ -165,28 +194,36 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		asText.note = runnerUp.note
 		return asText, nil
 	}
+
 	// Words among numbers may be typos, or levels.
 	if runnerUp.kind != "" && runnerUp.matched*2 > col.nonNull {
 		example, err := f.unparsedValue(ctx, col, runnerUp)
 		if err != nil {
 			return asText, err
 		}
+
 		// With so many distinct numbers the column is numeric, and the few other values are typos.
-		if typos := col.nonNull - runnerUp.matched; runnerUp.kind == KindNumber && typos*100 <= col.nonNull && col.distinct > 3*fewLevels {
-			runnerUp.note = fmt.Sprintf("%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
+		typos := col.nonNull - runnerUp.matched
+		if runnerUp.kind == KindNumber && typos*100 <= col.nonNull && col.distinct > 3*fewLevels {
+			runnerUp.note = fmt.Sprintf(
+				"%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
 				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), col.shellName())
 			return runnerUp, nil
 		}
-		asText.note = fmt.Sprintf("%d of its %d values are %ss, but %q is not, so all are read as text; --column %s=%s treats the others as missing",
+
+		asText.note = fmt.Sprintf(
+			"%d of its %d values are %ss, but %q is not, so all are read as text; --column %s=%s treats the others as missing",
 			runnerUp.matched, col.nonNull, runnerUp.kind, truncate(example), col.shellName(), runnerUp.kind)
 	}
+
 	return asText, nil
 }
 
 // finiteNumber returns SQL that parses text as a number, or yields NULL. Text that begins with a letter is not parsed,
 // which is faster and excludes inf and nan. (':' follows '9' in ASCII.)
 func finiteNumber(text string) string {
-	return fmt.Sprintf("CASE WHEN %s < ':' AND (%[1]s >= '0' OR substr(%[1]s, 2, 1) < ':') THEN TRY_CAST(%[1]s AS DOUBLE) END", text)
+	return fmt.Sprintf(
+		"CASE WHEN %s < ':' AND (%[1]s >= '0' OR substr(%[1]s, 2, 1) < ':') THEN TRY_CAST(%[1]s AS DOUBLE) END", text)
 }
 
 // plainCandidate returns the candidate that parses numbers in standard notation.
@@ -218,7 +255,8 @@ func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []value
 
 	query := queries.Text("commonTexts", f.valuesSQL(col), omitNumbers, maxRows, 2*manyLevels+1)
 	sample, err = sqlfile.Scan[valueCount](f.store.conn.QueryContext(ctx, query))
-	return sample, col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && (col.numbers == 0 || col.numbers == col.nonNull), err
+	return sample, col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels &&
+		(col.numbers == 0 || col.numbers == col.nonNull), err
 }
 
 // valuesSQL returns a subquery of a column's text, in a column k.
@@ -239,7 +277,9 @@ func (f *TableFile) candidates(col *columnScan, sample []valueCount) []candidate
 
 // countMatches sets each candidate's matched to the number of rows that it parses, and returns the number of rows with
 // a placeholder for a missing number.
-func (f *TableFile) countMatches(ctx context.Context, col *columnScan, candidates []candidate) (placeholderRows int64, err error) {
+func (f *TableFile) countMatches(
+	ctx context.Context, col *columnScan, candidates []candidate,
+) (placeholderRows int64, err error) {
 	if len(candidates) == 0 {
 		return 0, nil
 	}
@@ -265,11 +305,13 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 	ties := 0
 	for _, c := range candidates {
 		if c.matched > best.matched {
-			best, ties = c, 0
+			best = c
+			ties = 0
 		} else if c.matched == best.matched && c.matched > 0 {
 			ties++
 		}
 	}
+
 	const flag = "--column"
 	switch {
 	case best.matched == 0:
@@ -279,15 +321,18 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 		return best, invalid.Errorf(flag, "the dates of %s may begin with the day or with the month", col.Name).
 			WithRemedy("say %s=date:dmy or %[1]s=date:mdy", col.Name)
 	}
+
 	if best.optIn || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
 		best.note = ""
 	}
+
 	if best.matched < col.nonNull {
 		example, err := f.unparsedValue(ctx, col, best)
 		if err != nil {
 			return best, err
 		}
-		best.note = fmt.Sprintf("%d of its %d values do not read as %s, such as %q, and are treated as missing", col.nonNull-best.matched, col.nonNull, col.declaration.kind, truncate(example))
+		best.note = fmt.Sprintf("%d of its %d values do not read as %s, such as %q, and are treated as missing",
+			col.nonNull-best.matched, col.nonNull, col.declaration.kind, truncate(example))
 	}
 	return best, nil
 }

@@ -31,12 +31,14 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		}
 		start = b
 	}
+
 	if err := text.UnreadByte(); err != nil {
 		return err
 	}
 	if start != '{' {
 		return f.loadObjects(ctx, part, name, text, keepRaw)
 	}
+
 	// Several objects are rows; a single object may contain a whole table.
 	var consumed bytes.Buffer
 	values := json.NewDecoder(&nonFiniteFilter{in: io.TeeReader(text, &consumed)})
@@ -44,6 +46,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	if err := values.Decode(&first); err != nil || values.More() {
 		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
 	}
+
 	t, note, err := findTable(first, name, r.Sheet)
 	if err != nil {
 		return err
@@ -57,6 +60,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	if t.objects != nil {
 		return f.loadObjects(ctx, part, name, bytes.NewReader(t.objects), keepRaw)
 	}
+
 	g := grid{}
 	f.tables = append(f.tables, part)
 	row := 0
@@ -85,21 +89,23 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	for i, c := range b[:n] {
 		switch {
-		// Inside a string, only look for its end. Outside, N or I starts one of the words: its first two letters become the
-		// quotes, and the others spaces.
+		// Inside a string, only look for its end. Outside, N or I starts one of the words: its first two letters become
+		// the quotes, and the others spaces.
 		case p.quoted:
-			p.quoted, p.escaped = p.escaped || c != '"', !p.escaped && c == '\\'
+			p.quoted = p.escaped || c != '"'
+			p.escaped = !p.escaped && c == '\\'
 		case c == '"':
 			p.quoted = true
 		case p.letters == 0 && (c == 'N' || c == 'I'), p.letters == 1:
 			b[i] = '"'
 			p.letters++
-		case p.letters > 1 && (c >= 'a' && c <= 'z' || c == 'N'):
+		case p.letters > 1 && ((c >= 'a' && c <= 'z') || c == 'N'):
 			b[i] = ' '
 		default:
 			p.letters = 0
 		}
 	}
+
 	return n, err
 }
 
@@ -117,14 +123,17 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(out, in)
 	if err = errors.Join(err, out.Close()); err != nil {
 		return err
 	}
+
 	conn := f.store.conn
 	var structure *string
 	if err := conn.QueryRowContext(ctx, queries.Text("jsonStructure", copied)).Scan(&structure); err != nil {
-		return invalid.Errorf(name, "cannot be read as JSON: %s", internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), ""))
+		return invalid.Errorf(name, "cannot be read as JSON: %s",
+			internalErrorParts.ReplaceAllString(cleanDuckError(err).Error(), ""))
 	}
 	if structure == nil {
 		return invalid.Errorf(name, "the file has no rows")
@@ -133,8 +142,10 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 		return invalid.Errorf(name, "the rows are not JSON objects, so the columns have no names").
 			WithRemedy("with pandas, write df.to_json(..., orient=\"records\", lines=True)")
 	}
+
 	var keys map[string]json.RawMessage
 	_ = json.Unmarshal([]byte(*structure), &keys) // DuckDB wrote it
+
 	spellings := map[string]string{}
 	for _, key := range lists.SortedKeys(keys) {
 		if other, ok := spellings[strings.ToLower(key)]; ok { // DuckDB would give both columns the values of one
@@ -143,7 +154,9 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 		}
 		spellings[strings.ToLower(key)] = key
 	}
-	f.tables, f.hasRawMarkers = append(f.tables, part), true
+
+	f.tables = append(f.tables, part)
+	f.hasRawMarkers = true
 	row := ""
 	if keepRaw {
 		row = "json::VARCHAR AS " + ident(RawRowColumn) + ", "

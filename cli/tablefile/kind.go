@@ -49,12 +49,16 @@ type declaration struct {
 }
 
 // MissingMarkers mark a missing value in any column. The first is the empty cell.
-var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL", "null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
+var MissingMarkers = []string{"", "NA", "N/A", "n/a", "NaN", "nan", "NAN", "NULL",
+	"null", "Null", "None", "nil", "<NA>", "<null>", "NaT", `\N`, "-", "--", "—", "?",
 	"#N/A", "#N/A N/A", "#NA", "#NULL!", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NUM!"}
 
 // numericPlaceholders, in lower case, also mark a missing value in columns of numbers, dates or times. They include
 // infinities, which fit in no bin.
-var numericPlaceholders = []string{"na", "n.a.", "none", "missing", "unknown", "undefined", "not available", ".", "..", "*", "x", "–", "inf", "-inf", "+inf", "infinity", "-infinity", "∞", "err", "error"}
+var numericPlaceholders = []string{
+	"na", "n.a.", "none", "missing", "unknown", "undefined", "not available", ".", "..",
+	"*", "x", "–", "inf", "-inf", "+inf", "infinity", "-infinity", "∞", "err", "error",
+}
 
 // inferColumns infers the kind of each column.
 //
@@ -69,10 +73,12 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	if err != nil {
 		return err
 	}
+
 	declared, err := f.declarations(columns, r)
 	if err != nil {
 		return err
 	}
+
 	scans := make([]columnScan, 0, len(columns))
 	for _, c := range columns {
 		decl := declared[c.Name]
@@ -80,37 +86,44 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 			f.LeftOut = append(f.LeftOut, LeftOut{Column: c.Name, Reason: "it is ignored, as requested"})
 			continue
 		}
+
 		col := columnScan{Column: c, declaration: decl, raw: ident(c.Name)}
-		if c.Type == "VARCHAR" || decl.kind != "" && familyOf(c.Type) != unsupportedFamily {
+		if c.Type == "VARCHAR" || (decl.kind != "" && familyOf(c.Type) != unsupportedFamily) {
 			col.isString = true
 			if c.Type != "VARCHAR" {
 				col.raw += "::VARCHAR"
 			}
 			if f.noneIsLevel {
 				// Save the expression that keeps None, and hide None until the kind is known (step 2 above).
-				col.withNone, col.raw = col.raw, "nullif("+col.raw+", 'None')"
+				col.withNone = col.raw
+				col.raw = "nullif(" + col.raw + ", 'None')"
 			}
 		}
 		scans = append(scans, col)
 	}
+
 	for chunk := range slices.Chunk(scans, columnsPerScan) {
 		if err := f.scanColumns(ctx, chunk); err != nil {
 			return err
 		}
 	}
+
 	if err := f.readHead(ctx, scans); err != nil {
 		return err
 	}
+
 	for i := range scans {
 		col := &scans[i]
 		if reason := col.rowIndexReason(i, f.Rows); reason != "" {
 			f.LeftOut = append(f.LeftOut, LeftOut{Column: col.Name, Reason: reason})
 			continue
 		}
+
 		// Drop an empty column that has no name. A blank header cell is named "column N", counting from 1 (grid.go).
 		if col.nonNull == 0 && strings.HasPrefix(col.Name, "column ") {
 			continue
 		}
+
 		c := FileColumn{Name: col.Name, storedType: col.Type}
 		if err := f.inferColumn(ctx, col, &c); err != nil {
 			return err
@@ -120,6 +133,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 		}
 		f.Columns = append(f.Columns, c)
 	}
+
 	if len(f.Columns) == 0 {
 		return invalid.Errorf(f.Name, "the table has no usable column")
 	}
@@ -140,12 +154,14 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		}
 		declared[name] = declaration{kind: "ignore"}
 	}
+
 	for _, text := range r.Columns {
 		at := strings.LastIndex(text, "=")
 		if at < 0 {
 			return nil, invalid.Errorf("--column", "%q has no '='", text).
 				WithRemedy("write NAME=KIND; a kind is %s", ColumnKinds)
 		}
+
 		name, err := resolveColumn("--column", strings.TrimSpace(text[:at]), names)
 		if err != nil && r.AllowMissingColumns {
 			continue
@@ -153,19 +169,34 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		if err != nil {
 			return nil, err
 		}
+
 		var decl declaration
 		kind, detail, _ := strings.Cut(strings.TrimSpace(text[at+1:]), ":")
-		if decl.kind, decl.detail = strings.ToLower(kind), strings.ToLower(detail); decl.kind == "number" && dimensionOf(detail) != nil {
-			decl.detail, decl.unit = "", detail
+		decl.kind = strings.ToLower(kind)
+		decl.detail = strings.ToLower(detail)
+		if decl.kind == "number" && dimensionOf(detail) != nil {
+			decl.detail = ""
+			decl.unit = detail
 		}
+
 		// The details that each kind allows. Each has a space on both sides, so that Contains matches whole words.
-		detailsByKind := map[string]string{"number": " comma point ", "date": " dmy mdy ymd ", "text": "", "time": "", "yes-no": "", "tags": "", "ignore": ""}
-		if allowed, ok := detailsByKind[decl.kind]; !ok || decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ") {
+		detailsByKind := map[string]string{
+			"number": " comma point ",
+			"date":   " dmy mdy ymd ",
+			"text":   "",
+			"time":   "",
+			"yes-no": "",
+			"tags":   "",
+			"ignore": "",
+		}
+		allowed, ok := detailsByKind[decl.kind]
+		if !ok || (decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ")) {
 			return nil, invalid.Errorf("--column", "%q is not a column kind", text[at+1:]).
 				WithRemedy("a kind is %s", ColumnKinds)
 		}
 		declared[name] = decl
 	}
+
 	return declared, nil
 }
 
@@ -181,8 +212,8 @@ type columnScan struct {
 	// head holds the non-null values of the first rows, and placeholders the words for a missing number.
 	head, placeholders []string
 
-	// Counts of the values that are not null, that parse as numbers, that are integers, that have a leading zero, that are
-	// numbers with a dot, and that are the word None. distinct is an estimate. low and high bound the numbers.
+	// Counts of the values that are not null, that parse as numbers, that are integers, that have a leading zero, that
+	// are numbers with a dot, and that are the word None. distinct is an estimate. low and high bound the numbers.
 	nonNull, numbers, integers, zeroPadded, withPoint, nones, distinct int64
 	low, high                                                          float64
 }
@@ -194,12 +225,17 @@ const columnsPerScan = 10
 // ki and its finite number as ni, and the outer query aggregates them. Both lists start with a constant, so that they
 // are never empty.
 func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
-	inner, outer := []string{"0 AS nothing"}, []string{"0"}
+	inner := []string{"0 AS nothing"}
+	outer := []string{"0"}
 	dest := []any{new(int)}
 	for i := range scans {
 		col := &scans[i]
-		k, n := fmt.Sprintf("k%d", i), fmt.Sprintf("n%d", i)
-		zeroPadded, withPoint, none := "false", "false", "false"
+		k := fmt.Sprintf("k%d", i)
+
+		n := fmt.Sprintf("n%d", i)
+		zeroPadded := "false"
+		withPoint := "false"
+		none := "false"
 		switch s := familyOf(col.Type); {
 		case col.isString:
 			zeroPadded = k + " >= '00' AND " + k + " < '0:'" // a zero and then a digit: ':' follows '9' in ASCII
@@ -210,12 +246,15 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 				inner = append(inner, col.withNone+" = 'None' AS "+none)
 			}
 		case s == floatFamily, s == integerFamily:
-			inner = append(inner, col.raw+" AS "+k, "CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+n)
+			inner = append(inner, col.raw+" AS "+k,
+				"CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+n)
 		default:
 			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+k, "NULL::DOUBLE AS "+n)
 		}
+
 		outer = append(outer, queries.Text("columnStatistics", k, n, zeroPadded, withPoint, none))
-		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded, &col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
+		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded,
+			&col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
 	}
 
 	values := "(" + selectFrom(f.relation, inner...) + ")"
@@ -229,44 +268,57 @@ func (col *columnScan) rowIndexReason(position int, rows int64) string {
 	if col.declaration.kind != "" {
 		return ""
 	}
+
 	// An unnamed first column is an index if it is complete and, by the estimate, at least 70% distinct. Its name is
 	// "column 1" if the header cell is blank, or "Unnamed: 0" if pandas has read such a file and written it back.
-	if strings.HasPrefix(name, "__index_level_") || position == 0 && (name == "column 1" || name == "unnamed: 0") && col.nonNull == rows && col.distinct*10 >= rows*7 {
+	if strings.HasPrefix(name, "__index_level_") || (position == 0 && (name == "column 1" || name == "unnamed: 0") &&
+		col.nonNull == rows && col.distinct*10 >= rows*7) {
 		return "it numbers the rows, and has no name"
 	}
 	return ""
 }
 
 // className matches the names of columns whose numbers are nominal: 17 is not greater than 16.
-var className = regexp.MustCompile(`(?i)(^|[_ .-])(class|category|label|type|code|cluster|camera|sensor|device|station|site|zone|firmware|version|digit|letter|species|intent|topic|genre|speaker|id)([_ .-]?(id|code|no|nr|number|index|idx))?$`)
+var className = regexp.MustCompile(
+	`(?i)(^|[_ .-])(class|category|label|type|code|cluster|camera|sensor|device|station|site|zone|firmware|version|digit|letter|species|intent|topic|genre|speaker|id)([_ .-]?(id|code|no|nr|number|index|idx))?$`)
 
 // inferColumn infers the kind of one column, and notes debatable inferences.
 func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileColumn) error {
 	if err := f.setKindAndSQL(ctx, col, c); err != nil {
 		return err
 	}
+
 	// In a text column with few distinct values, None is a level, so restore it (see inferColumns). Few is up to 8
 	// times fewLevels, which is the limit for integers.
 	if c.Kind == KindText && col.nones > 0 && col.nonNull > 0 && col.distinct <= 8*fewLevels {
-		c.text, c.sql = col.withNone, "coalesce("+c.sql+", "+col.withNone+")"
+		c.text = col.withNone
+		c.sql = "coalesce(" + c.sql + ", " + col.withNone + ")"
 	}
+
 	c.quantity = col.declaration.kind == "number"
-	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" && col.integers == col.nonNull && className.MatchString(col.Name)
+	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" &&
+		col.integers == col.nonNull && className.MatchString(col.Name)
+
 	// The inference is debatable if the numbers would otherwise be binned. Note it only if they also repeat as
 	// categories do: more than 3 times each, on average.
 	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
-		c.InferenceNote = fmt.Sprintf("its numbers are treated as categories, not as quantities; --column %s=number bins them", col.shellName())
+		c.InferenceNote = fmt.Sprintf(
+			"its numbers are treated as categories, not as quantities; --column %s=number bins them", col.shellName())
 	}
+
 	// Each range runs from 1 January 2000 to 1 January 2050: in spreadsheet days, Unix seconds and Unix milliseconds.
-	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) && (inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
-		c.InferenceNote = fmt.Sprintf("its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", col.shellName())
+	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) &&
+		(inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
+		c.InferenceNote = fmt.Sprintf(
+			"its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", col.shellName())
 	}
 	return nil
 }
 
 // dateColumnName matches the names of date and time columns. Their numbers may be days since 1900, or seconds or
 // milliseconds since 1970; only values between the years 2000 and 2050 suggest dates.
-var dateColumnName = regexp.MustCompile(`(?i)(date|time|day|recorded|created|updated|modified|captured|taken|timestamp|(^|_)(at|when|ts))$`)
+var dateColumnName = regexp.MustCompile(
+	`(?i)(date|time|day|recorded|created|updated|modified|captured|taken|timestamp|(^|_)(at|when|ts))$`)
 
 func inRange(col *columnScan, low, high float64) bool {
 	return col.nonNull > 0 && col.low >= low && col.high < high
@@ -274,7 +326,8 @@ func inRange(col *columnScan, low, high float64) bool {
 
 // setKindAndSQL sets the kind of a column and the SQL that reads its values.
 func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileColumn) error {
-	c.zeroOne = col.numbers == col.nonNull && col.integers == col.nonNull && col.nonNull > 0 && col.low >= 0 && col.high <= 1
+	c.zeroOne = col.numbers == col.nonNull && col.integers == col.nonNull &&
+		col.nonNull > 0 && col.low >= 0 && col.high <= 1
 	if !col.isString {
 		c.text = ident(col.Name) + "::VARCHAR"
 		c.sql = ident(col.Name)
@@ -300,17 +353,24 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 		case unsupportedFamily:
 			c.Kind = KindOther
 		}
+
 		return nil
 	}
-	if c.text = col.raw; col.declaration.kind == "tags" {
-		c.Kind, c.sql = KindText, col.raw
+
+	c.text = col.raw
+	if col.declaration.kind == "tags" {
+		c.Kind = KindText
+		c.sql = col.raw
 		return nil
 	}
+
 	best, err := f.inferStringColumn(ctx, col)
 	if err != nil {
 		return err
 	}
-	c.Kind, c.sql, c.InferenceNote = best.kind, best.sql, best.note
+	c.Kind = best.kind
+	c.sql = best.sql
+	c.InferenceNote = best.note
 	return nil
 }
 

@@ -22,6 +22,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 	if info.Size() == 0 {
 		return invalid.Errorf(name, "the file is empty")
 	}
+
 	var onProgress func(int64)
 	if r.Progress != nil {
 		onProgress = func(read int64) { r.Progress(read, info.Size()) }
@@ -31,16 +32,19 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		return err
 	}
 	defer source.Close()
+
 	head := make([]byte, 1<<10)
 	n, err := io.ReadFull(source, head)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("read %s: %w", name, err)
 	}
+
 	head = head[:n]
 	format, err := formatOf(name, head)
 	if err != nil {
 		return err
 	}
+
 	all := io.MultiReader(strings.NewReader(string(head)), source)
 	switch format {
 	case formatParquet:
@@ -62,18 +66,21 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		if err != nil {
 			return fmt.Errorf("not an Arrow IPC file: %w", err)
 		}
-		f.tables, f.hasRawMarkers = append(f.tables, part), true
+		f.tables = append(f.tables, part)
+		f.hasRawMarkers = true
 		return b.createTable(ctx, f.store.conn, part)
 	case formatJSON:
 		return f.loadJSON(ctx, part, name, all, r)
 	case formatWorkbook:
 		return f.loadWorkbook(ctx, part, path, name, r.Sheet)
 	}
+
 	text := newCleanText(all)
 	lines, err := newTextLines(name, text)
 	if err != nil {
 		return err
 	}
+
 	f.decimalComma = f.decimalComma || lines.csv.Comma == ';'
 	if err := f.loadLines(ctx, part, name, lines, false); err != nil {
 		return err
@@ -90,6 +97,7 @@ func (f *TableFile) loadLines(ctx context.Context, part, name string, source lin
 	if err != nil {
 		return err
 	}
+
 	f.tables = append(f.tables, part)
 	next := func() (line, error) {
 		r, err := g.next()
@@ -101,6 +109,7 @@ func (f *TableFile) loadLines(ctx context.Context, part, name string, source lin
 	if err := f.textBatches(ctx, g.names, next).createTable(ctx, f.store.conn, part); err != nil {
 		return err
 	}
+
 	g.noteSkipped()
 	f.notes = append(f.notes, g.notes...)
 	return nil

@@ -25,8 +25,9 @@ var (
 	// A decimal sign is certain unless it could be a thousands separator.
 	certainComma = regexp.MustCompile(`^[-+]?(0,\d+|[\d.]+,(\d\d?|\d{4,})|\d{4,},\d+)( ?[^\d.,]{0,5})?$`)
 	certainPoint = regexp.MustCompile(`^[-+]?(0\.\d+|[\d,]+\.(\d\d?|\d{4,})|\d{4,}\.\d+)( ?[^\d.,]{0,5})?$`)
-	versionName  = regexp.MustCompile(`(?i)(^|[_ .-])(version|ver|v|release|build|firmware|fw|python|py|sdk|api|os|ios|ubuntu|driver|cuda|kernel|section|chapter|code|icd)($|[_ .-])|version$`)
-	majorMinor   = regexp.MustCompile(`^(\d{1,4})(?:\.(\d{1,3}))?$`)
+	versionName  = regexp.MustCompile(
+		`(?i)(^|[_ .-])(version|ver|v|release|build|firmware|fw|python|py|sdk|api|os|ios|ubuntu|driver|cuda|kernel|section|chapter|code|icd)($|[_ .-])|version$`)
+	majorMinor = regexp.MustCompile(`^(\d{1,4})(?:\.(\d{1,3}))?$`)
 )
 
 // pointThousands matches an integer with points as thousands separators, or one too small to have any.
@@ -41,7 +42,8 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	var texts []*columnScan
 	for i := range scans {
 		if col := &scans[i]; col.isString {
-			selects, texts = append(selects, "left("+col.raw+", 40)"), append(texts, col)
+			selects = append(selects, "left("+col.raw+", 40)")
+			texts = append(texts, col)
 		}
 	}
 	if len(texts) == 0 {
@@ -62,7 +64,8 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	}
 
 	// A column votes for a decimal sign if that sign is certain in over a quarter of its first values.
-	commas, points := 0, 0
+	commas := 0
+	points := 0
 	for _, col := range texts {
 		if versionName.MatchString(col.Name) {
 			continue
@@ -75,7 +78,8 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 		}
 	}
 	if commas != points {
-		f.decimalComma, f.decimalPoint = commas > points, points > commas
+		f.decimalComma = commas > points
+		f.decimalPoint = points > commas
 	}
 	return nil
 }
@@ -93,15 +97,23 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if col.declaration.kind != "" || col.distinct > 5*fewLevels || col.numbers < col.nonNull {
 		return c, nil
 	}
+
 	sample, _, err := f.sample(ctx, col)
 	if err != nil {
 		return c, err
 	}
+
 	name := col.shellName()
 	if version := versionAmong(col.Name, sample); version != "" {
-		return candidate{kind: KindText, sql: col.raw,
-			note: fmt.Sprintf("values such as %q look like versions and are kept as text; --column %s=number reads them as numbers", version, name)}, nil
+		return candidate{
+			kind: KindText,
+			sql:  col.raw,
+			note: fmt.Sprintf(
+				"values such as %q look like versions and are kept as text; --column %s=number reads them as numbers",
+				version, name),
+		}, nil
 	}
+
 	if a, b := twoSpellings(sample); a != "" {
 		c.note = fmt.Sprintf("%q and %q are read as the same number; --column %s=text keeps them apart", a, b, name)
 	}
@@ -118,11 +130,14 @@ type pointUsage struct {
 // for any other column.
 func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
 	// Rule the column out cheaply first: 1.234 parses as a number below 1000, and the first rows must fit the pattern.
-	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }) {
+	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool {
+		return plainNumber.MatchString(text) && !pointGrouped.MatchString(text)
+	}) {
 		return c, false, nil
 	}
 
-	points, err := selectRow[pointUsage](ctx, f.store.conn, queries.Text("pointUsage", f.valuesSQL(col), pointThousands))
+	points, err := selectRow[pointUsage](ctx, f.store.conn,
+		queries.Text("pointUsage", f.valuesSQL(col), pointThousands))
 	example := points.Example
 	if err != nil || !points.AllGrouped || example == "" {
 		return c, false, err
@@ -130,19 +145,24 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	// No program writes the decimal 2.000 in the same column as 500: a fixed format writes 500.000, and the shortest
 	// format writes 2. A workbook stores numbers in the shortest format. So such a point separates thousands.
 	unformatted := points.TrailingZero && (col.withPoint < col.numbers || f.workbook)
-	readAs, alternative := example, "comma"
-	switch c = col.plainCandidate(); {
+	readAs := example
+	alternative := "comma"
+	c = col.plainCandidate()
+	switch {
 	case col.declaration.detail == "comma" || f.decimalComma || unformatted:
 		style := numberStyle{comma: true, group: "."}
 		c.sql = "TRY_CAST(" + style.sql(col.raw) + " AS BIGINT)"
-		readAs, alternative = strings.ReplaceAll(example, ".", ""), "point"
+		readAs = strings.ReplaceAll(example, ".", "")
+		alternative = "point"
 	case f.decimalPoint:
 		return c, true, nil
 	}
 	if col.declaration.detail == "" {
 		c.note = col.separatorNote(example, readAs, alternative)
 		if alternative == "comma" {
-			c.note = fmt.Sprintf("the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma", example, col.shellName())
+			c.note = fmt.Sprintf(
+				"the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma",
+				example, col.shellName())
 		}
 	}
 	return c, true, nil
@@ -151,30 +171,34 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 // versionAmong returns a value that would lose a significant zero as a number, as 3.10
 // does, if the column's name or its other values suggest versions.
 func versionAmong(column string, sample []valueCount) string {
-	// minors lists the numbers after the point for each number before it, and widths their digit counts. zeros holds the
-	// matches whose minor ends in a zero.
-	minors, widths := map[string][]int{}, map[int]bool{}
+	// minors lists the numbers after the point for each number before it, and widths their digit counts. zeros holds
+	// the matches whose minor ends in a zero.
+	minors := map[string][]int{}
+	widths := map[int]bool{}
 	var zeros [][]string
 	for _, s := range sample {
 		m := majorMinor.FindStringSubmatch(s.Text)
 		if m == nil {
 			return ""
 		}
+
 		if minor, err := strconv.Atoi(m[2]); err == nil {
-			minors[m[1]], widths[len(m[2])] = append(minors[m[1]], minor), true
+			minors[m[1]] = append(minors[m[1]], minor)
+			widths[len(m[2])] = true
 			if minor > 0 && minor%10 == 0 {
 				zeros = append(zeros, m)
 			}
 		}
 	}
+
 	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
 	// 0.10, or among many values that all have the same number of decimals. A version-like column name suffices.
 	for _, m := range zeros {
 		minor, _ := strconv.Atoi(m[2])
 		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {
-			return other != minor && max(other-minor, minor-other) <= 3 || minor == 10 && other == 1
+			return (other != minor && max(other-minor, minor-other) <= 3) || (minor == 10 && other == 1)
 		})
-		if versionName.MatchString(column) || adjacent && m[1] != "0" && (len(widths) > 1 || len(sample) <= 6) {
+		if versionName.MatchString(column) || (adjacent && m[1] != "0" && (len(widths) > 1 || len(sample) <= 6)) {
 			return m[0]
 		}
 	}

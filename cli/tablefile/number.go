@@ -23,13 +23,15 @@ type numberStyle struct {
 }
 
 // numberUnits are the recognised unit suffixes.
-var numberUnits = strings.Fields("% ‰ ° °C °F C K mm cm dm m km nm µm um μm in inch ft yd mi g kg mg t lb lbs oz s sec ms us µs ns min h hr hrs d days Hz kHz MHz GHz px " +
-	"pixel pixels lx lux lm cd dB dBm V mV kV A mA W kW MW kWh Wh J kJ N Nm Pa kPa hPa bar mbar psi rpm fps deg rad m/s km/h kph mph l L ml mL B kB KB MB GB TB MP x € $ £ ¥ EUR USD GBP CHF JPY")
+var numberUnits = strings.Fields(
+	"% ‰ ° °C °F C K mm cm dm m km nm µm um μm in inch ft yd mi g kg mg t lb lbs oz s sec ms us µs ns min h hr hrs d days Hz kHz MHz GHz px " +
+		"pixel pixels lx lux lm cd dB dBm V mV kV A mA W kW MW kWh Wh J kJ N Nm Pa kPa hPa bar mbar psi rpm fps deg rad m/s km/h kph mph l L ml mL B kB KB MB GB TB MP x € $ £ ¥ EUR USD GBP CHF JPY")
 
 var currencies = strings.Fields("€ $ £ ¥ EUR USD GBP CHF JPY US$")
 
 // numberText splits a string into prefix, number and suffix.
-var numberText = regexp.MustCompile(`^([^\d+\-.,()]{0,4}?)\s*([-+(]?[\d.,' ]*\d[.,]?(?:[eE][-+]?\d+)?[-)]?)\s*(\D{0,8})$`)
+var numberText = regexp.MustCompile(
+	`^([^\d+\-.,()]{0,4}?)\s*([-+(]?[\d.,' ]*\d[.,]?(?:[eE][-+]?\d+)?[-)]?)\s*(\D{0,8})$`)
 
 // asciiSigns has typographic characters and, at the same positions, their ASCII equivalents.
 var asciiSigns = [2]string{"−–—０１２３４５６７８９．，＋’\u00a0\u202f\u2009", "---0123456789.,+'   "}
@@ -50,13 +52,15 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	// Split each string into a prefix, a body and a suffix. The body is the number, with any minus moved to the front.
 	var bodies []string
 	needsNormalising := false
-	prefixes, suffixes := map[string]int{}, map[string]int{}
+	prefixes := map[string]int{}
+	suffixes := map[string]int{}
 	for _, s := range sample {
 		plain := toASCIISigns(s.Text)
 		m := numberText.FindStringSubmatch(plain)
-		if m == nil || m[3] != "" && strings.HasSuffix(m[2], ".") { // a file name such as 0012.png
+		if m == nil || (m[3] != "" && strings.HasSuffix(m[2], ".")) { // a file name such as 0012.png
 			continue
 		}
+
 		body := m[2]
 		if inner, ok := strings.CutPrefix(body, "("); ok && strings.HasSuffix(inner, ")") {
 			body = "-" + strings.TrimSuffix(inner, ")")
@@ -68,12 +72,19 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		suffixes[strings.TrimSpace(m[3])]++
 		bodies = append(bodies, strings.TrimSpace(body))
 	}
+
 	// Give up unless most of the sample, or most of the column, consists of numbers.
-	if len(bodies) == 0 || len(bodies)*2 <= len(sample) && col.numbers*2 <= col.nonNull {
+	if len(bodies) == 0 || (len(bodies)*2 <= len(sample) && col.numbers*2 <= col.nonNull) {
 		return nil
 	}
+
 	// The style has the most frequent prefix and suffix, and the separators that fit the most bodies.
-	style := numberStyle{needsNormalising: needsNormalising, prefix: mostFrequent(prefixes), suffix: mostFrequent(suffixes)}
+	style := numberStyle{
+		needsNormalising: needsNormalising,
+		prefix:           mostFrequent(prefixes),
+		suffix:           mostFrequent(suffixes),
+	}
+
 	unknownUnit := ""
 	if style.prefix != "" && !slices.Contains(currencies, style.prefix) {
 		return nil // names such as cam1 and cam2
@@ -81,45 +92,62 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	if style.suffix != "" && !slices.Contains(numberUnits, style.suffix) && dimensionOf(style.suffix) == nil {
 		unknownUnit = style.suffix
 	}
-	if col.numbers > 0 && (style.prefix != "" || style.suffix != "") { // bare numbers mixed with numbers that have units, such as 5 and 5 km
+
+	// Bare numbers mixed with numbers that have units, such as 5 and 5 km.
+	if col.numbers > 0 && (style.prefix != "" || style.suffix != "") {
 		return nil
 	}
+
 	note := style.inferSeparators(bodies, comma || col.declaration.detail == "comma", col)
-	if style.comma && style.group == "" && col.withPoint > 0 { // if the column has both 2.000 and 1,5, the point separates thousands
+
+	// If the column has both 2.000 and 1,5, the point separates thousands.
+	if style.comma && style.group == "" && col.withPoint > 0 {
 		style.group = "."
 	}
+
 	c := candidate{kind: KindNumber, sql: style.sql(col.raw), unit: style.prefix + style.suffix}
 	candidates := []candidate{c}
+
 	// Convert between units if the sample has several, or the user named one.
 	if style.prefix == "" && style.suffix != "" {
-		if c, ok := unitConversionCandidate(col.raw, style, suffixes, col); ok && (len(suffixes) > 1 || col.declaration.unit != "") {
+		if c, ok := unitConversionCandidate(col.raw, style, suffixes, col); ok &&
+			(len(suffixes) > 1 || col.declaration.unit != "") {
 			return []candidate{c}
 		} else if ok { // a fallback, in case other rows have a unit that the sample lacks
 			candidates = append(candidates, c)
 		}
 	}
+
 	// Choose the note. Numbers with incompatible units, or with an unknown unit, stay text unless the user opts in.
 	switch {
-	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels && col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
-		c.optIn, c.mixedUnits = true, true
+	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels &&
+		col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
+		c.optIn = true
+		c.mixedUnits = true
 		units := slices.Concat(lists.SortedKeys(prefixes), lists.SortedKeys(suffixes))
-		c.note = fmt.Sprintf("its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
+		c.note = fmt.Sprintf(
+			"its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case unknownUnit != "":
 		c.optIn = true
-		c.note = fmt.Sprintf("each value is a number followed by %q, and is read as text; --column %s=number reads the numbers", unknownUnit, col.shellName())
+		c.note = fmt.Sprintf(
+			"each value is a number followed by %q, and is read as text; --column %s=number reads the numbers",
+			unknownUnit, col.shellName())
 	case note != "":
 		c.note = note
 	case c.unit != "":
-		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].Text), strings.TrimSpace(strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].Text), style.suffix), style.prefix)))
+		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].Text), strings.TrimSpace(
+			strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].Text), style.suffix), style.prefix)))
 	}
+
 	candidates[0] = c
 	return candidates
 }
 
 // toASCIISigns replaces typographic signs and digits with ASCII, and trims the string.
 func toASCIISigns(s string) string {
-	from, to := []rune(asciiSigns[0]), []rune(asciiSigns[1])
+	from := []rune(asciiSigns[0])
+	to := []rune(asciiSigns[1])
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if i := slices.Index(from, r); i >= 0 {
 			return to[i]
@@ -131,7 +159,7 @@ func toASCIISigns(s string) string {
 func mostFrequent(counts map[string]int) string {
 	best := ""
 	for s, n := range counts {
-		if n > counts[best] || n == counts[best] && s < best {
+		if n > counts[best] || (n == counts[best] && s < best) {
 			best = s
 		}
 	}
@@ -145,34 +173,46 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 	count := func(r *regexp.Regexp) int { return lists.Count(bodies, r.MatchString) }
 	best := count(plainNumber)
 	if n := count(commaNumber); n > best {
-		best, s.comma = n, true
+		best = n
+		s.comma = true
 	}
+
 	thousands := count(grouped[","])
 	dotted := slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ".") })
 	switch {
 	case comma && dotted >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
 		// 7.000 km in a file with decimal commas.
-		s.comma, s.group = true, "."
+		s.comma = true
+		s.group = "."
 		return col.separatorNote(bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), "point")
 	case s.comma && thousands == best && col.declaration.detail != "comma":
 		// 7,000 may mean seven or seven thousand.
 		first := bodies[slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })]
 		comma = comma && col.declaration.detail != "point"
-		if s.comma = comma; !comma {
+		s.comma = comma
+		if !comma {
 			s.group = ","
 		}
-		readAs, alternative := strings.ReplaceAll(first, ",", ""), "comma"
+
+		readAs := strings.ReplaceAll(first, ",", "")
+		alternative := "comma"
 		if comma {
-			readAs, alternative = strings.ReplaceAll(first, ",", "."), "point"
+			readAs = strings.ReplaceAll(first, ",", ".")
+			alternative = "point"
 		}
 		return col.separatorNote(first, readAs, alternative)
 	case thousands > best:
-		best, s.comma, s.group = thousands, false, ","
+		best = thousands
+		s.comma = false
+		s.group = ","
 	}
+
 	for _, group := range []string{".", " ", "'"} {
 		if n := count(grouped[group]); n > best {
-			best, s.group = n, group
-			s.comma = group == "." || slices.ContainsFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })
+			best = n
+			s.group = group
+			s.comma = group == "." ||
+				slices.ContainsFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })
 		}
 	}
 	return ""
@@ -194,14 +234,18 @@ func (s *numberStyle) sql(rawSQL string) string {
 		x = "trim(translate(" + x + ", " + literal(asciiSigns[0]) + ", " + literal(asciiSigns[1]) + "))"
 	}
 	if s.prefix != "" {
-		x = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END", x, literal(s.prefix), len([]rune(s.prefix))+1)
+		x = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END",
+			x, literal(s.prefix), len([]rune(s.prefix))+1)
 	}
 	if s.suffix != "" {
-		x = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END", x, literal(s.suffix), len([]rune(s.suffix)))
+		x = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END",
+			x, literal(s.suffix), len([]rune(s.suffix)))
 	}
+
 	if s.needsNormalising {
 		x = `regexp_replace(regexp_replace(` + x + `, '^\((.*)\)$', '-\1'), '^([^-].*)-$', '-\1')`
 	}
+
 	if s.group != "" {
 		point := "[.]"
 		if s.comma {
@@ -210,6 +254,7 @@ func (s *numberStyle) sql(rawSQL string) string {
 		x = fmt.Sprintf("CASE WHEN regexp_full_match(%s, %s) THEN replace(%[1]s, %[3]s, '') END", x,
 			literal("[-+]?([0-9]{1,3}(["+s.group+"][0-9]{3})+|[0-9]+)("+point+"[0-9]*)?"), literal(s.group))
 	}
+
 	if s.comma {
 		x = "replace(CASE WHEN NOT contains(" + x + ", '.') THEN " + x + " END, ',', '.')"
 	}

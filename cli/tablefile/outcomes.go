@@ -61,7 +61,9 @@ const (
 
 // postableColumns returns the columns that a row of the space may have in addition to factors and metrics.
 func (o *OutcomeNames) postableColumns() []loop.OutcomeColumn {
-	return slices.DeleteFunc(slices.Clone(o.columns()), func(c loop.OutcomeColumn) bool { return c.Set == nil && !c.Said || o.Space.HasColumn(c.Name) })
+	return slices.DeleteFunc(slices.Clone(o.columns()), func(c loop.OutcomeColumn) bool {
+		return (c.Set == nil && !c.Said) || o.Space.HasColumn(c.Name)
+	})
 }
 
 // knownNames returns the names of the postable columns, followed by those of the metrics.
@@ -78,6 +80,7 @@ func conversionOf(c *loop.OutcomeColumn) Conversion {
 	if c.Name == observedAtField {
 		return AsTimestamp
 	}
+
 	switch c.Type {
 	case loop.OutcomeText:
 		return AsText
@@ -90,23 +93,30 @@ func conversionOf(c *loop.OutcomeColumn) Conversion {
 
 // mappedField returns the field for an outcome column that the user mapped explicitly.
 func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
-	m, flag := OutputField{Name: c.Name, As: conversionOf(c)}, "--"+strings.ReplaceAll(c.Name, "_", "-")
+	m := OutputField{Name: c.Name, As: conversionOf(c)}
+	flag := "--" + strings.ReplaceAll(c.Name, "_", "-")
 	if factor := spec.FactorOf(o.Space, c.Name); factor != nil && c.Name == labelField {
 		m.Parent = scenarioField
 		m.setFactor(factor)
 	} else if o.Space.HasColumn(c.Name) && !o.Scored {
-		return m, invalid.Errorf(flag, "%q is a factor or metric of space %q, so it cannot also be a column of its outcomes", c.Name, o.Space.Name).
+		return m, invalid.Errorf(flag,
+			"%q is a factor or metric of space %q, so it cannot also be a column of its outcomes",
+			c.Name, o.Space.Name).
 			WithRemedy("leave the flag out")
 	}
+
 	columns := []string{o.Named[c.Name]}
+
 	// Unless a column has exactly this name, it may be LEFT=RIGHT for a boolean, or a list of columns for a text.
 	if f.Column(columns[0]) == nil {
 		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsBool {
-			m.As, columns = AsEqual, []string{left, right}
+			m.As = AsEqual
+			columns = []string{left, right}
 		} else if m.As == AsText {
 			columns = strings.FieldsFunc(columns[0], func(r rune) bool { return r == ',' })
 		}
 	}
+
 	for i, name := range columns {
 		column := f.Column(name)
 		if column == nil {
@@ -117,12 +127,14 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 			return m, invalid.Errorf(flag, "%s has no column %q", f.Name, name).
 				WithRemedy("%s", spec.Suggest(name, f.names()))
 		}
+
 		if i == 0 {
 			m.Column = column.Name
 		} else {
 			m.Joined = append(m.Joined, column.Name)
 		}
 	}
+
 	return m, nil
 }
 
@@ -145,6 +157,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			}
 		}
 	}
+
 	// Then match every column by its name. One that matches nothing is unknown, which is an error, or ignored.
 	var unknown []*FileColumn
 	var ignored []string
@@ -154,10 +167,13 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		if ok && o.isAnswer(m) {
 			ok = c.Kind != KindOther && !named[c.Name] && !o.ignoresAnswers(f)
 		}
-		if tags := f.tagFields(c, o.Space); len(tags) > 0 && !ok && !o.Scored {
+
+		tags := f.tagFields(c, o.Space)
+		if len(tags) > 0 && !ok && !o.Scored {
 			fields = append(fields, tags...)
 			continue
 		}
+
 		switch {
 		case !ok && c.Kind == KindOther && !named[c.Name]:
 			if !o.IgnoreUnmatched && !o.Scored {
@@ -178,18 +194,24 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			ignored = append(ignored, c.Name)
 		}
 	}
+
 	o.noteMisspelled(f, ignored, fields)
 	o.readPredictionAsLevel(fields)
-	// Finally, report unknown columns, and check that the fields that this kind of row requires are there. A verdict comes
-	// from the field correct, from a metric with a failure threshold, or from the prediction.
+
+	// Finally, report unknown columns, and check that the fields that this kind of row requires are there. A verdict
+	// comes from the field correct, from a metric with a failure threshold, or from the prediction.
 	has := func(names ...string) bool {
-		return slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == "" && slices.Contains(names, m.Name) })
+		return slices.ContainsFunc(fields, func(m OutputField) bool {
+			return m.Parent == "" && slices.Contains(names, m.Name)
+		})
 	}
 	verdictFields := o.resultFields(has)
-	if score := f.Column(scoreField); score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
+	score := f.Column(scoreField)
+	if score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
 			WithRemedy("if the rows are sample scores, push them with --score score; otherwise name that column with --correct")
 	}
+
 	if len(unknown) > 0 {
 		return nil, o.unrecognisedError(f, unknown, func(column string) bool {
 			switch column {
@@ -202,6 +224,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			}
 		})
 	}
+
 	if o.Scored {
 		if !has(sampleField) {
 			return nil, invalid.Errorf(f.Name, "no column has the digests of the scored samples").
@@ -209,17 +232,23 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		}
 		return fields, nil
 	}
+
 	if o.Observed {
-		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == scenarioField }) && !has(factorField) {
+		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == scenarioField }) &&
+			!has(factorField) {
 			return nil, invalid.Errorf(f.Name, "no column is named after a factor of space %q", o.Space.Name).
-				WithRemedy("rename the columns, or have columns factor, level and count; the columns are %s", joinNames(f.names()))
+				WithRemedy("rename the columns, or have columns factor, level and count; the columns are %s",
+					joinNames(f.names()))
 		}
 		return fields, nil
 	}
+
 	if !has(verdictFields...) {
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
-			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are %s", joinNames(f.names()))
+			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are %s",
+				joinNames(f.names()))
 	}
+
 	task := space.VerdictTask(o.Space)
 	isOfWholeSet := task != nil && task.Verdict.WholeSet && has(task.Verdict.Metric)
 	if !has(exampleField, sampleField) && !isOfWholeSet {
@@ -235,6 +264,7 @@ func (o *OutcomeNames) resultFields(has func(...string) bool) []string {
 	if hasLabel && !o.Space.HasColumn(predictionField) {
 		fields = append(fields, predictionField)
 	}
+
 	fields = append(fields, "reward")
 	if has("unseen") {
 		fields = append(fields, "loss")
@@ -258,7 +288,8 @@ func (o *OutcomeNames) verdictFields() []string {
 
 // isAnswer reports whether a field is the built-in label, prediction or reward.
 func (o *OutcomeNames) isAnswer(m OutputField) bool {
-	return slices.Contains([]string{labelField, predictionField, "reward", "reward_spread"}, m.Name) && !o.Space.HasColumn(m.Name)
+	return slices.Contains([]string{labelField, predictionField, "reward", "reward_spread"}, m.Name) &&
+		!o.Space.HasColumn(m.Name)
 }
 
 // readPredictionAsLevel converts the prediction like the factor label, if any, so that equal cells stay equal.
@@ -295,15 +326,20 @@ func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 		m.setFactor(factor)
 		return m, true
 	}
+
 	if inScenario {
 		return m, false
 	}
-	knownNames, postableColumns := o.knownNames(), o.postableColumns()
+
+	knownNames := o.knownNames()
+	postableColumns := o.postableColumns()
 	i := spec.Alike(c.Name, knownNames)
 	if i < 0 {
 		return m, false
 	}
-	if m.Name = knownNames[i]; i < len(postableColumns) {
+
+	m.Name = knownNames[i]
+	if i < len(postableColumns) {
 		m.As = conversionOf(&postableColumns[i])
 	}
 	return m, true
@@ -319,7 +355,8 @@ var (
 func nameContains(column string, words []string) bool {
 	parts := strings.FieldsFunc(strings.ToLower(column), func(r rune) bool { return r < 'a' || r > 'z' })
 	return slices.ContainsFunc(parts, func(p string) bool {
-		return slices.Contains(words, p) || slices.Contains(words, strings.TrimSuffix(p, "ed")) || slices.Contains(words, strings.TrimSuffix(p, "id"))
+		return slices.Contains(words, p) || slices.Contains(words, strings.TrimSuffix(p, "ed")) ||
+			slices.Contains(words, strings.TrimSuffix(p, "id"))
 	})
 }
 
@@ -336,7 +373,9 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	}
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.
-	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool { return len(c.Words) == 0 || has(c.Name) })
+	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool {
+		return len(c.Words) == 0 || has(c.Name)
+	})
 	slices.Reverse(unmapped)
 	var quoted, flags, rest []string
 	// Suggest a label and a prediction only if that completes the pair.
@@ -360,6 +399,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		if near := humanize.Nearest(c.Name, knownNames); near != "" {
 			text += fmt.Sprintf(" (did you mean %q?)", near)
 		}
+
 		quoted = append(quoted, text)
 		if suggestsPair && c == label {
 			flags = append(flags, "--label "+humanize.ShellQuote(c.Name))
@@ -369,6 +409,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 			flags = append(flags, "--prediction "+humanize.ShellQuote(c.Name))
 			continue
 		}
+
 		i := slices.IndexFunc(unmapped, func(l loop.OutcomeColumn) bool { return nameContains(c.Name, l.Words) })
 		if i < 0 {
 			rest = append(rest, c.Name)
@@ -385,7 +426,8 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		flags[len(flags)-1] = "--ignore '*'"
 	}
 	remedy := "say what they are, or leave them out: " + strings.Join(flags, " ")
-	if len(rest) > 0 && slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
+	if len(rest) > 0 &&
+		slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
 		remedy += "; if one is a factor: --rename " + humanize.ShellQuote(rest[0]+"=FACTOR")
 	}
 	subject := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
@@ -420,13 +462,16 @@ func (f *TableFile) WriteOutcomes(ctx context.Context, path string, o OutcomeNam
 func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []OutputField) {
 	var unmapped []string
 	for i := range o.Space.Factors {
-		if name := o.Space.Factors[i].Name; !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Name == name }) {
+		name := o.Space.Factors[i].Name
+		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Name == name }) {
 			unmapped = append(unmapped, name)
 		}
 	}
+
 	for _, column := range ignored {
 		if near := humanize.Nearest(column, unmapped); near != "" {
-			f.notef("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.", column, near, humanize.ShellQuote(column+"=FACTOR"))
+			f.notef("%s: the column is ignored, but resembles a factor (did you mean %q?); --rename %s uses it.",
+				column, near, humanize.ShellQuote(column+"=FACTOR"))
 		}
 	}
 }
@@ -435,15 +480,19 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []O
 func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) error {
 	var columns, keys []string
 	for _, m := range fields {
-		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool { return c.Name == m.Name && c.Key })
-		if m.Parent != "" || !key && m.Name != sampleField {
+		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool {
+			return c.Name == m.Name && c.Key
+		})
+		if m.Parent != "" || (!key && m.Name != sampleField) {
 			continue
 		}
+
 		text, err := f.conversionSQL(ctx, f.Column(m.Column), m)
 		if err != nil {
 			return err
 		}
-		columns, keys = append(columns, m.Column), append(keys, text)
+		columns = append(columns, m.Column)
+		keys = append(keys, text)
 	}
 	if keys == nil { // the rows are about a whole evaluation set
 		return nil

@@ -33,6 +33,7 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 	case !strings.ContainsAny(path, "*?["):
 		return nil, err
 	}
+
 	files, globErr := sqlfile.Scan[string](conn.QueryContext(ctx, queries.Text("matchingFiles", path)))
 	if globErr != nil {
 		return nil, cleanDuckError(globErr)
@@ -79,6 +80,7 @@ var unsupportedFormats = []struct{ magic, description, remedy string }{
 func formatOf(name string, head []byte) (string, error) {
 	start := string(head)
 	text := strings.TrimLeft(strings.TrimPrefix(start, "\ufeff"), " \t\r\n")
+
 	extension := filepath.Ext(uncompressedName(name))
 	switch {
 	case strings.HasPrefix(start, "PAR1"):
@@ -98,11 +100,18 @@ func formatOf(name string, head []byte) (string, error) {
 	case extension == ".arrow" || extension == ".feather" || extension == ".ipc":
 		return formatArrowFile, nil
 	}
+
 	for _, s := range unsupportedFormats {
-		if len(text) >= len(s.magic) && strings.EqualFold(text[:len(s.magic)], s.magic) || strings.HasPrefix(start, s.magic) {
-			return "", &loop.Error{Field: name, Problem: "the file is " + s.description + ", which cannot be read as a table", Remedy: s.remedy}
+		if (len(text) >= len(s.magic) && strings.EqualFold(text[:len(s.magic)], s.magic)) ||
+			strings.HasPrefix(start, s.magic) {
+			return "", &loop.Error{
+				Field:   name,
+				Problem: "the file is " + s.description + ", which cannot be read as a table",
+				Remedy:  s.remedy,
+			}
 		}
 	}
+
 	_, isUTF16 := detectUTF16(head)
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":
@@ -134,16 +143,20 @@ type decompressor struct {
 // with the number of bytes read from the file so far.
 func openDecompressed(path string, onProgress func(read int64)) (u *decompressor, err error) {
 	u = &decompressor{onProgress: onProgress, close: func() {}}
-	if u.file, err = os.Open(path); err != nil {
+	u.file, err = os.Open(path)
+	if err != nil {
 		return nil, err
 	}
+
 	u.Reader = progressReader{u}
 	head := make([]byte, 4)
 	n, err := u.file.ReadAt(head, 0)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, errors.Join(fmt.Errorf("read %s: %w", path, err), u.file.Close())
 	}
-	switch head = head[:n]; {
+
+	head = head[:n]
+	switch {
 	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
 		z, err := gzip.NewReader(u.Reader)
 		if err != nil {
@@ -155,8 +168,10 @@ func openDecompressed(path string, onProgress func(read int64)) (u *decompressor
 		if err != nil {
 			return nil, errors.Join(invalid.Errorf(path, "the Zstandard data is corrupt: %s", err), u.file.Close())
 		}
-		u.Reader, u.close = z, z.Close
+		u.Reader = z
+		u.close = z.Close
 	}
+
 	return u, nil
 }
 

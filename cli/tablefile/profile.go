@@ -80,7 +80,10 @@ func familyOf(kind string) typeFamily {
 	switch {
 	case kind == "VARCHAR", kind == "BOOLEAN", strings.HasPrefix(kind, "ENUM"), kind == "UUID":
 		return textFamily
-	case slices.Contains([]string{"TINYINT", "SMALLINT", "INTEGER", "BIGINT", "HUGEINT", "UTINYINT", "USMALLINT", "UINTEGER", "UBIGINT", "UHUGEINT"}, kind):
+	case slices.Contains([]string{
+		"TINYINT", "SMALLINT", "INTEGER", "BIGINT", "HUGEINT",
+		"UTINYINT", "USMALLINT", "UINTEGER", "UBIGINT", "UHUGEINT",
+	}, kind):
 		return integerFamily
 	case kind == "FLOAT", kind == "DOUBLE":
 		return floatFamily
@@ -89,6 +92,7 @@ func familyOf(kind string) typeFamily {
 	case kind == "TIME":
 		return timeOfDayFamily
 	}
+
 	if m := decimalScale.FindStringSubmatch(kind); m != nil {
 		if m[1] == "0" {
 			return integerFamily
@@ -120,6 +124,7 @@ func valueOf(c Column, s typeFamily) string {
 		return "strftime(DATE '2000-01-01' + " + name + ", '%H:00')"
 	case unsupportedFamily:
 	}
+
 	return "NULL"
 }
 
@@ -132,35 +137,44 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 		p := &all[i]
 		*p = profile{Column: c, family: familyOf(c.Type)}
 		if fileColumn := t.File.Column(c.Name); fileColumn != nil && p.family == integerFamily {
-			if p.classIDs, p.quantity = fileColumn.classIDs, fileColumn.quantity; p.classIDs {
+			p.classIDs = fileColumn.classIDs
+			p.quantity = fileColumn.quantity
+			if p.classIDs {
 				p.family = textFamily
 			}
 		}
+
 		p.value = valueOf(c, p.family)
 		numbers := "NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE"
 		switch p.family {
 		case textFamily:
-			numbers = fmt.Sprintf("NULL::DOUBLE, NULL::DOUBLE, avg(length(%s)), avg(length(%[1]s) - length(replace(%[1]s, ' ', '')))", p.value)
+			numbers = fmt.Sprintf(
+				"NULL::DOUBLE, NULL::DOUBLE, avg(length(%s)), avg(length(%[1]s) - length(replace(%[1]s, ' ', '')))",
+				p.value)
 		case timestampFamily:
 			numbers = fmt.Sprintf("epoch(min(%s)), epoch(max(%[1]s)), NULL::DOUBLE, NULL::DOUBLE", p.value)
 		case integerFamily, floatFamily:
 			numbers = fmt.Sprintf("min(%s), max(%[1]s), NULL::DOUBLE, NULL::DOUBLE", p.value)
 		case timeOfDayFamily, unsupportedFamily:
 		}
+
 		if p.family == unsupportedFamily {
 			aggregates += ", 0, 0, " + numbers
 		} else {
 			aggregates += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
 		}
-		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low}, orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
+		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low},
+			orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
 	}
+
 	if err := t.conn.QueryRowContext(ctx, selectFrom(relation, aggregates)).Scan(dest...); err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
+
 	for i := range all {
 		p := &all[i]
 		p.distinct = min(p.distinct, p.nonNull) // distinct is an estimate
-		if p.family != textFamily && p.family != integerFamily || p.distinct*4 < p.nonNull && !p.looksLikeID() {
+		if (p.family != textFamily && p.family != integerFamily) || (p.distinct*4 < p.nonNull && !p.looksLikeID()) {
 			continue
 		}
 		// Detecting an identifier column needs the exact count.
@@ -185,12 +199,15 @@ func (z orZero) Scan(v any) error {
 
 var (
 	idName    = regexp.MustCompile(`(?i)(^|[_ .-])(id|uuid|guid|index|idx|row|hash|digest|seed|file|path|name|url)s?$`)
-	groupName = regexp.MustCompile(`(?i)^(clip|video|scene|sequence|track|patient|subject|session|recording|drive|run|user)([_ .-]?(id|name|uuid|no|number))?s?$`)
+	groupName = regexp.MustCompile(
+		`(?i)^(clip|video|scene|sequence|track|patient|subject|session|recording|drive|run|user)([_ .-]?(id|name|uuid|no|number))?s?$`)
 )
 
 // factor turns a column into a factor, or returns the reason why it cannot. A column that the user requested by name is
 // left out only if it is unusable.
-func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, requested bool) (codedColumn, string, error) {
+func (t *LoadedTable) factor(
+	ctx context.Context, relation string, p *profile, requested bool,
+) (codedColumn, string, error) {
 	isTopic := false // subject means an exam topic, not a study participant
 	if p.family == textFamily && strings.EqualFold(p.Name, "subject") {
 		query := queries.Text("hasNoDigits", p.value, relation)
@@ -198,10 +215,13 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 			return codedColumn{}, "", err
 		}
 	}
+
 	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
 	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
-	isSerial := p.family == integerFamily && ratio > .9 && (idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull))
-	isIdentifier := p.nonNull >= 20 && (isSerial || p.family == textFamily && ratio >= .5)
+	isSerial := p.family == integerFamily && ratio > .9 &&
+		(idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull))
+	isIdentifier := p.nonNull >= 20 && (isSerial || (p.family == textFamily && ratio >= .5))
+
 	// Leave out what cannot be a useful factor: identifiers, free text and names of groups.
 	switch {
 	case p.family == unsupportedFamily:
@@ -217,10 +237,13 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 	case p.family == textFamily && (p.length > 60 || p.spaces >= 5):
 		return c, fmt.Sprintf("free text (%.0f letters on average)", p.length), nil
 	case p.family != floatFamily && p.distinct > 30 && groupName.MatchString(p.Name) && !isTopic:
-		return c, fmt.Sprintf("%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s", p.distinct, p.nonNull, p.Name), nil
+		return c, fmt.Sprintf(
+			"%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s",
+			p.distinct, p.nonNull, p.Name), nil
 	}
-	// Choose the levels. Numbers get one per value if there are few, and bins otherwise. Times get one per calendar period
-	// or hour. Text gets one per value, unless there are too many or most are rare.
+
+	// Choose the levels. Numbers get one per value if there are few, and bins otherwise. Times get one per calendar
+	// period or hour. Text gets one per value, unless there are too many or most are rare.
 	switch p.family {
 	case integerFamily, floatFamily:
 		if p.distinct <= 3*fewLevels {
@@ -228,13 +251,17 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 			if err != nil {
 				return c, "", err
 			}
-			if len(values) <= 1 || p.family == integerFamily && len(values) <= fewLevels || p.family == floatFamily && len(values) <= 6 {
-				if c.factor.Kind = loop.Ordinal; p.isClassIDs(len(values)) {
+
+			if len(values) <= 1 || (p.family == integerFamily && len(values) <= fewLevels) ||
+				(p.family == floatFamily && len(values) <= 6) {
+				c.factor.Kind = loop.Ordinal
+				if p.isClassIDs(len(values)) {
 					c.factor.Kind = loop.Categorical
 				}
 				return levelsFromValues(c, p, values)
 			}
 		}
+
 		return t.levelsFromBins(ctx, relation, c, p)
 	case timestampFamily, timeOfDayFamily:
 		c.factor.Kind = loop.Ordinal
@@ -250,6 +277,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 		if p.distinct > manyLevels+manyLevels/5 {
 			return c, fmt.Sprintf("about %d different values", p.distinct), nil
 		}
+
 		order := "count(*) DESC, " + p.value
 		if p.Type == "BOOLEAN" || strings.HasPrefix(p.Type, "ENUM") {
 			order = "min(" + ident(p.Name) + ")"
@@ -258,6 +286,7 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 		if err != nil {
 			return c, "", err
 		}
+
 		if !requested && len(values) > 100 {
 			common := int64(0)
 			for _, v := range values {
@@ -274,14 +303,16 @@ func (t *LoadedTable) factor(ctx context.Context, relation string, p *profile, r
 }
 
 // quantityName matches columns whose small integers count or grade something.
-var quantityName = regexp.MustCompile(`(?i)(^|[_ .-])(n|k|num|number|no|count|total|level|grade|age|size|length|len|depth|width|height|severity|difficulty|rating|score|stars|rank|` +
-	`quality|priority|stage|step|epoch|turn|hop|shot|year|quarter|month|week|day|hour|floor|distance|speed|blur|noise|occlusion|people|person|object|word|token|item|retrie|attempt)s?($|[_ .-])`)
+var quantityName = regexp.MustCompile(
+	`(?i)(^|[_ .-])(n|k|num|number|no|count|total|level|grade|age|size|length|len|depth|width|height|severity|difficulty|rating|score|stars|rank|` +
+		`quality|priority|stage|step|epoch|turn|hop|shot|year|quarter|month|week|day|hour|floor|distance|speed|blur|noise|occlusion|people|person|object|word|token|item|retrie|attempt)s?($|[_ .-])`)
 
 // isClassIDs reports whether a column's few integers are treated as class IDs: they are consecutive from 0 or 1,
 // and nothing suggests a quantity. This is the safer mistake: single levels of a quantity are still found, whereas a
 // range of classes is meaningless.
 func (p *profile) isClassIDs(values int) bool {
-	return p.family == integerFamily && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) && int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
+	return p.family == integerFamily && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) &&
+		int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
 }
 
 func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]valueCount, error) {
@@ -307,6 +338,7 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 	if len(values) > loop.MaxLevels {
 		return c, fmt.Sprintf("%d different values", len(values)), nil
 	}
+
 	quoted := make([]string, len(values))
 	for i, v := range values {
 		quoted[i] = literal(v.Text)
@@ -332,11 +364,17 @@ func (t *LoadedTable) calendarSQL(p *profile) string {
 	for _, u := range []struct {
 		seconds, maxLevels float64
 		unit, text         string
-	}{{3600, 24, "hour", "%Y-%m-%d %H:00"}, {86400, 45, "day", "%Y-%m-%d"}, {7 * 86400, 24, "week", "week of %Y-%m-%d"}, {30.4 * 86400, 24, "month", "%Y-%m"}} {
+	}{
+		{3600, 24, "hour", "%Y-%m-%d %H:00"},
+		{86400, 45, "day", "%Y-%m-%d"},
+		{7 * 86400, 24, "week", "week of %Y-%m-%d"},
+		{30.4 * 86400, 24, "month", "%Y-%m"},
+	} {
 		if span/u.seconds <= u.maxLevels {
 			return fmt.Sprintf("strftime(date_trunc('%s', %s), '%s')", u.unit, p.value, u.text)
 		}
 	}
+
 	if span/(91*86400) <= 24 {
 		return fmt.Sprintf("strftime(%s, '%%Y') || ' Q' || quarter(%[1]s)", p.value)
 	}
@@ -345,7 +383,9 @@ func (t *LoadedTable) calendarSQL(p *profile) string {
 
 // levelsFromBins bins a numeric column at its quantiles, with rounded edges. A value that many rows share, such as
 // 0, gets its own bin.
-func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c codedColumn, p *profile) (codedColumn, string, error) {
+func (t *LoadedTable) levelsFromBins(
+	ctx context.Context, relation string, c codedColumn, p *profile,
+) (codedColumn, string, error) {
 	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum.
 	const points = 32
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
@@ -361,36 +401,44 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 	if err != nil {
 		return c, "", err
 	}
+
 	// Use up to eight bins, with at least 40 rows in each if possible.
 	bins := 8
 	for bins > 2 && p.nonNull < int64(40*bins) {
 		bins /= 2
 	}
+
 	// Find the mode: a value at several consecutive quantiles is shared by many rows.
-	mode, modeRun := 0.0, 0
+	mode := 0.0
+	modeRun := 0
 	for i := 0; i < len(q); {
 		n := 1
 		for i+n < len(q) && q[i+n] == q[i] {
 			n++
 		}
 		if n > modeRun {
-			mode, modeRun = q[i], n
+			mode = q[i]
+			modeRun = n
 		}
 		i += n
 	}
+
 	var edges []float64
-	// A mode that has more than one bin's share of the rows gets its own bin. The other values get fewer bins, roughly in
-	// proportion to their share, at their own quantiles.
+
+	// A mode that has more than one bin's share of the rows gets its own bin. The other values get fewer bins, roughly
+	// in proportion to their share, at their own quantiles.
 	if modeRun > points/bins {
 		var above sql.NullFloat64
 		query := queries.Text("nextValue", p.value, relation, mode)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&above); err != nil {
 			return c, "", fmt.Errorf("bins of %s: %w", p.Name, err)
 		}
+
 		edges = append(edges, mode)
 		if above.Valid {
 			edges = append(edges, roundBetween(mode, above.Float64))
 		}
+
 		for bins > 1 && float64(bins) > 8*(1-float64(modeRun)/points)+1 {
 			bins /= 2
 		}
@@ -399,34 +447,47 @@ func (t *LoadedTable) levelsFromBins(ctx context.Context, relation string, c cod
 			return c, "", err
 		}
 	}
+
 	// Put the inner edges at the quantiles, each rounded by up to a quarter of the distance to its nearer neighbour.
-	low, high := p.low, p.high
+	low := p.low
+	high := p.high
 	if len(q) == points+1 {
 		for i := 1; i < bins; i++ {
-			here, before, after := q[i*points/bins], q[(i-1)*points/bins], q[(i+1)*points/bins]
+			here := q[i*points/bins]
+			before := q[(i-1)*points/bins]
+			after := q[(i+1)*points/bins]
 			edges = append(edges, roundNear(here, min(positiveOrInf(here-before), positiveOrInf(after-here))/4))
 		}
 	}
+
 	slices.Sort(edges)
 	edges = slices.DeleteFunc(slices.Compact(edges), func(e float64) bool { return e <= low || e > high })
 	if len(edges) == 0 {
 		return c, "its values cannot be told apart", nil
 	}
+
 	// Add the outer edges, rounded outwards. Bins exclude their upper edge, so the last must be above the maximum.
 	edges = append(append([]float64{roundDown(low, min(edges[0]-low, high-low)/10)}, edges...), 0)
 	last := len(edges) - 1
 	edges[last] = roundAbove(high, (high-edges[0])/10)
 	c.factor.Kind = loop.Numeric
+
 	// A value's code is the number of inner edges that it reaches.
 	var code strings.Builder
 	code.WriteString("CASE WHEN " + p.value + " IS NOT NULL THEN 0")
 	for i := range last {
-		c.factor.Levels = append(c.factor.Levels, loop.Level{Name: "[" + humanize.Edge(edges[i]) + "," + humanize.Edge(edges[i+1]) + ")", Low: edges[i], High: edges[i+1]})
+		c.factor.Levels = append(c.factor.Levels, loop.Level{
+			Name: "[" + humanize.Edge(edges[i]) + "," + humanize.Edge(edges[i+1]) + ")",
+			Low:  edges[i],
+			High: edges[i+1],
+		})
 		if i > 0 {
 			fmt.Fprintf(&code, " + (%s >= %s)::UTINYINT", p.value, double(edges[i]))
 		}
 	}
-	c.code, c.condition = code.String()+" END", p.binCondition(edges)
+
+	c.code = code.String() + " END"
+	c.condition = p.binCondition(edges)
 	return c, "", nil
 }
 

@@ -49,9 +49,11 @@ func (b *batches) Next() (more bool) {
 	// The Arrow reader may panic on a damaged file; report that as an input error.
 	defer func() {
 		if p := recover(); p != nil {
-			b.err, more = fmt.Errorf("damaged: %v", p), false
+			b.err = fmt.Errorf("damaged: %v", p)
+			more = false
 		}
 	}()
+
 	if b.current != nil {
 		b.current.Release()
 		b.current = nil
@@ -62,11 +64,13 @@ func (b *batches) Next() (more bool) {
 	if b.err != nil {
 		return false
 	}
+
 	next, err := b.next()
 	if errors.Is(err, io.EOF) {
 		return false
 	}
-	b.current, b.err = next, err
+	b.current = next
+	b.err = err
 	return err == nil
 }
 
@@ -81,6 +85,7 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 	for i := range columns {
 		columns[i], _ = builder.Field(i).(*array.StringBuilder)
 	}
+
 	b.next = func() (arrow.RecordBatch, error) {
 		for n := range batchRows {
 			r, err := next()
@@ -90,6 +95,7 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 			if err != nil {
 				return nil, err
 			}
+
 			for i, column := range columns {
 				cell := strings.TrimSpace(r.cells[i])
 				if len(cell) > maxMarkerLength || !f.missing[cell] {
@@ -102,8 +108,10 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 				}
 			}
 		}
+
 		return builder.NewRecordBatch(), nil
 	}
+
 	return b
 }
 
@@ -125,14 +133,17 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			err = fmt.Errorf("damaged: %v", p)
 		}
 	}()
+
 	b = &batches{ctx: ctx}
 	if format == formatArrowFile {
 		r, err := ipc.NewFileReader(f)
 		if err != nil {
 			return nil, err
 		}
+
 		at := 0
-		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
+		b.schema = r.Schema()
+		b.next = func() (arrow.RecordBatch, error) {
 			if at == r.NumRecords() {
 				return nil, io.EOF
 			}
@@ -144,7 +155,9 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 		if err != nil {
 			return nil, err
 		}
-		b.schema, b.next = r.Schema(), func() (arrow.RecordBatch, error) {
+
+		b.schema = r.Schema()
+		b.next = func() (arrow.RecordBatch, error) {
 			if !r.Next() {
 				return nil, cmp.Or(r.Err(), io.EOF)
 			}
@@ -152,21 +165,26 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			return r.RecordBatch(), nil
 		}
 	}
+
 	b.widenFloat16()
 	return b, nil
 }
 
 // widenFloat16 converts float16 columns to float32.
 func (b *batches) widenFloat16() {
-	fields, narrow := b.schema.Fields(), false
+	fields := b.schema.Fields()
+	narrow := false
 	for i := range fields {
 		if fields[i].Type.ID() == arrow.FLOAT16 {
-			fields[i].Type, narrow = arrow.PrimitiveTypes.Float32, true
+			fields[i].Type = arrow.PrimitiveTypes.Float32
+			narrow = true
 		}
 	}
+
 	if !narrow {
 		return
 	}
+
 	b.schema = arrow.NewSchema(fields, nil)
 	next := b.next
 	b.next = func() (arrow.RecordBatch, error) {
@@ -175,6 +193,7 @@ func (b *batches) widenFloat16() {
 			return nil, err
 		}
 		defer batch.Release()
+
 		columns := slices.Clone(batch.Columns())
 		for i := range columns {
 			if half, ok := columns[i].(*array.Float16); ok {
@@ -210,6 +229,7 @@ func (b *batches) createTable(ctx context.Context, conn *sql.Conn, table string)
 		return err
 	}
 	defer drop()
+
 	_, err = conn.ExecContext(ctx, "CREATE TABLE "+table+" AS FROM _arrow")
 	if b.err != nil { // prefer the original error; DuckDB keeps only its text
 		err = b.err

@@ -34,22 +34,33 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	if s.dir, err = os.MkdirTemp("", "hone-rows-"); err != nil {
+
+	s.dir, err = os.MkdirTemp("", "hone-rows-")
+	if err != nil {
 		return nil, err
 	}
+
 	// An empty name keeps the database in memory. Use the disk for a big file, for a compressed file that may unpack to
 	// a big one, and for a glob, whose size is unknown.
 	name := ""
-	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8 {
+	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile ||
+		(uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8) {
 		name = filepath.Join(s.dir, "rows.duckdb")
 	}
-	if s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false"); err != nil {
+
+	s.db, err = duck.Open(name, "autoinstall_known_extensions=false&autoload_known_extensions=false")
+	if err != nil {
 		return nil, fmt.Errorf("open DuckDB: %w", err)
 	}
-	if s.conn, err = s.db.Conn(ctx); err != nil {
+	s.conn, err = s.db.Conn(ctx)
+	if err != nil {
 		return nil, fmt.Errorf("open DuckDB: %w", err)
 	}
-	for _, setting := range []string{"memory_limit = '2GB'", "temp_directory = " + literal(filepath.Join(s.dir, "spill"))} {
+
+	for _, setting := range []string{
+		"memory_limit = '2GB'",
+		"temp_directory = " + literal(filepath.Join(s.dir, "spill")),
+	} {
 		if _, err := s.conn.ExecContext(ctx, "SET "+setting); err != nil {
 			return nil, fmt.Errorf("set up DuckDB: %w", err)
 		}

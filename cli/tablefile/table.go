@@ -44,9 +44,11 @@ func ReadTable(ctx context.Context, path, where string, r ReadOptions) (*LoadedT
 	if err != nil {
 		return nil, err
 	}
+
 	r.noneIsLevel = true
 	t := &LoadedTable{store: store, conn: store.conn, Path: path}
-	if t.File, err = store.read(ctx, "file", path, r); err == nil {
+	t.File, err = store.read(ctx, "file", path, r)
+	if err == nil {
 		t.Columns, err = t.File.createTypedTable(ctx, "evals")
 	}
 	if err == nil && t.File.Column("rowid") == nil {
@@ -66,14 +68,17 @@ func (f *TableFile) createTypedTable(ctx context.Context, table string) ([]Colum
 	columns := slices.Concat(f.Columns, f.tags)
 	selects := make([]string, len(columns))
 	for i, c := range columns {
-		if selects[i] = c.sql + " AS " + ident(c.Name); c.storedType == "BLOB" {
+		selects[i] = c.sql + " AS " + ident(c.Name)
+		if c.storedType == "BLOB" {
 			selects[i] = "NULL::BLOB AS " + ident(c.Name) // such as images, which are not needed here
 		}
 	}
+
 	conn := f.store.conn
 	if _, err := conn.ExecContext(ctx, "CREATE TABLE "+table+" AS "+selectFrom(f.relation, selects...)); err != nil {
 		return nil, f.userError(ctx, f.Name, err)
 	}
+
 	for _, part := range f.tables {
 		if _, err := conn.ExecContext(ctx, "DROP TABLE "+part); err != nil {
 			return nil, err
@@ -108,7 +113,8 @@ func (t *LoadedTable) numberRows(ctx context.Context) error {
 		return nil
 	}
 	t.rowSQL = "_hone_row"
-	_, err := t.conn.ExecContext(ctx, "ALTER TABLE evals ADD COLUMN _hone_row BIGINT; UPDATE evals SET _hone_row = rowid")
+	_, err := t.conn.ExecContext(ctx,
+		"ALTER TABLE evals ADD COLUMN _hone_row BIGINT; UPDATE evals SET _hone_row = rowid")
 	return err
 }
 
@@ -119,6 +125,7 @@ func cleanDuckError(err error) error {
 	if !ok {
 		return err
 	}
+
 	message, _, _ := strings.Cut(de.Msg, "\n\nLINE ")
 	message, _, _ = strings.Cut(message, "\nLINE ")
 	message, _, _ = strings.Cut(message, "\nPossible fixes")
@@ -130,19 +137,23 @@ func cleanDuckError(err error) error {
 
 // FailureExpression is the expression for the rows in which a column says that the model failed: false,
 // no, 0, FAIL and the like. If the column has other values, it returns some of them instead.
-func (t *LoadedTable) FailureExpression(ctx context.Context, name string) (expression string, others []string, err error) {
+func (t *LoadedTable) FailureExpression(
+	ctx context.Context, name string,
+) (expression string, others []string, err error) {
 	c := t.File.Column(name)
 	i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
 	if i < 0 || c == nil || familyOf(t.Columns[i].Type) == unsupportedFamily {
 		return "", nil, nil
 	}
-	if t.Columns[i].Type == "BOOLEAN" || c.zeroOne && c.Kind == KindNumber {
+	if t.Columns[i].Type == "BOOLEAN" || (c.zeroOne && c.Kind == KindNumber) {
 		return ident(name) + " = false", nil, nil
 	}
+
 	values, err := t.distinct(ctx, "evals", ident(name), "count(*) DESC, 1 LIMIT 40")
 	if err != nil {
 		return "", nil, err
 	}
+
 	var failed []string
 	for _, v := range values {
 		if passed, ok := parseVerdict(v.Text); !ok {
@@ -151,6 +162,7 @@ func (t *LoadedTable) FailureExpression(ctx context.Context, name string) (expre
 			failed = append(failed, v.Text)
 		}
 	}
+
 	switch {
 	case len(others) > 0 || len(values) == 0:
 		return "", lists.Head(others, 5), nil

@@ -31,7 +31,8 @@ func tagListSQL(col *columnScan, c *FileColumn) string {
 	element, isList := strings.CutSuffix(col.Type, "[]")
 	isPrintedList := col.isString && len(col.head) > 0 && lists.Count(col.head, listText.MatchString) == len(col.head)
 	switch s := familyOf(element); {
-	case isList && (s == textFamily && element != "BOOLEAN" || s == integerFamily && (col.declaration.kind == "tags" || tagName.MatchString(col.Name))):
+	case isList && ((s == textFamily && element != "BOOLEAN") ||
+		(s == integerFamily && (col.declaration.kind == "tags" || tagName.MatchString(col.Name)))):
 		return ident(col.Name) + "::VARCHAR[]"
 	case isPrintedList && (col.declaration.kind == "" || col.declaration.kind == "tags"):
 		return "list_transform(regexp_extract_all(" + c.text + `, '"[^"]*"|\x27[^\x27]*\x27'), lambda tag: tag[2:-2])`
@@ -50,17 +51,22 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 	if elements == "" {
 		return nil
 	}
+
 	query := queries.Text("commonTags", elements, f.relation, maxVocabulary+1)
 	tags, err := sqlfile.Scan[string](f.store.conn.QueryContext(ctx, query))
 	if err != nil || len(tags) == 0 {
 		return err
 	}
-	if col.declaration.kind == "" && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
+	if col.declaration.kind == "" &&
+		(len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
 		return nil
 	}
-	c.list, c.allTags = elements, tags
+
+	c.list = elements
+	c.allTags = tags
 	if len(tags) > maxTags {
-		c.InferenceNote = appendNote(c.InferenceNote, fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
+		c.InferenceNote = appendNote(c.InferenceNote,
+			fmt.Sprintf("only its %d most frequent tags become columns", maxTags))
 	}
 	for _, tag := range lists.Head(tags, maxTags) {
 		f.addTag(c, tag)
@@ -70,15 +76,27 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 
 // addTag returns the column that says whether a list has a tag, and derives it if necessary.
 func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
-	if c := lists.Find(f.tags, func(c *FileColumn) bool { return c.tagOf == list.Name && c.tag == tag }); c != nil {
+	c := lists.Find(f.tags, func(c *FileColumn) bool { return c.tagOf == list.Name && c.tag == tag })
+	if c != nil {
 		return c
 	}
+
 	name := list.Name + "." + tag
-	for slices.ContainsFunc(slices.Concat(f.Columns, f.tags), func(c FileColumn) bool { return strings.EqualFold(c.Name, name) }) {
+	for slices.ContainsFunc(slices.Concat(f.Columns, f.tags), func(c FileColumn) bool {
+		return strings.EqualFold(c.Name, name)
+	}) {
 		name += "_"
 	}
+
 	has := "list_contains(" + list.list + ", " + literal(tag) + ")"
-	f.tags = append(f.tags, FileColumn{Name: name, Kind: KindYesNo, storedType: "BOOLEAN", tagOf: list.Name, tag: tag, value: value{sql: has, text: has + "::VARCHAR"}})
+	f.tags = append(f.tags, FileColumn{
+		Name:       name,
+		Kind:       KindYesNo,
+		storedType: "BOOLEAN",
+		tagOf:      list.Name,
+		tag:        tag,
+		value:      value{sql: has, text: has + "::VARCHAR"},
+	})
 	return &f.tags[len(f.tags)-1]
 }
 
@@ -88,18 +106,23 @@ func (f *TableFile) tagFields(list *FileColumn, space *loop.Space) (fields []Out
 	if list.list == "" {
 		return nil
 	}
+
 	names := lists.Map(list.allTags, func(tag string) string { return list.Name + "." + tag })
 	for i := range space.Factors {
 		factor := &space.Factors[i]
 		tag, ok := strings.CutPrefix(factor.Name, list.Name+"_")
 		if at := spec.Alike(factor.Name, names); at >= 0 {
-			tag, ok = list.allTags[at], true
+			tag = list.allTags[at]
+			ok = true
 		}
-		if _, yesNo := spec.LevelOf("false", spec.LevelNames(factor)); ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
+
+		_, yesNo := spec.LevelOf("false", spec.LevelNames(factor))
+		if ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
 			m := OutputField{Parent: scenarioField, Column: f.addTag(list, tag).Name}
 			m.setFactor(factor)
 			fields = append(fields, m)
 		}
 	}
+
 	return fields
 }

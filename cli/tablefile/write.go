@@ -19,7 +19,8 @@ import (
 
 // OutputField is a field of the JSON objects that [TableFile.Write] writes, one object per row.
 type OutputField struct {
-	// Name is the field's name. Parent names the nested object that holds it, such as scenario; empty means the top level.
+	// Name is the field's name. Parent names the nested object that holds it, such as scenario; empty means the top
+	// level.
 	Name, Parent string
 	// Column is the source column. The values of the columns in Joined are appended, each after a slash.
 	Column string
@@ -67,6 +68,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			}
 		}
 	}
+
 	var selects []string
 	nested := make(map[string][]string)
 	for _, m := range fields {
@@ -74,6 +76,7 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
 			continue
 		}
+
 		c := f.Column(m.Column)
 		if c == nil {
 			return 0, invalid.Errorf(f.Name, "there is no column %q", m.Column)
@@ -86,15 +89,18 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 			selects = append(selects, text+" AS "+ident(m.Name))
 			continue
 		}
+
 		// The parent's name holds its place in selects until all of its fields are known, and is replaced below.
 		if nested[m.Parent] == nil {
 			selects = append(selects, m.Parent)
 		}
 		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
 	}
+
 	for parent, fields := range nested {
 		selects[slices.Index(selects, parent)] = "json_object(" + humanize.List(fields) + ") AS " + ident(parent)
 	}
+
 	if len(selects) == 0 {
 		return 0, invalid.Errorf(f.Name, "the table has no usable column")
 	}
@@ -147,7 +153,9 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		if c.Kind != KindNumber {
 			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
 		}
-		return fmt.Sprintf("CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END", number, c.text), nil
+		return fmt.Sprintf(
+			"CASE WHEN isfinite((%s)::DOUBLE) THEN to_json(%[1]s) WHEN NOT coalesce(isnan((%[1]s)::DOUBLE), false) THEN to_json(%s) END",
+			number, c.text), nil
 	case AsBool:
 		if c.storedType == "BOOLEAN" {
 			return c.sql, nil
@@ -172,6 +180,7 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		}
 	case AsValue, AsRow:
 	}
+
 	if c.Kind == KindNumber {
 		return "CASE WHEN isfinite((" + c.sql + ")::DOUBLE) THEN " + c.sql + " END", nil
 	}
@@ -205,9 +214,10 @@ func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string
 // levelOf returns the level that matches a string, or else its parsed value.
 func levelOf(text string, value *string, kind Kind, levels []string) (string, bool) {
 	level, ok := spec.LevelOf(text, levels)
-	if value == nil || ok && spec.Fold(level) == spec.Fold(text) {
+	if value == nil || (ok && spec.Fold(level) == spec.Fold(text)) {
 		return level, ok
 	}
+
 	parsed := *value
 	switch kind {
 	case KindTime:
@@ -216,7 +226,10 @@ func levelOf(text string, value *string, kind Kind, levels []string) (string, bo
 		parsed = strings.TrimSuffix(parsed, ".0")
 	default:
 	}
-	if found, ok := lists.First(levels, func(l string) bool { return l == parsed || kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed }); ok {
+
+	if found, ok := lists.First(levels, func(l string) bool {
+		return l == parsed || (kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed)
+	}); ok {
 		return found, true
 	}
 	return level, ok

@@ -11,10 +11,10 @@ import (
 
 // Decode converts the rows of a result of the HTTP API to values of type T.
 //
-// If T is a struct, each column sets the exported field of the same name, ignoring case and underscores: model_line sets
-// ModelLine. A column without a field is an error. If T is any other type, the result must have one column.
-// NULL leaves the zero value; use a pointer to tell the two apart. A column with NaN or infinities needs a float64
-// or a pointer to one.
+// If T is a struct, each column sets the exported field of the same name, ignoring case and underscores: model_line
+// sets ModelLine. A column without a field is an error. If T is any other type, the result must have one column. NULL
+// leaves the zero value; use a pointer to tell the two apart. A column with NaN or infinities needs a float64 or a
+// pointer to one.
 func Decode[T any](columns []string, rows [][]any) ([]T, error) {
 	out := make([]T, len(rows))
 	paths, err := fieldPaths[T](columns)

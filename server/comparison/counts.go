@@ -34,9 +34,9 @@ func (s *Sums) add(other *Sums) {
 	s.Unpaired += other.Unpaired
 }
 
-// countInBatches is like count, but bounds the seeds in a query, whose memory grows with its models. If the batches share
-// their examples, only the runs of the later ones are kept. The first batch then gives the variance of the examples,
-// which is no less than that of all seeds together.
+// countInBatches is like count, but bounds the seeds in a query, whose memory grows with its models. If the batches
+// share their examples, only the runs of the later ones are kept. The first batch then gives the variance of the
+// examples, which is no less than that of all seeds together.
 func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error) {
 	if !r.BySeed {
 		return r.count(ctx, set)
@@ -60,6 +60,7 @@ func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error
 			total = counts
 			continue
 		}
+
 		for i := range total {
 			total[i].Target.addSeeds(&counts[i].Target, set.Own)
 			total[i].All.addSeeds(&counts[i].All, set.Own)
@@ -94,6 +95,7 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	if set.Own {
 		partitions = 1 // the two sides' groups have different names
 	}
+
 	for partition := range partitions {
 		rows, err := Rows[countRow](ctx, &r.Source, r.countQuery(set, partitions, partition))
 		if err != nil {

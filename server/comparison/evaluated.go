@@ -20,7 +20,8 @@ var failureDefinitions = queries.Text("failure_definitions")
 
 // setDisplayName is the SQL for the name of a row's set with its version. The versions of a set that a campaign
 // generates count together.
-var setDisplayName = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_set, '') = '', %[1]s, eval_set)", nameOfSet, loop.EvaluationSet(""))
+var setDisplayName = fmt.Sprintf("if(ends_with(%[1]s, '%[2]s') OR coalesce(eval_set, '') = '', %[1]s, eval_set)",
+	nameOfSet, loop.EvaluationSet(""))
 
 // OfModels returns the condition that a row belongs to one of some model versions, given as LINE@VERSION.
 func OfModels(names ...string) string {

@@ -20,8 +20,8 @@ type Listing struct {
 	Real   bool
 	// Cell selects the examples that have an outcome with this label and prediction.
 	Cell Cell
-	// Sort is loss, score, or gate:NAME for a gate's score, with a leading - for descending order. Examples without that
-	// value come last. If Sort is empty, the order is that in which they were stored.
+	// Sort is loss, score, or gate:NAME for a gate's score, with a leading - for descending order. Examples without
+	// that value come last. If Sort is empty, the order is that in which they were stored.
 	Sort          string
 	Offset, Limit int
 }
@@ -29,9 +29,9 @@ type Listing struct {
 // Page is a page of examples.
 type Page struct {
 	Examples []Example
-	// Counts has the number of all examples in the slice under "". For outcomes it also has "right" and "wrong" and, with a
-	// control, "fixed" and "broken". An example is wrong if any of its outcomes failed, fixed if it is wrong only for the
-	// control, and broken if it is wrong only for the other model.
+	// Counts has the number of all examples in the slice under "". For outcomes it also has "right" and "wrong" and,
+	// with a control, "fixed" and "broken". An example is wrong if any of its outcomes failed, fixed if it is wrong
+	// only for the control, and broken if it is wrong only for the other model.
 	Counts map[string]int
 	// Query is the SQL that listed them.
 	Query string

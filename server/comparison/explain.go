@@ -25,10 +25,13 @@ func (r *Request) explain(ctx context.Context, out *Result) error {
 	if err := r.warnOfUnsteered(ctx, out); err != nil {
 		return err
 	}
+
 	if metrics := r.Space.Metrics(); len(metrics) > 0 && space.VerdictTask(r.Space) == nil {
-		out.addFinding(`To compare a metric instead of accuracy, add a line such as "verdict: %s" to its task in the space.`,
+		out.addFinding(
+			`To compare a metric instead of accuracy, add a line such as "verdict: %s" to its task in the space.`,
 			metrics[0].Name)
 	}
+
 	if out.Conclusion == Better {
 		return nil
 	}
@@ -88,7 +91,8 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 	case first.Rounds == 1:
 		reason = "steering begins with the second round"
 	case scores[0].Differ:
-		reason = "the sample scores did not lead to a tilt, as when they are few or do not depend on the factors" + details
+		reason = "the sample scores did not lead to a tilt, as when they are few or do not depend on the factors" +
+			details
 	case scores[0].Count > 0:
 		reason = "all sample scores were equal"
 	case first.Outcomes > 0:
@@ -102,7 +106,8 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 		out.Warnings = append(out.Warnings,
 			fmt.Sprintf("No round was steered in %d of %d seeds: %s.", len(unsteered), out.Seeds, reason))
 	} else {
-		out.Warnings = append(out.Warnings, "No round was steered: "+reason+". Any difference between the arms has another cause.")
+		out.Warnings = append(out.Warnings,
+			"No round was steered: "+reason+". Any difference between the arms has another cause.")
 	}
 	return nil
 }
@@ -112,7 +117,8 @@ type sliceChange struct {
 	name  string
 	sums  [2]float64
 	gains []float64
-	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not lead.
+	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not
+	// lead.
 	weight float64
 }
 
@@ -136,7 +142,8 @@ func (r *Request) findChangedSlices(ctx context.Context, out *Result) error {
 	for i, c := range changes {
 		// A class is often both the label and a factor's level, and is named once.
 		_, level, _ := strings.Cut(c.name, "=")
-		isRepeated := i > 0 && strings.HasSuffix(changes[i-1].name, "="+level) && slices.Equal(changes[i-1].gains, c.gains)
+		isRepeated := i > 0 && strings.HasSuffix(changes[i-1].name, "="+level) &&
+			slices.Equal(changes[i-1].gains, c.gains)
 
 		seeds := float64(len(c.gains))
 		control := formatValue(figure.Metric, c.sums[0]/seeds)
@@ -178,10 +185,12 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
+
 		for _, cell := range slices.Concat(bySeed...) {
 			if cell.Slice == "" || cell.Groups < minSliceGroups {
 				continue
 			}
+
 			gain := figure.gainOf(cell.values())
 			c := byName[cell.Slice]
 			byName[cell.Slice] = sliceChange{

@@ -31,8 +31,8 @@ type Model struct {
 	// Round is the campaign's round when the version's first outcome was posted.
 	Round  int
 	Sealed bool
-	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not count.
-	// The view examined has the same, but takes too much memory to be read once for each of many models.
+	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not
+	// count. The view examined has the same, but takes too much memory to be read once for each of many models.
 	failed string
 }
 
@@ -76,6 +76,7 @@ func failureSQL(task string, metric *loop.Metric) string {
 	if metric.Name != "" {
 		counts += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
 	}
+
 	failed := "NOT correct"
 	if metric.Fail != nil {
 		failed = api.Fails(metric, api.SQLName(metric.Name))
@@ -100,6 +101,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			if err != nil {
 				return Result{}, err
 			}
+
 			s.Sequence = max(s.Sequence, campaign.Sequence)
 			if spaceName, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
 				if err := s.open(ctx, client, spaceName); err != nil {
@@ -111,6 +113,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			}
 		}
 	}
+
 	return s.Campaigns(ctx, pairs, evalSet)
 }
 
@@ -119,6 +122,7 @@ func (s *Source) open(ctx context.Context, client *api.Client, name string) erro
 	if err != nil {
 		return err
 	}
+
 	space, err := spec.ParseSpace([]byte(response.Document))
 	if err != nil {
 		return fmt.Errorf("space %s: %w", name, err)

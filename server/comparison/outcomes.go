@@ -80,13 +80,20 @@ func (s *Source) rebinned() string {
 		if f.Kind != loop.Numeric || s.Space.Version == 1 {
 			continue
 		}
-		column, names, bins := api.LevelColumn(f), api.SQLText(loop.AbsentName), ""
+
+		column := api.LevelColumn(f)
+		names := api.SQLText(loop.AbsentName)
+		bins := ""
 		for _, l := range f.Levels {
 			names += ", " + api.SQLText(l.Name)
-			bins += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s", api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
+			bins += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s",
+				api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
 		}
-		replaced = append(replaced, fmt.Sprintf("CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s", column, names, bins))
+
+		replaced = append(replaced, fmt.Sprintf(
+			"CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s", column, names, bins))
 	}
+
 	if replaced == nil {
 		return "*"
 	}

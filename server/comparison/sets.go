@@ -23,8 +23,8 @@ type Set struct {
 	Used string
 	// Rows is the largest number of outcomes that one of the models has on the set.
 	Rows int
-	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group. Listing
-	// them then needs no grouping, and joins only the control's failures.
+	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group.
+	// Listing them then needs no grouping, and joins only the control's failures.
 	simple bool
 }
 
@@ -77,8 +77,8 @@ type setRow struct {
 // A set is not held out if it is training data of a model, or if an involved campaign names it in learn_from or had it
 // in the evidence of a round. A campaign is involved if it has one of the models or made their data. The versions of a
 // set share their examples, except in a set that a campaign generates: each of those versions is held out until a
-// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them have
-// counts, because the same example may differ between versions.
+// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them
+// have counts, because the same example may differ between versions.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	rows, err := Rows[setRow](ctx, &r.Source, r.setsQuery())
 	if err != nil {

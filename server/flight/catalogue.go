@@ -30,7 +30,9 @@ var (
 type stringColumns map[string][]string
 
 // stringTable returns a result with the columns that a schema names.
-func stringTable(ctx context.Context, schema *arrow.Schema, columns stringColumns) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func stringTable(
+	ctx context.Context, schema *arrow.Schema, columns stringColumns,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
 
@@ -49,7 +51,8 @@ func stringTable(ctx context.Context, schema *arrow.Schema, columns stringColumn
 
 // singleBatch returns a result of one batch.
 func singleBatch(ctx context.Context, batch arrow.RecordBatch) (*arrow.Schema, <-chan flight.StreamChunk, error) {
-	schema, chunks := batch.Schema(), make(chan flight.StreamChunk)
+	schema := batch.Schema()
+	chunks := make(chan flight.StreamChunk)
 	go func() {
 		defer close(chunks)
 		if !wait.Send(ctx, chunks, flight.StreamChunk{Data: batch}) {
@@ -84,7 +87,9 @@ func (s *server) queryStrings(ctx context.Context, query string) (stringColumns,
 	return values, s.grpcError(r.Err())
 }
 
-func (s *server) GetFlightInfoCatalogs(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoCatalogs(
+	_ context.Context, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.Catalogs, request), nil
 }
 
@@ -97,7 +102,9 @@ const tempCatalog = "temp"
 
 func (s *server) catalogs() []string { return []string{s.o.Catalog, tempCatalog} }
 
-func (s *server) GetFlightInfoSchemas(_ context.Context, _ flightsql.GetDBSchemas, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoSchemas(
+	_ context.Context, _ flightsql.GetDBSchemas, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.DBSchemas, request), nil
 }
 
@@ -106,7 +113,9 @@ func (s *server) visibleTables(request flightsql.GetDBSchemas) string {
 	return queries.Text("visible_tables", s.catalogs(), request.GetCatalog(), request.GetDBSchemaFilterPattern())
 }
 
-func (s *server) DoGetDBSchemas(ctx context.Context, request flightsql.GetDBSchemas) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetDBSchemas(
+	ctx context.Context, request flightsql.GetDBSchemas,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	columns, err := s.queryStrings(ctx, queries.Text("schemas", s.visibleTables(request)))
 	if err != nil {
 		return nil, nil, err
@@ -114,14 +123,18 @@ func (s *server) DoGetDBSchemas(ctx context.Context, request flightsql.GetDBSche
 	return stringTable(ctx, schema_ref.DBSchemas, columns)
 }
 
-func (s *server) GetFlightInfoTables(_ context.Context, tables flightsql.GetTables, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoTables(
+	_ context.Context, tables flightsql.GetTables, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	if tables.GetIncludeSchema() {
 		return flightInfo(request.Cmd, schema_ref.TablesWithIncludedSchema, request), nil
 	}
 	return flightInfo(request.Cmd, schema_ref.Tables, request), nil
 }
 
-func (s *server) DoGetTables(ctx context.Context, request flightsql.GetTables) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetTables(
+	ctx context.Context, request flightsql.GetTables,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	columns, err := s.queryStrings(ctx, queries.Text("tables",
 		s.visibleTables(request), request.GetTableNameFilterPattern(), request.GetTableTypes()))
 	if err != nil {
@@ -172,8 +185,12 @@ func (s *server) schemas(ctx context.Context, tables stringColumns) ([]string, e
 		for j := range fields {
 			c := columnsByName[[4]string{catalogs[i], schemas[i], names[i], fields[j].Name}]
 			fields[j].Metadata = arrow.MetadataFrom(map[string]string{
-				flightsql.CatalogNameKey: catalogs[i], flightsql.SchemaNameKey: schemas[i], flightsql.TableNameKey: names[i],
-				flightsql.TypeNameKey: c.kind, flightsql.RemarksKey: c.comment, flightsql.IsReadOnlyKey: "1",
+				flightsql.CatalogNameKey: catalogs[i],
+				flightsql.SchemaNameKey:  schemas[i],
+				flightsql.TableNameKey:   names[i],
+				flightsql.TypeNameKey:    c.kind,
+				flightsql.RemarksKey:     c.comment,
+				flightsql.IsReadOnlyKey:  "1",
 			})
 		}
 		serialised[i] = string(flight.SerializeSchema(arrow.NewSchema(fields, nil), memory.DefaultAllocator))
@@ -181,7 +198,9 @@ func (s *server) schemas(ctx context.Context, tables stringColumns) ([]string, e
 	return serialised, nil
 }
 
-func (s *server) GetFlightInfoTableTypes(_ context.Context, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoTableTypes(
+	_ context.Context, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.TableTypes, request), nil
 }
 
@@ -191,34 +210,50 @@ func (s *server) DoGetTableTypes(ctx context.Context) (*arrow.Schema, <-chan fli
 
 // The DuckDB tables declare no primary or foreign keys, so the key listings are empty.
 
-func (s *server) GetFlightInfoPrimaryKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoPrimaryKeys(
+	_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.PrimaryKeys, request), nil
 }
 
-func (s *server) DoGetPrimaryKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetPrimaryKeys(
+	ctx context.Context, _ flightsql.TableRef,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return stringTable(ctx, schema_ref.PrimaryKeys, nil)
 }
 
-func (s *server) GetFlightInfoExportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoExportedKeys(
+	_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.ExportedKeys, request), nil
 }
 
-func (s *server) DoGetExportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetExportedKeys(
+	ctx context.Context, _ flightsql.TableRef,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return stringTable(ctx, schema_ref.ExportedKeys, nil)
 }
 
-func (s *server) GetFlightInfoImportedKeys(_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoImportedKeys(
+	_ context.Context, _ flightsql.TableRef, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.ImportedKeys, request), nil
 }
 
-func (s *server) DoGetImportedKeys(ctx context.Context, _ flightsql.TableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetImportedKeys(
+	ctx context.Context, _ flightsql.TableRef,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return stringTable(ctx, schema_ref.ImportedKeys, nil)
 }
 
-func (s *server) GetFlightInfoCrossReference(_ context.Context, _ flightsql.CrossTableRef, request *flight.FlightDescriptor) (*flight.FlightInfo, error) {
+func (s *server) GetFlightInfoCrossReference(
+	_ context.Context, _ flightsql.CrossTableRef, request *flight.FlightDescriptor,
+) (*flight.FlightInfo, error) {
 	return flightInfo(request.Cmd, schema_ref.CrossReference, request), nil
 }
 
-func (s *server) DoGetCrossReference(ctx context.Context, _ flightsql.CrossTableRef) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+func (s *server) DoGetCrossReference(
+	ctx context.Context, _ flightsql.CrossTableRef,
+) (*arrow.Schema, <-chan flight.StreamChunk, error) {
 	return stringTable(ctx, schema_ref.CrossReference, nil)
 }

@@ -17,7 +17,9 @@ type accuracyRow struct {
 }
 
 // accuracy returns, for each slice, the accuracy of each version of the arm's model line. wanted[0] is the whole space.
-func accuracy(ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string) ([][]AccuracyPoint, error) {
+func accuracy(
+	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string,
+) ([][]AccuracyPoint, error) {
 	out := make([][]AccuracyPoint, len(wanted))
 	if a.line == "" {
 		return out, nil

@@ -84,9 +84,16 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 		if len(samples) < 2 || len(reference) < 2 {
 			continue
 		}
+
 		d := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
-		out.Rounds = append(out.Rounds, RoundAlignment{Round: round, Samples: len(samples), Effective: d.Effective,
-			MMD: d.Squared, Threshold: d.Threshold, Differs: d.Squared > d.Threshold})
+		out.Rounds = append(out.Rounds, RoundAlignment{
+			Round:     round,
+			Samples:   len(samples),
+			Effective: d.Effective,
+			MMD:       d.Squared,
+			Threshold: d.Threshold,
+			Differs:   d.Squared > d.Threshold,
+		})
 	}
 	return out, nil
 }
@@ -101,12 +108,16 @@ func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples.
-func (q *querier) referenceRows(ctx context.Context, r loop.Reference, limit int) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
+func (q *querier) referenceRows(
+	ctx context.Context, r loop.Reference, limit int,
+) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
 	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
 	}
-	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to limit.
+
+	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to
+	// limit.
 	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
@@ -115,22 +126,30 @@ func (q *querier) referenceRows(ctx context.Context, r loop.Reference, limit int
 		if err != nil {
 			return nil, nil, err
 		}
-		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int { return bytes.Compare(a[:], b[:]) })
+
+		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int {
+			return bytes.Compare(a[:], b[:])
+		})
 		if n := min(len(digests)+1, limit); at < n && !row.Erased {
-			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions, at, position)[:n], slices.Insert(rows, at, &row)[:n]
+			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions,
+				at, position)[:n], slices.Insert(rows, at, &row)[:n]
 		}
 		position++
 	}
+
 	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
 // entry per sample, and weights[0] is always that of the current one.
-func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, budget int) (all []neighbours.Weighted, err error) {
+func weightedImages(
+	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
+) (all []neighbours.Weighted, err error) {
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return nil, err
 	}
+
 	for sample, err := range samples {
 		if err != nil {
 			return nil, err
@@ -139,6 +158,7 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 			imagefile.Stretch(img, 0, white)
 			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
+
 		weights = weights[1:]
 		for _, m := range sample.Members {
 			budget -= len(m.Bytes)
@@ -147,6 +167,7 @@ func weightedImages(samples iter.Seq2[api.Sample, error], weights []float64, bud
 			break
 		}
 	}
+
 	return all, nil
 }
 

@@ -46,16 +46,21 @@ func (q *querier) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 	if len(pairs) == 0 || q.arm.Committed == 0 {
 		return []PairCoverage{}, nil
 	}
+
 	drawn, err := space.Draw(nil, CoverageDraws, 1)
 	if err != nil {
 		return nil, err
 	}
-	return q.countPairs(ctx, pairs, func(f int) []string { return shownLevels(space, f, n, &CoverageQuery{}).names }, drawn)
+	return q.countPairs(ctx, pairs, func(f int) []string {
+		return shownLevels(space, f, n, &CoverageQuery{}).names
+	}, drawn)
 }
 
 // countPairs counts the committed training samples by each pair of factors, and compares them with scenarios drawn
 // from the target. levelsOf returns the levels that are shown for a factor.
-func (q *querier) countPairs(ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario) ([]PairCoverage, error) {
+func (q *querier) countPairs(
+	ctx context.Context, pairs [][2]int, levelsOf func(factor int) []string, drawn []loop.Scenario,
+) ([]PairCoverage, error) {
 	space := q.arm.space
 	// Count the samples of all pairs in one query.
 	out := make([]PairCoverage, len(pairs))
@@ -116,6 +121,7 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 			pairs = append(pairs, p)
 		}
 	}
+
 	for _, s := range n.Accuracy {
 		for i := range s.slice {
 			for j := range i {
@@ -123,8 +129,9 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 			}
 		}
 	}
-	// Rank the factors by how far the latest decision shifts their levels, and pair the first four. Skip factors that have
-	// only one level.
+
+	// Rank the factors by how far the latest decision shifts their levels, and pair the first four. Skip factors that
+	// have only one level.
 	var factors []int
 	totalShifts := make([]float64, len(space.Factors))
 	for f, factor := range space.Factors {
@@ -134,6 +141,7 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 		factors = append(factors, f)
 		totalShifts[f] = lists.Sum(levelShifts(space, f, n.latest))
 	}
+
 	lists.SortByDescending(factors, func(i int) float64 { return totalShifts[i] })
 	factors = lists.Head(factors, 4)
 	for j := range factors {
@@ -147,10 +155,12 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 // levelShifts returns how far a decision, which may be nil, moves the share of each level of a factor from its target.
 func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 	f := &space.Factors[factor]
-	shifts, tilted := make([]float64, len(f.Levels)), map[string]float64{}
+	shifts := make([]float64, len(f.Levels))
+	tilted := map[string]float64{}
 	if d == nil || factor >= len(d.Base) {
 		return shifts
 	}
+
 	if d.Tilt != nil {
 		for _, l := range d.Tilt.Levels {
 			if l.Factor == f.Name {
@@ -158,6 +168,7 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 			}
 		}
 	}
+
 	for i, l := range d.Base[factor].Levels {
 		shifts[i] = math.Round(1e6*math.Abs(l.Share+tilted[l.Level]-l.Target)) / 1e6 // shares are quantised
 	}
@@ -175,22 +186,29 @@ type levelPage struct {
 // the query's page of [rankLevels], followed by OtherLevels for the rest.
 func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) levelPage {
 	f := &space.Factors[factor]
-	order, page := rankLevels(space, factor, n, q.Missing), levelPage{pages: 1}
+	order := rankLevels(space, factor, n, q.Missing)
+	page := levelPage{pages: 1}
 	if len(order) > maxLevels {
 		// One row is kept for OtherLevels. A search that matches no level is ignored.
 		const size = maxLevels - 1
 		find := strings.ToLower(q.Find)
-		if found := lists.Filter(order, func(l int) bool { return strings.Contains(strings.ToLower(f.Levels[l].Name), find) }); len(found) > 0 {
+		found := lists.Filter(order, func(l int) bool {
+			return strings.Contains(strings.ToLower(f.Levels[l].Name), find)
+		})
+		if len(found) > 0 {
 			order = found
 		}
+
 		page.pages = (len(order) + size - 1) / size
 		order = order[size*min(q.Page, page.pages-1):]
 		order = lists.Head(order, size)
 	}
+
 	for _, l := range slices.Sorted(slices.Values(order)) {
 		page.names = append(page.names, f.Levels[l].Name)
 	}
-	if page.others = len(f.Levels) - len(order); page.others > 0 {
+	page.others = len(f.Levels) - len(order)
+	if page.others > 0 {
 		page.names = append(page.names, OtherLevels)
 	}
 	if f.When != nil {
@@ -203,20 +221,30 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 // that the latest round shifts most, and then the most frequent ones.
 func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []int {
 	levels := space.Factors[factor].Levels
-	order, abandoned, charted, shifts := lists.Indices(len(levels)), map[loop.Code]float64{}, make([]int, len(levels)), levelShifts(space, factor, n.latest)
+	order := lists.Indices(len(levels))
+	abandoned := map[loop.Code]float64{}
+	charted := make([]int, len(levels))
+	shifts := levelShifts(space, factor, n.latest)
+
 	for _, m := range missing {
 		if m.Abandoned {
 			abandoned[m.Codes[factor]] += m.Samples
 		}
 	}
+
 	// charted is higher for a level of an earlier slice, and 0 for a level that is in none.
 	for l := range levels {
-		if at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool { return s.slice.Of(factor) != nil && s.slice.Of(factor).Holds(loop.Code(l)) }); at >= 0 {
+		at := slices.IndexFunc(n.Accuracy, func(s SliceAccuracy) bool {
+			return s.slice.Of(factor) != nil && s.slice.Of(factor).Holds(loop.Code(l))
+		})
+		if at >= 0 {
 			charted[l] = len(n.Accuracy) - at
 		}
 	}
+
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(abandoned[loop.Code(b)], abandoned[loop.Code(a)]), charted[b]-charted[a], cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
+		return cmp.Or(cmp.Compare(abandoned[loop.Code(b)], abandoned[loop.Code(a)]), charted[b]-charted[a],
+			cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
 	})
 	return order
 }
@@ -227,7 +255,8 @@ func levelSQL(f *loop.Factor, shown []string) string {
 	if !slices.Contains(shown, OtherLevels) {
 		return column
 	}
-	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END", column, humanize.List(lists.Map(shown, api.SQLText)), column, api.SQLText(OtherLevels))
+	return fmt.Sprintf("CASE WHEN %s IN (%s) THEN %s ELSE %s END",
+		column, humanize.List(lists.Map(shown, api.SQLText)), column, api.SQLText(OtherLevels))
 }
 
 // levelIndex returns a level's index in shown, or else that of OtherLevels, or -1.
@@ -258,8 +287,11 @@ func (p *PairCoverage) locator(space *loop.Space, pair [2]int) func([]loop.Code)
 			indexByCode[side][loop.Code(l)] = levelIndex(p.Levels[side], level.Name)
 		}
 	}
+
 	return func(codes []loop.Code) *CoverageCell {
-		if row, column := indexByCode[0][codes[pair[0]]], indexByCode[1][codes[pair[1]]]; row >= 0 && column >= 0 {
+		row := indexByCode[0][codes[pair[0]]]
+		column := indexByCode[1][codes[pair[1]]]
+		if row >= 0 && column >= 0 {
 			return &p.Cells[row][column]
 		}
 		return nil

@@ -10,8 +10,8 @@ import (
 
 // CoverageQuery selects the coverage map of a dashboard.
 type CoverageQuery struct {
-	// Pair is the factors of the rows and columns. A negative one is chosen as for a report: from the Boosted slices, or
-	// by how far the Latest decision, which may be nil, shifts it.
+	// Pair is the factors of the rows and columns. A negative one is chosen as for a report: from the Boosted slices,
+	// or by how far the Latest decision, which may be nil, shifts it.
 	Pair    [2]int
 	Boosted []loop.Slice
 	Latest  *api.Decision
@@ -33,28 +33,45 @@ type Missing struct {
 // Coverage compares the training samples with the target, and with the samples that the rounds requested, by two
 // factors.
 func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
-	n, pair := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}, q.Pair
+	n := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}
+	pair := q.Pair
+
 	// The default is the best pair or, if there is none, the first and the last factor.
 	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
-	if len(s.Space.Factors[candidates[1]].Levels) > len(s.Space.Factors[candidates[0]].Levels) { // rows have more room than columns
+
+	// Rows have more room than columns.
+	if len(s.Space.Factors[candidates[1]].Levels) > len(s.Space.Factors[candidates[0]].Levels) {
 		candidates = [2]int{candidates[1], candidates[0]}
 	}
+
 	// Fill in the factors that the query leaves open, without using one factor for both rows and columns.
 	for side := range pair {
 		if pair[side] < 0 {
-			if pair[side] = candidates[side]; pair[side] == pair[1-side] {
+			pair[side] = candidates[side]
+			if pair[side] == pair[1-side] {
 				pair[side] = candidates[1-side]
 			}
 		}
 	}
-	shown := map[int]levelPage{pair[0]: shownLevels(s.Space, pair[0], n, &q), pair[1]: shownLevels(s.Space, pair[1], n, &q)}
-	coverages, err := s.querier().countPairs(ctx, [][2]int{pair}, func(f int) []string { return shown[f].names }, q.Target)
+
+	shown := map[int]levelPage{
+		pair[0]: shownLevels(s.Space, pair[0], n, &q),
+		pair[1]: shownLevels(s.Space, pair[1], n, &q),
+	}
+	coverages, err := s.querier().countPairs(ctx, [][2]int{pair},
+		func(f int) []string { return shown[f].names }, q.Target)
 	if err != nil {
 		return api.Coverage{}, err
 	}
+
 	// Add the samples that were requested but not committed to their cells.
-	p, rows, columns := &coverages[0], shown[pair[0]], shown[pair[1]]
-	cellOf, pending, abandoned := p.locator(s.Space, pair), map[*CoverageCell]float64{}, map[*CoverageCell]float64{}
+	p := &coverages[0]
+	rows := shown[pair[0]]
+	columns := shown[pair[1]]
+
+	cellOf := p.locator(s.Space, pair)
+	pending := map[*CoverageCell]float64{}
+	abandoned := map[*CoverageCell]float64{}
 	for _, m := range q.Missing {
 		if m.Abandoned {
 			abandoned[cellOf(m.Codes)] += m.Samples
@@ -62,16 +79,33 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 			pending[cellOf(m.Codes)] += m.Samples
 		}
 	}
-	out := api.Coverage{Rows: p.Rows, Columns: p.Columns, RowLevels: p.Levels[0], ColumnLevels: p.Levels[1], Sequence: s.Sequence,
-		OtherRows: rows.others, OtherColumns: columns.others, Pages: max(rows.pages, columns.pages)}
+
+	out := api.Coverage{
+		Rows:         p.Rows,
+		Columns:      p.Columns,
+		RowLevels:    p.Levels[0],
+		ColumnLevels: p.Levels[1],
+		Sequence:     s.Sequence,
+		OtherRows:    rows.others,
+		OtherColumns: columns.others,
+		Pages:        max(rows.pages, columns.pages),
+	}
+
 	for _, row := range p.Cells {
 		cells := make([]api.Covered, len(row))
 		for i, c := range row {
 			target := int64(math.Round(c.Target * float64(s.Campaign.Samples)))
-			cells[i] = api.Covered{Target: target, Made: c.Samples, Remaining: max(0, target-c.Samples), Ratio: c.Ratio,
-				Pending: int64(math.Round(pending[&row[i]])), Short: int64(math.Round(abandoned[&row[i]]))}
+			cells[i] = api.Covered{
+				Target:    target,
+				Made:      c.Samples,
+				Remaining: max(0, target-c.Samples),
+				Ratio:     c.Ratio,
+				Pending:   int64(math.Round(pending[&row[i]])),
+				Short:     int64(math.Round(abandoned[&row[i]])),
+			}
 		}
 		out.Cells = append(out.Cells, cells)
 	}
+
 	return out, nil
 }

@@ -24,7 +24,8 @@ import (
 // GateTilt is what the tilt by a gate's scores has done to a campaign.
 type GateTilt struct {
 	By string `json:"by"`
-	// Tilted counts the tilted rounds. Notes say why there is none, which factors are protected, or why Likeness is missing.
+	// Tilted counts the tilted rounds. Notes say why there is none, which factors are protected, or why Likeness is
+	// missing.
 	Tilted int      `json:"tilted_rounds"`
 	Notes  []string `json:"notes,omitempty"`
 	// Moved are the levels whose shares changed by a point or more, the largest change first.
@@ -46,7 +47,8 @@ type MovedLevel struct {
 // Likeness compares a campaign's samples with the real images.
 type Likeness struct {
 	Reference string `json:"reference"`
-	// Real and Samples count the images that were compared. HeldOut counts the real images that never influence the tilt.
+	// Real and Samples count the images that were compared. HeldOut counts the real images that never influence the
+	// tilt.
 	Real    int `json:"real_images"`
 	HeldOut int `json:"held_out"`
 	Samples int `json:"samples"`
@@ -65,8 +67,8 @@ type Gap struct {
 	Untilted float64 `json:"untilted"`
 	Dataset  float64 `json:"dataset"`
 	Floor    float64 `json:"floor"`
-	// Closed is the part of the way from Untilted to Floor that Dataset covers, with its 95 % interval over the held-out
-	// images. Both are omitted unless Untilted is significantly above Floor.
+	// Closed is the part of the way from Untilted to Floor that Dataset covers, with its 95 % interval over the
+	// held-out images. Both are omitted unless Untilted is significantly above Floor.
 	Closed   *float64  `json:"closed,omitempty"`
 	Interval []float64 `json:"interval,omitempty"`
 }
@@ -103,19 +105,24 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	} else if round.Decision != nil {
 		out.Notes = round.Decision.Notes
 	}
-	if out.Moved, err = q.movedLevels(ctx); err != nil {
+	out.Moved, err = q.movedLevels(ctx)
+	if err != nil {
 		return nil, err
 	}
 	// Only the gate likeness has real images to compare with.
-	if i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By }); i >= 0 && out.By == loop.LikenessGate {
+	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By })
+	if i >= 0 && out.By == loop.LikenessGate {
 		reference := q.arm.GateSetups[i].References["reference"]
 		if d, err := q.client.Dataset(ctx, reference.Dataset, reference.Version); err == nil && d.Erased != nil {
-			out.Notes = append(out.Notes, fmt.Sprintf("Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
+			out.Notes = append(out.Notes, fmt.Sprintf(
+				"Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
 		}
 		out.Likeness, err = q.likeness(ctx, reference)
 	}
-	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 { // the real images may have been deleted
-		out.Notes, err = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err)), nil
+	// The real images may have been deleted.
+	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 {
+		out.Notes = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err))
+		err = nil
 	}
 	return out, err
 }
@@ -138,7 +145,9 @@ type imageSet struct {
 
 // readSet computes the appearances of samples' images until likenessBytes are used up. It skips samples without a
 // readable image. names has one entry per sample. If the framing has tiles, one tile stands for each image.
-func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing) (set imageSet, err error) {
+func readSet(
+	samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing,
+) (set imageSet, err error) {
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return set, err
@@ -149,13 +158,17 @@ func readSet(samples iter.Seq2[api.Sample, error], names []imageRequest, framing
 		if err != nil {
 			return set, err
 		}
+
 		m, _ := annotation.MainImage(sample.Members)
 		if img := imageOf(sample.Members); img != nil {
 			imagefile.Stretch(img, 0, white)
 			set.names = append(set.names, names[0])
 			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, len(set.names))))
 		}
-		if names, budget = names[1:], budget-len(m.Bytes); budget <= 0 {
+
+		names = names[1:]
+		budget -= len(m.Bytes)
+		if budget <= 0 {
 			break
 		}
 	}
@@ -172,7 +185,9 @@ func (q *querier) sampleSet(ctx context.Context, condition string, limit int) (i
 }
 
 // chooseSamples lists a random subset of the training samples that meet a condition.
-func (q *querier) chooseSamples(ctx context.Context, condition string, limit int) ([]loop.Digest, []imageRequest, error) {
+func (q *querier) chooseSamples(
+	ctx context.Context, condition string, limit int,
+) ([]loop.Digest, []imageRequest, error) {
 	query := queries.Text("random_samples", q.arm.schema, q.arm.Name, condition, limit)
 	rows, err := queryRows[sampleRow](ctx, q, query)
 
@@ -209,11 +224,14 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
-	names, isHeldOut := make([]imageRequest, len(rows)), map[string]bool{}
+
+	names := make([]imageRequest, len(rows))
+	isHeldOut := map[string]bool{}
 	for i := range rows {
 		names[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
 		isHeldOut[names[i].digest] = neighbours.HeldOut(rows[i].Digest)
 	}
+
 	framing, err := q.framing(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
@@ -222,18 +240,25 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", r, err)
 	}
+
 	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
 	inDataset := "true"
 	if search := q.arm.config.SearchRounds; q.arm.Round > search {
 		inDataset = fmt.Sprintf("round > %d", search)
 	}
+
 	var sets [3]imageSet
 	for i, condition := range []string{inDataset, "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
-		if sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i]); err != nil {
+		sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i])
+		if err != nil {
 			return nil, err
 		}
 	}
-	all, first, last := sets[0], sets[1], sets[2]
+
+	all := sets[0]
+	first := sets[1]
+	last := sets[2]
+
 	// Split the real images into those that steered the tilt, and those that were held out.
 	var steeringImages, heldOut [][]float32
 	for i, a := range real.appearances {
@@ -243,22 +268,39 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 			steeringImages = append(steeringImages, a)
 		}
 	}
-	out := &Likeness{Reference: r.String(), Real: len(real.names), HeldOut: len(heldOut), Samples: len(all.names), Far: []string{}}
+
+	out := &Likeness{
+		Reference: r.String(),
+		Real:      len(real.names),
+		HeldOut:   len(heldOut),
+		Samples:   len(all.names),
+		Far:       []string{},
+	}
 	out.framing = framing
 	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
 		return out, nil
 	}
 	if len(heldOut) >= minHeldOut {
-		out.Gap = measureGap(neighbours.NewReal(steeringImages), heldOut, first.appearances, all.appearances, steeringImages)
+		out.Gap = measureGap(neighbours.NewReal(steeringImages),
+			heldOut, first.appearances, all.appearances, steeringImages)
 	}
+
 	// Find the real images that no sample is near.
 	var far []imageRequest
 	for _, i := range farImages(neighbours.NewReal(real.appearances), real.appearances, all.appearances) {
-		far, out.Far = append(far, real.names[i]), append(out.Far, real.names[i].title)
+		far = append(far, real.names[i])
+		out.Far = append(out.Far, real.names[i].title)
 	}
+
 	// Fetch a strip of thumbnails of each set.
 	budget := maxThumbnailBytes
-	titles := []string{"Real images", "Samples of the first round, which is not tilted", fmt.Sprintf("Samples of round %d", q.arm.Round), "The real images farthest from the samples"}
+	titles := []string{
+		"Real images",
+		"Samples of the first round, which is not tilted",
+		fmt.Sprintf("Samples of round %d", q.arm.Round),
+		"The real images farthest from the samples",
+	}
+
 	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
 		strip := sliceGallery{Name: titles[i], noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, lists.Head(shown, imagesPerSlice), &budget); err != nil {
@@ -274,18 +316,25 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
 // cut into parts as large as the smallest, whose distances are averaged.
 func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
-	size, n, gap := min(len(untilted), len(dataset), len(real)), float64(len(heldOut)), new(Gap)
+	size := min(len(untilted), len(dataset), len(real))
+	n := float64(len(heldOut))
+	gap := new(Gap)
+
 	// distances returns each held-out image's distance to a set, and adds their mean to *mean.
 	distances := func(set [][]float32, mean *float64) []float64 {
-		meanDistances, parts := make([]float64, len(heldOut)), len(set)/size
+		meanDistances := make([]float64, len(heldOut))
+		parts := len(set) / size
 		for part := range slices.Chunk(set[:parts*size], size) {
 			for i, d := range metric.Distances(heldOut, part) {
-				meanDistances[i], *mean = meanDistances[i]+d/float64(parts), *mean+d/float64(parts)/n
+				meanDistances[i] += d / float64(parts)
+				*mean += d / float64(parts) / n
 			}
 		}
 		return meanDistances
 	}
-	before, after, floor := distances(untilted, &gap.Untilted), distances(dataset, &gap.Dataset), distances(real, &gap.Floor)
+	before, after, floor := distances(untilted, &gap.Untilted), distances(dataset,
+		&gap.Dataset), distances(real, &gap.Floor)
+
 	// margin returns the half-width of a mean's 95% interval, given each held-out image's deviation from that mean.
 	margin := func(deviation func(i int) float64) (squares float64) {
 		for i := range heldOut {
@@ -293,12 +342,17 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 		}
 		return statistics.StudentQuantile(n-1) * math.Sqrt(squares/(n-1)/n)
 	}
+
 	// The closed share is meaningful only if there was a gap: one that is significant, and above 1% of the floor.
 	untiltedGap := gap.Untilted - gap.Floor
 	if untiltedGap > max(gap.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - untiltedGap })) {
 		closed := (gap.Untilted - gap.Dataset) / untiltedGap
-		halfWidth := margin(func(i int) float64 { return before[i] - after[i] - closed*(before[i]-floor[i]) }) / untiltedGap // the delta method
-		gap.Closed, gap.Interval = &closed, []float64{closed - halfWidth, closed + halfWidth}
+		// The delta method.
+		halfWidth := margin(func(i int) float64 {
+			return before[i] - after[i] - closed*(before[i]-floor[i])
+		}) / untiltedGap
+		gap.Closed = &closed
+		gap.Interval = []float64{closed - halfWidth, closed + halfWidth}
 	}
 	return gap
 }
@@ -306,13 +360,16 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 // farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by
 // Tukey's rule, among the real images' distances to each other. The farthest comes first.
 func farImages(metric *neighbours.Real, real, samples [][]float32) (far []int) {
-	spacings, distances := slices.Sorted(slices.Values(metric.Spacings())), metric.Distances(real, samples)
-	lower, upper := spacings[len(spacings)/4], spacings[len(spacings)*3/4]
+	spacings := slices.Sorted(slices.Values(metric.Spacings()))
+	distances := metric.Distances(real, samples)
+	lower := spacings[len(spacings)/4]
+	upper := spacings[len(spacings)*3/4]
 	for i, d := range distances {
 		if d > max(0.01, upper+1.5*(upper-lower)) { // less is a rounding error
 			far = append(far, i)
 		}
 	}
+
 	lists.SortByDescending(far, func(i int) float64 { return distances[i] })
 	return far
 }
@@ -322,9 +379,11 @@ func (t *GateTilt) Sentences() (out []string) {
 	var movedLevels []string
 	for _, m := range lists.Head(t.Moved, namedLevels) {
 		if math.Abs(m.To-m.From) >= math.Abs(t.Moved[0].To-t.Moved[0].From)/4 { // much smaller moves are mostly noise
-			movedLevels = append(movedLevels, fmt.Sprintf("%s=%s from %s to %s", m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
+			movedLevels = append(movedLevels, fmt.Sprintf("%s=%s from %s to %s",
+				m.Factor, m.Level, humanize.Percent(m.From), humanize.Percent(m.To)))
 		}
 	}
+
 	switch {
 	case t.Tilted == 0:
 		out = append(out, "No round was tilted.")
@@ -333,29 +392,41 @@ func (t *GateTilt) Sentences() (out []string) {
 	default:
 		out = append(out, "Levels that moved most after the first round: "+strings.Join(movedLevels, "; ")+".")
 	}
+
 	out = append(out, t.Notes...)
 	l := t.Likeness
 	if l == nil {
 		return out
 	}
+
 	if tile := l.framing.Tile; tile.X > 0 {
-		out = append(out, fmt.Sprintf("The real images are larger than the samples, and are compared in tiles of %d × %d pixels. "+
-			"If a sample stands for a whole image, scale the images to the samples' size and repeat.", tile.X, tile.Y))
+		out = append(out,
+			fmt.Sprintf("The real images are larger than the samples, and are compared in tiles of %d × %d pixels. "+
+				"If a sample stands for a whole image, scale the images to the samples' size and repeat.",
+				tile.X, tile.Y))
 	} else if l.framing.Large {
 		out = append(out, "The real images are larger than the samples, and are compared whole. "+
 			"If a sample stands for a part of an image, cut the images into such parts and repeat.")
 	}
+
 	if g := l.Gap; g == nil {
-		out = append(out, fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.", minHeldOut))
+		out = append(out,
+			fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.",
+				minHeldOut))
 	} else {
-		out = append(out, fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
-			plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, g.verdict()), appearanceOnly)
+		out = append(out,
+			fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
+				plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, g.verdict()), appearanceOnly)
 	}
+
 	if len(l.Far) > 0 {
 		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
-			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples, "compared sample"), humanize.List(lists.Head(l.Far, namedImages))))
+			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples,
+				"compared sample"), humanize.List(lists.Head(l.Far, namedImages))))
 	} else if len(l.strips) > 0 {
-		out = append(out, fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.", plural(l.Real, "real image")))
+		out = append(out,
+			fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.",
+				plural(l.Real, "real image")))
 	}
 	return out
 }
@@ -369,6 +440,7 @@ func (g *Gap) verdict() string {
 	if g.Closed == nil {
 		return "The first round was not significantly farther from them than other real images are."
 	}
+
 	low := 100 * g.Interval[0]
 	high := 100 * g.Interval[1]
 	switch {

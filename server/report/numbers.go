@@ -34,7 +34,8 @@ type Mismatch struct {
 }
 
 func (m *Mismatch) Error() string {
-	return fmt.Sprintf("%s uses space %s, but %s uses %s: they cannot be compared", m.Control, m.ControlSpace, m.Campaign, m.Space)
+	return fmt.Sprintf("%s uses space %s, but %s uses %s: they cannot be compared",
+		m.Control, m.ControlSpace, m.Campaign, m.Space)
 }
 
 // Numbers is the data of a report, as collected by [Gather]. It is also the report's JSON form; only the HTML page
@@ -69,8 +70,8 @@ type Numbers struct {
 	// Held lists the holds (cordons) placed on the campaign's workers while it ran.
 	Held []HeldWorker `json:"held"`
 	Cost Cost         `json:"cost"`
-	// Total is the campaign's cost, at the price of the options if they have one. Unlike Cost, it includes loading, rejected
-	// attempts and usage. It is nil until workers have reported some.
+	// Total is the campaign's cost, at the price of the options if they have one. Unlike Cost, it includes loading,
+	// rejected attempts and usage. It is nil until workers have reported some.
 	Total *api.Cost `json:"total_cost,omitempty"`
 	// Datasets has the latest version of each dataset that the campaign publishes.
 	Datasets []api.Dataset `json:"datasets"`
@@ -167,37 +168,60 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if err != nil {
 		return nil, err
 	}
+
 	arms := []*arm{campaign}
-	n := &Numbers{Campaign: campaign.Campaign, At: o.Now.UTC().Format(time.RFC3339), Sequence: campaign.Sequence,
-		Damped: []api.Memory{}, Notes: []string{}, Datasets: []api.Dataset{}}
+	n := &Numbers{
+		Campaign: campaign.Campaign,
+		At:       o.Now.UTC().Format(time.RFC3339),
+		Sequence: campaign.Sequence,
+		Damped:   []api.Memory{},
+		Notes:    []string{},
+		Datasets: []api.Dataset{},
+	}
+
 	if o.Control != "" {
 		control, err := openArm(ctx, client, o.Control)
 		if err != nil {
 			return nil, err
 		}
+
 		if control.space.Name != campaign.space.Name {
-			return nil, &Mismatch{Campaign: o.Campaign, Space: campaign.space.Name, Control: o.Control, ControlSpace: control.space.Name}
+			return nil, &Mismatch{
+				Campaign:     o.Campaign,
+				Space:        campaign.space.Name,
+				Control:      o.Control,
+				ControlSpace: control.space.Name,
+			}
 		}
-		arms, n.Control = append(arms, control), &control.Campaign
+
+		arms = append(arms, control)
+		n.Control = &control.Campaign
 	}
+
 	// Collect the parts that the API has ready.
 	status, err := client.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	n.Version = status.Version
 	if err := n.addLatestRound(ctx, client, campaign); err != nil {
 		return nil, err
 	}
-	if n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{}); err != nil {
+	n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{})
+	if err != nil {
 		return nil, err
 	}
-	if n.Gaps, err = client.Gaps(ctx, o.Campaign); failsReport(err) {
+
+	n.Gaps, err = client.Gaps(ctx, o.Campaign)
+	if failsReport(err) {
 		return nil, err
 	}
-	if n.Drift, err = client.Drift(ctx, campaign.space.Name, api.DriftOptions{Version: campaign.space.Version}); failsReport(err) {
+	n.Drift, err = client.Drift(ctx, campaign.space.Name, api.DriftOptions{Version: campaign.space.Version})
+	if failsReport(err) {
 		return nil, err
 	}
+
 	for _, name := range []string{o.Campaign, loop.EvaluationSet(o.Campaign)} {
 		version, err := client.Dataset(ctx, name, 0)
 		if err == nil {
@@ -206,13 +230,17 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 			return nil, err
 		}
 	}
-	// Compute the other parts by SQL. The basis names the evaluation set, which decides the slices to chart; the curves,
-	// pass rates, coverage and thumbnails are then about those slices.
+
+	// Compute the other parts by SQL. The basis names the evaluation set, which decides the slices to chart; the
+	// curves, pass rates, coverage and thumbnails are then about those slices.
 	q := &querier{client: client, runSQL: client.OwnSQL, arm: campaign}
-	if n.Budget, err = q.budget(ctx); err != nil {
+	n.Budget, err = q.budget(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, o.Comparison); err != nil {
+
+	n.Basis, err = chooseBasis(ctx, client.OwnSQL, arms, o.Exam, o.Comparison)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.chooseSlices(ctx, client, campaign, n.Exam); err != nil {
@@ -224,35 +252,46 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if err := q.gates(ctx, n, n.Accuracy[1:]); err != nil { // the curves of the boosted slices
 		return nil, err
 	}
-	if n.Alignment, err = q.alignment(ctx); err != nil {
+
+	n.Alignment, err = q.alignment(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if n.GateTilt, err = q.gateTilt(ctx); err != nil {
+	n.GateTilt, err = q.gateTilt(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := q.addTiltStrips(ctx, n); err != nil {
 		return nil, err
 	}
-	if n.Held, err = q.holds(ctx); err != nil {
+
+	n.Held, err = q.holds(ctx)
+	if err != nil {
 		return nil, err
 	}
+
 	// A price in the options replaces the campaign's, also in the total.
 	price := campaign.config.Price
 	if o.Price > 0 {
 		price = loop.Price{GPUHour: o.Price}
 	}
-	if n.Cost, err = q.cost(ctx, &price); err != nil {
+	n.Cost, err = q.cost(ctx, &price)
+	if err != nil {
 		return nil, err
 	}
+
 	for _, u := range n.Campaign.Usage {
 		if u.Money != nil {
 			n.Cost.UsageMoney += *u.Money
 		}
 	}
-	if n.Total = campaign.Cost; n.Total != nil && o.Price > 0 {
+
+	n.Total = campaign.Cost
+	if n.Total != nil && o.Price > 0 {
 		n.Total = &api.Cost{GPUSeconds: campaign.Spent, Money: new(price.Of(1000*campaign.Spent) + n.Cost.UsageMoney)}
 	}
-	if n.Coverage, err = q.coverage(ctx, n); err != nil {
+	n.Coverage, err = q.coverage(ctx, n)
+	if err != nil {
 		return nil, err
 	}
 	return n, q.thumbnails(ctx, n)
@@ -270,18 +309,23 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 	if a.Round == 0 {
 		return nil
 	}
+
 	latest, err := client.Round(ctx, a.Name, a.Round, 0)
 	if err != nil || latest.Decision == nil {
 		return err
 	}
+
 	n.latest = latest.Decision
 	for _, m := range n.latest.Memory {
 		if m.Quarantined || m.Sentence != "" {
 			n.Damped = append(n.Damped, m)
 		}
 	}
+
 	n.Notes = append(n.Notes, n.latest.Notes...)
-	n.Tilt, n.Advice, n.Twins = n.latest.Tilt, n.latest.Advice, n.latest.Twins
+	n.Tilt = n.latest.Tilt
+	n.Advice = n.latest.Advice
+	n.Twins = n.latest.Twins
 	return nil
 }
 
@@ -290,10 +334,12 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, evalSet string) (err error) {
 	var first api.Round
 	if evalCampaign := loop.EvaluatedCampaign(evalSet); evalCampaign != "" && evalCampaign != a.Name {
-		if first, err = client.Round(ctx, evalCampaign, 1, 0); err != nil && !errors.Is(err, loop.ErrNotFound) {
+		first, err = client.Round(ctx, evalCampaign, 1, 0)
+		if err != nil && !errors.Is(err, loop.ErrNotFound) {
 			return err
 		}
 	}
+
 	var boosted []loop.Slice
 	for _, s := range n.Forecast.Slices {
 		if slice, ok := sliceOf(a.space, s.Slice); ok {

@@ -108,7 +108,12 @@ func (q *querier) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy)
 }
 
 func passRate(name string, passed, rejected int64) PassRate {
-	return PassRate{Name: name, Attempts: passed + rejected, Rejected: rejected, Rate: float64(passed) / float64(max(1, passed+rejected))}
+	return PassRate{
+		Name:     name,
+		Attempts: passed + rejected,
+		Rejected: rejected,
+		Rate:     float64(passed) / float64(max(1, passed+rejected)),
+	}
 }
 
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
@@ -157,6 +162,7 @@ func (q *querier) cost(ctx context.Context, price *loop.Price) (Cost, error) {
 		c := row.CostShare
 		c.Seconds = row.Millis / 1000
 		c.Money = price.Of(1000 * c.Seconds)
+
 		if row.IsSlice {
 			if len(out.BySlice) < maxRows {
 				out.BySlice = append(out.BySlice, c)

@@ -24,7 +24,12 @@ type Source struct {
 }
 
 func (s *Source) querier() *querier {
-	a := &arm{Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence}, config: *s.Campaign, space: s.Space, schema: s.Schema}
+	a := &arm{
+		Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence},
+		config:   *s.Campaign,
+		space:    s.Space,
+		schema:   s.Schema,
+	}
 	if len(a.config.LearnFrom) > 0 {
 		a.line = a.config.LearnFrom[0].ModelLine
 	}
@@ -59,22 +64,28 @@ func (s *Source) Basis(ctx context.Context, control *Source, evalSet string) (Ba
 
 // Accuracy returns the accuracy curves of the whole space, of the slices that evalDecision pins, and of further slices.
 // evalDecision is as in [chartedSlices], and model as in [Source.addOrigins]. Accuracy may add to the caveats of basis.
-func (s *Source) Accuracy(ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis) (curves []api.SliceCurves, model string, err error) {
+func (s *Source) Accuracy(
+	ctx context.Context, evalDecision *api.Decision, slices []loop.Slice, control *Source, basis *Basis,
+) (curves []api.SliceCurves, model string, err error) {
 	wanted := chartedSlices(s.Space, evalDecision, slices)
 	err = basis.addCurves(ctx, s.Query, s.arms(control), wanted)
-	if curves = curvesOf(wanted); err == nil && len(s.Campaign.LearnFrom) > 0 {
+	curves = curvesOf(wanted)
+	if err == nil && len(s.Campaign.LearnFrom) > 0 {
 		model, err = s.addOrigins(ctx, wanted[1:], curves)
 	}
 	return curves, model, err
 }
 
-// addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices. They
-// are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
-func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves) (model string, err error) {
+// addOrigins adds the failure rates on real and on synthetic examples to the curves of the whole space and of slices.
+// They are those of the newest model version that has outcomes on real examples, which it returns; "" if there is none.
+func (s *Source) addOrigins(
+	ctx context.Context, slices []SliceAccuracy, curves []api.SliceCurves,
+) (model string, err error) {
 	// As in accuracy, the overall rate uses the outcomes drawn from the target or, if there are none, all of them.
 	conditions := []string{"_source = 'target'"}
 	for _, slice := range slices {
-		conditions = append(conditions, api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
+		conditions = append(conditions,
+			api.InSlice(s.Space, slice.slice)+" AND "+api.StandsFor(s.Space, slice.slice, s.Campaign.QuotaBy))
 	}
 	var parts []string
 	for i, condition := range append(conditions, "true") {
@@ -100,8 +111,8 @@ func (s *Source) addOrigins(ctx context.Context, slices []SliceAccuracy, curves 
 		rate := &api.FailureRate{Rows: int64(row.Rows), Rate: row.Failures / max(1, row.Rows)}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(row.Rows, row.Groups))
 
-		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is still
-		// nil.
+		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is
+		// still nil.
 		curve := &curves[row.Slice%len(curves)]
 		if row.IsReal {
 			curve.Real = cmp.Or(curve.Real, rate)

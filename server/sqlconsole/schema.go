@@ -26,7 +26,8 @@ var SchemaQuery = queries.Text("schema", visibleTables)
 func ColumnsQuery(table string) string {
 	schema, name, found := strings.Cut(table, ".")
 	if !found {
-		schema, name = "main", table
+		schema = "main"
+		name = table
 	}
 	return queries.Text("columns", unquoted(schema), unquoted(name))
 }

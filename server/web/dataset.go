@@ -38,11 +38,14 @@ func loadDataset(r *request) (page, error) {
 	if r.PathValue("version") != "latest" && (err != nil || version < 1) {
 		return page{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
 	}
+
 	d, err := r.API.Dataset(r.Context(), r.PathValue("name"), version)
 	if err != nil {
 		return page{}, err
 	}
-	v, name := datasetView{Dataset: d}, humanize.Versioned(d.Name, d.Version)
+
+	v := datasetView{Dataset: d}
+	name := humanize.Versioned(d.Name, d.Version)
 	if !d.Protected { // no role sees those records here, not even one that may download them (C31)
 		if err := v.load(r, name); err != nil {
 			return page{}, err
@@ -54,42 +57,50 @@ func loadDataset(r *request) (page, error) {
 // load loads a page of the version's samples, and the models that were evaluated on it. name is NAME@VERSION.
 func (v *datasetView) load(r *request, name string) error {
 	ctx := r.Context()
+
 	// Only the manifest's header is needed here, which names the space.
-	header, err := cached(ctx, r, immutable, []any{name, v.Sequence}, func(ctx context.Context) (api.RowsHeader, error) {
-		header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
-		if err == nil {
-			for range rows { // closes the stream
-				break
+	header, err := cached(ctx, r, immutable, []any{name, v.Sequence},
+		func(ctx context.Context) (api.RowsHeader, error) {
+			header, rows, err := r.API.Rows(ctx, v.Name, v.Version, 0)
+			if err == nil {
+				for range rows { // closes the stream
+					break
+				}
 			}
-		}
-		return header, err
-	})
+			return header, err
+		})
 	if err != nil {
 		return err
 	}
+
 	space, _ := splitVersion(header.Space)
 	s, err := r.tables(ctx, space)
 	if err != nil {
 		return err
 	}
+
 	// List the samples by SQL if a condition can select them, and otherwise from the manifest, without filters.
-	l, where := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}, v.condition()
-	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence}, func(ctx context.Context) (comparison.Page, error) {
-		if where == "" {
-			return v.rows(ctx, r, &s, l)
-		}
-		return s.Samples(ctx, where, l)
-	})
+	l := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
+	where := v.condition()
+	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence},
+		func(ctx context.Context) (comparison.Page, error) {
+			if where == "" {
+				return v.rows(ctx, r, &s, l)
+			}
+			return s.Samples(ctx, where, l)
+		})
 	if err == nil && where != "" {
 		var sort choice
 		sort, err = r.sortChoice(ctx, &s, where, l.Sort, "score")
 		v.Examples.Filters = r.levelFilters(s.Space, sort)
 	}
+
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
-		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name}, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
-		})
+		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name},
+			func(ctx context.Context) ([]comparison.Accuracy, error) {
+				return s.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
+			})
 		return withLinks(all), err
 	})
 	loader.wait()
@@ -109,7 +120,9 @@ func (v *datasetView) condition() string {
 }
 
 // rows lists a page of the manifest.
-func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing) (comparison.Page, error) {
+func (v *datasetView) rows(
+	ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing,
+) (comparison.Page, error) {
 	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
 	if len(l.Slice) > 0 || l.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
@@ -125,13 +138,15 @@ func (v *datasetView) rows(ctx context.Context, r *request, s *comparison.Source
 		if err != nil {
 			return out, err
 		}
+
 		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
 		for _, factor := range s.Space.Factors {
 			level, _ := row.Scenario[factor.Name].(string)
 			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
-		if out.Examples = append(out.Examples, e); len(out.Examples) == l.Limit {
+		out.Examples = append(out.Examples, e)
+		if len(out.Examples) == l.Limit {
 			break
 		}
 	}

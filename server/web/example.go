@@ -66,7 +66,8 @@ func loadExample(r *request) (page, error) {
 		return page{}, err
 	}
 	if len(found) == 0 {
-		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased", s.Space.Name, digest)
+		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased",
+			s.Space.Name, digest)
 	}
 
 	row := found[0]
@@ -128,5 +129,10 @@ func loadExample(r *request) (page, error) {
 		}), err
 	})
 	loader.wait()
-	return page{Title: name, JSON: "/v1/samples/" + digest.String() + "/why", Command: command("sample", "why", digest.String()), Data: v}, nil
+	return page{
+		Title:   name,
+		JSON:    "/v1/samples/" + digest.String() + "/why",
+		Command: command("sample", "why", digest.String()),
+		Data:    v,
+	}, nil
 }

@@ -47,7 +47,9 @@ var (
 
 // cachedCurrent is like [cached], for a result that the visitor may just have changed: a first paint gets it as of the
 // node's sequence, so that it never shows an erased example.
-func cachedCurrent[T any](ctx context.Context, r *request, key []any, fetch func(context.Context) (T, error)) (T, error) {
+func cachedCurrent[T any](
+	ctx context.Context, r *request, key []any, fetch func(context.Context) (T, error),
+) (T, error) {
 	return cachedAtLeast(ctx, r, r.node.Sequence, key, fetch)
 }
 
@@ -68,62 +70,90 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 			return api.Schema(ctx, s.Query, name, s.Sequence)
 		})
 	}
+
 	return s, err
 }
 
 // examples loads a page of examples in the request's slice by calling list. key identifies that call in the cache.
-func (r *request) examples(ctx context.Context, space *loop.Space, l *comparison.Listing, key []any, list func(context.Context) (comparison.Page, error)) (v examplesView, err error) {
-	if l.Slice, err = r.sliceOf(space); err != nil {
+func (r *request) examples(
+	ctx context.Context,
+	space *loop.Space,
+	l *comparison.Listing,
+	key []any,
+	list func(context.Context) (comparison.Page, error),
+) (v examplesView, err error) {
+	l.Slice, err = r.sliceOf(space)
+	if err != nil {
 		return v, err
 	}
+
 	found, err := cachedCurrent(ctx, r, append(key, space.Version, *l), list)
 	if err != nil {
 		return v, err
 	}
-	v.Counts, v.Query, v.Pager = found.Counts, found.Query, r.pager(l.Limit, found.Counts[l.Result])
+
+	v.Counts = found.Counts
+	v.Query = found.Query
+	v.Pager = r.pager(l.Limit, found.Counts[l.Result])
 	v.Space = space.Name
 	if l.Cell != (comparison.Cell{}) {
 		v.Cell = l.Cell
 		v.AllURL = r.with("label", "", "prediction", "")
 	}
+
 	err = v.draw(ctx, r, space, found.Examples, l.Sort)
 	v.Gallery.Matching = int64(v.Pager.Total)
 	return v, err
 }
 
 // draw makes the tiles. An example without files shows its name, and its location if it has one.
-func (v *examplesView) draw(ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string) error {
+func (v *examplesView) draw(
+	ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string,
+) error {
 	options, err := r.thumbnailOptions()
 	if err != nil {
 		return err
 	}
+
 	var digests []loop.Digest
 	for _, example := range examples {
 		if digest, err := loop.ParseDigest(example.Digest); err == nil {
 			digests = append(digests, digest)
 		}
 	}
-	if v.Gallery, err = r.tiles(ctx, digests, options); err != nil {
+
+	v.Gallery, err = r.tiles(ctx, digests, options)
+	if err != nil {
 		return err
 	}
+
 	// fileTiles has a tile for each example with files, in order. Merge them with text tiles for the others.
-	fileTiles, tiles := v.Gallery.Tiles, make([]tile, len(examples))
+	fileTiles := v.Gallery.Tiles
+	tiles := make([]tile, len(examples))
 	for i := range examples {
-		e, t := &examples[i], &tiles[i]
+		e := &examples[i]
+		t := &tiles[i]
 		if e.Digest == "" {
-			t.Text, v.WithoutFiles = strings.TrimSpace(e.Name+"\n"+e.URI), v.WithoutFiles || e.Outcomes > 0
+			t.Text = strings.TrimSpace(e.Name + "\n" + e.URI)
+			v.WithoutFiles = v.WithoutFiles || e.Outcomes > 0
 		} else {
-			*t, fileTiles = fileTiles[0], fileTiles[1:]
+			*t = fileTiles[0]
+			fileTiles = fileTiles[1:]
 			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
 		}
-		t.Sample, t.Caption, t.Result = fmt.Sprint(e.Name, "-", i), cmp.Or(caption(space, e.Levels), e.Name), resultBadge(e, v.Counts)
+
+		t.Sample = fmt.Sprint(e.Name, "-", i)
+		t.Caption = cmp.Or(caption(space, e.Levels), e.Name)
+		t.Result = resultBadge(e, v.Counts)
 		t.Name = e.Name
 		v.addAnswer(t, e.Answer, r.PathValue("model"))
 		if e.Value != nil {
 			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
 		}
 	}
-	v.Gallery.Tiles, v.Display = tiles, r.display(v.Gallery.Image, v.Gallery.Labelled, options)
+
+	v.Gallery.Tiles = tiles
+	v.Display = r.display(v.Gallery.Image, v.Gallery.Labelled, options)
 	return nil
 }
 
@@ -158,7 +188,8 @@ func caption(space *loop.Space, levels []string) string {
 			names = append(names, level)
 		}
 	}
-	return cmp.Or(strings.Join(lists.Head(names, captionFactors), " · "), strings.Join(lists.Head(bins, captionFactors), " · "))
+	return cmp.Or(strings.Join(lists.Head(names, captionFactors), " · "),
+		strings.Join(lists.Head(bins, captionFactors), " · "))
 }
 
 func resultBadge(e *comparison.Example, counts map[string]int) badge {
@@ -180,7 +211,9 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 
 // sortChoice returns the choice of orders: as stored, and both directions of each key and of each gate's score. samples
 // is the SQL condition for the samples whose gates are offered.
-func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples, selected string, keys ...string) (choice, error) {
+func (r *request) sortChoice(
+	ctx context.Context, s *comparison.Source, samples, selected string, keys ...string,
+) (choice, error) {
 	query := queries.Text("gate_sort_keys", s.Schema, samples)
 	revision := resultcache.Revision{Sequence: s.Sequence}
 	gateKeys, err := cached(ctx, r, revision, []any{query}, func(ctx context.Context) ([]string, error) {
@@ -194,7 +227,10 @@ func (r *request) sortChoice(ctx context.Context, s *comparison.Source, samples,
 	}
 	for _, key := range keys {
 		name := strings.TrimPrefix(key, "gate:")
-		options = append(options, option{Value: "-" + key, Text: name + ", highest first"}, option{Value: key, Text: name + ", lowest first"})
+		options = append(options, option{Value: "-" + key, Text: name + ", highest first"}, option{
+			Value: key,
+			Text:  name + ", lowest first",
+		})
 	}
 	return newChoice("sort", "order", selected, nil, options...), err
 }

@@ -30,6 +30,7 @@ func Freeze(ctx context.Context, s *route.Server, space loop.Space, document []b
 	if !space.DrawsAssets() {
 		return &Frozen{Space: space, Document: document}, nil
 	}
+
 	sequence := s.Node.Sequence()
 	f, err := spec.FreezeAssets(document, func(query string) ([]byte, error) {
 		var rows limitedBuffer
@@ -58,7 +59,8 @@ type limitedBuffer struct {
 func (l *limitedBuffer) Bytes() []byte { return l.b.Bytes() }
 
 func (l *limitedBuffer) Write(p []byte) (int, error) {
-	if l.full = l.full || l.b.Len()+len(p) > maxResult; l.full {
+	l.full = l.full || l.b.Len()+len(p) > maxResult
+	if l.full {
 		return 0, errors.New("the result is too large")
 	}
 	return l.b.Write(p)
@@ -70,12 +72,14 @@ func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
 	if f.Space.Assets == nil {
 		return nil
 	}
+
 	var latest state.SpaceVersion
 	s.View(ctx, func(s *state.State) { latest, _ = s.Space(f.Space.Name, 0) })
 	if latest.Space != nil && latest.Space.Assets != nil && latest.Space.Assets.Digest == f.Space.Assets.Digest {
 		f.Space.Assets = latest.Space.Assets
 		return nil
 	}
+
 	object, err := s.Assets.PutList(ctx, epoch, f.Space.Assets.Rows, func(w io.Writer) error {
 		_, err := w.Write(f.list)
 		return err
@@ -88,7 +92,8 @@ func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
 
 // CheckLicenses rejects a campaign whose space has an asset, not yet withdrawn, that needs a forbidden licence.
 func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forbidden []string) error {
-	if err := license.CheckList("forbid_licenses", forbidden); err != nil || len(forbidden) == 0 || space.Assets == nil {
+	err := license.CheckList("forbid_licenses", forbidden)
+	if err != nil || len(forbidden) == 0 || space.Assets == nil {
 		return err
 	}
 
@@ -106,7 +111,9 @@ func CheckLicenses(ctx context.Context, s *route.Server, space *loop.Space, forb
 			return err
 		}
 		if license.Forbidden(row.License, forbidden) {
-			return invalid.Errorf("forbid_licenses", "the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q", row.License, space.Name, space.Version, row.Assets, row.Name).
+			return invalid.Errorf("forbid_licenses",
+				"the licence %s is forbidden, but space %s@%d has it in %d of its assets, such as %q",
+				row.License, space.Name, space.Version, row.Assets, row.Name).
 				WithRemedy("add AND license <> %s to the space's query, and put it again", api.SQLText(row.License))
 		}
 	}

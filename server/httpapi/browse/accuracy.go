@@ -27,12 +27,14 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 	if err != nil {
 		return api.Accuracy{}, err
 	}
+
 	var control *campaign
 	var seeds string
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: subject.Sequence}
 	c.View(ctx, func(s *state.State) {
 		var defaultControl string
-		if out.Controls, defaultControl = controls(s, subject.Campaign); out.Control == "" {
+		out.Controls, defaultControl = controls(s, subject.Campaign)
+		if out.Control == "" {
 			out.Control = defaultControl
 		}
 		if out.Control == api.None {
@@ -43,20 +45,29 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 			seeds = seedsRevision(s, in.Name)
 		}
 	})
+
 	if err != nil {
 		return api.Accuracy{}, err
 	}
+
 	revision := subject.outcomes
 	if control != nil {
 		if control.Space.Name != subject.Space.Name {
-			mismatch := report.Mismatch{Campaign: in.Name, Space: subject.Space.Name, Control: out.Control, ControlSpace: control.Space.Name}
+			mismatch := report.Mismatch{
+				Campaign:     in.Name,
+				Space:        subject.Space.Name,
+				Control:      out.Control,
+				ControlSpace: control.Space.Name,
+			}
 			return api.Accuracy{}, &loop.Error{Field: "control", Problem: mismatch.Error()}
 		}
 		revision.Inputs += " " + control.outcomes.Inputs + " " + seeds
 	}
-	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, []any{slice, out.Control, in.Exam}, func(ctx context.Context) (api.Accuracy, error) {
-		return c.curves(ctx, subject, control, slice, in.Exam, out)
-	})
+
+	result, err := cachedResult(ctx, c, subject, revision, in.AtLeast, []any{slice, out.Control, in.Exam},
+		func(ctx context.Context) (api.Accuracy, error) {
+			return c.curves(ctx, subject, control, slice, in.Exam, out)
+		})
 	result.Controls = out.Controls
 	return result, err
 }
@@ -67,6 +78,7 @@ func seedsRevision(s *state.State, campaign string) string {
 	if experiment == "" {
 		return ""
 	}
+
 	sealed := 0
 	for seed := range comparison.MaxSeeds {
 		pair := comparison.SeedPair(experiment, seed)
@@ -80,19 +92,29 @@ func seedsRevision(s *state.State, campaign string) string {
 
 // curves adds the accuracy curves and the comparison with the control to out. control may be nil.
 // exam is the evaluation set on which the models are compared: "" selects one, and api.None turns it off.
-func (c *routes) curves(ctx context.Context, subject, control *campaign, slice loop.Slice, exam string, out api.Accuracy) (_ api.Accuracy, err error) {
+func (c *routes) curves(
+	ctx context.Context, subject, control *campaign, slice loop.Slice, exam string, out api.Accuracy,
+) (_ api.Accuracy, err error) {
 	learns := len(subject.Campaign.LearnFrom) > 0
 	var controlSource *report.Source
 	if control != nil {
-		control.Schema, controlSource = subject.Schema, &control.Source
+		control.Schema = subject.Schema
+		controlSource = &control.Source
 	}
+
 	// The basis says which outcomes are charted: the exam's or, if that is off, those that each campaign learns from.
-	basis := report.Basis{Caveats: []string{"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns."}}
+	basis := report.Basis{
+		Caveats: []string{
+			"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns.",
+		},
+	}
+
 	if !learns {
 		basis = report.Basis{}
 	} else if exam != api.None {
 		basis, err = subject.Basis(ctx, controlSource, exam)
 	}
+
 	if err == nil && learns {
 		query := queries.Text("exams", subject.Schema, subject.Campaign.Name, maxChoices)
 		out.Exams, err = route.Select[string](ctx, c.Queries, query, subject.Sequence)
@@ -103,7 +125,9 @@ func (c *routes) curves(ctx context.Context, subject, control *campaign, slice l
 	if basis.Exam != loop.NoEvalSet {
 		out.Exam = basis.Exam
 	}
-	// Chart the selected slice. Without one, chart the boosted slices and those of the campaign that generated the exam.
+
+	// Chart the selected slice. Without one, chart the boosted slices and those of the campaign that generated the
+	// exam.
 	charted := []loop.Slice{slice}
 	var examDecision *api.Decision
 	c.View(ctx, func(s *state.State) {
@@ -117,9 +141,11 @@ func (c *routes) curves(ctx context.Context, subject, control *campaign, slice l
 			}
 		}
 	})
+
 	out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
 	out.Verdict = basis.Verdict
 	out.Notes = basis.Caveats
+
 	if result := basis.Comparison; result != nil {
 		out.Compared = []string{basis.Models[1].String(), basis.Models[0].String()}
 		out.Conclusion = result.Conclusion
@@ -136,23 +162,29 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 	if len(subject.LearnFrom) == 0 {
 		return names, ""
 	}
+
 	var uniform []string
 	for _, other := range s.Campaigns() {
 		candidate := other.Campaign
-		if candidate.Space != subject.Space || candidate.Samples == 0 || len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
+		if candidate.Space != subject.Space || candidate.Samples == 0 ||
+			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
 		if dot := strings.LastIndex(subject.Name, "."); dot > 0 && candidate.Name == subject.Name[:dot]+".control" {
 			defaultControl = candidate.Name
 		}
+
 		// A campaign that trains the same model shows nothing about this one's effect.
-		if policy, ok := s.Policy(candidate.Policy, other.PolicyVersion); ok && policy.Policy.Strategy == "uniform" && candidate.LearnFrom[0].ModelLine != subject.LearnFrom[0].ModelLine {
+		policy, ok := s.Policy(candidate.Policy, other.PolicyVersion)
+		if ok && policy.Policy.Strategy == "uniform" &&
+			candidate.LearnFrom[0].ModelLine != subject.LearnFrom[0].ModelLine {
 			uniform = append(uniform, candidate.Name)
 		}
 		if len(names) < maxChoices {
 			names = append(names, candidate.Name)
 		}
 	}
+
 	if defaultControl == "" && len(uniform) == 1 {
 		defaultControl = uniform[0]
 	}

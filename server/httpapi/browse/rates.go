@@ -29,25 +29,30 @@ func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error)
 	if err != nil {
 		return api.Rates{}, err
 	}
+
 	window, err := time.ParseDuration(cmp.Or(in.Window, "15m"))
 	if err != nil || window < time.Minute || window > maxWindow {
 		return api.Rates{}, invalid.Errorf("window", "%q is not a duration from 1m to 8760h", in.Window).
 			WithRemedy("for example 1h")
 	}
+
 	by, err := subject.factor("by", cmp.Or(in.By, subject.classFactor()))
 	if err != nil {
 		return api.Rates{}, err
 	}
-	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, []any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
-		factor := &subject.Space.Factors[by]
-		query := queries.Text("rates", subject.Schema, subject.Campaign.Name, api.InSlice(subject.Space, slice),
-			api.LevelColumn(factor), loop.UnknownName, report.OtherLevels, int64(window.Seconds()), maxSteps, maxSeries)
-		rows, err := route.Select[rateRow](ctx, c.Queries, query, subject.Sequence)
 
-		out := ratesOf(factor, rows)
-		out.Sequence = subject.Sequence
-		return out, err
-	})
+	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast,
+		[]any{slice, by, window}, func(ctx context.Context) (api.Rates, error) {
+			factor := &subject.Space.Factors[by]
+			query := queries.Text("rates", subject.Schema, subject.Campaign.Name, api.InSlice(subject.Space, slice),
+				api.LevelColumn(factor), loop.UnknownName, report.OtherLevels,
+				int64(window.Seconds()), maxSteps, maxSeries)
+			rows, err := route.Select[rateRow](ctx, c.Queries, query, subject.Sequence)
+
+			out := ratesOf(factor, rows)
+			out.Sequence = subject.Sequence
+			return out, err
+		})
 }
 
 // classFactor returns the name of the factor that most likely holds the class.
@@ -57,7 +62,9 @@ func (k *campaign) classFactor() string {
 			return name
 		}
 	}
-	return k.Space.Factors[max(0, slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool { return f.Kind == loop.Categorical }))].Name
+	return k.Space.Factors[max(0, slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool {
+		return f.Kind == loop.Categorical
+	}))].Name
 }
 
 // rateRow counts the attempts of one series in one time step.
@@ -96,7 +103,8 @@ func ratesOf(factor *loop.Factor, rows []rateRow) api.Rates {
 
 	// As unsigned numbers, the -1 of a name that is not a level sorts last.
 	slices.SortFunc(out.Series, func(a, b api.RateSeries) int {
-		return cmp.Or(cmp.Compare(uint(factor.Level(a.Level)), uint(factor.Level(b.Level))), cmp.Compare(a.Level, b.Level))
+		return cmp.Or(cmp.Compare(uint(factor.Level(a.Level)), uint(factor.Level(b.Level))),
+			cmp.Compare(a.Level, b.Level))
 	})
 	return out
 }

@@ -35,13 +35,20 @@ func Register(to huma.API, s *route.Server) {
 	get := func(path, id, summary, tag string) huma.Operation {
 		return route.Get(path, id, summary, tag, api.RoleViewer)
 	}
-	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates", "Get a campaign's throughput over time, by class", "Campaigns"))
-	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
-	route.Add(to, c, c.coverage, get("/v1/campaigns/{name}/coverage", "campaign-coverage", "Compare a campaign's samples with its target, by two factors", "Campaigns"))
-	route.Add(to, c, c.accuracy, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy", "Get the accuracy of a campaign's models, by version and slice", "Campaigns"))
-	route.Add(to, c, c.list, get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"))
-	route.Add(to, c, c.preview, get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"))
-	o := route.Streams(get("/v1/samples/{digest}/thumbnail", "sample-thumbnail", "Draw a sample's image with its labels", "Samples"), pngType,
+	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates",
+		"Get a campaign's throughput over time, by class", "Campaigns"))
+	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates",
+		"campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
+	route.Add(to, c, c.coverage, get("/v1/campaigns/{name}/coverage", "campaign-coverage",
+		"Compare a campaign's samples with its target, by two factors", "Campaigns"))
+	route.Add(to, c, c.accuracy, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy",
+		"Get the accuracy of a campaign's models, by version and slice", "Campaigns"))
+	route.Add(to, c, c.list,
+		get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"))
+	route.Add(to, c, c.preview,
+		get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"))
+	o := route.Streams(get("/v1/samples/{digest}/thumbnail", "sample-thumbnail",
+		"Draw a sample's image with its labels", "Samples"), pngType,
 		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
 	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
 	huma.Register(to, o, c.thumbnail)
@@ -66,12 +73,27 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	if !ok {
 		return nil, route.MissingCampaign(name)
 	}
+
 	space := s.CampaignSpace(&found)
-	k := &campaign{created: found.At, epoch: s.Epoch(), Source: report.Source{Query: c.Queries.Query, Campaign: found.Campaign, Space: space.Space, Sequence: s.Sequence()}}
+	k := &campaign{
+		created: found.At,
+		epoch:   s.Epoch(),
+		Source: report.Source{
+			Query:    c.Queries.Query,
+			Campaign: found.Campaign,
+			Space:    space.Space,
+			Sequence: s.Sequence(),
+		},
+	}
 	if round, ok := s.Round(name, found.Round); ok {
 		k.latest = &round.Decided.Round
 	}
-	k.samples = resultcache.Revision{Inputs: fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total), Sequence: k.Sequence}
+
+	k.samples = resultcache.Revision{
+		Inputs:   fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total),
+		Sequence: k.Sequence,
+	}
+
 	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
 	if learnFrom := found.Campaign.LearnFrom; len(learnFrom) > 0 {
 		line, _ := s.ModelLine(learnFrom[0].ModelLine)
@@ -82,20 +104,25 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 }
 
 // selected returns a campaign, and the slice that a request selects in it.
-func (c *routes) selected(ctx context.Context, name string, selection api.Selection) (k *campaign, slice loop.Slice, err error) {
-	if c.View(ctx, func(s *state.State) { k, err = c.find(s, name) }); err != nil {
+func (c *routes) selected(
+	ctx context.Context, name string, selection api.Selection,
+) (k *campaign, slice loop.Slice, err error) {
+	c.View(ctx, func(s *state.State) { k, err = c.find(s, name) })
+	if err != nil {
 		return nil, nil, err
 	}
 	if selection.AtLeast > k.Sequence {
 		return nil, nil, invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d",
 			selection.AtLeast, k.Sequence).WithRemedy("give one that a post or a commit has returned")
 	}
+
 	for _, predicate := range selection.Where {
 		factor, level, ok := strings.Cut(predicate, "=")
 		if !ok {
 			return nil, nil, invalid.Errorf("where", "%q is not FACTOR=LEVEL", predicate).
 				WithRemedy("for example light=low")
 		}
+
 		f, err := k.factor("where", factor)
 		if err != nil {
 			return nil, nil, err
@@ -103,12 +130,14 @@ func (c *routes) selected(ctx context.Context, name string, selection api.Select
 		if slice.Of(f) != nil {
 			return nil, nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
 		}
+
 		p, err := k.Space.Predicate("where", f, level)
 		if err != nil {
 			return nil, nil, err
 		}
 		slice = append(slice, p)
 	}
+
 	slices.SortFunc(slice, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
 	return k, slice, nil
 }
@@ -125,7 +154,15 @@ func (k *campaign) factor(field, name string) (int, error) {
 
 // cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
 // results of its type. compute may use k.Schema.
-func cachedResult[T any](ctx context.Context, c *routes, k *campaign, revision resultcache.Revision, atLeast uint64, parameters []any, compute func(context.Context) (T, error)) (T, error) {
+func cachedResult[T any](
+	ctx context.Context,
+	c *routes,
+	k *campaign,
+	revision resultcache.Revision,
+	atLeast uint64,
+	parameters []any,
+	compute func(context.Context) (T, error),
+) (T, error) {
 	var zero T
 	key := fmt.Sprintf("%T %q %d %d %d %#v", zero, k.Campaign.Name, k.created, k.epoch, k.Space.Version, parameters)
 	return resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (T, error) {
@@ -152,8 +189,9 @@ func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassR
 	if err != nil {
 		return api.PassRates{}, err
 	}
-	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast, []any{slice}, func(ctx context.Context) (api.PassRates, error) {
-		gates, err := k.PassRates(ctx, slice)
-		return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
-	})
+	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast,
+		[]any{slice}, func(ctx context.Context) (api.PassRates, error) {
+			gates, err := k.PassRates(ctx, slice)
+			return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
+		})
 }

@@ -42,7 +42,8 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 
 	page := "true"
 	if in.After != "" {
-		if page, err = afterCursor(in.After); err != nil {
+		page, err = afterCursor(in.After)
+		if err != nil {
 			return api.SampleList{}, err
 		}
 	}

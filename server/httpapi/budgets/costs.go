@@ -24,8 +24,10 @@ func parsePeriod(text string) (period, error) {
 		// A month's number is 12 times its year plus the months since January, so these are the years 1 to 9998.
 		return period{12, 12*9999 - 1}, nil
 	}
+
 	for layout, months := range map[string]state.Month{"2006-01": 1, "2006": 12} {
-		if start, err := time.Parse(layout, text); err == nil && start.Year() > 0 && start.Year() < 9999 {
+		start, err := time.Parse(layout, text)
+		if err == nil && start.Year() > 0 && start.Year() < 9999 {
 			first := state.MonthOf(start.UnixMicro())
 			return period{first, first + months - 1}, nil
 		}
@@ -43,20 +45,29 @@ type account struct {
 // costs reports the cost of a period. Each campaign's total comes from the ledger, and is divided among slices and
 // causes in proportion to the generation times of its samples and rejected attempts.
 func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, error) {
-	out := api.CostReport{Period: cmp.Or(in.Period, time.Now().UTC().Format("2006-01")), By: strings.Split(cmp.Or(in.By, "owner,campaign"), ",")}
+	out := api.CostReport{
+		Period: cmp.Or(in.Period, time.Now().UTC().Format("2006-01")),
+		By:     strings.Split(cmp.Or(in.By, "owner,campaign"), ","),
+	}
 	months, err := parsePeriod(out.Period)
 	if err != nil {
 		return out, err
 	}
+
 	for _, dimension := range out.By {
 		if !slices.Contains([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause}, dimension) {
 			return out, invalid.Errorf("by", "%.40q is not a dimension", dimension).
 				WithRemedy("owner, campaign, slice or cause, separated by commas")
 		}
 	}
+
 	var accounts map[state.ChargeKey]account
 	var sequence uint64
-	c.View(ctx, func(s *state.State) { accounts, sequence = accountsOf(s, months, in), s.Sequence() })
+	c.View(ctx, func(s *state.State) {
+		accounts = accountsOf(s, months, in)
+		sequence = s.Sequence()
+	})
+
 	// Only a report by slice or cause needs the attempts, which are queried for one space at a time.
 	work := map[string][]budget.Work{}
 	if slices.Contains(out.By, api.BySlice) || slices.Contains(out.By, api.ByCause) {
@@ -66,12 +77,14 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 				campaigns[a.space] = append(campaigns[a.space], key.Campaign)
 			}
 		}
+
 		for _, space := range lists.SortedKeys(campaigns) {
 			if err := c.readWork(ctx, work, space, campaigns[space], months, sequence); err != nil {
 				return out, fmt.Errorf("cost of the campaigns of space %s: %w", space, err)
 			}
 		}
 	}
+
 	// Divide each campaign's cost among its attempts. A deleted campaign has none.
 	var rows []api.CostRow
 	for key, a := range accounts {
@@ -80,11 +93,15 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 			divided = budget.Apportion(a.spent, work[key.Campaign], api.CauseLost)
 		}
 		for _, r := range divided {
-			r.Owner, r.Campaign, r.Currency = key.Owner, key.Campaign, key.Currency
+			r.Owner = key.Owner
+			r.Campaign = key.Campaign
+			r.Currency = key.Currency
 			rows = append(rows, r)
 		}
 	}
-	out.Rows, out.Totals = budget.Group(rows, out.By...), budget.Group(rows)
+
+	out.Rows = budget.Group(rows, out.By...)
+	out.Totals = budget.Group(rows)
 	return out, nil
 }
 
@@ -94,16 +111,20 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 	if budgets := s.Budgets(); len(budgets) > 0 {
 		currency = budgets[0].Currency
 	}
+
 	accounts := map[state.ChargeKey]account{}
 	for _, charge := range s.Charges(months.first, months.last) {
 		key := charge.ChargeKey
-		if q.Owner != "" && key.Owner != q.Owner || q.Campaign != "" && key.Campaign != q.Campaign {
+		if (q.Owner != "" && key.Owner != q.Owner) || (q.Campaign != "" && key.Campaign != q.Campaign) {
 			continue
 		}
+
 		// Clear the month, so that the months add up. Money without a currency counts in the budgets' currency.
-		if key.Month = 0; key.Currency == "" && charge.Spent.Micros > 0 || strings.EqualFold(key.Currency, currency) {
+		key.Month = 0
+		if (key.Currency == "" && charge.Spent.Micros > 0) || strings.EqualFold(key.Currency, currency) {
 			key.Currency = currency
 		}
+
 		a, seen := accounts[key]
 		if !seen {
 			if campaign, ok := s.Campaign(key.Campaign); ok && campaign.At == key.Created {
@@ -113,6 +134,7 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 		a.spent = a.spent.Plus(charge.Spent)
 		accounts[key] = a
 	}
+
 	return accounts
 }
 
@@ -124,7 +146,14 @@ type workRow struct {
 
 // readWork adds the attempts of some campaigns of a space to work. If the result has too many rows, it asks for each
 // half of the campaigns.
-func (c *routes) readWork(ctx context.Context, work map[string][]budget.Work, space string, campaigns []string, months period, sequence uint64) error {
+func (c *routes) readWork(
+	ctx context.Context,
+	work map[string][]budget.Work,
+	space string,
+	campaigns []string,
+	months period,
+	sequence uint64,
+) error {
 	schema, err := api.Schema(ctx, c.Queries.Query, space, sequence)
 	if err != nil {
 		return err

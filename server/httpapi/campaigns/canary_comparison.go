@@ -45,6 +45,7 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 			err = route.MissingCampaign(in.Campaign)
 			return
 		}
+
 		for _, campaign := range s.Campaigns() {
 			if in.Campaign != "" && in.Campaign != campaign.Campaign.Name {
 				continue
@@ -54,11 +55,14 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 			}
 		}
 	})
+
 	if err != nil {
 		return out, err
 	}
+
 	for _, k := range found {
-		if k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign); err != nil {
+		k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign)
+		if err != nil {
 			return out, err
 		}
 		if err := c.fillArmResults(ctx, k); err != nil {
@@ -72,31 +76,41 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 // findCanaryTrial gathers the rounds in which a campaign ran a canary of the policy. It returns nil if the campaign has
 // never run one and is not running one now.
 func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest) *canaryTrial {
-	name, version := campaign.Campaign.Name, in.Version
+	name := campaign.Campaign.Name
+	version := in.Version
 	usesPolicy := campaign.Campaign.Policy == in.Name
 	if version == 0 && usesPolicy {
 		version = campaign.Canary
 	}
+
 	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
+
 	// Go back from the newest round. If version is still 0, the first round with a canary of the policy sets it.
 	for _, r := range slices.Backward(s.Rounds(name)) {
 		decided := &r.Decided.Round
-		if decided.Canary == nil || r.Decided.Policy != in.Name || version != 0 && decided.Canary.PolicyVersion != version {
+		if decided.Canary == nil || r.Decided.Policy != in.Name ||
+			(version != 0 && decided.Canary.PolicyVersion != version) {
 			continue
 		}
-		if version = decided.Canary.PolicyVersion; k.trial.Stable == 0 {
+
+		version = decided.Canary.PolicyVersion
+		if k.trial.Stable == 0 {
 			k.trial.Stable = decided.PolicyVersion
 		}
 		space, ok := s.Space(r.Decided.Space, decided.SpaceVersion)
 		if !ok || len(k.rounds) == canaryRounds {
 			break
 		}
-		k.rounds, k.spaces = append(k.rounds, r), append(k.spaces, space.Space)
+
+		k.rounds = append(k.rounds, r)
+		k.spaces = append(k.spaces, space.Space)
 	}
+
 	slices.Reverse(k.rounds)
 	slices.Reverse(k.spaces)
 	k.trial.Canary = version
-	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary && campaign.Round < campaign.Campaign.Rounds &&
+	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary &&
+		campaign.Round < campaign.Campaign.Rounds &&
 		(campaign.State == state.Running || campaign.State == state.Paused)
 	if k.trial.Running && k.trial.Stable == 0 {
 		k.trial.Stable = campaign.PolicyVersion
@@ -119,28 +133,35 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 		if err != nil {
 			return err
 		}
+
 		timesQuery := queries.Text("generationTimes", schema, k.splitCondition("train"))
 		times, err := c.queryByComponent(ctx, timesQuery, k.sequence)
 		if err != nil {
 			return err
 		}
+
 		var failures map[componentKey]componentSum
 		if query := k.failuresQuery(schema); query != "" {
-			if failures, err = c.queryByComponent(ctx, query, k.sequence); err != nil {
+			failures, err = c.queryByComponent(ctx, query, k.sequence)
+			if err != nil {
 				return err
 			}
 		}
+
 		for i := range k.rounds {
 			r := &k.rounds[i]
 			decided := &r.Decided.Round
 			var roundTotals [2]armTotals
 			for j := range decided.Components {
-				component, progress := &decided.Components[j], &r.Components[j]
+				component := &decided.Components[j]
+				progress := &r.Components[j]
 				arm := &roundTotals[0]
 				if component.Canary {
 					arm = &roundTotals[1]
 				}
-				// Training components give counts and times. Evaluation components drawn from the mixture give failures.
+
+				// Training components give counts and times. Evaluation components drawn from the mixture give
+				// failures.
 				key := componentKey{decided.Number, component.Number}
 				switch {
 				case component.Domain == loop.Train:
@@ -155,6 +176,7 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 					arm.add(&armTotals{evaluated: failures[key].Samples, failed: failures[key].Total})
 				}
 			}
+
 			for arm, canary := range []bool{false, true} {
 				sampler, err := loop.NewSampler(k.spaces[i], decided.Arm(canary))
 				if err != nil {
@@ -167,11 +189,17 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 				roundTotals[arm].effective = effective * float64(roundTotals[arm].samples)
 				totals[arm].add(&roundTotals[arm])
 			}
-			out := api.CanaryRound{Round: decided.Number, CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price)}
-			out.OnlyStable, out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, false), boostedOnlyBy(k.spaces[i], decided, true)
+
+			out := api.CanaryRound{
+				Round:      decided.Number,
+				CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price),
+			}
+			out.OnlyStable = boostedOnlyBy(k.spaces[i], decided, false)
+			out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, true)
 			k.trial.Rounds = append(k.trial.Rounds, out)
 		}
 	}
+
 	k.trial.Together = compareTotals(&totals[0], &totals[1], &k.price)
 	return nil
 }
@@ -184,6 +212,7 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 			return c.Domain == loop.Train && c.Canary == arm && c.Slice.Equal(slice)
 		})
 	}
+
 	for _, c := range r.Components {
 		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue

@@ -26,10 +26,18 @@ type learningCurves struct {
 
 func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
 	modelLine := inputs.campaign.LearnFrom[entry].ModelLine
-	c := &learningCurves{forecastInputs: inputs, entry: entry, modelLine: modelLine, latestRoundSamples: make([]int64, len(inputs.slices))}
+	c := &learningCurves{
+		forecastInputs:     inputs,
+		entry:              entry,
+		modelLine:          modelLine,
+		latestRoundSamples: make([]int64, len(inputs.slices)),
+	}
+
 	// There is one more curve than slices: the last is the fallback for the overall curve. See loadOutcomes.
 	for range len(inputs.slices) + 1 {
-		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint { return api.ForecastPoint{ModelVersion: version} }))
+		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint {
+			return api.ForecastPoint{ModelVersion: version}
+		}))
 	}
 	return c
 }
@@ -60,7 +68,8 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 		case i == len(c.slices):
 			condition = "true"
 		case i > 0:
-			condition = api.InSlice(c.space, c.slices[i]) + " AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
+			condition = api.InSlice(c.space, c.slices[i]) +
+				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
 		selects = append(selects, queries.Text("curve", i, condition))
 	}
@@ -109,14 +118,26 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Querie
 // outcomeSelection selects the outcomes of the model line's sealed versions that the campaign learns from.
 func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 	versions := lists.Map(c.sealed[c.modelLine], api.SQLText)
-	return &api.JudgedBy{Schema: schema, Campaign: c.campaign, Entry: c.entry, Where: "model_version IN (" + humanize.List(versions) + ")"}
+	return &api.JudgedBy{
+		Schema:   schema,
+		Campaign: c.campaign,
+		Entry:    c.entry,
+		Where:    "model_version IN (" + humanize.List(versions) + ")",
+	}
 }
 
 // forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as
 // it has in the latest round.
 func (c *learningCurves) forecast(i int) api.SliceForecast {
 	learnFrom := &c.campaign.LearnFrom[c.entry]
-	out := api.SliceForecast{ModelLine: learnFrom.ModelLine, Task: learnFrom.Task, Metric: learnFrom.Metric, Name: c.space.Describe(c.slices[i]), Slice: c.space.Names(c.slices[i]), Curve: c.points[i]}
+	out := api.SliceForecast{
+		ModelLine: learnFrom.ModelLine,
+		Task:      learnFrom.Task,
+		Metric:    learnFrom.Metric,
+		Name:      c.space.Describe(c.slices[i]),
+		Slice:     c.space.Names(c.slices[i]),
+		Curve:     c.points[i],
+	}
 	if c.campaign.SearchRounds > 0 {
 		// The versions that were trained on the search have none of the training set's samples.
 		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
@@ -125,7 +146,12 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 
 	points := make([]loop.CurvePoint, len(out.Curve))
 	for j, point := range out.Curve {
-		points[j] = loop.CurvePoint{Samples: point.Samples, Rows: point.Rows, Groups: point.Groups, Failures: point.Failures}
+		points[j] = loop.CurvePoint{
+			Samples:  point.Samples,
+			Rows:     point.Rows,
+			Groups:   point.Groups,
+			Failures: point.Failures,
+		}
 		out.Samples = max(out.Samples, point.Samples)
 	}
 	out.Estimated = i > 0 && c.sampling != Sampling{}
@@ -135,9 +161,13 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
 	}
 	extrapolation := loop.Extrapolate(points, out.More)
-	out.Outlook, out.Sentence = extrapolation.Outlook, extrapolation.Sentence(out.Name)
+	out.Outlook = extrapolation.Outlook
+	out.Sentence = extrapolation.Sentence(out.Name)
 	if extrapolation.Enough {
-		out.Now, out.Then, out.Gain, out.Best = &extrapolation.Now, &extrapolation.Then, &extrapolation.Gain, &extrapolation.Best
+		out.Now = &extrapolation.Now
+		out.Then = &extrapolation.Then
+		out.Gain = &extrapolation.Gain
+		out.Best = &extrapolation.Best
 	}
 	return out
 }

@@ -23,29 +23,39 @@ func describeArms(s *state.State, e *api.Experiment) {
 		if !ok {
 			continue
 		}
+
 		space := s.CampaignSpace(&c)
 		rules := append(loop.SettingsRules{{Settings: c.Campaign.Settings}}, c.Campaign.SettingsFor...)
 		traits := rules.Describe(space.Space)
 		for _, p := range c.Campaign.Hold {
 			traits = append(traits, "holds "+space.Space.Describe(loop.Slice{p}))
 		}
+
 		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == loop.Train.String() })
 		if i == 0 {
-			control, evaluation = traits, rules
+			control = traits
+			evaluation = rules
 			continue
 		}
-		a.Differs = slices.DeleteFunc(traits, func(trait string) bool { return trait == "" || slices.Contains(control, trait) })
+
+		a.Differs = slices.DeleteFunc(traits, func(trait string) bool {
+			return trait == "" || slices.Contains(control, trait)
+		})
 		if c.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, evaluation) {
 			e.Uneven = append(e.Uneven, a.Arm+" generates its evaluation samples with other settings than the control")
 		}
 	}
 }
 
-// armCost returns what a campaign has spent in all, and on its training samples. It divides cost as the cost report does.
+// armCost returns what a campaign has spent in all, and on its training samples. It divides cost as the cost report
+// does.
 func (c *routes) armCost(ctx context.Context, name string) (total, training api.Cost, err error) {
 	var campaign state.Campaign
 	var sequence uint64
-	c.View(ctx, func(s *state.State) { campaign, _ = s.Campaign(name); sequence = s.Sequence() })
+	c.View(ctx, func(s *state.State) {
+		campaign, _ = s.Campaign(name)
+		sequence = s.Sequence()
+	})
 	if campaign.Spent.Millis == 0 {
 		return total, training, nil
 	}

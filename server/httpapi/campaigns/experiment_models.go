@@ -19,8 +19,8 @@ type armModel struct {
 
 // addModels adds each arm's newest sealed model version of one learn_from entry, once per task.
 func addModels(ctx context.Context, e *api.Experiment, source comparison.Source, entry int, evalSet string) error {
-	// Group the models by the tasks that they have outcomes for. An obstacle is an error that only says why models cannot
-	// be compared; any other error is fatal.
+	// Group the models by the tasks that they have outcomes for. An obstacle is an error that only says why models
+	// cannot be compared; any other error is fatal.
 	tasks := map[string][]armModel{}
 	for i := range e.Arms {
 		m, err := source.Newest(ctx, e.Arms[i].Campaign, entry)
@@ -30,6 +30,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 		if !m.Sealed {
 			continue
 		}
+
 		names, err := source.Tasks(ctx, m)
 		if err != nil {
 			return err
@@ -38,6 +39,7 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 			tasks[task] = append(tasks[task], armModel{m, &e.Arms[i]})
 		}
 	}
+
 	var lastErr error
 	found := false
 	for _, task := range lists.SortedKeys(tasks) {
@@ -45,8 +47,10 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 		if _, fatal := comparison.Obstacle(err); fatal != nil {
 			return fatal
 		}
-		lastErr, found = err, found || err == nil
+		lastErr = err
+		found = found || err == nil
 	}
+
 	// An obstacle fails the request only if it prevents every task of the first entry.
 	if found || entry > 0 {
 		return nil
@@ -61,16 +65,22 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 
 	// Choose a set for all models: the first is one side of the comparison, and all others are the second.
 	for i, m := range models {
-		r.Sides[min(i, 1)], r.Involved = append(r.Sides[min(i, 1)], m.Model), append(r.Involved, m.Campaign)
+		r.Sides[min(i, 1)] = append(r.Sides[min(i, 1)], m.Model)
+		r.Involved = append(r.Involved, m.Campaign)
 	}
 	shared, err := r.Choose(ctx)
-	if _, fatal := comparison.Obstacle(err); fatal != nil || err != nil && r.EvalSet != "" {
+	_, fatal := comparison.Obstacle(err)
+	if fatal != nil || (err != nil && r.EvalSet != "") {
 		return err
 	}
 	for i, m := range models {
 		pairwise := r
-		pairwise.Sides, pairwise.BySeed, pairwise.EvalSet = [2][]comparison.Model{nil, {m.Model}}, true, shared.Of(m.Model)
-		out, set := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}, shared
+		pairwise.Sides = [2][]comparison.Model{nil, {m.Model}}
+		pairwise.BySeed = true
+		pairwise.EvalSet = shared.Of(m.Model)
+		out := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}
+		set := shared
+
 		// Compare each later model with the control's, if the control has one.
 		if i > 0 && models[0].arm.Arm == controlArm {
 			pairwise.Sides[0] = []comparison.Model{models[0].Model}
@@ -79,9 +89,11 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			if err != nil {
 				return err
 			}
+
 			notes := []string{obstacle}
 			if obstacle == "" {
-				set, notes = result.Set, append([]string{result.Scope()}, result.Warnings...)
+				set = result.Set
+				notes = append([]string{result.Scope()}, result.Warnings...)
 				out.Verdict = result.Sentence(m.arm.Arm, controlArm)
 				if sums := result.Overall; sums != nil {
 					lower, expected, upper := sums.Interval(.05)
@@ -89,16 +101,23 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 					out.Paired = int64(sums.N[1])
 				}
 			}
-			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })...)
+
+			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool {
+				return slices.Contains(e.Notes, note)
+			})...)
 		}
+
 		// Without a shared set, measure the model on one of its own.
 		if set.Name == "" {
 			pairwise.Sides[0] = nil
-			if set, err = pairwise.Choose(ctx); err != nil {
+			set, err = pairwise.Choose(ctx)
+			if err != nil {
 				return err
 			}
 		}
-		out.EvalSet, out.HeldOut = set.Of(m.Model), set.Used == ""
+
+		out.EvalSet = set.Of(m.Model)
+		out.HeldOut = set.Used == ""
 		if err := addRates(ctx, &r.Source, r.Outcomes(m.Model, r.Task), &out); err != nil {
 			return err
 		}

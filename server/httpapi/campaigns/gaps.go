@@ -20,7 +20,8 @@ import (
 const maxGaps = 10
 
 func (c *routes) registerGaps(to huma.API) {
-	route.Add(to, c, c.findGaps, route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps", "Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.findGaps, route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps",
+		"Find a campaign's data gaps", "Campaigns", api.RoleViewer),
 		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
@@ -30,25 +31,38 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	if err != nil {
 		return out, err
 	}
+
 	var space *loop.Space
 	var query loop.EvidenceQuery
 	var sequence uint64
 	unboosted := 1.0
 	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, campaignSpace *loop.Space) {
-		space, sequence = campaignSpace, s.Sequence()
+		space = campaignSpace
+		sequence = s.Sequence()
 		query = leader.EvidenceQuery(s, campaign, &loop.Policy{Window: 1}, &models)
 		unboosted = unboostedPart(s.Rounds(in.Name))
 	})
 	if err != nil {
 		return out, err
 	}
-	out = api.Gaps{Campaign: in.Name, Space: humanize.Versioned(space.Name, space.Version), Boosted: 1 - unboosted, Sources: []string{}, Models: []string{},
-		Underrepresented: []api.Underrepresented{}, Breaking: []api.BreakingSlice{}, Costly: []api.CostlySlice{}}
+
+	out = api.Gaps{
+		Campaign:         in.Name,
+		Space:            humanize.Versioned(space.Name, space.Version),
+		Boosted:          1 - unboosted,
+		Sources:          []string{},
+		Models:           []string{},
+		Underrepresented: []api.Underrepresented{},
+		Breaking:         []api.BreakingSlice{},
+		Costly:           []api.CostlySlice{},
+	}
+
 	for _, m := range query.Models {
 		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.Models, name) {
 			out.Models = append(out.Models, name)
 		}
 	}
+
 	evidence, _, err := c.currentEvidence(ctx, query)
 	if err != nil {
 		return out, err
@@ -57,6 +71,7 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	if err != nil {
 		return out, err
 	}
+
 	g := gapQueries{view: c.Queries, space: space, schema: schema, atLeast: sequence}
 	if err := g.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
@@ -67,11 +82,13 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
 func unboostedPart(rounds []state.Round) float64 {
-	all, boosted := uint64(0), uint64(0)
+	all := uint64(0)
+	boosted := uint64(0)
 	for _, round := range rounds {
 		for _, k := range round.Decided.Round.Components {
 			if k.Domain == loop.Train {
-				if all += k.Quota; k.Reason != nil {
+				all += k.Quota
+				if k.Reason != nil {
 					boosted += k.Quota
 				}
 			}
@@ -114,6 +131,7 @@ func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unb
 		if !ok {
 			continue // a level that this version does not have
 		}
+
 		counts = append(counts, loop.Represented{
 			Slice:     slice,
 			Observed:  loop.Presence{Count: row.Things, Of: row.AllThings},
@@ -128,7 +146,11 @@ func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unb
 		return err
 	}
 	for _, m := range lists.Head(underrepresented, maxGaps) {
-		u := api.Underrepresented{Name: g.space.Describe(m.Slice), Slice: g.space.Names(m.Slice), Deployment: m.Deployment}
+		u := api.Underrepresented{
+			Name:       g.space.Describe(m.Slice),
+			Slice:      g.space.Names(m.Slice),
+			Deployment: m.Deployment,
+		}
 		if m.Made.Of > 0 {
 			u.Made = new(m.Made.Share())
 		}
@@ -159,38 +181,63 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 		if len(e.Learned) > 1 {
 			entryName = e.Learned[entry].Describe()
 		}
+
 		survey, err := e.Breaking(g.space, uint8(entry))
 		if err != nil {
 			return err
 		}
+
 		out.Examples += int64(survey.Rows)
+
 		// The candidates for a high cost are the failing slices, and those that the space declares as risks.
 		var candidates []loop.Slice
 		for i, f := range slices.Concat(survey.Findings, survey.Uncertain) {
 			candidates = append(candidates, f.Slice)
 			if i < maxGaps {
-				out.Breaking = append(out.Breaking, api.BreakingSlice{Name: g.space.Describe(f.Slice), Slice: g.space.Names(f.Slice), Rows: f.Rows, Failures: f.Failures,
-					Lower: f.Lower, Upper: f.Upper, Lift: f.Lift, Uncertain: i >= len(survey.Findings), Of: entryName, Sentence: f.Sentence})
+				out.Breaking = append(out.Breaking, api.BreakingSlice{
+					Name:      g.space.Describe(f.Slice),
+					Slice:     g.space.Names(f.Slice),
+					Rows:      f.Rows,
+					Failures:  f.Failures,
+					Lower:     f.Lower,
+					Upper:     f.Upper,
+					Lift:      f.Lift,
+					Uncertain: i >= len(survey.Findings),
+					Of:        entryName,
+					Sentence:  f.Sentence,
+				})
 			}
 		}
+
 		for _, r := range g.space.Risks {
 			if !slices.ContainsFunc(candidates, r.Slice.Equal) {
 				candidates = append(candidates, r.Slice)
 			}
 		}
+
 		shares, err := g.deploymentShares(ctx, candidates)
 		if err != nil {
 			return err
 		}
 		bySlice, overall := e.Costs(g.space, uint8(entry), candidates, shares)
 		if overall.PerThousand > out.PerThousand {
-			out.Rate, out.PerThousand = overall.Rate, overall.PerThousand
+			out.Rate = overall.Rate
+			out.PerThousand = overall.PerThousand
 		}
+
 		for _, c := range loop.Costly(bySlice, &overall) {
-			out.Costly = append(out.Costly, api.CostlySlice{Name: g.space.Describe(c.Slice), Slice: g.space.Names(c.Slice), Deployment: c.Deployment,
-				Rate: c.Rate, Risk: c.Risk, PerThousand: c.PerThousand, Of: entryName})
+			out.Costly = append(out.Costly, api.CostlySlice{
+				Name:        g.space.Describe(c.Slice),
+				Slice:       g.space.Names(c.Slice),
+				Deployment:  c.Deployment,
+				Rate:        c.Rate,
+				Risk:        c.Risk,
+				PerThousand: c.PerThousand,
+				Of:          entryName,
+			})
 		}
 	}
+
 	lists.SortByDescending(out.Costly, func(s api.CostlySlice) float64 { return s.PerThousand })
 	out.Costly = lists.Head(out.Costly, maxGaps)
 	return nil

@@ -45,7 +45,8 @@ type sampleCount struct {
 func (s Sampling) Query(space *loop.Space, slices []loop.Slice, judged *api.JudgedBy) string {
 	minSelected := uint64(minPerComponent)
 	if s == (Sampling{}) {
-		minSelected, s.indexLimit = loop.MaxQuota, loop.MaxQuota
+		minSelected = loop.MaxQuota
+		s.indexLimit = loop.MaxQuota
 	}
 	var sliceCases []string
 	for i, slice := range slices {

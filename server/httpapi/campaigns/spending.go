@@ -36,10 +36,12 @@ type tally struct {
 
 // readSpending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
-	p, sequence := &spending{}, uint64(0)
+	p := &spending{}
+	sequence := uint64(0)
 	c.View(ctx, func(s *state.State) {
 		p.campaign, _ = s.Campaign(name)
-		p.rounds, sequence = s.Rounds(name), s.Sequence()
+		p.rounds = s.Rounds(name)
+		sequence = s.Sequence()
 	})
 	if p.campaign.Total.Committed == 0 {
 		return p, nil
@@ -78,7 +80,8 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 		}
 	}
 	lists.SortByDescending(p.generators, func(c api.MadeCount) int64 { return c.Samples })
-	p.generationTimes, p.progress = evidence.Made, leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
+	p.generationTimes = evidence.Made
+	p.progress = leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
 	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
 	return p, nil
 }
@@ -100,7 +103,8 @@ func metered(c *loop.Campaign, spent state.Spent) api.Cost {
 func costOf(price *loop.Price, millis float64) api.Cost {
 	out := api.Cost{GPUSeconds: millis / 1000}
 	if price.Known() {
-		out.Money, out.Currency = new(price.Of(millis)), price.Currency
+		out.Money = new(price.Of(millis))
+		out.Currency = price.Currency
 	}
 	return out
 }
@@ -121,7 +125,8 @@ func (p *spending) samplesFor(money float64) (uint64, error) {
 		return 0, invalid.Errorf("money", "campaign %q has no price", p.campaign.Campaign.Name).
 			WithRemedy("forecast by samples instead; a new campaign can set price: {gpu_hour: 2.50}")
 	case p.progress.Samples == 0 || !(p.progress.Money > 0):
-		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some", p.campaign.Campaign.Name)
+		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some",
+			p.campaign.Campaign.Name)
 	}
 	return uint64(min(max(1, money/p.progress.Money*float64(p.progress.Samples)), float64(loop.MaxQuota))), nil
 }
@@ -131,11 +136,20 @@ func (p *spending) total() *api.Spent {
 	if !(p.progress.Millis > 0) {
 		return nil
 	}
+
 	definition := p.campaign.Campaign
-	out := &api.Spent{Cost: p.cost(p.progress.Millis), Samples: p.progress.Samples, Evaluation: p.progress.Evaluation, Most: definition.Money}
+	out := &api.Spent{
+		Cost:       p.cost(p.progress.Millis),
+		Samples:    p.progress.Samples,
+		Evaluation: p.progress.Evaluation,
+		Most:       definition.Money,
+	}
+
 	if affordable, ok := definition.Pays(&p.progress); ok {
 		left := definition.Samples - min(definition.Samples, p.progress.Samples)
-		out.Pays, out.Left, out.Binds = &affordable, &left, "samples"
+		out.Pays = &affordable
+		out.Left = &left
+		out.Binds = "samples"
 		if affordable < left || definition.ByMoney {
 			out.Binds = "money"
 		}
@@ -156,36 +170,47 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 
 // flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
 // and those that are forecast not to improve. forecastedSlices has the slice of each forecast.
-func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice) []api.FlatSlice {
+func (p *spending) flatSlices(
+	space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice,
+) []api.FlatSlice {
 	var memory []loop.Remembered
 	if n := len(p.rounds); n > 0 {
 		memory = p.rounds[n-1].Decided.Round.Memory.Slices
 	}
+
 	out := []api.FlatSlice{}
 	add := func(slice loop.Slice, why string) {
 		f := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
 		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == f.Name }) {
 			return
 		}
+
 		for i := range p.rounds {
-			round, quota := &p.rounds[i].Decided.Round, uint64(0)
+			round := &p.rounds[i].Decided.Round
+			quota := uint64(0)
 			for _, k := range round.Components {
 				if k.Domain == loop.Train && k.Slice.Equal(slice) {
 					quota += k.Quota
 				}
 			}
-			f.Samples, f.Latest = f.Samples+quota, quota
+
+			f.Samples += quota
+			f.Latest = quota
 			if quota > 0 && f.Since == 0 {
 				f.Since = round.Number
 			}
 			if quota > f.Most {
-				f.Most, f.MostRound = quota, round.Number
+				f.Most = quota
+				f.MostRound = round.Number
 			}
 		}
+
 		millis, perSample := p.sliceTime(slice)
-		f.Cost, f.Saved = p.cost(millis), p.cost(perSample*float64(f.Most-f.Latest))
+		f.Cost = p.cost(millis)
+		f.Saved = p.cost(perSample * float64(f.Most-f.Latest))
 		out = append(out, f)
 	}
+
 	for _, r := range damped(memory) {
 		why := fmt.Sprintf("damped to %.0f%%", 100*r.Damping)
 		if r.Quarantined {
@@ -193,6 +218,7 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 		}
 		add(r.Slice, why)
 	}
+
 	for i, f := range forecasts {
 		if len(forecastedSlices[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
 			add(forecastedSlices[i], string(f.Outlook))
@@ -204,9 +230,11 @@ func (p *spending) flatSlices(space *loop.Space, forecasts []api.SliceForecast, 
 // usageOf lists a campaign's usage by name, with the cost of what has a price.
 func usageOf(campaign *state.Campaign) (all []api.Usage) {
 	for _, name := range lists.SortedKeys(campaign.Usage) {
-		u, price := api.Usage{Name: name, Amount: campaign.Usage[name]}, &campaign.Campaign.Price
+		u := api.Usage{Name: name, Amount: campaign.Usage[name]}
+		price := &campaign.Campaign.Price
 		if money, ok := price.OfAmount(name, u.Amount); ok {
-			u.Money, u.Currency = &money, price.Currency
+			u.Money = &money
+			u.Currency = price.Currency
 		}
 		all = append(all, u)
 	}

@@ -39,6 +39,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	if err != nil {
 		return api.Suspects{}, err
 	}
+
 	// Choose the slices: the round's damped and quarantined ones and the unlearnable ones, or else the requested one.
 	var remembered []loop.Remembered
 	c.View(ctx, func(s *state.State) {
@@ -49,9 +50,11 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 		remembered = damped(round.Decided.Round.Memory.Slices)
 	})
+
 	if err != nil {
 		return api.Suspects{}, err
 	}
+
 	if in.Where != "" {
 		slice, err := spec.ParseSlice(inputs.space, in.Where)
 		if err != nil {
@@ -59,29 +62,37 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
 	}
+
 	schema := ""
 	if slices.ContainsFunc(inputs.modelLines(), func(line string) bool { return len(inputs.sealed[line]) > 0 }) {
-		if schema, err = c.schema(ctx, &inputs); err != nil {
+		schema, err = c.schema(ctx, &inputs)
+		if err != nil {
 			return api.Suspects{}, err
 		}
 	}
+
 	var found []suspectEntry
 	for i := range remembered {
 		for entry := range inputs.campaign.LearnFrom {
 			found = append(found, inputs.newSuspectEntry(entry, &remembered[i]))
 		}
 	}
+
 	if in.Where == "" {
 		unlearnable, err := inputs.unlearnable(ctx, c.Queries, schema)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
+
 		for _, s := range unlearnable {
-			if !slices.ContainsFunc(found, func(f suspectEntry) bool { return f.entry == s.entry && f.Name == s.Name }) {
+			if !slices.ContainsFunc(found, func(f suspectEntry) bool {
+				return f.entry == s.entry && f.Name == s.Name
+			}) {
 				found = append(found, s)
 			}
 		}
 	}
+
 	// List the failures of each slice whose model line has a sealed version.
 	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: inputs.sequence, Slices: []api.SuspectSlice{}}
 	out.LeftOut = max(0, len(found)-suspectSlices)
@@ -90,16 +101,20 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 			out.Slices = append(out.Slices, s.SuspectSlice)
 			continue
 		}
+
 		slice, err := spec.PredicatesOf(inputs.space, "slice", s.Slice)
 		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
+
 		curves := &learningCurves{forecastInputs: &inputs, entry: s.entry, modelLine: s.ModelLine}
-		if s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top); err != nil {
+		s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top)
+		if err != nil {
 			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
 		}
 		out.Slices = append(out.Slices, s.SuspectSlice)
 	}
+
 	return out, nil
 }
 
@@ -112,8 +127,18 @@ type suspectEntry struct {
 // newSuspectEntry returns the entry of a slice, without its failures.
 func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
 	from := &inputs.campaign.LearnFrom[entry]
-	out := suspectEntry{api.SuspectSlice{ModelLine: from.ModelLine, Task: from.Task, Metric: from.Metric, Name: inputs.space.Describe(r.Slice), Slice: inputs.space.Names(r.Slice),
-		Quarantined: r.Quarantined, Until: r.Until, Damping: r.Damping, Sentence: r.Sentence, Examples: []api.Failure{}}, entry}
+	out := suspectEntry{api.SuspectSlice{
+		ModelLine:   from.ModelLine,
+		Task:        from.Task,
+		Metric:      from.Metric,
+		Name:        inputs.space.Describe(r.Slice),
+		Slice:       inputs.space.Names(r.Slice),
+		Quarantined: r.Quarantined,
+		Until:       r.Until,
+		Damping:     r.Damping,
+		Sentence:    r.Sentence,
+		Examples:    []api.Failure{},
+	}, entry}
 	if sealed := inputs.sealed[from.ModelLine]; len(sealed) > 0 {
 		out.ModelVersion = sealed[len(sealed)-1]
 	}
@@ -133,12 +158,18 @@ func (inputs *forecastInputs) unlearnable(
 		if err := curves.load(ctx, view, schema); err != nil {
 			return nil, err
 		}
+
 		for i, slice := range inputs.slices {
 			if f := curves.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
-				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{Slice: slice, Damping: 1, Sentence: f.Sentence}))
+				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{
+					Slice:    slice,
+					Damping:  1,
+					Sentence: f.Sentence,
+				}))
 			}
 		}
 	}
+
 	return out, nil
 }
 

@@ -22,6 +22,7 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 	if err != nil {
 		return out, err
 	}
+
 	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
 	if err == nil && len(samples) == 0 { // it may have been committed just now
 		samples, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
@@ -29,23 +30,29 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 	if err != nil {
 		return out, err
 	}
+
 	// The committed samples come first. withReviewed appends the reviewed ones that were rejected or withdrawn.
 	firstUncommitted := len(samples)
 	samples, reviews := c.withReviewed(ctx, samples, digest)
 	if len(samples) == 0 {
 		return out, notCommitted("digest", digest)
 	}
+
 	for i := range samples {
 		lineage, err := c.describeLineage(ctx, &samples[i])
 		if err != nil {
 			return out, err
 		}
 		if review := reviews[lineage.Sample]; review != nil {
-			lineage.Review, lineage.RejectedBy = route.Review(review), review.Sample.RejectedBy
+			lineage.Review = route.Review(review)
+			lineage.RejectedBy = review.Sample.RejectedBy
 		}
+
 		if i >= firstUncommitted {
 			// The sample is not committed, so the datasets that describeLineage found contain another attempt.
-			lineage.Datasets, lineage.Models, lineage.NamedAfter = nil, nil, nil
+			lineage.Datasets = nil
+			lineage.Models = nil
+			lineage.NamedAfter = nil
 			if lineage.RejectedBy == "" {
 				// Withdrawn is prose, which the CLI prints after the label "withdrawn".
 				lineage.Withdrawn = "yes; versions that were published with it have an advisory"
@@ -53,14 +60,18 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 		}
 		out.Made = append(out.Made, lineage)
 	}
+
 	out.Scores, err = c.scoresOf(ctx, samples[0].Campaign, digest)
 	return out, err
 }
 
 // withReviewed returns the verdicts on the samples with a digest, by sample name, and appends to samples those of
 // them that are not committed: the rejected and the withdrawn.
-func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, digest loop.Digest) ([]loop.KeptSample, map[string]*state.Review) {
-	reviews, firstUncommitted := map[string]*state.Review{}, len(samples)
+func (c *routes) withReviewed(
+	ctx context.Context, samples []loop.KeptSample, digest loop.Digest,
+) ([]loop.KeptSample, map[string]*state.Review) {
+	reviews := map[string]*state.Review{}
+	firstUncommitted := len(samples)
 	c.View(ctx, func(s *state.State) {
 		for campaign, all := range s.AllReviews() {
 			for i := range all {
@@ -68,9 +79,18 @@ func (c *routes) withReviewed(ctx context.Context, samples []loop.KeptSample, di
 				if reviewed.Digest != digest {
 					continue
 				}
+
 				reviews[sampleName(campaign, reviewed.Name)] = &all[i]
-				if !slices.ContainsFunc(samples, func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == reviewed.Name }) {
-					samples = append(samples, loop.KeptSample{Digest: digest, Campaign: campaign, Name: reviewed.Name, Generator: reviewed.Provenance.Generator, Gates: reviewed.Provenance.Gates})
+				if !slices.ContainsFunc(samples, func(k loop.KeptSample) bool {
+					return k.Campaign == campaign && k.Name == reviewed.Name
+				}) {
+					samples = append(samples, loop.KeptSample{
+						Digest:    digest,
+						Campaign:  campaign,
+						Name:      reviewed.Name,
+						Generator: reviewed.Provenance.Generator,
+						Gates:     reviewed.Provenance.Gates,
+					})
 				}
 			}
 		}
@@ -84,9 +104,12 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 	var space *loop.Space
 	c.View(ctx, func(s *state.State) {
 		scored := func(v state.ModelVersion) bool { return v.Scores > 0 }
-		if !slices.ContainsFunc(s.ModelLines(), func(l state.ModelLine) bool { return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored) }) {
+		if !slices.ContainsFunc(s.ModelLines(), func(l state.ModelLine) bool {
+			return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored)
+		}) {
 			return // skip the query, which would dominate the request's latency
 		}
+
 		name := ""
 		if definition, ok := s.CampaignSpec(campaign); ok {
 			name = definition.Space
@@ -99,7 +122,8 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 	if space == nil {
 		return nil, nil
 	}
-	sequence, column := c.Node.Sequence(), "score"
+	sequence := c.Node.Sequence()
+	column := "score"
 	schema, err := api.Schema(ctx, c.Queries.Query, space.Name, sequence)
 	if err != nil {
 		return nil, err
@@ -114,7 +138,8 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 
 // notCommitted returns the error for a digest that no committed sample has.
 func notCommitted(field string, digest loop.Digest) error {
-	return loop.NotFound(field, "there is no committed sample %s; if it was withdrawn or erased, hone dataset show gives the reason", digest)
+	return loop.NotFound(field,
+		"there is no committed sample %s; if it was withdrawn or erased, hone dataset show gives the reason", digest)
 }
 
 // describeLineage returns one sample's lineage: the datasets and models that have it and, if it was generated, its
@@ -127,17 +152,20 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		out.Datasets = versionsContaining(s, k)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
 		// An imported sample was withdrawn if its dataset version's advisory lists it.
-		if d, ok := s.Dataset(k.Campaign, k.Name.Round); ok && k.Imported && contains(d.Advisory, k.Name) {
+		d, ok := s.Dataset(k.Campaign, k.Name.Round)
+		if ok && k.Imported && contains(d.Advisory, k.Name) {
 			out.Withdrawn = "yes"
 			if len(d.Withdrawn) > 0 {
 				out.Withdrawn = "for this reason: " + strings.Join(d.Withdrawn, "; or: ")
 			}
 		}
 	})
+
 	if k.Imported {
 		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", k.Campaign, k.Name.Round)
 		return out, nil
 	}
+
 	// Recompute the scenario and the assets from the sample's name. newExpansion takes a dataset version, but
 	// needs only its campaign for this, so a stub is enough.
 	stub := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}
@@ -145,62 +173,76 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 	if err != nil {
 		return out, err
 	}
+
 	scenario, err := expanded.scenario(ctx, k.Name)
 	if err != nil {
 		return out, err
 	}
+
 	var terms []string
 	for f, code := range scenario.Codes {
 		if code != loop.Absent {
 			terms = append(terms, expanded.space.Factors[f].Name+"="+expanded.space.Factors[f].Levels[code].Name)
 		}
 	}
+
 	out.Shows = strings.Join(terms, " ∧ ")
 	drawn, err := expanded.assetsOf(ctx, scenario, k.Name)
 	if err != nil {
 		return out, err
 	}
+
 	for factor, id := range drawn {
 		out.Assets = append(out.Assets, factor+"="+id.name)
 	}
+
 	slices.Sort(out.Assets)
+
 	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(k.Campaign, k.Name.Round)
 		if !ok {
 			return
 		}
+
 		campaign, _ := s.Campaign(k.Campaign)
 		decided := round.Decided
-		out.Generator, out.Settings = campaign.Campaign.Generator, decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
+		out.Generator = campaign.Campaign.Generator
+		out.Settings = decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
 		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
-		out.Gates, out.GateSetups = k.Gates, addSetups(nil, s, k.Campaign, k.Gates)
+		out.Gates = k.Gates
+		out.GateSetups = addSetups(nil, s, k.Campaign, k.Gates)
 		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
 		out.AskedFor = fmt.Sprintf("round %d of %s", k.Name.Round, k.Campaign)
 		out.Rows = decided.Round.EvidenceRows
+
 		for _, m := range decided.Models {
 			if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.LearnedFrom, name) {
 				out.LearnedFrom = append(out.LearnedFrom, name)
 			}
 		}
+
 		for i := range decided.Round.Components {
 			component := &decided.Round.Components[i]
 			if component.Domain != k.Name.Domain || component.Number != k.Name.Component {
 				continue
 			}
+
 			out.Sentence = "deployment shows such scenarios"
 			if fixed := component.Fixed(); len(fixed) > 0 {
 				out.Slice = expanded.space.Describe(fixed)
 				out.AskedFor += ", for " + out.Slice
 			}
 			if t := decided.Round.TiltOf(component); t != nil {
-				out.Sentence, out.TiltedBy = "the base draws such scenarios, more often those whose samples scored high", t.Models
+				out.Sentence = "the base draws such scenarios, more often those whose samples scored high"
+				out.TiltedBy = t.Models
 			}
 			if component.Reason != nil {
 				out.Sentence = component.Reason.Sentence
 			}
 		}
 	})
+
 	return out, nil
 }
 
@@ -213,18 +255,23 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 			holds := func(selection, advisory []state.Selected) bool {
 				return contains(selection, k.Name) && (k.Imported || !contains(advisory, k.Name))
 			}
+
 			// A selection does not say whose samples it lists, so the origin must match too: the version comes from the
 			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
-			has := holds(v.Selection, v.Advisory) && (v.Campaign == k.Campaign || v.Import != nil && v.Name == k.Campaign)
+			has := holds(v.Selection, v.Advisory) &&
+				(v.Campaign == k.Campaign || (v.Import != nil && v.Name == k.Campaign))
+
 			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
 			for _, source := range v.Sources {
-				has = has || holds(source.Selection, source.Advisory) && (source.Campaign == k.Campaign || source.Campaign == "" && source.Dataset == k.Campaign)
+				has = has || (holds(source.Selection, source.Advisory) &&
+					(source.Campaign == k.Campaign || (source.Campaign == "" && source.Dataset == k.Campaign)))
 			}
 			if has {
 				all = append(all, humanize.Versioned(v.Name, v.Version))
 			}
 		}
 	}
+
 	return all
 }
 
@@ -234,7 +281,9 @@ func trainedOn(s *state.State, datasets []string) (recorded, namedAfter []string
 	for _, line := range s.ModelLines() {
 		for _, v := range slices.Concat(line.Sealed, line.Open) {
 			switch name := line.Line + "@" + v.Version; {
-			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool { return slices.Contains(datasets, d.String()) }):
+			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool {
+				return slices.Contains(datasets, d.String())
+			}):
 				recorded = append(recorded, name)
 			case len(v.TrainedOn) == 0 && slices.Contains(datasets, strings.Replace(v.Version, ".", "@", 1)):
 				namedAfter = append(namedAfter, name)

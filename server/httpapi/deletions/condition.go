@@ -15,7 +15,8 @@ import (
 )
 
 // lostColumns matches the columns whose values are gone with the row of a withdrawn sample.
-var lostColumns = regexp.MustCompile(`(?i)\b(seed|importance_weight|worker|generator|committed_at|pack|offset|length|millis|scores|gates|judge)\b`)
+var lostColumns = regexp.MustCompile(
+	`(?i)\b(seed|importance_weight|worker|generator|committed_at|pack|offset|length|millis|scores|gates|judge)\b`)
 
 // maxWithdrawnPerQuery bounds the withdrawn samples in the text of one query.
 const maxWithdrawnPerQuery = 5000
@@ -42,7 +43,9 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 		if err == nil && v.Campaign != "" && v.Revoked() > v.Erased() {
 			var found []occurrence
 			found, err = s.withdrawnFrom(ctx, &v)
-			published = append(published, slices.DeleteFunc(found, func(o occurrence) bool { return v.ErasureOf(o.row) != nil })...)
+			published = append(published, slices.DeleteFunc(found, func(o occurrence) bool {
+				return v.ErasureOf(o.row) != nil
+			})...)
 		}
 	}
 	if err == nil {
@@ -52,7 +55,8 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	// so they matter only if nothing else matches.
 	if err == nil && len(s.wanted) == 0 {
 		var unused []occurrence
-		if unused, err = s.unusedSamples(ctx); err == nil {
+		unused, err = s.unusedSamples(ctx)
+		if err == nil {
 			err = s.matchWithdrawn(ctx, attempts, unused)
 		}
 	}
@@ -87,37 +91,54 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
 func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
 	// Build a row for each sample of the space, with the columns that follow from its name.
-	rows, samplers := map[string]map[string]any{}, map[component]*loop.Sampler{}
+	rows := map[string]map[string]any{}
+	samplers := map[component]*loop.Sampler{}
 	for _, o := range all {
 		var d loop.Definition
 		s.Node.View(func(current *state.State) { d, _ = current.Definition(o.campaign, o.name.Round) })
 		if d.Space.Name != s.request.Space {
 			continue
 		}
-		round, err := component{o.campaign, loop.Name{Round: o.name.Round}}, error(nil)
+
+		round := component{o.campaign, loop.Name{Round: o.name.Round}}
+		err := error(nil)
 		if samplers[round] == nil {
-			if samplers[round], err = loop.NewSampler(&d.Space, &d.Round); err != nil {
+			samplers[round], err = loop.NewSampler(&d.Space, &d.Round)
+			if err != nil {
 				return err
 			}
 		}
+
 		scenario, err := samplers[round].Scenario(o.name.Domain, o.name.Component, o.name.Index)
 		if err != nil {
 			return err
 		}
+
 		described := api.Describe(&d.Space, scenario)
-		row := map[string]any{"digest": o.digest, "campaign": o.campaign, "round": o.name.Round, "split": o.name.Domain.String(), "component": o.name.Component, "index": o.name.Index, "attempt": o.name.Attempt}
+		row := map[string]any{
+			"digest":    o.digest,
+			"campaign":  o.campaign,
+			"round":     o.name.Round,
+			"split":     o.name.Domain.String(),
+			"component": o.name.Component,
+			"index":     o.name.Index,
+			"attempt":   o.name.Attempt,
+		}
 		maps.Copy(row, described.Scenario)
 		for name, level := range described.Levels {
 			row[name+"__level"] = level
 		}
+
 		for name, level := range described.Labels {
 			row[name] = level
 		}
 		rows[o.campaign+o.name.Key()+o.digest.String()] = row
 	}
+
 	if len(rows) == 0 {
 		return nil
 	}
+
 	// Pass the rows to the query as JSON, in chunks. They get the tables' own types, which keep the order of ordinal
 	// levels. If the condition names a lost column, the match is strict.
 	types, err := route.Select[string](ctx, s.Queries, queries.Text("columnTypes", attempts), s.Node.Sequence())

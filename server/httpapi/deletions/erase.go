@@ -27,19 +27,34 @@ func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, err
 		return api.Deletion{}, invalid.Errorf("digests", "samples are selected either by digest or by a condition").
 			WithRemedy("give digests, or space and where")
 	}
-	unexamined := c.unexamined(request.Space) // before the search, so that a sample that is committed meanwhile is counted or examined
+
+	// Before the search, so that a sample that is committed meanwhile is counted or examined.
+	unexamined := c.unexamined(request.Space)
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
-		s := &traceSearch{routes: c, command: command, request: request, wanted: map[loop.Digest]bool{}, present: map[loop.Digest]bool{}, erased: map[loop.Digest]bool{}, addresses: map[loop.Address]bool{}}
-		if s.digests = request.Digests; len(s.digests) == 0 {
-			if s.digests, err = s.matchingDigests(ctx); err != nil {
+		s := &traceSearch{
+			routes:    c,
+			command:   command,
+			request:   request,
+			wanted:    map[loop.Digest]bool{},
+			present:   map[loop.Digest]bool{},
+			erased:    map[loop.Digest]bool{},
+			addresses: map[loop.Address]bool{},
+		}
+		s.digests = request.Digests
+		if len(s.digests) == 0 {
+			s.digests, err = s.matchingDigests(ctx)
+			if err != nil {
 				return err
 			}
 		}
+
 		return s.addAllTraces(ctx)
 	})
 	if unexamined != "" && (errors.Is(err, loop.ErrNotFound) || errors.Is(err, errErased)) {
-		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s", request.Space, unexamined)
+		err = loop.NotFound("where", "no samples of space %q match the condition; nothing was erased. %s",
+			request.Space, unexamined)
 	}
+
 	d.Unexamined = unexamined
 	return d, err
 }
@@ -49,14 +64,20 @@ func (c *routes) unexamined(space string) string {
 	var notes []string
 	c.Node.View(func(s *state.State) {
 		protected := slices.DeleteFunc(s.Datasets(), func(name string) bool {
-			return !slices.ContainsFunc(s.DatasetVersions(name), func(v state.DatasetVersion) bool { return v.Protected() && v.Import.Space == space })
+			return !slices.ContainsFunc(s.DatasetVersions(name), func(v state.DatasetVersion) bool {
+				return v.Protected() && v.Import.Space == space
+			})
 		})
 		if len(protected) > 0 {
-			notes = append(notes, fmt.Sprintf("Protected datasets were searched only for identical samples: %s; erase their other samples by digest.", humanize.List(protected)))
+			notes = append(notes, fmt.Sprintf(
+				"Protected datasets were searched only for identical samples: %s; erase their other samples by digest.",
+				humanize.List(protected)))
 		}
 	})
+
 	if inFlight := c.Coordinator.InFlight(space); inFlight > 0 {
-		notes = append(notes, fmt.Sprintf("Samples in flight were not examined: %d; repeat the request when they are judged.", inFlight))
+		notes = append(notes,
+			fmt.Sprintf("Samples in flight were not examined: %d; repeat the request when they are judged.", inFlight))
 	}
 	return strings.Join(notes, " ")
 }
@@ -77,8 +98,10 @@ type traceSearch struct {
 
 // add records that a sample's bytes exist at an address, and adds the address to the command once.
 func (s *traceSearch) add(digest loop.Digest, a loop.Address) {
-	if s.present[digest] = true; !s.addresses[a] {
-		s.addresses[a], s.command.Addresses = true, append(s.command.Addresses, a)
+	s.present[digest] = true
+	if !s.addresses[a] {
+		s.addresses[a] = true
+		s.command.Addresses = append(s.command.Addresses, a)
 	}
 }
 
@@ -101,10 +124,13 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	for _, d := range s.digests {
 		s.wanted[d] = true
 	}
+
 	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
-	if command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present); err != nil {
+	command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present)
+	if err != nil {
 		return err
 	}
+
 	// Then the rows in the tables of every space.
 	var spaces []state.SpaceVersion
 	s.Node.View(func(current *state.State) { spaces = current.Spaces() })
@@ -113,52 +139,69 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if len(s.digests) == 0 && len(command.Rows) == 0 {
 		return loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", s.request.Space)
 	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
 		return nil
 	}
+
 	// Withdraw the committed samples. live collects their indices by component, to find them in dataset versions.
 	committed, err := s.Samples.SamplesByDigest(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
 	}
-	live, importedRows := map[component][]uint64{}, map[uint64][]uint64{}
+
+	live := map[component][]uint64{}
+	importedRows := map[uint64][]uint64{}
 	for _, k := range committed {
 		key := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
 		live[key] = append(live[key], k.Name.Index)
 		if !k.Imported {
-			command.Withdraw.Samples = append(command.Withdraw.Samples, state.NewRevokedSample(&k, s.Node.EncodingVersion()))
+			command.Withdraw.Samples = append(command.Withdraw.Samples,
+				state.NewRevokedSample(&k, s.Node.EncodingVersion()))
 		} else {
 			importedRows[k.Reference] = append(importedRows[k.Reference], uint64(k.Row))
-			command.Withdraw.Imported = append(command.Withdraw.Imported, state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
+			command.Withdraw.Imported = append(command.Withdraw.Imported,
+				state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
 		}
 	}
+
 	for _, reference := range lists.SortedKeys(importedRows) {
-		command.Rows = append(command.Rows, state.DeletedRows{Reference: reference, Rows: state.IndicesOf(importedRows[reference]...)})
+		command.Rows = append(command.Rows, state.DeletedRows{
+			Reference: reference,
+			Rows:      state.IndicesOf(importedRows[reference]...),
+		})
 	}
+
 	for _, indices := range live {
 		slices.Sort(indices)
 	}
+
 	// Then the rows of dataset versions, and at last the expensive places, for digests that have no trace yet.
 	for _, v := range s.versions() {
 		if err := s.addVersionTraces(ctx, &v, live); err != nil {
 			return err
 		}
 	}
+
 	if err := s.findMissing(ctx); err != nil {
 		return err
 	}
 	if len(s.present) == 0 && len(command.Rows) == 0 {
 		return errErased
 	}
+
 	command.Samples = uint64(len(s.present))
+
 	// Rows and versions may name one pack by its old and its new key.
 	counted := map[loop.Address]bool{}
 	s.Node.View(func(current *state.State) {
 		for _, a := range command.Addresses {
-			if a.Key = current.Forwarded(a.Key); !counted[a] {
-				counted[a], command.Bytes = true, command.Bytes+uint64(a.Length)
+			a.Key = current.Forwarded(a.Key)
+			if !counted[a] {
+				counted[a] = true
+				command.Bytes += uint64(a.Length)
 			}
 		}
 	})
@@ -182,17 +225,22 @@ func (s *traceSearch) findMissing(ctx context.Context) error {
 			}
 		}
 	}
+
 	if !slices.ContainsFunc(s.digests, unknown) {
 		return nil
 	}
+
 	unused, err := s.unusedSamples(ctx)
 	for _, o := range unused {
 		if s.wanted[o.digest] { // every purge of an erasure removes all unused samples, so it needs no address
 			s.present[o.digest] = true
 		}
 	}
+
 	if i := slices.IndexFunc(s.digests, unknown); i >= 0 && err == nil {
-		return loop.NotFound("digests", "there is no sample %s; nothing was erased. If a worker has not delivered it yet, repeat the request when it has", s.digests[i])
+		return loop.NotFound("digests",
+			"there is no sample %s; nothing was erased. If a worker has not delivered it yet, repeat the request when it has",
+			s.digests[i])
 	}
 	return err
 }
@@ -200,14 +248,18 @@ func (s *traceSearch) findMissing(ctx context.Context) error {
 // namesSampleCondition returns the SQL condition that a table's row names one of the samples. Where the table has the
 // column _digest, that is compared first, so that the other rows' digests are not read.
 func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
-	texts, prefixes := []string{"NULL"}, []string{"NULL"}
+	texts := []string{"NULL"}
+	prefixes := []string{"NULL"}
 	for _, d := range s.digests {
-		texts, prefixes = append(texts, api.SQLText(d.String())), append(prefixes, fmt.Sprintf("%d::UBIGINT", binary.BigEndian.Uint64(d[:])))
+		texts = append(texts, api.SQLText(d.String()))
+		prefixes = append(prefixes, fmt.Sprintf("%d::UBIGINT", binary.BigEndian.Uint64(d[:])))
 	}
+
 	column := "digest"
 	if table == loop.OutcomeParts || table == loop.ScoreParts {
 		column = "sample"
 	}
+
 	condition := fmt.Sprintf("%s IN (%s)", column, humanize.List(texts))
 	if table == loop.SampleParts || table == loop.ScoreParts {
 		return fmt.Sprintf("_digest IN (%s) AND %s", humanize.List(prefixes), condition)
@@ -278,7 +330,9 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 
 // addVersionTraces adds the traces in a dataset version. live are the indices of the wanted samples that are committed.
 // It reads only those rows of the manifest that the view does not know.
-func (s *traceSearch) addVersionTraces(ctx context.Context, v *state.DatasetVersion, live map[component][]uint64) (err error) {
+func (s *traceSearch) addVersionTraces(
+	ctx context.Context, v *state.DatasetVersion, live map[component][]uint64,
+) (err error) {
 	var rows []uint64
 	var found []occurrence
 	if v.Protected() {
@@ -287,22 +341,34 @@ func (s *traceSearch) addVersionTraces(ctx context.Context, v *state.DatasetVers
 		found, err = s.withdrawnFrom(ctx, v)
 		// A withdrawn row holds an earlier attempt than the committed one.
 		rows = slices.DeleteFunc(rowsAt(v, live), func(row uint64) bool {
-			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int { return cmp.Compare(o.row, row) })
+			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int {
+				return cmp.Compare(o.row, row)
+			})
 			return withdrawn
 		})
 	}
-	found = slices.DeleteFunc(found, func(o occurrence) bool { return !s.wanted[o.digest] || v.ErasureOf(o.row) != nil })
+
+	found = slices.DeleteFunc(found, func(o occurrence) bool {
+		return !s.wanted[o.digest] || v.ErasureOf(o.row) != nil
+	})
 	if err == nil {
 		err = s.locate(ctx, v, found)
 	}
+
 	for _, o := range found {
 		s.add(o.digest, o.address)
-		if rows = append(rows, o.row); v.Protected() {
-			s.command.Withdraw.Imported = append(s.command.Withdraw.Imported, state.ImportedSample{Dataset: v.Name, Name: o.name})
+		rows = append(rows, o.row)
+		if v.Protected() {
+			s.command.Withdraw.Imported = append(s.command.Withdraw.Imported,
+				state.ImportedSample{Dataset: v.Name, Name: o.name})
 		}
 	}
+
 	if len(rows) > 0 {
-		s.command.Erased = append(s.command.Erased, state.ErasedRows{Dataset: state.DatasetName{Name: v.Name, Version: v.Version}, Rows: state.IndicesOf(rows...)})
+		s.command.Erased = append(s.command.Erased, state.ErasedRows{
+			Dataset: state.DatasetName{Name: v.Name, Version: v.Version},
+			Rows:    state.IndicesOf(rows...),
+		})
 	}
 	return err
 }

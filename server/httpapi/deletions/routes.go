@@ -28,26 +28,42 @@ func Register(to huma.API, s *route.Server) {
 		o.Description = description
 		return o
 	}
+
 	result := func(r *api.OperationResult) **api.Deletion { return &r.Deleted }
-	route.RegisterLong(to, s, post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
-		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."), result, c.deleteDataset)
-	route.RegisterLong(to, s, post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
-		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."), result, c.deleteCampaign)
-	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes", "Delete outcomes, scores, observations or labels", api.RoleOperator,
+	route.RegisterLong(to, s,
+		post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
+			"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."),
+		result, c.deleteDataset)
+	route.RegisterLong(to, s,
+		post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
+			"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."),
+		result, c.deleteCampaign)
+	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes",
+		"Delete outcomes, scores, observations or labels", api.RoleOperator,
 		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
 	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
-		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their manifests, and record which rows are erased."), result, c.erase)
-	route.Add(to, c, c.unseal, post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
-		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."))
-	route.Add(to, c, c.list, route.Get("/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer))
+		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their manifests, and record which rows are erased."),
+		result, c.erase)
+	route.Add(to, c, c.unseal,
+		post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
+			"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."))
+	route.Add(to, c, c.list,
+		route.Get("/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer))
 }
 
 // deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.
-func (c *routes) deleteTracked(ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
+func (c *routes) deleteTracked(
+	ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error,
+) (api.Deletion, error) {
 	if request.DryRun {
 		return c.delete(ctx, request, kind, name, find)
 	}
-	failed, err := c.Coordinator.TrackDeletion(state.TrackDeletion{Kind: kind, Name: name, Author: request.Author, Reason: request.Reason})
+	failed, err := c.Coordinator.TrackDeletion(state.TrackDeletion{
+		Kind:   kind,
+		Name:   name,
+		Author: request.Author,
+		Reason: request.Reason,
+	})
 	if err != nil {
 		return api.Deletion{}, err
 	}
@@ -62,22 +78,34 @@ func (c *routes) deleteTracked(ctx context.Context, request *api.Delete, kind st
 }
 
 // delete runs a deletion. find completes the command, and is called again if its result has become stale.
-func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error) (api.Deletion, error) {
-	id, reason := cmp.Or(request.ID, rand.Text()), request.Reason
+func (c *routes) delete(
+	ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error,
+) (api.Deletion, error) {
+	id := cmp.Or(request.ID, rand.Text())
+	reason := request.Reason
 	if request.DryRun {
 		reason = cmp.Or(reason, "dry run")
 	}
+
 	if kind != state.DeleteSeal && kind != state.DeleteRejected {
 		// Let the view catch up before compaction pauses.
 		if _, err := c.Queries.Query(ctx, queries.Text("awaitView"), c.Node.Sequence()); err != nil {
 			return api.Deletion{}, err
 		}
 	}
+
 	var repeated *api.Deletion
 	d, err := c.Coordinator.Delete(ctx, request.DryRun, func() (*state.Delete, error) {
-		command := &state.Delete{ID: id, Kind: kind, Name: name, Author: request.Author, Reason: reason}
+		command := &state.Delete{
+			ID:     id,
+			Kind:   kind,
+			Name:   name,
+			Author: request.Author,
+			Reason: reason,
+		}
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
 		err := find(command)
+
 		// An ID that an earlier deletion has makes this a retry or an error. Otherwise the deletion must have the count
 		// that the client expects from its dry run.
 		c.Node.View(func(s *state.State) {
@@ -87,24 +115,35 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 					err = *refusal
 				}
 				repeated, err = checkRetry(s, command, &earlier, &planned, err)
-			} else if count := Describe(&planned, 0).Count; err == nil && refusal == nil && request.Expect != nil && count != *request.Expect {
-				err = loop.Conflict("expect", "the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted", *request.Expect, count)
+			} else if count := Describe(&planned, 0).Count; err == nil && refusal == nil &&
+				request.Expect != nil && count != *request.Expect {
+				err = loop.Conflict("expect",
+					"the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted",
+					*request.Expect, count)
 			}
 		})
+
 		return command, err
 	})
+
 	if repeated != nil {
 		return *repeated, nil
 	} else if err != nil {
 		return api.Deletion{}, err
 	}
+
 	if !request.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
-		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands even if this fails.
+		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands
+		// even if this fails.
 		_, _ = c.TrustedQueries.Query(ctx, queries.Text("awaitView"), d.Sequence)
 	}
+
 	out := Describe(&d, 0)
 	if request.DryRun {
-		out.DryRun, out.Number, out.At, out.Reason = true, 0, time.Time{}, request.Reason
+		out.DryRun = true
+		out.Number = 0
+		out.At = time.Time{}
+		out.Reason = request.Reason
 	}
 	return out, nil
 }
@@ -112,37 +151,67 @@ func (c *routes) delete(ctx context.Context, request *api.Delete, kind state.Del
 // checkRetry handles a request that has the ID of an earlier deletion, and always returns an error. A condition is
 // never stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then
 // repeated is the response. failure is why the request would fail without its ID.
-func checkRetry(s *state.State, request *state.Delete, earlier, planned *state.Deletion, failure error) (repeated *api.Deletion, _ error) {
+func checkRetry(
+	s *state.State, request *state.Delete, earlier, planned *state.Deletion, failure error,
+) (repeated *api.Deletion, _ error) {
 	name := request.Name
 	if request.Version != 0 {
 		name = state.DatasetName{Name: name, Version: request.Version}.String()
 	}
+
 	// Each kind of deletion shows differently that nothing is left. An internal failure is returned as it is.
-	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || request.Kind == state.DeleteSeal && failure != nil || request.Kind == state.DeleteRejected && planned.Samples == 0
-	if _, invalid := errors.AsType[*loop.Error](failure); failure != nil && !invalid && !nothingLeft {
+	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) ||
+		(request.Kind == state.DeleteSeal && failure != nil) ||
+		(request.Kind == state.DeleteRejected && planned.Samples == 0)
+	_, invalid := errors.AsType[*loop.Error](failure)
+	if failure != nil && !invalid && !nothingLeft {
 		return nil, failure
 	}
+
 	if nothingLeft && earlier.Kind == request.Kind && earlier.Name == name && earlier.Reason == request.Reason {
 		_, purged := s.Deletions()
 		out := Describe(earlier, purged)
-		repeated, out.Repeated = &out, true
+		repeated = &out
+		out.Repeated = true
 	}
-	return repeated, &loop.Error{Field: "id", Problem: fmt.Sprintf("deletion %d has this id, but this request asks for more or for something else; nothing was deleted", earlier.Number), Remedy: "give each request an id of its own"}
+
+	return repeated, &loop.Error{
+		Field: "id",
+		Problem: fmt.Sprintf(
+			"deletion %d has this id, but this request asks for more or for something else; nothing was deleted",
+			earlier.Number),
+		Remedy: "give each request an id of its own",
+	}
 }
 
 // Describe converts a record to its API form. purged is the number of purged deletions.
 func Describe(d *state.Deletion, purged int) api.Deletion {
-	out := api.Deletion{Number: d.Number, Kind: string(d.Kind), Name: d.Name, Author: d.Author, Reason: d.Reason, At: time.UnixMicro(d.At).UTC(),
-		Samples: int64(d.Samples), Bytes: int64(d.Bytes), Rows: int64(d.Rows), Evidence: len(d.Evidence), Purged: d.Purged(purged)}
+	out := api.Deletion{
+		Number:   d.Number,
+		Kind:     string(d.Kind),
+		Name:     d.Name,
+		Author:   d.Author,
+		Reason:   d.Reason,
+		At:       time.UnixMicro(d.At).UTC(),
+		Samples:  int64(d.Samples),
+		Bytes:    int64(d.Bytes),
+		Rows:     int64(d.Rows),
+		Evidence: len(d.Evidence),
+		Purged:   d.Purged(purged),
+	}
 	if len(d.SetAside) > 0 {
 		out.Unfinished = "garbage collection cannot rewrite " + humanize.List(d.SetAside) + "; hone lake gc says why"
 	}
+
 	if d.Kind == state.DeleteAssets { // clients of earlier releases do not know this kind
-		out.Kind, out.Name = string(state.DeleteSamples), "assets"
+		out.Kind = string(state.DeleteSamples)
+		out.Name = "assets"
 	}
+
 	for _, v := range d.Datasets {
 		out.Datasets = append(out.Datasets, v.String())
 	}
+
 	for _, m := range d.Models {
 		out.Models = append(out.Models, m.String())
 	}
@@ -155,13 +224,15 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 	if err != nil {
 		return out, err
 	}
+
 	out.Deletions = []api.Deletion{}
 	c.View(ctx, func(s *state.State) {
 		all, purged := s.Deletions()
 		for i := range all {
 			d := Describe(&all[i], purged)
 			// A snapshot may still have the data if the deletion is not purged yet, or the snapshot predates the purge.
-			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal && (!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
+			d.InSnapshots = !oldest.IsZero() && all[i].Kind != state.DeleteSeal &&
+				(!d.Purged || oldest.UnixMicro() < all[i].Rewritten)
 			out.Deletions = append(out.Deletions, d)
 		}
 
@@ -171,6 +242,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 			out.Unfinished = append(out.Unfinished, d)
 		}
 	})
+
 	return out, nil
 }
 
@@ -189,11 +261,14 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 		var space, rounds string
 		for _, v := range versions {
 			// The samples of any other version belong to a campaign or to its sources.
-			if v.Import == nil || command.Version != 0 && v.Version != command.Version {
+			if v.Import == nil || (command.Version != 0 && v.Version != command.Version) {
 				continue
 			}
-			space, rounds = v.Import.Space, fmt.Sprintf("%s, %d", rounds, v.Version)
+
+			space = v.Import.Space
+			rounds = fmt.Sprintf("%s, %d", rounds, v.Version)
 			command.Samples += v.Samples - v.Erased()
+
 			row := uint64(0)
 			for a, err := range c.Objects.Addresses(ctx, v.Addresses.Key) {
 				if err != nil {
@@ -232,6 +307,7 @@ func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.D
 	if in.Body.OnlyRejected {
 		return c.delete(ctx, &in.Body.Delete, state.DeleteRejected, in.Name, func(*state.Delete) error { return nil })
 	}
+
 	return c.delete(ctx, &in.Body.Delete, state.DeleteCampaign, in.Name, func(command *state.Delete) error {
 		var campaign state.Campaign
 		var kept state.Kept
@@ -286,7 +362,8 @@ func (c *routes) deleteRows(ctx context.Context, in *rowsRequest) (api.Deletion,
 		if err != nil || len(command.Rows)+len(command.Examples) > 0 {
 			return err
 		}
-		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted", table, request.Space)
+		return loop.NotFound("where", "no %s of space %q match the condition; nothing was deleted",
+			table, request.Space)
 	})
 }
 

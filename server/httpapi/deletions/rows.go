@@ -36,7 +36,8 @@ func selectRows[T any](ctx context.Context, c *routes, query string) ([]T, error
 // schemaOf returns the SQL schema of a space.
 func (c *routes) schemaOf(ctx context.Context, space string) (string, error) {
 	var exists bool
-	if c.View(ctx, func(s *state.State) { _, exists = s.Space(space, 0) }); !exists {
+	c.View(ctx, func(s *state.State) { _, exists = s.Space(space, 0) })
+	if !exists {
 		return "", loop.NotFound("space", "there is no space %q", space)
 	}
 	return api.Schema(ctx, c.TrustedQueries.Query, space, c.Node.Sequence())
@@ -71,7 +72,9 @@ type partRows struct {
 }
 
 // addRows adds the rows of a table that match a condition to a command.
-func (c *routes) addRows(ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string) error {
+func (c *routes) addRows(
+	ctx context.Context, command *state.Delete, space string, table loop.PartKind, where string,
+) error {
 	schema, err := c.schemaOf(ctx, space)
 	if err != nil {
 		return err

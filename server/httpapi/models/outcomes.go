@@ -25,7 +25,8 @@ type outcomesRequest struct {
 }
 
 func (c *routes) registerOutcomes(to huma.API) {
-	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes", "Summarise a model version's outcomes", "Models", api.RoleViewer))
+	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes",
+		"Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
@@ -35,16 +36,22 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (ou
 	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(in.Space, 0)
 		if !ok {
-			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string { return v.Space.Name })
+			err = route.MissingName("space", in.Space, s.Spaces(), func(v state.SpaceVersion) string {
+				return v.Space.Name
+			})
 			return
 		}
-		space, sequence = v.Space, s.Sequence()
+
+		space = v.Space
+		sequence = s.Sequence()
 		if line, ok := s.ModelLine(in.Line); ok {
-			if i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version }); i >= 0 {
+			i := slices.IndexFunc(line.Sealed, func(v state.ModelVersion) bool { return v.Version == in.Version })
+			if i >= 0 {
 				partial = modelResponse(in.Line, &line.Sealed[i]).Partial
 			}
 		}
 	})
+
 	if err != nil {
 		return out, err
 	}

@@ -25,7 +25,8 @@ type driftRequest struct {
 }
 
 func (c *routes) registerDrift(to huma.API) {
-	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift", "Compare deployment observations with the target", "Spaces", api.RoleViewer),
+	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift",
+		"Compare deployment observations with the target", "Spaces", api.RoleViewer),
 		"A factor has drifted if its observed shares differ significantly from the target. The test is",
 		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
 		"often it is run. The rows of a group count as one item.")
@@ -36,6 +37,7 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	if err != nil {
 		return api.Drift{}, err
 	}
+
 	d, err := factorDrift(ctx, c.Queries, space, in, sequence)
 	if err != nil || len(d.response.Factors) == 0 {
 		return d.response, err
@@ -43,6 +45,7 @@ func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error)
 	if err := c.addLevelUses(ctx, d.schema, sequence, &d.response); err != nil {
 		return d.response, err
 	}
+
 	_, err = c.addJointDrift(ctx, space, in, d.schema, sequence, &d.response)
 	return d.response, err
 }
@@ -55,14 +58,17 @@ type driftResult struct {
 }
 
 // latestSpace returns a version of a space, or the latest if version is 0, and the current sequence.
-func (c *routes) latestSpace(ctx context.Context, name string, version int) (space *loop.Space, sequence uint64, err error) {
+func (c *routes) latestSpace(
+	ctx context.Context, name string, version int,
+) (space *loop.Space, sequence uint64, err error) {
 	c.View(ctx, func(s *state.State) {
 		v, ok := s.Space(name, version)
 		if !ok {
 			err = route.MissingVersion("space", &route.NamedVersion{Name: name, Version: version})
 			return
 		}
-		space, sequence = v.Space, s.Sequence()
+		space = v.Space
+		sequence = s.Sequence()
 	})
 	return space, sequence, err
 }
@@ -76,13 +82,16 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 	if in.Since == "" {
 		return where, nil
 	}
+
 	since, err := time.Parse(time.DateOnly, in.Since)
 	if err != nil {
 		since, err = time.Parse(time.RFC3339, in.Since)
 	}
+
 	if err != nil {
 		var span time.Duration
-		if span, err = loop.ParseSpan(in.Since); err == nil && span >= 0 {
+		span, err = loop.ParseSpan(in.Since)
+		if err == nil && span >= 0 {
 			since = now.Add(-span)
 		} else {
 			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
@@ -99,7 +108,8 @@ func beyondEdges(space *loop.Space) string {
 		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
 			number := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
 			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s%[1]s > %[4]v::DOUBLE THEN %[5]s", number,
-				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)), f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
+				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)),
+				f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
 		}
 	}
 	return cases + " ELSE value END"
@@ -155,7 +165,9 @@ func factorDrift(
 	out := api.DriftOf(space, &drift)
 	if len(rows) > 0 {
 		slices.Sort(sources)
-		out.Sources, out.From, out.Until = slices.Compact(sources), route.RFC3339(earliest), route.RFC3339(latest)
+		out.Sources = slices.Compact(sources)
+		out.From = route.RFC3339(earliest)
+		out.Until = route.RFC3339(latest)
 	}
 	return driftResult{&drift, out, schema}, nil
 }

@@ -27,7 +27,9 @@ type levelPair struct {
 }
 
 // addJointDrift adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
-func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *driftRequest, schema string, atLeast uint64, out *api.Drift) ([]loop.PairDrift, error) {
+func (c *routes) addJointDrift(
+	ctx context.Context, space *loop.Space, in *driftRequest, schema string, atLeast uint64, out *api.Drift,
+) ([]loop.PairDrift, error) {
 	where, err := in.condition("_source", time.Now())
 	if err != nil {
 		return nil, err
@@ -39,8 +41,10 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 	levelPairs := 0
 	for g := range space.Factors {
 		for f := range g {
-			first, second := &space.Factors[f], &space.Factors[g]
-			if len(first.Levels) > loop.PairedLevels || len(second.Levels) > loop.PairedLevels || levelPairs+len(first.Levels)*len(second.Levels) > maxPairs {
+			first := &space.Factors[f]
+			second := &space.Factors[g]
+			if len(first.Levels) > loop.PairedLevels || len(second.Levels) > loop.PairedLevels ||
+				levelPairs+len(first.Levels)*len(second.Levels) > maxPairs {
 				continue
 			}
 			levelPairs += len(first.Levels) * len(second.Levels)
@@ -98,22 +102,27 @@ func (c *routes) addJointDrift(ctx context.Context, space *loop.Space, in *drift
 // notableSlices returns the notable slices: those that the space names, and those that its campaigns currently boost.
 func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []loop.Slice) {
 	add := func(slice loop.Slice) {
-		if len(slice) > 1 && len(all) < maxNotableSlices && !slices.ContainsFunc(all, slice.Equal) { // factor drift covers single levels
+		// Factor drift covers single levels.
+		if len(slice) > 1 && len(all) < maxNotableSlices && !slices.ContainsFunc(all, slice.Equal) {
 			all = append(all, slice)
 		}
 	}
+
 	for _, r := range space.Risks {
 		add(r.Slice)
 	}
+
 	for _, p := range space.Protected {
 		add(p.Slice)
 	}
+
 	c.View(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
 			round, ok := s.Round(campaign.Campaign.Name, campaign.Round)
 			if !ok || campaign.Campaign.Space != space.Name {
 				continue
 			}
+
 			roundSpace, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
 			for _, k := range round.Decided.Round.Components {
 				if k.Reason != nil && roundSpace.Space != nil {
@@ -124,5 +133,6 @@ func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []lo
 			}
 		}
 	})
+
 	return all
 }

@@ -47,7 +47,9 @@ func share(presence loop.Presence) *float64 {
 }
 
 // sliceUses returns the same shares as addLevelUses, for slices.
-func (c *routes) sliceUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, wanted []loop.Slice) ([]api.Uses, error) {
+func (c *routes) sliceUses(
+	ctx context.Context, space *loop.Space, schema string, atLeast uint64, wanted []loop.Slice,
+) ([]api.Uses, error) {
 	uses := make([]api.Uses, len(wanted))
 	if len(wanted) == 0 {
 		return uses, nil
@@ -83,6 +85,7 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 			if campaign.Campaign.Space != space.Name {
 				continue
 			}
+
 			for n := 1; n <= campaign.Round; n++ {
 				round, found := s.Round(campaign.Campaign.Name, n)
 				if !found {
@@ -94,15 +97,19 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 			}
 		}
 	})
-	samples, total := make([]float64, len(wanted)), 0.0
+
+	samples := make([]float64, len(wanted))
+	total := 0.0
 	for _, d := range rounds {
 		var translated []loop.Slice // in the round's space version
 		var positions []int
 		for i, slice := range wanted {
 			if roundSlice, ok := d.space.Translate(space, slice); ok {
-				translated, positions = append(translated, roundSlice), append(positions, i)
+				translated = append(translated, roundSlice)
+				positions = append(positions, i)
 			}
 		}
+
 		sampler, err := loop.NewSampler(d.space, d.round)
 		if err != nil {
 			continue
@@ -111,11 +118,13 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 		if err != nil {
 			continue // the analytics tables skip such a round, too
 		}
+
 		for i, n := range quotas[:len(translated)] {
 			samples[positions[i]] += n
 		}
 		total += quotas[len(translated)]
 	}
+
 	shares := make([]*float64, len(wanted))
 	for i := range shares {
 		if total > 0 {
@@ -126,20 +135,35 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 }
 
 // addJointUses adds the shares from sliceUses to the level pairs and slices in out.
-func (c *routes) addJointUses(ctx context.Context, space *loop.Space, schema string, atLeast uint64, pairs []loop.PairDrift, sliceDrifts []loop.SliceDrift, out *api.Drift) error {
+func (c *routes) addJointUses(
+	ctx context.Context,
+	space *loop.Space,
+	schema string,
+	atLeast uint64,
+	pairs []loop.PairDrift,
+	sliceDrifts []loop.SliceDrift,
+	out *api.Drift,
+) error {
 	var wanted []loop.Slice
 	var targets []*api.Uses
+
 	// out.Pairs has only the pairs that drifted.
 	for i, pair := range lists.Filter(pairs, func(p loop.PairDrift) bool { return p.Drifted }) {
 		for l := range out.Pairs[i].Levels {
 			cell := pair.Cells[l]
-			wanted = append(wanted, loop.Slice{{Factor: pair.Factors[0], Level: cell.Levels[0]}, {Factor: pair.Factors[1], Level: cell.Levels[1]}})
+			wanted = append(wanted, loop.Slice{
+				{Factor: pair.Factors[0], Level: cell.Levels[0]},
+				{Factor: pair.Factors[1], Level: cell.Levels[1]},
+			})
 			targets = append(targets, &out.Pairs[i].Levels[l].Uses)
 		}
 	}
+
 	for i := range sliceDrifts {
-		wanted, targets = append(wanted, sliceDrifts[i].Slice), append(targets, &out.Slices[i].Uses)
+		wanted = append(wanted, sliceDrifts[i].Slice)
+		targets = append(targets, &out.Slices[i].Uses)
 	}
+
 	uses, err := c.sliceUses(ctx, space, schema, atLeast, wanted)
 	for i := range uses {
 		*targets[i] = uses[i]

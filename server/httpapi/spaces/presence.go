@@ -40,7 +40,9 @@ func (c sliceCounts) presence() loop.Presence {
 func countsOf(space *loop.Space, slice loop.Slice, weight string) string {
 	// The conditions on a row: known, that each factor has a level or is known to be absent; present, that no
 	// conditional factor is absent; expected, that the row has the factors, whether or not their levels are recorded.
-	known, present, expected := []string{"true"}, []string{"true"}, []string{"true"}
+	known := []string{"true"}
+	present := []string{"true"}
+	expected := []string{"true"}
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		column := api.LevelColumn(f)
@@ -49,9 +51,12 @@ func countsOf(space *loop.Space, slice loop.Slice, weight string) string {
 			expected = append(expected, column+" IS NOT NULL")
 			continue
 		}
+
 		present = append(present, column+" <> "+api.SQLText(loop.AbsentName))
+
 		// If the factor's own level is unknown, it counts as present when its parent's level is known.
-		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)", column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
+		expected = append(expected, fmt.Sprintf("coalesce(%s <> %s, %s IS NOT NULL)",
+			column, api.SQLText(loop.AbsentName), api.LevelColumn(&space.Factors[f.When.Factor])))
 	}
 
 	return queries.Text("sliceCounts", weight, api.InSlice(space, slice),
