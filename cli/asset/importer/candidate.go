@@ -26,17 +26,21 @@ import (
 	"hone/loop"
 )
 
-// candidate is an item on its way through the gates, with the results of inspecting its files.
+// candidate is an item on its way through the gates, with the results of inspecting its files. An asset of one file is
+// stored as that file; an asset of several, such as a model with textures, is stored as a tar archive.
 type candidate struct {
 	item  source.Item
 	asset loop.Asset
-	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's
-	// root. The stored asset names its files relative to the directory base, and contains them with the edits applied.
+
+	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's root.
 	files, references []string
-	base              string
-	edits             map[string][]inspect.Edit
-	thumbnail         []byte
-	fingerprint       *fingerprint.Fingerprint
+	// base is the deepest directory that contains all files. The stored asset names its files relative to base.
+	base string
+	// edits has, by path, the corrections of references that are applied to the stored copy of a file.
+	edits map[string][]inspect.Edit
+
+	thumbnail   []byte
+	fingerprint *fingerprint.Fingerprint
 	// replaces is set if the catalogue has an asset of the same name. note is the inspection's Report.Note.
 	replaces bool
 	note     string
@@ -44,6 +48,7 @@ type candidate struct {
 	gate, reason string
 }
 
+// reject records why a gate rejected the candidate, and returns the candidate.
 func (c *candidate) reject(gate string, err error) *candidate {
 	if fieldErr, ok := invalid.As(err); ok {
 		err = &loop.Error{Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
@@ -61,11 +66,12 @@ func (c *candidate) read() (extent float64, err error) {
 	}
 	defer root.Close()
 
-	a := &c.asset
+	asset := &c.asset
 	extent = -1.0
 	c.base = path.Dir(c.item.Path)
 
-	switch info, err := root.Stat(c.item.Path); {
+	info, err := root.Stat(c.item.Path)
+	switch {
 	case err != nil:
 		return 0, fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
 	case info.IsDir():
@@ -83,25 +89,12 @@ func (c *candidate) read() (extent float64, err error) {
 			return 0, err
 		}
 
-		c.edits = report.Edits
-		c.files = append([]string{c.item.Path}, report.References...)
-		c.thumbnail = report.Thumbnail
-		c.fingerprint = report.Fingerprint
-		a.Kind = cmp.Or(a.Kind, report.Kind)
-		a.Format = report.Format
+		c.applyReport(report)
 		if report.Kind == "model" {
 			extent = report.Extent
 		}
 
-		c.note = report.Note
-		for key, value := range report.Attributes {
-			a.Attributes[key] = cmp.Or(a.Attributes[key], value)
-		}
-
-		if c.fingerprint != nil {
-			a.Fingerprint = c.fingerprint.Encode()
-		}
-
+		// Compare the file with the checksum that its source declares, if any.
 		if file, err := root.Open(c.item.Path); err == nil {
 			if err := errors.Join(source.Verify(file, c.item.Declared.Digest), file.Close()); err != nil {
 				return 0, err
@@ -109,7 +102,7 @@ func (c *candidate) read() (extent float64, err error) {
 		}
 	}
 
-	if a.Kind == "" {
+	if asset.Kind == "" {
 		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
 	}
 
@@ -120,12 +113,32 @@ func (c *candidate) read() (extent float64, err error) {
 		}
 	}
 
-	a.File = strings.TrimPrefix(c.item.Path, c.base+"/")
-	a.Files = len(c.files)
+	asset.File = strings.TrimPrefix(c.item.Path, c.base+"/")
+	asset.Files = len(c.files)
 	if err := c.computeDigest(); err != nil {
 		return 0, err
 	}
-	return extent, a.Validate()
+	return extent, asset.Validate()
+}
+
+// applyReport records the inspection of the item's file. A declared kind or attribute takes precedence over the
+// measured one.
+func (c *candidate) applyReport(report *inspect.Report) {
+	c.files = append([]string{c.item.Path}, report.References...)
+	c.edits = report.Edits
+	c.thumbnail = report.Thumbnail
+	c.fingerprint = report.Fingerprint
+	c.note = report.Note
+
+	asset := &c.asset
+	asset.Kind = cmp.Or(asset.Kind, report.Kind)
+	asset.Format = report.Format
+	for key, value := range report.Attributes {
+		asset.Attributes[key] = cmp.Or(asset.Attributes[key], value)
+	}
+	if c.fingerprint != nil {
+		asset.Fingerprint = c.fingerprint.Encode()
+	}
 }
 
 // computeDigest sets the asset's size and digest from its content.
@@ -143,10 +156,11 @@ func (c *candidate) readDirectory(root fs.FS) error {
 	folder, _ := fs.Sub(root, c.item.Path) // the path is valid
 	c.edits = map[string][]inspect.Edit{}
 	err := fs.WalkDir(root, c.item.Path, func(name string, d fs.DirEntry, err error) error {
+		hidden := err == nil && strings.HasPrefix(d.Name(), ".")
 		switch {
-		case err == nil && strings.HasPrefix(d.Name(), ".") && d.IsDir():
+		case hidden && d.IsDir():
 			return fs.SkipDir
-		case err != nil || d.IsDir() || strings.HasPrefix(d.Name(), "."):
+		case err != nil || d.IsDir() || hidden:
 			return err
 		case len(c.files) == loop.MaxAssetFiles || !loop.ValidAssetPath(name):
 			return fmt.Errorf("it has more than %d files, or one with an unusable name", loop.MaxAssetFiles)
@@ -215,23 +229,22 @@ func (c *candidate) writeContent(w io.Writer) error {
 
 		// Apply the edits while copying: pieces alternates between the file's unchanged ranges and the replacements.
 		var pieces []io.Reader
-		dst := w
-
 		size := info.Size()
 		offset := int64(0)
-		for _, e := range c.edits[name] {
-			pieces = append(pieces, io.NewSectionReader(file, offset, e.From-offset), strings.NewReader(e.Text))
-			size = size + int64(len(e.Text)) - (e.To - e.From)
-			offset = e.To
+		for _, edit := range c.edits[name] {
+			pieces = append(pieces, io.NewSectionReader(file, offset, edit.From-offset), strings.NewReader(edit.Text))
+			size += int64(len(edit.Text)) - (edit.To - edit.From)
+			offset = edit.To
 		}
+		pieces = append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))
 
+		dst := w
 		if len(c.files) > 1 {
 			dst = archive
 			err = archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
 		}
 		if err == nil {
-			_, err = io.Copy(dst,
-				io.MultiReader(append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))...))
+			_, err = io.Copy(dst, io.MultiReader(pieces...))
 		}
 		return err
 	}
@@ -289,6 +302,8 @@ func (b *batch) upload(ctx context.Context, client *api.Client) error {
 	return err
 }
 
+// write writes the body of an upload: a tar archive with the JSON list of the assets, followed by each asset's content
+// and thumbnail, which are named by the asset's index in that list.
 func (b *batch) write(w io.Writer) error {
 	out := tar.NewWriter(w)
 	writeEntry := func(name string, content []byte) error {

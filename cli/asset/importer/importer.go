@@ -233,26 +233,27 @@ func (x *importer) applyDefaults(item *source.Item) loop.Asset {
 // open applies the gates that need no other item. It only reads the importer's fields.
 func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	c := &candidate{item: item, asset: x.applyDefaults(&item)}
-	a := &c.asset
-	if err := cmp.Or(item.Err, loop.ValidateAssetName(a.Name)); err != nil {
+	asset := &c.asset
+	if err := cmp.Or(item.Err, loop.ValidateAssetName(asset.Name)); err != nil {
 		return c.reject(GateOpens, err)
 	}
 
 	var err error
-	a.License, err = license.Normalise(a.License)
+	asset.License, err = license.Normalise(asset.License)
 	if err != nil {
 		return c.reject(GateLicense, err)
 	}
-	if len(x.o.Allowed) > 0 && !license.Allowed(a.License, x.o.Allowed) {
-		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", a.License))
+	if len(x.o.Allowed) > 0 && !license.Allowed(asset.License, x.o.Allowed) {
+		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", asset.License))
 	}
 
 	if item.URL != "" {
 		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean
 		// the same file. A URL with a query never matches: the query may select the file, but is not stored.
-		old, ok := x.catalogue[a.Name]
-		if ok && (old.Digest == item.Declared.Digest || (item.Declared.Digest.IsZero() && old.Source == item.URL)) &&
-			metadataMatches(a, &old) {
+		old, ok := x.catalogue[asset.Name]
+		checksum := item.Declared.Digest
+		sameFile := old.Digest == checksum || (checksum.IsZero() && old.Source == item.URL)
+		if ok && sameFile && metadataMatches(asset, &old) {
 			c.asset = old
 			return c
 		}
@@ -268,7 +269,8 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 
 	// Earlier releases stored models without edits, and so under another digest. If the server knows that digest,
 	// drop the edits, so that the model stays the same asset. Above all, a withdrawn model must stay withdrawn.
-	if unedited := *c; len(c.edits) > 0 {
+	if len(c.edits) > 0 {
+		unedited := *c
 		unedited.edits = nil
 		if unedited.computeDigest() == nil &&
 			(x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
@@ -296,41 +298,41 @@ func metadataMatches(declared, a *loop.Asset) bool {
 
 // admit compares a candidate with the catalogue and the earlier items, and reports whether it must be uploaded.
 func (x *importer) admit(c *candidate) bool {
-	a := &c.asset
-	old, exists := x.catalogue[a.Name]
+	asset := &c.asset
+	old, exists := x.catalogue[asset.Name]
 	switch {
-	case c.gate != "":
-	case x.admitted[a.Name]:
+	case c.gate != "": // open has already rejected it
+	case x.admitted[asset.Name]:
 		c.reject(GateOpens, errors.New("an earlier item has its name: give each its own in a column name"))
-	case x.withdrawn[a.Digest]:
+	case x.withdrawn[asset.Digest]:
 		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
-	case exists && old.Digest == a.Digest:
+	case exists && old.Digest == asset.Digest:
 		// The catalogue has this content under this name. It is uploaded again only if its metadata changed.
-		if metadataMatches(a, &old) && len(a.Attributes) == len(old.Attributes) && a.File == old.File {
-			x.admitted[a.Name] = true
+		if metadataMatches(asset, &old) && len(asset.Attributes) == len(old.Attributes) && asset.File == old.File {
+			x.admitted[asset.Name] = true
 			x.result.Unchanged++
 			return false
 		}
-	case x.nameByDigest[a.Digest] != "":
-		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.nameByDigest[a.Digest]))
+	case x.nameByDigest[asset.Digest] != "":
+		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.nameByDigest[asset.Digest]))
 	case c.fingerprint != nil && !x.o.KeepSimilar:
-		if m := x.similar.Search(c.fingerprint); m.Found && x.similarNames[m.ID] != a.Name {
+		if match := x.similar.Search(c.fingerprint); match.Found && x.similarNames[match.ID] != asset.Name {
 			c.reject(GateDuplicate,
-				fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[m.ID]))
+				fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[match.ID]))
 		}
 	}
 
 	if c.gate != "" {
-		x.result.Rejected = append(x.result.Rejected, Rejection{a.Name, c.gate, c.reason})
+		x.result.Rejected = append(x.result.Rejected, Rejection{asset.Name, c.gate, c.reason})
 		return false
 	}
 	if c.note != "" {
-		x.result.Notes = append(x.result.Notes, a.Name+": "+c.note)
+		x.result.Notes = append(x.result.Notes, asset.Name+": "+c.note)
 	}
 
 	c.replaces = exists
-	x.admitted[a.Name] = true
-	x.addToCatalogue(a)
+	x.admitted[asset.Name] = true
+	x.addToCatalogue(asset)
 	return true
 }
 

@@ -45,23 +45,27 @@ func (w *waveFormat) frames(size int64) int64 {
 func isPlaceholderSize(size uint32) bool { return size&0x7fff0000 == 0x7fff0000 || size == 1<<31 }
 
 // openWAV reads the chunks of a RIFF, RIFX (big-endian) or RF64 (over 4 GiB) file up to its samples.
+//
+// The file starts with 12 bytes: a signature, the size of the rest, and "WAVE". Each chunk that follows has a name and
+// a size of 4 bytes each. The chunk "fmt " describes the encoding, and "data" holds the samples. A frame is one sample
+// of each channel.
 func openWAV(f *file) error {
 	in := bufio.NewReader(f.in)
-	var riff [12]byte
-	_, err := io.ReadFull(in, riff[:])
-	if err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(riff[:4])) ||
-		string(riff[8:]) != "WAVE" {
+	var header [12]byte
+	_, err := io.ReadFull(in, header[:])
+	if err != nil || !slices.Contains([]string{"RIFF", "RIFX", "RF64", "BW64"}, string(header[:4])) ||
+		string(header[8:]) != "WAVE" {
 		return errNoSignature
 	}
 
 	var order binary.ByteOrder = binary.LittleEndian
-	if riff[3] == 'X' {
+	if header[3] == 'X' {
 		order = binary.BigEndian
 	}
 
 	var format waveFormat
 	var ds64 struct{ File, Samples int64 }
-	for offset := int64(len(riff)); ; {
+	for offset := int64(len(header)); ; {
 		var chunk struct {
 			Name [4]byte
 			Size uint32
@@ -73,20 +77,21 @@ func openWAV(f *file) error {
 		offset += 8
 		name := string(chunk.Name[:])
 		size := int64(chunk.Size)
-		riffSize := order.Uint32(riff[4:])
+		riffSize := order.Uint32(header[4:])
+		remaining := f.size - offset
 
 		// The size of the samples may be elsewhere or missing. RF64 keeps it in the ds64 chunk. If the encoder never
 		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file.
 		leftZero := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize))
-		leftPlaceholder := isPlaceholderSize(chunk.Size) && size > f.size-offset
+		leftPlaceholder := isPlaceholderSize(chunk.Size) && size > remaining
 		switch {
 		case name == "data" && ds64.Samples > 0:
 			size = ds64.Samples
 		case name == "data" && (leftZero || leftPlaceholder):
-			size = f.size - offset
+			size = remaining
 		}
 
-		if size > f.size-offset {
+		if size > remaining {
 			return errors.New("it is cut short")
 		}
 		if name == "data" {
@@ -124,7 +129,8 @@ func openFLAC(f *file) error {
 		frames = info.NSamples
 	}
 
-	for frames < info.NSamples || info.NSamples == 0 { // 0 if it was written to a pipe
+	// The header's count is 0 if the file was written to a pipe. Then only the end of the file or a tag ends the loop.
+	for frames < info.NSamples || info.NSamples == 0 {
 		if next, _ := in.Peek(3); slices.Contains([]string{"", "TAG", "APE", "ID3"}, string(next)) {
 			break
 		}

@@ -14,6 +14,7 @@ import (
 	"hone/internal/quality/fingerprint"
 )
 
+// openText checks that a file is UTF-8 text, counts its words and fingerprints them. The digest ignores spacing.
 func openText(f *file) error {
 	b, err := readAll(f.in)
 	if err != nil {
@@ -40,41 +41,42 @@ func openText(f *file) error {
 	return nil
 }
 
-// openSafetensors checks that the header's tensors fill the file.
+// openSafetensors checks that the header's tensors fill the file, and counts their parameters. The file consists of the
+// header's length in 8 bytes, the header, which is a JSON object of tensors by name, and the tensors' data.
 func openSafetensors(f *file) error {
 	const maxHeader = 100_000_000 // the format's limit
-	var length uint64
-	if err := binary.Read(f.in, binary.LittleEndian, &length); err != nil || length > maxHeader {
+	var headerLength uint64
+	if err := binary.Read(f.in, binary.LittleEndian, &headerLength); err != nil || headerLength > maxHeader {
 		return errors.New("it has no header")
 	}
 
 	var tensors map[string]json.RawMessage
-	if err := json.NewDecoder(io.LimitReader(f.in, int64(length))).Decode(&tensors); err != nil {
+	if err := json.NewDecoder(io.LimitReader(f.in, int64(headerLength))).Decode(&tensors); err != nil {
 		return fmt.Errorf("its header: %w", err)
 	}
 
-	var parameters, end int64
+	var parameters, dataEnd int64
 	for name, text := range tensors {
-		var t struct {
+		var tensor struct {
 			Shape   []int64  `json:"shape"`
 			Offsets [2]int64 `json:"data_offsets"`
 		}
 		if strings.HasPrefix(name, "__metadata__") {
 			continue
 		}
-		if err := json.Unmarshal(text, &t); err != nil {
+		if err := json.Unmarshal(text, &tensor); err != nil {
 			return fmt.Errorf("tensor %.100q: %w", name, err)
 		}
 
-		n := int64(1)
-		for _, side := range t.Shape {
-			n *= side
+		elements := int64(1)
+		for _, side := range tensor.Shape {
+			elements *= side
 		}
-		parameters = parameters + n
-		end = max(end, t.Offsets[1])
+		parameters += elements
+		dataEnd = max(dataEnd, tensor.Offsets[1])
 	}
 
-	if want := 8 + int64(length) + end; want != f.size {
+	if want := 8 + int64(headerLength) + dataEnd; want != f.size {
 		return fmt.Errorf("it has %d bytes, but its tensors need %d", f.size, want)
 	}
 	f.setInt("parameters", parameters)

@@ -15,6 +15,11 @@ import (
 )
 
 // gltf is the part of a glTF 2.0 document that locates its geometry and its other files.
+//
+// The document consists of lists whose elements refer to each other by index. A scene is a tree of nodes. A node may
+// have a mesh, which consists of primitives (sets of triangles, lines or points), and a skin, whose joints are other
+// nodes that deform the mesh. A primitive reads its vertices through accessors, which are typed arrays in buffer views,
+// which in turn are byte ranges of buffers.
 type gltf struct {
 	Asset  struct{ Version string }
 	Scene  gltfUint
@@ -107,18 +112,16 @@ func openGLTF(f *file) error {
 	// Replace the whole JSON with a copy that has the corrected URIs. In a GLB file, the JSON starts at byte 20, and
 	// the edit also covers the two lengths and the chunk type before it, from byte 8.
 	if g.corrections != nil {
-		edit := Edit{
-			To:   int64(len(text)),
-			Text: strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " ")),
-		}
-		if isGLB { // the header has the lengths of the file and of the JSON, which is padded to 4 bytes
-			edit.Text += "   "[:-len(edit.Text)&3]
-			lengths := binary.LittleEndian.AppendUint32(nil, uint32(f.size-edit.To)+uint32(len(edit.Text)))
-			edit = Edit{
-				8,
-				20 + edit.To,
-				string(binary.LittleEndian.AppendUint32(lengths, uint32(len(edit.Text)))) + "JSON" + edit.Text,
-			}
+		oldLength := int64(len(text))
+		corrected := strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))
+		edit := Edit{To: oldLength, Text: corrected}
+		if isGLB {
+			padding := -len(corrected) & 3 // up to a multiple of 4 bytes
+			corrected += strings.Repeat(" ", padding)
+			newLength := uint32(len(corrected))
+			lengths := binary.LittleEndian.AppendUint32(nil, uint32(f.size-oldLength)+newLength) // of the file
+			lengths = binary.LittleEndian.AppendUint32(lengths, newLength)                       // of the JSON chunk
+			edit = Edit{From: 8, To: 20 + oldLength, Text: string(lengths) + "JSON" + corrected}
 		}
 		f.Edits[f.name] = []Edit{edit}
 	}
@@ -126,7 +129,10 @@ func openGLTF(f *file) error {
 	return g.measure(f)
 }
 
-// splitGLB returns the JSON chunk of a GLB file, and its binary chunk if it has one.
+// splitGLB returns the JSON chunk of a GLB file, and its binary chunk if it has one. The layout is:
+//
+//	header: "glTF", version, length of the file (4 bytes each)
+//	chunks: length of the data, type ("JSON" or "BIN\x00"; 4 bytes each), data
 func splitGLB(b []byte) (text, embedded []byte, err error) {
 	if len(b) < 20 || string(b[:4]) != "glTF" || string(b[16:20]) != "JSON" {
 		return nil, nil, errNoSignature
@@ -154,6 +160,8 @@ func (g *gltf) addReference(f *file, uri gltfURI) string {
 	if err != nil || (f.locate(f.name, reference) == "" && f.locate(f.name, uri.text) != "") {
 		reference = uri.text
 	}
+
+	// Correct the URI if another program would not find the file by it.
 	name, plain := f.addReference(f.name, reference)
 	if unescaped, _ := url.PathUnescape(uri.text); !isPlain(unescaped, plain) {
 		g.corrections = append(g.corrections, uri.raw, `"`+(&url.URL{Path: plain}).String()+`"`)
@@ -161,21 +169,23 @@ func (g *gltf) addReference(f *file, uri gltfURI) string {
 	return name
 }
 
+// loadBuffers fills g.data from data URIs, other files and the embedded binary chunk of a GLB file. It checks that all
+// buffer views lie within their buffers.
 func (g *gltf) loadBuffers(f *file, embedded []byte) (err error) {
 	g.data = make([][]byte, len(g.Buffers))
 	total := 0
 	for i, buffer := range g.Buffers {
-		switch _, encoded, _ := strings.Cut(buffer.URI.text, ";base64,"); {
+		switch {
 		case strings.HasPrefix(buffer.URI.text, "data:"):
+			_, encoded, _ := strings.Cut(buffer.URI.text, ";base64,")
 			g.data[i], err = base64.StdEncoding.DecodeString(encoded)
 		case buffer.URI.text != "":
 			g.data[i], err = f.readReferenced(g.addReference(f, buffer.URI))
 		case i == 0 && embedded != nil:
 			g.data[i] = embedded
-		case len(buffer.Extensions) > 0:
+		case len(buffer.Extensions) > 0: // an extension fills it, for example with decompressed data
 			continue
 		}
-
 		if err != nil {
 			return err
 		}

@@ -50,7 +50,8 @@ type gltfAccessor struct {
 	}
 }
 
-// components has the size, the value that stands for 1 when normalised, and the decoder of each component type.
+// components has the size in bytes, the value that stands for 1 when normalised, and the decoder of each component
+// type. The keys are OpenGL's codes for int8, uint8, int16, uint16, uint32 and float32.
 var components = map[gltfUint]struct {
 	size   int
 	unit   float64
@@ -72,32 +73,33 @@ func (a *gltfAccessor) unit() float64 {
 	return 1
 }
 
-// element holds the components of a scalar, vector or matrix. An elementFunc returns element i of an accessor.
+// element holds the components of a scalar, vector or matrix.
 type element = [16]float64
 
+// elementFunc returns element i of an accessor.
 type elementFunc func(i int) element
 
 // array returns count elements of width components each, or nil if no buffer holds them uncompressed.
-func (g *gltf) array(a gltfArray, count gltfUint, width int, unit float64) elementFunc {
-	if a.BufferView == nil {
+func (g *gltf) array(location gltfArray, count gltfUint, width int, unit float64) elementFunc {
+	if location.BufferView == nil {
 		return nil
 	}
 
-	view := lookup(g, g.BufferViews, *a.BufferView)
-	c := components[a.ComponentType]
-	stride := max(int(view.ByteStride), width*c.size)
-	if count == 0 || c.size == 0 || stride > 1<<16 ||
-		int(a.ByteOffset)+int(count-1)*stride+width*c.size > int(view.ByteLength) {
+	view := lookup(g, g.BufferViews, *location.BufferView)
+	component := components[location.ComponentType]
+	stride := max(int(view.ByteStride), width*component.size)
+	end := int(location.ByteOffset) + int(count-1)*stride + width*component.size
+	if count == 0 || component.size == 0 || stride > 1<<16 || end > int(view.ByteLength) {
 		g.err = cmp.Or(g.err, errors.New("an accessor lies outside its buffer view, or has no elements or valid type"))
 	}
 	if g.err != nil || g.data[view.Buffer] == nil {
 		return nil
 	}
 
-	data := g.data[view.Buffer][view.ByteOffset+a.ByteOffset:]
+	data := g.data[view.Buffer][view.ByteOffset+location.ByteOffset:]
 	return func(i int) (e element) {
 		for k := range width {
-			e[k] = c.decode(data[i*stride+k*c.size:]) / unit
+			e[k] = component.decode(data[i*stride+k*component.size:]) / unit
 		}
 		return e
 	}
@@ -109,26 +111,30 @@ func (g *gltf) read(index *gltfUint, width int) elementFunc {
 		return nil
 	}
 
-	a := lookup(g, g.Accessors, *index)
-	dense := g.array(a.gltfArray, a.Count, width, a.unit())
-	s := a.Sparse
-	s.Values.ComponentType = a.ComponentType
-	indices := g.array(s.Indices, s.Count, 1, 1)
-	sparse := g.array(s.Values, s.Count, width, a.unit())
+	accessor := lookup(g, g.Accessors, *index)
+	dense := g.array(accessor.gltfArray, accessor.Count, width, accessor.unit())
+
+	// A sparse accessor lists the indices of the elements that it overrides, and their values.
+	overrides := accessor.Sparse
+	overrides.Values.ComponentType = accessor.ComponentType
+	indices := g.array(overrides.Indices, overrides.Count, 1, 1)
+	values := g.array(overrides.Values, overrides.Count, width, accessor.unit())
 
 	// Give up if a part that the accessor declares, dense or sparse, cannot be read, or if it declares neither.
-	if (dense == nil && (a.BufferView != nil || s.Count == 0)) || (s.Count > 0 && (indices == nil || sparse == nil)) {
+	needsDense := accessor.BufferView != nil || overrides.Count == 0
+	lacksSparse := overrides.Count > 0 && (indices == nil || values == nil)
+	if (needsDense && dense == nil) || lacksSparse {
 		return nil
 	}
 
 	return func(i int) (e element) {
 		// The indices of a sparse accessor ascend. Without a buffer view, its other elements are zero.
-		k, found := sort.Find(int(s.Count), func(k int) int { return i - int(indices(k)[0]) })
+		k, found := sort.Find(int(overrides.Count), func(k int) int { return i - int(indices(k)[0]) })
 		switch {
-		case i < 0 || i >= int(a.Count):
+		case i < 0 || i >= int(accessor.Count):
 			g.err = fmt.Errorf("there is no vertex or element %d", i)
 		case found:
-			e = sparse(k)
+			e = values(k)
 		case dense != nil:
 			e = dense(i)
 		}

@@ -6,7 +6,11 @@ import (
 	"fmt"
 )
 
-// The modes of primitives that have triangles.
+// This file measures a glTF scene (see the type gltf for its terms). It walks the tree of nodes, transforms the
+// vertices of each mesh to world space, and collects them in g.mesh. An error is kept in g.err, and ends the work.
+
+// The modes of primitives that have triangles. In a list, every three corners form a triangle. In a strip, each corner
+// forms one with the two before it; in a fan, with the corner before it and the first corner.
 const triangleList, triangleStrip, triangleFan = 4, 5, 6
 
 // maxWork bounds the vertices that are transformed one by one. Further primitives contribute only their bounding boxes,
@@ -67,10 +71,14 @@ func (g *gltf) addMesh(node *gltfNode) {
 	scales := g.readTransformData(instancing["SCALE"], 3, element{1, 1, 1})
 	for _, p := range lookup(g, g.Meshes, *node.Mesh).Primitives {
 		for i := 0; i < count && g.err == nil && p.Attributes["POSITION"] != nil; i++ {
-			t := translations(i)
-			r := rotations(i)
-			s := scales(i)
-			instance := gltfNode{Translation: vector(t[:]), Rotation: (*[4]float64)(r[:]), Scale: (*vector)(s[:])}
+			translation := translations(i)
+			rotation := rotations(i)
+			scale := scales(i)
+			instance := gltfNode{
+				Translation: vector(translation[:]),
+				Rotation:    (*[4]float64)(rotation[:]),
+				Scale:       (*vector)(scale[:]),
+			}
 			g.addPrimitive(&p, node.world.times(instance.transform()), joints)
 		}
 	}
@@ -97,26 +105,31 @@ func (g *gltf) joints(node *gltfNode) (joints []transform) {
 // pose returns a function that transforms vertex i to world space. For a skinned vertex, the joints replace the node's
 // transform.
 func (g *gltf) pose(p *gltfPrimitive, world *transform, joints []transform) func(i int, v vector) vector {
-	var sets [][2]elementFunc // each set has four joints per vertex, and their weights
+	// Each set has four joints per vertex, and their weights.
+	type influences struct{ joints, weights elementFunc }
+	var sets []influences
 	for n := 0; joints != nil && n < 8 && p.Attributes[fmt.Sprint("JOINTS_", n)] != nil; n++ {
 		world = &joints[0] // for compressed weights: in the bind pose, all joints have the same matrix
-		set := [2]elementFunc{
-			g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4),
-			g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4),
+		set := influences{
+			joints:  g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4),
+			weights: g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4),
 		}
-		if set[0] != nil && set[1] != nil {
+		if set.joints != nil && set.weights != nil {
 			sets = append(sets, set)
 		}
 	}
 
 	return func(i int, v vector) vector {
+		// A skinned vertex is the weighted mean of its positions under each of its joints.
 		sum := vector{}
 		total := 0.0
 		for _, set := range sets {
-			for k, jointIndices, weights := 0, set[0](i), set[1](i); k < 4; k++ {
+			jointIndices := set.joints(i)
+			weights := set.weights(i)
+			for k := range 4 {
 				if weights[k] > 0 {
 					sum = sum.plus(weights[k], lookup(g, joints, gltfUint(jointIndices[k])).apply(v))
-					total = total + weights[k]
+					total += weights[k]
 				}
 			}
 		}
@@ -136,29 +149,31 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 	indices := g.read(p.Indices, 1)
 	corners := int(lookup(g, g.Accessors, *cmp.Or(p.Indices, p.Attributes["POSITION"])).Count)
 	mode := *cmp.Or(p.Mode, new(gltfUint(triangleList)))
-	triangles := map[gltfUint]int{
-		triangleList:  corners / 3,
-		triangleStrip: max(corners-2, 0),
-		triangleFan:   max(corners-2, 0),
-	}[mode]
+
+	triangles := 0
+	switch mode {
+	case triangleList:
+		triangles = corners / 3
+	case triangleStrip, triangleFan:
+		triangles = max(corners-2, 0)
+	}
 	g.mesh.triangles += int64(triangles)
 	pose := g.pose(p, &world, joints)
 
 	// Each primitive costs a fixed amount of work, which bounds the number of instances. If the positions or indices
 	// are compressed, or too much work has been done, include only the eight corners of the declared bounding box.
 	g.work += 16
-	if positions == nil || (p.Indices != nil && indices == nil) || g.work+corners > maxWork {
+	compressed := positions == nil || (p.Indices != nil && indices == nil)
+	if compressed || g.work+corners > maxWork {
 		if len(accessor.Min) != 3 || len(accessor.Max) != 3 || g.work > 2*maxWork {
 			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
 		}
 
+		// The three bits of corner choose the minimum or maximum on each axis.
+		ends := [][]float64{accessor.Min, accessor.Max}
 		for corner := 0; corner < 8 && g.err == nil; corner++ {
-			ends := [][]float64{accessor.Min, accessor.Max}
-			g.mesh.include(pose(0, vector{}.plus(1/accessor.unit(), vector{
-				ends[corner&1][0],
-				ends[corner>>1&1][1],
-				ends[corner>>2][2],
-			})))
+			stored := vector{ends[corner&1][0], ends[corner>>1&1][1], ends[corner>>2][2]}
+			g.mesh.include(pose(0, vector{}.plus(1/accessor.unit(), stored)))
 		}
 		return
 	}
@@ -166,7 +181,8 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 	// Slide a window of three corners over the primitive. From the third on, each corner completes a triangle of a
 	// strip or fan; in a list, every third does.
 	var triangle [3]vector
-	for k := 0; k < corners && g.err == nil; k, g.work = k+1, g.work+1 {
+	for k := 0; k < corners && g.err == nil; k++ {
+		g.work++
 		i := k
 		if indices != nil {
 			i = int(indices(k)[0])
@@ -176,9 +192,12 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 		}
 
 		position := positions(i)
-		triangle[1], triangle[2] = triangle[2], pose(i, vector(position[:]))
+		triangle[1] = triangle[2]
+		triangle[2] = pose(i, vector(position[:]))
 		g.mesh.include(triangle[2])
-		if k >= 2 && triangles > 0 && (mode != triangleList || k%3 == 2) && g.mesh.triangles <= maxDrawn {
+
+		completesTriangle := k >= 2 && (mode != triangleList || k%3 == 2)
+		if completesTriangle && triangles > 0 && g.mesh.triangles <= maxDrawn {
 			g.mesh.drawn = append(g.mesh.drawn, triangle)
 		}
 	}

@@ -44,6 +44,7 @@ func (f *file) recordDimensions(width, height int) error {
 	return nil
 }
 
+// openImage decodes an image, and fingerprints its pixels after applying its EXIF orientation.
 func openImage(f *file) error {
 	b, err := readAll(f.in)
 	if err != nil {
@@ -86,6 +87,7 @@ func blankThumbnail(width, height int) *image.RGBA {
 	return out
 }
 
+// thumbnail returns a small JPEG of an image.
 func thumbnail(img image.Image) ([]byte, error) {
 	size := img.Bounds().Size()
 	small := blankThumbnail(size.X, size.Y)
@@ -116,9 +118,9 @@ func openRadiance(f *file) error {
 		line, err = in.ReadSlice('\n')
 	}
 
-	var rows, columns string
+	var rowAxis, columnAxis string
 	var width, height int
-	_, scanErr := fmt.Sscan(string(line), &rows, &height, &columns, &width)
+	_, scanErr := fmt.Sscan(string(line), &rowAxis, &height, &columnAxis, &width)
 	if err != nil || scanErr != nil || width > 1<<16 {
 		return errors.New("its header gives no usable size")
 	}
@@ -137,15 +139,16 @@ func openRadiance(f *file) error {
 		}
 
 		for x := range width {
-			p := row[4*x:]
+			pixel := row[4*x:]
 			scale := math.Ldexp(1, int(row[4*x+3])-136)
-			total += scale * (0.2126*float64(p[0]) + 0.7152*float64(p[1]) + 0.0722*float64(p[2]))
+			total += scale * (0.2126*float64(pixel[0]) + 0.7152*float64(pixel[1]) + 0.0722*float64(pixel[2]))
 		}
 
+		// Sample the row for the thumbnail.
 		for x := range small.Rect.Dx() {
-			p := row[4*(x*width/small.Rect.Dx()):]
+			pixel := row[4*(x*width/small.Rect.Dx()):]
 			toneMap := func(channel int) uint8 { // Reinhard's operator, then gamma 2
-				v := math.Ldexp(float64(p[channel]), int(p[3])-136)
+				v := math.Ldexp(float64(pixel[channel]), int(pixel[3])-136)
 				return uint8(255 * math.Sqrt(v/(1+v)))
 			}
 			small.SetRGBA(x, y*small.Rect.Dy()/height, color.RGBA{toneMap(0), toneMap(1), toneMap(2), 255})
@@ -177,29 +180,30 @@ func readScanline(in *bufio.Reader, row []byte) error {
 
 			// A code above 128 repeats one stored byte code-128 times. Any other code counts the literal bytes that
 			// follow.
-			n := int(code)
+			runLength := int(code)
 			stored := int(code)
 			if code > 128 {
-				n = n - 128
+				runLength -= 128
 				stored = 1
 			}
 			if err == nil {
 				_, err = io.ReadFull(in, values[:stored])
 			}
-			if err != nil || n == 0 || x+n > width {
+			if err != nil || runLength == 0 || x+runLength > width {
 				return errors.New("its run-length encoding is cut short or damaged")
 			}
 
-			for i := range n {
+			for i := range runLength {
 				row[4*(x+i)+channel] = values[i%stored]
 			}
-			x += n
+			x += runLength
 		}
 	}
 
 	return nil
 }
 
+// openFont reads the first font of a file, and draws a few of its characters as the preview.
 func openFont(f *file) error {
 	b, err := readAll(f.in)
 	if err != nil {
@@ -229,7 +233,8 @@ func openFont(f *file) error {
 
 	page := blankThumbnail(thumbnailSide, thumbnailSide)
 	for i, text := range []string{"AaGg", "0123"} {
-		(&font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}).DrawString(text)
+		drawer := font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}
+		drawer.DrawString(text)
 	}
 	f.preview = page
 	return face.Close()

@@ -47,6 +47,7 @@ type file struct {
 	referenceErr error
 }
 
+// format is a file format: the kind of asset that it holds, and the function that checks and measures a file.
 type format struct {
 	kind string
 	open func(*file) error
@@ -60,18 +61,37 @@ var (
 
 // formats are the known formats, by file extension.
 var formats = map[string]format{
-	"glb": {"model", openGLTF}, "gltf": {"model", openGLTF}, "obj": {"model", openOBJ},
-	"hdr": {"environment", openRadiance}, "exr": {"environment", signature("v/1\x01")},
+	"glb":  {"model", openGLTF},
+	"gltf": {"model", openGLTF},
+	"obj":  {"model", openOBJ},
+
+	"hdr": {"environment", openRadiance},
+	"exr": {"environment", signature("v/1\x01")},
+
 	"png": imageFormat, "jpg": imageFormat, "jpeg": imageFormat, "webp": imageFormat,
 	"tif": imageFormat, "tiff": imageFormat, "bmp": imageFormat, "gif": imageFormat,
 	"jpe": imageFormat, "jfif": imageFormat,
-	"ttf": {"font", openFont}, "otf": {"font", openFont}, "ttc": {"font", openFont},
-	"wav": {"audio", openWAV}, "flac": {"audio", openFLAC}, "ogg": {"audio", signature("OggS")},
-	"mp3": {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},
-	"txt": {"text", openText}, "md": {"text", openText}, "rst": {"text", openText}, "pdf": {"text", signature("%PDF-")},
-	"safetensors": {"checkpoint", openSafetensors}, "gguf": {"checkpoint",
-		signature("GGUF")}, "onnx": {"checkpoint", signature("\x08")},
-	"pt": torchFormat, "pth": torchFormat, "ckpt": torchFormat,
+
+	"ttf": {"font", openFont},
+	"otf": {"font", openFont},
+	"ttc": {"font", openFont},
+
+	"wav":  {"audio", openWAV},
+	"flac": {"audio", openFLAC},
+	"ogg":  {"audio", signature("OggS")},
+	"mp3":  {"audio", signature("ID3", "\xff\xfb", "\xff\xfa", "\xff\xf3", "\xff\xf2", "\xff\xe3", "\xff\xe2")},
+
+	"txt": {"text", openText},
+	"md":  {"text", openText},
+	"rst": {"text", openText},
+	"pdf": {"text", signature("%PDF-")},
+
+	"safetensors": {"checkpoint", openSafetensors},
+	"gguf":        {"checkpoint", signature("GGUF")},
+	"onnx":        {"checkpoint", signature("\x08")},
+	"pt":          torchFormat,
+	"pth":         torchFormat,
+	"ckpt":        torchFormat,
 }
 
 func extension(name string) string { return strings.ToLower(strings.TrimPrefix(path.Ext(name), ".")) }
@@ -105,6 +125,8 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		name:   name,
 		size:   info.Size(),
 	}
+
+	// The first bytes reveal common results of a failed download, which deserve a clearer error than the decoder's.
 	head := make([]byte, min(512, f.size))
 	if _, err := io.ReadFull(in, head); err != nil {
 		return nil, err
@@ -122,6 +144,7 @@ func Open(fsys fs.FS, name string) (_ *Report, err error) {
 		return nil, errors.New("it is a web page")
 	}
 
+	// A decoder may panic on a damaged file.
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("it does not open as %s: %v", f.Format, p)

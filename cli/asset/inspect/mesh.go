@@ -15,6 +15,8 @@ func (v vector) plus(factor float64, w vector) vector {
 	return vector{v[0] + factor*w[0], v[1] + factor*w[1], v[2] + factor*w[2]}
 }
 
+func (v vector) length() float64 { return math.Hypot(math.Hypot(v[0], v[1]), v[2]) }
+
 // maxDrawn bounds the triangles that a thumbnail shows; a larger model has none.
 const maxDrawn = 1_000_000
 
@@ -38,7 +40,8 @@ func (m *mesh) include(p vector) {
 		m.high = p
 	}
 	for axis := range p {
-		m.low[axis], m.high[axis] = min(m.low[axis], p[axis]), max(m.high[axis], p[axis])
+		m.low[axis] = min(m.low[axis], p[axis])
+		m.high[axis] = max(m.high[axis], p[axis])
 	}
 }
 
@@ -69,7 +72,8 @@ func (m *mesh) report(f *file) error {
 	return f.referenceErr
 }
 
-// render draws the triangles with flat shading, from the front, right and above.
+// render draws the triangles with flat shading, from the front, right and above. It is a rasteriser with an
+// orthographic projection and a depth buffer, which tests each pixel in a triangle's bounding rectangle.
 func (m *mesh) render() image.Image {
 	const side = thumbnailSide
 	const maxFilled = 1 << 27 // pixels tested, however large the triangles are
@@ -78,7 +82,7 @@ func (m *mesh) render() image.Image {
 
 	// Scale the bounding box's diagonal to just fit the image. project returns a point's pixel column, its row, and a
 	// depth that grows towards the viewer.
-	scale := 0.98 * side / math.Hypot(math.Hypot(m.high[0]-m.low[0], m.high[1]-m.low[1]), m.high[2]-m.low[2])
+	scale := 0.98 * side / m.high.plus(-1, m.low).length()
 	project := func(p vector) vector {
 		for axis := range p {
 			p[axis] = (p[axis] - (m.low[axis]+m.high[axis])/2) * scale
@@ -93,11 +97,12 @@ func (m *mesh) render() image.Image {
 	depthBuffer := slices.Repeat([]float64{math.Inf(-1)}, side*side)
 	filled := 0
 	for _, t := range m.drawn {
+		// a, b and c are the projected corners, and u and v the edges from a. Their cross product is the normal.
 		a := project(t[0])
 		b := project(t[1])
 		c := project(t[2])
-		u := vector{b[0] - a[0], b[1] - a[1], b[2] - a[2]}
-		v := vector{c[0] - a[0], c[1] - a[1], c[2] - a[2]}
+		u := b.plus(-1, a)
+		v := c.plus(-1, a)
 		normal := vector{u[1]*v[2] - u[2]*v[1], u[2]*v[0] - u[0]*v[2], u[0]*v[1] - u[1]*v[0]}
 
 		// Skip a triangle that is seen edge-on or is not finite, and all triangles once maxFilled is exceeded.
@@ -106,8 +111,7 @@ func (m *mesh) render() image.Image {
 		}
 
 		// Ambient light, plus diffuse light from a fixed direction on either side of the triangle.
-		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/math.Hypot(
-			math.Hypot(normal[0], normal[1]), normal[2])
+		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/normal.length()
 
 		shade := color.RGBA{uint8(130 * light), uint8(160 * light), uint8(205 * light), 255}
 		for y := pixel(min(a[1], b[1], c[1])); y <= pixel(max(a[1], b[1], c[1])); y++ {

@@ -12,6 +12,10 @@ import (
 	"unicode"
 )
 
+// This file reads Wavefront OBJ models. An OBJ file is text with one statement per line: "v X Y Z" defines a vertex,
+// "f 1 2 3" a face by the numbers of its vertices, and "mtllib NAME" names a material library. The library is an MTL
+// file with the same syntax, whose statements such as "map_Kd OPTIONS NAME" name textures.
+
 // statement is a line of an OBJ or MTL file, with its continuations. It lies between the offsets from and to.
 type statement struct {
 	keyword, rest string
@@ -20,21 +24,22 @@ type statement struct {
 
 // scanStatements calls visit for each statement that has arguments and whose keyword is wanted.
 func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*statement) error) error {
-	var start, next int64
+	// The split function tracks the offsets of the current and the next line in the file, which edits need.
+	var lineStart, nextStart int64
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
 	lines.Split(func(data []byte, atEnd bool) (int, []byte, error) {
 		n, line, err := bufio.ScanLines(data, atEnd)
-		start = next
-		next = next + int64(n)
+		lineStart = nextStart
+		nextStart += int64(n)
 		return n, line, err
 	})
 
 	for n := 1; lines.Scan(); n++ {
 		line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\ufeff"))
-		from := start
-		end := strings.IndexFunc(line, unicode.IsSpace)
-		if end < 0 || !wanted(line[:end]) {
+		from := lineStart
+		keywordEnd := strings.IndexFunc(line, unicode.IsSpace)
+		if keywordEnd < 0 || !wanted(line[:keywordEnd]) {
 			continue
 		}
 
@@ -42,7 +47,13 @@ func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*
 		for ; strings.HasSuffix(line, `\`) && !strings.Contains(line, " #") && len(line) < 1<<16 && lines.Scan(); n++ {
 			line = line[:len(line)-1] + " " + strings.TrimSpace(lines.Text())
 		}
-		err := visit(&statement{line[:end], strings.TrimSpace(line[end:]), from, start + int64(len(lines.Bytes()))})
+
+		err := visit(&statement{
+			keyword: line[:keywordEnd],
+			rest:    strings.TrimSpace(line[keywordEnd:]),
+			from:    from,
+			to:      lineStart + int64(len(lines.Bytes())),
+		})
 		if err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
 		}
@@ -51,6 +62,7 @@ func scanStatements(in io.Reader, wanted func(keyword string) bool, visit func(*
 	return lines.Err()
 }
 
+// openOBJ measures a model's geometry, and records its material libraries and their textures.
 func openOBJ(f *file) error {
 	if f.size > maxRead {
 		return fmt.Errorf("it has more than %d MiB", maxRead>>20)
@@ -61,13 +73,14 @@ func openOBJ(f *file) error {
 	err := scanStatements(f.in, func(keyword string) bool {
 		return keyword == "v" || keyword == "f" || keyword == "mtllib"
 	}, func(s *statement) (err error) {
-		rest, _, _ := strings.Cut(" "+s.rest, " #")
-		switch words := strings.Fields(rest); {
+		arguments, _, _ := strings.Cut(" "+s.rest, " #") // without a comment
+		words := strings.Fields(arguments)
+		switch {
 		case s.keyword == "mtllib":
 			return f.openLibraries(s)
 		case s.keyword == "f":
 			return m.addFace(vertices, words)
-		case len(words) > 0:
+		case len(words) > 0: // a vertex
 			var p vector
 			for axis := range p {
 				p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64)
@@ -93,7 +106,7 @@ func openOBJ(f *file) error {
 
 // addFace adds a polygon of an OBJ file, as a fan of triangles.
 func (m *mesh) addFace(vertices []vector, corners []string) error {
-	var t [3]vector
+	var triangle [3]vector
 	for k, corner := range corners {
 		number, _, _ := strings.Cut(corner, "/")
 		i, err := strconv.Atoi(number)
@@ -106,19 +119,19 @@ func (m *mesh) addFace(vertices []vector, corners []string) error {
 			return fmt.Errorf("there is no vertex %.20q", number)
 		}
 
-		t[1] = t[2]
-		t[2] = vertices[i-1]
+		triangle[1] = triangle[2]
+		triangle[2] = vertices[i-1]
 		if k == 0 {
-			t[0] = t[2]
+			triangle[0] = triangle[2]
 		}
 
-		m.include(t[2])
+		m.include(triangle[2])
 		if k < 2 {
 			continue
 		}
 		m.triangles++
 		if len(m.drawn) < maxDrawn {
-			m.drawn = append(m.drawn, t)
+			m.drawn = append(m.drawn, triangle)
 		}
 	}
 
@@ -159,9 +172,10 @@ func (f *file) openLibraries(s *statement) error {
 	for i, reference := range references {
 		known := len(f.References)
 		name, plain := f.addReference(f.name, reference)
-		// Scan a library for textures only the first time that it is referred to.
 		references[i] = plain
 		edited = edited || !isPlain(reference, plain)
+
+		// Scan a library for textures only the first time that it is referred to.
 		if len(f.References) > known {
 			if err := f.openMaterials(name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)

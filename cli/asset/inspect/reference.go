@@ -17,6 +17,10 @@ import (
 	"hone/loop"
 )
 
+// This file resolves the references of models to other files, such as textures. Authors' tools often write references
+// that work only on their machine: absolute paths, backslashes, or the wrong letter case. Hone finds the intended file
+// in the imported folder, and rewrites the reference in its plain form: the file's exact relative path, with slashes.
+
 // Edit replaces the bytes of a file from From up to To with Text.
 type Edit struct {
 	From, To int64
@@ -42,15 +46,23 @@ func (f *file) locate(from, reference string) string {
 		return f.find(path.Join(path.Dir(from), reference))
 	}
 
-	for suffix, more := absolute.ReplaceAllString(reference, ""), true; more &&
-		len(suffix) < 1024; _, suffix, more = strings.Cut(suffix, "/") {
+	// Try a/b/c.png, then b/c.png, then c.png.
+	suffix := absolute.ReplaceAllString(reference, "")
+	for len(suffix) < 1024 {
+		_, shorter, hasDirectory := strings.Cut(suffix, "/")
+		if !hasDirectory {
+			return f.find(path.Join(path.Dir(from), suffix))
+		}
+
 		for dir := path.Dir(from); ; dir = path.Dir(dir) {
 			if name := f.find(path.Join(dir, suffix)); name != "" {
 				return name
-			} else if dir == "." || !strings.Contains(suffix, "/") {
+			}
+			if dir == "." {
 				break
 			}
 		}
+		suffix = shorter
 	}
 	return ""
 }
@@ -96,7 +108,7 @@ func (f *file) addReference(from, reference string) (name, plain string) {
 		f.referenceErr = cmp.Or(f.referenceErr,
 			fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file",
 				from, reference))
-	case name == f.name || slices.Contains(f.References, name):
+	case name == f.name || slices.Contains(f.References, name): // already recorded
 	case len(f.References) == loop.MaxAssetFiles-1:
 		f.referenceErr = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
 	default:

@@ -66,7 +66,6 @@ func Unpack(ctx context.Context, archive, dir string) error {
 	} else {
 		err = u.tar(file, !strings.EqualFold(filepath.Ext(archive), ".tar"))
 	}
-
 	if err != nil {
 		return fmt.Errorf("unpack %s: %w; nothing was imported", archive, err)
 	}
@@ -79,13 +78,13 @@ func (u *unpacker) zip(file io.ReaderAt, size int64) error {
 		return err
 	}
 
-	const encrypted = 1 // a flag
+	const encryptedFlag = 1
 
 	// The reader enforces the declared sizes, so a bomb is rejected before anything is written.
 	for _, f := range archive.File {
 		f.Name = zipName(f)
-		if !skipped(f.Name, f.Mode()) &&
-			(f.Flags&encrypted != 0 || (f.Method != zip.Store && f.Method != zip.Deflate)) {
+		readable := f.Flags&encryptedFlag == 0 && (f.Method == zip.Store || f.Method == zip.Deflate)
+		if !readable && !skipped(f.Name, f.Mode()) {
 			return fmt.Errorf(
 				"its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder",
 				f.Name)
@@ -145,8 +144,9 @@ func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 		}
 	}
 
-	for archive := tar.NewReader(file); ; {
-		h, err := archive.Next()
+	archive := tar.NewReader(file)
+	for {
+		header, err := archive.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -154,17 +154,17 @@ func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 			return err
 		}
 
-		mode := h.FileInfo().Mode()
-		switch h.Typeflag {
+		mode := header.FileInfo().Mode()
+		switch header.Typeflag {
 		case tar.TypeXGlobalHeader:
 			mode = fs.ModeDir // it has no file
 		case tar.TypeLink:
 			mode = fs.ModeSymlink
 		}
 
-		err = u.checkEntry(h.Name, mode, h.Size)
-		if err == nil && !skipped(h.Name, mode) {
-			err = u.write(h.Name, archive)
+		err = u.checkEntry(header.Name, mode, header.Size)
+		if err == nil && !skipped(header.Name, mode) {
+			err = u.write(header.Name, archive)
 		}
 		if err != nil {
 			return err
@@ -177,7 +177,8 @@ func entryPath(name string) string { return path.Clean(strings.ReplaceAll(name, 
 // checkEntry validates an entry, and counts its size against the limit.
 func (u *unpacker) checkEntry(name string, mode fs.FileMode, size int64) error {
 	u.remaining -= max(size, entryBytes)
-	switch written := !skipped(name, mode); {
+	written := !skipped(name, mode)
+	switch {
 	case written && !loop.ValidAssetPath(entryPath(name)):
 		return fmt.Errorf("its entry %.200q lies outside the archive, or has an unusable name", name)
 	case written && !mode.IsRegular():

@@ -65,8 +65,8 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	}
 
 	// Each item has a directory with a stable name, so that a later run finds its complete or partial file.
-	root := filepath.Join(d.Dir, fmt.Sprintf("%x",
-		sha256.Sum256([]byte(item.URL+"\n"+item.Declared.Name+"\n"+item.Declared.Digest.String())))[:32])
+	key := sha256.Sum256([]byte(item.URL + "\n" + item.Declared.Name + "\n" + item.Declared.Digest.String()))
+	root := filepath.Join(d.Dir, fmt.Sprintf("%x", key[:16]))
 	complete := filepath.Join(root, item.Path)
 	partial := filepath.Join(root, ".partial")
 	if _, err := os.Stat(complete); err == nil {
@@ -82,13 +82,15 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	defer cancel()
 
 	// Retry temporary errors with exponential backoff. An attempt that gets further than any before resets the count.
-	for failures, furthest := 0, int64(0); ; {
+	failures := 0
+	var furthest int64
+	for {
 		size, err := d.attempt(limited, item, partial)
 		if err == nil {
 			break
 		}
 
-		temporary, ok := errors.AsType[temporaryError](err)
+		temporary, isTemporary := errors.AsType[temporaryError](err)
 		failures++
 		if size > furthest {
 			failures = 1
@@ -98,7 +100,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		switch {
 		case limited.Err() != nil:
 			return context.Cause(limited)
-		case !ok:
+		case !isTemporary:
 			return errors.Join(err, os.RemoveAll(root))
 		case failures == maxAttempts:
 			return err
@@ -162,8 +164,8 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	// which is the ETag or Last-Modified header saved when the download began.
 	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
 	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
-	if info, err := os.Stat(partial); err == nil && info.Size() > 0 &&
-		(len(validator) > 0 || !item.Declared.Digest.IsZero()) {
+	canResume := len(validator) > 0 || !item.Declared.Digest.IsZero()
+	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && canResume {
 		size = info.Size()
 		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size))
 		if len(validator) > 0 {
@@ -182,9 +184,10 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	switch status := response.StatusCode; {
 	case status == http.StatusOK:
 		size = 0
-		flags = flags | os.O_TRUNC
+		flags |= os.O_TRUNC
 	case status == http.StatusPartialContent &&
 		strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
+		// The response continues the partial file.
 	case status == http.StatusRequestedRangeNotSatisfiable && size > 0:
 		return 0, temporaryError{
 			error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial)),
@@ -225,7 +228,9 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		}
 	}
 
-	for buffer := make([]byte, 64<<10); ; {
+	// Copy in a loop, to restart the stall timer and enforce the size limit after each read.
+	buffer := make([]byte, 64<<10)
+	for {
 		n, readErr := body.Read(buffer)
 		stalled.Reset(d.Stall)
 		size += int64(n)

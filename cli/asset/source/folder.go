@@ -68,8 +68,8 @@ func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, 
 		// Items that share a stem are named by their whole path. The exception is the only model with that stem, which
 		// keeps its short name beside a texture or a preview.
 		item := &items[i]
-		if stems[item.Declared.Name] > 1 &&
-			(inspect.Kind(item.Path) != "model" || stems["model "+item.Declared.Name] > 1) {
+		isOnlyModel := inspect.Kind(item.Path) == "model" && stems["model "+item.Declared.Name] <= 1
+		if stems[item.Declared.Name] > 1 && !isOnlyModel {
 			item.Declared.Name = item.Path
 		}
 	}
@@ -133,9 +133,9 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 	declared.License = fields["license"]
 	declared.Attribution = fields["attribution"]
 
-	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), func(r rune) bool {
-		return r == ',' || r == ';' || r == '|'
-	}) {
+	// Tags are a delimited list, perhaps in the form of a JSON or Python array.
+	isSeparator := func(r rune) bool { return strings.ContainsRune(",;|", r) }
+	for tag := range strings.FieldsFuncSeq(strings.Trim(fields["tags"], "[]"), isSeparator) {
 		tag = strings.Trim(tag, ` "'`)
 		if tag != "" {
 			declared.Tags = append(declared.Tags, tag)
