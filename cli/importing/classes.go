@@ -37,48 +37,52 @@ func (s *Source) openYOLO(f *folder.Folder) (*annotation.YOLOLabel, error) {
 }
 
 // addClassNames gives an example a label.json that maps the class numbers in its YOLO labels to names.
-func (s *Source) addClassNames(x *labelledExample, y *annotation.YOLOLabel) (err error) {
-	if slices.ContainsFunc(x.files, func(f folder.File) bool { return f.Ext == "label.json" }) {
+// dataset has the classes of the whole folder; the label gets only those that the example uses.
+func (s *Source) addClassNames(example *labelledExample, dataset *annotation.YOLOLabel) (err error) {
+	if slices.ContainsFunc(example.files, func(f folder.File) bool { return f.Ext == "label.json" }) {
 		return nil
 	}
 
 	label := annotation.YOLOLabel{
 		Names:     map[string]string{},
-		Shape:     y.Shape,
-		Flip:      y.Flip,
+		Shape:     dataset.Shape,
+		Flip:      dataset.Flip,
 		Keypoints: map[string][]string{},
 	}
 
-	if at := labelFile(x.files); at >= 0 {
-		text, err := s.read(x.files[at].Path)
+	if labelIndex := labelFile(example.files); labelIndex >= 0 {
+		text, err := s.read(example.files[labelIndex].Path)
 		if err != nil {
-			return &loop.Error{Field: x.location, Problem: err.Error()}
+			return &loop.Error{Field: example.location, Problem: err.Error()}
 		}
 
-		for _, line := range strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), func(r rune) bool {
-			return r == '\n' || r == '\r'
-		}) {
-			first := append(strings.Fields(line), "")[0]
-			n, err := strconv.ParseFloat(first, 64)
+		// Each line describes one object, and starts with its class number.
+		isLineBreak := func(r rune) bool { return r == '\n' || r == '\r' }
+		for _, line := range strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), isLineBreak) {
+			fields := strings.Fields(line)
+			if len(fields) == 0 {
+				continue
+			}
+			n, err := strconv.ParseFloat(fields[0], 64)
 			if err != nil {
 				continue // an export reports the invalid line
 			}
 
 			number := humanize.Decimal(n)
-			label.Names[number] = y.Names[number]
-			if y.Names[number] == "" {
-				return invalid.Errorf(x.files[at].Path, "class %s has no name in the list of %d classes",
-					number, len(y.Names)).
+			label.Names[number] = dataset.Names[number]
+			if dataset.Names[number] == "" {
+				return invalid.Errorf(example.files[labelIndex].Path, "class %s has no name in the list of %d classes",
+					number, len(dataset.Names)).
 					WithRemedy("add its name to the list of classes")
 			}
 
-			if names := y.Keypoints[number]; names != nil {
+			if names := dataset.Keypoints[number]; names != nil {
 				label.Keypoints[number] = names
 			}
 		}
 	}
 
-	x.label, err = json.Marshal(map[string]any{"yolo": label})
+	example.label, err = json.Marshal(map[string]any{"yolo": label})
 	return err
 }
 
@@ -98,9 +102,8 @@ func (i *Import) registerClasses(ctx context.Context) (notes []string) {
 	}
 
 	for k, class := range s.classes {
-		number := strconv.Itoa(s.firstClassID + slices.IndexFunc(all, func(c loop.ObjectClass) bool {
-			return c.Name == class.Name
-		}))
+		position := slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name })
+		number := strconv.Itoa(s.firstClassID + position)
 		if number != s.classIDs[k] {
 			return []string{
 				fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.",

@@ -29,26 +29,27 @@ func (s *Source) Count() (n int64, err error) {
 // Examples reads the examples whose name keep accepts, without uploading them. It ends at the first error.
 func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.Seq2[Example, error] {
 	return func(yield func(Example, error) bool) {
-		i := &Import{Space: space, factors: make([]Factor, len(space.Factors))}
-		for x, err := range s.examples {
+		// This Import never runs. It only converts factor values in the same way as a real import.
+		importer := &Import{Space: space, factors: make([]Factor, len(space.Factors))}
+		for example, err := range s.examples {
 			if err != nil {
 				yield(Example{}, err)
 				return
 			}
-			if !keep(x.id) {
+			if !keep(example.id) {
 				continue
 			}
 
-			scenario, fieldErrs := api.ReadScenario(space, i.scenario(x, false))
-			members, err := s.members(x)
+			scenario, fieldErrs := api.ReadScenario(space, importer.scenario(example, false))
+			members, err := s.members(example)
 			if err == nil && len(fieldErrs) > 0 {
 				err = fieldErrs[0]
 			}
 			if err != nil {
-				yield(Example{}, fmt.Errorf("%s: %w", x.location, err))
+				yield(Example{}, fmt.Errorf("%s: %w", example.location, err))
 				return
 			}
-			if !yield(Example{Name: x.id, Scenario: scenario, Members: members}, nil) {
+			if !yield(Example{Name: example.id, Scenario: scenario, Members: members}, nil) {
 				return
 			}
 		}

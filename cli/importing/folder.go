@@ -21,22 +21,22 @@ import (
 // openFolder finds the examples in a folder. If the folder contains a COCO file, the images that it lists are the
 // examples.
 func (s *Source) openFolder(space *loop.Space, o Options) error {
-	f, err := folder.Read(s.root.FS(), o.Members)
+	contents, err := folder.Read(s.root.FS(), o.Members)
 	if err != nil {
 		return err
 	}
 
 	switch {
-	case len(f.COCO) == 1:
-		s.Notes = append(s.Notes, f.COCO[0]+" is a COCO annotation file: its images are the examples.")
-		file, err := s.root.Open(f.COCO[0])
+	case len(contents.COCO) == 1:
+		s.Notes = append(s.Notes, contents.COCO[0]+" is a COCO annotation file: its images are the examples.")
+		file, err := s.root.Open(contents.COCO[0])
 		if err != nil {
 			return err
 		}
-		return s.openCOCO(file, f.COCO[0], space, o)
-	case len(f.COCO) > 1:
-		first := filepath.Join(s.name, filepath.FromSlash(f.COCO[0]))
-		return invalid.Errorf(s.name, "%s and %s are both COCO annotation files", f.COCO[0], f.COCO[1]).
+		return s.openCOCO(file, contents.COCO[0], space, o)
+	case len(contents.COCO) > 1:
+		first := filepath.Join(s.name, filepath.FromSlash(contents.COCO[0]))
+		return invalid.Errorf(s.name, "%s and %s are both COCO annotation files", contents.COCO[0], contents.COCO[1]).
 			WithRemedy("import one of them: hone import %s --root %s", first, s.name)
 	}
 
@@ -45,29 +45,30 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 			s.name, strings.Join(folder.Metadata, " or "))
 	}
 
-	levels := f.Levels(space, o.Ignore)
-	s.LeftOut = f.LeftOut
-	s.Notes = f.Notes
-	yolo, err := s.openYOLO(f)
+	// Factor values come from folder names, and from an example's JSON sidecar file, which takes precedence.
+	levels := contents.Levels(space, o.Ignore)
+	s.LeftOut = contents.LeftOut
+	s.Notes = contents.Notes
+	yolo, err := s.openYOLO(contents)
 	if err != nil {
 		return err
 	}
 
-	s.noteSplits(f.Examples)
+	s.noteSplits(contents.Examples)
 	s.examples = func(yield func(*labelledExample, error) bool) {
-		for i := range f.Examples {
-			e := &f.Examples[i]
-			x := &labelledExample{
-				id:       e.Name,
-				location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(e.Name))),
-				files:    e.Files,
-				values:   levels.Of(e.Name),
+		for i := range contents.Examples {
+			found := &contents.Examples[i]
+			example := &labelledExample{
+				id:       found.Name,
+				location: humanize.Printable(filepath.Join(s.name, filepath.FromSlash(found.Name))),
+				files:    found.Files,
+				values:   levels.Of(found.Name),
 			}
-			err := s.readSidecar(x, e.Description(), space, o.Ignore)
+			err := s.readSidecar(example, found.Description(), space, o.Ignore)
 			if err == nil && yolo != nil {
-				err = s.addClassNames(x, yolo)
+				err = s.addClassNames(example, yolo)
 			}
-			if !yield(x, err) {
+			if !yield(example, err) {
 				return
 			}
 		}
@@ -96,33 +97,34 @@ func (s *Source) noteSplits(examples []folder.Example) {
 }
 
 // readSidecar reads factor values from an example's JSON sidecar file.
-func (s *Source) readSidecar(x *labelledExample, file string, space *loop.Space, ignore []string) error {
+func (s *Source) readSidecar(example *labelledExample, file string, space *loop.Space, ignore []string) error {
 	if file == "" {
 		return nil
 	}
 
 	text, err := s.read(file)
 	if err != nil {
-		return &loop.Error{Field: x.location, Problem: err.Error()}
+		return &loop.Error{Field: example.location, Problem: err.Error()}
 	}
-	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\xEF\xBB\xBF")))
+	text = bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
 	if !bytes.HasPrefix(text, []byte("{")) {
 		return nil // only a JSON object can name factors
 	}
 
 	record, err := readRecord(text)
 	if err != nil {
-		return invalid.Errorf(x.location, "its JSON is invalid: %s", err)
+		return invalid.Errorf(example.location, "its JSON is invalid: %s", err)
 	}
 
 	for column, value := range record {
 		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
-			x.values[column] = value
+			example.values[column] = value
 		}
 	}
 	return nil
 }
 
+// readRecord parses one JSON object, and keeps its numbers exact.
 func readRecord(text []byte) (record map[string]any, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()

@@ -59,7 +59,7 @@ var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp"
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
 func FindImages(ctx context.Context, dir string) (*Images, error) {
 	var found []string
-	m := &Images{dir: dir}
+	images := &Images{dir: dir}
 	seen := map[loop.Digest]bool{}
 	hasher := sha256.New()
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -73,7 +73,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		case !entry.IsDir() && slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
 			found = append(found, path)
 		case !entry.IsDir():
-			m.Ignored = append(m.Ignored, path)
+			images.Ignored = append(images.Ignored, path)
 		}
 		return ctx.Err()
 	})
@@ -93,31 +93,34 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 		if len(seen) == neighbours.MaxReal || ctx.Err() != nil {
 			break
 		}
-		content, file, err := m.read(path)
+
+		content, file, err := images.read(path)
 		if err != nil {
-			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, err))
+			images.Skipped = append(images.Skipped, fmt.Sprintf("%s: %v", path, err))
 			continue
 		}
+
 		digest := loop.Digest(sha256.Sum256(content))
 		if seen[digest] {
 			continue
 		}
 		seen[digest] = true
+
 		// The digest names existing datasets and campaigns, so it must not depend on the limit of pixels.
 		fmt.Fprintf(hasher, "%q %s\n", path, digest)
 
 		size := storedSize(image.Pt(file.Width, file.Height))
 		pixels += size.X * size.Y
 		if pixels <= maxStoredPixels {
-			m.paths = append(m.paths, path)
+			images.paths = append(images.paths, path)
 		}
 	}
 
-	m.Digest = loop.Digest(hasher.Sum(nil))
+	images.Digest = loop.Digest(hasher.Sum(nil))
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return m, m.checkCount(len(m.paths))
+	return images, images.checkCount(len(images.paths))
 }
 
 // Len is the number of images.
@@ -180,6 +183,7 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	default:
 		stored = image.NewRGBA(bounds)
 	}
+
 	sameSize := bounds.Size() == img.Bounds().Size()
 	if sameSize {
 		draw.Draw(stored, bounds, img, img.Bounds().Min, draw.Src)
@@ -189,9 +193,11 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	_, brightest, _ := imagefile.ValueRange(stored)
 	usedBits = bits.Len(uint(brightest))
 
+	// A small, upright PNG is stored as it is.
 	if file.Format == "png" && sameSize && file.Orientation == 1 && len(content) < 1<<20 {
 		return content, usedBits, nil
 	}
+
 	var out bytes.Buffer
 	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
 	err = encoder.Encode(&out, imagefile.Upright(stored, content))
@@ -201,23 +207,27 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 // Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to
 // decode are added to Skipped. The caller closes the source.
 func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err error) {
-	s := &Source{name: m.dir}
+	source := &Source{name: m.dir}
 	defer func() {
 		if err != nil {
-			s.Close()
+			source.Close()
 		}
 	}()
-	s.tempDir, err = os.MkdirTemp("", "hone-images-")
+
+	source.tempDir, err = os.MkdirTemp("", "hone-images-")
 	if err != nil {
 		return nil, err
 	}
-	s.root, err = os.OpenRoot(s.tempDir)
+	source.root, err = os.OpenRoot(source.tempDir)
 	if err != nil {
 		return nil, err
 	}
+
+	// An image that fails to decode is only recorded in problems. A failure to write ends the conversion.
 	problems := make([]error, len(m.paths))
-	file := func(i int) string { return strconv.Itoa(i) + ".png" }
+	tempName := func(i int) string { return strconv.Itoa(i) + ".png" }
 	usedBits := make([]int, len(m.paths))
+
 	var group errgroup.Group
 	group.SetLimit(min(4, runtime.GOMAXPROCS(0))) // a decoded photograph may take 200 MB
 	for i, path := range m.paths {
@@ -226,19 +236,22 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
+
 			var content []byte
 			content, usedBits[i], problems[i] = m.convert(path)
 			if problems[i] != nil {
 				return nil
 			}
-			return s.root.WriteFile(file(i), content, 0o600)
+			return source.root.WriteFile(tempName(i), content, 0o600)
 		})
 	}
+
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	m.UsedBits = slices.Max(usedBits)
 
+	// Each converted image is an example, which is named by its original path.
 	var examples []*labelledExample
 	for i, path := range m.paths {
 		if problems[i] != nil {
@@ -252,15 +265,16 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		examples = append(examples, &labelledExample{
 			id:       path,
 			location: path,
-			files:    []folder.File{{Path: file(i), Ext: "image.png"}},
+			files:    []folder.File{{Path: tempName(i), Ext: "image.png"}},
 		})
 	}
-	s.examples = func(yield func(*labelledExample, error) bool) {
-		for _, x := range examples {
-			if !yield(x, nil) {
+
+	source.examples = func(yield func(*labelledExample, error) bool) {
+		for _, example := range examples {
+			if !yield(example, nil) {
 				return
 			}
 		}
 	}
-	return s, m.checkCount(len(examples))
+	return source, m.checkCount(len(examples))
 }

@@ -51,6 +51,9 @@ type Progress struct {
 
 // Import creates a dataset from a source. It makes two passes, so that all examples are validated before anything is
 // uploaded.
+//
+// The examples are uploaded in units: consecutive runs of at most loop.MaxUnit examples. The server stages each unit's
+// files, and creates the dataset from all of them in one final request.
 type Import struct {
 	// Space is the latest version of the space whose factors the examples use.
 	Space *loop.Space
@@ -104,15 +107,16 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	}
 
 	i.Space = &space
-	d, err := client.Dataset(ctx, name, 0)
-	if err == nil && d.Origin == "" {
-		return nil, loop.Conflict("--name", "dataset %q belongs to campaign %q; choose another name", name, d.Campaign)
+	existing, err := client.Dataset(ctx, name, 0)
+	if err == nil && existing.Origin == "" {
+		return nil, loop.Conflict("--name", "dataset %q belongs to campaign %q; choose another name",
+			name, existing.Campaign)
 	}
 	if err != nil && !errors.Is(err, loop.ErrNotFound) {
 		return nil, err
 	}
 
-	i.latestSamples = d.Samples
+	i.latestSamples = existing.Samples
 	return i, nil
 }
 
@@ -122,7 +126,7 @@ const maxAttempts = 5
 
 // Run imports the examples of a source. It is idempotent and skips data that the server already has, so an interrupted
 // import is resumed by running it again.
-func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, error) {
+func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*Result, error) {
 	i.source = source
 	if err := i.validate(ctx); err != nil {
 		return nil, err
@@ -131,11 +135,11 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 	// The latest version may contain exactly these samples, so first try without uploading.
 	uploaded := i.latestSamples == i.samples
 	for attempt := 1; ; attempt++ {
-		if err := i.send(ctx, uploaded, p.Read); err != nil {
+		if err := i.send(ctx, uploaded, progress.Read); err != nil {
 			return nil, err
 		}
 		if !uploaded {
-			p.Packing(i.samples)
+			progress.Packing(i.samples)
 		}
 
 		imported, err := i.client.ImportDataset(ctx, i.name, i.request)
@@ -154,7 +158,7 @@ func (i *Import) Run(ctx context.Context, source *Source, p Progress) (*Result, 
 			return nil, err
 		}
 		if !uploaded {
-			p.Retrying(err)
+			progress.Retrying(err)
 		}
 		uploaded = false
 	}
@@ -181,55 +185,56 @@ func (i *Import) validate(ctx context.Context) error {
 	})
 
 	seen := map[string]bool{}
-	for x, err := range i.source.examples {
+	for example, err := range i.source.examples {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 
+		// Problems with single examples are collected, so that the user sees several at once. Other errors are fatal.
+		if fieldErr, ok := invalid.As(err); ok {
+			i.addError(fieldErr)
+			continue
+		}
 		if err != nil {
-			if fieldErr, ok := invalid.As(err); ok {
-				i.addError(fieldErr)
-				continue
-			}
 			return err
 		}
 
-		if !api.ValidExample(x.id) {
-			i.addError(invalid.Errorf(x.location,
-				"%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", x.id))
+		if !api.ValidExample(example.id) {
+			i.addError(invalid.Errorf(example.location,
+				"%q is not a valid example ID: use 1 to 1024 bytes of UTF-8 without control characters", example.id))
 		}
-		if seen[x.id] {
-			i.addError(invalid.Errorf(x.location, "duplicate example %q", x.id).
+		if seen[example.id] {
+			i.addError(invalid.Errorf(example.location, "duplicate example %q", example.id).
 				WithRemedy("specify a column of unique IDs with --id"))
 		}
+		seen[example.id] = true
 
-		seen[x.id] = true
 		size := int64(0)
 		var members []loop.Member
-		for _, f := range x.files {
-			n, err := i.source.checkedSize(f.Path)
+		for _, file := range example.files {
+			n, err := i.source.checkedSize(file.Path)
 			if err != nil {
-				i.addError(&loop.Error{Field: x.location, Problem: err.Error()})
+				i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
 				continue
 			}
 			size += n
-			members = append(members, loop.Member{Ext: f.Ext})
+			members = append(members, loop.Member{Ext: file.Ext})
 		}
 
 		if len(members) > 0 {
 			if _, err := loop.SampleDigest(members); err != nil { // validates the member names
-				i.addError(&loop.Error{Field: x.location, Problem: err.Error()})
+				i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
 			}
 		}
 
 		if size > loop.MaxSampleBytes {
-			i.addError(invalid.Errorf(x.location, "the example has %s; at most %s are allowed",
+			i.addError(invalid.Errorf(example.location, "the example has %s; at most %s are allowed",
 				humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
 		}
 
-		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(x, true)); len(fieldErrs) > 0 {
+		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(example, true)); len(fieldErrs) > 0 {
 			i.addError(&loop.Error{
-				Field:   x.location + ", column " + fieldErrs[0].Field,
+				Field:   example.location + ", column " + fieldErrs[0].Field,
 				Problem: fieldErrs[0].Problem,
 				Remedy:  fieldErrs[0].Remedy,
 			})
@@ -257,39 +262,41 @@ func (i *Import) validate(ctx context.Context) error {
 
 // scenario returns the example's factor values that the space accepts. If tally is set, it also updates the per-factor
 // counts.
-func (i *Import) scenario(x *labelledExample, tally bool) map[string]any {
+func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
 	scenario := make(map[string]any, len(i.Space.Factors))
 	for f := range i.Space.Factors {
 		factor := &i.Space.Factors[f]
-		value := x.factor(factor)
+		value := example.factor(factor)
 		if value == nil {
 			continue
 		}
 
-		code, _, ok := api.ReadLevel(factor, value)
+		code, _, isLevel := api.ReadLevel(factor, value)
 
 		// A string that is not exactly a level may be another spelling of one.
 		text, isString := value.(string)
-		if isString && !ok && factor.Kind != loop.Numeric {
+		if isString && !isLevel && factor.Kind != loop.Numeric {
 			if level, found := spec.LevelOf(text, spec.LevelNames(factor)); found {
 				value = level
-				code, _, ok = api.ReadLevel(factor, value)
+				code, _, isLevel = api.ReadLevel(factor, value)
 			}
 		}
 
 		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description.
-		if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); !ok && err == nil && factor.Beyond(x) != "" {
-			scenario[factor.Name] = x
-			value = factor.Beyond(x) + " (kept without a bin)"
+		number, err := strconv.ParseFloat(fmt.Sprint(value), 64)
+		if !isLevel && err == nil && factor.Beyond(number) != "" {
+			scenario[factor.Name] = number
+			value = factor.Beyond(number) + " (kept without a bin)"
 		}
 
-		switch counts := &i.factors[f]; {
-		case ok && code != loop.Unknown:
+		counts := &i.factors[f]
+		switch {
+		case isLevel && code != loop.Unknown:
 			scenario[factor.Name] = value
 			if tally {
 				counts.Known++
 			}
-		case !ok && tally:
+		case !isLevel && tally:
 			if text := fmt.Sprint(value); len(counts.Unlisted) < maxUnlisted || counts.Unlisted[text] > 0 {
 				counts.Unlisted[text]++
 			}
@@ -306,9 +313,9 @@ func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples,
 	i.request.Units = nil
 	progress(0, i.samples)
 
-	for x, err := range i.source.examples {
+	for example, err := range i.source.examples {
 		if err == nil {
-			err = i.add(x)
+			err = i.add(example)
 		}
 		if err == nil && (i.count == loop.MaxUnit || len(i.bundle) >= unitBytes) {
 			err = i.flush(ctx, uploaded)
@@ -326,10 +333,10 @@ func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples,
 }
 
 // add appends an example to the current unit.
-func (i *Import) add(x *labelledExample) error {
-	members, err := i.source.members(x)
+func (i *Import) add(example *labelledExample) error {
+	members, err := i.source.members(example)
 	if err != nil {
-		return fmt.Errorf("%s: %w", x.location, err)
+		return fmt.Errorf("%s: %w", example.location, err)
 	}
 
 	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
@@ -337,13 +344,13 @@ func (i *Import) add(x *labelledExample) error {
 	var digest loop.Digest
 	i.bundle, digest, err = loop.AppendSample(i.bundle, name.Key(), members)
 	if err != nil {
-		return fmt.Errorf("%s: %w", x.location, err)
+		return fmt.Errorf("%s: %w", example.location, err)
 	}
 
 	i.count++
 	return json.NewEncoder(&i.rows).Encode(api.ImportRow{
-		Example:  x.id,
-		Scenario: i.scenario(x, false),
+		Example:  example.id,
+		Scenario: i.scenario(example, false),
 		Digest:   digest,
 		Bytes:    int64(len(i.bundle) - before),
 	})
@@ -366,7 +373,7 @@ func (i *Import) flush(ctx context.Context, uploaded bool) error {
 	}
 
 	i.request.Units = append(i.request.Units, api.ImportUnit{Samples: i.count, Rows: sha256.Sum256(i.rows.Bytes())})
-	i.first = i.first + uint64(i.count)
+	i.first += uint64(i.count)
 	i.count = 0
 	i.bundle = i.bundle[:0]
 	i.rows.Reset()

@@ -90,25 +90,26 @@ type OptionError struct{ problem string }
 
 func (m *OptionError) Error() string { return m.problem }
 
-// renameMembers wraps examples so that their members are renamed according to as.
+// renameMembers wraps examples so that their members are renamed according to newNames.
 func renameMembers(
-	examples iter.Seq2[*labelledExample, error], as map[string]string,
+	examples iter.Seq2[*labelledExample, error], newNames map[string]string,
 ) iter.Seq2[*labelledExample, error] {
 	return func(yield func(*labelledExample, error) bool) {
-		for x, err := range examples {
+		for example, err := range examples {
 			if err == nil {
-				x.files = slices.Clone(x.files)
-				for i, f := range x.files {
-					x.files[i].Ext = cmp.Or(as[f.Ext], f.Ext)
+				example.files = slices.Clone(example.files)
+				for i, f := range example.files {
+					example.files[i].Ext = cmp.Or(newNames[f.Ext], f.Ext)
 				}
 			}
-			if !yield(x, err) {
+			if !yield(example, err) {
 				return
 			}
 		}
 	}
 }
 
+// misfitf returns an [OptionError].
 func misfitf(format string, args ...any) error { return &OptionError{fmt.Sprintf(format, args...)} }
 
 // Source is a folder or table of labelled data.
@@ -167,6 +168,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	}()
 
 	if isDir {
+		// A folder that has a metadata table is imported through that table.
 		for _, metadata := range folder.Metadata {
 			if _, err := os.Stat(filepath.Join(name, metadata)); err == nil {
 				return Open(ctx, filepath.Join(name, metadata), space, o)
@@ -198,7 +200,6 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	default:
 		err = s.openTable(ctx, space, o)
 	}
-
 	if err != nil {
 		return nil, err
 	}

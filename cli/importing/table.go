@@ -50,8 +50,8 @@ func (s *Source) openTable(ctx context.Context, space *loop.Space, o Options) (e
 	}
 
 	s.Notes = table.Notes
-	if err := s.openRecords(table.Columns, func(yield func(record, error) bool) { s.readRecords(table, yield) },
-		space, &o); err != nil {
+	records := func(yield func(record, error) bool) { s.readRecords(table, yield) }
+	if err := s.openRecords(table.Columns, records, space, &o); err != nil {
 		return err
 	}
 	s.noteUnmatchedFactors(table.Columns, space, &o)
@@ -77,39 +77,42 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 		_, isList := first.values[c].([]any) // a list is not a file name or an ID, even in a column called path
 		return isList || spec.FactorOf(space, c) != nil || slices.Contains(o.Ignore, c)
 	})
-	for _, option := range [...]struct {
-		flag     string
-		column   *string
-		defaults []string
-	}{{"--path", &o.Path, pathColumns}, {"--id", &o.ID, []string{"example"}}} {
-		if given := *option.column; given != "" {
-			i := spec.Alike(given, columns)
+	someColumns := humanize.List(lists.Head(columns, 20)) // for messages
+
+	// pick sets *column to the table's spelling of the name that the user gave, or else of the first default it has.
+	pick := func(flag string, column *string, defaults ...string) error {
+		if *column != "" {
+			i := spec.Alike(*column, columns)
 			if i < 0 {
-				return invalid.Errorf(option.flag, "%s has no column %q", s.name, given).
-					WithRemedy("it has %s", humanize.List(lists.Head(columns, 20)))
+				return invalid.Errorf(flag, "%s has no column %q", s.name, *column).WithRemedy("it has %s", someColumns)
 			}
-			*option.column = columns[i]
-			continue
+			*column = columns[i]
+			return nil
 		}
 
-		for _, name := range option.defaults {
+		for _, name := range defaults {
 			if i := spec.Alike(name, candidates); i >= 0 {
-				*option.column = candidates[i]
+				*column = candidates[i]
 				break
 			}
 		}
+		return nil
+	}
+	if err := pick("--path", &o.Path, pathColumns...); err != nil {
+		return err
+	}
+	if err := pick("--id", &o.ID, "example"); err != nil {
+		return err
 	}
 
 	// Without a path or ID column, examples are named by their row. That is an error if every column is a factor, so
 	// that the examples would have no content, or if some column seems to name files.
-	if o.Path == "" && o.ID == "" &&
-		(!slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil }) ||
-			s.hasFileName(first.values)) {
-		return invalid.Errorf(s.name, "no column names a file or an example").
-			WithRemedy("specify one with --path or --id; it has %s", humanize.List(lists.Head(columns, 20)))
-	}
-
 	if o.Path == "" && o.ID == "" {
+		hasContent := slices.ContainsFunc(columns, func(c string) bool { return spec.FactorOf(space, c) == nil })
+		if !hasContent || s.hasFileName(first.values) {
+			return invalid.Errorf(s.name, "no column names a file or an example").
+				WithRemedy("specify one with --path or --id; it has %s", someColumns)
+		}
 		s.Notes = append(s.Notes,
 			"No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
@@ -222,7 +225,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 // newExample converts a record to an example. Columns other than the ID, the path and the factors go into the member
 // label.json. Without an ID and a path, the example is named by its 1-based row.
 func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*labelledExample, error) {
-	x := &labelledExample{id: fmt.Sprint("row-", row), location: r.location, values: map[string]any{}}
+	example := &labelledExample{id: fmt.Sprint("row-", row), location: r.location, values: map[string]any{}}
 	stringValue := func(column string) (string, error) {
 		switch v := r.values[column].(type) {
 		case string:
@@ -237,7 +240,7 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 
 	for column, value := range r.values {
 		if factor := spec.FactorOf(space, column); factor != nil && !slices.Contains(o.Ignore, column) {
-			x.values[factor.Name] = value
+			example.values[factor.Name] = value
 		}
 	}
 
@@ -250,18 +253,19 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 		if err != nil {
 			return nil, &loop.Error{Field: r.location + ", column " + o.Path, Problem: err.Error()}
 		}
-		x.id = filepath.ToSlash(file)
-		x.files = []folder.File{s.memberFile(file)}
+		example.id = filepath.ToSlash(file)
+		example.files = []folder.File{s.memberFile(file)}
 	}
 
 	if o.ID != "" {
 		var err error
-		x.id, err = stringValue(o.ID)
+		example.id, err = stringValue(o.ID)
 		if err != nil {
 			return nil, err
 		}
 	}
 
+	// The remaining columns form the label. An example without a file gets one even if it is empty, as its only member.
 	maps.DeleteFunc(r.values, func(column string, _ any) bool {
 		return column == o.Path || column == o.ID || spec.FactorOf(space, column) != nil ||
 			slices.Contains(o.Ignore, column)
@@ -269,10 +273,10 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 
 	if len(r.values) > 0 || o.Path == "" {
 		var err error
-		x.label, err = json.Marshal(r.values)
+		example.label, err = json.Marshal(r.values)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return x, nil
+	return example, nil
 }

@@ -20,6 +20,10 @@ import (
 	"hone/loop"
 )
 
+// This file reads the annotation format of COCO: one JSON object with the arrays images, annotations and categories.
+// An annotation refers to its image by image_id, and to its class by category_id. Such files can be very large, so they
+// are decoded one array element at a time, and each annotation is kept as raw JSON.
+
 // The top-level keys of a COCO file.
 const (
 	cocoImages      = "images"
@@ -83,7 +87,7 @@ func visitElements(d *json.Decoder, visit func(json.RawMessage) error) error {
 // IsCOCO reports whether r is a COCO file: a JSON object with the arrays images and annotations.
 func IsCOCO(r io.Reader) bool {
 	found := 0
-	errFound := errors.New("enough")
+	errFound := errors.New("enough") // stops the scan at the start of the second array
 	err := visitFields(r, func(key string, d *json.Decoder) error {
 		if key != cocoImages && key != cocoAnnotations {
 			return nil
@@ -169,33 +173,34 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 			return d.Decode(&c.images)
 		case cocoAnnotations:
 			return visitElements(d, func(text json.RawMessage) error {
-				var a struct {
+				var annotation struct {
 					Image    any `json:"image_id"`
 					Category any `json:"category_id"`
 					Box      any `json:"bbox"`
 				}
-				if err := decode(text, &a); err != nil {
+				if err := decode(text, &annotation); err != nil {
 					return err
 				}
-				if box, _ := a.Box.([]any); len(box) > 4 {
+				if box, _ := annotation.Box.([]any); len(box) > 4 {
 					longBoxes++
 				}
-				if a.Category != nil {
-					used[normalizeID(a.Category)]++
+				if annotation.Category != nil {
+					used[normalizeID(annotation.Category)]++
 				}
 
-				c.byImage[normalizeID(a.Image)] = append(c.byImage[normalizeID(a.Image)], text)
+				imageID := normalizeID(annotation.Image)
+				c.byImage[imageID] = append(c.byImage[imageID], text)
 				return nil
 			})
 		case cocoCategories:
 			return visitElements(d, func(text json.RawMessage) error {
-				var k category
-				err := decode(text, &k)
+				var parsed category
+				err := decode(text, &parsed)
 				// Tolerate keypoints in a tool-specific format.
 				if _, isTypeError := errors.AsType[*json.UnmarshalTypeError](err); isTypeError {
 					err = nil
 				}
-				c.categories[normalizeID(k.ID)] = &k
+				c.categories[normalizeID(parsed.ID)] = &parsed
 				return err
 			})
 		}
@@ -240,8 +245,8 @@ func (c *COCO) checkImages() error {
 	for id, annotations := range c.byImage {
 		total += len(annotations)
 		if !ids[id] {
-			orphaned = orphaned + len(annotations)
-			example = max(example, id)
+			orphaned += len(annotations)
+			example = max(example, id) // independent of the map's order
 		}
 	}
 
@@ -256,23 +261,26 @@ func (c *COCO) checkImages() error {
 	return nil
 }
 
+// listClasses sets Classes and IDs. It skips the categories that are not valid classes.
 func (c *COCO) listClasses() {
-	// Comparing lengths first sorts decimal IDs numerically.
 	for _, id := range sortedNumbers(c.categories) {
-		k := c.categories[id]
-		class := loop.ObjectClass{Keypoints: k.Keypoints}
-		if json.Unmarshal(k.Name, &class.Name) != nil {
+		category := c.categories[id]
+		class := loop.ObjectClass{Keypoints: category.Keypoints}
+		if json.Unmarshal(category.Name, &class.Name) != nil {
 			continue
 		}
 
-		base := 1 // COCO counts from 1, and some tools from 0
-		if slices.ContainsFunc(k.Skeleton, func(edge []int) bool { return slices.Contains(edge, 0) }) {
+		// An edge of the skeleton is a pair of keypoint numbers. COCO counts them from 1, and some tools from 0.
+		base := 1
+		if slices.ContainsFunc(category.Skeleton, func(edge []int) bool { return slices.Contains(edge, 0) }) {
 			base = 0
 		}
 
-		for _, edge := range k.Skeleton {
-			if len(edge) == 2 && slices.Min(edge) >= base && slices.Max(edge)-base < len(k.Keypoints) {
-				class.Skeleton = append(class.Skeleton, [2]string{k.Keypoints[edge[0]-base], k.Keypoints[edge[1]-base]})
+		for _, edge := range category.Skeleton {
+			if len(edge) == 2 && slices.Min(edge) >= base && slices.Max(edge)-base < len(category.Keypoints) {
+				from := category.Keypoints[edge[0]-base]
+				to := category.Keypoints[edge[1]-base]
+				class.Skeleton = append(class.Skeleton, [2]string{from, to})
 			}
 		}
 		if class.Validate() == nil {
@@ -285,7 +293,7 @@ func (c *COCO) listClasses() {
 // sortedNumbers returns the keys, which are usually decimal numbers, in numerical order.
 func sortedNumbers[V any](m map[string]V) []string {
 	numbers := lists.SortedKeys(m)
-	lists.SortBy(numbers, func(number string) int { return len(number) })
+	lists.SortBy(numbers, func(number string) int { return len(number) }) // stable, so 9 < 10 < 11
 	return numbers
 }
 
@@ -309,22 +317,22 @@ func (c *COCO) Record(i int) (map[string]any, error) {
 
 	annotations := []map[string]json.RawMessage{}
 	for _, text := range c.byImage[normalizeID(record["id"])] {
-		var a map[string]json.RawMessage
-		if err := json.Unmarshal(text, &a); err != nil {
+		var annotation map[string]json.RawMessage
+		if err := json.Unmarshal(text, &annotation); err != nil {
 			return nil, err
 		}
 
-		delete(a, "image_id")
+		delete(annotation, "image_id")
 		var id any
-		_ = decode(a["category_id"], &id) // captions have no category
+		_ = decode(annotation["category_id"], &id) // captions have no category
 
-		if k := c.categories[normalizeID(id)]; k != nil && k.Name != nil {
-			a["category"] = k.Name
-			if a["keypoints"] != nil && len(k.Keypoints) > 0 {
-				a["keypoint_names"], _ = json.Marshal(k.Keypoints) // strings always encode
+		if category := c.categories[normalizeID(id)]; category != nil && category.Name != nil {
+			annotation["category"] = category.Name
+			if annotation["keypoints"] != nil && len(category.Keypoints) > 0 {
+				annotation["keypoint_names"], _ = json.Marshal(category.Keypoints) // strings always encode
 			}
 		}
-		annotations = append(annotations, a)
+		annotations = append(annotations, annotation)
 	}
 
 	record[cocoAnnotations] = annotations

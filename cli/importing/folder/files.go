@@ -56,14 +56,15 @@ func (x Files) Find(name, annotationFile string) (string, error) {
 	bestShared := 0
 	for _, file := range candidates {
 		fileParts := strings.Split(fold(file), "/")
+		depth := min(len(fileParts), len(parts))
 		shared := 0
-		for shared < min(len(fileParts), len(parts)) &&
-			fileParts[len(fileParts)-1-shared] == parts[len(parts)-1-shared] {
+		for shared < depth && fileParts[len(fileParts)-1-shared] == parts[len(parts)-1-shared] {
 			shared++
 		}
 
 		// valid/a.png does not match train/a.png if a folder named train exists.
-		if (shared < min(len(fileParts), len(parts)) && x.folders[parts[len(parts)-1-shared]]) || shared < bestShared {
+		namesOtherFolder := shared < depth && x.folders[parts[len(parts)-1-shared]]
+		if namesOtherFolder || shared < bestShared {
 			continue
 		}
 		if shared > bestShared {
@@ -75,13 +76,14 @@ func (x Files) Find(name, annotationFile string) (string, error) {
 
 	// Break ties by exact base name, then by being below the annotation file's folder, then by being in the folder that
 	// the annotation file is named after (val2017 for instances_val2017.json).
-	for _, preferred := range []func(file string) bool{
+	tieBreakers := []func(file string) bool{
 		func(file string) bool { return path.Base(file) == path.Base(name) },
 		func(file string) bool { return strings.HasPrefix(file, path.Dir(annotationFile)+"/") },
 		func(file string) bool {
 			return strings.Contains(fold(path.Base(annotationFile)), fold(path.Base(path.Dir(file)))+".")
 		},
-	} {
+	}
+	for _, preferred := range tieBreakers {
 		if matches := lists.Filter(best, preferred); len(matches) > 0 {
 			best = matches
 		}

@@ -12,6 +12,9 @@ import (
 	"hone/internal/lists"
 )
 
+// The package documentation explains the terms. In short: the file a/x.seg.png has the stem a/x, the word seg and the
+// type png, and becomes the member seg.png of the example a/x.
+
 // File is a file of an example.
 type File struct {
 	// Path is relative to the folder. Ext is the file's member name within its example, such as seg.png.
@@ -100,7 +103,7 @@ func walk(files fs.FS, visit func(file string) error) error {
 		switch {
 		case err != nil:
 			return err
-		case file == ".":
+		case file == ".": // the root is not hidden
 		case strings.HasPrefix(base, "."), base == "__MACOSX", base == "@eaDir":
 			if entry.IsDir() {
 				return fs.SkipDir
@@ -146,13 +149,12 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
 		for i := range sameStem {
 			n := &sameStem[i]
-			switch {
-			case wordsAreMembers:
+			if wordsAreMembers {
 				examples[n.stem] = append(examples[n.stem], File{n.path, n.ext()})
 				if n.words != "" {
 					firstMember = cmp.Or(firstMember, n)
 				}
-			default:
+			} else {
 				examples[n.fullStem()] = append(examples[n.fullStem()], File{n.path, strings.ToLower(n.kind)})
 				firstSeparate = cmp.Or(firstSeparate, n)
 			}
@@ -271,34 +273,35 @@ func isMetadata(ext string) bool {
 // dropMetadataOnly drops the examples that consist only of metadata files, unless all examples do. It also detects the
 // COCO files among them.
 func (f *Folder) dropMetadataOnly(files fs.FS) {
-	metadataOnly := func(e Example) bool {
-		return !slices.ContainsFunc(e.Files, func(m File) bool { return !isMetadata(m.Ext) })
+	hasOnlyMetadata := func(example Example) bool {
+		return !slices.ContainsFunc(example.Files, func(file File) bool { return !isMetadata(file.Ext) })
 	}
-	onlyMetadata := !slices.ContainsFunc(f.Examples, func(e Example) bool { return !metadataOnly(e) })
+	allAreMetadata := !slices.ContainsFunc(f.Examples, func(example Example) bool { return !hasOnlyMetadata(example) })
 	var kept []Example
-	for _, e := range f.Examples {
-		if !metadataOnly(e) {
-			kept = append(kept, e)
+	for _, example := range f.Examples {
+		if !hasOnlyMetadata(example) {
+			kept = append(kept, example)
 			continue
 		}
 
+		// A COCO file is neither an example nor left out.
 		before := len(f.COCO)
-		for _, m := range e.Files {
-			if Type(m.Path) == "json" && isCOCO(files, m.Path) {
-				f.COCO = append(f.COCO, m.Path)
+		for _, file := range example.Files {
+			if Type(file.Path) == "json" && isCOCO(files, file.Path) {
+				f.COCO = append(f.COCO, file.Path)
 			}
 		}
 
 		if len(f.COCO) > before {
 			continue
 		}
-		if onlyMetadata && !slices.Contains(docFiles, strings.ToLower(path.Base(e.Name))) {
-			kept = append(kept, e)
+		if allAreMetadata && !slices.Contains(docFiles, strings.ToLower(path.Base(example.Name))) {
+			kept = append(kept, example)
 			continue
 		}
 
-		for _, m := range e.Files {
-			f.LeftOut = append(f.LeftOut, m.Path)
+		for _, file := range example.Files {
+			f.LeftOut = append(f.LeftOut, file.Path)
 		}
 	}
 

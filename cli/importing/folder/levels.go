@@ -9,7 +9,8 @@ import (
 	"hone/loop"
 )
 
-// Levels derives factor values from folder names.
+// Levels derives factor values from folder names. For example, in night/fog/1.png the folder at depth 0 may name a
+// level of the factor weather, and the folder at depth 1 a level of the factor time.
 type Levels struct {
 	space *loop.Space
 	// factors has, for each depth, the index of the factor whose levels name the folders at that depth, or -1. Depth 0
@@ -23,26 +24,27 @@ const maxDepth = 8
 // Levels finds the factors whose levels are used as folder names. A depth matches a factor if more than half of its
 // folder names are levels of that factor, and no other factor qualifies.
 func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
-	l := Levels{space: space}
+	levels := Levels{space: space}
 	for depth := range maxDepth {
+		// Collect the folder names at this depth. The search ends at the first depth that some example lacks.
 		names := map[string]bool{}
-		allHaveDepth := len(f.Examples) > 0
 		for _, e := range f.Examples {
 			name, ok := ancestorDir(e.Name, depth)
-			allHaveDepth = allHaveDepth && ok
-			if !allHaveDepth {
-				break
+			if !ok {
+				return levels
 			}
 			names[name] = true
 		}
 
-		if !allHaveDepth {
+		if len(names) == 0 {
 			break
 		}
 
+		// Find the one factor whose levels match most of these names, among those not yet assigned to a depth.
+
 		factor := -1
 		for i := range space.Factors {
-			if slices.Contains(l.factors, i) || space.Factors[i].Kind == loop.Numeric ||
+			if slices.Contains(levels.factors, i) || space.Factors[i].Kind == loop.Numeric ||
 				slices.Contains(ignore, space.Factors[i].Name) {
 				continue
 			}
@@ -64,7 +66,7 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 			factor = i
 		}
 
-		l.factors = append(l.factors, factor)
+		levels.factors = append(levels.factors, factor)
 		if factor >= 0 {
 			first, _ := ancestorDir(f.Examples[0].Name, depth)
 			f.Notes = append(f.Notes,
@@ -73,7 +75,7 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 		}
 	}
 
-	return l
+	return levels
 }
 
 // Of returns the levels that an example's folder names imply, by factor name.

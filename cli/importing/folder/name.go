@@ -43,12 +43,14 @@ func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bo
 		return parsedName{}, false
 	}
 
-	if inner, outer, ok := cutLast(stem); ok && slices.Contains(compressionSuffixes, strings.ToLower(kind)) &&
-		isWord(outer) {
-		stem = inner
-		kind = outer + "." + kind
+	// The type of a compressed file includes the type of its content: nii.gz.
+	compressed := slices.Contains(compressionSuffixes, strings.ToLower(kind))
+	if rest, contentKind, ok := cutLast(stem); ok && compressed && isWord(contentKind) {
+		stem = rest
+		kind = contentKind + "." + kind
 	}
 
+	// Move words from the end of the stem to n.words, until a part is not a word.
 	n = parsedName{path: file, kind: kind}
 	for {
 		rest, last, ok := cutLast(stem)
@@ -72,11 +74,12 @@ func cutLast(s string) (before, after string, ok bool) {
 	return s[:i], s[i+1:], true
 }
 
-// isWord reports whether a part of a file name may identify a member.
+// isWord reports whether a part of a file name may identify a member: a letter, followed by letters, digits, _ or -.
 func isWord(s string) bool {
 	for i, c := range []byte(s) {
 		letter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-		if !letter && (i == 0 || (c != '_' && c != '-' && (c < '0' || c > '9'))) {
+		allowedLater := c == '_' || c == '-' || (c >= '0' && c <= '9')
+		if !letter && (i == 0 || !allowedLater) {
 			return false
 		}
 	}

@@ -25,10 +25,13 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 			name := strings.ToLower(entry.Name())
 			isYAML := Type(name) == "yaml" || Type(name) == "yml"
 			isList := name == "classes.txt" || Type(name) == "names"
-			if strings.HasPrefix(relativeDir, "..") {
+			if strings.HasPrefix(relativeDir, "..") { // a parent folder may have unrelated YAML files
 				isYAML = name == "data.yaml" || name == "dataset.yaml"
 			}
-			if info, err := entry.Info(); (!isYAML && !isList) || err != nil || info.Size() > 4<<20 || info.IsDir() {
+			if !isYAML && !isList {
+				continue
+			}
+			if info, err := entry.Info(); err != nil || info.Size() > 4<<20 || info.IsDir() {
 				continue
 			}
 
@@ -40,8 +43,8 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 
 			text = bytes.TrimPrefix(text, []byte("\ufeff"))
 			if isList {
-				return &annotation.YOLOLabel{Names: byNumber(strings.Split(strings.TrimSpace(string(text)), "\n"))},
-					file, nil
+				lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+				return &annotation.YOLOLabel{Names: byNumber(lines)}, file, nil
 			}
 			if y, err := parseYOLOData(file, text); y != nil || err != nil {
 				return y, file, err
@@ -52,6 +55,7 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 	return nil, "", nil
 }
 
+// byNumber maps the position of each name, from "0", to the name.
 func byNumber[T any](names []T) map[string]string {
 	numbered := make(map[string]string, len(names))
 	for i, name := range names {
