@@ -24,31 +24,33 @@ func (e *Exam) Add(component int, picture *Picture, class int) {
 // Take evaluates a learner on every image, in insertion order, and returns the results and the score.
 func (e *Exam) Take(l *Learner) ([]Judgement, Score) {
 	judgements := l.Evaluate(e.pictures, e.classes)
+
+	// Count the images and the correct predictions by component.
 	var correct, total []float64
-	for i, c := range e.components {
-		for len(total) <= c {
+	for i, component := range e.components {
+		for len(total) <= component {
 			correct = append(correct, 0)
 			total = append(total, 0)
 		}
-		total[c]++
+		total[component]++
 		if judgements[i].Correct {
-			correct[c]++
+			correct[component]++
 		}
 	}
 
-	s := Score{Samples: l.Len()}
-	for c := range total {
+	score := Score{Samples: l.Len()}
+	for component := range total {
 		accuracy := 0.0
-		if total[c] > 0 {
-			accuracy = correct[c] / total[c]
+		if total[component] > 0 {
+			accuracy = correct[component] / total[component]
 		}
-		if c == 0 {
-			s.Mean = accuracy
+		if component == 0 {
+			score.Mean = accuracy
 		} else {
-			s.Slices = append(s.Slices, accuracy)
+			score.Slices = append(score.Slices, accuracy)
 		}
 	}
-	return judgements, s
+	return judgements, score
 }
 
 // Score has a learner's exam accuracies, between 0 and 1, after training on Samples samples.

@@ -51,8 +51,9 @@ type Learner struct {
 	pictures []Picture
 	classes  []uint8
 	weights  []float32 // tempered, not yet scaled to mean 1
-	order    []int32
-	next     int
+	// order is the current epoch's permutation of the samples, and next the position in it.
+	order []int32
+	next  int
 }
 
 // Judgement is the learner's result on one image: whether the prediction was correct, and the cross entropy in nats.
@@ -127,17 +128,19 @@ func (l *Learner) TestThenTrain(ctx context.Context, samples []Sample) ([]Tested
 	order := l.random.Perm(len(samples))
 	for k := range chunks {
 		chunk := order[len(order)*k/chunks : len(order)*(k+1)/chunks]
-		trained := l.Len()
+		alreadyTrained := l.Len()
 		for _, i := range chunk {
 			l.Add(&samples[i].Picture, samples[i].Class, samples[i].Weight)
 		}
 
-		if trained > 0 {
-			for i, j := range l.Evaluate(l.pictures[trained:], l.classes[trained:]) {
-				tested = append(tested, Tested{chunk[i], j})
+		if alreadyTrained > 0 {
+			for i, judgement := range l.Evaluate(l.pictures[alreadyTrained:], l.classes[alreadyTrained:]) {
+				tested = append(tested, Tested{chunk[i], judgement})
 			}
 		}
-		if err := l.train(ctx, l.options.Steps*(k+1)/chunks-l.options.Steps*k/chunks); err != nil {
+
+		steps := l.options.Steps*(k+1)/chunks - l.options.Steps*k/chunks // these sum to Steps exactly
+		if err := l.train(ctx, steps); err != nil {
 			return nil, err
 		}
 	}
@@ -150,17 +153,19 @@ func (l *Learner) train(ctx context.Context, steps int) error {
 		return nil
 	}
 
+	// Scale the weights to a mean of 1, so that they do not change the effective learning rate.
 	sum := 0.0
 	for _, w := range l.weights {
 		sum += float64(w)
 	}
-
 	toMean := float32(float64(l.Len()) / sum)
+
+	// Start a new epoch that includes the samples added since the last call.
 	for len(l.order) < l.Len() {
 		l.order = append(l.order, int32(len(l.order)))
 	}
-
 	l.shuffle()
+
 	weights := make([]float32, l.options.Batch)
 	classes := make([]uint8, l.options.Batch)
 	for range steps {
@@ -237,6 +242,7 @@ var intensity = func() (table [256]float32) {
 	return table
 }()
 
+// expand writes an image into a row of the network's input.
 func expand(row []float32, p *Picture) {
 	for i, v := range p {
 		row[i] = intensity[v]

@@ -3,6 +3,7 @@ package shapes
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"gonum.org/v1/gonum/blas/blas32"
 )
@@ -16,7 +17,7 @@ type network struct {
 	activations []blas32.General
 	// delta[k] is the gradient of the loss with respect to the pre-activations of layer k.
 	delta []blas32.General
-	step  int
+	step  int // the number of optimiser steps so far
 }
 
 // layer stores its weights (out x in), followed by its biases, in one slice. The gradient and Adam's moments are
@@ -97,6 +98,7 @@ func (n *network) forward(rows int) {
 			continue
 		}
 
+		// ReLU.
 		for i, x := range out.Data[:rows*l.out] {
 			if x < 0 {
 				out.Data[i] = 0
@@ -109,14 +111,16 @@ func (n *network) forward(rows int) {
 func (n *network) backward(classes []uint8, weights []float32) {
 	last := len(n.layers) - 1
 	batch := n.activations[0].Rows
+
+	// For softmax with cross entropy, the gradient at the output is the probabilities minus the one-hot true class.
 	for row := range batch {
-		p := n.output(row)
+		probabilities := n.output(row)
 		d := matrixRow(n.delta[last], row)
-		part := weights[row] / float32(batch)
+		share := weights[row] / float32(batch)
 		for c := range d {
-			d[c] = part * p[c]
+			d[c] = share * probabilities[c]
 		}
-		d[classes[row]] -= part
+		d[classes[row]] -= share
 	}
 
 	for k := last; k >= 0; k-- {
@@ -124,6 +128,7 @@ func (n *network) backward(classes []uint8, weights []float32) {
 		delta := n.delta[k]
 		clear(l.gradient)
 
+		// The biases' gradient is the sum of delta's rows, and the weights' gradient is delta' x input.
 		biases := l.gradient[l.in*l.out:]
 		for row := range batch {
 			for j, d := range matrixRow(delta, row) {
@@ -136,6 +141,7 @@ func (n *network) backward(classes []uint8, weights []float32) {
 			break
 		}
 
+		// Propagate delta to the layer below. It is zero wherever that layer's ReLU was inactive.
 		below := n.delta[k-1]
 		clear(below.Data)
 		addMul(delta, l.weights(), below)
@@ -201,15 +207,13 @@ func addMulTransA(a, b, c blas32.General) {
 	}
 }
 
+// softmax turns a row into probabilities, in place. Subtracting the largest value prevents overflow.
 func softmax(row []float32) {
-	most := row[0]
-	for _, x := range row {
-		most = max(most, x)
-	}
+	largest := slices.Max(row)
 
 	sum := float32(0)
 	for i, x := range row {
-		e := float32(math.Exp(float64(x - most)))
+		e := float32(math.Exp(float64(x - largest)))
 		row[i] = e
 		sum += e
 	}
@@ -220,26 +224,30 @@ func softmax(row []float32) {
 
 // adam takes one Adam optimiser step.
 func (n *network) adam(rate float64) {
-	const b1 = .9
-	const b2 = .999
-	const epsilon = 1e-7
-	n.step++
-	c1 := 1 - math.Pow(b1, float64(n.step))
-	c2 := 1 - math.Pow(b2, float64(n.step))
+	const (
+		beta1   = .9
+		beta2   = .999
+		epsilon = 1e-7
+	)
 
-	step := float32(rate * math.Sqrt(c2) / c1)
-	small := float32(epsilon * math.Sqrt(c2))
+	// The bias corrections of both moments are folded into the step size and epsilon.
+	n.step++
+	meanCorrection := 1 - math.Pow(beta1, float64(n.step))
+	varianceCorrection := 1 - math.Pow(beta2, float64(n.step))
+
+	step := float32(rate * math.Sqrt(varianceCorrection) / meanCorrection)
+	scaledEpsilon := float32(epsilon * math.Sqrt(varianceCorrection))
 	for k := range n.layers {
 		l := &n.layers[k]
 		value := l.value
 		mean := l.mean
 		variance := l.variance
 		for i, g := range l.gradient {
-			m := b1*mean[i] + (1-b1)*g
-			v := b2*variance[i] + (1-b2)*g*g
+			m := beta1*mean[i] + (1-beta1)*g
+			v := beta2*variance[i] + (1-beta2)*g*g
 			mean[i] = m
 			variance[i] = v
-			value[i] -= step * m / (float32(math.Sqrt(float64(v))) + small)
+			value[i] -= step * m / (float32(math.Sqrt(float64(v))) + scaledEpsilon)
 		}
 	}
 }

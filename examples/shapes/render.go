@@ -10,6 +10,13 @@ import (
 	"hone/loop"
 )
 
+// An image is computed pixel by pixel, as intensities from 0 to 1: the background, plus the part, covered by the
+// occluder, scaled by the light, blurred, and with sensor noise added. The part's outline is a signed distance
+// function.
+//
+// Two coordinate systems are used: (u, v) spans the image from -1 to 1, and (x, y) is centred on the part, rotated with
+// it, and measured in its radius. world.go has the named constants; the other numbers only tune the appearance.
+
 // Renderer draws the images of one space in one world. It is immutable and safe for concurrent use.
 type Renderer struct {
 	world World
@@ -25,9 +32,9 @@ type Renderer struct {
 func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 	r := &Renderer{world: world}
 	for f, name := range factorNames {
-		at := space.Factor(name)
-		r.position[f] = at
-		if at < 0 {
+		position := space.Factor(name)
+		r.position[f] = position
+		if position < 0 {
 			if f == side {
 				continue
 			}
@@ -35,9 +42,9 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 				space.Name, name)
 		}
 
-		factor := &space.Factors[at]
+		factor := &space.Factors[position]
 		if factor.When != nil && f != side {
-			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", at),
+			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", position),
 				"factor %q is conditional, but the shapes generator needs it in every scenario", name)
 		}
 
@@ -45,7 +52,7 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 		for l := range factor.Levels {
 			found := slices.Index(levelNames[f], factor.Levels[l].Name)
 			if found < 0 {
-				return nil, invalid.Errorf(fmt.Sprintf("factors[%d].levels[%d]", at, l),
+				return nil, invalid.Errorf(fmt.Sprintf("factors[%d].levels[%d]", position, l),
 					"the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name).
 					WithRemedy("one of %v", levelNames[f])
 			}
@@ -60,16 +67,16 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 // shape. It returns an error if codes is not a scenario of the renderer's space.
 func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, class int, err error) {
 	var levels [factors]int
-	for f, at := range r.position {
+	for f, position := range r.position {
 		levels[f] = -1
-		if at < 0 {
+		if position < 0 {
 			continue
 		}
-		if at >= len(codes) {
-			return picture, 0, fmt.Errorf("render: %d codes, but %s is factor %d", len(codes), factorNames[f], at)
+		if position >= len(codes) {
+			return picture, 0, fmt.Errorf("render: %d codes, but %s is factor %d", len(codes), factorNames[f], position)
 		}
 
-		code := codes[at]
+		code := codes[position]
 		if f == side && !code.IsLevel() {
 			continue
 		}
@@ -89,16 +96,18 @@ const seedStream = 0x7368617065732f31 // "shapes/1"
 // scene holds the random parameters of an image. They are drawn in a fixed order regardless of the levels, so that
 // changing a level affects nothing else.
 type scene struct {
-	theta, cx, cy float64
-	phase         float64
-	occluder      float64 // direction in radians; near its side, if the scenario has one
-	bloomX        float64
-	bloomY        float64
-	texture       uint64
+	theta, cx, cy  float64 // the part's rotation in radians, and its centre
+	phase          float64 // shifts the background's pattern
+	occluder       float64 // direction in radians; near its side, if the scenario has one
+	bloomX, bloomY float64 // the brightest point of a saturated image
+	texture        uint64  // the key for hash
 }
 
+// draw renders an image. levels has the renderer's level of each factor, or -1 for a missing occluder side.
 func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, seedStream))
+
+	// A few images are corrupt on purpose, so that gates have something to reject.
 	if random.Uint64N(corruptOneIn) == 0 {
 		value := uint8(random.Uint32())
 		for i := range picture {
@@ -106,13 +115,16 @@ func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 		}
 		return
 	}
-	within := func(half float64) float64 { return half * (2*random.Float64() - 1) }
+
+	jitter := func(halfWidth float64) float64 { return halfWidth * (2*random.Float64() - 1) }
 	var s scene
-	s.theta = float64(levels[rotation])*math.Pi/4 + within(rotationJitter)
-	s.cx, s.cy = within(centreJitter), within(centreJitter)
+	s.theta = float64(levels[rotation])*math.Pi/4 + jitter(rotationJitter)
+	s.cx = jitter(centreJitter)
+	s.cy = jitter(centreJitter)
 	s.phase = random.Float64()
 	turn := random.Float64()
-	s.bloomX, s.bloomY = within(1), within(1)
+	s.bloomX = jitter(1)
+	s.bloomY = jitter(1)
 	s.texture = random.Uint64()
 	if levels[side] >= 0 {
 		s.occluder = float64(levels[side])*math.Pi/2 + sideJitter*(2*turn-1)
@@ -120,18 +132,19 @@ func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 		s.occluder = 2 * math.Pi * turn
 	}
 
-	var light [Pixels]float64
+	var intensities [Pixels]float64
 	deviation := noise
-	if in := r.world.slice(levels); in == saturated {
-		s.saturate(&light)
+	if slice := r.world.slice(levels); slice == saturated {
+		s.saturate(&intensities)
 		deviation = 1.5 * noise
 	} else {
-		s.expose(&light, levels, in)
-		applyBlur(&light, levels[blur])
+		s.expose(&intensities, levels, slice)
+		applyBlur(&intensities, levels[blur])
 	}
-	for i, p := range light {
-		p += deviation * random.NormFloat64()
-		picture[i] = uint8(math.Round(255 * clamp(p)))
+
+	for i, intensity := range intensities {
+		intensity += deviation * random.NormFloat64()
+		picture[i] = uint8(math.Round(255 * clamp(intensity)))
 	}
 }
 
@@ -146,21 +159,25 @@ func (s *scene) saturate(out *[Pixels]float64) {
 }
 
 // expose renders background, part, occluder and light.
-func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, in planted) {
+func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, slice planted) {
 	size := radius[levels[scale]]
 	sin, cos := math.Sincos(s.theta)
 	edge := 1.6 / (Side * size) // width of an edge, in radii
 	strength := gain * amplitude[levels[contrast]]
+
+	// In a planted slice, the part shows a decoy class. The decoy and the cue are shifted in opposite directions.
 	class := levels[shape]
-	seen := levels[shape]
-	var tx, ty float64
-	if in != ordinary {
-		seen = (class + decoyOf[in]) % len(Classes)
-		tx = decoyShift * cos
-		ty = decoyShift * sin
+	shownClass := levels[shape]
+	var shiftX, shiftY float64
+	if slice != ordinary {
+		shownClass = (class + decoyOf[slice]) % len(Classes)
+		shiftX = decoyShift * cos
+		shiftY = decoyShift * sin
 	}
-	ny, nx := math.Sincos(s.occluder)
-	reach := 1.6 * size * occluderEdge[levels[occlusion]]
+
+	// The occluder is a half-plane, with this normal and distance from the image's centre.
+	normalY, normalX := math.Sincos(s.occluder)
+	occluderDistance := 1.6 * size * occluderEdge[levels[occlusion]]
 
 	for i := range out {
 		u, v := pixelCentre(i)
@@ -168,80 +185,86 @@ func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, in planted) {
 		// (x, y) is the position in the part's own axes, in radii.
 		x := (cos*(u-s.cx) + sin*(v-s.cy)) / size
 		y := (-sin*(u-s.cx) + cos*(v-s.cy)) / size
-		p := s.backdrop(i, u, v, levels)
-		p += strength * cover(distance(seen, x-tx, y-ty), edge) * (1 + shading*x)
-		switch in {
+		intensity := s.backdrop(i, u, v, levels)
+		intensity += strength * cover(distance(shownClass, x-shiftX, y-shiftY), edge) * (1 + shading*x)
+
+		// Add the weak cue of the true class. The constants of type planted describe each one.
+		switch slice {
 		case mirrored:
-			p -= kappa * strength * cover(distance(class, x+tx, y+ty), edge)
+			intensity -= kappa * strength * cover(distance(class, x+shiftX, y+shiftY), edge)
 		case tipped:
-			p += 1.7 * kappa * strength * cover(math.Abs(distance(class, x+tx, y+ty))-.10, edge)
+			intensity += 1.7 * kappa * strength * cover(math.Abs(distance(class, x+shiftX, y+shiftY))-.10, edge)
 		case strobed:
-			p -= .9 * kappa * strength * cover(distance(class, x-sin*ghostShift, y-cos*ghostShift), edge)
+			intensity -= .9 * kappa * strength * cover(distance(class, x-sin*ghostShift, y-cos*ghostShift), edge)
 		case heated:
-			p -= 1.3 * kappa * strength * cover(distance(class, engraving*x, engraving*y), engraving*edge)
+			intensity -= 1.3 * kappa * strength * cover(distance(class, engraving*x, engraving*y), engraving*edge)
 		default: // ordinary images have no cue, and saturated ones are not drawn here
 		}
 
-		if u*nx+v*ny > reach {
-			p = .32 + .05*hash(s.texture, 3, i)
+		if u*normalX+v*normalY > occluderDistance {
+			intensity = .32 + .05*hash(s.texture, 3, i)
 		}
-		out[i] = illuminate(levels[light], p, u, v)
+		out[i] = illuminate(levels[light], intensity, u, v)
 	}
 }
 
+// backdrop returns the background's intensity at pixel i, whose centre is (u, v).
 func (s *scene) backdrop(i int, u, v float64, levels *[factors]int) float64 {
-	b := .18
+	intensity := .18
 	switch levels[background] {
 	case bgGradient:
-		b = .18 + .12*v
+		intensity = .18 + .12*v
 	case bgStripes:
-		b = .16 + .12*wave(2.2*u+s.phase)
+		intensity = .16 + .12*wave(2.2*u+s.phase)
 	case bgChecker:
-		b = .14 + .14*math.Abs(wave(1.8*u+s.phase)-wave(1.8*v+s.phase))
+		intensity = .14 + .14*math.Abs(wave(1.8*u+s.phase)-wave(1.8*v+s.phase))
 	case bgMetal:
 		band := u + v - s.phase + .5
-		b = .17 + .12*hash(s.texture, 1, i/Side) + .14*math.Exp(-6*band*band)
+		intensity = .17 + .12*hash(s.texture, 1, i/Side) + .14*math.Exp(-6*band*band) // brushed rows, and a highlight
 	case bgFoliage:
-		b = .10 + .20*hash(s.texture, 2, i/Side/2*Side+i%Side/2)
+		intensity = .10 + .20*hash(s.texture, 2, i/Side/2*Side+i%Side/2) // random patches of 2 x 2 pixels
 	}
 
 	if levels[contrast] == contrastInfrared {
-		b = .30 + .3*(b-.18)
+		intensity = .30 + .3*(intensity-.18)
 	}
-	return b
+	return intensity
 }
 
-func illuminate(level int, p, u, v float64) float64 {
+// illuminate applies a level of the factor light to the intensity at (u, v).
+func illuminate(level int, intensity, u, v float64) float64 {
 	switch level {
 	case lightLow:
-		return .52 * p
+		return .52 * intensity
 	case lightDusk:
-		return .68 * (1 + .3*u) * p
+		return .68 * (1 + .3*u) * intensity
 	case lightOvercast:
-		return .82 * p
+		return .82 * intensity
 	case lightGlare:
 		du := u - .8
 		dv := v + .8
-		return .85*p + .35*math.Exp(-1.2*(du*du+dv*dv))
+		return .85*intensity + .35*math.Exp(-1.2*(du*du+dv*dv))
 	}
-	return p
+	return intensity
 }
 
 // applyBlur applies a three-pixel box blur, replicating the border.
-func applyBlur(p *[Pixels]float64, level int) {
-	from := *p
+func applyBlur(pixels *[Pixels]float64, level int) {
+	original := *pixels
 	at := func(row, column int) float64 {
-		return from[min(max(row, 0), Side-1)*Side+min(max(column, 0), Side-1)]
+		return original[min(max(row, 0), Side-1)*Side+min(max(column, 0), Side-1)]
 	}
-	switch mix := boxBlur[level]; {
-	case level == blurMotion:
-		for i := range p {
+
+	mix := boxBlur[level]
+	switch {
+	case level == blurMotion: // horizontal only
+		for i := range pixels {
 			row := i / Side
 			column := i % Side
-			p[i] = (at(row, column-1) + at(row, column) + at(row, column+1)) / 3
+			pixels[i] = (at(row, column-1) + at(row, column) + at(row, column+1)) / 3
 		}
 	case mix > 0:
-		for i := range p {
+		for i := range pixels {
 			row := i / Side
 			column := i % Side
 			sum := 0.0
@@ -250,7 +273,7 @@ func applyBlur(p *[Pixels]float64, level int) {
 					sum += at(row+dr, column+dc)
 				}
 			}
-			p[i] = (1-mix)*from[i] + mix*sum/9
+			pixels[i] = (1-mix)*original[i] + mix*sum/9
 		}
 	}
 }
@@ -294,7 +317,7 @@ func pixelCentre(i int) (u, v float64) {
 	return (float64(i%Side)+.5)*2/Side - 1, (float64(i/Side)+.5)*2/Side - 1
 }
 
-// hash maps (key, which, i) to a pseudo-random number in [0,1).
+// hash maps (key, which, i) to a pseudo-random number in [0,1), with the finaliser of SplitMix64.
 func hash(key uint64, which, i int) float64 {
 	z := key + uint64(which)<<32 + uint64(i)
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

@@ -94,14 +94,15 @@ func RunTrainer(ctx context.Context, o TrainerOptions) ([]Score, error) {
 	return scores, nil
 }
 
+// trainer holds the state of one call to RunTrainer.
 type trainer struct {
 	TrainerOptions
 	space   string
 	learner *Learner
-	known   map[position]bool
-	sealed  map[string]bool
-	exam    *examSet
-	at      Progress
+	known   map[position]bool // the samples that the learner has
+	sealed  map[string]bool   // the sealed versions of the model line
+	exam    *examSet          // nil until first used
+	at      Progress          // the current state
 }
 
 // position identifies a sample in a dataset. A reopened index returns with a new attempt number and is a different
@@ -173,13 +174,15 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 		return nil, err
 	}
 
+	// Collect up to three sets of outcomes: on the new training samples, as tested before training on them, on the
+	// round's evaluation samples, and on the exam. The exam does not count towards the progress figures.
 	t.reportPhase(PhaseEvaluate)
 	var posts []outcomes
 	if len(tested) > 0 {
 		unseen := outcomes{evalSet: round.Dataset, unseen: true}
-		for _, one := range tested {
-			unseen.rows = append(unseen.rows, rows[one.At])
-			unseen.judgements = append(unseen.judgements, one.Judgement)
+		for _, result := range tested {
+			unseen.rows = append(unseen.rows, rows[result.At])
+			unseen.judgements = append(unseen.judgements, result.Judgement)
 		}
 		posts = append(posts, unseen)
 	}
@@ -194,8 +197,8 @@ func (t *trainer) round(ctx context.Context, n int) (*Score, error) {
 
 	for _, p := range posts {
 		t.at.Evaluated += len(p.judgements)
-		for _, j := range p.judgements {
-			if !j.Correct {
+		for _, judgement := range p.judgements {
+			if !judgement.Correct {
 				t.at.Failures++
 			}
 		}
@@ -233,6 +236,7 @@ func (t *trainer) waitPublished(ctx context.Context, campaign string, n int) (ap
 			return round, nil
 		}
 
+		// 404 means that the round does not exist yet.
 		problem, ok := errors.AsType[*api.Problem](err)
 		if err != nil && !(ok && problem.Status == http.StatusNotFound) {
 			return api.Round{}, err
@@ -241,13 +245,15 @@ func (t *trainer) waitPublished(ctx context.Context, campaign string, n int) (ap
 			return api.Round{}, err
 		}
 
-		c, err := t.Client.Campaign(ctx, campaign)
+		status, err := t.Client.Campaign(ctx, campaign)
 		if err != nil {
 			return api.Round{}, err
 		}
-		if c.State == api.CampaignClosed ||
-			(c.Round < n && (c.State == api.CampaignDone || c.State == api.CampaignDoneShort)) {
-			return api.Round{}, fmt.Errorf("campaign %s is %s after round %d", campaign, c.State, c.Round)
+
+		// Give up if the campaign will never publish the round.
+		done := status.State == api.CampaignDone || status.State == api.CampaignDoneShort
+		if status.State == api.CampaignClosed || (done && status.Round < n) {
+			return api.Round{}, fmt.Errorf("campaign %s is %s after round %d", campaign, status.State, status.Round)
 		}
 	}
 }

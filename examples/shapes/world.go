@@ -47,7 +47,7 @@ const (
 	side
 	blur
 	contrast
-	factors
+	factors // their number
 )
 
 // Levels that the formulas refer to.
@@ -103,7 +103,9 @@ const (
 	corruptOneIn = 200
 )
 
+// These tables are indexed by the levels of scale, occlusion, contrast and blur.
 var (
+	// radius is the part's radius, as a fraction of half the image's side.
 	radius = [...]float64{.50, .56, .62, .68, .76}
 	// occluderEdge is the distance of the occluder's edge, in 1.6 radii.
 	occluderEdge = [...]float64{math.Inf(1), .52, .43, .34}
@@ -143,21 +145,21 @@ var conjunctions = [...][]struct{ factor, level int }{
 // decoyOf is the offset of each slice's decoy class from the true class, which is on the other side of the part.
 var decoyOf = [...]int{mirrored: 1, tipped: 2, strobed: 4, heated: 5}
 
-// slice returns the planted slice that contains the renderer's levels l, or ordinary. If several match, the first
+// slice returns the planted slice that contains the renderer's levels, or ordinary. If several match, the first
 // listed wins.
-func (w World) slice(l *[factors]int) planted {
+func (w World) slice(levels *[factors]int) planted {
 	if w.Null {
 		return ordinary
 	}
 
 next:
-	for in := saturated; in <= heated; in++ {
-		for _, c := range conjunctions[in] {
-			if l[c.factor] != c.level {
+	for candidate := saturated; candidate <= heated; candidate++ {
+		for _, condition := range conjunctions[candidate] {
+			if levels[condition.factor] != condition.level {
 				continue next
 			}
 		}
-		return in
+		return candidate
 	}
 	return ordinary
 }
@@ -166,8 +168,8 @@ next:
 // a learner; the policy never sees them.
 func Learnable() []map[string]string {
 	var out []map[string]string
-	for in := mirrored; in <= heated; in++ {
-		out = append(out, in.named())
+	for slice := mirrored; slice <= heated; slice++ {
+		out = append(out, slice.named())
 	}
 	return out
 }
@@ -175,10 +177,10 @@ func Learnable() []map[string]string {
 // Unlearnable returns the planted slice that no model can learn.
 func Unlearnable() map[string]string { return saturated.named() }
 
-func (in planted) named() map[string]string {
+func (p planted) named() map[string]string {
 	named := map[string]string{}
-	for _, c := range conjunctions[in] {
-		named[factorNames[c.factor]] = levelNames[c.factor][c.level]
+	for _, condition := range conjunctions[p] {
+		named[factorNames[condition.factor]] = levelNames[condition.factor][condition.level]
 	}
 	return named
 }
