@@ -209,19 +209,23 @@ func prepare(c *cli.Command, path string) {
 
 	// The rest applies to commands that have no subcommands. Each gets the common flags that it does not declare
 	// itself, except that a command that is the server gets only --output.
+	isServer := c.Name == "serve" || c.Name == "demo" || path == "run"
+	isWorker := path == "work" || path == "gate work" || path == "worker run"
+	isOffline := slices.Contains(offlineCommands, path)
 	for _, f := range CommonFlags() {
-		_, has := LookupFlag(c.Flags, f.Names()[0])
-		serves := c.Name == "serve" || c.Name == "demo" || path == "run" // they are the server
-		if !has && !(serves && f.Names()[0] != "output") {
-			switch f := f.(type) {
-			case *cli.StringFlag:
-				f.Hidden = f.Name == "server" && slices.Contains(offlineCommands, path)
-			case *cli.BoolFlag: // --stale
-				f.Hidden = path == "work" || path == "gate work" || path == "worker run" ||
-					slices.Contains(offlineCommands, path)
-			}
-			c.Flags = append(c.Flags, f)
+		name := f.Names()[0]
+		_, declared := LookupFlag(c.Flags, name)
+		if declared || (isServer && name != "output") {
+			continue
 		}
+
+		switch f := f.(type) {
+		case *cli.StringFlag:
+			f.Hidden = name == "server" && isOffline
+		case *cli.BoolFlag: // --stale
+			f.Hidden = isWorker || isOffline
+		}
+		c.Flags = append(c.Flags, f)
 	}
 
 	for _, f := range c.Flags {
@@ -233,17 +237,17 @@ func prepare(c *cli.Command, path string) {
 	// Validate --output before the command runs. Only hone sql has further formats.
 	action := c.Action
 	c.Action = func(c *cli.Context) error {
-		switch c.String("output") {
+		format := c.String("output")
+		switch format {
 		case cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML:
 			return action(c)
 		}
 
 		if path != "sql" {
-			return usage.Errorf("--output is table, json or yaml, not %q", c.String("output"))
+			return usage.Errorf("--output is table, json or yaml, not %q", format)
 		}
-		if sqlcmd.StreamFormats[c.String("output")] == "" {
-			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q",
-				c.String("output"))
+		if sqlcmd.StreamFormats[format] == "" {
+			return usage.Errorf("--output is table, json, yaml, csv, ndjson, parquet or arrow, not %q", format)
 		}
 		return action(c)
 	}

@@ -34,8 +34,7 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 
 	// The words are sorted into three lists: the program and its commands, the flags with their values, and the rest.
 	path := args[:1:1]
-	options := []string(nil)
-	arguments := []string(nil)
+	var options, arguments []string
 	rest := args[1:]
 
 	// A flag may precede the command that declares it, so fall back to all commands' flags to decide whether it
@@ -76,12 +75,12 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		}
 	}
 
-	if len(level) > 0 && len(path) > 1 && !slices.ContainsFunc(options, isHelp) {
-		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
-	}
 	if slices.ContainsFunc(options, isHelp) {
 		app.Commands = separateAliases(app.Commands)
 		return append(path, "--help"), nil // the library would treat an argument as a help topic
+	}
+	if len(level) > 0 && len(path) > 1 { // the last command named has subcommands, and none was chosen
+		return nil, usage.Errorf("hone %s needs one of the commands %s", path[1], humanize.List(names(level)))
 	}
 
 	out := append(path, options...)
@@ -101,7 +100,8 @@ func separateAliases(commands []*cli.Command) []*cli.Command {
 		for _, alias := range c.Aliases {
 			aliases = append(aliases, &cli.Command{Name: alias, Usage: "alias of " + c.Name})
 		}
-		c.Aliases, c.Subcommands = nil, separateAliases(c.Subcommands)
+		c.Aliases = nil
+		c.Subcommands = separateAliases(c.Subcommands)
 	}
 	return append(commands, aliases...)
 }
@@ -112,6 +112,7 @@ func FindCommand(commands []*cli.Command, name string) *cli.Command {
 	return command
 }
 
+// names returns the names of the commands that are not hidden.
 func names(commands []*cli.Command) []string {
 	var out []string
 	for _, c := range commands {
@@ -136,7 +137,7 @@ func LookupFlag(flags []cli.Flag, name string) (takesValue, ok bool) {
 func allFlags(commands []*cli.Command) []cli.Flag {
 	var out []cli.Flag
 	for _, c := range commands {
-		out = append(append(out, c.Flags...), allFlags(c.Subcommands)...)
+		out = slices.Concat(out, c.Flags, allFlags(c.Subcommands))
 	}
 	return out
 }

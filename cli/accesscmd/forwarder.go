@@ -62,7 +62,8 @@ func newForwarder(client *api.Client) http.Handler {
 	}
 }
 
-// dialAny connects to the first node that answers and has a pinned certificate.
+// dialAny returns a dial function that ignores its address, and connects to the first node that responds and has a
+// pinned certificate.
 func dialAny(client *api.Client) func(ctx context.Context, network, _ string) (net.Conn, error) {
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: 3 * time.Second}, Config: client.TLSConfig()}
 	return func(ctx context.Context, network, _ string) (net.Conn, error) {

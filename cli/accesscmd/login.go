@@ -90,12 +90,16 @@ func login(c *cli.Context) error {
 
 	cmdutil.Notef(c, "confirm the code %q at this address:", flow.UserCode)
 	openBrowser(c, flow.URL)
-	for interval := max(flow.Interval, 1); ; { // the provider ends a flow that has expired
+
+	// Poll for the token. The loop needs no deadline, because the provider ends a flow that has expired.
+	interval := max(flow.Interval, 1)
+	for {
 		if !wait.Sleep(c.Context, time.Duration(interval)*time.Second) {
 			return c.Context.Err()
 		}
 
-		switch step, err := client.SignOn(c.Context, api.SignOn{Flow: flow.Flow}); {
+		step, err := client.SignOn(c.Context, api.SignOn{Flow: flow.Flow})
+		switch {
 		case err != nil:
 			return err
 		case step.Token != "":
@@ -110,15 +114,16 @@ func login(c *cli.Context) error {
 // and no pins.
 func saveLogin(c *cli.Context, client *api.Client) error {
 	token, parseErr := api.ParseToken(client.Token)
-	cluster, err := client.GenerateToken(c.Context)
+	cluster, err := client.GenerateToken(c.Context) // only for the cluster's addresses and pins
 	if err := cmp.Or(parseErr, err, os.MkdirAll(filepath.Dir(api.LoginPath()), 0o700)); err != nil {
 		return err
 	}
 
 	// The client's configured addresses come first: they may be the only ones that this machine can reach.
 	configured := strings.Split(client.Servers.String(), ",")
-	token.Pins, token.Servers = cluster.Pins, append(configured,
-		slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(configured, s) })...)
+	others := slices.DeleteFunc(cluster.Servers, func(s string) bool { return slices.Contains(configured, s) })
+	token.Servers = append(configured, others...)
+	token.Pins = cluster.Pins
 	if err := ca.WriteSecret(api.LoginPath(), []byte(token.Encode()+"\n")); err != nil {
 		return err
 	}

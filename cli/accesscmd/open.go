@@ -64,11 +64,13 @@ func open(c *cli.Context) error {
 		openBrowser(c, server+page)
 		return nil
 	}
+
 	code, err := client.SignInCode(c.Context)
 	if err != nil {
 		return err
 	}
 
+	// The code is in the URL's fragment, which browsers do not include in requests.
 	login := "/login?" + url.Values{"next": {page}}.Encode() + "#" + code.Code
 	if client.TLSConfig() == nil || hasPublicCertificate(c.Context, server) {
 		openBrowser(c, server+login)

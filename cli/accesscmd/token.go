@@ -130,11 +130,13 @@ func createToken(c *cli.Context, name string) (err error) {
 
 // expiry converts --expires to a timestamp, or "" for never.
 func expiry(text string, role api.Role) (string, error) {
-	now := time.Now()
-	expires := now.Add(nodeTokenLifetime)
 	if text == "" && role != api.RoleNode {
 		return "", nil
-	} else if text != "" {
+	}
+
+	now := time.Now()
+	expires := now.Add(nodeTokenLifetime)
+	if text != "" {
 		deadline, err := loop.ParseDeadline(text)
 		if problem, ok := invalid.As(err); ok {
 			problem.Field = "--expires"
@@ -219,6 +221,7 @@ func applyTokens(c *cli.Context, path string) error {
 	return showTokens(c, registered, err)
 }
 
+// recoverToken issues an operator's token. It authenticates with a recovery token, which it derives from the CA's key.
 func recoverToken(c *cli.Context) error {
 	authority, err := ca.Load(ca.Path(c.String("data")))
 	if err != nil {
@@ -245,9 +248,8 @@ func recoverToken(c *cli.Context) error {
 
 func listTokens(c *cli.Context) error {
 	tokens, err := cmdutil.NewClient(c).Tokens(c.Context)
-	return showTokens(c, slices.DeleteFunc(tokens, func(t api.TokenInfo) bool {
-		return t.State != "active" && !c.Bool("all")
-	}), err)
+	tokens = slices.DeleteFunc(tokens, func(t api.TokenInfo) bool { return t.State != "active" && !c.Bool("all") })
+	return showTokens(c, tokens, err)
 }
 
 func revokeToken(c *cli.Context, nameOrID string) error {
@@ -277,18 +279,24 @@ func WriteTokens(w io.Writer, tokens []api.TokenInfo) {
 
 func showToken(c *cli.Context) error {
 	client := cmdutil.NewClient(c)
-	pin := ""
 	identity, err := client.Whoami(c.Context)
 	if err != nil {
 		return err
 	}
+
+	pin := ""
 	if token, _ := api.ParseToken(client.Token); len(token.Pins) > 0 {
 		pin = hex.EncodeToString(token.Pins[0][:])
 	}
 
 	return cmdutil.Show(c, identity, func(w io.Writer) {
-		cmdutil.WriteFields(w, "name", identity.Name, "id", identity.TokenID,
-			"role", string(identity.Role), "owners", humanize.List(identity.Owners),
-			"expires", identity.Expires, "authentication", identity.Authentication, "pin", pin)
+		cmdutil.WriteFields(w,
+			"name", identity.Name,
+			"id", identity.TokenID,
+			"role", string(identity.Role),
+			"owners", humanize.List(identity.Owners),
+			"expires", identity.Expires,
+			"authentication", identity.Authentication,
+			"pin", pin)
 	})
 }

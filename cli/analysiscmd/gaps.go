@@ -30,22 +30,24 @@ Example:
 	}
 }
 
-func writeGaps(w io.Writer, g *api.Gaps) {
-	deployment := "as " + g.Space + " says"
-	if len(g.Sources) > 0 {
-		deployment = "as observed (source: " + humanize.Printable(humanize.List(g.Sources)) + ")"
+// writeGaps prints a summary line and three sections: the under-represented scenarios, the slices in which the model
+// fails, and the rare but costly slices.
+func writeGaps(w io.Writer, gaps *api.Gaps) {
+	deployment := "as " + gaps.Space + " says"
+	if len(gaps.Sources) > 0 {
+		deployment = "as observed (source: " + humanize.Printable(humanize.List(gaps.Sources)) + ")"
 	}
 
 	fmt.Fprintf(w, "Deployment is %s. Campaign %s has %s training %s",
-		deployment, g.Campaign, humanize.Thousands(g.Samples), humanize.Plural(g.Samples, "sample"))
-	if g.Boosted > 0 {
-		fmt.Fprintf(w, ", %s of them for failing slices", humanize.Percent(g.Boosted))
+		deployment, gaps.Campaign, humanize.Thousands(gaps.Samples), humanize.Plural(gaps.Samples, "sample"))
+	if gaps.Boosted > 0 {
+		fmt.Fprintf(w, ", %s of them for failing slices", humanize.Percent(gaps.Boosted))
 	}
 
 	fmt.Fprintf(w, ".\n\nWhich scenarios are under-represented?\n")
-	if len(g.Underrepresented) > 0 {
+	if len(gaps.Underrepresented) > 0 {
 		cmdutil.WriteList(w, []string{"  slice", "deployment", "made", "evaluated"},
-			g.Underrepresented, func(u api.Underrepresented) []string {
+			gaps.Underrepresented, func(u api.Underrepresented) []string {
 				return []string{
 					"  " + humanize.Printable(u.Name),
 					humanize.Percent(u.Deployment),
@@ -53,53 +55,53 @@ func writeGaps(w io.Writer, g *api.Gaps) {
 					cmdutil.Share(u.Evaluated),
 				}
 			})
-	} else if g.Samples > 0 || g.Examples > 0 {
+	} else if gaps.Samples > 0 || gaps.Examples > 0 {
 		fmt.Fprintln(w, "  None: every scenario seen in deployment has enough samples.")
 	} else {
 		fmt.Fprintln(w, "  No samples have been generated yet.")
 	}
 
 	fmt.Fprintf(w, "\nWhich combinations break the model?\n")
-	for i, b := range g.Breaking {
-		line := humanize.Optional("%s: ", b.Of) + b.Sentence
-		if b.Uncertain {
+	for i, breaking := range gaps.Breaking {
+		line := humanize.Optional("%s: ", breaking.Of) + breaking.Sentence
+		if breaking.Uncertain {
 			line += " Less certain."
 		}
 		fmt.Fprintf(w, "%3d. %s\n", i+1, humanize.Printable(line))
 	}
 
 	switch {
-	case g.Examples == 0:
+	case gaps.Examples == 0:
 		fmt.Fprintln(w, "  Not known yet: the campaign has no outcomes of a sealed model to learn from.")
-	case len(g.Breaking) == 0:
+	case len(gaps.Breaking) == 0:
 		fmt.Fprintf(w, "  None: %s has no slice with a significantly higher failure rate.\n",
-			humanize.Printable(humanize.List(g.Models)))
+			humanize.Printable(humanize.List(gaps.Models)))
 	}
 
 	fmt.Fprintf(w, "\nWhich are rare, but costly?\n")
-	if len(g.Costly) == 0 {
+	if len(gaps.Costly) == 0 {
 		fmt.Fprintln(w, "  None known.")
 		return
 	}
 
 	var rows [][]string
-	for _, k := range g.Costly {
+	for _, costly := range gaps.Costly {
 		risk := ""
-		if k.Risk >= 1.1 || k.Risk <= .9 {
-			risk = fmt.Sprintf("%.3g times", k.Risk)
+		if costly.Risk >= 1.1 || costly.Risk <= .9 { // a weight near 1 is not worth showing
+			risk = fmt.Sprintf("%.3g times", costly.Risk)
 		}
 
 		rows = append(rows, []string{
-			"  " + humanize.Printable(k.Name),
-			humanize.Percent(k.Deployment),
-			humanize.Percent(k.Rate),
+			"  " + humanize.Printable(costly.Name),
+			humanize.Percent(costly.Deployment),
+			humanize.Percent(costly.Rate),
 			risk,
-			fmt.Sprintf("%.1f", k.PerThousand),
+			fmt.Sprintf("%.1f", costly.PerThousand),
 		})
 	}
 
 	rows = append(rows, []string{
-		"  everything", "100%", humanize.Percent(g.Rate), "", fmt.Sprintf("%.1f", g.PerThousand),
+		"  everything", "100%", humanize.Percent(gaps.Rate), "", fmt.Sprintf("%.1f", gaps.PerThousand),
 	})
 	cmdutil.WriteTable(w, []string{"  slice", "deployment", "fails", "a failure counts", "cost"}, rows)
 	fmt.Fprintf(w, "  Failure rates are for deployment; the evaluation rows above oversample failures.\n")

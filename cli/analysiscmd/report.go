@@ -53,53 +53,57 @@ Examples:
 			flags.String("o", "short for --output `FORMAT`"),
 			flags.StringWithDefault("output", cmdutil.OutputTable, "the output `FORMAT`: table, json or yaml"),
 		},
-		Action: cmdutil.OnCampaign(func(c *cli.Context, campaign string) error {
-			if err := resolveShortFlag(c); err != nil {
-				return err
-			}
-
-			o := report.Options{
-				Campaign: campaign,
-				Control:  c.String("control"),
-				Exam:     c.String("eval-set"),
-				Price:    c.Float64("price-per-hour"),
-				Now:      time.Now(),
-			}
-			if !(o.Price >= 0 && o.Price <= 1e9) {
-				return usage.Errorf("--price-per-hour %v: 0 or more", o.Price)
-			}
-
-			client := cmdutil.NewClient(c)
-			if !c.IsSet("control") {
-				o.Control = experimentControl(c.Context, client, o.Campaign)
-			}
-
-			numbers, err := report.Gather(c.Context, client, o)
-			if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
-				return usage.Errorf("--control %v", mismatch)
-			}
-			if err != nil {
-				return err
-			}
-
-			tableOutput := c.String("output") == cmdutil.OutputTable
-			if tableOutput || c.IsSet("to") {
-				if err := writeReport(c, numbers); err != nil {
-					return err
-				}
-			}
-			if tableOutput {
-				return nil
-			}
-			return cmdutil.Show(c, numbers, nil)
-		}),
+		Action: cmdutil.OnCampaign(runReport),
 	}
+}
+
+func runReport(c *cli.Context, campaign string) error {
+	if err := resolveShortFlag(c); err != nil {
+		return err
+	}
+
+	options := report.Options{
+		Campaign: campaign,
+		Control:  c.String("control"),
+		Exam:     c.String("eval-set"),
+		Price:    c.Float64("price-per-hour"),
+		Now:      time.Now(),
+	}
+	if !(options.Price >= 0 && options.Price <= 1e9) { // also rejects NaN
+		return usage.Errorf("--price-per-hour %v: 0 or more", options.Price)
+	}
+
+	client := cmdutil.NewClient(c)
+	if !c.IsSet("control") {
+		options.Control = experimentControl(c.Context, client, options.Campaign)
+	}
+
+	numbers, err := report.Gather(c.Context, client, options)
+	if mismatch, ok := errors.AsType[*report.Mismatch](err); ok {
+		return usage.Errorf("--control %v", mismatch)
+	}
+	if err != nil {
+		return err
+	}
+
+	// The default format writes the HTML file. JSON and YAML print the data, and write the file only if --to is set.
+	tableOutput := c.String("output") == cmdutil.OutputTable
+	if tableOutput || c.IsSet("to") {
+		if err := writeReport(c, numbers); err != nil {
+			return err
+		}
+	}
+	if tableOutput {
+		return nil
+	}
+	return cmdutil.Show(c, numbers, nil)
 }
 
 // resolveShortFlag copies the value of -o to --output if it names a format, as in other commands. Otherwise it copies
 // the value to --to, because scripts for released versions pass the file with -o; that use is deprecated.
 func resolveShortFlag(c *cli.Context) error {
-	switch value := c.String("o"); {
+	value := c.String("o")
+	switch {
 	case !c.IsSet("o"):
 		return nil
 	case slices.Contains([]string{cmdutil.OutputTable, "json", "yaml"}, value):
@@ -113,20 +117,21 @@ func resolveShortFlag(c *cli.Context) error {
 	}
 }
 
-// experimentControl returns the control of the experiment that a campaign is an arm of, or "".
+// experimentControl returns the control of the experiment that a campaign is an arm of, or "". The arms are named
+// EXPERIMENT.ARM, and the control is the campaign EXPERIMENT.control, if it uses the same space.
 func experimentControl(ctx context.Context, client *api.Client, campaign string) string {
-	name := strings.TrimSuffix(campaign, filepath.Ext(campaign)) + ".control"
-	if name == campaign || filepath.Ext(campaign) == "" {
+	controlName := strings.TrimSuffix(campaign, filepath.Ext(campaign)) + ".control"
+	if controlName == campaign || filepath.Ext(campaign) == "" {
 		return ""
 	}
 
 	arm, err := client.Campaign(ctx, campaign)
-	control, controlErr := client.Campaign(ctx, name)
+	control, controlErr := client.Campaign(ctx, controlName)
 	space, _, _ := strings.Cut(arm.Space, "@")
 	if err != nil || controlErr != nil || !strings.HasPrefix(control.Space, space+"@") {
 		return "" // Gather reports a server that does not respond
 	}
-	return name
+	return controlName
 }
 
 // writeReport writes the report to the destination given by --to.

@@ -46,9 +46,11 @@ func checkObjective(c *cli.Context) error {
 			": it applies only to SliceLine's score; add --objective sliceline", "alpha", "support")
 	case objectiveSliceLine:
 		const remedy = "; leave it out, or rank by --objective excess"
-		return cmp.Or(cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
-			cmdutil.RejectFlags(c, ": SliceLine's score is not a significance test, and treats rows as independent"+
-				remedy, "group", "fdr", "compare"))
+		return cmp.Or(
+			cmdutil.RejectFlags(c, ": SliceLine uses single bins only"+remedy, "runs"),
+			cmdutil.RejectFlags(c,
+				": SliceLine's score is not a significance test, and treats rows as independent"+remedy,
+				"group", "fdr", "compare"))
 	default:
 		return usage.Errorf("--objective is excess or sliceline, not %q", name)
 	}
@@ -76,27 +78,28 @@ type ScoredSlice struct {
 	Score  float64           `json:"score"`
 }
 
-// showScores prints the slices with the highest SliceLine scores.
-func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table) error {
+// showScores prints the slices with the highest SliceLine scores, and notes about the search on stderr.
+func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Table) error {
+	// A column that nearly determines the outcome (a leak) would take all the top ranks, so it is left out.
 	screened, leaks := table.Screen()
 	for _, leak := range leaks {
-		warning := findings.Warning(findings.Names(coded.Space, leak), leak)
+		warning := findings.Warning(findings.Names(encoded.Space, leak), leak)
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(warning+" It is not ranked unless --factors names it."))
 	}
 
-	for _, l := range screened.LeftOut {
-		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
+	for _, column := range screened.LeftOut {
+		encoded.LeftOut = append(encoded.LeftOut, tablefile.LeftOut(column))
 	}
 	rows := screened.Searched
 	if len(rows.Codes) == 0 {
-		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(coded.LeftOut))
+		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(encoded.LeftOut))
 	}
 
-	o := objective(c, len(rows.Error))
-	if c.IsSet("order") && o.Depth < 1 {
-		return usage.Errorf("--order: %d conditions: 1 or more", o.Depth)
+	params := objective(c, len(rows.Error))
+	if c.IsSet("order") && params.Depth < 1 {
+		return usage.Errorf("--order: %d conditions: 1 or more", params.Depth)
 	}
-	best, err := rows.Best(o)
+	best, err := rows.Best(params)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
@@ -117,7 +120,7 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 
 	err = cmdutil.Show(c, list, func(w io.Writer) {
 		if len(best) == 0 {
-			fmt.Fprintf(w, "No slice of at least %d rows has a score above 0.\n", o.Support)
+			fmt.Fprintf(w, "No slice of at least %d rows has a score above 0.\n", params.Support)
 			return
 		}
 		cells := make([][]string, len(best))
@@ -136,9 +139,9 @@ func showScores(c *cli.Context, coded *tablefile.Encoded, table *findings.Table)
 	}
 	note("%s, mean error %.4g; %s: %s.", cmdutil.CountNoun(len(rows.Error), "row"),
 		mean, cmdutil.CountNoun(len(rows.Codes), "factor"), factorNames(rows.Space))
-	leftOutNotes(coded, note)
+	leftOutNotes(encoded, note)
 	note("SliceLine's score (alpha %v, support %d): a trade-off between a slice's error and its size. It is not a significance test: some slices may be due to chance, and they overlap.",
-		o.Alpha, o.Support)
+		params.Alpha, params.Support)
 	return nil
 }
 

@@ -31,7 +31,7 @@ func SlicesCommand() *cli.Command {
 		Name:      "slices",
 		Usage:     "find the slices where a model fails in a table of evaluation results; needs no server",
 		ArgsUsage: "FILE",
-		Flags: append(append(tableinput.SelectionFlags(),
+		Flags: slices.Concat(tableinput.SelectionFlags(), []cli.Flag{
 			&cli.IntFlag{
 				Name:        "order",
 				Usage:       "search for conjunctions of up to `N` conditions",
@@ -49,7 +49,8 @@ func SlicesCommand() *cli.Command {
 				Name:  "fdr",
 				Usage: "control the false discovery rate at `Q`",
 				Value: search.FalseDiscovery,
-			}), objectiveFlags()...),
+			},
+		}, objectiveFlags()),
 		Description: "FILE is " + tableinput.Formats + `.
 
 It has one row per evaluated example. Columns become factors, numeric columns are binned (a
@@ -89,57 +90,56 @@ Examples:
 
 // searchTable reads a table, searches it for slices and prints the result.
 func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
-	t, err := tableinput.Open(c, path)
+	loaded, err := tableinput.Open(c, path)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, t.Close()) }()
+	defer func() { err = errors.Join(err, loaded.Close()) }()
 
-	coded, err := encodeTable(c, t)
+	encoded, err := encodeTable(c, loaded)
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
 
-	coded.Each = lists.ParallelFor(runtime.GOMAXPROCS(0))
+	encoded.Each = lists.ParallelFor(runtime.GOMAXPROCS(0))
 	table := &findings.Table{
-		Rows:      &coded.Rows,
-		All:       coded.All,
-		Describe:  coded.Describe,
-		Condition: coded.Condition,
+		Rows:      &encoded.Rows,
+		All:       encoded.All,
+		Describe:  encoded.Describe,
+		Condition: encoded.Condition,
 		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) },
 	}
 
-	if len(coded.Codes) == 0 {
-		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(coded.LeftOut))
+	if len(encoded.Codes) == 0 {
+		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(encoded.LeftOut))
 	}
 
-	tableinput.AnnounceStep(c.App.ErrWriter, len(coded.Error), "looking for slices")
+	tableinput.AnnounceStep(c.App.ErrWriter, len(encoded.Error), "looking for slices")
 	var result findings.Result
 	switch {
 	case c.String("objective") == objectiveSliceLine:
-		return showScores(c, coded, table)
+		return showScores(c, encoded, table)
 	case c.String("compare") != "":
-		result, err = findings.Compare(table, coded.Baseline, search)
+		result, err = findings.Compare(table, encoded.Baseline, search)
 	default:
 		result, err = findings.Search(table, search)
 	}
-
 	if err != nil {
 		return tableinput.FlagError(err)
 	}
-	return showSlices(c, coded, &result, search)
+	return showSlices(c, encoded, &result, search)
 }
 
 // encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
-func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Encoded, err error) {
-	s := tableinput.Selection(c)
-	s.Error, err = errorExpression(c, t)
+func encodeTable(c *cli.Context, table *tablefile.LoadedTable) (encoded *tablefile.Encoded, err error) {
+	selection := tableinput.Selection(c)
+	selection.Error, err = errorExpression(c, table)
 	if err != nil {
 		return nil, err
 	}
 
 	if c.String("compare") != "" {
-		if err := pairRows(c, t, s.Error); err != nil {
+		if err := pairRows(c, table, selection.Error); err != nil {
 			return nil, err
 		}
 	} else if c.IsSet("example") {
@@ -147,21 +147,21 @@ func encodeTable(c *cli.Context, t *tablefile.LoadedTable) (coded *tablefile.Enc
 			"--example names the columns by which --compare pairs rows; add --compare, or use --group")
 	}
 
-	s.Search = c.String("objective") != objectiveSliceLine
-	s.AutoGroup = s.Search
-	return t.Encode(c.Context, s)
+	selection.Search = c.String("objective") != objectiveSliceLine
+	selection.AutoGroup = selection.Search
+	return table.Encode(c.Context, selection)
 }
 
 // errorExpression returns the --error expression, or else one derived from the table's column "correct".
-func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
+func errorExpression(c *cli.Context, table *tablefile.LoadedTable) (string, error) {
 	if given := c.String("error"); given != "" {
 		return given, nil
 	}
 
-	names := lists.Map(t.Columns, func(c tablefile.Column) string { return c.Name })
+	names := lists.Map(table.Columns, func(c tablefile.Column) string { return c.Name })
 	hint := ""
 	if i := spec.Alike("correct", names); i >= 0 {
-		expression, invalid, err := t.FailureExpression(c.Context, names[i])
+		expression, invalid, err := table.FailureExpression(c.Context, names[i])
 		if expression != "" || err != nil {
 			return expression, err
 		}
@@ -174,7 +174,7 @@ func errorExpression(c *cli.Context, t *tablefile.LoadedTable) (string, error) {
 	// Without a usable column "correct", fail, but suggest an expression if another column looks like a verdict.
 	for _, name := range names {
 		if hint == "" && verdictName.MatchString(name) {
-			if expression, _, err := t.FailureExpression(c.Context, name); expression != "" && err == nil {
+			if expression, _, err := table.FailureExpression(c.Context, name); expression != "" && err == nil {
 				hint = "; try --error " + humanize.ShellQuote(expression)
 			}
 		}
@@ -193,37 +193,41 @@ var twoModels = regexp.MustCompile(`^([^=]+)=([^,']+),([^,']+)$`)
 // pairRows pairs the table's rows with those of the baseline that --compare names.
 // Its value is tried as a table's file or glob, then as COLUMN=BASELINE,MODEL, and otherwise is taken for an SQL
 // expression for the baseline's error. errorExpr is the expression for the model's error.
-func pairRows(c *cli.Context, t *tablefile.LoadedTable, errorExpr string) (err error) {
-	baseline := c.String("compare")
-	b := tablefile.Baseline{Error: baseline, Example: cmdutil.SplitList(c.String("example"))}
-	files, _ := filepath.Glob(baseline) // an SQL expression need not be a valid glob
-	_, statErr := os.Stat(baseline)
-	if statErr == nil || len(files) > 0 || tableName.MatchString(baseline) {
-		b.Table, err = tableinput.Open(c, baseline)
+func pairRows(c *cli.Context, table *tablefile.LoadedTable, errorExpr string) (err error) {
+	argument := c.String("compare")
+	baseline := tablefile.Baseline{Error: argument, Example: cmdutil.SplitList(c.String("example"))}
+	files, _ := filepath.Glob(argument) // an SQL expression need not be a valid glob
+	_, statErr := os.Stat(argument)
+	isTable := statErr == nil || len(files) > 0 || tableName.MatchString(argument)
+
+	if isTable {
+		baseline.Table, err = tableinput.Open(c, argument)
 		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, b.Table.Close()) }()
-		b.Error, err = errorExpression(c, b.Table)
+		defer func() { err = errors.Join(err, baseline.Table.Close()) }()
+		baseline.Error, err = errorExpression(c, baseline.Table)
 		if err != nil {
 			return err
 		}
-	} else if m := twoModels.FindStringSubmatch(baseline); m != nil && t.Has(strings.TrimSpace(m[1])) {
-		b.Column = strings.TrimSpace(m[1])
-		b.Value = strings.TrimSpace(m[2])
-		b.Model = strings.TrimSpace(m[3])
-		b.Error = errorExpr
+	} else if match := twoModels.FindStringSubmatch(argument); match != nil && table.Has(strings.TrimSpace(match[1])) {
+		baseline.Column = strings.TrimSpace(match[1])
+		baseline.Value = strings.TrimSpace(match[2])
+		baseline.Model = strings.TrimSpace(match[3])
+		baseline.Error = errorExpr
 	}
 
-	note, err := t.Pair(c.Context, b)
+	note, err := table.Pair(c.Context, baseline)
 	if note != "" {
 		fmt.Fprintln(c.App.ErrWriter, humanize.Printable(note))
 	}
 	return err
 }
 
+// tableName matches the file names of tables, so that a missing file is not taken for an SQL expression.
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|parquet|jsonl?|ndjson|xlsx|arrow|feather)(\.gz|\.zst)?$`)
 
+// flagListsColumn reports whether the comma-separated value of a flag has the column, ignoring case.
 func flagListsColumn(c *cli.Context, flag, column string) bool {
 	return slices.ContainsFunc(cmdutil.SplitList(c.String(flag)), func(name string) bool {
 		return strings.EqualFold(name, column)

@@ -54,49 +54,48 @@ type baselineJSON struct {
 const examplesShown = 3
 
 // showSlices prints the findings, and the notes on stderr.
-func showSlices(c *cli.Context, coded *tablefile.Encoded, result *findings.Result, search loop.Search) error {
+func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Result, search loop.Search) error {
 	list := []sliceJSON{}
-	for _, f := range slices.Concat(result.Findings, result.Uncertain) {
-		examples, err := coded.Examples(c.Context, f.SQL, f.Kind == findings.Unknown, examplesShown)
+	for _, finding := range slices.Concat(result.Findings, result.Uncertain) {
+		examples, err := encoded.Examples(c.Context, finding.SQL, finding.Kind == findings.Unknown, examplesShown)
 		if err != nil {
 			return err
 		}
 
-		s := sliceJSON{
-			Slice:      f.Space.Names(f.Slice),
-			N:          f.Rows,
-			EffectiveN: f.Effective,
-			Failures:   f.Failures,
-			Rate:       f.Rate,
-			Expected:   f.Expected,
-			Lower:      f.Lower,
-			Upper:      f.Upper,
-			Lift:       f.Lift,
-			Q:          f.Q,
-			Again:      f.Again,
-			Sentence:   f.Sentence,
-			Name:       f.Name,
-			Kind:       f.Kind,
-			SQL:        f.SQL,
+		entry := sliceJSON{
+			Slice:      finding.Space.Names(finding.Slice),
+			N:          finding.Rows,
+			EffectiveN: finding.Effective,
+			Failures:   finding.Failures,
+			Rate:       finding.Rate,
+			Expected:   finding.Expected,
+			Lower:      finding.Lower,
+			Upper:      finding.Upper,
+			Lift:       finding.Lift,
+			Q:          finding.Q,
+			Again:      finding.Again,
+			Sentence:   finding.Sentence,
+			Name:       finding.Name,
+			Kind:       finding.Kind,
+			SQL:        finding.SQL,
 			Examples:   examples,
-			Elsewhere:  f.Elsewhere,
-			Baseline:   nil,
+			Elsewhere:  finding.Elsewhere,
 		}
-		if p := f.Paired; p != nil {
-			s.Baseline = &baselineJSON{p.Baseline, p.Worse, p.Better}
+		if p := finding.Paired; p != nil {
+			entry.Baseline = &baselineJSON{Rate: p.Baseline, Worse: p.Worse, Better: p.Better}
 		}
-		list = append(list, s)
+		list = append(list, entry)
 	}
 
-	for _, l := range result.LeftOut {
-		coded.LeftOut = append(coded.LeftOut, tablefile.LeftOut(l))
+	for _, column := range result.LeftOut {
+		encoded.LeftOut = append(encoded.LeftOut, tablefile.LeftOut(column))
 	}
-	err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, coded, result, list) })
+	err := cmdutil.Show(c, list, func(w io.Writer) { writeSlices(w, encoded, result, list) })
 	if err != nil {
 		return err
 	}
 
-	lines := notes(coded, result, search)
+	lines := notes(encoded, result, search)
 	if result.Comparison != nil && c.String("output") == "json" {
 		lines = slices.Insert(lines, 0, result.Overall())
 	}
@@ -104,7 +103,9 @@ func showSlices(c *cli.Context, coded *tablefile.Encoded, result *findings.Resul
 	return nil
 }
 
-func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result, list []sliceJSON) {
+// writeSlices prints list, which has the result's findings followed by its less certain ones. If the list is empty, it
+// names the columns that may hide a finding instead.
+func writeSlices(w io.Writer, encoded *tablefile.Encoded, result *findings.Result, list []sliceJSON) {
 	noFindings := "No slice fails significantly more often"
 	if result.Comparison != nil {
 		fmt.Fprintln(w, result.Overall())
@@ -133,10 +134,10 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result,
 		return
 	}
 
-	if gaps := unsearched(coded, result.Searched); len(gaps) > 0 {
+	if reasons := unsearched(encoded, result.Searched); len(reasons) > 0 {
 		fmt.Fprintf(w, "%s among the columns that were searched. The cause may be in these columns:\n", noFindings)
-		for _, gap := range gaps {
-			fmt.Fprintln(w, "  "+humanize.Printable(gap))
+		for _, reason := range reasons {
+			fmt.Fprintln(w, "  "+humanize.Printable(reason))
 		}
 	} else {
 		fmt.Fprintln(w, noFindings+".")
@@ -144,31 +145,33 @@ func writeSlices(w io.Writer, coded *tablefile.Encoded, result *findings.Result,
 }
 
 // unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
-func unsearched(coded *tablefile.Encoded, rows *loop.Rows) (gaps []string) {
-	for _, l := range coded.LeftOut {
-		if !l.Redundant {
-			gaps = append(gaps, l.Column+" was left out: "+l.Reason)
+func unsearched(encoded *tablefile.Encoded, rows *loop.Rows) (reasons []string) {
+	for _, column := range encoded.LeftOut {
+		if !column.Redundant {
+			reasons = append(reasons, column.Column+" was left out: "+column.Reason)
 		}
 	}
 
-	for f, codes := range rows.Codes {
+	for factor, codes := range rows.Codes {
 		unknown := lists.Count(codes, func(code loop.Code) bool { return !code.IsLevel() })
 		if 2*unknown > len(codes) {
-			gaps = append(gaps, fmt.Sprintf("%s is missing in %s of the rows",
-				rows.Space.Factors[f].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
+			reasons = append(reasons, fmt.Sprintf("%s is missing in %s of the rows",
+				rows.Space.Factors[factor].Name, humanize.Percent(float64(unknown)/float64(len(codes)))))
 		}
 	}
-	return gaps
+	return reasons
 }
 
 // notes describes the searched and skipped columns, the false discovery control, and the search's statistical
 // power.
-func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search) []string {
+func notes(encoded *tablefile.Encoded, result *findings.Result, search loop.Search) []string {
 	rows := result.Searched
 	survey := &result.Survey
-	notes := slices.Clone(coded.Notes)
+	notes := slices.Clone(encoded.Notes)
 	add := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	rate := fmt.Sprintf("%s of them failures", humanize.Percent(survey.Rate))
+
+	// What was searched.
+	rate := humanize.Percent(survey.Rate) + " of them failures"
 	if survey.Loss {
 		rate = fmt.Sprintf("mean loss %.3g", survey.Rate)
 	}
@@ -179,12 +182,13 @@ func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search
 
 	add("%s, %s; %s.", cmdutil.CountNoun(survey.Rows, "row"), rate,
 		strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
-	leftOutNotes(coded, add)
+	leftOutNotes(encoded, add)
 	if survey.Order < search.Order {
 		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.",
 			survey.Order, len(rows.Codes), survey.Rows)
 	}
 
+	// How the slices were tested.
 	if result.Comparison != nil {
 		add("Each slice is tested by the sign of the paired difference (McNemar's test), at a false discovery rate of %g%%.",
 			100*search.FalseDiscovery)
@@ -202,13 +206,14 @@ func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search
 		add("Expected rates for new data have 95%% confidence. They are usually below the observed rates, because the slices that stand out among many are partly selected by chance.")
 	}
 
-	for _, d := range survey.Detectable {
-		if d.Rows > survey.Rows {
+	// Which slices are too small to be found in a table of this size.
+	for _, limit := range survey.Detectable {
+		if limit.Rows > survey.Rows {
 			add("Detection limit: a slice that fails %g times as often needs %d rows for 80%% power, which is more than the table has.",
-				d.Lift, d.Rows)
+				limit.Lift, limit.Rows)
 		} else {
 			add("Detection limit: a slice that fails %g times as often is detected with 80%% power from %d rows (%s); smaller slices may be missed.",
-				d.Lift, d.Rows, humanize.Percent(d.Share))
+				limit.Lift, limit.Rows, humanize.Percent(limit.Share))
 		}
 	}
 
@@ -219,12 +224,12 @@ func notes(coded *tablefile.Encoded, result *findings.Result, search loop.Search
 }
 
 // leftOutNotes reports the skipped rows and columns, with reasons.
-func leftOutNotes(c *tablefile.Encoded, add func(format string, args ...any)) {
-	if c.Unknown > 0 {
-		add("%d more rows are left out: their error is unknown or not finite.", c.Unknown)
+func leftOutNotes(encoded *tablefile.Encoded, add func(format string, args ...any)) {
+	if encoded.Unknown > 0 {
+		add("%d more rows are left out: their error is unknown or not finite.", encoded.Unknown)
 	}
-	for _, l := range c.LeftOut {
-		add("Left out: %s: %s.", l.Column, l.Reason)
+	for _, column := range encoded.LeftOut {
+		add("Left out: %s: %s.", column.Column, column.Reason)
 	}
 }
 

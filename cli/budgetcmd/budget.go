@@ -70,8 +70,9 @@ var amountPattern = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4
 // parseAmount reads an amount exactly.
 func parseAmount(text string) (api.Micros, error) {
 	if parts := amountPattern.FindStringSubmatch(text); parts != nil {
-		digits := strings.NewReplacer(",", "", "_", "").Replace(parts[1]) + (parts[2] + "000000")[:6]
-		micros, err := strconv.ParseUint(digits, 10, 64)
+		whole := strings.NewReplacer(",", "", "_", "").Replace(parts[1])
+		millionths := (parts[2] + "000000")[:6]
+		micros, err := strconv.ParseUint(whole+millionths, 10, 64)
 		if err == nil && micros > 0 && micros <= 1e18 {
 			return api.Micros(micros), nil
 		}

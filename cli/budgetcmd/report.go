@@ -11,6 +11,7 @@ import (
 	"hone/api"
 	"hone/cli/cmdutil"
 	"hone/cli/flags"
+	"hone/internal/lists"
 )
 
 func reportCommand() *cli.Command {
@@ -60,15 +61,13 @@ func writeReport(w io.Writer, r *api.CostReport) {
 
 	for i := range r.Rows {
 		row := &r.Rows[i]
-		var labels []string
-		for _, dimension := range r.By {
-			labels = append(labels, cmp.Or(map[string]string{
-				api.ByOwner:    row.Owner,
-				api.ByCampaign: row.Campaign,
-				api.BySlice:    row.Slice,
-				api.ByCause:    row.Cause,
-			}[dimension], "(none)"))
+		values := map[string]string{
+			api.ByOwner:    row.Owner,
+			api.ByCampaign: row.Campaign,
+			api.BySlice:    row.Slice,
+			api.ByCause:    row.Cause,
 		}
+		labels := lists.Map(r.By, func(dimension string) string { return cmp.Or(values[dimension], "(none)") })
 		add(labels, row)
 	}
 
@@ -77,6 +76,7 @@ func writeReport(w io.Writer, r *api.CostReport) {
 		labels[0] = "total, " + r.Period
 		add(labels, &r.Totals[i])
 	}
-	cmdutil.WriteTable(w,
-		append(strings.Fields(strings.ToUpper(strings.Join(r.By, " "))), "SECONDS", "COST", "CURRENCY"), rows)
+
+	header := append(lists.Map(r.By, strings.ToUpper), "SECONDS", "COST", "CURRENCY")
+	cmdutil.WriteTable(w, header, rows)
 }

@@ -78,6 +78,7 @@ func setWebhook(c *cli.Context, name, url string) (err error) {
 		request.URL = strings.TrimSpace(string(text))
 	}
 
+	// A generated secret is printed; one that the user supplied is not.
 	var output struct {
 		api.Webhook
 		Secret string `json:"secret,omitempty"`

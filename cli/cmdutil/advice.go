@@ -12,35 +12,35 @@ import (
 // maxExplainedRanges is the number of narrow ranges above which a table replaces their sentences and edits.
 const maxExplainedRanges = 3
 
-// WriteAdvice prints the ranges that look too wide or too narrow. a may be nil.
-func WriteAdvice(w io.Writer, a *api.Advice) {
-	if a == nil {
+// WriteAdvice prints the ranges that look too wide or too narrow. advice may be nil.
+func WriteAdvice(w io.Writer, advice *api.Advice) {
+	if advice == nil {
 		return
 	}
 	span := func(low, high float64) string { return fmt.Sprintf("%g to %g", low, high) }
 	fmt.Fprint(w, "\nAdvice on the space:\n")
 
-	if len(a.Wide) > 0 {
+	if len(advice.Wide) > 0 {
 		fmt.Fprintln(w)
 		header := []string{"TOO WIDE", "RANGE", "NARROW IT TO", "TILTED VALUES INSIDE"}
-		WriteList(w, header, a.Wide, func(r api.WideRange) []string {
+		WriteList(w, header, advice.Wide, func(r api.WideRange) []string {
 			return []string{r.Factor, span(r.PresentLow, r.PresentHigh), span(r.Low, r.High), humanize.Percent(r.Share)}
 		})
 	}
 
-	if len(a.Narrow) > maxExplainedRanges {
+	if len(advice.Narrow) > maxExplainedRanges {
 		fmt.Fprintln(w)
-		WriteList(w, []string{"MAY BE TOO NARROW", "EXTEND IT TO"}, a.Narrow, func(r loop.NarrowRange) []string {
+		WriteList(w, []string{"MAY BE TOO NARROW", "EXTEND IT TO"}, advice.Narrow, func(r loop.NarrowRange) []string {
 			return []string{r.Factor, span(r.Low, r.High)}
 		})
 		fmt.Fprintln(w, "Extend a range only if the generator supports such values. The report lists the edits.")
 		return
 	}
-	for _, r := range a.Narrow {
+	for _, r := range advice.Narrow {
 		fmt.Fprintln(w)
 		Paragraph(w, "  ", humanize.Printable(r.Sentence))
-		for _, e := range r.Edits {
-			fmt.Fprintf(w, "    line %d:  %s\n", e.Line, humanize.Printable(e.Text))
+		for _, edit := range r.Edits {
+			fmt.Fprintf(w, "    line %d:  %s\n", edit.Line, humanize.Printable(edit.Text))
 		}
 	}
 }

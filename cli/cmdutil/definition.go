@@ -82,17 +82,19 @@ Example:
 
 // ListCommand returns the list subcommand for kind, which is "space" or "policy".
 func ListCommand(kind string) *cli.Command {
-	plural := map[string]string{"space": "spaces", "policy": "policies"}[kind]
+	plural := "spaces"
+	get := (*api.Client).ListSpaces
+	if kind == "policy" {
+		plural = "policies"
+		get = (*api.Client).ListPolicies
+	}
+
 	return &cli.Command{
 		Name:        "list",
 		Usage:       "list the " + plural,
 		Description: fmt.Sprintf("Example:\n   hone %s list", kind),
 		Action: NoArgs(func(c *cli.Context) error {
-			get := NewClient(c).ListSpaces
-			if kind == "policy" {
-				get = NewClient(c).ListPolicies
-			}
-			list, err := get(c.Context)
+			list, err := get(NewClient(c), c.Context)
 			return ShowList(c, list, err, func(w io.Writer, list []api.Defined) {
 				WriteList(w, []string{"NAME", "VERSION", "OWNER"}, list, func(d api.Defined) []string {
 					return []string{d.Name, Digits(d.Version), d.Owner}

@@ -32,7 +32,7 @@ const (
 func OnUsageError(c *cli.Context, err error, _ bool) error {
 	message := err.Error()
 	if name, ok := strings.CutPrefix(message, "flag provided but not defined: -"); ok {
-		message = fmt.Sprintf("there is no flag --%s", strings.TrimLeft(name, "-"))
+		message = "there is no flag --" + strings.TrimLeft(name, "-")
 		if s := cli.SuggestFlag(c.Command.Flags, name, false); s != "" {
 			message += ". Did you mean " + s + "?"
 		}
@@ -42,7 +42,7 @@ func OnUsageError(c *cli.Context, err error, _ bool) error {
 	return usage.Errorf("%s (see %s --help)", message, c.Command.HelpName)
 }
 
-// badValue matches the flag library's error for a value that does not parse.
+// badValue matches the flag library's error for a value that does not parse. Its groups are the value and the flag.
 var badValue = regexp.MustCompile(`^invalid value (".*") for flag -([\w-]+): `)
 
 // expectedValue describes the values that a flag accepts.

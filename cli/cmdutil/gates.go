@@ -48,30 +48,33 @@ func SetupFields(setups []api.GateSetup) (fields []string) {
 }
 
 // CalibrationFields returns a field "calibration" for [WriteFields], with the state of each gate and the strata that
-// lack a threshold.
+// lack a threshold. A stratum is a group of samples with the same levels of some factors; a calibrated gate derives
+// thresholds for each stratum from its reference samples.
 func CalibrationFields(statuses []api.GateStatus) (fields []string) {
 	name := "calibration"
 	add := func(format string, args ...any) {
 		fields = append(fields, name, fmt.Sprintf(format, args...))
-		name = ""
+		name = "" // only the first line shows the field's name
 	}
-	for _, s := range statuses {
+
+	for _, status := range statuses {
 		switch {
-		case s.State == api.GateLoading:
-			add("%s: loading", s.Gate)
-		case s.State == api.GateFailed:
-			add("%s: cannot be loaded: %s", s.Gate, s.Problem)
-		case s.Strata == 0:
-		case s.Calibrated == s.Strata:
-			add("%s: every stratum has thresholds (%s)", s.Gate, humanize.Thousands(s.Strata))
+		case status.State == api.GateLoading:
+			add("%s: loading", status.Gate)
+		case status.State == api.GateFailed:
+			add("%s: cannot be loaded: %s", status.Gate, status.Problem)
+		case status.Strata == 0: // nothing to calibrate
+		case status.Calibrated == status.Strata:
+			add("%s: every stratum has thresholds (%s)", status.Gate, humanize.Thousands(status.Strata))
 		default:
-			add("%s: %s of %s strata lack thresholds; their samples are accepted and marked for review", s.Gate,
-				humanize.Thousands(s.Strata-s.Calibrated), humanize.Thousands(s.Strata))
-			for _, u := range s.Uncalibrated {
-				add("  %s has %s of the %s references needed for %s", StratumName(u.Stratum),
-					humanize.Thousands(u.References), humanize.Thousands(u.Needed), humanize.List(u.Checks))
+			add("%s: %s of %s strata lack thresholds; their samples are accepted and marked for review", status.Gate,
+				humanize.Thousands(status.Strata-status.Calibrated), humanize.Thousands(status.Strata))
+			for _, stratum := range status.Uncalibrated {
+				add("  %s has %s of the %s references needed for %s", StratumName(stratum.Stratum),
+					humanize.Thousands(stratum.References), humanize.Thousands(stratum.Needed),
+					humanize.List(stratum.Checks))
 			}
-			if omitted := s.Strata - s.Calibrated - int64(len(s.Uncalibrated)); omitted > 0 {
+			if omitted := status.Strata - status.Calibrated - int64(len(status.Uncalibrated)); omitted > 0 {
 				add("  and %s more", humanize.Thousands(omitted))
 			}
 			add("  To calibrate them, add references, review samples, raise false_rejections, or use fewer factors in by.")

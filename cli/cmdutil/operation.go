@@ -1,7 +1,6 @@
 package cmdutil
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -32,8 +31,7 @@ func OperationClient(c *cli.Context) (*api.Client, *OperationProgress) {
 func (o *OperationProgress) update(op api.Operation) {
 	if o.last.ID != "" && !op.Began.Equal(o.last.Began) {
 		o.Stop()
-		fmt.Fprintln(o.c.App.ErrWriter,
-			"The server restarted or the leader changed: the operation starts again, and nothing is lost.")
+		Notef(o.c, "The server restarted or the leader changed: the operation starts again, and nothing is lost.")
 	}
 
 	o.last = op
@@ -45,8 +43,14 @@ func (o *OperationProgress) update(op api.Operation) {
 		o.bar.Set(op.Done)
 	case op.Done > 0 && time.Since(o.lastPrinted) >= PlainProgressInterval:
 		o.lastPrinted = time.Now()
-		unit := map[string]string{"": "objects scanned", "withdraw-assets": "samples withdrawn"}[op.Request]
-		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(op.Done), cmp.Or(unit, "queries done"))
+		unit := "queries done"
+		switch op.Request {
+		case "":
+			unit = "objects scanned"
+		case "withdraw-assets":
+			unit = "samples withdrawn"
+		}
+		fmt.Fprintln(o.c.App.ErrWriter, humanize.Thousands(op.Done), unit)
 	}
 }
 
@@ -62,9 +66,8 @@ func (o *OperationProgress) Stop() {
 func (o *OperationProgress) Close() {
 	o.Stop()
 	if o.c.Context.Err() != nil {
-		fmt.Fprintln(o.c.App.ErrWriter,
+		Notef(o.c,
 			"Interrupted. The operation continues on the server: hone operation list shows its progress, and the same command reattaches to it.")
-		fmt.Fprintln(o.c.App.ErrWriter,
-			"If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
+		Notef(o.c, "If the leader fails first, the operation stops: repeat the command unless it is listed as done.")
 	}
 }

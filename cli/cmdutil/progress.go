@@ -18,14 +18,14 @@ import (
 // ProgressBar shows the progress of a task of known size on stderr: a bar on a terminal, periodic lines otherwise.
 // Until it is closed, all other output to stderr must go through it.
 type ProgressBar struct {
-	mu          sync.Mutex
-	out         io.Writer
-	file        io.Writer // the underlying writer, used when there is no bar
-	bars        *mpb.Progress
-	bar         *mpb.Bar
-	label       string // "samples made"
-	total       int64
-	current     int64
+	mu    sync.Mutex
+	out   io.Writer // the destination of text: bars, which prints it above the bar, or else file
+	file  io.Writer // the underlying writer, used when there is no bar
+	bars  *mpb.Progress
+	bar   *mpb.Bar
+	label string // "samples made"
+	total int64
+
 	lastPrinted time.Time
 }
 
@@ -44,13 +44,17 @@ func NewProgressBar(stderr io.Writer, label string, total int64) *ProgressBar {
 
 	p.bars = mpb.New(mpb.WithOutput(stderr), mpb.WithWidth(48), mpb.WithAutoRefresh())
 	p.out = p.bars
-	p.bar = p.bars.AddBar(total,
-		mpb.AppendDecorators(decor.CountersNoUnit("%d of %d "+label), decor.Any(func(s decor.Statistics) string {
-			if s.Current == 0 || s.Completed {
-				return ""
-			}
-			return ", "
-		}), decor.OnComplete(decor.AverageETA(decor.ET_STYLE_GO), "")))
+
+	// The text after the bar reads "3 of 10 samples made, 25s". The remaining time disappears at the end.
+	counts := decor.CountersNoUnit("%d of %d " + label)
+	separator := decor.Any(func(s decor.Statistics) string {
+		if s.Current == 0 || s.Completed {
+			return ""
+		}
+		return ", "
+	})
+	remaining := decor.OnComplete(decor.AverageETA(decor.ET_STYLE_GO), "")
+	p.bar = p.bars.AddBar(total, mpb.AppendDecorators(counts, separator, remaining))
 	return p
 }
 
@@ -59,14 +63,13 @@ func (p *ProgressBar) Set(n int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	p.current = n
 	if p.bar != nil {
 		p.bar.SetCurrent(n)
 		return
 	}
 	if time.Since(p.lastPrinted) >= PlainProgressInterval {
 		p.lastPrinted = time.Now()
-		fmt.Fprintf(p.out, "%s of %s %s\n", humanize.Thousands(p.current), humanize.Thousands(p.total), p.label)
+		fmt.Fprintf(p.out, "%s of %s %s\n", humanize.Thousands(n), humanize.Thousands(p.total), p.label)
 	}
 }
 
@@ -146,7 +149,7 @@ func WithElapsed(c *cli.Context, label string, do func(ctx context.Context) erro
 		select {
 		case err := <-done:
 			if printed {
-				fmt.Fprint(c.App.ErrWriter, "\r\x1b[K")
+				fmt.Fprint(c.App.ErrWriter, "\r\x1b[K") // erase the line
 			}
 			return err
 		case <-tick.C:

@@ -64,15 +64,17 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 	firstVersions := make(map[string]string)
 	for _, m := range madeBy {
 		name, version, hasVersion := strings.Cut(m.Generator, "@")
-		firstVersion, seen := firstVersions[name]
-		if seen && hasVersion && firstVersion != version {
-			Paragraph(w, "",
-				fmt.Sprintf("Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
-					name, ProvenanceCounts(madeBy, func(by api.MadeBy) string { return by.Generator })))
-			return
-		} else if hasVersion {
-			firstVersions[name] = version
+		if !hasVersion {
+			continue
 		}
+
+		if firstVersion, seen := firstVersions[name]; seen && firstVersion != version {
+			Paragraphf(w, "",
+				"Warning: several versions of generator %s produced these samples: %s. In a campaign, generator: %[1]s@VERSION pins one.",
+				name, ProvenanceCounts(madeBy, func(by api.MadeBy) string { return by.Generator }))
+			return
+		}
+		firstVersions[name] = version
 	}
 }
 

@@ -114,7 +114,9 @@ Example:
 
 			// Exactly one of the two forms must be given, and a condition needs both of its flags.
 			byCondition := erase.Space != "" || erase.Where != ""
-			if byCondition == (c.NArg() > 0) || (erase.Space == "") != (erase.Where == "") {
+			byDigests := c.NArg() > 0
+			incomplete := (erase.Space == "") != (erase.Where == "")
+			if byCondition == byDigests || incomplete {
 				return usage.Errorf("give either digests, or --space and --where")
 			}
 			digests, err := cmdutil.ParseDigests(c)
@@ -173,32 +175,35 @@ Example:
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
 			list, err := cmdutil.NewClient(c).DeletionList(c.Context)
 			deletions := append(slices.Clip(list.Deletions), list.Unfinished...)
-			return cmdutil.ShowList(c, deletions, err, func(w io.Writer, deletions []api.Deletion) {
-				cmdutil.WriteList(w, []string{
-					"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON",
-				}, deletions, func(d api.Deletion) []string {
-					purged := map[bool]string{false: "no", true: "yes"}[d.Purged]
-					if d.Purged && d.InSnapshots {
-						purged = "except from snapshots"
-					}
-					if d.Unfinished != "" {
-						purged = "unfinished"
-					}
-
-					number := "-"
-					if d.Number > 0 {
-						number = cmdutil.Digits(d.Number)
-					}
-					return cmdutil.Row(number, cmdutil.UTC(d.At.Format(time.RFC3339)),
-						d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
-				})
-
-				for _, d := range deletions {
-					if d.Unfinished != "" {
-						fmt.Fprintf(w, "%q is unfinished: %s.\n", d.Reason, d.Unfinished)
-					}
-				}
-			})
+			return cmdutil.ShowList(c, deletions, err, writeDeletions)
 		}),
+	}
+}
+
+func writeDeletions(w io.Writer, deletions []api.Deletion) {
+	header := []string{"NUMBER", "TIME", "KIND", "NAME", "SAMPLES", "ROWS", "PURGED", "AUTHOR", "REASON"}
+	cmdutil.WriteList(w, header, deletions, func(d api.Deletion) []string {
+		purged := "no"
+		switch {
+		case d.Unfinished != "":
+			purged = "unfinished"
+		case d.Purged && d.InSnapshots:
+			purged = "except from snapshots"
+		case d.Purged:
+			purged = "yes"
+		}
+
+		number := "-"
+		if d.Number > 0 {
+			number = cmdutil.Digits(d.Number)
+		}
+		return cmdutil.Row(number, cmdutil.UTC(d.At.Format(time.RFC3339)),
+			d.Kind, d.Name, d.Samples, d.Rows, purged, d.Author, d.Reason)
+	})
+
+	for _, d := range deletions {
+		if d.Unfinished != "" {
+			fmt.Fprintf(w, "%q is unfinished: %s.\n", d.Reason, d.Unfinished)
+		}
 	}
 }

@@ -47,10 +47,12 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 		if !cmdutil.Interactive(c) {
 			return usage.Errorf("nothing was deleted: there is no terminal to confirm it on, so pass --yes")
 		}
-		if yes, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter,
-			"This cannot be undone. Delete it?"); err != nil || !yes {
+		confirmed, err := cmdutil.Confirm(c.App.Reader, c.App.ErrWriter, "This cannot be undone. Delete it?")
+		if err != nil || !confirmed {
 			return errors.Join(err, errors.New("nothing was deleted"))
 		}
+
+		// The server rejects the deletion if its count is no longer the one that the user confirmed.
 		request.Expect = &plan.Count
 	}
 
@@ -67,32 +69,34 @@ func confirmAndDelete(c *cli.Context, send func(*api.Client, api.Delete) (api.De
 // writeDeletion describes a deletion or a dry run.
 func writeDeletion(w io.Writer, d *api.Deletion) {
 	verb := "deleted"
-	versions := "dataset versions"
+
 	if d.DryRun {
 		verb = "would delete"
 	}
 
-	subject := map[string]string{
-		"dataset":  "dataset ",
-		"campaign": "campaign ",
-		"rejected": "the kept rejected samples of campaign ",
-		"rows":     "rows of space ",
-	}[d.Kind] + d.Name
-	if d.Kind == "samples" {
+	// The wording depends on the kind. A field that stays empty is not printed.
+	subject := d.Name
+	versionsLabel := "dataset versions"
+	var samples, rows, evidence string
+	switch d.Kind {
+	case "dataset":
+		subject = "dataset " + d.Name
+		samples = "none: they belong to a campaign, or to the sources of a mixture"
+	case "campaign":
+		subject = "campaign " + d.Name
+	case "rejected":
+		subject = "the kept rejected samples of campaign " + d.Name
+		samples = "none"
+	case "rows":
+		subject = "rows of space " + d.Name
+	case "samples":
 		subject = "samples, wherever they occur"
-		versions = "erased from"
+		versionsLabel = "erased from"
 	}
 
-	var samples, rows, evidence string
 	if d.Samples > 0 {
 		samples = humanize.Thousands(d.Samples) + ", " + humanize.Size(d.Bytes)
-	} else if d.Kind == "dataset" || d.Kind == "rejected" {
-		samples = map[string]string{
-			"dataset":  "none: they belong to a campaign, or to the sources of a mixture",
-			"rejected": "none",
-		}[d.Kind]
 	}
-
 	if d.Rows > 0 {
 		rows = humanize.Thousands(d.Rows)
 	}
@@ -100,8 +104,13 @@ func writeDeletion(w io.Writer, d *api.Deletion) {
 		evidence = cmdutil.CountNoun(d.Evidence, "object") + "; their rounds can no longer be replayed"
 	}
 
-	cmdutil.WriteFields(w, verb, subject, versions, abridged(d.Datasets), "samples",
-		samples, "rows", rows, "of models", abridged(d.Models), "evidence", evidence)
+	cmdutil.WriteFields(w,
+		verb, subject,
+		versionsLabel, abridged(d.Datasets),
+		"samples", samples,
+		"rows", rows,
+		"of models", abridged(d.Models),
+		"evidence", evidence)
 	if d.Unexamined != "" {
 		fmt.Fprintln(w, d.Unexamined)
 	}

@@ -17,8 +17,9 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 	// with its columns kept, and remember the warning to add to the findings that use them.
 	warnings := make(map[string]string)
 	for _, leak := range leaks {
-		for _, name := range Names(t.Rows.Space, leak) {
-			warnings[name] = " " + Warning(Names(t.Rows.Space, leak), leak)
+		names := Names(t.Rows.Space, leak)
+		for _, name := range names {
+			warnings[name] = " " + Warning(names, leak)
 		}
 	}
 
@@ -33,30 +34,31 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 		return result, err
 	}
 
-	result.Survey = comparison.Survey
 	result.Comparison = &comparison
-
+	result.Survey = comparison.Survey
 	result.Survey.Rate = comparison.Error
 	result.Survey.Loss = isLoss(t.Rows.Error) || isLoss(baseline)
-	for _, r := range comparison.Regressions {
-		f := t.finding(result.Searched.Space, loop.Finding{
-			Slice:     r.Slice,
-			Rows:      r.Rows,
-			Effective: r.Effective,
-			Failures:  r.Error * float64(r.Rows),
-			Rate:      r.Error,
-			Q:         r.Q,
-		}, Regression)
-		f.Paired = &r.Paired
 
-		f.Sentence = f.Name + " " + describePaired(r.Paired, result.Survey.Loss) + "."
-		for _, p := range r.Slice {
+	for _, regression := range comparison.Regressions {
+		finding := t.finding(result.Searched.Space, loop.Finding{
+			Slice:     regression.Slice,
+			Rows:      regression.Rows,
+			Effective: regression.Effective,
+			Failures:  regression.Error * float64(regression.Rows),
+			Rate:      regression.Error,
+			Q:         regression.Q,
+		}, Regression)
+		finding.Paired = &regression.Paired
+
+		finding.Sentence = finding.Name + " " + describePaired(regression.Paired, result.Survey.Loss) + "."
+		for _, predicate := range regression.Slice {
 			// Add the warnings of the slice's columns. Most have none, and the columns of one leak share theirs.
-			if warning := warnings[f.Space.Factors[p.Factor].Name]; !strings.HasSuffix(f.Sentence, warning) {
-				f.Sentence += warning
+			warning := warnings[finding.Space.Factors[predicate.Factor].Name]
+			if !strings.HasSuffix(finding.Sentence, warning) {
+				finding.Sentence += warning
 			}
 		}
-		result.Findings = append(result.Findings, f)
+		result.Findings = append(result.Findings, finding)
 	}
 
 	return result, result.reportUnknown(t, search)
@@ -65,9 +67,10 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 // Overall returns a sentence that compares the model with the baseline over all rows.
 func (result *Result) Overall() string {
 	c := result.Comparison
-	verdict := "The difference is not significant"
+	var verdict string
 	switch {
 	case c.P > .05:
+		verdict = "The difference is not significant"
 	case c.Worse > c.Better:
 		verdict = "It is worse than the baseline"
 	default:
@@ -86,6 +89,7 @@ func describePaired(p loop.Paired, loss bool) string {
 	return fmt.Sprintf("%s: %d got worse and %d better", rates, p.Worse, p.Better)
 }
 
+// isLoss reports whether errors are real-valued losses, rather than 1 for a failure and 0 for a success.
 func isLoss(errors []float64) bool {
 	return slices.ContainsFunc(errors, func(e float64) bool { return e != 0 && e != 1 })
 }

@@ -72,29 +72,36 @@ type LeftOut struct {
 // leaks that the search must report. A leak is a set of columns that explains nearly all errors, and may therefore be
 // a by-product of the outcome.
 func (t *Table) Screen() (Result, []loop.Leak) {
+	// unfit maps the index of a factor to the reason for excluding it.
 	unfit, redundant, leaks := evidence.ScreenFactors(t.Rows)
-	for f := range unfit {
-		if t.Requested(t.Rows.Space.Factors[f].Name) {
-			delete(unfit, f)
+	for factor := range unfit {
+		if t.Requested(t.Rows.Space.Factors[factor].Name) {
+			delete(unfit, factor)
 		}
 	}
 
 	// A leak whose columns were all requested is searched like any other, and needs no report of its own.
-	leaks = slices.DeleteFunc(leaks, func(l loop.Leak) bool {
-		return !slices.ContainsFunc(l.Factors, func(f int) bool { return unfit[f] != "" })
+	leaks = slices.DeleteFunc(leaks, func(leak loop.Leak) bool {
+		return !slices.ContainsFunc(leak.Factors, func(factor int) bool { return unfit[factor] != "" })
 	})
 	result := Result{Searched: t.Rows.Without(unfit)}
 	result.Searched.Each = t.Rows.Each
 
-	for f := range t.Rows.Codes {
-		if reason := unfit[f]; reason != "" {
-			result.LeftOut = append(result.LeftOut, LeftOut{t.Rows.Space.Factors[f].Name, reason, redundant[f]})
+	for factor := range t.Rows.Codes {
+		if reason := unfit[factor]; reason != "" {
+			result.LeftOut = append(result.LeftOut, LeftOut{
+				Column:    t.Rows.Space.Factors[factor].Name,
+				Reason:    reason,
+				Redundant: redundant[factor],
+			})
 		}
 	}
 	return result, leaks
 }
 
-// Search finds the failing slices of a table.
+// Search finds the failing slices of a table. It lists, in this order: the slices of possible leaks (see
+// [Table.Screen]), the slices of the other factors, further slices among the rows outside the leaks' slices, and the
+// slices in which the error is often unknown.
 func Search(t *Table, search loop.Search) (Result, error) {
 	result, leaks := t.Screen()
 	outside, err := result.reportLeaks(t, leaks, search)
@@ -136,25 +143,27 @@ func (result *Result) add(
 	rows.Listed = len(result.Findings)
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
-		f := t.finding(rows.Space, found, kind)
-		f.Sentence = f.Name + strings.TrimPrefix(f.Sentence, rows.Space.Describe(f.Slice))
+		finding := t.finding(rows.Space, found, kind)
+		// Replace the slice's description at the start of the sentence by the table's own.
+		finding.Sentence = finding.Name + strings.TrimPrefix(finding.Sentence, rows.Space.Describe(finding.Slice))
 
 		// Skip a slice that is already listed, unless one finding is about its failures and the other about unknown
 		// errors.
-		if slices.ContainsFunc(slices.Concat(result.Findings, result.Uncertain), func(g Finding) bool {
-			return g.Name == f.Name && (g.Kind == Unknown) == (kind == Unknown)
-		}) {
+		isSame := func(other Finding) bool {
+			return other.Name == finding.Name && (other.Kind == Unknown) == (kind == Unknown)
+		}
+		if slices.ContainsFunc(slices.Concat(result.Findings, result.Uncertain), isSame) {
 			continue
 		}
 
 		if edit != nil {
-			edit(&f)
+			edit(&finding)
 		}
 
 		if i < len(survey.Findings) {
-			result.Findings = append(result.Findings, f)
+			result.Findings = append(result.Findings, finding)
 		} else {
-			result.Uncertain = append(result.Uncertain, f)
+			result.Uncertain = append(result.Uncertain, finding)
 		}
 	}
 
@@ -200,9 +209,12 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 		warning := " " + Warning(names, leak)
 		_, err := result.add(t, rows, search, Leakage, func(f *Finding) {
 			f.Sentence += warning
+
+			// The leak's columns are now reported, so they no longer count as left out.
 			result.LeftOut = slices.DeleteFunc(result.LeftOut, func(l LeftOut) bool {
 				return slices.Contains(names, l.Column)
 			})
+
 			// A row stays outside if it fails at least one of the slice's conditions.
 			for i := range outside {
 				outside[i] = outside[i] && slices.ContainsFunc(f.Slice, func(p loop.Predicate) bool {

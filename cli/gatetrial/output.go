@@ -42,16 +42,16 @@ func (r *Report) Write(w io.Writer) {
 		cmdutil.WriteTable(w, []string{"GATE", "REJECTED", "REASON", "EXAMPLE"}, reasons)
 	}
 
-	for _, c := range r.Changes {
+	for _, change := range r.Changes {
 		side := "above"
-		if c.Minimum {
+		if change.Minimum {
 			side = "below"
 		}
 		fmt.Fprintf(w, "\nIf %s %s %g were rejected, gate %s would reject %s instead of %d.\n",
-			c.Score, side, c.Threshold, c.Gate,
-			cmdutil.CountNoun(c.After, "sample"), c.Before)
-		cmdutil.WriteFields(w, "newly rejected", formatExamples(c.Rejected),
-			"newly accepted", formatExamples(c.Accepted))
+			change.Score, side, change.Threshold, change.Gate,
+			cmdutil.CountNoun(change.After, "sample"), change.Before)
+		cmdutil.WriteFields(w, "newly rejected", formatExamples(change.Rejected),
+			"newly accepted", formatExamples(change.Accepted))
 	}
 }
 
@@ -62,40 +62,38 @@ func (g *GateReport) writeScores(w io.Writer) {
 		return
 	}
 
-	header := []string{"SCORE", "STRATUM", "SAMPLES", "MIN", "MEDIAN", "P99", "MAX", "THRESHOLD", "ABOVE", "REFERENCES"}
 	var rows [][]string
-
-	// needed is the largest number of references that a stratum without a threshold requires.
 	calibrated := false
-	needed := 0
+	needed := 0 // the largest number of references that a stratum without a threshold requires
 	for _, s := range lists.Head(g.Scores, maxScores) {
-		row := cmdutil.Row(g.Gate+"."+s.Score, cmdutil.StratumName(s.Stratum), s.Samples, formatScore(s.Min),
-			formatScore(s.Median), formatScore(s.P99), formatScore(s.Max), "", "", "")
+		var threshold, above, references string
 		if s.Threshold != nil {
-			row[7] = formatScore(*s.Threshold)
-			row[8] = strconv.Itoa(s.Above)
+			threshold = formatScore(*s.Threshold)
+			above = strconv.Itoa(s.Above)
 			calibrated = true
 		}
 
 		if s.Needed > 0 {
-			row[9] = strconv.Itoa(s.References)
+			references = strconv.Itoa(s.References)
 			calibrated = true
 			if s.Threshold == nil {
 				needed = max(needed, s.Needed)
 			}
 		}
-		rows = append(rows, row)
+
+		rows = append(rows, cmdutil.Row(g.Gate+"."+s.Score, cmdutil.StratumName(s.Stratum), s.Samples,
+			formatScore(s.Min), formatScore(s.Median), formatScore(s.P99), formatScore(s.Max),
+			threshold, above, references))
 	}
 
+	header := []string{"SCORE", "STRATUM", "SAMPLES", "MIN", "MEDIAN", "P99", "MAX", "THRESHOLD", "ABOVE", "REFERENCES"}
+	var emptyColumns []string
 	if !calibrated {
-		header = header[:7]
-		for i := range rows {
-			rows[i] = rows[i][:7]
-		}
+		emptyColumns = []string{"THRESHOLD", "ABOVE", "REFERENCES"}
 	}
 
 	fmt.Fprintln(w)
-	cmdutil.WriteTable(w, header, rows)
+	cmdutil.WriteTable(w, header, rows, emptyColumns...)
 	if omitted := len(g.Scores) - maxScores; omitted > 0 {
 		fmt.Fprintf(w, "and %s; -o json shows all\n", cmdutil.CountNoun(omitted, "more row"))
 	}

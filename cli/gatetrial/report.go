@@ -65,6 +65,13 @@ type Rule struct {
 	Minimum   bool    `json:"minimum,omitempty"`
 }
 
+func (r Rule) rejects(score float64) bool {
+	if r.Minimum {
+		return score < r.Threshold
+	}
+	return score > r.Threshold
+}
+
 // ParseRule parses GATE.SCORE=X.
 func ParseRule(text string, minimum bool) (Rule, error) {
 	score, number, _ := strings.Cut(text, "=")
@@ -110,43 +117,47 @@ func isReviewFlag(g gate.Gate, score string) bool {
 		(ok && slices.ContainsFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Flag == score }))
 }
 
+type scoreKey struct{ score, stratum string }
+
 // gateReport summarises the verdicts of the i-th gate.
 func (t *Trial) gateReport(i int) GateReport {
 	g := t.gates[i]
 
-	// reasons maps a reason to its index in r.Reasons. values holds the scores by name and stratum.
-	r := GateReport{Gate: g.Name()}
-	reasons := map[string]int{}
-	values := map[[2]string][]float64{}
+	marksForReview := func(s loop.Score) bool { return isReviewFlag(g, s.Name) && s.Value == 1 }
+
+	report := GateReport{Gate: g.Name()}
+	reasons := map[string]int{} // indices into report.Reasons
+	values := map[scoreKey][]float64{}
 	for _, s := range t.samples {
 		v := &s.verdicts[i]
 		if !v.accepted {
 			if _, known := reasons[v.reason]; !known {
-				reasons[v.reason] = len(r.Reasons)
-				r.Reasons = append(r.Reasons, Reason{Reason: v.reason, Example: s.name})
+				reasons[v.reason] = len(report.Reasons)
+				report.Reasons = append(report.Reasons, Reason{Reason: v.reason, Example: s.name})
 			}
-			r.Reasons[reasons[v.reason]].Samples++
-			r.Rejected++
-		} else if slices.ContainsFunc(v.scores, func(s loop.Score) bool {
-			return isReviewFlag(g, s.Name) && s.Value == 1
-		}) {
-			r.Review++
+			report.Reasons[reasons[v.reason]].Samples++
+			report.Rejected++
+		} else if slices.ContainsFunc(v.scores, marksForReview) {
+			report.Review++
 		}
 
 		for _, score := range v.scores {
-			if key := [2]string{score.Name, v.stratum}; !isReviewFlag(g, score.Name) {
+			if !isReviewFlag(g, score.Name) {
+				key := scoreKey{score.Name, v.stratum}
 				values[key] = append(values[key], score.Value)
 			}
 		}
 	}
 
-	slices.SortStableFunc(r.Reasons, func(a, b Reason) int { return b.Samples - a.Samples })
-	for _, key := range slices.SortedFunc(maps.Keys(values), func(a, b [2]string) int {
-		return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1]))
-	}) {
-		r.Scores = append(r.Scores, distribution(g, key[0], key[1], values[key]))
+	slices.SortStableFunc(report.Reasons, func(a, b Reason) int { return b.Samples - a.Samples })
+
+	keys := slices.SortedFunc(maps.Keys(values), func(a, b scoreKey) int {
+		return cmp.Or(cmp.Compare(a.score, b.score), cmp.Compare(a.stratum, b.stratum))
+	})
+	for _, key := range keys {
+		report.Scores = append(report.Scores, distribution(g, key.score, key.stratum, values[key]))
 	}
-	return r
+	return report
 }
 
 // distribution summarises one score in one stratum and, for a calibrated gate, compares it with its threshold. It sorts
@@ -171,18 +182,14 @@ func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 		return s
 	}
 
-	threshold := calibrated.Thresholds(stratum)[slices.IndexFunc(calibrated.Checks(), func(c gate.Check) bool {
-		return c.Name == score
-	})]
+	check := slices.IndexFunc(calibrated.Checks(), func(c gate.Check) bool { return c.Name == score })
+	threshold := calibrated.Thresholds(stratum)[check]
 	s.References = threshold.References
 	s.Needed = threshold.Needed
 
 	if threshold.Set {
 		s.Threshold = &threshold.Value
-		first := slices.IndexFunc(values, func(x float64) bool { return x > threshold.Value })
-		if first >= 0 {
-			s.Above = n - first
-		}
+		s.Above = lists.Count(values, func(x float64) bool { return x > threshold.Value })
 	}
 	return s
 }
@@ -203,17 +210,16 @@ func (t *Trial) applyRule(rule Rule) (Change, error) {
 				continue
 			}
 
-			c := Change{Rule: rule, Gate: g.Name(), Rejected: []string{}, Accepted: []string{}}
-			for _, s := range t.samples {
-				v := &s.verdicts[i]
+			change := Change{Rule: rule, Gate: g.Name(), Rejected: []string{}, Accepted: []string{}}
+			for _, sample := range t.samples {
+				v := &sample.verdicts[i]
 				rejected := !v.accepted
-				if x, ok := v.score(name); ok {
-					rejected = (rule.Minimum && x < rule.Threshold) ||
-						(!rule.Minimum && x > rule.Threshold) || failsAnother(g, v, name)
+				if score, ok := v.score(name); ok {
+					rejected = rule.rejects(score) || failsAnother(g, v, name)
 				}
-				c.count(s.name, !v.accepted, rejected)
+				change.count(sample.name, !v.accepted, rejected)
 			}
-			return c, nil
+			return change, nil
 		}
 	}
 
@@ -223,6 +229,7 @@ func (t *Trial) applyRule(rule Rule) (Change, error) {
 	}
 }
 
+// count records whether the gate rejects a sample before and after the rule is applied.
 func (c *Change) count(sample string, before, after bool) {
 	if before {
 		c.Before++
@@ -247,8 +254,8 @@ func failsAnother(g gate.Gate, v *verdict, except string) bool {
 
 	for i, threshold := range calibrated.Thresholds(v.stratum) {
 		check := calibrated.Checks()[i]
-		x, scored := v.score(check.Name)
-		if scored && threshold.Set && x > threshold.Value && check.Name != except && check.Flag == "" {
+		score, scored := v.score(check.Name)
+		if scored && threshold.Set && score > threshold.Value && check.Name != except && check.Flag == "" {
 			return true
 		}
 	}

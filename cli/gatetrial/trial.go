@@ -61,6 +61,7 @@ func Run(
 			err = ctx.Err()
 		}
 		if err != nil {
+			// Report the error through the group, which cancels the running judgements and keeps an earlier error.
 			group.Go(func() error { return err })
 			break
 		}
@@ -94,30 +95,35 @@ func Run(
 // rejectDuplicates applies the gate named duplicates, which compares samples with each other. The leader does the same
 // before it publishes a round (C28).
 func (t *Trial) rejectDuplicates() error {
-	i := slices.IndexFunc(t.gates, func(g gate.Gate) bool { return g.Name() == loop.DuplicatesGate })
+	gateIndex := slices.IndexFunc(t.gates, func(g gate.Gate) bool { return g.Name() == loop.DuplicatesGate })
+	if gateIndex < 0 {
+		return nil
+	}
+
+	// The first sample of each group of duplicates is accepted, and added to the index.
 	var index fingerprint.Index
-	for n, s := range t.samples {
-		if i < 0 || s.fingerprint == nil {
+	for n, sample := range t.samples {
+		if sample.fingerprint == nil {
 			continue
 		}
 
-		f, err := fingerprint.Decode(s.fingerprint)
+		decoded, err := fingerprint.Decode(sample.fingerprint)
 		if err != nil {
 			return err
 		}
 
-		m := index.Search(&f)
-		v := &s.verdicts[i]
+		match := index.Search(&decoded)
+		v := &sample.verdicts[gateIndex]
 		switch {
-		case !m.Found:
-			index.Add(&f, uint64(n))
-		case m.Exact:
+		case !match.Found:
+			index.Add(&decoded, uint64(n))
+		case match.Exact:
 			v.accepted = false
-			v.reason = "an exact duplicate of " + t.samples[m.ID].name
+			v.reason = "an exact duplicate of " + t.samples[match.ID].name
 		default:
 			v.accepted = false
-			v.reason = "a near duplicate of " + t.samples[m.ID].name
-			v.scores = append(v.scores, loop.Score{Name: "distance", Value: float64(m.Distance)})
+			v.reason = "a near duplicate of " + t.samples[match.ID].name
+			v.scores = append(v.scores, loop.Score{Name: "distance", Value: float64(match.Distance)})
 		}
 	}
 
@@ -152,10 +158,11 @@ func (t *Trial) WriteCSV(w io.Writer) error {
 	for _, s := range t.samples {
 		row := []string{s.name}
 		for i, v := range s.verdicts {
-			row = append(row, "")
+			reason := ""
 			if !v.accepted {
-				row[len(row)-1] = v.reason
+				reason = v.reason
 			}
+			row = append(row, reason)
 
 			for _, name := range names[i] {
 				text := ""

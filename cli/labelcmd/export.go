@@ -20,10 +20,11 @@ import (
 // noneOfThese is the answer for an example of no class, in tables and in Label Studio.
 const noneOfThese = "none of these"
 
-func export(c *cli.Context, r *api.LabelRequest, file string) error {
+// export writes the examples of a request that have no label yet, in the format that the file's extension implies.
+func export(c *cli.Context, request *api.LabelRequest, file string) error {
 	var names []string
-	for _, item := range r.Examples {
-		if item.At == "" {
+	for _, item := range request.Examples {
+		if item.At == "" { // At is the time of the label
 			names = append(names, item.Example)
 		}
 	}
@@ -31,7 +32,7 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 	var err error
 	switch {
 	case hasExtension(file, ".json"):
-		err = writeTasks(c, r, names, file)
+		err = writeTasks(c, request, names, file)
 	case hasExtension(file, ".csv"):
 		err = writeTable(names, file)
 	default:
@@ -39,9 +40,9 @@ func export(c *cli.Context, r *api.LabelRequest, file string) error {
 	}
 
 	if err == nil {
-		classes := cmp.Or(humanize.List(r.Classes), "any class")
+		classes := cmp.Or(humanize.List(request.Classes), "any class")
 		cmdutil.Notef(c, "Wrote %s. Label each with %s, or %q.",
-			cmdutil.CountNoun(r.Open, "example"), classes, noneOfThese)
+			cmdutil.CountNoun(request.Open, "example"), classes, noneOfThese)
 	}
 	return err
 }
@@ -66,7 +67,7 @@ func writeTable(names []string, file string) error {
 var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "PolygonLabels", "brush": "BrushLabels"}
 
 // writeTasks writes Label Studio's tasks, and beside them its labelling configuration.
-func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string) error {
+func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file string) error {
 	elements := func(tag string, values ...string) (xml string) {
 		for _, value := range values {
 			xml += "    <" + tag + ` value="` + html.EscapeString(value) + "\"/>\n"
@@ -74,19 +75,22 @@ func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string
 		return xml
 	}
 
+	// The classes are labels of regions, or choices for the whole image. noneOfThese is always a choice.
 	regions := ""
 	choices := elements("Choice", noneOfThese)
-	switch tag := regionTags[c.String("tool")]; {
-	case len(r.Classes) == 0:
-		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to round.ask", r.Name)
+	tag := regionTags[c.String("tool")]
+	switch {
+	case len(request.Classes) == 0:
+		return usage.Errorf("Label Studio needs classes, but %s has none: pass classes= to round.ask", request.Name)
 	case tag != "":
 		regions = fmt.Sprintf("  <%s name=\"regions\" toName=\"image\">\n%s  </%[1]s>\n",
-			tag, elements("Label", r.Classes...))
+			tag, elements("Label", request.Classes...))
 	case c.String("tool") == "choices":
-		choices = elements("Choice", r.Classes...) + choices
+		choices = elements("Choice", request.Classes...) + choices
 	default:
 		return usage.Errorf("--tool is choices, rectangle, polygon or brush")
 	}
+
 	config := fmt.Sprintf(`<View>
   <Image name="image" value="$image" zoom="true"/>
 %s  <Choices name="label" toName="image">
@@ -103,6 +107,7 @@ func writeTasks(c *cli.Context, r *api.LabelRequest, names []string, file string
 		}
 		tasks = append(tasks, map[string]string{"example": name, "image": image})
 	}
+
 	text, err := json.Marshal(tasks)
 	configFile := file[:len(file)-len("json")] + "xml"
 	return cmp.Or(err, os.WriteFile(file, text, 0o644), os.WriteFile(configFile, []byte(config), 0o644))

@@ -19,7 +19,7 @@ import (
 // batchBytes is the size at which a batch of labels is posted. With one more label, it still fits into a request.
 const batchBytes = 1 << 20
 
-// answer is a label as a file has it.
+// answer is a label that was read from a file, before its example and class are checked against the request.
 type answer struct {
 	api.Label
 	author string
@@ -29,7 +29,8 @@ type answer struct {
 	regionClasses []string
 }
 
-func importFile(c *cli.Context, r *api.LabelRequest, file string) error {
+// importFile records the labels in a table or in an export of Label Studio. It checks all before it posts any.
+func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 	read := readTable
 	if hasExtension(file, ".json") {
 		read = readTasks
@@ -38,7 +39,7 @@ func importFile(c *cli.Context, r *api.LabelRequest, file string) error {
 	if err != nil {
 		return err
 	}
-	if err := resolve(r, answers); err != nil {
+	if err := resolve(request, answers); err != nil {
 		return cmdutil.InFile(file, err)
 	}
 
@@ -46,7 +47,7 @@ func importFile(c *cli.Context, r *api.LabelRequest, file string) error {
 	var total api.LabelsRecorded
 	for _, batch := range batches(answers) {
 		batch.Overrule = c.Bool("overrule")
-		result, err := client.RecordLabels(c.Context, r.Space, *batch)
+		result, err := client.RecordLabels(c.Context, request.Space, *batch)
 		if err != nil {
 			return fmt.Errorf("after %s: %w", cmdutil.CountNoun(total.Recorded, "new label"), err)
 		}
@@ -54,26 +55,26 @@ func importFile(c *cli.Context, r *api.LabelRequest, file string) error {
 		total.Duplicates += result.Duplicates
 	}
 
-	now, err := client.LabelRequest(c.Context, r.Space, r.Name)
+	updated, err := client.LabelRequest(c.Context, request.Space, request.Name)
 	return cmdutil.ShowResult(c, total, err, func(w io.Writer, _ *api.LabelsRecorded) {
 		fmt.Fprintf(w, "Recorded %s; %d of %d still open.\n",
-			cmdutil.CountNoun(total.Recorded, "new label"), now.Open, now.Total)
+			cmdutil.CountNoun(total.Recorded, "new label"), updated.Open, updated.Total)
 	})
 }
 
 // resolve replaces the answers' examples and classes by the request's spellings of them. It returns an error for an
 // unknown one, and for two different answers for one example.
-func resolve(r *api.LabelRequest, answers []answer) error {
-	names := lists.Map(r.Examples, func(item api.LabelledItem) string { return item.Example })
+func resolve(request *api.LabelRequest, answers []answer) error {
+	names := lists.Map(request.Examples, func(item api.LabelledItem) string { return item.Example })
 	examples := spellingsOf(names)
-	offered := append(r.Classes, noneOfThese)
+	offered := append(request.Classes, noneOfThese)
 	classes := spellingsOf(offered)
 	earlier := map[string]*answer{}
 
 	for i := range answers {
 		a := &answers[i]
 		unknown := func(kind, text string, known []string) error {
-			return invalid.Errorf(a.position, "request %s has no %s %q", r.Name, kind, text).
+			return invalid.Errorf(a.position, "request %s has no %s %q", request.Name, kind, text).
 				WithRemedy("%s", spec.Suggest(text, known))
 		}
 
@@ -83,15 +84,17 @@ func resolve(r *api.LabelRequest, answers []answer) error {
 		}
 		a.Example = name
 
+		// A request without classes accepts any class. Otherwise a region's class must be spelt exactly, whereas the
+		// class of the whole example may be spelt as a spreadsheet or a person would change it.
 		for _, class := range a.regionClasses {
-			if len(r.Classes) > 0 && classes[class] != class {
-				return unknown("class", class, r.Classes)
+			if len(request.Classes) > 0 && classes[class] != class {
+				return unknown("class", class, request.Classes)
 			}
 		}
 		if a.Class != "" {
 			folded, _ := spec.LevelOf(a.Class, offered)
 			class := cmp.Or(classes.find(a.Class), folded)
-			if class == "" && len(r.Classes) > 0 {
+			if class == "" && len(request.Classes) > 0 {
 				return unknown("class", a.Class, offered)
 			}
 			a.Class = cmp.Or(class, a.Class)
@@ -100,9 +103,10 @@ func resolve(r *api.LabelRequest, answers []answer) error {
 			a.Label = api.Label{Example: name, None: true}
 		}
 
-		if b := earlier[name]; b != nil && !reflect.DeepEqual(a.Label, b.Label) {
+		// A file may repeat an example, but only with the same label.
+		if other := earlier[name]; other != nil && !reflect.DeepEqual(a.Label, other.Label) {
 			return loop.Conflict(a.position, "%s's label of %q differs from %s's in %s: keep one of them",
-				a.author, name, b.author, b.position)
+				a.author, name, other.author, other.position)
 		}
 		earlier[name] = a
 	}
@@ -111,16 +115,18 @@ func resolve(r *api.LabelRequest, answers []answer) error {
 
 // batches groups the answers into requests of one author each.
 func batches(answers []answer) (all []*api.Labels) {
-	open := map[string]*api.Labels{}
+	current := map[string]*api.Labels{}
 	sizes := map[string]int{}
 	for _, a := range answers {
-		if open[a.author] == nil || sizes[a.author] > batchBytes {
-			open[a.author] = &api.Labels{Author: a.author}
+		if current[a.author] == nil || sizes[a.author] > batchBytes {
+			current[a.author] = &api.Labels{Author: a.author}
 			sizes[a.author] = 0
-			all = append(all, open[a.author])
+			all = append(all, current[a.author])
 		}
-		open[a.author].Labels = append(open[a.author].Labels, a.Label)
-		sizes[a.author] += 128 + len(a.Example) + len(a.Class) + len(a.Annotation) // 128 also bounds their number
+		current[a.author].Labels = append(current[a.author].Labels, a.Label)
+
+		// 128 bytes allow for a label's JSON syntax, and also bound the number of labels in a batch.
+		sizes[a.author] += 128 + len(a.Example) + len(a.Class) + len(a.Annotation)
 	}
 	return all
 }

@@ -88,10 +88,12 @@ func onRequest(action func(c *cli.Context, r *api.LabelRequest, file string) err
 		}
 
 		client := cmdutil.NewClient(c)
-		requests, err := client.LabelRequests(c.Context, "", name == "")
+		onlyOpen := name == ""
+		requests, err := client.LabelRequests(c.Context, "", onlyOpen)
 		if err != nil {
 			return err
 		}
+
 		requests = lists.Filter(requests, func(r api.LabelRequest) bool {
 			return name == "" || name == r.Name || name == r.Space+"/"+r.Name
 		})

@@ -61,13 +61,13 @@ func readTasks(_ *cli.Context, file string) (answers []answer, _ error) {
 
 	hasRegions := false
 	for _, t := range tasks {
-		done := lists.Filter(t.Annotations, func(a annotation) bool { return !a.Skipped })
-		truth := lists.Filter(done, func(a annotation) bool { return a.GroundTruth })
-		if truth != nil {
-			done = truth
+		annotations := lists.Filter(t.Annotations, func(a annotation) bool { return !a.Skipped })
+		groundTruth := lists.Filter(annotations, func(a annotation) bool { return a.GroundTruth })
+		if groundTruth != nil {
+			annotations = groundTruth
 		}
 
-		for _, work := range done {
+		for _, work := range annotations {
 			a := answer{author: work.author(), position: fmt.Sprint("task ", t.ID)}
 			a.Example = t.Data.Example
 			if err := a.setLabel(work.Result); err != nil {
@@ -125,15 +125,18 @@ func (r *result) object() map[string]any {
 		return map[string]any{"size": size, "polygon": lists.Map(v.Points, pixels)}
 	}
 
-	// A rotation keeps lengths in pixels, not in percent. As complex numbers, it is a product.
+	// The region is a rectangle, perhaps rotated. Return the box that encloses it, clipped to the image. The rotation
+	// applies to pixels, since percentages have another scale on each axis. With a corner written as the complex number
+	// x+yi, rotating it is a multiplication.
 	origin := pixels([2]float64{v.X, v.Y})
 	sides := pixels([2]float64{v.Width, v.Height})
-	turn := cmplx.Rect(1, v.Rotation*math.Pi/180)
+	rotation := cmplx.Rect(1, v.Rotation*math.Pi/180)
 	var xs, ys []float64
 	for _, corner := range []complex128{0, complex(sides[0], 0), complex(0, sides[1]), complex(sides[0], sides[1])} {
-		xs = append(xs, min(max(origin[0]+real(corner*turn), 0), r.Width))
-		ys = append(ys, min(max(origin[1]+imag(corner*turn), 0), r.Height))
+		xs = append(xs, min(max(origin[0]+real(corner*rotation), 0), r.Width))
+		ys = append(ys, min(max(origin[1]+imag(corner*rotation), 0), r.Height))
 	}
+
 	left := slices.Min(xs)
 	top := slices.Min(ys)
 	return map[string]any{"box": []float64{left, top, slices.Max(xs) - left, slices.Max(ys) - top}}

@@ -14,7 +14,9 @@ import (
 	"hone/cli/tablefile"
 )
 
-// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean.
+// convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
+// a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
+// or a month. \PL is any character but a letter.
 var convertible = regexp.MustCompile(
 	`(?i)^[-=+@'\s]|^\PL*(e|[ap]m|true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\pL{0,6})?\PL*$`)
 
@@ -40,7 +42,8 @@ func spellingsOf(names []string) spellings {
 		}
 	}
 
-	// The exact spellings win, and the exported ones over those: 'x may stand for x or for 'x.
+	// Later entries replace earlier ones. A name as it is takes precedence over a normalised name, and a name as
+	// exported takes precedence over both: if the names are 7 and '7, the text '7 is the exported form of 7.
 	for _, name := range names {
 		s[name] = name
 	}
@@ -62,7 +65,9 @@ func (s spellings) find(text string) string {
 // a number, as in 007 or 1.0.
 func normalised(text string) string {
 	text = norm.NFC.String(strings.TrimSpace(text))
-	// A longer number may have lost digits.
+
+	// Spreadsheets keep 15 digits, so a longer number may have lost some, and is not normalised. ",0" is a zero
+	// fraction with a decimal comma.
 	if number, err := strconv.ParseFloat(strings.TrimSuffix(text, ",0"), 64); err == nil && number < 1e15 {
 		return fmt.Sprint(number)
 	}

@@ -99,16 +99,16 @@ func (t *OutcomeTable) post(
 	multiBatch := false
 	maxRows := cmp.Or(t.batchRows, batchRows)
 
-	// offset and row are the bytes and rows that earlier batches have recorded.
-	for offset, row, batch := int64(0), int64(0), 1; row < t.Rows; batch++ {
-		size, n, err := t.nextBatch(lines, maxRows)
-		if err == nil && n == 0 {
+	var offset, rowsDone int64 // the bytes and rows that earlier batches have recorded
+	for batch := 1; rowsDone < t.Rows; batch++ {
+		size, rowsInBatch, err := t.nextBatch(lines, maxRows)
+		if err == nil && rowsInBatch == 0 {
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil {
 			return total, fmt.Errorf("read %s: %w", t.Name, err)
 		}
-		if batch == 1 && n < t.Rows {
+		if batch == 1 && rowsInBatch < t.Rows {
 			multiBatch = true
 			progress(0)
 		}
@@ -128,22 +128,23 @@ func (t *OutcomeTable) post(
 		}
 
 		result, err := send(key, body)
-		problem, ok := errors.AsType[*api.Problem](err)
-		if ok && problem.Status == http.StatusRequestEntityTooLarge && n > 1 {
-			maxRows = n / 2
+		problem, isProblem := errors.AsType[*api.Problem](err)
+		if isProblem && problem.Status == http.StatusRequestEntityTooLarge && rowsInBatch > 1 {
+			// A proxy's limit is lower than the server's. Rewind, and continue with batches of half the size.
+			maxRows = rowsInBatch / 2
 			lines.Reset(io.NewSectionReader(t.NDJSON, offset, math.MaxInt64-offset))
 			batch-- // the batch was not recorded; retry it
 			continue
-		} else if ok {
-			t.locate(problem, body, row)
+		}
+		if isProblem {
+			t.locate(problem, body, rowsDone)
 		}
 
 		if err != nil && batch > 1 {
 			return total, fmt.Errorf(
 				"rows 1 to %d of %s were recorded, but not the rest (push the file again; duplicates are ignored): %w",
-				row, t.Name, err)
+				rowsDone, t.Name, err)
 		}
-
 		if err != nil {
 			return total, err
 		}
@@ -153,16 +154,17 @@ func (t *OutcomeTable) post(
 		if total.Warning == "" && result.Warning != "" {
 			total.Warning = result.Warning
 			if multiBatch {
-				total.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", row+1, row+n)
+				total.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", rowsDone+1, rowsDone+rowsInBatch)
 			}
 		}
 
 		total.Sequence = max(total.Sequence, result.Sequence)
 		total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)
-		offset = offset + size
-		row = row + n
+
+		offset += size
+		rowsDone += rowsInBatch
 		if multiBatch {
-			progress(row)
+			progress(rowsDone)
 		}
 	}
 
@@ -186,12 +188,12 @@ func contentKey(body *io.SectionReader, batch int) (string, error) {
 // example and column. rowOffset is the number of rows in earlier batches.
 func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowOffset int64) {
 	// Group the errors by their row in the batch, then read the batch again to find each row's example.
-	rows := make(map[int64][]*api.Mistake)
+	byRow := make(map[int64][]*api.Mistake)
 	for i := range problem.Errors {
-		m := &problem.Errors[i]
+		mistake := &problem.Errors[i]
 		var row int64
-		if _, err := fmt.Sscanf(m.Location, "row %d", &row); err == nil {
-			rows[row] = append(rows[row], m)
+		if _, err := fmt.Sscanf(mistake.Location, "row %d", &row); err == nil {
+			byRow[row] = append(byRow[row], mistake)
 		}
 	}
 
@@ -200,21 +202,21 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowO
 	}
 
 	lines := bufio.NewReaderSize(body, 1<<20)
-	for row := int64(1); len(rows) > 0; row++ {
+	for row := int64(1); len(byRow) > 0; row++ {
 		line, err := lines.ReadBytes('\n')
-		for _, m := range rows[row] {
+		for _, mistake := range byRow[row] {
 			location := t.Position(rowOffset + row)
 			var r struct{ Example, Sample string }
 			if json.Unmarshal(line, &r) == nil && cmp.Or(r.Example, r.Sample) != "" {
 				location += fmt.Sprintf(" (%s)", cmp.Or(r.Example, r.Sample))
 			}
-			if _, column, ok := strings.Cut(m.Location, ", column "); ok {
+			if _, column, ok := strings.Cut(mistake.Location, ", column "); ok {
 				location += ", column " + cmp.Or(t.Columns[column], column)
 			}
-			m.Location = location
+			mistake.Location = location
 		}
 
-		delete(rows, row)
+		delete(byRow, row)
 		if err != nil {
 			return
 		}

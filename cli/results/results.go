@@ -31,6 +31,7 @@ func SaveSpace(ctx context.Context, client *api.Client, campaign, dir string) (s
 		return "", err
 	}
 
+	// Use the first of space.yaml, space-2.yaml, ... that is free or already has this document.
 	path := filepath.Join(dir, "space.yaml")
 	for n := 2; ; n++ {
 		existing, err := os.ReadFile(path)

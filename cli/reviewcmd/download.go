@@ -33,8 +33,8 @@ func checkSheet(path string) error {
 // download writes the items' files and their contact sheet, if the flags ask for them. It skips withdrawn samples.
 func download(c *cli.Context, client *api.Client, campaign string, items []api.ReviewItem) error {
 	dir := c.String("save")
-	path := c.String("sheet")
-	if dir == "" && path == "" {
+	sheetPath := c.String("sheet")
+	if dir == "" && sheetPath == "" {
 		return nil
 	}
 
@@ -55,19 +55,20 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 		}
 
 		saved++
-		if path != "" {
+		if sheetPath != "" {
 			sheet.Samples = append(sheet.Samples, contactOf(item, members))
 		}
 	}
 
 	sheet.Subtitle = cmdutil.CountNoun(saved, "sample")
-	if path != "" {
-		if err := writeSheet(path, &sheet); err != nil {
+	if sheetPath != "" {
+		if err := writeSheet(sheetPath, &sheet); err != nil {
 			return err
 		}
 	}
-	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle,
-		strings.Join(slices.DeleteFunc([]string{dir, path}, func(s string) bool { return s == "" }), " and "))
+
+	destinations := slices.DeleteFunc([]string{dir, sheetPath}, func(s string) bool { return s == "" })
+	cmdutil.Notef(c, "Wrote %s to %s", sheet.Subtitle, strings.Join(destinations, " and "))
 	return nil
 }
 
@@ -121,14 +122,16 @@ func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 		contact.Problem = strings.Join(item.Why, "; ")
 	}
 
+	// A sample without an image is shown by an excerpt of its text.
 	if err == nil && contact.Picture == nil {
 		contact.Text = report.Excerpt(members, report.ShownText)
 	}
 
 	for _, m := range members {
+		// List every file. Short text files, such as labels, also become facts, unless there is an excerpt.
 		contact.Files = append(contact.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
-		text := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext))
-		if text && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
+		isText := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext))
+		if isText && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
 			contact.Facts = append(contact.Facts, report.Fact{
 				Name:  m.Ext,
 				Value: humanize.Printable(strings.TrimSpace(string(m.Bytes))),

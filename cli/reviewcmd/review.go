@@ -75,24 +75,26 @@ Examples:
 
 // arguments parses [list|show] [CAMPAIGN] [SAMPLE...].
 //
-// Scripts for released versions give no verb and always a campaign, which may be called list or show. So before a
-// sample or nothing, such a word is a verb only if no campaign has that name.
+// Scripts for released versions give no verb and always a campaign, which may itself be called list or show. If such a
+// word is followed by a sample or by nothing, it is therefore a verb only if no campaign has that name.
 func arguments(c *cli.Context) (campaign string, samples []string, err error) {
-	word := c.Args().First()
+	first := c.Args().First()
 	rest := c.Args().Tail()
-	if c.NArg() > 0 && word != "list" && word != "show" {
-		return word, rest, nil
+	if c.NArg() > 0 && first != "list" && first != "show" {
+		return first, rest, nil
 	}
 
+	// "list CAMPAIGN ...": the second argument is not a sample's name, so the first is a verb.
 	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
-	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), word+"/"))
-	if namesCampaign := len(rest) > 0 && keyErr != nil; namesCampaign {
+	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), first+"/"))
+	if len(rest) > 0 && keyErr != nil {
 		return rest[0], rest[1:], verdictErr
 	}
 
-	if word != "" {
-		if _, err := cmdutil.NewClient(c).Campaign(c.Context, word); !errors.Is(err, loop.ErrNotFound) {
-			return word, rest, nil
+	// The command line names no other campaign: use the one called list or show if it exists, or else the only one.
+	if first != "" {
+		if _, err := cmdutil.NewClient(c).Campaign(c.Context, first); !errors.Is(err, loop.ErrNotFound) {
+			return first, rest, nil
 		}
 	}
 	campaign, err = cmdutil.OnlyCampaign(c)
@@ -101,7 +103,7 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 
 func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 	audit := cmdutil.AuditInfo(c)
-	v := api.Verdicts{
+	request := api.Verdicts{
 		Samples:  samples,
 		Verdict:  loop.ReviewVerdict(c.String("verdict")),
 		Author:   audit.Author,
@@ -114,19 +116,20 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 		return err
 	}
 
-	switch err := v.Verdict.Validate(); {
+	err := request.Verdict.Validate()
+	switch {
 	case err != nil:
 		return usage.Errorf("%v", err)
 	case len(samples) == 0 || len(samples) > maxPage:
 		return usage.Errorf(
 			"--verdict needs 1 to %d samples after the campaign, named as hone review list prints them", maxPage)
-	case v.Reason == "" && v.Verdict != loop.ReviewAccept:
-		return usage.Errorf("the verdict %s needs a --reason", v.Verdict)
+	case request.Reason == "" && request.Verdict != loop.ReviewAccept:
+		return usage.Errorf("the verdict %s needs a --reason", request.Verdict)
 	}
 
-	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, v)
+	out, err := cmdutil.NewClient(c).RecordVerdicts(c.Context, campaign, request)
 	return cmdutil.ShowResult(c, out, err, func(w io.Writer, out *api.VerdictsRecorded) {
-		fmt.Fprintf(w, "Recorded %s for %s", v.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
+		fmt.Fprintf(w, "Recorded %s for %s", request.Verdict, cmdutil.CountNoun(out.Recorded, "sample"))
 		if out.Duplicates > 0 {
 			fmt.Fprintf(w, "; %d already had that verdict", out.Duplicates)
 		}
@@ -160,13 +163,14 @@ func listSamples(c *cli.Context, campaign string, samples []string) error {
 
 	items := make([]api.ReviewItem, len(samples))
 	for i, sample := range samples {
-		var err error
 		items[i], err = client.ReviewItem(c.Context, campaign, sample)
 		if err != nil {
 			return err
 		}
 	}
-	return cmdutil.ShowList(c, items, download(c, client, campaign, items), writeItems)
+
+	err = download(c, client, campaign, items)
+	return cmdutil.ShowList(c, items, err, writeItems)
 }
 
 // readQueue reads pages until it has --limit samples.
@@ -182,7 +186,8 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 		return q, usage.Errorf("--status is pending, reviewed or all, not %q", filter.Status)
 	}
 
-	for items := []api.ReviewItem{}; ; filter.After = q.Next {
+	items := []api.ReviewItem{}
+	for {
 		filter.Limit = min(maxPage, limit-len(items))
 		q, err = client.ReviewQueue(c.Context, campaign, filter)
 		if err != nil {
@@ -193,9 +198,11 @@ func readQueue(c *cli.Context, client *api.Client, campaign string) (q api.Revie
 			q.Items = items
 			return q, nil
 		}
+		filter.After = q.Next
 	}
 }
 
+// writeQueue prints the queue's counts, a table of its slices, and a table of the listed samples.
 func writeQueue(w io.Writer, q *api.ReviewQueue) {
 	var counts []string
 	for _, name := range queues {
@@ -205,7 +212,7 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 	}
 
 	fmt.Fprintf(w, "%s to review%s, %d reviewed\n",
-		cmdutil.CountNoun(q.Pending, "sample"), strings.TrimSuffix(" ("+humanize.List(counts)+")", " ()"), q.Reviewed)
+		cmdutil.CountNoun(q.Pending, "sample"), humanize.Optional(" (%s)", humanize.List(counts)), q.Reviewed)
 	if n := q.Queues[api.QueueTilt]; n > 0 {
 		fmt.Fprintf(w, "--queue tilt has %s of tilted rounds\n", cmdutil.CountNoun(n, "further sample"))
 	}
@@ -257,8 +264,13 @@ func writeItems(w io.Writer, items []api.ReviewItem) {
 			fmt.Fprintln(w)
 		}
 
-		cmdutil.WriteFields(w, "sample", item.Sample, "digest", item.Digest.String(),
-			"scenario", strings.Join(scenario, " "), "queued", strings.Join(item.Why, "; "),
-			"scores", strings.Join(scores, " "), "files", humanize.List(files), "review", item.Review.String())
+		cmdutil.WriteFields(w,
+			"sample", item.Sample,
+			"digest", item.Digest.String(),
+			"scenario", strings.Join(scenario, " "),
+			"queued", strings.Join(item.Why, "; "),
+			"scores", strings.Join(scores, " "),
+			"files", humanize.List(files),
+			"review", item.Review.String())
 	}
 }

@@ -148,44 +148,46 @@ Examples:
 			flags.String("to", "write to `FILE`"),
 			flags.String("data", "save the state of the stopped node whose data is in `DIR`"),
 		},
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if err := cmdutil.RequireFlags(c, "to"); err != nil {
-				return err
-			}
-
-			// The file appears atomically, and only after it has been validated.
-			file, err := renameio.NewPendingFile(c.String("to"), renameio.WithPermissions(0o600))
-			if err != nil {
-				return err
-			}
-			defer file.Cleanup()
-
-			message := "wrote " + c.String("to")
-			if dir := c.String("data"); dir != "" {
-				var term, index uint64
-				term, index, err = saveStoppedNode(dir, file)
-				message += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
-			} else {
-				err = downloadSnapshot(c, file)
-			}
-
-			if err != nil {
-				return fmt.Errorf("snapshot: %w", err)
-			}
-			if _, err := file.Seek(0, io.SeekStart); err != nil {
-				return err
-			}
-
-			info, err := replica.InspectSnapshot(file)
-			if err != nil {
-				return fmt.Errorf("snapshot: the data is incomplete: %w", err)
-			}
-			if err := file.CloseAtomicallyReplace(); err != nil {
-				return err
-			}
-			return showSnapshot(c, info, message)
-		}),
+		Action: cmdutil.NoArgs(saveSnapshot),
 	}
+}
+
+// saveSnapshot writes the state of the running cluster, or of a stopped node, to the file --to.
+func saveSnapshot(c *cli.Context) error {
+	if err := cmdutil.RequireFlags(c, "to"); err != nil {
+		return err
+	}
+
+	// The file appears atomically, and only after it has been validated.
+	file, err := renameio.NewPendingFile(c.String("to"), renameio.WithPermissions(0o600))
+	if err != nil {
+		return err
+	}
+	defer file.Cleanup()
+
+	message := "wrote " + c.String("to")
+	if dir := c.String("data"); dir != "" {
+		var term, index uint64
+		term, index, err = saveStoppedNode(dir, file)
+		message += fmt.Sprintf(", of a log that ends with term %d, index %d", term, index)
+	} else {
+		err = downloadSnapshot(c, file)
+	}
+	if err != nil {
+		return fmt.Errorf("snapshot: %w", err)
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+
+	info, err := replica.InspectSnapshot(file)
+	if err != nil {
+		return fmt.Errorf("snapshot: the data is incomplete: %w", err)
+	}
+	if err := file.CloseAtomicallyReplace(); err != nil {
+		return err
+	}
+	return showSnapshot(c, info, message)
 }
 
 func downloadSnapshot(c *cli.Context, w io.Writer) error {
@@ -198,6 +200,7 @@ func downloadSnapshot(c *cli.Context, w io.Writer) error {
 	return err
 }
 
+// saveStoppedNode writes a snapshot of the node in dir, and returns the position of the last entry of its log.
 func saveStoppedNode(dir string, w io.Writer) (term, index uint64, err error) {
 	if _, err := os.Stat(server.RaftDir(dir)); err != nil {
 		return 0, 0, loop.NotFound("--data", "there is no node in %s", dir)
@@ -234,59 +237,62 @@ Examples:
 			flags.StringWithDefault("node", "n1", "the new node's `NAME`"),
 			flags.OptionalString("lake", "take over the lake in `DIR`, or at s3://BUCKET/PREFIX", "lake in --data"),
 		},
-		Action: func(c *cli.Context) error {
-			var file *os.File
-			if !c.Bool("latest") {
-				args, err := cmdutil.Arguments(c, "FILE")
-				if err != nil {
-					return err
-				}
-				file, err = os.Open(args[0])
-				if err != nil {
-					return err
-				}
-				defer file.Close()
-			} else if c.NArg() > 0 {
-				return usage.Errorf("pass either a FILE or --latest, not both")
-			}
-
-			unlock, err := server.LockDir(c.String("data"))
-			if err != nil {
-				return err
-			}
-			defer unlock()
-
-			if err := server.RequireLake(c.String("lake")); err != nil {
-				return err
-			}
-			store, err := server.OpenLake(c.String("lake"), c.String("data"), 0)
-			if err != nil {
-				return err
-			}
-			defer store.Close()
-
-			restore := func(snapshot io.Reader) (api.Snapshot, error) {
-				restored, err := replica.RestoreSnapshot(c.Context,
-					server.RaftDir(c.String("data")), c.String("node"), snapshot, store)
-				warnOfTokens(c.App.ErrWriter, restored.Tokens)
-				return restored.Snapshot, err
-			}
-
-			var info api.Snapshot
-			if file != nil {
-				info, err = restore(file)
-			} else {
-				info, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
-			}
-
-			if err != nil {
-				return err
-			}
-			cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.",
-				info.At.Format(time.RFC3339))
-			return showSnapshot(c, info, "created node "+c.String("node")+" in "+c.String("data"))
-		},
+		Action: restoreCluster,
 	}
+}
+
+// restoreCluster creates a node's data directory from a snapshot file or, with --latest, from a snapshot in the lake.
+func restoreCluster(c *cli.Context) error {
+	var file *os.File // nil with --latest
+	if !c.Bool("latest") {
+		args, err := cmdutil.Arguments(c, "FILE")
+		if err != nil {
+			return err
+		}
+		file, err = os.Open(args[0])
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+	} else if c.NArg() > 0 {
+		return usage.Errorf("pass either a FILE or --latest, not both")
+	}
+
+	dir := c.String("data")
+	node := c.String("node")
+	unlock, err := server.LockDir(dir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	if err := server.RequireLake(c.String("lake")); err != nil {
+		return err
+	}
+	store, err := server.OpenLake(c.String("lake"), dir, 0)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+
+	restore := func(snapshot io.Reader) (api.Snapshot, error) {
+		restored, err := replica.RestoreSnapshot(c.Context, server.RaftDir(dir), node, snapshot, store)
+		warnOfTokens(c.App.ErrWriter, restored.Tokens)
+		return restored.Snapshot, err
+	}
+
+	var info api.Snapshot
+	if file != nil {
+		info, err = restore(file)
+	} else {
+		info, err = restoreLatest(c.Context, store, c.App.ErrWriter, restore)
+	}
+	if err != nil {
+		return err
+	}
+	cmdutil.Notef(c, "Changes after %s are lost. Repeat any later deletion or erasure.",
+		info.At.Format(time.RFC3339))
+	return showSnapshot(c, info, "created node "+node+" in "+dir)
 }
 
 // warnOfTokens lists the tokens of a restored snapshot, which cannot know of later revocations.

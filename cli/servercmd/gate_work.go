@@ -56,46 +56,49 @@ Examples:
 			flags.Bool("verbose", "log progress as well as problems"),
 			worker.LogFormatFlag(),
 		},
-		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			if c.String("lake") == "" {
-				return usage.Errorf(
-					"--lake is required: pass the servers' --lake, by default the directory lake in their --data")
-			}
-
-			slots := runtime.GOMAXPROCS(0)
-			if c.IsSet("slots") {
-				slots = c.Int("slots")
-			}
-			if slots < 1 || c.Duration("start-timeout") <= 0 ||
-				c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
-				return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
-			}
-
-			client := worker.Client(c)
-			if err := client.Err(); err != nil {
-				return err
-			}
-
-			host, _ := os.Hostname() // only a default
-			name := cmp.Or(c.String("name"), host+"-gates")
-			return server.RunGateMachine(c.Context, server.GateMachineOptions{
-				Client: client,
-				Name:   name,
-				Dir:    cmp.Or(c.String("data"), "hone-gates-"+name),
-				Lake:   c.String("lake"),
-				Gates:  c.StringSlice("gate-cmd"),
-				Programs: program.Options{
-					Processes:    slots,
-					StartTimeout: c.Duration("start-timeout"),
-					UnitTimeout:  c.Duration("gate-timeout"),
-					Credentials:  worker.ProgramCredentials(client, c.StringSlice("pass-env")),
-				},
-				Grace:  c.Duration("grace"),
-				Logger: worker.Logger(c),
-				Connected: func(server string) {
-					cmdutil.Notef(c, "gate machine %s judges samples for %s", name, server)
-				},
-			})
-		}),
+		Action: cmdutil.NoArgs(runGateMachine),
 	}
+}
+
+// runGateMachine checks the flags, and judges samples until the command is interrupted.
+func runGateMachine(c *cli.Context) error {
+	if c.String("lake") == "" {
+		return usage.Errorf(
+			"--lake is required: pass the servers' --lake, by default the directory lake in their --data")
+	}
+
+	slots := runtime.GOMAXPROCS(0)
+	if c.IsSet("slots") {
+		slots = c.Int("slots")
+	}
+	if slots < 1 || c.Duration("start-timeout") <= 0 ||
+		c.Duration("gate-timeout") <= 0 || c.Duration("grace") <= 0 {
+		return usage.Errorf("--slots, --start-timeout, --gate-timeout and --grace must be more than 0")
+	}
+
+	client := worker.Client(c)
+	if err := client.Err(); err != nil {
+		return err
+	}
+
+	host, _ := os.Hostname() // only a default
+	name := cmp.Or(c.String("name"), host+"-gates")
+	return server.RunGateMachine(c.Context, server.GateMachineOptions{
+		Client: client,
+		Name:   name,
+		Dir:    cmp.Or(c.String("data"), "hone-gates-"+name),
+		Lake:   c.String("lake"),
+		Gates:  c.StringSlice("gate-cmd"),
+		Programs: program.Options{
+			Processes:    slots,
+			StartTimeout: c.Duration("start-timeout"),
+			UnitTimeout:  c.Duration("gate-timeout"),
+			Credentials:  worker.ProgramCredentials(client, c.StringSlice("pass-env")),
+		},
+		Grace:  c.Duration("grace"),
+		Logger: worker.Logger(c),
+		Connected: func(server string) {
+			cmdutil.Notef(c, "gate machine %s judges samples for %s", name, server)
+		},
+	})
 }

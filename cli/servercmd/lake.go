@@ -60,8 +60,8 @@ func writeCollected(w io.Writer, out *api.Collected) {
 			return cmdutil.Row(k.Kind, k.Objects, k.Bytes, k.Kept, k.KeptBytes)
 		})
 	if s := out.Staged; s.Units+s.Kept > 0 {
-		fmt.Fprintf(w, "staged: %s units that are settled (%s), %s that are open (kept)\n",
-			cmdutil.Digits(s.Units), strings.ToLower(verb), cmdutil.Digits(s.Kept))
+		fmt.Fprintf(w, "staged: %d units that are settled (%s), %d that are open (kept)\n",
+			s.Units, strings.ToLower(verb), s.Kept)
 	}
 
 	if out.Deletions > 0 && out.DryRun {
@@ -72,8 +72,8 @@ func writeCollected(w io.Writer, out *api.Collected) {
 	}
 
 	if out.PinnedBytes > 0 {
-		fmt.Fprintf(w, "%s bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n",
-			cmdutil.Digits(out.PinnedBytes))
+		fmt.Fprintf(w, "%d bytes are kept only for snapshots in the lake; --replace-snapshots frees them\n",
+			out.PinnedBytes)
 	}
 	if out.Versioned {
 		fmt.Fprintln(w,

@@ -39,10 +39,12 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 	cmdutil.WriteList(w, []string{"OPERATION", "DATASET", "STATE", "DONE", "TOOK", "PROBLEM"},
 		operations, func(o api.Operation) []string {
 			end := now
-			done := humanize.Thousands(o.Done)
 			if o.Ended != nil {
 				end = *o.Ended
 			}
+			took := end.Sub(o.Began).Round(time.Second)
+
+			done := humanize.Thousands(o.Done)
 			if o.Of > 0 {
 				done += " of " + humanize.Thousands(o.Of)
 			}
@@ -51,9 +53,6 @@ func writeOperations(w io.Writer, operations []api.Operation, now time.Time) {
 			if o.Problem != nil {
 				problem = o.Problem.Detail
 			}
-			return []string{
-				cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, end.Sub(o.Began).
-					Round(time.Second).String(), problem,
-			}
+			return []string{cmp.Or(o.Request, o.Kind), o.Dataset, o.State, done, took.String(), problem}
 		})
 }

@@ -2,6 +2,7 @@ package servercmd
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,7 +55,7 @@ Examples:
    hone serve --node n2 --data ./n2 --lake ./lake --listen 127.0.0.1:7080 --join 127.0.0.1:7070
    AWS_ENDPOINT_URL=http://minio:9000 hone serve --lake s3://bucket/prefix
    hone serve --gate-cmd sharp="python3 gate.py"`,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			flags.StringWithDefault("data", "./hone-data", "store all data in `DIR`"),
 			flags.OptionalString("lake",
 				"store samples and rows in `DIR` or s3://BUCKET/PREFIX, shared by all nodes of a cluster",
@@ -109,7 +110,7 @@ Examples:
 			worker.StartTimeoutFlag(),
 			flags.Bool("verbose", "log progress as well as problems"),
 			worker.LogFormatFlag(),
-		}, append(tlsFlags(), peerFlags()...)...),
+		}, tlsFlags(), peerFlags()),
 		Action: cmdutil.NoArgs(serve),
 	}
 }
@@ -251,9 +252,8 @@ func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
 		}
 	}
 
+	// A joining node needs the token only to obtain the CA. At a restart the node has the CA, and the token may be gone.
 	_, statErr := os.Stat(ca.Path(c.String("data")))
-
-	// Only the first join needs the token, which may be gone at a restart.
 	if statErr != nil && o.CA == "" && c.IsSet("join") {
 		o.JoinToken, err = api.EnvToken()
 	}

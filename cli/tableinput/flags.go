@@ -30,26 +30,28 @@ const Formats = "Parquet, CSV or similar, an Excel workbook, NDJSON, JSON or Arr
 
 // ReadOptions returns the table parsing options from the flags, and a function that closes the progress bar shown for
 // large files.
-func ReadOptions(c *cli.Context) (r tablefile.ReadOptions, close func()) {
+func ReadOptions(c *cli.Context) (options tablefile.ReadOptions, closeBar func()) {
 	var bar *cmdutil.ProgressBar
-	return tablefile.ReadOptions{
-			Sheet:   c.String("sheet"),
-			Columns: c.StringSlice("column"),
-			Rename:  c.StringSlice("rename"),
-			Keep:    cmdutil.SplitList(c.String("keep")),
-			Progress: func(read, size int64) {
-				if bar == nil && size >= largeFileBytes {
-					bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
-				}
-				if bar != nil {
-					bar.Set(read >> 20)
-				}
-			},
-		}, func() {
-			if bar != nil {
-				bar.Close()
+	options = tablefile.ReadOptions{
+		Sheet:   c.String("sheet"),
+		Columns: c.StringSlice("column"),
+		Rename:  c.StringSlice("rename"),
+		Keep:    cmdutil.SplitList(c.String("keep")),
+		Progress: func(read, size int64) {
+			if bar == nil && size >= largeFileBytes {
+				bar = cmdutil.NewProgressBar(c.App.ErrWriter, "MB read", size>>20)
 			}
+			if bar != nil {
+				bar.Set(read >> 20)
+			}
+		},
+	}
+
+	return options, func() {
+		if bar != nil {
+			bar.Close()
 		}
+	}
 }
 
 // largeFileBytes is the file size in bytes from which reading shows a progress bar.

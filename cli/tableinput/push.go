@@ -33,10 +33,10 @@ func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 	}
 
 	var declared []cli.Flag
-	for _, c := range columns {
-		if c.Set != nil {
-			declared = append(declared, flags.OptionalString(columnFlag(c.Name),
-				cmp.Or(usage[c.Name], "the `COLUMN` that holds the "+c.Name), c.Name))
+	for _, column := range columns {
+		if column.Set != nil {
+			help := cmp.Or(usage[column.Name], "the `COLUMN` that holds the "+column.Name)
+			declared = append(declared, flags.OptionalString(columnFlag(column.Name), help, column.Name))
 		}
 	}
 	return declared
@@ -53,7 +53,7 @@ func Push(
 	space *loop.Space,
 	path string,
 	kind loop.PartKind,
-	post func(*outcomes.OutcomeTable, func(rows int64)) (api.Posted, error),
+	post func(*outcomes.OutcomeTable, func(rowsPath int64)) (api.Posted, error),
 ) (posted api.Posted, err error) {
 	dir, err := os.MkdirTemp("", "hone-push-")
 	if err != nil {
@@ -61,23 +61,24 @@ func Push(
 	}
 	defer os.RemoveAll(dir)
 
-	r, closeBar := ReadOptions(c)
+	options, closeBar := ReadOptions(c)
 	defer closeBar()
 
-	r.Name = "stdin"
+	// The name's extension tells the reader the format of standard input. OpenRows replaces the name for a file.
+	options.Name = "stdin"
 	if format := c.String("format"); format != "" {
-		r.Name += "." + format
+		options.Name += "." + format
 	}
 
-	r.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
-	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, r)
+	options.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
+	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, options)
 	if err != nil {
 		return api.Posted{}, err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
 
 	// Match the table's columns to the posted fields, by flag or by name, and write the rows as NDJSON.
-	rows := filepath.Join(dir, "rows.ndjson")
+	rowsPath := filepath.Join(dir, "rows.ndjson")
 	columns := tablefile.OutcomeNames{
 		Space:           space,
 		Named:           map[string]string{},
@@ -95,14 +96,14 @@ func Push(
 		}
 	}
 
-	members, err := table.WriteOutcomes(c.Context, rows, columns)
+	fields, err := table.WriteOutcomes(c.Context, rowsPath, columns)
 	if err != nil {
 		PrintFieldNotes(c.App.ErrWriter, table, nil) // the notes may show that the wrong sheet was read
 		return api.Posted{}, err
 	}
 
-	PrintFieldNotes(c.App.ErrWriter, table, members)
-	f, err := os.Open(rows)
+	PrintFieldNotes(c.App.ErrWriter, table, fields)
+	f, err := os.Open(rowsPath)
 	if err != nil {
 		return api.Posted{}, err
 	}
@@ -117,8 +118,8 @@ func Push(
 		Columns:  map[string]string{},
 	}
 
-	for _, m := range members {
-		posts.Columns[m.Name] = strings.Join(append([]string{m.Column}, m.Joined...), ",")
+	for _, field := range fields {
+		posts.Columns[field.Name] = strings.Join(append([]string{field.Column}, field.Joined...), ",")
 	}
 	progress := cmdutil.NewLazyProgressBar(c.App.ErrWriter, "rows posted", table.Rows)
 	defer progress.Close()
@@ -126,27 +127,27 @@ func Push(
 }
 
 // OpenRows opens a table of rows for a space. The path "-" means standard input, which is copied into dir and
-// named r.Name. Level names of the space are never treated as missing-value markers.
+// named options.Name. Level names of the space are never treated as missing-value markers.
 func OpenRows(
-	ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, r tablefile.ReadOptions,
+	ctx context.Context, path string, stdin io.Reader, dir string, space *loop.Space, options tablefile.ReadOptions,
 ) (*tablefile.TableFile, error) {
 	for i := range space.Factors {
-		for _, l := range space.Factors[i].Levels {
-			r.Keep = append(r.Keep, l.Name)
+		for _, level := range space.Factors[i].Levels {
+			options.Keep = append(options.Keep, level.Name)
 		}
 	}
 
-	r.AllowMissingColumns = true
+	options.AllowMissingColumns = true
 	if path == "-" {
 		path = filepath.Join(dir, "stdin")
 		if err := save(path, stdin); err != nil {
 			return nil, err
 		}
 	} else {
-		r.Name = path
+		options.Name = path
 	}
 
-	f, err := tablefile.OpenTableFile(ctx, path, r)
+	f, err := tablefile.OpenTableFile(ctx, path, options)
 	return f, FlagError(err)
 }
 

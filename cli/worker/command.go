@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +47,7 @@ Examples:
    hone work --server n1:7070,n2:7070,n3:7070
    hone work --generator-cmd parts="python3 generator.py"
    hone work --generator-cmd parts="python3 generator.py" --gpus all --per-gpu 2`,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			flags.StringWithDefault("name", host, "the worker's `NAME`: stable across restarts, unique among workers"),
 			flags.Int("slots", 1, "generate `N` units at a time"),
 			flags.StringWithDefault("type", "cpu", "the hardware's `TYPE`; rates are learned per type"),
@@ -66,7 +67,7 @@ Examples:
 				"shutdown grace period, in `TIME`: at most the time before the worker is killed. Units that cannot finish in time are returned at once"),
 			flags.Bool("verbose", "log progress as well as problems"),
 			LogFormatFlag(),
-		}, append(gpuFlags(), spotFlags()...)...),
+		}, gpuFlags(), spotFlags()),
 		Action: run,
 	}
 }
@@ -83,7 +84,8 @@ func run(c *cli.Context) (err error) {
 	if startTimeout <= 0 || unitTimeout <= 0 || grace <= 0 {
 		return usage.Errorf("--start-timeout, --unit-timeout and --grace must be more than 0s")
 	}
-	if size := c.Float64("asset-cache"); !(size >= 0.001 && size <= 1<<30) {
+	cacheGiB := c.Float64("asset-cache")
+	if !(cacheGiB >= 0.001 && cacheGiB <= 1<<30) { // also rejects NaN
 		return usage.Errorf("--asset-cache is in GiB, from 0.001 to %d", 1<<30)
 	}
 	if strings.HasPrefix(c.String("lake"), "s3://") {
@@ -96,7 +98,7 @@ func run(c *cli.Context) (err error) {
 	}
 
 	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
-	notice, err := preemptionWatcherOf(c)
+	watcher, err := preemptionWatcherOf(c)
 	if err != nil {
 		return err
 	}
@@ -153,7 +155,7 @@ func run(c *cli.Context) (err error) {
 	}
 
 	// Run the agent, which requests units from the server.
-	o := gpuworker.AgentOptions{
+	options := gpuworker.AgentOptions{
 		Server:      Servers(c),
 		Token:       client.Token,
 		Name:        c.String("name"),
@@ -164,7 +166,7 @@ func run(c *cli.Context) (err error) {
 		Dir:         dir,
 		Lake:        c.String("lake"),
 		Logger:      log,
-		AssetCache:  int64(c.Float64("asset-cache") * (1 << 30)),
+		AssetCache:  int64(cacheGiB * (1 << 30)),
 		Generators:  append(generators, shapes.Generator{}),
 		UnitTimeout: unitTimeout,
 		Cards:       machine.telemetryReader(),
@@ -173,20 +175,20 @@ func run(c *cli.Context) (err error) {
 
 	if len(generators) > 0 {
 		// Programs enforce the unit timeout themselves, and may have to start first.
-		o.UnitTimeout += startTimeout + time.Minute
+		options.UnitTimeout += startTimeout + time.Minute
 	}
 
 	work := func(ctx context.Context) error {
-		agent, err := gpuworker.NewAgent(o)
+		agent, err := gpuworker.NewAgent(options)
 		if err != nil {
 			return err
 		}
 		// Servers omits any password.
-		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", o.Name, client.Servers)
+		fmt.Fprintf(c.App.ErrWriter, "worker %s generates samples for %s\n", options.Name, client.Servers)
 		return agent.Run(ctx)
 	}
-	if notice != nil {
-		return notice.runUnlessPreempted(c.Context, work)
+	if watcher != nil {
+		return watcher.runUnlessPreempted(c.Context, work)
 	}
 	return work(c.Context)
 }

@@ -26,11 +26,12 @@ func gpuFlags() []cli.Flag {
 	}
 }
 
-// hardware describes the slots and GPUs of a worker.
+// hardware describes the slots and GPUs of a worker. Its exported methods tell package program on which GPU each
+// generator process runs, and how much memory the GPUs have (memory.go).
 type hardware struct {
-	kind  string
-	slots int
-	cards []gpu.Device
+	kind  string       // the worker's --type
+	slots int          // the number of units that are generated at a time
+	cards []gpu.Device // the usable GPUs
 	// faulty are the chosen GPUs that were unusable at the start. They have no slot, and are only
 	// reported.
 	faulty []gpu.Device
@@ -154,7 +155,7 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 		defer h.mu.Unlock()
 
 		for i, c := range h.cards {
-			// -1 stands for a value that the GPU has not reported.
+
 			card := unmeasured(c)
 			card.Memory = c.Memory
 			card.Others = h.externalUse[c.ID]
@@ -185,7 +186,7 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 	}
 }
 
-// unmeasured describes a GPU of which no figure is known.
+// unmeasured describes a GPU of which no figure is known. -1 stands for a value that the GPU has not reported.
 func unmeasured(c gpu.Device) loop.Card {
 	return loop.Card{
 		ID:      c.ID,

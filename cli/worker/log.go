@@ -49,6 +49,8 @@ type jsonLines struct{ out io.Writer }
 func (j jsonLines) Write(p []byte) (int, error) {
 	logger := slog.New(slog.NewJSONHandler(j.out, nil))
 	message := strings.TrimSpace(string(p))
+
+	// A command's final error starts with the name of the binary.
 	program, fatal, ok := strings.Cut(message, ": ")
 	if ok && (program == "hone" || program == "honeworker") {
 		logger.Error(fatal)

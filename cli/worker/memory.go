@@ -45,7 +45,7 @@ func (h *hardware) warnOfOversized(generators []gpuworker.Generator, warnings io
 	}
 }
 
-// Taken returns the current GPU memory use.
+// Taken returns the current memory use in MiB, by GPU and by process. It is -1 for a GPU without a reading.
 func (h *hardware) Taken(ctx context.Context) (program.Taken, error) {
 	readings, processes, err := h.poll(ctx)
 	taken := program.Taken{Cards: make([]int64, len(h.cards)), Processes: make(map[int]int64)}

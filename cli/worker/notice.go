@@ -22,7 +22,11 @@ import (
 )
 
 // preemptionWatcher polls a cloud's metadata endpoint for preemption notices. It recognises the provider from the
-// response format, so the user need not name it.
+// response format, so the user need not name it:
+//
+//   - AWS responds with 404 until there is a notice, and then with a JSON object that has an action.
+//   - Google Cloud responds with one word, such as TRUE or FALSE.
+//   - Azure responds with a JSON list of the scheduled events of a whole set of machines.
 type preemptionWatcher struct {
 	url      *url.URL
 	client   *http.Client
@@ -44,6 +48,7 @@ type preemptionWatcher struct {
 // azureStartup is how long Azure may take to enable Scheduled Events after the first request, with a margin.
 const azureStartup = 150 * time.Second
 
+// preemptionWatcherOf returns the watcher for --preemption-notice, or nil if that flag is not set.
 func preemptionWatcherOf(c *cli.Context) (*preemptionWatcher, error) {
 	if !c.IsSet("preemption-notice") {
 		return nil, nil
@@ -77,6 +82,7 @@ func newPreemptionWatcher(endpoint *url.URL, log *slog.Logger) *preemptionWatche
 // runUnlessPreempted runs work whenever no notice is active, until ctx is done; notices can be withdrawn. The worker
 // does not exit on a notice, because it would be restarted on a machine with half a minute left.
 func (n *preemptionWatcher) runUnlessPreempted(ctx context.Context, work func(context.Context) error) error {
+	// Each iteration waits until there is no notice, and then works until one appears.
 	for n.await(ctx, false) {
 		workCtx, stop := context.WithCancel(ctx)
 		watcherDone := make(chan struct{})
@@ -187,6 +193,7 @@ type azureEvent struct {
 	Resources []string
 }
 
+// affectsThisMachine reports whether an event will stop this machine. It fetches the machine's name on first need.
 func (n *preemptionWatcher) affectsThisMachine(ctx context.Context, events []azureEvent) (bool, error) {
 	for _, e := range events {
 		if !slices.Contains([]string{"Preempt", "Terminate", "Redeploy", "Reboot"}, e.EventType) {

@@ -69,11 +69,11 @@ func StartTimeoutFlag() cli.Flag {
 // further processes on demand, and one that runs out of memory is skipped with a warning. The returned function
 // stops them.
 func openGenerators(
-	ctx context.Context, values []string, o program.Options, warnings io.Writer,
+	ctx context.Context, commands []string, common program.Options, warnings io.Writer,
 ) (generators []gpuworker.Generator, stop func() error, err error) {
-	options := make([]program.Options, len(values))
+	options := make([]program.Options, len(commands))
 	usedNames := map[string]bool{shapes.GeneratorName: true}
-	for i, value := range values {
+	for i, value := range commands {
 		name, command, err := usage.NamedCommand("generator-cmd", value)
 		if err == nil && usedNames[name] {
 			err = usage.Errorf("--generator-cmd: there is a generator %q already; give this one another name", name)
@@ -83,20 +83,20 @@ func openGenerators(
 		}
 
 		usedNames[name] = true
-		options[i] = o
+		options[i] = common
 		options[i].Name = name
 		options[i].Command = command
-		options[i].AtOnce = len(values) == 1
+		options[i].AtOnce = len(commands) == 1
 	}
 
-	opened := make([]*program.Generator, len(values))
-	errs := make([]error, len(values))
+	opened := make([]*program.Generator, len(commands)) // nil for a program that fails to start
+	errs := make([]error, len(commands))
 	var opening sync.WaitGroup
 	for i := range options {
 		opening.Go(func() { opened[i], errs[i] = program.OpenGenerator(ctx, options[i]) })
 	}
-
 	opening.Wait()
+
 	stop = func() error {
 		errs := make([]error, len(opened))
 		var closing sync.WaitGroup
@@ -109,9 +109,10 @@ func openGenerators(
 		return errors.Join(errs...)
 	}
 
+	// A lack of GPU memory is only a warning, provided that some program is left to work with.
+	anyStarted := slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil })
 	for i, err := range errs {
-		if program.LacksMemory(err) &&
-			slices.ContainsFunc(opened, func(g *program.Generator) bool { return g != nil }) {
+		if anyStarted && program.LacksMemory(err) {
 			fmt.Fprintf(warnings, "%v\nThe worker continues without it.\n", err)
 			errs[i] = nil
 		}
@@ -125,13 +126,13 @@ func openGenerators(
 		if g == nil {
 			continue
 		}
-		if len(opened) == 1 || o.Room != nil || g.Concurrency() > 0 {
+		if len(opened) == 1 || common.Room != nil || g.Concurrency() > 0 {
 			generators = append(generators, prefetchingProgram{Program{g}})
 		} else {
 			generators = append(generators, Program{g})
 		}
 		d := g.Describe()
-		o.Logger.Info("generator", "name", d.Name, "version", d.Version, "deterministic", d.Deterministic)
+		common.Logger.Info("generator", "name", d.Name, "version", d.Version, "deterministic", d.Deterministic)
 	}
 	return generators, stop, nil
 }
