@@ -51,17 +51,20 @@ func (e *Export) writeAttribution() error {
 		"# Assets in %s\n\nThe samples were generated from these assets, and may show them in modified form.\n",
 		e.target.head.Dataset)
 
-	last := ""
-	withdrawn := 0
-	for _, a := range slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int {
+	byLicence := slices.SortedStableFunc(slices.Values(e.assets), func(a, b api.UsedAsset) int {
 		return cmp.Compare(a.License, b.License)
-	}) {
-		if a.License != last {
+	})
+
+	// Each licence has a heading and a table of its assets.
+	licence := ""
+	withdrawn := 0
+	for _, a := range byLicence {
+		if a.License != licence {
 			fmt.Fprintf(&page, "\n## %s\n\n| asset | attribution | source | samples |\n| --- | --- | --- | --- |\n",
 				escapeMarkdown(a.License))
 		}
+		licence = a.License
 
-		last = a.License
 		if a.Withdrawn {
 			a.Name += " (withdrawn)"
 			withdrawn++
@@ -74,6 +77,7 @@ func (e *Export) writeAttribution() error {
 		e.progress.note("Warning: the samples contain withdrawn assets (%d); %s marks them.",
 			withdrawn, attributionFile)
 	}
+
 	list, err := json.MarshalIndent(api.DatasetAssets{Assets: e.assets}, "", "  ")
 	if err != nil {
 		return err

@@ -58,6 +58,7 @@ func (e *Export) writeCard(d *Description) error {
 	}
 
 	writeSets(&card, d, e.target.format.ext)
+
 	if len(d.Lineage.Made) > 0 {
 		card.WriteString("\n| samples | generator | settings | gates |\n| --- | --- | --- | --- |\n")
 	}
@@ -129,52 +130,58 @@ func escapeMarkdown(text string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;").Replace(text)
 }
 
-// columns returns the types of all columns. It returns nil if any type is unknown, so that readers infer the types
-// themselves.
+// columns returns the types of all columns, for the card's front matter, and warns of values that `datasets` will
+// change. It returns nil if any type is unknown, so that readers infer the types themselves. See [feature] for the
+// values that are at risk.
 func (e *Export) columns() (out []column) {
 	if e.target.format.table {
 		return e.tableColumns()
 	}
 
-	all := make(map[string]*feature)
+	// Merge the types that the shards inferred for each member.
+	byMember := make(map[string]*feature)
 	for _, s := range e.target.shards {
 		for member, f := range s.Features {
-			mergeColumnType(all, member, f)
+			mergeColumnType(byMember, member, f)
 		}
 	}
 
 	// Declare for each member a type that loads its values unchanged, and warn where there is none.
-	isJSONL, metadata := e.o.Format == "jsonl", metadataFeature(&e.header)
-	for _, member := range lists.SortedKeys(all) {
-		f := all[member].losslessType(isJSONL, false)
+	isJSONL := e.options.Format == "jsonl"
+	metadata := metadataFeature(&e.header)
+	for _, member := range lists.SortedKeys(byMember) {
+		inferred := byMember[member]
+		declared := inferred.losslessType(isJSONL, false)
 		switch {
-		case all[member].Type == mixed:
-			if slices.ContainsFunc(slices.Collect(maps.Values(all)), (*feature).hasJSON) {
+		case inferred.Type == mixed:
+			if slices.ContainsFunc(slices.Collect(maps.Values(byMember)), (*feature).hasJSON) {
 				e.progress.note(
 					"The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.",
 					member)
 			}
 			return nil
 		case isJSONL && member == metadataKey:
-			metadata = f
+			metadata = declared
 			continue
-		case f == nil: // no type can be declared for the column, and it has no parent that could be declared as JSON instead
-			f = (&feature{Type: anyJSON})
-			if all[member].Encoded {
+		case declared == nil:
+			// No type is lossless, and a column has no enclosing list or object that could be declared as Json instead.
+			declared = &feature{Type: anyJSON}
+			if inferred.Encoded {
 				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+
 					` may change some of them. --format parquet keeps them.`, member)
 			}
-			if all[member].Encoded && all[member].Type == "string" {
-				f = all[member]
+			if inferred.Encoded && inferred.Type == "string" {
+				declared = inferred
 			}
 		}
-		out = append(out, column{member, f})
+		out = append(out, column{member, declared})
 	}
 
 	// The type Json rounds numbers. In JSON Lines, one column of that type affects the numbers of all columns.
 	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
 	for _, c := range out {
-		if all[c.name].Fine && (c.hasJSON() || (isJSONL && anyHasJSON)) {
+		isRounded := c.hasJSON() || (isJSONL && anyHasJSON)
+		if byMember[c.name].Fine && isRounded {
 			e.progress.note(
 				"`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.",
 				c.name)
@@ -184,6 +191,8 @@ func (e *Export) columns() (out []column) {
 	if isJSONL {
 		return append(out, column{metadataKey, metadata})
 	}
+
+	// The WebDataset loader of `datasets` adds the columns __key__ and __url__.
 	text := &feature{Type: "string"}
 	return append(out, column{metadataMember, metadata}, column{"__key__", text}, column{"__url__", text})
 }

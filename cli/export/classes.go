@@ -35,38 +35,40 @@ type classIndex struct {
 // space, so all versions, splits and subsets agree on them, whichever classes they lack. Set clip if the format needs
 // imported labels to be clipped to the image too.
 func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
-	c := &classIndex{polygons: true}
+	index := &classIndex{polygons: true}
 	found := make(map[string]*loop.ObjectClass)
 	images := 0
-	for line, err := range e.target.imageRecords(e.target.shards...) {
+	for record, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return nil, err
 		}
 		if clip {
-			line.clip()
+			record.clip()
 		}
 
 		images++
-		c.outside.Add(line.Outside)
-		c.rotated += boolToInt(line.Rotated)
-		c.unlabelled += boolToInt(line.Unlabelled)
-		c.gifs += boolToInt(strings.HasSuffix(line.File, ".gif"))
+		index.outside.Add(record.Outside)
+		index.rotated += boolToInt(record.Rotated)
+		index.unlabelled += boolToInt(record.Unlabelled)
+		index.gifs += boolToInt(strings.HasSuffix(record.File, ".gif"))
 
-		for i := range line.Objects {
-			o := &line.Objects[i]
-			if found[o.Class] == nil {
-				found[o.Class] = &loop.ObjectClass{Name: o.Class}
+		for i := range record.Objects {
+			object := &record.Objects[i]
+			if found[object.Class] == nil {
+				found[object.Class] = &loop.ObjectClass{Name: object.Class}
 			}
-			mergeClass(found[o.Class], o)
-			c.keypoints = c.keypoints || len(o.Points) > 0
-			c.polygons = c.polygons && (o.Crowd || (len(o.Points) == 0 && len(o.Polygons()) == 1))
-			c.segmented += boolToInt(o.Runs != nil || o.Segmentation != nil)
-			c.crowds += boolToInt(o.Crowd)
-			c.empty += boolToInt(!o.HasArea())
+			mergeClass(found[object.Class], object)
+			index.keypoints = index.keypoints || len(object.Points) > 0
+			if index.polygons && !object.Crowd {
+				index.polygons = len(object.Points) == 0 && len(object.Polygons()) == 1
+			}
+			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil)
+			index.crowds += boolToInt(object.Crowd)
+			index.empty += boolToInt(!object.HasArea())
 		}
 	}
 
-	if images > 0 && c.unlabelled == images {
+	if images > 0 && index.unlabelled == images {
 		return nil, e.unlabelledError()
 	}
 
@@ -74,34 +76,34 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 	local := e.orderClasses(found)
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
-	c.classes, err = e.client.RegisterClasses(ctx, space, local)
+	index.classes, err = e.client.RegisterClasses(ctx, space, local)
 	if _, rejected := errors.AsType[*api.Problem](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
 		e.progress.note(
 			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
-		c.classes = local
+		index.classes = local
 	} else if err != nil {
 		return nil, err
 	}
 
-	c.number = make(map[string]int, len(c.classes))
-	for i := range c.classes {
-		c.number[c.classes[i].Name] = i
+	index.number = make(map[string]int, len(index.classes))
+	for i := range index.classes {
+		index.number[index.classes[i].Name] = i
 	}
 
-	if c.unlabelled > 0 {
-		e.progress.note("%d images have no labels, and are exported as images without objects.", c.unlabelled)
+	if index.unlabelled > 0 {
+		e.progress.note("%d images have no labels, and are exported as images without objects.", index.unlabelled)
 	}
-	if c.outside.Boxes > 0 {
-		e.progress.note("%d boxes cross the border of their image, and are clipped to it.", c.outside.Boxes)
+	if index.outside.Boxes > 0 {
+		e.progress.note("%d boxes cross the border of their image, and are clipped to it.", index.outside.Boxes)
 	}
-	if c.outside.Keypoints > 0 {
+	if index.outside.Keypoints > 0 {
 		e.progress.note("%d keypoints lie outside their image, and are exported as not labelled (visibility 0).",
-			c.outside.Keypoints)
+			index.outside.Keypoints)
 	}
-	if c.empty > 0 {
-		e.progress.note("%d objects have no extent in their image, and are left out.", c.empty)
+	if index.empty > 0 {
+		e.progress.note("%d objects have no extent in their image, and are left out.", index.empty)
 	}
-	return c, nil
+	return index, nil
 }
 
 func boolToInt(b bool) int {
@@ -113,37 +115,37 @@ func boolToInt(b bool) int {
 
 // mergeClass merges an object's keypoints, skeleton and mirror pairs into its class. An object may lack some keypoints,
 // so a new keypoint is inserted before the first known one that follows it.
-func mergeClass(c *loop.ObjectClass, o *annotation.Object) {
-	order := o.Order
+func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
+	order := object.Order
 	if order == nil { // the shard was written by an earlier release
-		order = lists.SortedKeys(o.Points)
+		order = lists.SortedKeys(object.Points)
 	}
 
-	next := len(c.Keypoints)
+	next := len(class.Keypoints)
 	for _, name := range slices.Backward(order) {
-		if at := slices.Index(c.Keypoints, name); at >= 0 {
+		if at := slices.Index(class.Keypoints, name); at >= 0 {
 			next = at
 		} else {
-			c.Keypoints = slices.Insert(c.Keypoints, next, name)
+			class.Keypoints = slices.Insert(class.Keypoints, next, name)
 		}
 	}
 
 	// An object that has all of the class's keypoints determines their order.
-	if len(order) >= len(c.Keypoints) {
-		c.Keypoints = slices.Clone(order)
+	if len(order) >= len(class.Keypoints) {
+		class.Keypoints = slices.Clone(order)
 	}
 
 	known := func(pair [2]string) bool {
-		return slices.Contains(c.Keypoints, pair[0]) && slices.Contains(c.Keypoints, pair[1])
+		return slices.Contains(class.Keypoints, pair[0]) && slices.Contains(class.Keypoints, pair[1])
 	}
-	for _, pair := range o.Skeleton {
-		if known(pair) && !slices.Contains(c.Skeleton, pair) {
-			c.Skeleton = append(c.Skeleton, pair)
+	for _, pair := range object.Skeleton {
+		if known(pair) && !slices.Contains(class.Skeleton, pair) {
+			class.Skeleton = append(class.Skeleton, pair)
 		}
 	}
 
-	if c.Mirror == nil {
-		c.Mirror = o.Mirror
+	if class.Mirror == nil {
+		class.Mirror = object.Mirror
 	}
 }
 
@@ -162,8 +164,8 @@ func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loo
 
 	for _, f := range e.header.Factors {
 		levels := e.header.Levels[f.Name]
-		if len(names) > 0 &&
-			!slices.ContainsFunc(names, func(class string) bool { return !slices.Contains(levels, class) }) {
+		isNotLevel := func(class string) bool { return !slices.Contains(levels, class) }
+		if len(names) > 0 && !slices.ContainsFunc(names, isNotLevel) {
 			names = levels
 			break
 		}

@@ -81,86 +81,73 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	})
 	fmt.Fprintf(out, `{"info":%s,"licenses":[],"images":[`, info)
 
-	// writeList writes the elements of a JSON array, as items passes them to add. The document has three arrays:
-	// images, annotations and categories. The first two each read the shards, and forEachImage gives both the same
-	// image IDs.
-	writeList := func(items func(add func(item any) error) error) error {
-		separator := "\n"
-		return items(func(item any) error {
-			text, err := json.Marshal(item)
-			if err == nil {
-				_, err = fmt.Fprintf(out, "%s%s", separator, text)
-			}
-			separator = ",\n"
-			return err
-		})
+	// The document has three arrays: images, annotations and categories. add appends an element to the open array.
+	separator := "\n"
+	add := func(element any) error {
+		text, err := json.Marshal(element)
+		if err == nil {
+			_, err = fmt.Fprintf(out, "%s%s", separator, text)
+		}
+		separator = ",\n"
+		return err
 	}
 
-	forEachImage := func(visit func(id int64, record *imageRecord) error) error {
-		id := int64(0)
-		for record, err := range e.target.imageRecords(e.target.shards...) {
-			if err != nil {
-				return err
+	// An image's ID is its position in the shards, from 1.
+	var imageID int64
+	for record, err := range e.target.imageRecords(e.target.shards...) {
+		if err != nil {
+			return err
+		}
+
+		imageID++
+		image := cocoImage{
+			ID:      imageID,
+			File:    record.File,
+			Width:   record.Width,
+			Height:  record.Height,
+			Sample:  record.Sample.String(),
+			Weight:  record.Weight,
+			Example: record.Example,
+			MadeBy:  record.MadeBy,
+		}
+		if err := add(image); err != nil {
+			return err
+		}
+	}
+
+	// A second pass over the shards gives the images the same IDs.
+	fmt.Fprint(out, "\n],\"annotations\":[")
+	separator = "\n"
+	imageID = 0
+	var annotationID int64
+	for record, err := range e.target.imageRecords(e.target.shards...) {
+		if err != nil {
+			return err
+		}
+
+		imageID++
+		for _, object := range record.Objects {
+			if !object.HasArea() {
+				continue
 			}
-			id++
-			if err := visit(id, &record); err != nil {
+			annotationID++
+			if err := add(index.toCOCO(annotationID, imageID, &record, &object)); err != nil {
 				return err
 			}
 		}
-		return nil
-	}
-
-	if err := writeList(func(add func(any) error) error {
-		return forEachImage(func(id int64, record *imageRecord) error {
-			return add(cocoImage{
-				ID:      id,
-				File:    record.File,
-				Width:   record.Width,
-				Height:  record.Height,
-				Sample:  record.Sample.String(),
-				Weight:  record.Weight,
-				Example: record.Example,
-				MadeBy:  record.MadeBy,
-			})
-		})
-	}); err != nil {
-		return err
-	}
-
-	fmt.Fprint(out, "\n],\"annotations\":[")
-	if err := writeList(func(add func(any) error) error {
-		n := int64(0)
-		return forEachImage(func(id int64, record *imageRecord) error {
-			for i := range record.Objects {
-				if !record.Objects[i].HasArea() {
-					continue
-				}
-				n++
-				if err := add(index.toCOCO(n, id, record, &record.Objects[i])); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}); err != nil {
-		return err
 	}
 
 	fmt.Fprint(out, "\n],\"categories\":[")
-	if err := writeList(func(add func(any) error) error {
-		for i, class := range index.classes {
-			category := cocoCategory{ID: i + 1, Name: class.Name}
-			if index.keypoints && len(class.Keypoints) > 0 {
-				category.Keypoints = class.Keypoints
-				category.Skeleton = new(skeleton(&class))
-			}
-			if err := add(category); err != nil {
-				return err
-			}
+	separator = "\n"
+	for i, class := range index.classes {
+		category := cocoCategory{ID: i + 1, Name: class.Name}
+		if index.keypoints && len(class.Keypoints) > 0 {
+			category.Keypoints = class.Keypoints
+			category.Skeleton = new(skeleton(&class))
 		}
-		return nil
-	}); err != nil {
-		return err
+		if err := add(category); err != nil {
+			return err
+		}
 	}
 
 	fmt.Fprint(out, "\n]}\n")
@@ -185,23 +172,25 @@ func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.
 		a.Mask = o.Segmentation
 	}
 
+	// Runs has only the object's pixels. COCO also counts the background before each run and after the last.
 	if o.Runs != nil {
 		mask := &cocoMask{Size: [2]int{record.Height, record.Width}}
-		at := 0
+		end := 0
 		area := 0
-		for _, r := range o.Runs {
-			mask.Counts = append(mask.Counts, r.From-at, r.Length)
-			at = r.From + r.Length
-			area = area + r.Length
+		for _, run := range o.Runs {
+			mask.Counts = append(mask.Counts, run.From-end, run.Length)
+			end = run.From + run.Length
+			area += run.Length
 		}
 
-		if rest := record.Width*record.Height - at; rest > 0 {
+		if rest := record.Width*record.Height - end; rest > 0 {
 			mask.Counts = append(mask.Counts, rest)
 		}
 		a.Mask = mask
 		a.Area = float64(area)
 	}
 
+	// Each keypoint of the class is a triple of x, y and visibility, with zeros if the object lacks the keypoint.
 	if names := c.classes[c.number[o.Class]].Keypoints; c.keypoints && names != nil {
 		visible := 0
 		for _, name := range names {

@@ -100,7 +100,7 @@ var mediaTypes = map[string]string{
 
 // writeCroissant writes croissantFile. It lists the shards and, for parquet and webdataset, how to read their records.
 func (e *Export) writeCroissant(d *Description) error {
-	c := croissant{
+	document := croissant{
 		Context:     json.RawMessage(croissantContext),
 		Type:        "sc:Dataset",
 		Name:        d.Dataset,
@@ -111,33 +111,34 @@ func (e *Export) writeCroissant(d *Description) error {
 		Collection:  collectionOf(d),
 	}
 
+	// Each shard is a file object.
 	media := mediaTypes[e.target.format.ext]
 	var shards []croissantID
 	members := []string{metadataMember}
-	for _, s := range d.Shards {
-		shards = append(shards, croissantID{s.File})
-		url, err := filepath.Rel(e.target.metadataDir, e.target.absolute(s.File))
+	for _, shard := range d.Shards {
+		shards = append(shards, croissantID{shard.File})
+		url, err := filepath.Rel(e.target.metadataDir, e.target.absolute(shard.File))
 		if err != nil {
 			return err
 		}
 
-		c.Distribution = append(c.Distribution, croissantFiles{
+		document.Distribution = append(document.Distribution, croissantFiles{
 			Type:   "cr:FileObject",
-			ID:     s.File,
-			Name:   s.File,
+			ID:     shard.File,
+			Name:   shard.File,
 			URL:    filepath.ToSlash(url),
-			Size:   fmt.Sprintf("%d B", s.Bytes),
+			Size:   fmt.Sprintf("%d B", shard.Bytes),
 			Format: media,
-			SHA256: strings.TrimPrefix(s.SHA256.String(), "sha256:"),
+			SHA256: strings.TrimPrefix(shard.SHA256.String(), "sha256:"),
 		})
 
-		for _, m := range s.Members {
-			members = insertSorted(members, m)
+		for _, member := range shard.Members {
+			members = insertSorted(members, member)
 		}
 	}
 
 	addFileSet := func(id, name, format string) {
-		c.Distribution = append(c.Distribution, croissantFiles{
+		document.Distribution = append(document.Distribution, croissantFiles{
 			Type:        "cr:FileSet",
 			ID:          id,
 			Name:        id,
@@ -148,40 +149,45 @@ func (e *Export) writeCroissant(d *Description) error {
 	}
 
 	switch {
-	case len(shards) == 0, e.o.Format == "jsonl": // its values are nested, and only the card describes them
+	case len(shards) == 0, e.options.Format == "jsonl": // its values are nested, and only the card describes them
 	case e.target.format.table:
 		// A file set is either inside archives or in a directory below croissant.json. Parquet files are not archives.
 		shards = nil
 		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media)
 		e.linkShards(d.Shards)
 
-		r := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
+		records := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
 		for _, column := range e.tableColumns() {
-			r.Fields = append(r.Fields, fieldOf(r.ID, column.name, column.feature, croissantSource{
+			records.Fields = append(records.Fields, fieldOf(records.ID, column.name, column.feature, croissantSource{
 				croissantID{"shards"},
 				map[string]string{"column": column.name},
 			}))
 		}
-		c.RecordSets = append(c.RecordSets, r)
+		document.RecordSets = append(document.RecordSets, records)
 	case e.target.format.finish == nil:
 		// WebDataset: each member is a set of files inside the tars, with a record set of their names and contents.
-		for _, m := range members {
-			addFileSet("files/"+m, "*."+m, cmp.Or(mediaTypes[extensionOf(m)], "application/octet-stream"))
+		for _, member := range members {
+			format := cmp.Or(mediaTypes[extensionOf(member)], "application/octet-stream")
+			addFileSet("files/"+member, "*."+member, format)
+
 			text := &feature{Type: "string"}
 			field := func(property string, f *feature) croissantField {
-				return fieldOf(m, property, f, croissantSource{
-					croissantID{"files/" + m},
+				return fieldOf(member, property, f, croissantSource{
+					croissantID{"files/" + member},
 					map[string]string{"fileProperty": property},
 				})
 			}
 
-			r := croissantRecordSet{Type: "cr:RecordSet", ID: m, Name: m}
-			r.Fields = []croissantField{field("filename", text), field("content", cmp.Or(featureOf(m, nil), text))}
-			c.RecordSets = append(c.RecordSets, r)
+			records := croissantRecordSet{Type: "cr:RecordSet", ID: member, Name: member}
+			records.Fields = []croissantField{
+				field("filename", text),
+				field("content", cmp.Or(featureOf(member, nil), text)),
+			}
+			document.RecordSets = append(document.RecordSets, records)
 		}
 	}
 
-	text, err := json.MarshalIndent(&c, "", "  ")
+	text, err := json.MarshalIndent(&document, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -194,7 +200,7 @@ const linksDir = "shards"
 // linkShards makes the shards of a table reachable below croissant.json. The table's own folder
 // cannot hold the description, since readers would take it for a shard.
 func (e *Export) linkShards(shards []Shard) {
-	if e.o.Remote != nil {
+	if e.options.Remote != nil {
 		return
 	}
 
@@ -204,9 +210,11 @@ func (e *Export) linkShards(shards []Shard) {
 		if err != nil {
 			break
 		}
-		var to string
-		to, err = filepath.Rel(dir, e.target.absolute(s.File))
-		if err == nil && os.Symlink(to, filepath.Join(dir, s.File)) != nil {
+
+		// Prefer a symbolic link, and fall back to a hard link.
+		var relative string
+		relative, err = filepath.Rel(dir, e.target.absolute(s.File))
+		if err == nil && os.Symlink(relative, filepath.Join(dir, s.File)) != nil {
 			err = os.Link(e.target.path(s.File), filepath.Join(dir, s.File))
 		}
 	}
@@ -217,6 +225,7 @@ func (e *Export) linkShards(shards []Shard) {
 	}
 }
 
+// fieldOf returns a field of the record set named set, with the Croissant type that corresponds to f.
 func fieldOf(set, name string, f *feature, source croissantSource) croissantField {
 	kinds := map[string]string{
 		"int64":   "sc:Integer",
@@ -238,6 +247,7 @@ func versionOf(dataset string) string {
 	return version
 }
 
+// collectionOf describes how the samples were produced, for the property rai:dataCollection.
 func collectionOf(d *Description) string {
 	versions := ""
 	for _, m := range d.Lineage.Made {

@@ -20,8 +20,8 @@ func (e *Export) spaceNeeded() string {
 // written returns the total samples and bytes of the completed shards.
 func (e *Export) written() (samples, bytes int64) {
 	for _, s := range e.target.shards {
-		samples = samples + s.Samples
-		bytes = bytes + s.Bytes
+		samples += s.Samples
+		bytes += s.Bytes
 	}
 	return samples, bytes
 }

@@ -43,8 +43,8 @@ type Options struct {
 
 // metadataLocation returns the location of the export's metadata files.
 func (e *Export) metadataLocation() string {
-	if e.o.Remote != nil {
-		return e.o.Dir + aboutSuffix
+	if e.options.Remote != nil {
+		return e.options.Dir + aboutSuffix
 	}
 	return e.target.metadataDir
 }
@@ -104,7 +104,7 @@ func (p Progress) note(format string, args ...any) {
 type Export struct {
 	client   *api.Client
 	dataset  api.Dataset
-	o        Options
+	options  Options
 	target   *target
 	header   api.RowsHeader
 	progress Progress
@@ -143,13 +143,8 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 
 	o.ShardSamples = cmp.Or(o.ShardSamples, shardSamples(d.Samples))
 	o.Order = cmp.Or(o.Order, OrderShuffled)
-	open := func(head Head) (*target, error) { return openTarget(o.Dir, head) }
-	if o.Remote != nil {
-		open = func(head Head) (*target, error) { return openRemote(ctx, o, head) }
-	}
-
 	erased := d.Erased.Rows()
-	target, err := open(Head{
+	head := Head{
 		Hone:         headFormat,
 		Erased:       int64(len(erased)),
 		Dataset:      humanize.Versioned(d.Name, d.Version),
@@ -160,7 +155,14 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 		ShardSamples: o.ShardSamples,
 		ShardBytes:   o.ShardBytes,
 		ShardBy:      o.ShardBy,
-	})
+	}
+
+	var destination *target
+	if o.Remote != nil {
+		destination, err = openRemote(ctx, o, head)
+	} else {
+		destination, err = openTarget(o.Dir, head)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("export %s@%d: %w", d.Name, d.Version, err)
 	}
@@ -168,8 +170,8 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	return &Export{
 		client:  client,
 		dataset: d,
-		o:       o,
-		target:  target,
+		options: o,
+		target:  destination,
 		erased:  erased,
 		assets:  assets,
 	}, nil
@@ -187,8 +189,8 @@ func (e *Export) Run(ctx context.Context, p Progress) (*Description, error) {
 	e.progress = p
 	out, err := e.run(ctx)
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		disk := e.o.Dir
-		if e.o.Remote != nil {
+		disk := e.options.Dir
+		if e.options.Remote != nil {
 			disk = os.TempDir() // shards are written here before they are uploaded
 		}
 		err = fmt.Errorf(
@@ -223,7 +225,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		if len(damaged) > 0 {
 			return nil, loop.Conflict("--to",
 				"%s in %s is damaged or gone, and was written by an older hone with a different shard layout; export into another directory",
-				e.target.shards[damaged[0]].File, e.o.Dir)
+				e.target.shards[damaged[0]].File, e.options.Dir)
 		}
 		return e.target.legacy, nil
 	}
@@ -255,6 +257,8 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if e.target.done {
 		return out, nil
 	}
+
+	// The description goes last, because it marks the export as complete.
 	if err := errors.Join(e.writeCard(out), e.writeCroissant(out)); err != nil {
 		return nil, err
 	}
@@ -308,19 +312,21 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	w := &sharder{e: e}
 
 	// When resuming, take over the columns of the existing shards.
-	for _, s := range e.target.shards {
-		if s.Space != "" && s.Space != e.header.Space {
+	for _, shard := range e.target.shards {
+		if shard.Space != "" && shard.Space != e.header.Space {
 			return loop.Conflict("--to",
 				"%s has shards that use space %s, but the samples now use %s: export into another directory",
-				e.o.Dir, s.Space, e.header.Space)
+				e.options.Dir, shard.Space, e.header.Space)
 		}
 
 		// All shards have the same columns, even if an earlier release began the export.
-		e.header.Provenance = e.header.Provenance && s.Provenance
-		for _, m := range s.Members {
-			w.members = insertSorted(w.members, m)
-			if hasTextExtension(m) && !slices.Contains(s.Text, m) { // even if an earlier release began the export
-				e.binaryMembers = insertSorted(e.binaryMembers, m)
+		e.header.Provenance = e.header.Provenance && shard.Provenance
+		for _, member := range shard.Members {
+			w.members = insertSorted(w.members, member)
+
+			// A text member that an existing shard stores as binary stays binary.
+			if hasTextExtension(member) && !slices.Contains(shard.Text, member) {
+				e.binaryMembers = insertSorted(e.binaryMembers, member)
 			}
 		}
 	}
@@ -329,7 +335,7 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	rewrite := func(i int) error {
 		w.number = i
 		w.rewriting = true
-		w.first = lists.SumOf(e.target.shards[:i], func(s Shard) int64 { return s.Samples })
+		w.first = lists.SumOf(e.target.shards[:i], func(shard Shard) int64 { return shard.Samples })
 		return e.fetch(ctx, rows, w, w.first+e.target.shards[i].Samples)
 	}
 
@@ -348,9 +354,9 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 		return err
 	}
 
-	for i, s := range e.target.shards {
-		if e.target.format.table &&
-			!(slices.Equal(s.Members, w.members) && slices.Equal(s.Text, e.textMembers(w.members))) {
+	for i, shard := range e.target.shards {
+		hasFinalColumns := slices.Equal(shard.Members, w.members) && slices.Equal(shard.Text, e.textMembers(w.members))
+		if e.target.format.table && !hasFinalColumns {
 			if err := rewrite(i); err != nil {
 				return err
 			}
@@ -390,6 +396,7 @@ func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until
 			digests[i] = batch[i].Digest
 		}
 
+		// The samples arrive in the order of the batch.
 		i := 0
 		for s, err := range e.client.DatasetRows(ctx, e.target.head.Dataset, numbers, digests) {
 			if err == nil {
@@ -410,31 +417,31 @@ func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until
 // lineage looks up the origin of a version's samples.
 func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 	if d.Mixture != nil {
-		var all Lineage
+		var mixture Lineage
 		for _, source := range d.Mixture.Sources {
 			name, text, _ := strings.Cut(source.Dataset, "@")
 			version, err := strconv.Atoi(text)
 			if err != nil {
-				return all, fmt.Errorf("%q is not NAME@VERSION", source.Dataset)
+				return mixture, fmt.Errorf("%q is not NAME@VERSION", source.Dataset)
 			}
 
-			from, err := e.client.Dataset(ctx, name, version)
+			sourceVersion, err := e.client.Dataset(ctx, name, version)
 			if err != nil {
-				return all, err
+				return mixture, err
 			}
-			lineage, err := e.lineage(ctx, &from)
+			lineage, err := e.lineage(ctx, &sourceVersion)
 			if err != nil {
-				return all, err
+				return mixture, err
 			}
 
-			all.Sources = append(all.Sources, Source{
+			mixture.Sources = append(mixture.Sources, Source{
 				Dataset: source.Dataset,
 				Samples: source.Samples,
 				Lineage: lineage,
 			})
 		}
 
-		return all, nil
+		return mixture, nil
 	}
 
 	if d.Campaign == "" {
@@ -481,7 +488,7 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	shards := append([]Shard{}, e.target.shards...) // never nil, so that it is [] in JSON
 	return &Description{
 		Head:        e.target.head,
-		Dir:         e.o.Dir,
+		Dir:         e.options.Dir,
 		MetadataDir: e.metadataLocation(),
 		Samples:     samples,
 		Bytes:       bytes,

@@ -19,6 +19,12 @@ import (
 // feature is a column type in Hugging Face `datasets`. An export infers the features from its samples and declares them
 // on the dataset card, because the types that `datasets` would infer itself can change values. The boolean fields
 // record which kinds of values are at risk.
+//
+// Inference has three steps. featureOf gives the type of one member of one sample. merge widens a column's type to hold
+// each further sample: int64 and float64 give float64, for example. losslessType then chooses the type to declare.
+//
+// "The type Json" is the fallback type of `datasets` for arbitrary JSON. It has two flaws: it decodes strings that are
+// valid JSON, and it rounds numbers to 10 decimal places.
 type feature struct {
 	// Type is null, bool, int64 or another numeric type, string, binary, image, audio, list, struct, class (one of
 	// Names), or one of the constants below.
@@ -81,6 +87,7 @@ func featureOf(member string, content []byte) *feature {
 	return f
 }
 
+// valueFeature infers the type of a JSON value that was decoded with UseNumber.
 func valueFeature(value any) *feature {
 	switch value := value.(type) {
 	case bool:
@@ -95,14 +102,16 @@ func valueFeature(value any) *feature {
 	case json.Number:
 		if _, err := value.Int64(); err == nil {
 			return &feature{Type: "int64"}
-		} else if _, err := strconv.ParseUint(value.String(), 10, 64); err == nil {
+		}
+		if _, err := strconv.ParseUint(value.String(), 10, 64); err == nil { // too large for int64
 			return &feature{Type: anyJSON}
 		}
 		return &feature{Type: "float64"}
 	case []any:
 		f := &feature{Type: "list", Item: &feature{Type: "null"}}
 		for _, item := range value {
-			f.Item, f.Nulls = f.Item.merge(valueFeature(item)), f.Nulls || item == nil
+			f.Item = f.Item.merge(valueFeature(item))
+			f.Nulls = f.Nulls || item == nil
 		}
 		return f
 	case map[string]any:
@@ -130,6 +139,7 @@ func (f *feature) merge(g *feature) *feature {
 		Fine:    f.Fine || g.Fine,
 	}
 
+	sameKeys := maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true })
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
 	case f.Type == "null":
@@ -143,7 +153,7 @@ func (f *feature) merge(g *feature) *feature {
 		merged.Whole = true
 	case f.Type != g.Type && (either("string") || either(stringOrJSON)):
 		merged.Type = stringOrJSON
-	case f.Type != g.Type || !maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true }):
+	case f.Type != g.Type || !sameKeys:
 		merged.Type = anyJSON // a struct would give each object the other's keys
 	case f.Type == "list":
 		merged.Item = f.Item.merge(g.Item)
@@ -197,8 +207,10 @@ func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 
 // hasJSON reports whether f is or contains the type Json.
 func (f *feature) hasJSON() bool {
-	return f.Type == anyJSON || (f.Item != nil && f.Item.hasJSON()) ||
-		slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).hasJSON)
+	if f.Item != nil && f.Item.hasJSON() {
+		return true
+	}
+	return f.Type == anyJSON || slices.ContainsFunc(slices.Collect(maps.Values(f.Fields)), (*feature).hasJSON)
 }
 
 // column is a named feature.
@@ -242,6 +254,7 @@ func metadataFeature(h *api.RowsHeader) *feature {
 		fields["gates"] = text
 	}
 
+	// Factors and labels are fields of the nested objects scenario, levels and labels, as metadataEncoder writes them.
 	add := func(group, name string, f *feature) {
 		if fields[group] == nil {
 			fields[group] = &feature{Type: "struct", Fields: map[string]*feature{}}
@@ -272,6 +285,7 @@ func writeFeatures(out *strings.Builder, columns []column, indent string) {
 	}
 }
 
+// write writes the type as YAML. key is "dtype" for a column or field, and "list" for the item of a list.
 func (f *feature) write(out *strings.Builder, indent, key string) {
 	switch f.Type {
 	case "class":
@@ -284,9 +298,10 @@ func (f *feature) write(out *strings.Builder, indent, key string) {
 			key = "struct"
 		}
 		fmt.Fprintf(out, "%s%s:\n", indent, key)
-		writeFeatures(out, lists.Map(lists.SortedKeys(f.Fields), func(name string) column {
+		fields := lists.Map(lists.SortedKeys(f.Fields), func(name string) column {
 			return column{name, f.Fields[name]}
-		}), indent)
+		})
+		writeFeatures(out, fields, indent)
 	case "list":
 		if key == "list" { // a list of lists
 			fmt.Fprintf(out, "%s%s:\n", indent, key)

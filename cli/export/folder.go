@@ -48,7 +48,7 @@ type folderSample struct {
 	line []byte
 }
 
-// Digest returns the digest of the sample that a file is of. The name may have any folder and extension.
+// Digest returns the digest of the sample to which a file belongs. The name may have any folder and extension.
 func (f *Folder) Digest(file string) (digest loop.Digest, ok bool) {
 	s, ok := f.samples[keyOfFile(file)]
 	return s.digest, ok
@@ -85,7 +85,9 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	if err != nil {
 		return err
 	}
-	e := &Export{client: client, header: header, progress: progress, o: Options{Format: f.Format}}
+
+	// The format writers take an Export, so make one with only the fields that they use.
+	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
 
@@ -126,8 +128,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	return f.writeIndex(ctx, e, keys)
 }
 
-// removeOtherFiles deletes the files that are of none of the folder's samples: those of withdrawn samples and of a
-// search, the lists of the last version, and the caches that training scripts leave.
+// removeOtherFiles deletes the files that belong to none of the folder's samples: those of withdrawn samples and of a
+// search, the index files of the last version, and the caches that training scripts leave.
 func (f *Folder) removeOtherFiles() error {
 	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
 		_, isKept := f.Digest(path)
@@ -140,6 +142,7 @@ func (f *Folder) removeOtherFiles() error {
 
 // download fetches samples and writes their files.
 func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error {
+	// A writer's output for one sample is that sample's line in the index. The format imagefolder has no writer.
 	var line bytes.Buffer
 	var writer shardWriter
 	if begin := e.target.format.begin; begin != nil {
@@ -211,6 +214,7 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 		return err
 	}
 
+	// coco and yolo derive their annotation files from the lines, which serve as the only shard.
 	e.target.shards = []Shard{{File: trainingLines, Samples: int64(len(keys))}}
 	e.validation = validationDir
 	return e.target.format.finish(ctx, e)

@@ -55,66 +55,67 @@ func (r *imageRecord) clip() {
 type imageWriter struct {
 	lines *json.Encoder
 	e     *Export
-	bytes int64
+	bytes int64 // total size of the image files
 }
 
 func beginImages(out io.Writer, e *Export) shardWriter {
 	return &imageWriter{lines: json.NewEncoder(out), e: e}
 }
 
-func (p *imageWriter) write(group []entry, _ []string) error {
-	if err := os.MkdirAll(filepath.Join(p.e.target.dir, imagesDir), 0o777); err != nil {
+func (w *imageWriter) write(group []entry, _ []string) error {
+	if err := os.MkdirAll(filepath.Join(w.e.target.dir, imagesDir), 0o777); err != nil {
 		return err
 	}
 
-	for _, x := range group {
+	for _, item := range group {
 		reader := annotation.Read
-		imported := x.row.Example != "" && x.row.Generator == ""
+		imported := item.row.Example != "" && item.row.Generator == ""
 		if imported {
 			reader = annotation.ReadImported
 		}
 
-		annotated, err := reader(x.sample.Members)
+		annotated, err := reader(item.sample.Members)
 		if err != nil && imported {
-			return fmt.Errorf("example %s: %w", humanize.Printable(x.row.Example), err)
+			return fmt.Errorf("example %s: %w", humanize.Printable(item.row.Example), err)
 		}
 
 		if err != nil {
 			return fmt.Errorf(
 				"%s: %w; hone sample withdraw %s withdraws it, and hone dataset publish creates a version without it; the labels gate rejects such samples",
-				x.row.Key, err, x.row.Digest)
+				item.row.Key, err, item.row.Digest)
 		}
 
 		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
 		if annotated == nil || (!labelled && !imported) { // YOLO has no label file for an image without objects
-			return fmt.Errorf("%s: %w", x.row.Key, p.e.unlabelledError())
+			return fmt.Errorf("%s: %w", item.row.Key, w.e.unlabelledError())
 		}
+
 		_, ext, _ := strings.Cut(annotated.Name, ".")
 		if ext == "jpe" || ext == "jfif" { // Ultralytics would skip such files
 			ext = "jpg"
 		}
 
-		line := imageRecord{
-			File:       x.row.Key + "." + ext,
+		record := imageRecord{
+			File:       item.row.Key + "." + ext,
 			SHA256:     sha256.Sum256(annotated.Content),
 			Width:      annotated.Width,
 			Height:     annotated.Height,
-			Sample:     x.row.Digest,
-			Weight:     jsonFloat(x.row.Weight),
+			Sample:     item.row.Digest,
+			Weight:     jsonFloat(item.row.Weight),
 			Objects:    annotated.Objects,
-			MadeBy:     x.row.MadeBy,
-			Example:    x.row.Example,
+			MadeBy:     item.row.MadeBy,
+			Example:    item.row.Example,
 			Unlabelled: !labelled,
 			Rotated:    annotated.Orientation != 1,
 			Outside:    annotated.OutOfBounds,
 		}
 
 		// Images are not synced individually: a rerun detects a file lost in a power failure by its digest.
-		if err := writeAtomic(filepath.Join(p.e.target.dir, imagesDir, line.File), annotated.Content); err != nil {
+		if err := writeAtomic(filepath.Join(w.e.target.dir, imagesDir, record.File), annotated.Content); err != nil {
 			return err
 		}
-		p.bytes += int64(len(annotated.Content))
-		if err := p.lines.Encode(&line); err != nil {
+		w.bytes += int64(len(annotated.Content))
+		if err := w.lines.Encode(&record); err != nil {
 			return err
 		}
 	}
@@ -125,11 +126,11 @@ func (p *imageWriter) write(group []entry, _ []string) error {
 func (e *Export) unlabelledError() error {
 	return invalid.Errorf("",
 		"a sample for --format %s has an image and boxes.json, keypoints.json or mask.png, or was imported with COCO or YOLO labels",
-		e.o.Format).
+		e.options.Format).
 		WithRemedy("docs/generators.md describes these files; webdataset and parquet accept any files")
 }
 
-func (p *imageWriter) end() (Shard, error) { return Shard{Bytes: p.bytes}, nil }
+func (w *imageWriter) end() (Shard, error) { return Shard{Bytes: w.bytes}, nil }
 
 // writeAtomic writes a small file under a temporary name and renames it. It does not sync.
 func writeAtomic(path string, content []byte) error {
@@ -145,13 +146,13 @@ func writeAtomic(path string, content []byte) error {
 }
 
 // imagesIntact reports whether all images that a shard lists exist and match their digests.
-func (t *target) imagesIntact(s Shard) (bool, error) {
-	for line, err := range t.imageRecords(s) {
+func (t *target) imagesIntact(shard Shard) (bool, error) {
+	for record, err := range t.imageRecords(shard) {
 		if err != nil {
 			return false, err
 		}
-		digest, err := hashFile(filepath.Join(t.dir, imagesDir, line.File))
-		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != line.SHA256) {
+		digest, err := hashFile(filepath.Join(t.dir, imagesDir, record.File))
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && digest != record.SHA256) {
 			return false, nil
 		}
 		if err != nil {
@@ -164,18 +165,18 @@ func (t *target) imagesIntact(s Shard) (bool, error) {
 // imageRecords iterates over the lines of the given shards, in order.
 func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
 	return func(yield func(imageRecord, error) bool) {
-		for _, s := range shards {
-			file, err := os.Open(t.path(s.File))
+		for _, shard := range shards {
+			file, err := os.Open(t.path(shard.File))
 			if err != nil {
 				yield(imageRecord{}, err)
 				return
 			}
 
 			lines := json.NewDecoder(bufio.NewReader(file))
-			for range s.Samples {
-				var line imageRecord
-				err := lines.Decode(&line)
-				if !yield(line, err) || err != nil {
+			for range shard.Samples {
+				var record imageRecord
+				err := lines.Decode(&record)
+				if !yield(record, err) || err != nil {
 					_ = file.Close()
 					return
 				}

@@ -14,8 +14,12 @@ import (
 	"hone/loop"
 )
 
-// Keys of a line. metadataKey holds the factors too, because trainers give meaning to keys such as prompt and label.
-const metadataKey, messagesKey = "hone", "messages"
+// Keys of a line.
+const (
+	// metadataKey holds the factors too, because trainers give meaning to keys such as prompt and label.
+	metadataKey = "hone"
+	messagesKey = "messages"
+)
 
 // trainerKeys are the keys under which TRL expects a part of a conversation.
 var trainerKeys = []string{messagesKey, "prompt", "completion", "chosen", "rejected"}
@@ -36,21 +40,21 @@ func beginJSONLines(out io.Writer, e *Export) shardWriter {
 }
 
 func (w *jsonLines) write(group []entry, _ []string) error {
-	for _, x := range group {
-		values, err := lineOf(x.sample.Members)
+	for _, item := range group {
+		values, err := lineOf(item.sample.Members)
 		if err != nil {
-			return fmt.Errorf("%s: %w", x.row.Key, err)
+			return fmt.Errorf("%s: %w", item.row.Key, err)
 		}
 
 		for key, value := range values {
 			if repaired := withoutLoneSurrogates(value); repaired != nil {
 				values[key] = repaired
-				w.e.noteSurrogate(x.row.Key, key, "It is written as U+FFFD, because JSON readers reject it")
+				w.e.noteSurrogate(item.row.Key, key, "It is written as U+FFFD, because JSON readers reject it")
 			}
 			mergeColumnType(w.features, key, featureOf("json", value))
 		}
 
-		values[metadataKey] = w.metadata(x.row)
+		values[metadataKey] = w.metadata(item.row)
 		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
 			w.features[metadataKey] = &feature{Type: anyJSON}
 		}
@@ -67,7 +71,7 @@ func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, n
 // lineOf returns the keys and values for a sample's members. A member's key is its name without the extension, or its
 // whole name if that is taken. A conversation goes under "messages", unless its name has another meaning to trainers.
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
-	values := map[string]json.RawMessage{metadataKey: nil}
+	values := map[string]json.RawMessage{metadataKey: nil} // reserves the key until the end
 
 	// Members named after one of trainerKeys go first, so that no other member takes their key.
 	members = slices.Clone(members)
@@ -86,7 +90,8 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 		key := lineKey(m.Ext)
 		entries := map[string]json.RawMessage{}
 		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
-			if json.Unmarshal(value, &entries) != nil && !slices.Contains(trainerKeys, key) {
+			isBareList := json.Unmarshal(value, &entries) != nil
+			if isBareList && !slices.Contains(trainerKeys, key) {
 				entries = map[string]json.RawMessage{messagesKey: value}
 			}
 		}

@@ -123,7 +123,7 @@ func TestNotesOfChangedValues(t *testing.T) {
 		{`"17"`, `[17]`, `label has strings such as "17"`},
 		{`"17"`, `"2027-05-04"`, `label has strings such as "17"`},
 	} {
-		e, said := &Export{o: Options{Format: "jsonl"}, target: &target{}}, ""
+		e, said := &Export{options: Options{Format: "jsonl"}, target: &target{}}, ""
 		e.progress.Note = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
 		for _, value := range []string{c.one, c.other} {
 			e.target.shards = append(e.target.shards, Shard{Features: map[string]*feature{"label": featureOf("json", []byte(value))}})

@@ -30,11 +30,15 @@ func skeleton(c *loop.ObjectClass) [][2]int {
 	})
 }
 
-// side matches left and right in a name, including a single-letter prefix or suffix.
+// side matches left and right in a name, including a single-letter prefix or suffix. otherSide swaps the two sides.
 var (
 	side      = regexp.MustCompile(`(?i:left|right)|^[lrLR][_ .-]|[_ .-][lrLR]$`)
-	otherSide = strings.NewReplacer("left", "right", "right", "left", "Left", "Right", "Right",
-		"Left", "LEFT", "RIGHT", "RIGHT", "LEFT", "l", "r", "r", "l", "L", "R", "R", "L")
+	otherSide = strings.NewReplacer(
+		"left", "right", "right", "left",
+		"Left", "Right", "Right", "Left",
+		"LEFT", "RIGHT", "RIGHT", "LEFT",
+		"l", "r", "r", "l",
+		"L", "R", "R", "L")
 )
 
 // flipIndex maps each keypoint to its counterpart in a horizontally flipped image. It uses the mirror pairs that the

@@ -55,14 +55,15 @@ func setOfLevel(level string) ShardSet {
 // setOf returns a sample's set: that of its level, bin or derived label. It is zero if the export is not sharded by a
 // factor.
 func (e *Export) setOf(row *api.Row) ShardSet {
-	by := e.o.ShardBy
-	if by == "" {
+	factor := e.options.ShardBy
+	if factor == "" {
 		return ShardSet{}
 	}
 
-	value, applies := row.Scenario[by]
+	value, applies := row.Scenario[factor]
 	text, _ := value.(string)
-	switch level := cmp.Or(row.Levels[by], row.Labels[by], text); {
+	level := cmp.Or(row.Levels[factor], row.Labels[factor], text)
+	switch {
 	case level != "":
 		return setOfLevel(level)
 	case applies:
@@ -72,16 +73,16 @@ func (e *Export) setOf(row *api.Row) ShardSet {
 }
 
 // checkShardBy rejects a name that is neither a factor nor a derived label of the version.
-func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, by string) error {
+func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, name string) error {
 	header, err := rowsHeader(ctx, client, d)
 	if err != nil {
 		return err
 	}
 	names := append(factorNames(&header), header.Labels...)
-	if slices.Contains(names, by) {
+	if slices.Contains(names, name) {
 		return nil
 	}
-	return invalid.Errorf("--shard-by", "%q is not a factor or derived label of space %s", by, header.Space).
+	return invalid.Errorf("--shard-by", "%q is not a factor or derived label of space %s", name, header.Space).
 		WithRemedy("one of %s", humanize.List(names))
 }
 
@@ -144,21 +145,25 @@ func writeSets(card *strings.Builder, d *Description, ext string) {
 		"\nEach shard holds one level of %s, so interleave or shuffle the shards for training.\n\n| %[1]s | files | shards | samples |\n| --- | --- | --- | --- |\n",
 		escapeMarkdown(d.ShardBy))
 
+	// The shards of a set are consecutive, and each set is one row of the table.
 	name, _, _ := strings.Cut(d.Dataset, "@")
 	for shards := d.Shards; len(shards) > 0; {
 		set := shards[0].Set
-		n := 0
+		count := 0
 		samples := int64(0)
-		for ; n < len(shards) && shards[n].Set == set; n++ {
-			samples += shards[n].Samples
+		for ; count < len(shards) && shards[count].Set == set; count++ {
+			samples += shards[count].Samples
 		}
 
-		level := cmp.Or(escapeMarkdown(set.Level), map[string]string{
-			absentSet:  "(does not apply)",
-			unknownSet: "(unknown)",
-		}[set.Name])
+		level := escapeMarkdown(set.Level)
+		switch set.Name {
+		case absentSet:
+			level = "(does not apply)"
+		case unknownSet:
+			level = "(unknown)"
+		}
 		fmt.Fprintf(card, "| %s | `%s-%s-*.%s` | %d | %s |\n",
-			level, name, set.Name, ext, n, humanize.Thousands(samples))
-		shards = shards[n:]
+			level, name, set.Name, ext, count, humanize.Thousands(samples))
+		shards = shards[count:]
 	}
 }

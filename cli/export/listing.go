@@ -35,6 +35,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 
 	e.header = header
 	e.absentFactors = make(map[string]bool)
+
 	manifest, err := os.Open(e.target.metadataPath(manifestFile))
 	if err != nil {
 		return nil, err
@@ -44,37 +45,38 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	nextListed, stop := iter.Pull2(api.DecodeManifest(manifest))
 	defer stop()
 
-	l := &listing{offsets: []int64{0}}
-	l.file, err = createPartial(e.target.metadataDir, "rows.ndjson")
+	spooled := &listing{offsets: []int64{0}}
+	spooled.file, err = createPartial(e.target.metadataDir, "rows.ndjson")
 	if err != nil {
 		return nil, err
 	}
 
 	defer func() {
 		if err != nil {
-			l.discard()
+			spooled.discard()
 		}
 	}()
 
 	// In one pass over the rows: check each, record what the order and the column types depend on, and spool it.
 	cover := newFactorCover(&header)
-	sets := newGrouping(header.Levels[e.o.ShardBy])
-	lines := bufio.NewWriterSize(l.file.file, writeBuffer)
-	n := int64(0)
+	sets := newGrouping(header.Levels[e.options.ShardBy])
+	lines := bufio.NewWriterSize(spooled.file.file, writeBuffer)
+	rowNumber := int64(0)
 	for row, err := range rows {
 		if err != nil {
 			return nil, err
 		}
 
-		line, err, ok := nextListed()
+		listed, err, ok := nextListed()
 		if err != nil {
 			return nil, err
 		}
-		if !ok || row.ManifestRow != line || row.Key != keyOf(&line) {
-			return nil, fmt.Errorf("row %d from the server does not match the manifest", n)
+		if !ok || row.ManifestRow != listed || row.Key != keyOf(&listed) {
+			return nil, fmt.Errorf("row %d from the server does not match the manifest", rowNumber)
 		}
-		if row.Erased != e.erased[n] {
-			return nil, fmt.Errorf("row %d was erased after the export began: delete the export, and start again", n)
+		if row.Erased != e.erased[rowNumber] {
+			return nil, fmt.Errorf(
+				"row %d was erased after the export began: delete the export, and start again", rowNumber)
 		}
 
 		if !row.Erased {
@@ -83,12 +85,13 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 					e.absentFactors[f.Name] = true
 				}
 			}
-			cover.add(n, &row)
+			cover.add(rowNumber, &row)
 		}
 
-		if e.o.ShardBy != "" {
+		if e.options.ShardBy != "" {
 			sets.add(e.setOf(&row))
 		}
+
 		text, err := gojson.Marshal(&row)
 		if err == nil {
 			_, err = lines.Write(text)
@@ -97,26 +100,26 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			return nil, err
 		}
 
-		l.offsets = append(l.offsets, l.offsets[n]+int64(len(text)))
-		n++
+		spooled.offsets = append(spooled.offsets, spooled.offsets[rowNumber]+int64(len(text)))
+		rowNumber++
 	}
 
-	if n < e.dataset.Samples {
-		return nil, fmt.Errorf("the server sent %d rows of %d", n, e.dataset.Samples)
+	if rowNumber < e.dataset.Samples {
+		return nil, fmt.Errorf("the server sent %d rows of %d", rowNumber, e.dataset.Samples)
 	}
 
 	// Order the rows: shuffle them or not, group them by shard set, and drop the erased ones.
-	if e.o.Order == OrderShuffled {
-		l.order = shuffled(n, uint64(e.o.OrderSeed), cover.selected())
+	if e.options.Order == OrderShuffled {
+		spooled.order = shuffled(rowNumber, uint64(e.options.OrderSeed), cover.selected())
 	} else {
-		l.order = lists.Tabulate(int(n), func(i int) int64 { return int64(i) })
+		spooled.order = lists.Tabulate(int(rowNumber), func(i int) int64 { return int64(i) })
 	}
 
-	if e.o.ShardBy != "" {
-		l.order = sets.sort(l.order)
+	if e.options.ShardBy != "" {
+		spooled.order = sets.sort(spooled.order)
 	}
-	l.order = slices.DeleteFunc(l.order, func(number int64) bool { return e.erased[number] })
-	return l, lines.Flush()
+	spooled.order = slices.DeleteFunc(spooled.order, func(number int64) bool { return e.erased[number] })
+	return spooled, lines.Flush()
 }
 
 // row reads a row by its manifest row number.

@@ -20,6 +20,8 @@ func metadataEncoder(h *api.RowsHeader) func(*api.Row) []byte {
 	numeric := lists.Filter(factors, func(name string) bool {
 		return slices.Contains(h.Factors, api.RowFactor{Name: name, Kind: loop.Numeric})
 	})
+
+	// The object is appended by hand to a buffer that all calls share, because this runs once for each sample.
 	var b []byte
 	return func(row *api.Row) []byte {
 		b = fmt.Appendf(b[:0], `{"round":%d,"component":%d,"index":%d,"attempt":%d,"digest":"%s"`,
@@ -84,13 +86,22 @@ func appendValue(b []byte, value any) []byte {
 
 // appendText appends a string as encoding/json does, which it calls only if a character may need an escape.
 func appendText(b []byte, s string) []byte {
-	if strings.ContainsFunc(s, func(c rune) bool {
-		return c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&'
-	}) {
+	if strings.ContainsFunc(s, mayNeedEscape) {
 		text, _ := json.Marshal(s)
 		return append(b, text...)
 	}
-	return append(append(append(b, '"'), s...), '"')
+
+	b = append(b, '"')
+	b = append(b, s...)
+	return append(b, '"')
+}
+
+func mayNeedEscape(c rune) bool {
+	switch c {
+	case '"', '\\', '<', '>', '&':
+		return true
+	}
+	return c < ' ' || c > '~'
 }
 
 // jsonFloat is a float64 that is encoded as 2.0 rather than 2, because readers that infer types from the first samples

@@ -38,7 +38,8 @@ type parquetColumn struct {
 	kind arrow.DataType
 	// appendValue appends the column's value from a sample's row. It is nil for member columns.
 	appendValue func(builder array.Builder, row *api.Row)
-	member      string
+	// member is the member that the column holds, or "" for a metadata column.
+	member string
 }
 
 func beginParquet(dst io.Writer, e *Export) shardWriter { return &parquetTable{dst: dst, e: e} }
@@ -55,23 +56,24 @@ func (t *parquetTable) write(group []entry, members []string) error {
 		return errLateMember
 	}
 
+	// Fill the metadata columns, and note the position of each member's column.
 	columnOf := make(map[string]int, len(members))
 	for i, c := range t.columns {
 		if c.member != "" {
 			columnOf[c.member] = i
 			continue
 		}
-		for _, x := range group {
-			c.appendValue(t.rows.Field(i), x.row)
+		for _, item := range group {
+			c.appendValue(t.rows.Field(i), item.row)
 		}
 	}
 
 	// There may be thousands of member columns, and each sample has only a few of them. So a column is padded with
 	// nulls only before it gets a value, and at the end of the group.
-	for n, x := range group {
-		for _, m := range x.sample.Members {
+	for position, item := range group {
+		for _, m := range item.sample.Members {
 			values := t.rows.Field(columnOf[m.Ext])
-			values.AppendNulls(n - values.Len())
+			values.AppendNulls(position - values.Len())
 			bytesOf(values).Append(m.Bytes)
 		}
 	}
@@ -110,8 +112,12 @@ func (t *parquetTable) open(members []string) (err error) {
 		return err
 	}
 
-	options := []parquet.WriterProperty{parquet.WithCompression(compress.Codecs.Zstd), parquet.WithCreatedBy("hone"),
-		parquet.WithVersion(parquet.V2_6), parquet.WithDataPageVersion(parquet.DataPageV1)}
+	options := []parquet.WriterProperty{
+		parquet.WithCompression(compress.Codecs.Zstd),
+		parquet.WithCreatedBy("hone"),
+		parquet.WithVersion(parquet.V2_6),
+		parquet.WithDataPageVersion(parquet.DataPageV1),
+	}
 	fields := make([]arrow.Field, len(t.columns))
 	properties := pqarrow.DefaultWriterProps()
 	for i, c := range t.columns {
@@ -127,11 +133,12 @@ func (t *parquetTable) open(members []string) (err error) {
 	}
 
 	head := &t.e.target.head
-	metadata := arrow.NewMetadata([]string{"hone.dataset", "hone.manifest_sha256"}, []string{
-		head.Dataset,
-		head.Manifest.String(),
-	})
+	metadata := arrow.NewMetadata(
+		[]string{"hone.dataset", "hone.manifest_sha256"},
+		[]string{head.Dataset, head.Manifest.String()})
 	schema := arrow.NewSchema(fields, &metadata)
+
+	// The wrapper hides any Close method of dst, which the Parquet writer would call.
 	t.out, err = pqarrow.NewFileWriter(schema, struct{ io.Writer }{t.dst},
 		parquet.NewWriterProperties(options...), properties)
 	if err == nil {
@@ -181,8 +188,8 @@ func (e *Export) tableColumns() (out []column) {
 		arrow.UINT64:    "uint64",
 		arrow.FLOAT64:   "float64",
 		arrow.BINARY:    "binary",
-		arrow.EXTENSION: "string",
-	} // only recent versions of `datasets` have a type for JSON
+		arrow.EXTENSION: "string", // only recent versions of `datasets` have a type for JSON
+	}
 
 	var members, text []string
 	if len(e.target.shards) > 0 {
@@ -254,9 +261,8 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 
 	// Avoids a clash with a factor or label, for names that not every space reserves.
 	unusedName := func(name string) string {
-		if slices.ContainsFunc(append(factorNames(h), h.Labels...), func(other string) bool {
-			return strings.EqualFold(other, name)
-		}) {
+		clashes := func(other string) bool { return strings.EqualFold(other, name) }
+		if slices.ContainsFunc(append(factorNames(h), h.Labels...), clashes) {
 			return "sample_" + name
 		}
 		return name
@@ -291,11 +297,13 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 	}
 
 	if h.Provenance {
-		columns = append(columns, text("generator", func(r *api.Row) (string, bool) { return r.Generator, true }),
+		columns = append(columns,
+			text("generator", func(r *api.Row) (string, bool) { return r.Generator, true }),
 			text(unusedName("settings"), func(r *api.Row) (string, bool) { return r.Settings, true }),
 			text(unusedName("gates"), func(r *api.Row) (string, bool) { return r.Gates, true }))
 	}
 
+	// Each factor has a text column with its level. A numeric factor has two: NAME with the value, and NAME__level.
 	for _, f := range h.Factors {
 		name := f.Name
 		if f.Kind == loop.Numeric {
@@ -307,9 +315,9 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 				}))
 		}
 
-		columns = append(columns, text(name, func(r *api.Row) (string, bool) { // null if the factor is unknown
-			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown one has a nil
-			// entry.
+		columns = append(columns, text(name, func(r *api.Row) (string, bool) {
+			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown factor has a nil
+			// entry, and is null.
 			value, applies := r.Scenario[f.Name]
 			level, _ := value.(string)
 			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), !applies || value != nil

@@ -29,6 +29,7 @@ func newFactorCover(h *api.RowsHeader) *factorCover {
 	return &factorCover{factors: factorNames(h), rows: make(map[string][]int64)}
 }
 
+// add considers the manifest row with the given number. Rows are added in ascending order.
 func (s *factorCover) add(number int64, row *api.Row) {
 	key := make([]byte, len(s.factors))
 	for i, f := range s.factors {
@@ -67,8 +68,8 @@ func (s *factorCover) selected() (first []int64) {
 // as many as possible, and together have a value for as many factors as possible.
 func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 	byMembers := make(map[string][]int)
-	for i, x := range group {
-		key := strings.Join(lists.Map(x.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
+	for i, item := range group {
+		key := strings.Join(lists.Map(item.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
 		byMembers[key] = append(byMembers[key], i)
 	}
 
@@ -81,9 +82,9 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 
 	front := greedyCover(h, group, byMembers[best])
 	out := lists.Map(front, func(i int) entry { return group[i] })
-	for i, x := range group {
+	for i, item := range group {
 		if !slices.Contains(front, i) {
-			out = append(out, x)
+			out = append(out, item)
 		}
 	}
 	return out

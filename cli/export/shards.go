@@ -85,18 +85,19 @@ type sharder struct {
 	bytes        int64 // size of the current shard's samples
 	samples      int64
 	shardMembers []string // members of the current shard's samples, sorted
-	lateMember   bool
+	lateMember   bool     // the writer returned errLateMember for the current shard
 	// group buffers the samples that are not yet written.
 	group      []entry
 	groupBytes int64
 }
 
 // put adds a sample. It first ends the current shard if the sample belongs to another set or would exceed a limit.
-func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
-	size := lists.SumOf(s.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
+func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) error {
+	size := lists.SumOf(sample.Members, func(m loop.Member) int64 { return int64(len(m.Bytes)) })
 	set := w.e.setOf(row)
-	if w.file != nil && !w.rewriting &&
-		(set != w.set || w.samples == int64(w.e.o.ShardSamples) || w.bytes+size > w.e.o.ShardBytes) {
+	isFull := w.samples == int64(w.e.options.ShardSamples) || w.bytes+size > w.e.options.ShardBytes
+	needsNewShard := isFull || set != w.set
+	if needsNewShard && !w.rewriting {
 		if err := w.end(ctx); err != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 		}
 	}
 
-	for _, m := range s.Members {
+	for _, m := range sample.Members {
 		w.members = insertSorted(w.members, m.Ext)
 		w.shardMembers = insertSorted(w.shardMembers, m.Ext)
 		if w.e.target.format.table && hasTextExtension(m.Ext) && !isValidText(m) {
@@ -116,9 +117,9 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 		}
 	}
 
-	w.group = append(w.group, entry{row, s})
-	w.bytes = w.bytes + size
-	w.groupBytes = w.groupBytes + size
+	w.group = append(w.group, entry{row, sample})
+	w.bytes += size
+	w.groupBytes += size
 	w.samples++
 	if len(w.group) == groupSamples || w.groupBytes >= groupBytes {
 		return w.flush()
@@ -126,6 +127,7 @@ func (w *sharder) put(ctx context.Context, row *api.Row, s *api.Sample) error {
 	return nil
 }
 
+// begin starts the next shard, as a partial file.
 func (w *sharder) begin(set ShardSet) (err error) {
 	w.set = set
 	w.bytes = 0
@@ -170,7 +172,7 @@ func (w *sharder) end(ctx context.Context) error {
 		return errLateMember
 	}
 
-	s, err := w.writer.end()
+	shard, err := w.writer.end()
 	if err := cmp.Or(err, w.buffer.Flush()); err != nil {
 		return err
 	}
@@ -179,25 +181,26 @@ func (w *sharder) end(ctx context.Context) error {
 		return err
 	}
 
-	s.File = w.file.name
-	s.SHA256 = digest
-	s.Bytes = s.Bytes + w.file.bytes
-	s.Samples = w.samples
-	s.Members = w.shardMembers
-	s.Space = w.e.header.Space
-	s.Provenance = w.e.header.Provenance
-	s.Set = w.set
+	shard.File = w.file.name
+	shard.SHA256 = digest
+	shard.Bytes += w.file.bytes
+	shard.Samples = w.samples
+	shard.Members = w.shardMembers
+	shard.Space = w.e.header.Space
+	shard.Provenance = w.e.header.Provenance
+	shard.Set = w.set
 	if w.e.target.format.table {
-		s.Members = slices.Clone(w.members)
-		s.Text = w.e.textMembers(w.members)
+		shard.Members = slices.Clone(w.members)
+		shard.Text = w.e.textMembers(w.members)
 	}
 
 	w.file = nil
-	w.number = w.number + 1
-	w.first = w.first + w.samples
-	return w.e.target.commitShard(ctx, s)
+	w.number++
+	w.first += w.samples
+	return w.e.target.commitShard(ctx, shard)
 }
 
+// discard drops the current shard and its buffered samples.
 func (w *sharder) discard() {
 	if w.file != nil {
 		w.file.discard()

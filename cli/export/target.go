@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"hone/internal/filelock"
@@ -74,7 +73,7 @@ func openTarget(dir string, head Head) (*target, error) {
 		format:      formats[head.Format],
 	}
 	if exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(dir, journalFile)) {
-		t.metadataDir = dir
+		t.metadataDir = dir // an older export keeps its metadata beside the shards
 	}
 
 	// Check first, so that not even a lock file is created for an unrelated directory.
@@ -88,7 +87,7 @@ func openTarget(dir string, head Head) (*target, error) {
 		}
 	}
 
-	t.lock, err = os.OpenFile(filepath.Join(t.metadataDir, lockName), os.O_CREATE|os.O_RDWR, 0o666)
+	t.lock, err = os.OpenFile(t.metadataPath(lockName), os.O_CREATE|os.O_RDWR, 0o666)
 	if err != nil {
 		return nil, err
 	}
@@ -120,10 +119,10 @@ func exists(path string) bool {
 
 // rejectForeignDir returns an error if the directory is not empty and does not belong to an export.
 func (t *target) rejectForeignDir() error {
-	if slices.ContainsFunc([]string{descriptionFile, journalFile, lockName}, func(name string) bool {
-		return exists(filepath.Join(t.metadataDir, name))
-	}) {
-		return nil
+	for _, name := range []string{descriptionFile, journalFile, lockName} {
+		if exists(t.metadataPath(name)) {
+			return nil
+		}
 	}
 
 	for _, dir := range []string{t.dir, t.metadataDir} {
@@ -195,6 +194,7 @@ func (t *target) checkHead(existing Head) error {
 	}
 }
 
+// readDescription loads the description of a finished export, if there is one, and checks its head.
 func (t *target) readDescription() error {
 	text, err := os.ReadFile(t.metadataPath(descriptionFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -205,16 +205,19 @@ func (t *target) readDescription() error {
 	}
 
 	var existing Description
-	if err := json.Unmarshal(text, &existing); err != nil ||
-		(existing.Hone != headFormat && existing.Hone != olderFormat) {
+	err = json.Unmarshal(text, &existing)
+	isKnownFormat := existing.Hone == headFormat || existing.Hone == olderFormat
+	if err != nil || !isKnownFormat {
 		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory",
 			descriptionFile, t.displayName)
 	}
 
 	t.done = true
 	t.shards = existing.Shards
-	if existing.Hone == olderFormat && existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest &&
-		existing.Format == t.head.Format && t.head.Erased == 0 {
+
+	// An export in olderFormat is accepted whatever its shard layout, if it has the same samples in the same format.
+	sameSamples := existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && t.head.Erased == 0
+	if existing.Hone == olderFormat && sameSamples && existing.Format == t.head.Format {
 		existing.Dir = t.displayName
 		existing.MetadataDir = t.metadataDir
 		t.legacy = &existing
@@ -237,11 +240,11 @@ func (t *target) openJournal() (err error) {
 	// The first line is the export's Head, and each further line is a Shard.
 	for n := 0; ; n++ {
 		line, err := lines.ReadBytes('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
+		if errors.Is(err, io.EOF) {
+			break
 		}
 		if err != nil {
-			break
+			return err
 		}
 
 		if n == 0 {
@@ -255,7 +258,10 @@ func (t *target) openJournal() (err error) {
 			}
 		} else {
 			var s Shard
-			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) || !t.upsertShard(s) {
+			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) {
+				break
+			}
+			if inOrder := t.upsertShard(s); !inOrder {
 				break
 			}
 		}
@@ -319,14 +325,14 @@ func (t *target) shardName(n int, set ShardSet) string {
 		for first > 0 && t.shards[first-1].Set == set {
 			first--
 		}
-		name = name + "-" + set.Name
-		n = n - first
+		name += "-" + set.Name
+		n -= first
 	}
 	return fmt.Sprintf("%s-%06d.%s", name, n, t.format.ext)
 }
 
 // findDamaged rehashes every listed shard and returns the indices of those that are missing or changed.
-func (t *target) findDamaged(ctx context.Context) (bad []int, err error) {
+func (t *target) findDamaged(ctx context.Context) (damaged []int, err error) {
 	for i, s := range t.shards {
 		digest, err := t.digest(ctx, s)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -342,11 +348,11 @@ func (t *target) findDamaged(ctx context.Context) (bad []int, err error) {
 		}
 
 		if !intact {
-			bad = append(bad, i)
+			damaged = append(damaged, i)
 		}
 	}
 
-	return bad, nil
+	return damaged, nil
 }
 
 // reopen replaces a finished export's description with a journal, so that its shards can be repaired.
@@ -362,6 +368,7 @@ func (t *target) reopen(ctx context.Context) (err error) {
 		return err
 	}
 
+	// An interrupted attempt to reopen may have left a journal that already lists the first shards.
 	for _, s := range shards[len(t.shards):] {
 		if err := t.add(s); err != nil {
 			return err

@@ -17,8 +17,8 @@ const metadataMember = "hone.json"
 type webDataset struct {
 	out      io.Writer
 	e        *Export
-	begun    bool
-	entries  []byte
+	begun    bool   // a group has been written
+	entries  []byte // the tar entries of one sample; reused
 	metadata func(*api.Row) []byte
 	// features holds the member types inferred so far.
 	features map[string]*feature
@@ -29,13 +29,14 @@ func beginWebDataset(out io.Writer, e *Export) shardWriter {
 }
 
 func (w *webDataset) write(group []entry, _ []string) error {
-	if !w.begun && w.e.o.Order != OrderManifest {
+	// `datasets` infers a tar's fields from its first samples: see probeSamples.
+	if !w.begun && w.e.options.Order != OrderManifest {
 		group = orderForProbe(&w.e.header, group)
 	}
 	w.begun = true
-	for _, x := range group {
-		if err := w.add(x.row, x.sample); err != nil {
-			return fmt.Errorf("%s: %w", x.row.Key, err)
+	for _, item := range group {
+		if err := w.add(item.row, item.sample); err != nil {
+			return fmt.Errorf("%s: %w", item.row.Key, err)
 		}
 	}
 	return nil

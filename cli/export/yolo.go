@@ -33,6 +33,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		return err
 	}
 
+	// YOLO has one list of keypoints for all classes, so take their union.
 	var points []string
 	for _, class := range index.classes {
 		for _, name := range class.Keypoints {
@@ -42,21 +43,21 @@ func finishYOLO(ctx context.Context, e *Export) error {
 		}
 	}
 
-	for p, err := range e.target.imageRecords(e.target.shards...) {
+	for record, err := range e.target.imageRecords(e.target.shards...) {
 		if err != nil {
 			return err
 		}
 
-		p.clip()
+		record.clip()
 		var lines bytes.Buffer
-		for i := range p.Objects {
-			if o := &p.Objects[i]; o.HasArea() && !o.Crowd {
-				fmt.Fprintf(&lines, "%d%s\n",
-					index.number[o.Class], index.yoloCoordinates(o, points, float64(p.Width), float64(p.Height)))
+		for i := range record.Objects {
+			if object := &record.Objects[i]; object.HasArea() && !object.Crowd {
+				coordinates := index.yoloCoordinates(object, points, float64(record.Width), float64(record.Height))
+				fmt.Fprintf(&lines, "%d%s\n", index.number[object.Class], coordinates)
 			}
 		}
 
-		name, _, _ := strings.Cut(p.File, ".")
+		name, _, _ := strings.Cut(record.File, ".")
 		if err := writeAtomic(filepath.Join(labels, name+".txt"), lines.Bytes()); err != nil {
 			return err
 		}
@@ -80,6 +81,7 @@ func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
 	}
 }
 
+// dataYAML returns the content of data.yaml. validation is the folder of validation images, and points the keypoints.
 func (c *classIndex) dataYAML(dataset, validation string, points []string) []byte {
 	flowYAML := func(value any) []byte {
 		text, _ := json.Marshal(value) // strings and integers always marshal, and JSON is valid YAML
@@ -115,7 +117,11 @@ func (c *classIndex) yoloCoordinates(o *annotation.Object, points []string, widt
 	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
 	if c.polygons {
 		for i, x := range o.Polygons()[0] {
-			fmt.Fprintf(&line, " %.6g", clip(x, [2]float64{width, height}[i%2]))
+			size := width
+			if i%2 == 1 { // the coordinates alternate between x and y
+				size = height
+			}
+			fmt.Fprintf(&line, " %.6g", clip(x, size))
 		}
 		return line.String()
 	}
