@@ -59,10 +59,8 @@ Example:
 						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
 					}
 
-					return cmdutil.Show(c, cmdutil.ShownCampaign{
-						Campaign:   campaign,
-						Generators: forecast.Generators,
-					}, func(w io.Writer) {
+					shown := cmdutil.ShownCampaign{Campaign: campaign, Generators: forecast.Generators}
+					return cmdutil.Show(c, shown, func(w io.Writer) {
 						writeCampaign(w, &campaign)
 						cmdutil.WarnOfVersions(w, forecast.Generators)
 						writeOutlook(w, &forecast)
@@ -104,9 +102,10 @@ func formatStaging(s *api.Staging) string {
 		humanize.Size(s.Staged), humanize.Size(s.Leased), humanize.Size(s.Limit))
 }
 
+// writeCampaign prints a campaign's settings and status, and then its sample counts.
 func writeCampaign(w io.Writer, c *api.Campaign) {
 	// Labels and values alternate. WriteFields omits a pair whose value is empty.
-	lines := []string{
+	fields := []string{
 		"campaign", c.Name,
 		"state", stateSince(c),
 		"why", stateReason(c),
@@ -129,45 +128,47 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		"holds", c.Hold,
 		"gates", humanize.List(c.Gates),
 	}
-	lines = slices.Concat(lines, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
+	fields = slices.Concat(fields, cmdutil.SetupFields(c.GateSetups), cmdutil.CalibrationFields(c.GateStatus))
 	if c.FalseRejections != 0 {
-		lines = append(lines, "false rejections", fmt.Sprint(c.FalseRejections))
+		fields = append(fields, "false rejections", fmt.Sprint(c.FalseRejections))
 	}
 
 	for _, reference := range c.RetiredReferences {
-		lines = append(lines, "warning",
+		fields = append(fields, "warning",
 			"the gates keep using a retired reference until hone campaign gates replaces it: "+reference)
 	}
 
-	lines = append(lines, "took", generatorTime(c))
+	fields = append(fields, "took", generatorTime(c))
 	if c.Cost != nil && c.Cost.Money != nil {
-		lines = append(lines, "cost", c.Cost.Text())
+		fields = append(fields, "cost", c.Cost.Text())
 	}
 
+	// In a list of values, only the first has a label.
 	label := "used"
 	for _, u := range c.Usage {
-		lines = append(lines, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText()))
+		fields = append(fields, label, fmt.Sprintf("%s %s (%s)", humanize.Thousands(u.Amount), u.Name, u.CostText()))
 		label = ""
 	}
 
-	lines = append(lines, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
+	fields = append(fields, "owner", c.Owner, "seed", cmdutil.Digits(c.Seed))
 	label = "changed"
 	for _, a := range c.Amendments {
-		lines = append(lines, label, describeAmendment(&a))
+		fields = append(fields, label, describeAmendment(&a))
 		label = ""
 	}
 
-	cmdutil.WriteFields(w, append(lines, "reasons", strings.Join(c.Reasons, "; "))...)
+	cmdutil.WriteFields(w, append(fields, "reasons", strings.Join(c.Reasons, "; "))...)
 	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
 		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c))
 	}
 
+	// The table of sample counts has a row for training, for evaluation, or for each.
 	fmt.Fprintln(w)
-	rows := [][]string{}
+	var rows [][]string
 
-	add := func(name string, n api.Counts) {
-		rows = append(rows, cmdutil.Row(name, n.Requested, n.Committed, n.Abandoned, n.InFlight,
-			n.Pending, n.Rejected, n.Replaced))
+	add := func(name string, counts api.Counts) {
+		rows = append(rows, cmdutil.Row(name, counts.Requested, counts.Committed, counts.Abandoned, counts.InFlight,
+			counts.Pending, counts.Rejected, counts.Replaced))
 	}
 	if c.Samples == 0 && c.Evaluation == nil {
 		add("evaluation", c.Counts) // the campaign has no training samples
@@ -180,15 +181,16 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 		add("evaluation", *c.Evaluation)
 		givenUp += c.Evaluation.GivenUp
 	}
-	if givenUp > 0 {
-		defer fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n",
-			humanize.Thousands(givenUp))
-	}
 
 	cmdutil.WriteTable(w, []string{
 		"SAMPLES", "REQUESTED", "COMMITTED", "ABANDONED", "IN FLIGHT", "PENDING", "REJECTED", "REPLACED",
 	}, rows)
+
 	fmt.Fprint(w, DeadlineWarning(c))
+	if givenUp > 0 {
+		fmt.Fprintf(w, "\n%s more had been requested when the campaign was closed, and will not be generated.\n",
+			humanize.Thousands(givenUp))
+	}
 }
 
 // generatorTime formats a campaign's total generator time and the part spent loading.

@@ -96,7 +96,7 @@ Examples:
 
 				request.Money = &money
 				if !c.IsSet("samples") {
-					request.Samples = nil
+					request.Samples = nil // the server derives the sample count from the money
 				}
 			}
 
@@ -137,10 +137,10 @@ Example:
 				FalseRejections: c.Float64("false-rejections"),
 				Steer:           cmdutil.AuditInfo(c),
 			}
-
 			for _, setup := range api.NewGateSetups(setups) {
 				change.Parameters[setup.Gate] = setup.Parameters
 			}
+
 			campaign, err := cmdutil.NewClient(c).ChangeGates(c.Context, name, change)
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
@@ -169,26 +169,25 @@ func HaltRemedy(c *api.Campaign) string {
 }
 
 // applyAdjustment applies a flag's value to current: N replaces it, and +N or -N changes it.
-func applyAdjustment(flag, s string, current uint64) (uint64, error) {
-	if s == "" {
+func applyAdjustment(flag, value string, current uint64) (uint64, error) {
+	if value == "" {
 		return current, nil
 	}
 
-	number := s
-	sign := byte(0)
-	if s[0] == '+' || s[0] == '-' {
-		number = s[1:]
-		sign = s[0]
+	number := value
+	sign := value[0]
+	if sign == '+' || sign == '-' {
+		number = value[1:]
 	}
 
-	n, err := strconv.ParseUint(number, 10, 40)
+	n, err := strconv.ParseUint(number, 10, 40) // few enough bits that the sum cannot overflow
 	switch {
 	case err != nil:
-		return 0, usage.Errorf("%s is a number, or a number to add as in +6000, not %q", flag, s)
+		return 0, usage.Errorf("%s is a number, or a number to add as in +6000, not %q", flag, value)
 	case sign == '+':
 		return current + n, nil
 	case sign == '-' && n > current:
-		return 0, usage.Errorf("%s %s would be negative: the current value is %d", flag, s, current)
+		return 0, usage.Errorf("%s %s would be negative: the current value is %d", flag, value, current)
 	case sign == '-':
 		return current - n, nil
 	}
@@ -216,10 +215,12 @@ Example:
 				if err != nil {
 					return err
 				}
-				if err := cmdutil.Show(c, campaign,
-					func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }); err != nil {
+
+				writeLine := func(w io.Writer) { fmt.Fprintln(w, WatchLine(time.Now(), &campaign)) }
+				if err := cmdutil.Show(c, campaign, writeLine); err != nil {
 					return err
 				}
+
 				if campaign.Ended() && campaign.State != api.CampaignDone {
 					return fmt.Errorf("campaign %s ended %s with %s of %s samples", campaign.Name, campaign.State,
 						humanize.Thousands(campaign.Committed), humanize.Thousands(campaign.Requested+campaign.GivenUp))
@@ -241,14 +242,15 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 		at.UTC().Format(cmdutil.ClockLayout), humanize.CampaignState(c.State, c.Halt), c.Round, c.Rounds,
 		humanize.Thousands(c.Committed), humanize.Thousands(c.Requested))
 
-	for _, n := range []struct {
-		label string
-		count uint64
-	}{{"in flight", c.InFlight}, {"rejected", c.Rejected}, {"abandoned", c.Abandoned}, {"given up", c.GivenUp}} {
-		if n.count > 0 {
-			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(n.count), n.label)
+	addCount := func(count uint64, label string) {
+		if count > 0 {
+			fmt.Fprintf(&b, ", %s %s", humanize.Thousands(count), label)
 		}
 	}
+	addCount(c.InFlight, "in flight")
+	addCount(c.Rejected, "rejected")
+	addCount(c.Abandoned, "abandoned")
+	addCount(c.GivenUp, "given up")
 
 	if c.Waiting != "" {
 		fmt.Fprintf(&b, "; waits for %s", c.Waiting)
@@ -260,16 +262,16 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 
 // stateSince formats a campaign's state and, if a user set it, the time and author.
 func stateSince(c *api.Campaign) string {
-	s := c.Steered
-	if state := humanize.CampaignState(c.State, c.Halt); s == nil || s.To != state {
+	steered := c.Steered
+	if state := humanize.CampaignState(c.State, c.Halt); steered == nil || steered.To != state {
 		return state
 	}
-	return c.State + " since " + cmdutil.UTC(s.At) + humanize.Optional(" by %s", s.Author)
+	return c.State + " since " + cmdutil.UTC(steered.At) + humanize.Optional(" by %s", steered.Author)
 }
 
 // stateReason returns the reason given for the campaign's state, or the stop condition that ended it early.
 func stateReason(c *api.Campaign) string {
-	switch n := len(c.Amendments); {
+	switch {
 	case c.Halt != "" && c.Waiting == "":
 		return c.Halt
 	case c.Steered != nil && c.Steered.To == c.State:
@@ -277,8 +279,11 @@ func stateReason(c *api.Campaign) string {
 			return "" // shown under "waiting for" instead
 		}
 		return c.Steered.Reason
-	case n > 0 && strings.HasPrefix(c.State, api.CampaignDone) && strings.HasPrefix(c.Amendments[n-1].Reason, "until["):
-		return c.Amendments[n-1].Reason
+	case len(c.Amendments) > 0 && strings.HasPrefix(c.State, api.CampaignDone):
+		// A stop condition (the key until) ends a campaign through an amendment whose reason names the condition.
+		if reason := c.Amendments[len(c.Amendments)-1].Reason; strings.HasPrefix(reason, "until[") {
+			return reason
+		}
 	}
 	return ""
 }
@@ -314,8 +319,8 @@ func createCampaign(c *cli.Context, text []byte) error {
 	}
 
 	put, err := create(c.Context, text)
-	if err := cmdutil.ShowResult(c, put, err,
-		func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }); err != nil {
+	writePut := func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "campaign", put) }
+	if err := cmdutil.ShowResult(c, put, err, writePut); err != nil {
 		return err
 	}
 	if put.Warning != "" {
@@ -369,6 +374,7 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		}
 	}
 
+	// Show the deadline only with a status, which follows a comma.
 	if deadline := formatDeadline(c); strings.Contains(deadline, ",") {
 		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
 	}

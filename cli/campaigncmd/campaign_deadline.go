@@ -65,7 +65,8 @@ Examples:
 	}
 }
 
-// SetDeadline sends an absolute time, because a relative one would shift on a retry.
+// SetDeadline sets a campaign's deadline, or removes it if when is "none". It sends an absolute time, because a
+// relative one would shift on a retry.
 func SetDeadline(
 	ctx context.Context, client *api.Client, campaign, when string, force bool, audit api.Steer,
 ) (api.Campaign, error) {
@@ -74,7 +75,8 @@ func SetDeadline(
 		if err != nil {
 			return api.Campaign{}, err
 		}
-		when = time.UnixMicro(deadline.By(time.Now().UnixMicro())).UTC().Format(time.RFC3339)
+		due := deadline.By(time.Now().UnixMicro())
+		when = time.UnixMicro(due).UTC().Format(time.RFC3339)
 	}
 	return client.SetDeadline(ctx, campaign, api.SetDeadline{Deadline: when, Force: force, Steer: audit})
 }

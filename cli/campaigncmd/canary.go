@@ -20,10 +20,10 @@ func canaryFlag() cli.Flag {
 
 // writeCanaryPut lists the campaigns that will try a new canary, and the next commands to run.
 func writeCanaryPut(w io.Writer, put *api.PolicyPut) {
-	for _, user := range put.Campaigns {
+	for _, follower := range put.Campaigns {
 		fmt.Fprintf(w,
 			"campaign %s follows %s@%d, and will try this version on %s of each round from its next one on\n",
-			user.Campaign, put.Name, user.Version, humanize.Percent(put.Canary))
+			follower.Campaign, put.Name, follower.Version, humanize.Percent(put.Canary))
 	}
 	if len(put.Campaigns) == 0 {
 		fmt.Fprintf(w, "no campaign that follows %s has rounds left, so the canary is not in use yet\n", put.Name)
@@ -70,6 +70,7 @@ func policyWithdrawCommand() *cli.Command {
 		(*api.Client).WithdrawPolicy)
 }
 
+// endCanaryCommand returns the promote or withdraw command, which calls end. reason is for the help's example.
 func endCanaryCommand(
 	verb, usage, description, reason string,
 	end func(*api.Client, context.Context, string, api.Because) (api.PolicyEdited, error),
@@ -94,21 +95,24 @@ Example:
 	}
 }
 
-func writeComparison(w io.Writer, out *api.CanaryComparison) {
-	if len(out.Campaigns) == 0 {
-		fmt.Fprintf(w, "No campaign has tried a canary of policy %s: hone policy put FILE --canary 10%%\n", out.Name)
+// writeComparison compares the two arms of each campaign that tried a canary. The arm "canary" is the share of a round
+// that the canary decides, and the arm "stable" is the rest.
+func writeComparison(w io.Writer, comparison *api.CanaryComparison) {
+	if len(comparison.Campaigns) == 0 {
+		fmt.Fprintf(w, "No campaign has tried a canary of policy %s: hone policy put FILE --canary 10%%\n",
+			comparison.Name)
 		return
 	}
 
-	for i := range out.Campaigns {
-		trial := &out.Campaigns[i]
+	for i := range comparison.Campaigns {
+		trial := &comparison.Campaigns[i]
 		state := "has ended"
 		if trial.Running {
 			state = "is running"
 		}
 
 		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n",
-			trial.Campaign, out.Name, trial.Canary, humanize.Percent(trial.Share),
+			trial.Campaign, comparison.Name, trial.Canary, humanize.Percent(trial.Share),
 			len(trial.Rounds), trial.Stable, state)
 		if len(trial.Rounds) == 0 {
 			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
@@ -116,28 +120,15 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		}
 
 		fmt.Fprintln(w)
+		// The table has two rows for each round, and two for the total of several rounds.
 		var rows [][]string
-		add := func(round string, arms *api.CanaryArms) {
-			for _, arm := range []struct {
-				name string
-				*api.CanaryYield
-			}{{"stable", &arms.Stable}, {"canary", &arms.Canary}} {
-				failed := ""
-				if arm.FailureRate != nil {
-					failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
-				}
-				rows = append(rows,
-					cmdutil.Row(round, arm.name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
-						sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed))
-			}
+		for _, r := range trial.Rounds {
+			round := cmdutil.Digits(r.Round)
+			rows = append(rows, armRow(round, "stable", &r.Stable), armRow(round, "canary", &r.Canary))
 		}
-
-		for j := range trial.Rounds {
-			add(cmdutil.Digits(trial.Rounds[j].Round), &trial.Rounds[j].CanaryArms)
-		}
-
+		total := &trial.Together
 		if len(trial.Rounds) > 1 {
-			add("all", &trial.Together)
+			rows = append(rows, armRow("all", "stable", &total.Stable), armRow("all", "canary", &total.Canary))
 		}
 
 		cmdutil.WriteTable(w, []string{
@@ -146,30 +137,39 @@ func writeComparison(w io.Writer, out *api.CanaryComparison) {
 		fmt.Fprintln(w)
 
 		for _, r := range trial.Rounds {
-			for _, exclusive := range []struct {
-				arm   string
-				names []string
-			}{{"the stable version", r.OnlyStable}, {"the canary", r.OnlyCanary}} {
-				if len(exclusive.names) > 0 {
-					cmdutil.Paragraphf(w, "", "In round %d only %s boosts %s.",
-						r.Round, exclusive.arm, humanize.List(exclusive.names))
-				}
+			if len(r.OnlyStable) > 0 {
+				cmdutil.Paragraphf(w, "", "In round %d only the stable version boosts %s.",
+					r.Round, humanize.List(r.OnlyStable))
+			}
+			if len(r.OnlyCanary) > 0 {
+				cmdutil.Paragraphf(w, "", "In round %d only the canary boosts %s.",
+					r.Round, humanize.List(r.OnlyCanary))
 			}
 		}
 
-		if difference := trial.Together.Above; difference != nil {
+		// Above is the canary's failure rate minus the stable version's. Without it, Refused gives the reason.
+		if difference := total.Above; difference != nil {
 			cmdutil.Paragraphf(w, "",
 				"The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
-					"A higher rate means that the arm finds more failures.", humanize.Percent(
-					*trial.Together.Canary.FailureRate), humanize.Percent(*trial.Together.Stable.FailureRate),
+					"A higher rate means that the arm finds more failures.",
+				humanize.Percent(*total.Canary.FailureRate), humanize.Percent(*total.Stable.FailureRate),
 				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
 		} else {
-			cmdutil.Paragraph(w, "",
-				"The failure rates of the two arms cannot be compared: "+trial.Together.Refused+".")
+			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+total.Refused+".")
 		}
 		fmt.Fprintln(w)
 	}
-	cmdutil.Paragraph(w, "", out.Caveat)
+	cmdutil.Paragraph(w, "", comparison.Caveat)
+}
+
+// armRow returns the table row of one arm in a round, or in all rounds.
+func armRow(round, name string, arm *api.CanaryYield) []string {
+	failed := ""
+	if arm.FailureRate != nil {
+		failed = fmt.Sprintf("%s of %d", humanize.Percent(*arm.FailureRate), arm.Evaluated)
+	}
+	return cmdutil.Row(round, name, arm.Samples, arm.Accepted, cmdutil.Share(arm.RejectionRate),
+		sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed)
 }
 
 func signedPoints(x float64) string { return fmt.Sprintf("%+.1f", 100*x) }
@@ -179,7 +179,7 @@ func sampleCost(c *api.Cost) string {
 	if c == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%.3g", c.GPUSeconds) + " s"
+	text := fmt.Sprintf("%.3g s", c.GPUSeconds)
 	if c.Money != nil {
 		text += ", " + c.Text()
 	}

@@ -3,7 +3,6 @@ package campaigncmd
 import (
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -18,6 +17,9 @@ import (
 	"hone/loop"
 	"hone/spec"
 )
+
+// An experiment is a set of campaigns named EXPERIMENT.ARM. Each arm is a copy of one base campaign with a change:
+// another policy, other generator settings, or a factor held at one level. The control arm has no change.
 
 // controlArm names the arm that uses the base document's policy.
 const controlArm = "control"
@@ -93,6 +95,8 @@ type listedExperiment struct {
 
 func listExperiments(c *cli.Context) error {
 	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
+
+	// Group the campaigns by the name before the last dot. A group with a control arm is an experiment.
 	arms := map[string][]string{}
 	for _, campaign := range campaigns {
 		if dot := strings.LastIndex(campaign.Name, "."); dot > 0 {
@@ -120,6 +124,7 @@ type plannedArm struct {
 	document []byte
 }
 
+// createExperiment creates one campaign for each arm, from the base campaign document at path.
 func createExperiment(c *cli.Context, path string) error {
 	if !c.IsSet("arm") && !c.IsSet("set") && !c.IsSet("hold") {
 		return usage.Errorf("%s needs --arm, --set or --hold (see %[1]s --help)", c.Command.HelpName)
@@ -214,7 +219,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 	for _, flag := range c.StringSlice("arm") {
 		arm, policy, ok := strings.Cut(flag, "=")
 		switch {
-		case !ok || policy == "" || !loop.ValidName(arm) || strings.Contains(arm, "."):
+		case !ok || policy == "" || !validArmName(arm):
 			return nil, usage.Errorf("--arm %q is not ARM=POLICY, with an ARM of letters, digits, '_' and '-'", flag)
 		case arm == "eval":
 			return nil, usage.Errorf("--arm: %s.eval would be an evaluation set; choose another name for the arm", name)
@@ -224,8 +229,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 		}
 
 		planned := plannedArm{Arm: spec.Arm{Experiment: name, Name: arm, Policy: policy}}
-		ext := filepath.Ext(policy)
-		if ext == ".yaml" || ext == ".yml" || ext == ".json" {
+		if hasDocumentExtension(policy) {
 			parsed, err := readPolicy(c, policy)
 			if err != nil {
 				return nil, err
@@ -239,13 +243,17 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 	return arms, nil
 }
 
+// validArmName reports whether name can follow the dot in EXPERIMENT.ARM.
+func validArmName(name string) bool { return loop.ValidName(name) && !strings.Contains(name, ".") }
+
 // varyArms reads --set, --hold and --where, and adds the arms that only they name.
 func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 	for _, flag := range []string{"set", "hold", "where"} {
 		for _, value := range c.StringSlice(flag) {
 			name, text, _ := strings.Cut(value, ":")
 			key, setting, ok := strings.Cut(text, "=")
-			if !ok || !loop.ValidName(name) || strings.Contains(name, ".") || name == "eval" || name == controlArm {
+			isReserved := name == "eval" || name == controlArm
+			if !ok || !validArmName(name) || isReserved {
 				return nil, usage.Errorf(
 					"--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s",
 					flag, value, controlArm)
@@ -270,7 +278,10 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 				if err != nil {
 					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
 				}
-				target = map[string]*map[string]string{"hold": &arms[i].Hold, "where": &arms[i].Where}[flag]
+				target = &arms[i].Where
+				if flag == "hold" {
+					target = &arms[i].Hold
+				}
 			}
 
 			if flag == "where" && len(arms[i].Settings) == 0 {
@@ -291,45 +302,46 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 	return arms, nil
 }
 
-func writeExperiment(w io.Writer, e *api.Experiment) {
-	cmdutil.WriteList(w, []string{"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED",
-		"FOR SLICES", "TRAINING COST", "TOTAL COST"}, e.Arms, func(a api.ExperimentArm) []string {
-		return cmdutil.Row(a.Arm, a.Policy, a.State, a.Round, humanize.Thousands(a.Committed),
-			humanize.Thousands(a.Rejected), humanize.Percent(a.Boosted),
-			costText(&a.Training), costText(&a.Cost))
+// writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
+func writeExperiment(w io.Writer, experiment *api.Experiment) {
+	header := []string{
+		"ARM", "POLICY", "STATE", "ROUND", "SAMPLES", "REJECTED", "FOR SLICES", "TRAINING COST", "TOTAL COST",
+	}
+	cmdutil.WriteList(w, header, experiment.Arms, func(arm api.ExperimentArm) []string {
+		return cmdutil.Row(arm.Arm, arm.Policy, arm.State, arm.Round, humanize.Thousands(arm.Committed),
+			humanize.Thousands(arm.Rejected), humanize.Percent(arm.Boosted),
+			costText(&arm.Training), costText(&arm.Cost))
 	})
 
 	separator := "\n"
-	for _, a := range e.Arms {
-		if len(a.Differs) > 0 {
-			fmt.Fprintf(w, "%s%s: %s\n", separator, a.Arm, humanize.Printable(strings.Join(a.Differs, "; ")))
+	for _, arm := range experiment.Arms {
+		if len(arm.Differs) > 0 {
+			fmt.Fprintf(w, "%s%s: %s\n", separator, arm.Arm, humanize.Printable(strings.Join(arm.Differs, "; ")))
 			separator = ""
 		}
 	}
 
 	var rows [][]string
 	var verdicts string
-	for _, a := range e.Arms {
-		for _, m := range a.Models {
-			// The last three columns are the accuracy, the gain (which has its own format) and the yield. Each may be
-			// empty.
-			row := []string{
-				a.Arm, strings.Join(strings.Fields(m.Model+" "+m.Task+" "+m.Metric),
-					" "), m.EvalSet, humanize.Thousands(m.Rows), "", "", "",
+	for _, arm := range experiment.Arms {
+		for _, model := range arm.Models {
+			gain := ""
+			if model.Difference != nil {
+				gain = cmdutil.Points(-model.Difference.Expected) // the difference is in failure rate
 			}
-			for i, interval := range []*loop.Interval{m.Accuracy, nil, m.Yield} {
-				if interval != nil {
-					row[4+i] = cmdutil.Interval(interval.Expected, interval.Lower, interval.Upper)
-				}
-			}
+			rows = append(rows, []string{
+				arm.Arm,
+				joinWords(model.Model, model.Task, model.Metric),
+				model.EvalSet,
+				humanize.Thousands(model.Rows),
+				formatInterval(model.Accuracy),
+				gain,
+				formatInterval(model.Yield),
+			})
 
-			if m.Difference != nil {
-				row[5] = cmdutil.Points(-m.Difference.Expected)
+			if model.Verdict != "" {
+				verdicts += "\n" + humanize.Optional("%s: ", model.Task) + model.Verdict
 			}
-			if m.Verdict != "" {
-				verdicts += "\n" + strings.TrimPrefix(m.Task+": ", ": ") + m.Verdict
-			}
-			rows = append(rows, row)
 		}
 	}
 
@@ -347,12 +359,26 @@ func writeExperiment(w io.Writer, e *api.Experiment) {
 		fmt.Fprintln(w, verdicts)
 	}
 
-	for _, note := range e.Notes {
+	for _, note := range experiment.Notes {
 		cmdutil.NewParagraph(w, note)
 	}
-	for _, u := range e.Uneven {
-		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(u))
+	for _, imbalance := range experiment.Uneven {
+		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(imbalance))
 	}
+}
+
+// formatInterval formats an estimate with its bounds, or returns "" if there is no estimate.
+func formatInterval(estimate *loop.Interval) string {
+	if estimate == nil {
+		return ""
+	}
+	return cmdutil.Interval(estimate.Expected, estimate.Lower, estimate.Upper)
+}
+
+// joinWords joins the words of all parts with single spaces, so that an empty part leaves no gap.
+func joinWords(parts ...string) string {
+	words := strings.Fields(strings.Join(parts, " "))
+	return strings.Join(words, " ")
 }
 
 // costText formats a cost as money or, without a price, as generator time.

@@ -15,48 +15,57 @@ import (
 // explain prints a round's decision in prose: the boosted slices and their reasons, the rest of the mixture, and
 // the slices that were damped or quarantined.
 func explain(w io.Writer, r *api.Round) {
-	d := r.Decision
-	if d.Strategy == loop.StrategyMake {
+	decision := r.Decision
+	if decision.Strategy == loop.StrategyMake {
 		explainFixedRequest(w, r)
 		return
 	}
 
-	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, d.Strategy)
+	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, decision.Strategy)
 	switch {
-	case d.Evidence.IsZero() && d.EvidenceRows == 0:
+	case decision.Evidence.IsZero() && decision.EvidenceRows == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
-	case d.EvidenceRows == 0:
+	case decision.EvidenceRows == 0:
 		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n",
 			r.Sequence)
 	default:
 		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n",
-			humanize.Thousands(d.EvidenceRows), failureRateClause(d), r.Sequence)
+			humanize.Thousands(decision.EvidenceRows), failureRateClause(decision), r.Sequence)
 	}
 
-	if r.Round > 1 && d.KL > 1e-12 {
+	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full
+	// move that it allowed. A smaller divergence than this threshold is rounding error.
+	if r.Round > 1 && decision.KL > 1e-12 {
 		cmdutil.Paragraphf(w, "",
 			"The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
-			humanize.Percent(d.Step), d.KL)
+			humanize.Percent(decision.Step), decision.KL)
 	}
 
-	if canary := d.Canary; canary != nil {
+	if canary := decision.Canary; canary != nil {
 		canaryStep := ""
-		if r.Round > 1 && d.EvidenceRows > 0 {
+		if r.Round > 1 && decision.EvidenceRows > 0 {
 			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ",
-				d.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
+				decision.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
 		}
 		cmdutil.Paragraphf(w, "",
 			"%sThe round has two arms: %s training samples are decided by the canary (policy version %d, strategy %s), and the rest by version %d. Shares refer to the whole mixture.",
-			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, d.PolicyVersion)
+			canaryStep, humanize.Thousands(canary.Quota), canary.PolicyVersion, canary.Strategy, decision.PolicyVersion)
 	}
 
-	writeTargetChange(w, d)
-	if d.Effective > 0 {
+	writeTargetChange(w, decision)
+	if decision.Effective > 0 {
 		cmdutil.Paragraphf(w, "",
 			"If training reweights them to the deployment distribution, 100 of these samples count as much as %.0f drawn from it (the effective sample size).",
-			100*d.Effective)
+			100*decision.Effective)
 	}
 
+	writeBoosts(w, decision)
+	writeOtherComponents(w, decision)
+	writeDetails(w, decision)
+}
+
+// writeBoosts prints each boosted slice with its share and reason. A boost is a training component that has a slice.
+func writeBoosts(w io.Writer, d *api.Decision) {
 	boosts := 0
 	for i := range d.Components {
 		component := &d.Components[i]
@@ -92,8 +101,6 @@ func explain(w io.Writer, r *api.Round) {
 	if boosts == 0 {
 		fmt.Fprint(w, "\nNo slice was boosted.\n")
 	}
-	writeOtherComponents(w, d)
-	writeDetails(w, d)
 }
 
 // writeDetails prints what a decision has besides its mixture.
@@ -116,7 +123,7 @@ func explainFixedRequest(w io.Writer, r *api.Round) {
 	for i := range r.Decision.Components {
 		component := &r.Decision.Components[i]
 		switch {
-		case component.Domain != loop.Train.String():
+		case component.Domain != loop.Train.String(): // described below
 		case i >= maxShown:
 			omitted++
 		default:
@@ -153,26 +160,30 @@ func significance(reason *loop.Reason) string {
 
 // writeOtherComponents describes the components that are not boosts: base, replay, coverage and evaluation.
 func writeOtherComponents(w io.Writer, d *api.Decision) {
-	var share float64
-	var base, evaluation, replayed, focused uint64
+	var baseShare float64
+	var baseQuota, evaluationQuota, replayQuota, curriculumQuota uint64
 	var sources []string
-	var coverage, replay, focus *loop.Reason
-	quotas := map[string]uint64{}
+	var coverage, replay, curriculum *loop.Reason
+	quotas := map[string]uint64{} // evaluation samples by source
+
+	// Total the components by kind. The order of the cases matters: the base is a training component without a slice
+	// that is of none of the earlier kinds.
 	for _, component := range d.Components {
+		isTraining := component.Domain == loop.Train.String()
 		switch {
-		case component.Replay && component.Domain == loop.Train.String():
+		case component.Replay && isTraining:
 			replay = component.Reason
-			replayed = replayed + component.Quota
-		case component.Rows > 0 && component.Domain == loop.Train.String():
+			replayQuota += component.Quota
+		case component.Rows > 0 && isTraining:
 			coverage = component.Reason
 		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
-			focus = component.Reason
-			focused += component.Quota
-		case component.Domain == loop.Train.String() && len(component.Slice) == 0:
-			share += component.Share
-			base += component.Quota
+			curriculum = component.Reason
+			curriculumQuota += component.Quota
+		case isTraining && len(component.Slice) == 0:
+			baseShare += component.Share
+			baseQuota += component.Quota
 		case component.Domain == loop.Evaluation.String():
-			evaluation += component.Quota
+			evaluationQuota += component.Quota
 
 			// All components drawn from the mixture count as one source.
 			source := "from the " + component.Source
@@ -189,21 +200,22 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 		}
 	}
 
-	if base > 0 {
+	if baseQuota > 0 {
 		fmt.Fprintf(w, "\nThe base, which is drawn from the whole space, keeps %s of the mixture, %s samples.\n",
-			humanize.Percent(share), humanize.Thousands(base))
+			humanize.Percent(baseShare), humanize.Thousands(baseQuota))
 	}
-	if focus != nil {
-		cmdutil.NewParagraph(w, fmt.Sprintf("Curriculum, %s samples: %s", humanize.Thousands(focused), focus.Sentence))
+	if curriculum != nil {
+		cmdutil.NewParagraph(w,
+			fmt.Sprintf("Curriculum, %s samples: %s", humanize.Thousands(curriculumQuota), curriculum.Sentence))
 	}
 	if replay != nil {
-		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayed), replay.Sentence))
+		cmdutil.NewParagraph(w, fmt.Sprintf("Replay, %s samples: %s", humanize.Thousands(replayQuota), replay.Sentence))
 	}
 	if coverage != nil {
 		cmdutil.NewParagraph(w, "Coverage: "+coverage.Sentence)
 	}
 
-	if evaluation > 0 {
+	if evaluationQuota > 0 {
 		counted := lists.Map(sources, func(source string) string {
 			return humanize.Thousands(quotas[source]) + " " + source
 		})
@@ -212,6 +224,7 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 }
 
+// writeMemory lists the slices that are damped or quarantined. The decision's memory carries them from round to round.
 func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
 	if len(memory) > 0 {

@@ -20,25 +20,25 @@ func writeTilt(w io.Writer, heading string, t *api.Tilt) {
 
 	cmdutil.NewParagraph(w, heading+": "+t.Sentence)
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"},
-		t.Extremes(maxLevels), func(l api.TiltedLevel) []string {
-			return []string{
-				l.Factor + "=" + l.Level,
-				humanize.Percent(l.From),
-				humanize.Percent(l.To),
-				fmt.Sprintf("%.0f", 100*l.Rank),
-			}
-		})
+	header := []string{"LEVEL", "UNTILTED", "TILTED", "MEAN SCORE PERCENTILE"}
+	cmdutil.WriteList(w, header, t.Extremes(maxLevels), func(l api.TiltedLevel) []string {
+		return []string{
+			l.Factor + "=" + l.Level,
+			humanize.Percent(l.From),
+			humanize.Percent(l.To),
+			fmt.Sprintf("%.0f", 100*l.Rank),
+		}
+	})
 
 	if len(t.Within) == 0 {
 		return
 	}
 
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"},
-		lists.Head(t.Within, maxStrata), func(l api.TiltedLevel) []string {
-			return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
-		})
+	header = []string{"WITHIN", "FAVOURS MORE THAN OTHERS", "UNTILTED", "TILTED"}
+	cmdutil.WriteList(w, header, lists.Head(t.Within, maxStrata), func(l api.TiltedLevel) []string {
+		return []string{l.Stratum, l.Factor + "=" + l.Level, humanize.Percent(l.From), humanize.Percent(l.To)}
+	})
 	if omitted := len(t.Within) - maxStrata; omitted > 0 {
 		fmt.Fprintf(w, "and %d more; the SQL table tilts lists them all.\n", omitted)
 	}
@@ -61,17 +61,17 @@ func writeTwins(w io.Writer, twins []api.Twin) {
 	}
 
 	fmt.Fprint(w, "\nTwin test: does the generator reproduce the failures on real examples?\n\n")
-	cmdutil.WriteList(w, []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"},
-		twins, func(t api.Twin) []string {
-			synthetic := "no rows"
-			if t.SyntheticRows > 0 {
-				synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
-			}
-			return []string{
-				t.Name + humanize.Optional(" (%s)", t.Of),
-				fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows),
-				synthetic,
-				t.Verdict,
-			}
-		})
+	header := []string{"SLICE", "REAL FAILURES", "SYNTHETIC FAILURES", "VERDICT"}
+	cmdutil.WriteList(w, header, twins, func(t api.Twin) []string {
+		synthetic := "no rows"
+		if t.SyntheticRows > 0 {
+			synthetic = fmt.Sprintf("%s of %.0f", humanize.Percent(t.SyntheticRate), t.SyntheticRows)
+		}
+		return []string{
+			t.Name + humanize.Optional(" (%s)", t.Of),
+			fmt.Sprintf("%s of %.0f", humanize.Percent(t.RealRate), t.RealRows),
+			synthetic,
+			t.Verdict,
+		}
+	})
 }

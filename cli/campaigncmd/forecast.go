@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -90,30 +89,30 @@ func horizonText(f *api.Forecast) string {
 }
 
 // spentText describes what a campaign has spent, and whether money or samples limit it.
-func spentText(s *api.Spent) string {
-	if s == nil {
+func spentText(spent *api.Spent) string {
+	if spent == nil {
 		return ""
 	}
 
-	text := costText(&s.Cost)
-	if s.Most > 0 {
-		limit := api.Cost{Money: &s.Most, Currency: s.Currency}
+	text := costText(&spent.Cost)
+	if spent.Most > 0 {
+		limit := api.Cost{Money: &spent.Most, Currency: spent.Currency}
 		text += " of " + limit.Text()
 	}
 
-	if s.Money != nil {
-		text += " (" + humanize.Seconds(s.GPUSeconds) + " of generator time)"
+	if spent.Money != nil {
+		text += " (" + humanize.Seconds(spent.GPUSeconds) + " of generator time)"
 	} else {
 		text += " of generator time"
 	}
 
 	text += fmt.Sprintf(" went into %s training and %s evaluation samples",
-		humanize.Thousands(s.Samples), humanize.Thousands(s.Evaluation))
-	if s.Pays != nil && s.Left != nil && *s.Left > 0 {
+		humanize.Thousands(spent.Samples), humanize.Thousands(spent.Evaluation))
+	if spent.Pays != nil && spent.Left != nil && *spent.Left > 0 {
 		text += fmt.Sprintf(
 			"; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s",
-			humanize.Thousands(*s.Pays), humanize.Thousands(*s.Left),
-			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[s.Binds])
+			humanize.Thousands(*spent.Pays), humanize.Thousands(*spent.Left),
+			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[spent.Binds])
 	}
 	return text + "."
 }
@@ -125,11 +124,10 @@ func writeExpectedGain(w io.Writer, f *api.Forecast) {
 		if len(s.Slice) > 0 || s.Gain == nil || s.Now == nil || s.Then == nil || f.Cost == nil {
 			continue
 		}
-		cmdutil.NewParagraph(w,
-			fmt.Sprintf("The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).",
-				f.Cost.Text(),
-				100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected),
-				s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
+		cmdutil.NewParagraph(w, fmt.Sprintf(
+			"The next %s buy about %.2f points: from %s to %s failures of %s (%.2f to %.2f points less).",
+			f.Cost.Text(), 100*s.Gain.Expected, humanize.Percent(s.Now.Expected), humanize.Percent(s.Then.Expected),
+			s.Learned(), 100*s.Gain.Lower, 100*s.Gain.Upper))
 	}
 }
 
@@ -161,14 +159,14 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 		}
 		cmdutil.NewParagraph(w, s.Sentence)
 		for _, e := range lists.Head(s.Examples, maxExamples) {
-			fmt.Fprintf(w, "   %s\n",
-				humanize.Printable(
-					strings.Join(strings.Fields(e.EvalSet+" "+e.Example+" "+cmp.Or(e.URI, e.Sample)), " ")))
+			example := joinWords(e.EvalSet, e.Example, cmp.Or(e.URI, e.Sample))
+			fmt.Fprintf(w, "   %s\n", humanize.Printable(example))
 		}
 	}
 }
 
 func writeForecastTable(w io.Writer, list []api.SliceForecast) {
+	// If the slices belong to several models, each row names its model.
 	mixed := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
 	rows := make([][]string, len(list))
 	for i, s := range list {
@@ -177,16 +175,17 @@ func writeForecastTable(w io.Writer, list []api.SliceForecast) {
 			name += " (" + s.Learned() + ")"
 		}
 
-		// The cells FAILS NOW, THEN and AFTER 1,000 TARGETED stay empty for a slice without a learning curve.
-		rows[i] = cmdutil.Row(name, s.Samples, "", "+"+cmdutil.Digits(s.More), "", "", string(s.Outlook))
-		if s.Estimated {
-			rows[i][1] = "about " + rows[i][1]
+		// The failure rates stay empty for a slice without a learning curve.
+		var now, then, targeted string
+		if s.Now != nil && s.Then != nil && s.Best != nil {
+			now = humanize.Percent(s.Now.Expected)
+			then = humanize.Percent(s.Then.Expected)
+			targeted = formatInterval(s.Best)
 		}
 
-		if s.Now != nil && s.Then != nil && s.Best != nil {
-			rows[i][2] = humanize.Percent(s.Now.Expected)
-			rows[i][4] = humanize.Percent(s.Then.Expected)
-			rows[i][5] = cmdutil.Interval(s.Best.Expected, s.Best.Lower, s.Best.Upper)
+		rows[i] = cmdutil.Row(name, s.Samples, now, "+"+cmdutil.Digits(s.More), then, targeted, string(s.Outlook))
+		if s.Estimated {
+			rows[i][1] = "about " + rows[i][1] // the column SAMPLES
 		}
 	}
 

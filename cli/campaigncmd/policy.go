@@ -51,6 +51,7 @@ func policyEditFlags() []cli.Flag {
 		flags.OptionalInt("expect", "fail with exit code 4 unless `VERSION` is the policy's latest", "no check"))
 }
 
+// policyEditInfo reads the flags of policyEditFlags: the author, the reason and the expected latest version.
 func policyEditInfo(c *cli.Context) (api.Because, error) {
 	audit := cmdutil.AuditInfo(c)
 	out := api.Because{Author: audit.Author, Reason: audit.Reason, Expected: c.Int("expect")}
@@ -159,6 +160,7 @@ Examples:
 				return diffPolicyFile(c, args)
 			}
 
+			// The versions A and B. The server replaces a 0 with the default.
 			var versions [2]int
 			for i, s := range args[1:] {
 				n, err := cmdutil.ParseCount([]string{"A", "B"}[i], s)

@@ -62,11 +62,15 @@ func isPolicyFile(arg string, mayBeName bool) bool {
 	}
 
 	_, err := os.Stat(arg)
-	knownExtension := slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(arg))
+	exists := err == nil
 	if mayBeName {
-		return knownExtension && err == nil
+		return hasDocumentExtension(arg) && exists
 	}
-	return knownExtension || err == nil
+	return hasDocumentExtension(arg) || exists
+}
+
+func hasDocumentExtension(path string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
 // diffPolicyFile compares the file that the last argument names with a stored version or another file.
@@ -85,7 +89,6 @@ func diffPolicyFile(c *cli.Context, args []string) error {
 	default:
 		from, err = storedPolicy(c, args[0])
 	}
-
 	if err != nil {
 		return err
 	}
@@ -121,7 +124,7 @@ func policyCheckCommand() *cli.Command {
 Example:
    hone policy check examples/shapes/policy.yaml --space examples/shapes/space.yaml`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, file string) error {
-			p, err := readPolicy(c, file)
+			policy, err := readPolicy(c, file)
 			if err != nil {
 				return err
 			}
@@ -141,22 +144,23 @@ Example:
 				}
 
 				// Decide a first round, without evidence or a previous round, only to see whether that fails.
-				if _, err := loop.Decide(&space, &p.Policy, nil, nil, budget, 1); err != nil {
+				if _, err := loop.Decide(&space, &policy.Policy, nil, nil, budget, 1); err != nil {
 					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}
 			}
 
+			// A policy with only a name has all the defaults. The name and the owner do not count as changes.
 			defaults, err := spec.ParsePolicy([]byte("name: default"))
 			if err != nil {
 				return err
 			}
 
-			defaults.Name = p.Name
-			defaults.Owner = p.Owner
-			out := checkedPolicy{p.Name, p.Strategy, cmdutil.OrEmpty(defaults.Changes(&p.Policy))}
+			defaults.Name = policy.Name
+			defaults.Owner = policy.Owner
+			out := checkedPolicy{policy.Name, policy.Strategy, cmdutil.OrEmpty(defaults.Changes(&policy.Policy))}
 			return cmdutil.Show(c, out, func(w io.Writer) {
-				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", p.Name, p.Strategy)
-				if len(p.Pins)+len(p.Bans) > 0 && c.String("space") == "" {
+				fmt.Fprintf(w, "policy %s is valid; strategy %s\n", policy.Name, policy.Strategy)
+				if len(policy.Pins)+len(policy.Bans) > 0 && c.String("space") == "" {
 					fmt.Fprintln(w, "Its pins and bans were not compared with a space; --space does that.")
 				}
 				writeChanges(w, out.Changes, "the defaults", file)

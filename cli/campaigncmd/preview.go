@@ -25,77 +25,76 @@ Examples:
    hone round preview loop
    hone round preview loop 4 --output json`,
 		Action: func(c *cli.Context) error {
-			name, n, err := roundArguments(c)
+			name, round, err := roundArguments(c)
 			if err != nil {
 				return err
 			}
 
-			if n == 0 {
+			if round == 0 {
 				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 				if err != nil {
 					return err
 				}
-				n = campaign.Round + 1
+				round = campaign.Round + 1
 			}
 
-			p, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, n)
-			return cmdutil.ShowResult(c, p, err, writePreview)
+			preview, err := cmdutil.NewClient(c).PreviewRound(c.Context, name, round)
+			return cmdutil.ShowResult(c, preview, err, writePreview)
 		},
 	}
 }
 
-func writePreview(w io.Writer, p *api.Preview) {
+func writePreview(w io.Writer, preview *api.Preview) {
 	state := "no proposal is pending: this is the round that would be decided now"
-	if p.Proposal != nil {
-		state = proposalState(p.Proposal)
-		if p.Standing != "proposed" {
+	if preview.Proposal != nil {
+		state = proposalState(preview.Proposal)
+		if preview.Standing != "proposed" {
 			state += "; below is the round that would be decided now"
 		}
 	}
 
 	price := fmt.Sprintf("%s samples for training, %s for evaluation",
-		humanize.Thousands(p.Price.Training), humanize.Thousands(p.Price.Evaluation))
-	if s := p.Price.GPUSeconds; s != nil {
+		humanize.Thousands(preview.Price.Training), humanize.Thousands(preview.Price.Evaluation))
+	if seconds := preview.Price.GPUSeconds; seconds != nil {
 		price += fmt.Sprintf(", about %s of generator time (based on %s samples so far)",
-			humanize.Seconds(*s), humanize.Thousands(p.Price.Measured))
+			humanize.Seconds(*seconds), humanize.Thousands(preview.Price.Measured))
 	}
-	if m := p.Price.Money; m != nil {
-		cost := api.Cost{Money: m, Currency: p.Price.Currency}
+	if money := preview.Price.Money; money != nil {
+		cost := api.Cost{Money: money, Currency: preview.Price.Currency}
 		price += ": about " + cost.Text()
 	}
 
 	change := humanize.Optional("%s of the mixture differs from the previous round's, counting boosts, tilt and replay",
-		cmdutil.Share(p.Change))
+		cmdutil.Share(preview.Change))
 	cmdutil.WriteFields(w,
-		"round", fmt.Sprintf("%d of campaign %s", p.Round, p.Campaign),
+		"round", fmt.Sprintf("%d of campaign %s", preview.Round, preview.Campaign),
 		"state", state,
-		"proposed", proposedBy(p),
-		"void", p.Void,
-		"digest", p.Digest.String(),
+		"proposed", proposedBy(preview),
+		"void", preview.Void,
+		"digest", preview.Digest.String(),
 		"price", price,
-		"evidence", describeEvidence(&api.Round{Sequence: p.Sequence, Decision: p.Decision}),
+		"evidence", describeEvidence(&api.Round{Sequence: preview.Sequence, Decision: preview.Decision}),
 		"change", change,
-		"canary", describeCanaryQuota(p.Decision.Canary),
+		"canary", describeCanaryQuota(preview.Decision.Canary),
 	)
 
-	if p.Round == 1 {
+	if preview.Round == 1 {
 		fmt.Fprint(w, "\nThe mixture:\n")
-		writeMixture(w, p.Slices)
+		writeMixture(w, preview.Slices)
 	} else {
 		fmt.Fprint(w, "\nChanges to the mixture since the previous round:\n")
-		writeShares(w, p.Slices)
+		writeShares(w, preview.Slices)
 	}
 
-	writeFactors(w, p.Factors)
-	if p.Guards != nil {
-		writeGuards(w, p.Round, p.Guards)
+	writeFactors(w, preview.Factors)
+	if preview.Guards != nil {
+		writeGuards(w, preview.Round, preview.Guards)
 	}
 
-	writeDetails(w, p.Decision)
-	if p.Standing == "proposed" {
-		// The digest is abbreviated to the 12 digits after "sha256:".
+	writeDetails(w, preview.Decision)
+	if preview.Standing == "proposed" {
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n",
-			p.Campaign, p.Round, p.Digest.String()[7:19])
+			preview.Campaign, preview.Round, shortDigest(preview.Digest))
 	}
 }
 
@@ -138,26 +137,27 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	lists.SortByDescending(changes, func(l levelChange) float64 { return math.Abs(l.To - l.From) })
 	const maxShown = 16
 	fmt.Fprint(w, "\nShares by factor:\n")
-	cmdutil.WriteList(w, []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"},
-		lists.Head(changes, maxShown), func(l levelChange) []string {
-			return []string{
-				l.factor,
-				l.Level,
-				humanize.Percent(l.From),
-				humanize.Percent(l.To),
-				percentagePoints(l.To - l.From),
-			}
-		})
+	header := []string{"FACTOR", "LEVEL", "FROM", "TO", "CHANGE"}
+	cmdutil.WriteList(w, header, lists.Head(changes, maxShown), func(l levelChange) []string {
+		return []string{
+			l.factor,
+			l.Level,
+			humanize.Percent(l.From),
+			humanize.Percent(l.To),
+			percentagePoints(l.To - l.From),
+		}
+	})
 
 	if len(changes) > maxShown {
 		fmt.Fprintf(w, "and %d levels that change less (--output json has all)\n", len(changes)-maxShown)
 	}
 }
 
-func writeGuards(w io.Writer, round int, g *api.Guards) {
+// writeGuards prints the guard rails: the limits that a round's mixture keeps whatever the evidence suggests.
+func writeGuards(w io.Writer, round int, guards *api.Guards) {
 	trustRegion := fmt.Sprintf(
 		"%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",
-		g.KL, g.TrustRegion, humanize.Percent(g.Step))
+		guards.KL, guards.TrustRegion, humanize.Percent(guards.Step))
 	if round == 1 {
 		trustRegion = "not applicable to the first round"
 	}
@@ -165,22 +165,22 @@ func writeGuards(w io.Writer, round int, g *api.Guards) {
 	fmt.Fprint(w, "\nGuard rails:\n")
 	cmdutil.WriteFields(indentWriter{w},
 		"trust region", trustRegion,
-		"base", "at least "+humanize.Percent(g.Base)+", which leans "+humanize.Percent(g.Floor)+
+		"base", "at least "+humanize.Percent(guards.Base)+", which leans "+humanize.Percent(guards.Floor)+
 			" from deployment towards uniform",
-		"boosted", "at most "+humanize.Percent(g.Boosted)+" in all, and "+humanize.Percent(g.Cap)+" a slice",
-		"evidence", "at least "+humanize.Thousands(g.MinimumRows)+" rows, or no slice is boosted",
+		"boosted", "at most "+humanize.Percent(guards.Boosted)+" in all, and "+humanize.Percent(guards.Cap)+" a slice",
+		"evidence", "at least "+humanize.Thousands(guards.MinimumRows)+" rows, or no slice is boosted",
 	)
 
-	for _, p := range g.Protected {
+	for _, protected := range guards.Protected {
 		cmdutil.Paragraphf(w, "  ", "%s is protected by the space: at least %s%s.",
-			p.Name, humanize.Percent(p.Share), humanize.Optional(" (%s)", p.Reason))
+			protected.Name, humanize.Percent(protected.Share), humanize.Optional(" (%s)", protected.Reason))
 	}
 
-	for _, o := range g.Pins {
-		cmdutil.Paragraphf(w, "  ", "Pinned at %s: %s.", humanize.Percent(o.Share), o.Describe())
+	for _, override := range guards.Pins {
+		cmdutil.Paragraphf(w, "  ", "Pinned at %s: %s.", humanize.Percent(override.Share), override.Describe())
 	}
-	for _, o := range g.Bans {
-		cmdutil.Paragraphf(w, "  ", "Banned: %s.", o.Describe())
+	for _, override := range guards.Bans {
+		cmdutil.Paragraphf(w, "  ", "Banned: %s.", override.Describe())
 	}
 }
 

@@ -70,7 +70,7 @@ func digestFlag() cli.Flag {
 // selectedProposal returns the last proposal of the round named by CAMPAIGN N. It need not be pending, which makes
 // repeated commands idempotent. Without N, it returns the pending proposal.
 func selectedProposal(c *cli.Context) (api.Proposal, error) {
-	campaign, n, err := roundArguments(c)
+	campaign, round, err := roundArguments(c)
 	if err != nil {
 		return api.Proposal{}, err
 	}
@@ -82,12 +82,12 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 
 	var last *api.Proposal
 	for i := range list {
-		if list[i].Round == n || (n == 0 && list[i].State == api.ProposalWaiting) {
+		if list[i].Round == round || (round == 0 && list[i].State == api.ProposalWaiting) {
 			last = &list[i]
 		}
 	}
 
-	if last == nil && n == 0 {
+	if last == nil && round == 0 {
 		return api.Proposal{}, loop.NotFound("round",
 			"no round of campaign %q waits for approval (hone round proposals %[1]s)", campaign)
 	}
@@ -95,9 +95,10 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	if last == nil {
 		return api.Proposal{}, loop.NotFound("round",
 			"no round %d of campaign %q is proposed (rounds wait for approval only if the campaign has decide: propose)",
-			n, campaign)
+			round, campaign)
 	}
 
+	// --digest guards against ruling on a proposal that was replaced after the user reviewed it.
 	reviewed := strings.TrimPrefix(c.String("digest"), "sha256:")
 	if !strings.HasPrefix(strings.TrimPrefix(last.Digest.String(), "sha256:"), reviewed) {
 		return api.Proposal{}, loop.Conflict("digest",
@@ -123,15 +124,15 @@ Example:
    hone round %s loop --reason %q`, details, verb, exampleReason),
 		Flags: append(cmdutil.AuditFlags(), digestFlag()),
 		Action: func(c *cli.Context) error {
-			p, err := selectedProposal(c)
+			proposal, err := selectedProposal(c)
 			if err != nil {
 				return err
 			}
-			p, err = send(cmdutil.NewClient(c), c.Context, p.Campaign, p.Round, api.Rule{
-				Digest: p.Digest,
+			proposal, err = send(cmdutil.NewClient(c), c.Context, proposal.Campaign, proposal.Round, api.Rule{
+				Digest: proposal.Digest,
 				Steer:  cmdutil.AuditInfo(c),
 			})
-			return cmdutil.ShowResult(c, p, err, writeProposal)
+			return cmdutil.ShowResult(c, proposal, err, writeProposal)
 		},
 	}
 }
@@ -148,11 +149,11 @@ rounds, change the policy. N defaults to the round that waits for approval.
 Examples:
    hone round amend loop 4 --where 'light=low & glove=yes' --share 10% --reason "the night shift"
    hone round amend loop 4 --where 'light=glare' --ban --reason "the camera is being replaced"`,
-		Flags: append([]cli.Flag{
+		Flags: slices.Concat([]cli.Flag{
 			flags.String("where", "the `SLICE`, such as 'light=low & glove=yes'"),
 			flags.String("share", "give the slice this `SHARE` of the training mixture, such as 10% or 0.1"),
 			flags.Bool("ban", "exclude the slice and its sub-slices from boosting and probing"),
-		}, append(cmdutil.AuditFlags(), digestFlag())...),
+		}, cmdutil.AuditFlags(), []cli.Flag{digestFlag()}),
 		Action: func(c *cli.Context) error {
 			if err := cmdutil.RequireFlags(c, "where"); err != nil {
 				return err
@@ -178,13 +179,13 @@ Examples:
 				amend.Pins = []loop.Override{override}
 			}
 
-			p, err := selectedProposal(c)
+			proposal, err := selectedProposal(c)
 			if err != nil {
 				return err
 			}
-			amend.Rule = api.Rule{Digest: p.Digest, Steer: cmdutil.AuditInfo(c)}
-			p, err = cmdutil.NewClient(c).AmendRound(c.Context, p.Campaign, p.Round, amend)
-			return cmdutil.ShowResult(c, p, err, writeProposal)
+			amend.Rule = api.Rule{Digest: proposal.Digest, Steer: cmdutil.AuditInfo(c)}
+			proposal, err = cmdutil.NewClient(c).AmendRound(c.Context, proposal.Campaign, proposal.Round, amend)
+			return cmdutil.ShowResult(c, proposal, err, writeProposal)
 		},
 	}
 }
@@ -194,7 +195,7 @@ func writeProposals(w io.Writer, list *api.ProposalList) {
 	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
 		ruling := cmp.Or(p.Ruling, new(api.Ruling))
 		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author,
-			p.Reason, p.State, ruling.Author, ruling.Reason, p.Digest.String()[:19])
+			p.Reason, p.State, ruling.Author, ruling.Reason, "sha256:"+shortDigest(p.Digest))
 	})
 }
 
@@ -215,12 +216,14 @@ func writeProposal(w io.Writer, p *api.Proposal) {
 	}
 
 	if p.State == api.ProposalWaiting {
-		// The digest is abbreviated to the 12 digits after "sha256:".
 		fmt.Fprintf(w,
 			"\nReview it:     hone round preview %s %d\nApprove it:    hone round approve %s %d --digest %s\n",
-			p.Campaign, p.Round, p.Campaign, p.Round, p.Digest.String()[7:19])
+			p.Campaign, p.Round, p.Campaign, p.Round, shortDigest(p.Digest))
 	}
 }
+
+// shortDigest returns the 12 digits after "sha256:".
+func shortDigest(digest loop.Digest) string { return digest.String()[7:19] }
 
 // proposalState describes a proposal's status, with the ruling's author and reason.
 func proposalState(p *api.Proposal) string {
@@ -228,27 +231,27 @@ func proposalState(p *api.Proposal) string {
 	if r == nil {
 		return "waiting for approval"
 	}
-	return p.State + " at " + cmdutil.UTC(r.At) + humanize.Optional(" by %s",
-		r.Author) + humanize.Optional(": %s", r.Reason)
+	return p.State + " at " + cmdutil.UTC(r.At) +
+		humanize.Optional(" by %s", r.Author) + humanize.Optional(": %s", r.Reason)
 }
 
 func writeShares(w io.Writer, changes []api.ShareChange) {
-	quotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
-	cmdutil.WriteList(w, []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"},
-		changes, func(s api.ShareChange) []string {
-			samples := ""
-			if quotas {
-				samples = cmdutil.Digits(s.Quota)
-			}
+	hasQuotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
+	header := []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}
+	cmdutil.WriteList(w, header, changes, func(s api.ShareChange) []string {
+		samples := ""
+		if hasQuotas {
+			samples = cmdutil.Digits(s.Quota)
+		}
 
-			return []string{
-				s.Name,
-				humanize.Percent(s.From),
-				humanize.Percent(s.To),
-				percentagePoints(s.To - s.From),
-				samples,
-			}
-		}, "SAMPLES")
+		return []string{
+			s.Name,
+			humanize.Percent(s.From),
+			humanize.Percent(s.To),
+			percentagePoints(s.To - s.From),
+			samples,
+		}
+	}, "SAMPLES")
 }
 
 // minShareChange is the smallest difference between two shares that is shown.

@@ -26,13 +26,13 @@ Examples:
    hone round replay loop
    hone round replay loop 3 --output json`,
 		Action: func(c *cli.Context) error {
-			campaign, n, err := roundArguments(c)
+			campaign, number, err := roundArguments(c)
 			if err != nil {
 				return err
 			}
 
-			rounds := []api.Round{{Round: n}}
-			if n == 0 {
+			rounds := []api.Round{{Round: number}}
+			if number == 0 {
 				rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign)
 				if err != nil {
 					return err
@@ -47,10 +47,11 @@ Examples:
 				}
 			}
 
-			if err := cmdutil.Show(c, api.ReplayList{Replays: replays},
-				func(w io.Writer) { writeReplays(w, replays) }); err != nil {
+			err = cmdutil.Show(c, api.ReplayList{Replays: replays}, func(w io.Writer) { writeReplays(w, replays) })
+			if err != nil {
 				return err
 			}
+
 			mismatches := lists.Count(replays, func(r api.Replay) bool { return !r.Identical })
 			if mismatches > 0 {
 				return fmt.Errorf("%s of %d did not replay identically",

@@ -68,12 +68,13 @@ Example:
 // roundArguments parses the arguments [CAMPAIGN] [N]. A name starts with a letter, so a number is N. Without N, n is 0.
 func roundArguments(c *cli.Context) (campaign string, n int, err error) {
 	args := c.Args().Slice()
-	_, notNumber := strconv.Atoi(c.Args().First())
-	if len(args) == 0 || (len(args) == 1 && notNumber == nil) {
+	_, parseErr := strconv.Atoi(c.Args().First())
+	hasOnlyNumber := len(args) == 1 && parseErr == nil
+	if len(args) == 0 || hasOnlyNumber {
 		campaign, err = cmdutil.OnlyCampaign(c)
 		args = slices.Insert(args, 0, campaign)
 	} else if len(args) > 2 {
-		_, err = cmdutil.Arguments(c, "CAMPAIGN", "N")
+		_, err = cmdutil.Arguments(c, "CAMPAIGN", "N") // only for its error about too many arguments
 	}
 
 	if err == nil && len(args) == 2 {
@@ -92,6 +93,7 @@ func latestRoundArguments(c *cli.Context) (name string, n int, err error) {
 	return name, max(campaign.Round, 1), err
 }
 
+// namedRound fetches the round that the arguments [CAMPAIGN] [N] name, with its decision.
 func namedRound(c *cli.Context) (api.Round, error) {
 	campaign, n, err := latestRoundArguments(c)
 	if err != nil {
@@ -105,11 +107,11 @@ func namedRound(c *cli.Context) (api.Round, error) {
 }
 
 func writeRounds(w io.Writer, rounds []api.Round) {
-	cmdutil.WriteList(w, []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"},
-		rounds, func(r api.Round) []string {
-			return cmdutil.Row(r.Round, r.State, humanize.Thousands(r.Requested),
-				humanize.Thousands(r.Committed), r.Dataset)
-		})
+	header := []string{"ROUND", "STATE", "REQUESTED", "COMMITTED", "DATASET"}
+	cmdutil.WriteList(w, header, rounds, func(r api.Round) []string {
+		return cmdutil.Row(r.Round, r.State,
+			humanize.Thousands(r.Requested), humanize.Thousands(r.Committed), r.Dataset)
+	})
 }
 
 func writeRound(w io.Writer, r *api.Round) {
@@ -128,12 +130,14 @@ func writeRound(w io.Writer, r *api.Round) {
 	fmt.Fprintln(w)
 	rows := make([][]string, len(r.Decision.Components))
 	for i, component := range r.Decision.Components {
-		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name,
-			humanize.Percent(component.Share), component.Quota, component.Source, "", "", "")
+		var evidenceRows, failures, lift string
 		if reason := component.Reason; reason != nil {
-			rows[i][6], rows[i][7], rows[i][8] = cmdutil.Digits(reason.Rows), cmdutil.Digits(
-				reason.Failures), fmt.Sprintf("%.2f", reason.Lift)
+			evidenceRows = cmdutil.Digits(reason.Rows)
+			failures = cmdutil.Digits(reason.Failures)
+			lift = fmt.Sprintf("%.2f", reason.Lift)
 		}
+		rows[i] = cmdutil.Row(component.Domain, component.Number, component.Name, humanize.Percent(component.Share),
+			component.Quota, component.Source, evidenceRows, failures, lift)
 	}
 
 	header := []string{"DOMAIN", "NUMBER", "SLICE", "SHARE", "QUOTA", "SOURCE", "ROWS", "FAILED", "LIFT"}

@@ -42,9 +42,9 @@ Example:
 				return err
 			}
 
-			n := c.Int("rounds")
-			if c.IsSet("rounds") && (n < 1 || n > api.MaxSimulated) {
-				return usage.Errorf("--rounds must be from 1 to %d, not %d", api.MaxSimulated, n)
+			rounds := c.Int("rounds")
+			if c.IsSet("rounds") && (rounds < 1 || rounds > api.MaxSimulated) {
+				return usage.Errorf("--rounds must be from 1 to %d, not %d", api.MaxSimulated, rounds)
 			}
 
 			// Validate locally first, to report errors as FILE:LINE:COLUMN.
@@ -53,16 +53,16 @@ Example:
 				return err
 			}
 
-			var s api.Simulation
+			var simulation api.Simulation
 			err = cmdutil.WithElapsed(c, "simulating", func(ctx context.Context) (err error) {
-				s, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{
+				simulation, err = cmdutil.NewClient(c).Simulate(ctx, c.String("campaign"), api.Simulate{
 					Policy: policy.text,
-					Rounds: c.Int("rounds"),
+					Rounds: rounds,
 					Replay: c.Bool("replay"),
 				})
 				return err
 			})
-			return cmdutil.ShowResult(c, s, err, writeSimulation)
+			return cmdutil.ShowResult(c, simulation, err, writeSimulation)
 		}),
 	}
 }
@@ -148,25 +148,18 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	}
 
 	for _, y := range round.Yields {
-		label := fmt.Sprintf("yield of round %d: samples that are hard for %s",
-			round.Round, y.ModelLine) + humanize.Optional(" at %s", y.Task)
-		row := []string{label, "not known", "not known", ""}
-		if y.From != nil {
-			row[1] = cmdutil.Interval(y.From.Expected, y.From.Lower, y.From.Upper)
-		}
-		if y.To != nil {
-			row[2] = cmdutil.Interval(y.To.Expected, y.To.Lower, y.To.Upper)
-		}
+		label := fmt.Sprintf("yield of round %d: samples that are hard for %s", round.Round, y.ModelLine)
+		label += humanize.Optional(" at %s", y.Task)
+		change := ""
 		if d := y.Difference; d != nil {
-			row[3] = fmt.Sprintf("%s (%+.1f to %+.1f)", cmdutil.Points(d.Expected), 100*d.Lower, 100*d.Upper)
+			change = fmt.Sprintf("%s (%+.1f to %+.1f)", cmdutil.Points(d.Expected), 100*d.Lower, 100*d.Upper)
 		}
-		rows = append(rows, row)
+		rows = append(rows, []string{label, formatYield(y.From), formatYield(y.To), change})
 	}
 
 	if coverage := total.Coverage; coverage != nil {
-		rows = append(rows, changeRow(fmt.Sprintf("pairs of levels with 5 samples, of %s",
-			humanize.Thousands(coverage.Possible)), coverage.Covered),
-			changeRow("pairs of levels with none", coverage.Never))
+		label := "pairs of levels with 5 samples, of " + humanize.Thousands(coverage.Possible)
+		rows = append(rows, changeRow(label, coverage.Covered), changeRow("pairs of levels with none", coverage.Never))
 	}
 
 	currentHeader := s.Current
@@ -181,6 +174,13 @@ func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	}
 }
 
+func formatYield(y *api.Yield) string {
+	if y == nil {
+		return "not known"
+	}
+	return cmdutil.Interval(y.Expected, y.Lower, y.Upper)
+}
+
 // writeSimulatedRounds prints one line per round.
 func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	fmt.Fprint(w,
@@ -189,20 +189,24 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		row := cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)), humanize.Percent(1-r.Base.From),
-			humanize.Percent(1-r.Base.To), humanize.Percent(r.Step), "infinite", "", "")
+		divergence := "infinite"
 		if r.KL != nil {
-			row[5] = fmt.Sprintf("%.3f", *r.KL)
+			divergence = fmt.Sprintf("%.3f", *r.KL)
 		}
 
 		// The two yield columns show the first estimate that exists for both policies.
+		var currentYield, candidateYield string
 		for _, y := range r.Yields {
-			if y.From != nil && y.To != nil && row[6] == "" {
-				row[6] = humanize.Percent(y.From.Expected)
-				row[7] = humanize.Percent(y.To.Expected)
+			if y.From != nil && y.To != nil {
+				currentYield = humanize.Percent(y.From.Expected)
+				candidateYield = humanize.Percent(y.To.Expected)
+				break
 			}
 		}
-		rows = append(rows, row)
+
+		rows = append(rows, cmdutil.Row(r.Round, humanize.Thousands(uint64(r.Samples.To)),
+			humanize.Percent(1-r.Base.From), humanize.Percent(1-r.Base.To),
+			humanize.Percent(r.Step), divergence, currentYield, candidateYield))
 	}
 	cmdutil.WriteTable(w, []string{"ROUND", "SAMPLES", "SLICES", "WOULD BE", "STEP", "KL", "YIELD", "WOULD BE"}, rows)
 }
@@ -216,6 +220,7 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 		return
 	}
 
+	// A slice's failure rate comes from the yield estimate of either policy.
 	failureRates := map[string]string{}
 	for _, y := range yieldRound(s).Yields {
 		for _, yield := range []*api.Yield{y.From, y.To} {
@@ -234,7 +239,7 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 		"\nSamples by slice (FAILS: the newest model's failure rate, given at least 30 rows; ALL: including samples from other components):\n\n")
 	header := append([]string{"SLICE", "FAILS", "OWN", "WOULD BE", "CHANGE", "ALL", "WOULD BE"}, costHeader(s)...)
 	cmdutil.WriteList(w, header, lists.Head(list, maxShown), func(slice api.SimulatedSlice) []string {
-		return append([]string{
+		row := []string{
 			slice.Name,
 			failureRates[slice.Name],
 			cmdutil.FormatRounded(slice.Quota.From),
@@ -242,8 +247,8 @@ func writeSliceChanges(w io.Writer, s *api.Simulation) {
 			formatChange(slice.Quota),
 			cmdutil.FormatRounded(slice.Samples.From),
 			cmdutil.FormatRounded(slice.Samples.To),
-		},
-			costCells(s, slice.Seconds, slice.Money)...)
+		}
+		return append(row, costCells(s, slice.Seconds, slice.Money)...)
 	})
 
 	if omitted := len(list) - maxShown; omitted > 0 {
@@ -315,21 +320,18 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows",
 			100*y.To.Optimism)
 	}
-
 	cmdutil.Paragraph(w, "", text+".")
+
 	var exclusions []string
-	for _, excluded := range []struct {
-		n      int64
-		reason string
-	}{
-		{y.Rows.Unknown, "lack the level of some factor"}, {y.Rows.Impossible,
-			"have scenarios that the space never draws"},
-		{y.Rows.Unplaced, "were not drawn from a mixture of this campaign"}, {y.Rows.Probes, "come from probes"},
-	} {
-		if excluded.n > 0 {
-			exclusions = append(exclusions, humanize.Thousands(excluded.n)+" "+excluded.reason)
+	exclude := func(rows int64, reason string) {
+		if rows > 0 {
+			exclusions = append(exclusions, humanize.Thousands(rows)+" "+reason)
 		}
 	}
+	exclude(y.Rows.Unknown, "lack the level of some factor")
+	exclude(y.Rows.Impossible, "have scenarios that the space never draws")
+	exclude(y.Rows.Unplaced, "were not drawn from a mixture of this campaign")
+	exclude(y.Rows.Probes, "come from probes")
 
 	if len(exclusions) > 0 {
 		cmdutil.Paragraph(w, "", "Rows left out: "+humanize.List(exclusions)+".")

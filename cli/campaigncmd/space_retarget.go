@@ -112,6 +112,7 @@ func writeTargetChange(w io.Writer, d *api.Decision) {
 		return
 	}
 
+	// The moved levels of a factor are consecutive, and form one clause: "light: low from 10% to 20%, high from ...".
 	var byFactor []string
 	factor := ""
 	for _, m := range d.Moved {

@@ -67,7 +67,7 @@ func writeSuspects(w io.Writer, s *api.Suspects) {
 func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	sentence := s.Sentence
 	switch {
-	case sentence != "":
+	case sentence != "": // the server's explanation takes precedence
 	case s.Quarantined:
 		sentence = s.Name + " is in quarantine."
 	case s.Damping < 1:
@@ -91,10 +91,11 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 
 	rows := make([][]string, len(s.Examples))
 	for i, e := range s.Examples {
-		rows[i] = []string{e.EvalSet, failureName(&e), "", failureLocation(&e)}
+		loss := ""
 		if e.Loss != nil {
-			rows[i][2] = fmt.Sprintf("%.4g", *e.Loss)
+			loss = fmt.Sprintf("%.4g", *e.Loss)
 		}
+		rows[i] = []string{e.EvalSet, failureName(&e), loss, failureLocation(&e)}
 	}
 	cmdutil.WriteTable(w, []string{"EVAL SET", "EXAMPLE", "LOSS", "OPEN"}, rows)
 }
