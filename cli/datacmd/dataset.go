@@ -3,7 +3,6 @@ package datacmd
 import (
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -47,48 +46,7 @@ func DatasetCommand() *cli.Command {
 
 Example:
    hone dataset show loop@12`,
-				Action: func(c *cli.Context) error {
-					d, err := namedDataset(c)
-					if err != nil {
-						return err
-					}
-
-					p, err := cmdutil.ProvenanceOf(c, &d, false)
-					if err != nil {
-						cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
-					}
-
-					return cmdutil.Show(c, cmdutil.ShownDataset{
-						Dataset:    d,
-						Made:       p.Made,
-						GateSetups: p.GateSetups,
-					}, func(w io.Writer) {
-						cmdutil.WriteFields(w, slices.Concat([]string{
-							"dataset", d.Name,
-							"version", cmdutil.Digits(d.Version),
-							"samples", cmdutil.Digits(d.Samples),
-							"split", d.Split,
-							"campaign", d.Campaign,
-							"made of", formatSources(&d),
-							"generator", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string {
-								return by.Generator
-							}),
-							"settings", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string {
-								return by.Settings
-							}),
-							"gates", cmdutil.ProvenanceCounts(p.Made, func(by api.MadeBy) string { return by.Gates }),
-						}, cmdutil.SetupFields(p.GateSetups), []string{
-							"owner", d.Owner,
-							"reason", d.Reason,
-							"imported", formatOrigin(&d),
-							"membership audit", d.Audit.Describe(uint64(d.Samples)),
-							"manifest", d.Manifest.String(),
-							"sequence", cmdutil.Digits(d.Sequence),
-							"advisory", d.Advisory,
-						})...)
-						cmdutil.WarnOfVersions(w, p.Made)
-					})
-				},
+				Action: showDataset,
 			},
 			verifyCommand(),
 			exportCommand(),
@@ -99,6 +57,47 @@ Example:
 			deletecmd.DatasetCommand(),
 		},
 	}
+}
+
+func showDataset(c *cli.Context) error {
+	d, err := namedDataset(c)
+	if err != nil {
+		return err
+	}
+
+	provenance, err := cmdutil.ProvenanceOf(c, &d, false)
+	if err != nil {
+		cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
+	}
+
+	made := provenance.Made
+	shown := cmdutil.ShownDataset{Dataset: d, Made: made, GateSetups: provenance.GateSetups}
+	return cmdutil.Show(c, shown, func(w io.Writer) {
+		// Labels and values alternate. WriteFields omits a pair whose value is empty.
+		fields := []string{
+			"dataset", d.Name,
+			"version", cmdutil.Digits(d.Version),
+			"samples", cmdutil.Digits(d.Samples),
+			"split", d.Split,
+			"campaign", d.Campaign,
+			"made of", formatSources(&d),
+			"generator", cmdutil.ProvenanceCounts(made, func(by api.MadeBy) string { return by.Generator }),
+			"settings", cmdutil.ProvenanceCounts(made, func(by api.MadeBy) string { return by.Settings }),
+			"gates", cmdutil.ProvenanceCounts(made, func(by api.MadeBy) string { return by.Gates }),
+		}
+		fields = append(fields, cmdutil.SetupFields(provenance.GateSetups)...)
+		fields = append(fields,
+			"owner", d.Owner,
+			"reason", d.Reason,
+			"imported", formatOrigin(&d),
+			"membership audit", d.Audit.Describe(uint64(d.Samples)),
+			"manifest", d.Manifest.String(),
+			"sequence", cmdutil.Digits(d.Sequence),
+			"advisory", d.Advisory,
+		)
+		cmdutil.WriteFields(w, fields...)
+		cmdutil.WarnOfVersions(w, made)
+	})
 }
 
 // namedDataset fetches the dataset version that the single argument names.
@@ -115,10 +114,10 @@ func namedDataset(c *cli.Context) (api.Dataset, error) {
 }
 
 func writeDatasets(w io.Writer, list []api.Dataset) {
-	cmdutil.WriteList(w, []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"},
-		list, func(d api.Dataset) []string {
-			return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
-		})
+	header := []string{"NAME", "VERSION", "SAMPLES", "SPLIT", "CAMPAIGN", "MANIFEST"}
+	cmdutil.WriteList(w, header, list, func(d api.Dataset) []string {
+		return cmdutil.Row(d.Name, d.Version, d.Samples, d.Split, d.Campaign, d.Manifest.String())
+	})
 }
 
 // mixtureSources returns the sources of a mixed version, or nil for other versions.

@@ -56,10 +56,14 @@ func twoVersions(c *cli.Context) (name string, version int, second string, err e
 	return name, version, args[1], nil
 }
 
+// writeDatasetDiff compares the versions d.A and d.B. In each two-element array, index 0 is A and index 1 is B.
 func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 	fmt.Fprintf(w, "%s has %s samples, %s has %s\n",
 		d.A, humanize.Thousands(d.Samples[0]), d.B, humanize.Thousands(d.Samples[1]))
-	if training := loop.Train.String(); d.Shared > 0 && (d.Splits[0] == training) != (d.Splits[1] == training) {
+
+	training := loop.Train.String()
+	onlyOneIsTraining := (d.Splits[0] == training) != (d.Splits[1] == training)
+	if d.Shared > 0 && onlyOneIsTraining {
 		fmt.Fprintf(w,
 			"Warning: %s samples of %s have the same content as samples of %s, although one is for training and the other for evaluation.\n",
 			humanize.Thousands(d.Shared), d.B, d.A)
@@ -70,43 +74,38 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 
 	// Show the generators by version. d.Versions does not count imported samples, which have no generator ("none"), so
 	// if there are any, show the shares by generator as well.
-	generators := d.Generators
-	if len(d.Versions) > 0 &&
-		!slices.ContainsFunc(generators, func(x api.ShareDiff) bool { return strings.HasPrefix(x.Name, "none") }) {
-		generators = d.Versions
-	} else {
-		generators = slices.Concat(generators, d.Versions)
+	hasImported := slices.ContainsFunc(d.Generators, func(share api.ShareDiff) bool {
+		return strings.HasPrefix(share.Name, "none")
+	})
+	generators := d.Versions
+	if len(generators) == 0 || hasImported {
+		generators = slices.Concat(d.Generators, d.Versions)
 	}
 
-	for _, section := range []struct {
-		name   string
-		shares []api.ShareDiff
-	}{
-		{"factor", d.Factors},
-		{"slice", d.Slices},
-		{"generator", generators},
-		{"settings", d.Settings},
-		{"gates", d.Gates},
-		{"policy", d.Policies},
-	} {
+	// writeSection prints a table of the shares that differ between the two versions.
+	writeSection := func(name string, shares []api.ShareDiff) {
 		var rows [][]string
-		unchanged := 0
-		for _, x := range section.shares {
-			if change := cmdutil.Difference(x.B - x.A); change != "" {
-				rows = append(rows, []string{x.Name, humanize.Percent(x.A), humanize.Percent(x.B), change})
-			} else {
-				unchanged++
+		for _, share := range shares {
+			if change := cmdutil.Difference(share.B - share.A); change != "" {
+				rows = append(rows, []string{share.Name, humanize.Percent(share.A), humanize.Percent(share.B), change})
 			}
 		}
 
 		if len(rows) > 0 {
 			fmt.Fprintln(w)
-			cmdutil.WriteTable(w, []string{section.name, d.A, d.B, "difference"}, rows)
-			if section.name == "gates" {
+			cmdutil.WriteTable(w, []string{name, d.A, d.B, "difference"}, rows)
+			if name == "gates" {
 				cmdutil.WriteFields(w, cmdutil.SetupFields(d.GateSetups)...)
 			}
-		} else if unchanged > 0 && section.name != "settings" && section.name != "gates" {
-			fmt.Fprintf(w, "\nNo %s differs in its share.\n", section.name)
+		} else if len(shares) > 0 && name != "settings" && name != "gates" {
+			fmt.Fprintf(w, "\nNo %s differs in its share.\n", name)
 		}
 	}
+
+	writeSection("factor", d.Factors)
+	writeSection("slice", d.Slices)
+	writeSection("generator", generators)
+	writeSection("settings", d.Settings)
+	writeSection("gates", d.Gates)
+	writeSection("policy", d.Policies)
 }

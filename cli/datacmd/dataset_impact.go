@@ -45,25 +45,30 @@ Example:
 // impactRows is the maximum number of differing slices shown.
 const impactRows = 15
 
-func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
+// writeImpact compares the models that were trained on the versions d.A (d.Models[0]) and d.B (d.Models[1]). The server
+// reports failure rates, and the table shows accuracies.
+func writeImpact(w io.Writer, d *api.DatasetImpact, showAll bool) {
 	set := d.EvalSet
 	if !d.Paired {
 		set += ", but different examples of it: not paired"
 	}
 
-	cmdutil.WriteFields(w, d.A, "trained "+humanize.List(d.Models[0]), d.B,
-		"trained "+humanize.List(d.Models[1]), "evaluation set", set)
+	cmdutil.WriteFields(w,
+		d.A, "trained "+humanize.List(d.Models[0]),
+		d.B, "trained "+humanize.List(d.Models[1]),
+		"evaluation set", set,
+	)
 	cmdutil.WriteOptional(w, "\n%s\n", d.Verdict)
 	fmt.Fprintln(w)
 
 	insignificant := 0
 	omitted := 0
 	var rows [][]string
-	for _, x := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
+	for _, slice := range append([]api.ImpactSlice{d.Everything}, d.Slices...) {
 		// The first row, for all examples, is always shown. Without --all, only the first slices that differ follow it.
 		switch {
-		case all, len(rows) == 0:
-		case !x.Differs:
+		case showAll, len(rows) == 0:
+		case !slice.Differs:
 			insignificant++
 			continue
 		case len(rows) > impactRows:
@@ -71,16 +76,16 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, all bool) {
 			continue
 		}
 
-		gain := cmdutil.Points(-x.Difference.Expected)
+		gain := cmdutil.Points(-slice.Difference.Expected)
 		if len(d.Models[0])+len(d.Models[1]) > 2 { // only then does the interval cover the variation between runs
-			gain = cmdutil.Gain(x.Difference)
+			gain = cmdutil.Gain(slice.Difference)
 		}
 
 		rows = append(rows, []string{
-			x.Name,
-			humanize.Thousands(x.Examples),
-			humanize.Percent(1 - x.A),
-			humanize.Percent(1 - x.B),
+			slice.Name,
+			humanize.Thousands(slice.Examples),
+			humanize.Percent(1 - slice.A),
+			humanize.Percent(1 - slice.B),
 			gain,
 		})
 	}

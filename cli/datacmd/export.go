@@ -70,21 +70,21 @@ Examples:
 				return err
 			}
 
-			d, err := namedDataset(c)
+			dataset, err := namedDataset(c)
 			if err != nil {
 				return err
 			}
-			e, err := exportDataset(c.Context, cmdutil.RetryingClient(c), d, options, c.App.ErrWriter)
+			description, err := exportDataset(c.Context, cmdutil.RetryingClient(c), dataset, options, c.App.ErrWriter)
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, e, func(w io.Writer) { writeExported(w, e) })
+			return cmdutil.Show(c, description, func(w io.Writer) { writeExported(w, description) })
 		},
 	}
 }
 
 func readExportOptions(c *cli.Context) (export.Options, error) {
-	o := export.Options{
+	options := export.Options{
 		Dir:          c.String("to"),
 		Format:       c.String("format"),
 		ShardSamples: c.Int("shard-samples"),
@@ -94,52 +94,60 @@ func readExportOptions(c *cli.Context) (export.Options, error) {
 		ShardBy:      c.String("shard-by"),
 	}
 	if err := cmdutil.RequireFlags(c, "to"); err != nil {
-		return o, err
+		return options, err
 	}
 
-	if c.IsSet("shard-samples") && o.ShardSamples == 0 {
-		return o, usage.Errorf("--shard-samples must be at least 1")
+	if c.IsSet("shard-samples") && options.ShardSamples == 0 {
+		return options, usage.Errorf("--shard-samples must be at least 1")
 	}
-	if err := o.Validate(); err != nil {
-		return o, usage.Errorf("%v", err)
+	if err := options.Validate(); err != nil {
+		return options, usage.Errorf("%v", err)
 	}
-	return o, nil
+	return options, nil
 }
 
 // exportDataset starts or resumes an export and shows its progress.
 func exportDataset(
-	ctx context.Context, client *api.Client, d api.Dataset, o export.Options, stderr io.Writer,
+	ctx context.Context, client *api.Client, dataset api.Dataset, options export.Options, stderr io.Writer,
 ) (*export.Description, error) {
-	if strings.HasPrefix(o.Dir, "s3://") {
+	if strings.HasPrefix(options.Dir, "s3://") {
 		scratch, err := os.MkdirTemp("", "hone-bucket-")
 		if err != nil {
 			return nil, err
 		}
 		defer os.RemoveAll(scratch)
 
-		o.Dir = strings.TrimRight(o.Dir, "/")
-		files, err := lake.OpenFiles(scratch, o.Dir[:strings.LastIndexByte(o.Dir, '/')])
+		// Open the parent of the prefix, so that the export also reaches the sibling PREFIX.about.
+		options.Dir = strings.TrimRight(options.Dir, "/")
+		files, err := lake.OpenFiles(scratch, options.Dir[:strings.LastIndexByte(options.Dir, '/')])
 		if err != nil {
 			return nil, err
 		}
 		defer files.Close()
-		o.Remote = files
+		options.Remote = files
 	}
 
-	e, err := export.Open(ctx, client, d, o)
+	e, err := export.Open(ctx, client, dataset, options)
 	if err != nil {
 		return nil, err
 	}
 	defer e.Close()
 
-	bar := cmdutil.NewProgressBar(stderr, "samples exported", d.Samples-int64(len(d.Erased.Rows())))
+	bar := cmdutil.NewProgressBar(stderr, "samples exported", dataset.Samples-int64(len(dataset.Erased.Rows())))
 	defer bar.Close()
 	return e.Run(ctx, export.Progress{Exported: bar.Set, Note: bar.Note})
 }
 
 func writeExported(w io.Writer, e *export.Description) {
-	cmdutil.WriteFields(w, "dataset", e.Dataset, "directory", e.Dir, "described in",
-		e.MetadataDir, "format", e.Format, "samples", humanize.Thousands(e.Samples),
-		"shards", cmdutil.Digits(len(e.Shards)), "sharded by", e.ShardBy, "size",
-		humanize.Size(e.Bytes), "manifest", e.Manifest.String(), "advisory", e.Advisory)
+	cmdutil.WriteFields(w,
+		"dataset", e.Dataset,
+		"directory", e.Dir,
+		"described in", e.MetadataDir,
+		"format", e.Format,
+		"samples", humanize.Thousands(e.Samples),
+		"shards", cmdutil.Digits(len(e.Shards)),
+		"sharded by", e.ShardBy,
+		"size", humanize.Size(e.Bytes),
+		"manifest", e.Manifest.String(),
+		"advisory", e.Advisory)
 }

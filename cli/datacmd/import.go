@@ -107,6 +107,7 @@ Examples:
 				renames[name] = newName
 			}
 
+			// The source is opened after Begin, which fetches the space whose factors the examples name.
 			source, err := importing.Open(c.Context, path, job.Space, importing.Options{
 				Root:    c.String("root"),
 				Path:    c.String("path"),
@@ -126,20 +127,21 @@ Examples:
 			defer source.Close()
 
 			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-			out, err := runImport(c, job, source, progress)
+			result, err := runImport(c, job, source, progress)
 			if err != nil {
 				return err
 			}
 
-			p, err := cmdutil.ProvenanceOf(c, &out.Dataset, true)
+			// Look for samples that are also in the other split, which would leak training data into evaluation.
+			provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, true)
 			if err != nil {
 				cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
 			}
 
-			out.Shared = p.Shared
-			return cmdutil.Show(c, out, func(w io.Writer) {
-				writeImported(w, out)
-				cmdutil.WarnOfLeakage(w, &out.Dataset, out.Shared)
+			result.Shared = provenance.Shared
+			return cmdutil.Show(c, result, func(w io.Writer) {
+				writeImported(w, result)
+				cmdutil.WarnOfLeakage(w, &result.Dataset, result.Shared)
 			})
 		}),
 	}
@@ -150,7 +152,7 @@ func runImport(
 	c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress,
 ) (*importing.Result, error) {
 	var bar *cmdutil.ProgressBar
-	stop := func() {
+	closeBar := func() {
 		if bar != nil {
 			bar.Close()
 			bar = nil
@@ -170,7 +172,7 @@ func runImport(
 			bar.Set(samples)
 		},
 		Packing: func(samples int64) {
-			stop()
+			closeBar()
 			packing = true
 			cmdutil.Notef(c, "Hashing and packing %s samples.", humanize.Thousands(samples))
 		},
@@ -180,7 +182,7 @@ func runImport(
 		},
 	})
 
-	stop()
+	closeBar()
 	if packing {
 		progress.Close()
 	} else if c.Context.Err() != nil {
@@ -190,24 +192,25 @@ func runImport(
 	return out, err
 }
 
-// ExampleTable reads a table of labelled examples, or standard input for "-".
+// ExampleTable returns a function that reads a table of labelled examples from the file name, or from standard input
+// for "-". The function converts the table to NDJSON in the directory dir.
 func ExampleTable(
 	c *cli.Context, space *loop.Space,
 ) func(ctx context.Context, name, dir string) (*importing.ExampleTable, error) {
 	return func(ctx context.Context, name, dir string) (_ *importing.ExampleTable, err error) {
-		r, closeBar := tableinput.ReadOptions(c)
+		options, closeBar := tableinput.ReadOptions(c)
 		defer closeBar()
 
-		r.Name = "stdin"
-		r.Ignore = tableinput.Ignored(c)
-		r.RawRows = len(r.Rename) == 0
-		f, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, r)
+		options.Name = "stdin"
+		options.Ignore = tableinput.Ignored(c)
+		options.RawRows = len(options.Rename) == 0
+		file, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, options)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, f.Close()) }()
+		defer func() { err = errors.Join(err, file.Close()) }()
 
-		members, err := tablefile.ExampleFields(f, space)
+		fields, err := tablefile.ExampleFields(file, space)
 		if err != nil {
 			return nil, err
 		}
@@ -215,22 +218,22 @@ func ExampleTable(
 		table := &importing.ExampleTable{
 			Rows:      filepath.Join(dir, "rows.ndjson"),
 			RawColumn: tablefile.RawRowColumn,
-			Position:  f.Position,
-			Notes:     f.NotesOf(members),
+			Position:  file.Position,
+			Notes:     file.NotesOf(fields),
 		}
 
 		// List the columns by their factors' names, unless the rows are passed on as they were written (RawRowColumn).
-		for _, column := range f.Columns {
+		for _, column := range file.Columns {
 			factor := spec.FactorOf(space, column.Name)
 			switch {
-			case factor != nil && members[0].Name != tablefile.RawRowColumn:
+			case factor != nil && fields[0].Name != tablefile.RawRowColumn:
 				table.Columns = append(table.Columns, factor.Name)
 			case column.Name != tablefile.RawRowColumn:
 				table.Columns = append(table.Columns, column.Name)
 			}
 		}
 
-		_, err = f.Write(ctx, table.Rows, members)
+		_, err = file.Write(ctx, table.Rows, fields)
 		return table, err
 	}
 }
@@ -264,8 +267,11 @@ func writeImported(w io.Writer, result *importing.Result) {
 	}
 
 	fmt.Fprintf(w, "dataset %s@%d %s\n", result.Name, result.Version, status)
-	cmdutil.WriteFields(w, "samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes),
-		"split", result.Split, "origin", formatOrigin(&result.Dataset), "manifest", result.Manifest.String())
+	cmdutil.WriteFields(w,
+		"samples", humanize.Thousands(result.Samples)+", "+humanize.Size(result.Bytes),
+		"split", result.Split,
+		"origin", formatOrigin(&result.Dataset),
+		"manifest", result.Manifest.String())
 
 	if result.LeftOut > 0 {
 		more := ""

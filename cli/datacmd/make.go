@@ -138,16 +138,18 @@ Examples:
 	}
 }
 
-// makeRun is one run of `hone make`.
+// makeRun is one run of `hone make`. It builds a campaign from the flags (execute), shows an estimate and asks for
+// confirmation (prepare), and then creates, follows and exports the campaign (run). The campaign's name is derived from
+// the request, so a repeated command finds the same campaign and resumes it.
 type makeRun struct {
-	client  *api.Client
-	request *request.Request
-	real    realImages
-	exists  bool // whether the campaign was created by an earlier run
-	stderr  io.Writer
-	start   time.Time
-	out     MakeResult
-	// inProject is set if the server is the project's, and ends with the command.
+	client   *api.Client
+	request  *request.Request
+	real     realImages
+	resuming bool // whether the campaign was created by an earlier run
+	stderr   io.Writer
+	start    time.Time
+	out      MakeResult
+	// inProject is set if the command started the project's own server, which stops when the command ends.
 	inProject bool
 }
 
@@ -158,6 +160,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	if err := cmdutil.RequireSpace(c, "generator"); err != nil {
 		return err
 	}
+
 	var options export.Options
 	if c.IsSet("to") {
 		var err error
@@ -168,6 +171,8 @@ func (m *makeRun) execute(c *cli.Context) error {
 	}
 
 	m.client = cmdutil.NewClient(c)
+
+	// Each step runs only if the earlier ones succeeded.
 	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
 	if err == nil && c.IsSet("like") {
 		m.real, err = findRealImages(c, space)
@@ -182,9 +187,12 @@ func (m *makeRun) execute(c *cli.Context) error {
 		return err
 	}
 
-	if start, err := m.prepare(c); err != nil || !start {
+	confirmed, err := m.prepare(c)
+	if err != nil || !confirmed {
 		return err
 	}
+
+	// From here on, the run outlasts a restart of the server.
 	m.client = cmdutil.RetryingClient(c)
 	return m.run(c, options)
 }
@@ -203,14 +211,13 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 		return false, err
 	}
 
-	resuming := err == nil
-	m.exists = resuming
-	if resuming && existing.State == api.CampaignClosed {
+	m.resuming = err == nil
+	if m.resuming && existing.State == api.CampaignClosed {
 		return false, closedError(&existing)
 	}
 
 	m.notef("%s.", m.request.Describe())
-	if resuming {
+	if m.resuming {
 		m.notef("Campaign %s already exists, with %s samples committed; continuing.",
 			name, humanize.Thousands(existing.Committed))
 		if err := m.updateExisting(c, &existing); err != nil {
@@ -228,15 +235,18 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	if remaining == 0 {
 		return true, nil
 	}
-	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, m.request.Campaign.Generator,
-		m.request.Campaign.Settings, remaining, c.Float64("price-per-hour"))
+
+	generator := m.request.Campaign.Generator
+	price := c.Float64("price-per-hour")
+	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, generator,
+		m.request.Campaign.Settings, remaining, price)
 	if err != nil {
 		return false, err
 	}
 
 	m.out.Estimate = &estimate
-	m.notef("%s\n%s", estimate.Time(m.request.Campaign.Generator), estimate.Cost(c.Float64("price-per-hour")))
-	if resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
+	m.notef("%s\n%s", estimate.Time(generator), estimate.Cost(price))
+	if m.resuming || c.Bool("yes") || !cmdutil.Interactive(c) {
 		return true, nil
 	}
 	return Confirmed(c.App.Reader, m.stderr)
@@ -282,7 +292,7 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 // create creates the campaign, after importing the images of --like.
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	// The campaign's real images may have been erased or deleted since, and must not be imported again.
-	if m.exists && m.real.dataset != "" {
+	if m.resuming && m.real.dataset != "" {
 		return nil
 	}
 	if err := m.importReal(c, exportDir); err != nil {
@@ -313,40 +323,47 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if err := m.create(c, options.Dir); err != nil {
 		return err
 	}
-	if created, err := m.client.Campaign(c.Context, m.request.Campaign.Name); err == nil {
+	campaign := &m.request.Campaign
+	if created, err := m.client.Campaign(c.Context, campaign.Name); err == nil {
 		fmt.Fprint(m.stderr, campaigncmd.DeadlineWarning(&created))
 	}
 	if err := m.followWithEncoder(c.Context, scorer); err != nil {
 		return err
 	}
-	d, err := m.client.Dataset(c.Context, m.request.Campaign.Name, m.request.Campaign.Rounds)
+
+	// Each round publishes a version of the campaign's dataset, so the final version has the last round's number.
+	dataset, err := m.client.Dataset(c.Context, campaign.Name, campaign.Rounds)
 	if err != nil {
 		return err
 	}
-	m.out.Dataset = humanize.Versioned(d.Name, d.Version)
-	m.out.separateSearch(m.request.Campaign.SearchSamples, uint64(d.Samples))
+	m.out.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
+	m.out.separateSearch(campaign.SearchSamples, uint64(dataset.Samples))
+
 	resultsDir := results.Dir(m.out.Campaign)
 	if options.Dir != "" {
-		e, err := exportDataset(c.Context, m.client, d, options, m.stderr)
+		exported, err := exportDataset(c.Context, m.client, dataset, options, m.stderr)
 		if err != nil {
 			return err
 		}
-		m.out.Dir = e.Dir
-		m.out.Shards = len(e.Shards)
-		m.out.Bytes = e.Bytes
+		m.out.Dir = exported.Dir
+		m.out.Shards = len(exported.Shards)
+		m.out.Bytes = exported.Bytes
 		if export.Exists(".") { // an export's directory must contain nothing else
 			resultsDir = filepath.Join("..", resultsDir)
 		}
 	}
-	if m.request.Campaign.TiltBy != "" {
+
+	if campaign.TiltBy != "" {
 		if err := m.saveResults(c.Context, resultsDir); err != nil {
 			return err
 		}
 	}
+
 	m.out.Seconds = time.Since(m.start).Round(100 * time.Millisecond).Seconds()
 	if err := cmdutil.Show(c, &m.out, func(w io.Writer) { writeMakeResult(w, &m.out) }); err != nil {
 		return err
 	}
+
 	if m.out.Committed < m.out.Requested {
 		return fmt.Errorf("%s of %s samples were generated; %s were abandoned: %s",
 			humanize.Thousands(m.out.Committed), humanize.Thousands(m.out.Requested),
@@ -361,7 +378,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
 	defer bar.Close()
 
-	f := request.Follower{
+	follower := request.Follower{
 		Server:   m.client,
 		Progress: bar.Set,
 		Note:     func(text string) { bar.Note("%s", text) },
@@ -369,7 +386,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 			campaigncmd.WorkerCommandLine(m.request.Campaign.Generator), m.client.Servers),
 	}
 
-	c, err := f.Follow(ctx, name)
+	campaign, err := follower.Follow(ctx, name)
 	switch {
 	case errors.Is(context.Cause(ctx), errEncoder):
 		return context.Cause(ctx)
@@ -381,23 +398,23 @@ func (m *makeRun) follow(ctx context.Context) error {
 		return ctx.Err()
 	case err != nil:
 		return err
-	case c.State == api.CampaignClosed:
-		return closedError(&c)
-	case request.Halted(&c) && m.inProject:
+	case campaign.State == api.CampaignClosed:
+		return closedError(&campaign)
+	case request.Halted(&campaign) && m.inProject:
 		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.",
-			c.Name, c.Steered.Reason)
-	case request.Halted(&c):
+			campaign.Name, campaign.Steered.Reason)
+	case request.Halted(&campaign):
 		return loop.Conflict("", "%s was paused: %s\n%s\nThe same command then follows it again.",
-			c.Name, c.Steered.Reason, campaigncmd.HaltRemedy(&c))
+			campaign.Name, campaign.Steered.Reason, campaigncmd.HaltRemedy(&campaign))
 	}
 
-	m.out.Campaign = c.Name
-	m.out.State = c.State
-	m.out.Requested = c.Requested
-	m.out.Committed = c.Committed
-	m.out.Rejected = c.Rejected
-	m.out.Abandoned = c.Abandoned
-	m.out.Reasons = c.Reasons
+	m.out.Campaign = campaign.Name
+	m.out.State = campaign.State
+	m.out.Requested = campaign.Requested
+	m.out.Committed = campaign.Committed
+	m.out.Rejected = campaign.Rejected
+	m.out.Abandoned = campaign.Abandoned
+	m.out.Reasons = campaign.Reasons
 	return nil
 }
 
@@ -413,19 +430,26 @@ func closedError(c *api.Campaign) error {
 }
 
 func writeMakeResult(w io.Writer, m *MakeResult) {
-	shards := ""
-	size := ""
+	var shards, size string
 	if m.Dir != "" {
 		shards = humanize.Thousands(m.Shards)
 		size = humanize.Size(m.Bytes)
 	}
 
-	cmdutil.WriteFields(w, "campaign", m.Campaign, "state", m.State, "dataset", m.Dataset, "samples",
-		humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
+	cmdutil.WriteFields(w,
+		"campaign", m.Campaign,
+		"state", m.State,
+		"dataset", m.Dataset,
+		"samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"search", m.describeSearch(),
-		"rejected", humanize.Thousands(m.Rejected), "abandoned",
-		humanize.Thousands(m.Abandoned), "reasons", strings.Join(m.Reasons, "; "),
-		"directory", m.Dir, "shards", shards, "size", size, "report", m.Report, "fitted space", m.FittedSpace)
+		"rejected", humanize.Thousands(m.Rejected),
+		"abandoned", humanize.Thousands(m.Abandoned),
+		"reasons", strings.Join(m.Reasons, "; "),
+		"directory", m.Dir,
+		"shards", shards,
+		"size", size,
+		"report", m.Report,
+		"fitted space", m.FittedSpace)
 
 	if m.Tilt != nil {
 		results.WriteTilt(w, m.Tilt)

@@ -58,6 +58,7 @@ func (m *makeRun) startEncoder(c *cli.Context) (*encoder, error) {
 	return e, nil
 }
 
+// start starts the process, and waits until it prints the line "ready" or exits.
 func (e *encoder) start(program *exec.Cmd) error {
 	stdout, err := program.StdoutPipe()
 	if err != nil {
@@ -97,6 +98,8 @@ func (m *makeRun) followWithEncoder(ctx context.Context, e *encoder) error {
 	if e == nil {
 		return m.follow(ctx)
 	}
+
+	// The encoder waits for one line of JSON that says what to score.
 	err := json.NewEncoder(e.stdin).Encode(map[string]string{
 		"campaign":   m.request.Campaign.Name,
 		"reference":  m.real.dataset,

@@ -57,6 +57,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 		return realImages{}, err
 	}
 
+	// The value names no folder, so it must name a dataset.
 	if name, version, err := gate.SplitDataset(like); err == nil {
 		if d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version); !errors.Is(err, loop.ErrNotFound) {
 			return realImages{dataset: humanize.Versioned(d.Name, d.Version)}, err
@@ -89,15 +90,17 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	}
 
 	// The folder is imported only if its dataset does not exist. If it does, err is nil and there is nothing to do.
-	switch d, err := m.client.Dataset(c.Context, m.real.dataset, 0); {
-	case err == nil && d.Erased != nil:
+	existing, err := m.client.Dataset(c.Context, m.real.dataset, 0)
+	switch {
+	case err == nil && existing.Erased != nil:
 		return loop.Conflict("--like",
 			"this folder was imported as %s, and images of it were erased since; remove those from the folder, or pass --like %[1]s to use the others",
-			d.Name)
+			existing.Name)
 	case !errors.Is(err, loop.ErrNotFound):
 		return err
 	}
 
+	// Open prepares the images concurrently, and calls back after each.
 	var mu sync.Mutex
 	bar := cmdutil.NewProgressBar(m.stderr, "real images prepared", int64(images.Len()))
 	done := int64(0)
@@ -107,7 +110,6 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 		done++
 		bar.Set(done)
 	})
-
 	bar.Close()
 	if err != nil {
 		return err
@@ -142,16 +144,16 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 // saveResults measures what the tilt has done, and writes the report and the fitted space into dir. A file that cannot
 // be written is only a warning, since the samples are complete.
 func (m *makeRun) saveResults(ctx context.Context, dir string) error {
-	numbers, err := report.Gather(ctx, m.client, report.Options{Campaign: m.out.Campaign, Now: time.Now()})
+	figures, err := report.Gather(ctx, m.client, report.Options{Campaign: m.out.Campaign, Now: time.Now()})
 	if err != nil {
 		return fmt.Errorf("report: %w", err)
 	}
-	m.out.Tilt = numbers.GateTilt
+	m.out.Tilt = figures.GateTilt
 
 	path := filepath.Join(dir, "report.html")
 	err = os.MkdirAll(dir, 0o755)
 	if err == nil {
-		err = report.Save(path, numbers)
+		err = report.Save(path, figures)
 	}
 	if err != nil {
 		m.notef("Warning: the report was not written: %v.", err)

@@ -20,7 +20,7 @@ import (
 )
 
 // usesProject reports whether a tilted request is for the project in the working directory. It is not if a flag, a
-// variable or a token names a server, or if a local server runs and --generator says what to ask of it.
+// variable or a token names a server, or if --generator is set and a server listens at the default address.
 func usesProject(c *cli.Context) bool {
 	tilted := c.IsSet("like") || c.IsSet("tilt-by")
 	if !tilted || cmdutil.NamesServer(c) || !runcmd.IsProject() {
@@ -49,6 +49,8 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 	if err != nil {
 		return err
 	}
+
+	// Flags and settings from the command line take precedence. err keeps the first failure.
 	for flag, value := range defaults {
 		if value != "" && !c.IsSet(flag) {
 			err = cmp.Or(err, c.Set(flag, value))
@@ -67,9 +69,11 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 
 // projectFlags returns a campaign's keys as the values of flags.
 func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, error) {
+	// --gates accepts a JSON list, whose elements are a gate's name or {name: parameters}.
 	gates := []any{}
 	for _, name := range project.Gates {
-		switch parameters := project.GateSetups[name].Parameters; {
+		parameters := project.GateSetups[name].Parameters
+		switch {
 		case name == loop.LikenessGate && c.IsSet("like"): // --like replaces its reference
 		case parameters != nil:
 			gates = append(gates, map[string]json.RawMessage{name: parameters})

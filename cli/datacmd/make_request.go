@@ -29,7 +29,7 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		return nil, err
 	}
 
-	o := request.Options{
+	options := request.Options{
 		Name:            c.String("name"),
 		Generator:       c.String("generator"),
 		FalseRejections: c.Float64("false-rejections"),
@@ -40,38 +40,39 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		TiltBy:          c.String("tilt-by"),
 		Search:          c.Uint64("search"),
 	}
-	o.Gates, o.GateSetups, err = spec.ParseGates(c.String("gates"))
+	options.Gates, options.GateSetups, err = spec.ParseGates(c.String("gates"))
 	if err != nil {
 		return nil, usage.Errorf("--%v", err)
 	}
 
-	o.Encoder = encoderName(c)
-	if o.Encoder != "" && real.dataset == "" {
+	options.Encoder = encoderName(c)
+	if options.Encoder != "" && real.dataset == "" {
 		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
 	}
 
+	// --like is shorthand for the gate likeness with the real images as its reference, and a tilt by that gate's score.
 	if real.dataset != "" {
-		if c.IsSet("tilt-by") || slices.Contains(o.Gates, loop.LikenessGate) {
+		if c.IsSet("tilt-by") || slices.Contains(options.Gates, loop.LikenessGate) {
 			return nil, usage.Errorf(
 				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
 		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.dataset)}}
-		maps.Copy(setups, o.GateSetups)
-		o.Gates = append(o.Gates, loop.LikenessGate)
-		o.GateSetups = setups
-		o.TiltBy = loop.LikenessGate
+		maps.Copy(setups, options.GateSetups)
+		options.Gates = append(options.Gates, loop.LikenessGate)
+		options.GateSetups = setups
+		options.TiltBy = loop.LikenessGate
 	}
 
 	// Check that the request can be tilted. Without --scenarios, samples has exactly one element.
 	switch {
-	case o.Search > 0 && o.TiltBy == "":
+	case options.Search > 0 && options.TiltBy == "":
 		return nil, usage.Errorf("nothing steers --search; add --like or --tilt-by")
-	case o.Search > 0 && o.Search < request.MinSearch:
+	case options.Search > 0 && options.Search < request.MinSearch:
 		return nil, usage.Errorf("--search is a number of samples, and must be at least %d", request.MinSearch)
-	case o.TiltBy == "":
+	case options.TiltBy == "": // the remaining cases apply only to a tilt
 	case c.IsSet("scenarios"):
 		return nil, usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
-	case o.Search == 0 && samples[0].Count < request.MinTilted:
+	case options.Search == 0 && samples[0].Count < request.MinTilted:
 		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d",
 			request.MinTilted)
 	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
@@ -83,16 +84,16 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		if !found {
 			return nil, usage.Errorf("--set %s has no value; write %s=VALUE", set, set)
 		}
-		if o.Settings == nil {
-			o.Settings = make(loop.Settings)
+		if options.Settings == nil {
+			options.Settings = make(loop.Settings)
 		}
-		o.Settings[name] = value
+		options.Settings[name] = value
 	}
 
 	if c.IsSet("seed") {
-		o.Seed = new(c.Uint64("seed"))
+		options.Seed = new(c.Uint64("seed"))
 	}
-	return request.New(space, samples, o)
+	return request.New(space, samples, options)
 }
 
 // separateSearch reduces the campaign's counts to those of its dataset, which omits the samples of a search.
@@ -122,22 +123,23 @@ func requestedSamples(c *cli.Context, space *loop.Space) ([]loop.Request, error)
 		return readScenarios(c, path, space)
 	}
 
-	if n := c.Int64("samples"); n < 1 || uint64(n) >= loop.MaxQuota {
+	count := c.Int64("samples")
+	if count < 1 || uint64(count) >= loop.MaxQuota {
 		return nil, cmdutil.Misusef(c, "needs -n, a number of samples from 1, or --scenarios")
 	}
 
-	r := loop.Request{Count: uint64(c.Int64("samples"))}
+	wanted := loop.Request{Count: uint64(count)}
 	if where := c.String("where"); strings.TrimSpace(where) != "" {
 		names, err := spec.ParsePredicates(where)
 		if err != nil {
 			return nil, err
 		}
-		r.Slice, err = spec.PredicatesOf(space, "--where", names)
+		wanted.Slice, err = spec.PredicatesOf(space, "--where", names)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return []loop.Request{r}, nil
+	return []loop.Request{wanted}, nil
 }
 
 // readScenarios reads --scenarios, which is a document or a table with one row per scenario.
@@ -181,31 +183,31 @@ func scenarioTable(c *cli.Context, path string, space *loop.Space) (samples []lo
 	}
 	defer os.RemoveAll(dir)
 
-	r, closeBar := tableinput.ReadOptions(c)
+	options, closeBar := tableinput.ReadOptions(c)
 	defer closeBar()
 
-	r.Name = "stdin"
-	f, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, r)
+	options.Name = "stdin"
+	file, err := tableinput.OpenRows(c.Context, path, c.App.Reader, dir, space, options)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
+	defer func() { err = errors.Join(err, file.Close()) }()
 
-	members, err := tablefile.ScenarioFields(f, space)
+	fields, err := tablefile.ScenarioFields(file, space)
 	if err != nil {
-		tableinput.PrintFieldNotes(c.App.ErrWriter, f, nil) // the notes may show that the wrong sheet was read
+		tableinput.PrintFieldNotes(c.App.ErrWriter, file, nil) // the notes may show that the wrong sheet was read
 		return nil, err
 	}
 
-	tableinput.PrintFieldNotes(c.App.ErrWriter, f, members)
+	tableinput.PrintFieldNotes(c.App.ErrWriter, file, fields)
 	rows := filepath.Join(dir, "rows.ndjson")
-	if _, err := f.Write(c.Context, rows, members); err != nil {
+	if _, err := file.Write(c.Context, rows, fields); err != nil {
 		return nil, err
 	}
 
-	table := request.ScenarioTable{Name: f.Name, Columns: map[string]string{}, Position: f.Position}
-	for _, m := range members {
-		table.Columns[m.Name] = m.Column
+	table := request.ScenarioTable{Name: file.Name, Columns: map[string]string{}, Position: file.Position}
+	for _, field := range fields {
+		table.Columns[field.Name] = field.Column
 	}
 	table.Rows, err = os.ReadFile(rows)
 	if err != nil {

@@ -1,7 +1,6 @@
 package datacmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -43,11 +42,12 @@ Example:
 				if err := cmdutil.RequireFlags(c, "rows"); err != nil {
 					return err
 				}
-				if c.Int64("rows") < 0 {
-					return usage.Errorf("--rows must be 0 or more, not %d", c.Int64("rows"))
+				rows := c.Int64("rows")
+				if rows < 0 {
+					return usage.Errorf("--rows must be 0 or more, not %d", rows)
 				}
 
-				sealed, err := cmdutil.NewClient(c).SealModel(c.Context, line, version, c.Int64("rows"))
+				sealed, err := cmdutil.NewClient(c).SealModel(c.Context, line, version, rows)
 				if err != nil {
 					return err
 				}
@@ -108,12 +108,17 @@ Example:
 
 func showModel(c *cli.Context, name string) error {
 	models, err := cmdutil.NewClient(c).Models(c.Context)
+	if err != nil {
+		return err
+	}
+
+	// Search from the end, so that a line without a version finds its newest version.
 	for _, m := range slices.Backward(models) {
 		if name == m.ModelLine || name == m.ModelLine+"@"+m.Version {
 			return cmdutil.Show(c, m, func(w io.Writer) { writeModels(w, []api.Model{m}) })
 		}
 	}
-	return cmp.Or[error](err, loop.NotFound("model", "there is no model %q (hone model list)", name))
+	return loop.NotFound("model", "there is no model %q (hone model list)", name)
 }
 
 func writeModels(w io.Writer, list []api.Model) {

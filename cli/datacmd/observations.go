@@ -58,7 +58,7 @@ func pushObservations(c *cli.Context, path string) error {
 	}
 
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
-	o := api.ObservationsOptions{
+	options := api.ObservationsOptions{
 		Space:  c.String("space"),
 		Source: c.String("source"),
 		From:   c.String("from"),
@@ -66,14 +66,14 @@ func pushObservations(c *cli.Context, path string) error {
 		Weight: c.Float64("weight"),
 		Key:    c.String("key"),
 	}
-	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
+	space, err := cmdutil.FetchSpace(c, client, options.Space, 0)
 	if err != nil {
 		return err
 	}
 
 	posted, err := tableinput.Push(c, space, path, loop.ObservationParts,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
-			return posts.PostObservations(c.Context, client, o, progress)
+			return posts.PostObservations(c.Context, client, options, progress)
 		})
 	if err != nil {
 		return err

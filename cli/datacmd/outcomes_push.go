@@ -23,6 +23,7 @@ import (
 // lossName matches the names of columns that hold losses. The server warns of scores that are distributed like them.
 var lossName = regexp.MustCompile(`(?i)(^|_)(loss|error|mse)`)
 
+// pushOutcomes posts the table at path as a model version's outcomes or, with --score, as sample scores.
 func pushOutcomes(c *cli.Context, path string) error {
 	if err := cmdutil.RequireSpace(c, "model"); err != nil {
 		return err
@@ -36,16 +37,15 @@ func pushOutcomes(c *cli.Context, path string) error {
 		return err
 	}
 
-	for _, flag := range []string{
-		"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction",
-	} {
+	outcomeFlags := []string{"task", "eval-set", "observed-by", "correct", "loss", "unseen", "label", "prediction"}
+	for _, flag := range outcomeFlags {
 		if c.IsSet("score") && c.IsSet(flag) {
 			return usage.Errorf("--%s applies to outcomes, and --score posts sample scores: push them separately", flag)
 		}
 	}
 
 	client := cmdutil.RetryingClient(c) // keep retrying rather than fail the post
-	o := api.OutcomesOptions{
+	options := api.OutcomesOptions{
 		Space:       c.String("space"),
 		Model:       c.String("model"),
 		Task:        c.String("task"),
@@ -55,19 +55,20 @@ func pushOutcomes(c *cli.Context, path string) error {
 		ObservedBy:  c.String("observed-by"),
 		ContentType: api.NDJSON,
 	}
-	space, err := cmdutil.FetchSpace(c, client, o.Space, 0)
+	space, err := cmdutil.FetchSpace(c, client, options.Space, 0)
 	if err != nil {
 		return err
 	}
 
+	// Resolve --trained-on to exact versions before the upload, so that a wrong name fails fast.
 	trainedOn := c.StringSlice("trained-on")
-	for i, text := range trainedOn { // before the upload, so that a wrong name fails fast
+	for i, text := range trainedOn {
 		name, number, parseErr := usage.ParseVersioned(text)
-		d, err := client.Dataset(c.Context, name, number)
+		dataset, err := client.Dataset(c.Context, name, number)
 		if err := cmp.Or(parseErr, err); err != nil {
 			return err
 		}
-		trainedOn[i] = humanize.Versioned(name, d.Version)
+		trainedOn[i] = humanize.Versioned(name, dataset.Version)
 	}
 
 	kind := loop.OutcomeParts
@@ -77,17 +78,17 @@ func pushOutcomes(c *cli.Context, path string) error {
 	posted, err := tableinput.Push(c, space, path, kind,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
 			if kind == loop.ScoreParts {
-				return posts.PostScores(c.Context, client, o, progress)
+				return posts.PostScores(c.Context, client, options, progress)
 			}
-			return posts.Post(c.Context, client, o, progress)
+			return posts.Post(c.Context, client, options, progress)
 		})
-	if err == nil && len(trainedOn) > 0 { // after the upload, so that a refused push leaves no empty model
+	if err == nil && len(trainedOn) > 0 { // after the upload, so that a rejected push leaves no empty model
 		_, err = client.NoteTraining(c.Context, line, version, trainedOn...)
 	}
-
 	if err != nil {
 		return err
 	}
+
 	if lossName.MatchString(c.String("score")) {
 		printWarnings(c, "Losses are harmful as scores. Push them with --loss, and use the policy tail.")
 	}

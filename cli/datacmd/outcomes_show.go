@@ -36,20 +36,29 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 	cmdutil.WriteOptional(w, "\nIt was evaluated on only part of its evaluation set: %s", humanize.Printable(s.Partial))
 	fmt.Fprint(w, "\n\n")
 	if len(s.Sets) > 1 {
-		cmdutil.WriteList(w, []string{"evaluation set", "task", "rows", "fails"},
-			s.Sets, func(s api.SetSummary) []string {
-				return []string{cmp.Or(s.EvalSet, "(none)"), s.Task, humanize.Thousands(s.Rows), cmdutil.Share(s.Rate)}
-			})
+		header := []string{"evaluation set", "task", "rows", "fails"}
+		cmdutil.WriteList(w, header, s.Sets, func(set api.SetSummary) []string {
+			name := cmp.Or(set.EvalSet, "(none)")
+			return []string{name, set.Task, humanize.Thousands(set.Rows), cmdutil.Share(set.Rate)}
+		})
 		fmt.Fprintln(w, "\nThe figures below cover all of them; select one with --eval-set and --task.")
 		fmt.Fprintln(w)
 	}
 
-	cmdutil.WriteList(w, []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"},
-		s.Factors, func(f api.FactorSummary) []string {
-			return []string{f.Factor, shareOf(f.Known, s.Rows), shareOf(f.Absent, s.Rows), shareOf(f.Unknown, s.Rows),
-				cmdutil.Share(f.KnownRate), cmdutil.Share(f.UnknownRate)}
-		})
+	// A factor is absent from a row to which it does not apply, and unknown if the row gives no level for it.
+	header := []string{"factor", "known", "absent", "unknown", "fails where known", "fails where unknown"}
+	cmdutil.WriteList(w, header, s.Factors, func(f api.FactorSummary) []string {
+		return []string{
+			f.Factor,
+			shareOf(f.Known, s.Rows),
+			shareOf(f.Absent, s.Rows),
+			shareOf(f.Unknown, s.Rows),
+			cmdutil.Share(f.KnownRate),
+			cmdutil.Share(f.UnknownRate),
+		}
+	})
 
+	// Report the values of numeric factors that lie outside all bins.
 	for _, f := range s.Factors {
 		writeOutOfRange := func(side string, n int64, rate *float64) {
 			if n > 0 {
@@ -64,14 +73,14 @@ func writeOutcomes(w io.Writer, s *api.OutcomeSummary) {
 
 	if len(s.Metrics) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteList(w, []string{"metric", "measured", "mean", "fails"},
-			s.Metrics, func(m api.MetricSummary) []string {
-				mean := ""
-				if m.Mean != nil {
-					mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
-				}
-				return []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)}
-			})
+		header := []string{"metric", "measured", "mean", "fails"}
+		cmdutil.WriteList(w, header, s.Metrics, func(m api.MetricSummary) []string {
+			mean := ""
+			if m.Mean != nil {
+				mean = strings.TrimSpace(fmt.Sprintf("%.4g %s", *m.Mean, m.Unit))
+			}
+			return []string{m.Metric, shareOf(m.Measured, s.Rows), mean, shareOf(m.Failures, m.Measured)}
+		})
 	}
 }
 

@@ -46,30 +46,31 @@ Examples:
 				return err
 			}
 
-			p := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
+			request := api.Publish{Name: name, Owner: c.String("owner"), Reason: c.String("reason")}
 			if from := c.StringSlice("from"); len(from) > 1 {
-				p.Sources = from
+				request.Sources = from
 			} else {
-				p.From = from[0]
+				request.From = from[0]
 			}
 
-			p.Mix, err = parseMix(c.StringSlice("mix"))
+			request.Mix, err = parseMix(c.StringSlice("mix"))
 			if err != nil {
 				return err
 			}
-			if len(p.Mix) > 0 && len(p.Sources) == 0 {
+			if len(request.Mix) > 0 && len(request.Sources) == 0 {
 				return usage.Errorf("--mix requires more than one --from")
 			}
 
 			if where := c.String("where"); strings.TrimSpace(where) != "" {
-				p.Where, err = spec.ParsePredicates(where)
+				request.Where, err = spec.ParsePredicates(where)
 				if err != nil {
 					return err
 				}
 			}
+
 			client, progress := cmdutil.OperationClient(c)
 			defer progress.Close()
-			published, err := client.PublishDataset(c.Context, p)
+			published, err := client.PublishDataset(c.Context, request)
 			return cmdutil.ShowResult(c, published, err, writePublished)
 		}),
 	}

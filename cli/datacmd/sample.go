@@ -91,6 +91,7 @@ Example:
 	}
 }
 
+// writeWhy prints the lineage of the samples that have a digest. Samples with identical content share a digest.
 func writeWhy(w io.Writer, lineage *api.Why) {
 	const maxShown = 5
 	if len(lineage.Made) > 1 {
@@ -101,36 +102,35 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		fmt.Fprint(w, ".\n\n")
 	}
 
-	for i := range lists.Head(lineage.Made, maxShown) {
-		m := &lineage.Made[i]
+	for i, made := range lists.Head(lineage.Made, maxShown) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
 
 		cmdutil.WriteFields(w, slices.Concat([]string{
-			"sample", m.Sample,
-			"shows", m.Shows,
-			"assets", humanize.List(m.Assets),
-			"requested by", m.AskedFor,
-			"because", m.Sentence,
-			"evidence", describeEvidence(m),
-			"tilted by", humanize.List(m.TiltedBy),
-			"policy", m.Policy,
-			"generator", strings.TrimSuffix(m.Generator+"@"+m.GeneratorVersion, "@"),
-			"settings", m.Settings,
-			"gates", m.Gates,
-		}, cmdutil.SetupFields(m.GateSetups), []string{
-			"rejected by", m.RejectedBy,
-			"review", m.Review.String(),
-			"withdrawn", m.Withdrawn,
-			"datasets", humanize.List(m.Datasets),
-			"trained on by", humanize.List(m.Models),
-			"perhaps by", humanize.List(m.NamedAfter),
+			"sample", made.Sample,
+			"shows", made.Shows,
+			"assets", humanize.List(made.Assets),
+			"requested by", made.AskedFor,
+			"because", made.Sentence,
+			"evidence", describeEvidence(&made),
+			"tilted by", humanize.List(made.TiltedBy),
+			"policy", made.Policy,
+			"generator", strings.TrimSuffix(made.Generator+"@"+made.GeneratorVersion, "@"),
+			"settings", made.Settings,
+			"gates", made.Gates,
+		}, cmdutil.SetupFields(made.GateSetups), []string{
+			"rejected by", made.RejectedBy,
+			"review", made.Review.String(),
+			"withdrawn", made.Withdrawn,
+			"datasets", humanize.List(made.Datasets),
+			"trained on by", humanize.List(made.Models),
+			"perhaps by", humanize.List(made.NamedAfter),
 		})...)
 
-		if m.Slice != "" && m.Rows > 0 {
+		if made.Slice != "" && made.Rows > 0 {
 			fmt.Fprintf(w, "The outcomes themselves: hone round suspects %s %d --where %q\n",
-				m.Campaign, m.Round, humanize.Printable(m.Slice))
+				made.Campaign, made.Round, humanize.Printable(made.Slice))
 		}
 	}
 

@@ -96,7 +96,8 @@ Example:
 	}
 }
 
-// learntTaggers, checkedImages and taggedImages are the results of the Python tagger.
+// learntTaggers, checkedImages and taggedImages are the results of the Python tagger's learn, check and apply. A tagger
+// is a classifier that predicts one factor's level from an image. Checked images are those that the user has labelled.
 type (
 	learntTaggers struct {
 		Tagger  string `json:"tagger"`
@@ -196,58 +197,61 @@ func tagApply(c *cli.Context, images string) error {
 	return cmdutil.ShowResult(c, result, err, writeTagged)
 }
 
-func writeTagged(w io.Writer, a *taggedImages) {
+func writeTagged(w io.Writer, result *taggedImages) {
 	var rows [][]string
-	for _, f := range a.Factors {
-		name := f.Factor
+	for _, factor := range result.Factors {
+		name := factor.Factor
 		tagged := "none"
-		if f.Tagged > 0 {
-			tagged = wholePercent(f.Tagged)
+		if factor.Tagged > 0 {
+			tagged = wholePercent(factor.Tagged)
 		}
 
-		for _, l := range f.Levels {
+		for _, level := range factor.Levels {
 			rows = append(rows, []string{
 				name,
-				l.Level,
-				wholePercent(l.Share),
-				wholePercent(l.Low) + " to " + wholePercent(l.High),
+				level.Level,
+				wholePercent(level.Share),
+				wholePercent(level.Low) + " to " + wholePercent(level.High),
 				tagged,
 			})
+
+			// Only a factor's first row has these two cells.
 			name = ""
 			tagged = ""
 		}
 	}
 
 	cmdutil.WriteTable(w, []string{"factor", "level", "share", "90% interval", "tagged"}, rows)
-	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(a.Pictures), a.Checked)
-	if a.Seen < a.Pictures {
+	fmt.Fprintf(w, "\nOf %s images, %d are checked.\n", humanize.Thousands(result.Pictures), result.Checked)
+	if result.Seen < result.Pictures {
 		fmt.Fprintf(w, "The taggers ran on %s of them, which is enough for the shares; with --tags they run on all.\n",
-			humanize.Thousands(a.Seen))
+			humanize.Thousands(result.Seen))
 	}
 
-	for _, f := range a.Factors {
-		if f.Tagged == 0 {
+	for _, factor := range result.Factors {
+		if factor.Tagged == 0 {
 			fmt.Fprintf(w, "%s gets no tags: its tagger is right on %d of %d checked images.\n",
-				f.Factor, f.Right, f.Checked)
+				factor.Factor, factor.Right, factor.Checked)
 		}
 	}
 
-	for _, f := range a.Unclear {
+	for _, factor := range result.Unclear {
 		fmt.Fprintf(w, "%s has no shares: its level could be identified in only %d checked images.\n",
-			f.Factor, f.Checked)
+			factor.Factor, factor.Checked)
 	}
 
-	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(a.Tags))
-	if a.Observations != "" {
+	cmdutil.WriteOptional(w, "Tags are in %s.\n", humanize.Printable(result.Tags))
+	if result.Observations != "" {
 		fmt.Fprintf(w,
 			"To use this for drift detection and targets: hone observations push %s --space %s --source NAME\n",
-			humanize.ShellQuote(a.Observations), cmp.Or(a.Space, "SPACE"))
+			humanize.ShellQuote(result.Observations), cmp.Or(result.Space, "SPACE"))
 	}
 }
 
 // wholePercent formats a share as a whole percentage; fifty checked images do not support more precision.
 func wholePercent(x float64) string { return fmt.Sprintf("%.0f%%", 100*x) }
 
+// namesIn returns the names in a repeatable, comma-separated flag, except for "none". The result is never nil.
 func namesIn(c *cli.Context, flag string) []string {
 	names := cmdutil.SplitList(strings.Join(c.StringSlice(flag), ","))
 	return cmdutil.OrEmpty(slices.DeleteFunc(names, func(name string) bool { return name == "none" }))

@@ -46,30 +46,31 @@ both the training and evaluation splits, and erased samples, are reported but ar
 Example:
    hone dataset verify loop@12`,
 		Action: func(c *cli.Context) error {
-			d, err := namedDataset(c)
+			dataset, err := namedDataset(c)
 			if err != nil {
 				return err
 			}
 
-			v, err := verify(c, cmdutil.NewClient(c), d)
+			result, err := verify(c, cmdutil.NewClient(c), dataset)
 			if err != nil {
 				return err
 			}
-			p, err := cmdutil.ProvenanceOf(c, &d, true)
+			provenance, err := cmdutil.ProvenanceOf(c, &dataset, true)
 			if err != nil {
 				return err
 			}
 
-			v.Shared = p.Shared
-			if err := cmdutil.Show(c, v, func(w io.Writer) {
-				writeVerified(w, v)
-				cmdutil.WarnOfLeakage(w, &d, v.Shared)
-			}); err != nil {
+			result.Shared = provenance.Shared
+			err = cmdutil.Show(c, result, func(w io.Writer) {
+				writeVerified(w, result)
+				cmdutil.WarnOfLeakage(w, &dataset, result.Shared)
+			})
+			if err != nil {
 				return err
 			}
 
-			if len(v.Faults) > 0 {
-				return fmt.Errorf("%s@%d failed verification: %s", v.Name, v.Version, v.Faults[0])
+			if len(result.Faults) > 0 {
+				return fmt.Errorf("%s@%d failed verification: %s", result.Name, result.Version, result.Faults[0])
 			}
 			return nil
 		},
@@ -81,6 +82,7 @@ Example:
 func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, error) {
 	v := &VerifyResult{Name: d.Name, Version: d.Version, Faults: []string{}}
 	fault := func(format string, args ...any) { v.Faults = append(v.Faults, fmt.Sprintf(format, args...)) }
+
 	body, err := client.OpenManifest(c.Context, d.Name, d.Version)
 	if err != nil {
 		return nil, err
@@ -94,24 +96,25 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	var digests []loop.Digest
 	var rows []int64
 	erased := d.Erased.Rows()
-	indices := map[[3]uint64]struct{}{}
-	seen := map[loop.Digest]struct{}{}
+	seenIndices := map[[3]uint64]bool{} // by round, component and index
+	seenDigests := map[loop.Digest]bool{}
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, fmt.Errorf("manifest of %s@%d: %w", d.Name, d.Version, err)
 		}
 
 		index := [3]uint64{uint64(row.Round), uint64(row.Component), row.Index}
-		if _, ok := indices[index]; ok {
+		if seenIndices[index] {
 			v.DuplicateIndices++
 			fault("round %d, component %d, index %d is there twice", row.Round, row.Component, row.Index)
 		}
+		seenIndices[index] = true
 
-		indices[index] = struct{}{}
-		if _, ok := seen[row.Digest]; ok {
+		if seenDigests[row.Digest] {
 			v.DuplicateDigests++
 		}
-		seen[row.Digest] = struct{}{}
+		seenDigests[row.Digest] = true
+
 		if row.Split != d.Split {
 			fault("round %d, component %d, index %d is of split %s, not %s",
 				row.Round, row.Component, row.Index, row.Split, d.Split)
@@ -179,11 +182,8 @@ func writeVerified(w io.Writer, v *VerifyResult) {
 		"verdict", verdict,
 	)
 
-	for i, f := range v.Faults {
-		if i == 10 {
-			fmt.Fprintf(w, "  and %d more\n", len(v.Faults)-i)
-			return
-		}
-		fmt.Fprintln(w, "  "+f)
+	const maxShown = 10
+	for _, fault := range humanize.Abbreviate(v.Faults, maxShown) {
+		fmt.Fprintln(w, "  "+fault)
 	}
 }
