@@ -45,6 +45,7 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		return [][]byte{text}, err
 	}
 
+	// Edit a copy of the key learn_from, with one entry if the project has none.
 	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.base.LearnFrom)))
 	copy(base.LearnFrom, r.base.LearnFrom)
 	for i := range base.LearnFrom {
@@ -53,20 +54,18 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		from.EvalSet = cmp.Or(from.EvalSet, loop.EvaluationSet(base.Name))
 	}
 
-	control, err := spec.Arm{
-		Experiment: name,
-		Name:       comparison.ArmControl,
-		Policy:     r.controlPolicy(),
-	}.Document(text, &base)
+	controlArm := spec.Arm{Experiment: name, Name: comparison.ArmControl, Policy: r.controlPolicy()}
+	control, err := controlArm.Document(text, &base)
 	if err != nil {
 		return nil, err
 	}
 
-	treatment, err := spec.Arm{Experiment: name, Name: comparison.ArmHone, Policy: r.honePolicy()}.Document(text, &base)
+	honeArm := spec.Arm{Experiment: name, Name: comparison.ArmHone, Policy: r.honePolicy()}
+	treatment, err := honeArm.Document(text, &base)
 	return [][]byte{control, treatment}, err
 }
 
-// findCampaign returns a campaign, if it exists.
+// findCampaign returns a campaign, if it exists. A deleted campaign is an error, because its name cannot be reused.
 func (r *run) findCampaign(ctx context.Context, name string) (c api.Campaign, found bool, err error) {
 	c, err = r.client.Campaign(ctx, name)
 	if errors.Is(err, loop.ErrNotFound) && !cmdutil.IsGone(err) {
@@ -120,15 +119,20 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 
 	for i, campaign := range slices.Backward(r.campaignsOf(name)) { // the control last, so that it never runs alone
 		c, found, err := r.findCampaign(ctx, campaign)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+
 		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another
 		// version of it could never finish. The needed version is the campaign's or, failing that, the document's.
-		case r.remote == "" && r.version != "" && !c.Ended() &&
-			cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version) != r.version:
+		needed := cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version)
+		needsOtherVersion := r.version != "" && needed != r.version
+		pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
+
+		switch {
+		case needsOtherVersion && r.remote == "" && !c.Ended():
 			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
-				campaign, cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion), r.version)
+				campaign, needed, r.version)
 		case !found:
 			if err := r.setUp(ctx); err != nil {
 				return err
@@ -137,7 +141,7 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 				return r.explainCreateError(err)
 			}
 			r.created = true
-		case request.Halted(&c), c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author:
+		case request.Halted(&c), pausedByRun:
 			if _, err := r.client.ResumeCampaign(ctx, campaign, api.Steer{Author: author}); err != nil {
 				return err
 			}

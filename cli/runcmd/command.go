@@ -79,21 +79,26 @@ Examples:
 // run is one execution of `hone run`.
 type run struct {
 	*project
-	remote, listen string // remote is empty for the embedded server
-	address        string // the server for the worker and child processes; unlike remote, it may have a password
-	seeds          int
-	allSeeds       bool // set without --seeds: every finished seed counts
-	resume, fresh  bool
-	external       bool // set if the user runs the training jobs
-	hosting        bool // set if another command uses the services: see Host
-	passEnv        []string
-	stderr         io.Writer
-	logger         *slog.Logger
-	fail           context.CancelCauseFunc
+
+	// Options.
+	remote        string // the URL of --server without a password; empty for the embedded server
+	listen        string
+	address       string // the server for the worker and child processes; unlike remote, it may have a password
+	seeds         int
+	allSeeds      bool // set without --seeds: every finished seed counts
+	resume, fresh bool
+	external      bool // set if the user runs the training jobs
+	hosting       bool // set if another command uses the services: see Host
+	passEnv       []string
+
+	stderr io.Writer
+	logger *slog.Logger
+	fail   context.CancelCauseFunc // stops the whole run, with the cause as its error
 
 	client  *api.Client
 	history []historyEntry
-	entry   historyEntry
+	// entry is this run's entry in the history. It holds the name under which the campaigns run.
+	entry historyEntry
 	// previous is the entry of the last run, if that is not this run's.
 	previous historyEntry
 	sources  *sources
@@ -124,18 +129,18 @@ func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"
 // action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
 	r := &run{
-		remote:  c.String("server"),
-		address: c.String("server"),
-		listen:  c.String("listen"),
-		seeds:   c.Int("seeds"),
-		resume:  c.Bool("resume"),
-		passEnv: c.StringSlice("pass-env"),
-		stderr:  &syncWriter{out: c.App.ErrWriter},
+		remote:     c.String("server"),
+		address:    c.String("server"),
+		listen:     c.String("listen"),
+		seeds:      c.Int("seeds"),
+		resume:     c.Bool("resume"),
+		passEnv:    c.StringSlice("pass-env"),
+		fresh:      c.Bool("fresh"),
+		external:   c.Bool("external-training"),
+		allSeeds:   !c.IsSet("seeds"),
+		invocation: rand.Text(),
+		stderr:     &syncWriter{out: c.App.ErrWriter},
 	}
-	r.fresh = c.Bool("fresh")
-	r.external = c.Bool("external-training")
-	r.allSeeds = !c.IsSet("seeds")
-	r.invocation = rand.Text()
 
 	switch {
 	case r.fresh && r.resume:
@@ -148,16 +153,17 @@ func action(c *cli.Context) (err error) {
 		return usage.Errorf(
 			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
+
 	binary := binaryPath() // before the working directory changes
 	if r.remote != "" {
 		r.client = cmdutil.NewClient(c)
 		if _, err := r.client.Status(c.Context); err != nil {
 			return err
 		}
-		// This form of the address has no password.
 		r.client.Patience = time.Minute
-		r.remote = r.client.Servers.String()
+		r.remote = r.client.Servers.String() // this form of the address has no password
 	}
+
 	r.project, err = openProject(c, cmp.Or(c.Args().First(), "."))
 	if err != nil {
 		return err
@@ -195,14 +201,17 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
 			r.path("generator.py"))
 	}
+
 	lock, err := r.lock()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
+
 	if err := prepareEnvironment(binary); err != nil {
 		return err
 	}
+
 	log, err := os.Create(filepath.Join(stateDir, "log"))
 	if err != nil {
 		return err
@@ -213,6 +222,7 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 	ctx, fail := context.WithCancelCause(parent)
 	defer fail(nil)
 	r.fail = fail
+
 	r.sources, err = r.openSources()
 	if err != nil {
 		return err
@@ -222,13 +232,17 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 		err = closeErr
 	}
 
+	// With --keep, Ctrl-C is the normal end of a complete run.
+	interrupted := parent.Err() != nil
 	switch {
-	case err == nil, errors.Is(err, errComplete) && parent.Err() != nil:
+	case err == nil, interrupted && errors.Is(err, errComplete):
 		return nil
-	case parent.Err() != nil:
+	case interrupted:
 		r.notef("Interrupted. Repeat the command to resume.")
 		return parent.Err()
 	}
+
+	// If a service called r.fail, its error is the cause, and err only reports the cancellation.
 	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
@@ -242,6 +256,7 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 		}
 
 		defer func() {
+			// A first run that fails before its first sample leaves no state: see discardState.
 			discard := isFirstRun && failure != nil && r.serverHasNoSamples(context.WithoutCancel(ctx))
 			stop()
 			if discard {
@@ -252,6 +267,8 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	if err := os.Setenv("HONE_SERVER", r.address); err != nil {
 		return err
 	}
+
+	// Choose a provisional name for the campaigns. settleName confirms it once the generator's version is known.
 	if err := r.chooseEntry(ctx); err != nil {
 		return err
 	}
@@ -262,22 +279,26 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	if err != nil {
 		return err
 	}
+
 	stop, err := r.startWorker(ctx)
 	if err != nil {
 		return err
 	}
 	defer stop()
+
 	if err := r.settleName(ctx); err != nil {
 		return err
 	}
 
 	name := r.entry.Name
 	campaigns := r.campaignsOf(name)
-	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], campaigns[len(campaigns)-1])
+	steered := campaigns[len(campaigns)-1] // the control, if there is one, comes first
+	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], steered)
 	if err := r.createCampaigns(ctx, name, 0); err != nil {
 		return err
 	}
 	r.notef("Web UI: %s", page)
+
 	result, err := r.complete(ctx, name)
 	if err == nil {
 		err = show(result)
@@ -285,6 +306,8 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	if err != nil || !keep {
 		return err
 	}
+
+	// With --keep, the services stay up until the user interrupts.
 	if err := r.sources.close(); err != nil { // files that appear from now on are the user's
 		return err
 	}

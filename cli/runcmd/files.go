@@ -81,6 +81,7 @@ func (p *project) listFiles() map[string]fs.FileInfo {
 	files := map[string]fs.FileInfo{}
 	p.addFiles(files, ".", map[string]bool{})
 
+	// Any word of a command may be the path of a file outside the project, such as ../shared/train.py.
 	isSeparator := func(c rune) bool { return strings.ContainsRune(" \t\n\"'=;", c) }
 	for _, word := range strings.FieldsFunc(p.commandLines(), isSeparator) {
 		name := filepath.Clean(word)
@@ -92,7 +93,8 @@ func (p *project) listFiles() map[string]fs.FileInfo {
 	return files
 }
 
-// addFiles adds the files in and below a folder. visited has the real paths of the folders so far.
+// addFiles adds the files in and below a folder. visited has the resolved paths of the folders so far, so that a cycle
+// of links ends.
 func (p *project) addFiles(files map[string]fs.FileInfo, dir string, visited map[string]bool) {
 	absolute, _ := filepath.Abs(dir)
 	resolved, err := filepath.EvalSymlinks(absolute)
@@ -126,16 +128,19 @@ func sourceEntries(dir string) []string {
 	}
 	defer folder.Close()
 
+	// Read only enough names to recognise a dataset. A marker is a file that identifies an environment or a cache.
 	names, _ := folder.Readdirnames(maxEntries + 1)
 	isMarker := func(name string) bool { return name == "pyvenv.cfg" || name == "conda-meta" || name == "CACHEDIR.TAG" }
 	if dir != "." && (len(names) > maxEntries || slices.ContainsFunc(names, isMarker)) {
 		return nil
 	}
+
+	// Only the project's own folder can have more names.
 	rest, _ := folder.Readdirnames(0)
 	return slices.Sorted(slices.Values(append(names, rest...)))
 }
 
-// ignores reports whether changes of a file or folder are no edits.
+// ignores reports whether changes to a file or folder do not count as edits of the project.
 func (p *project) ignores(name string) bool {
 	matches := func(pattern string) bool {
 		pattern = filepath.Clean(pattern)

@@ -31,10 +31,9 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 
-	// round and reported belong to the last progress line, and state to the last poll.
-	var round int
-	var state string
-	var reported time.Time
+	var reportedRound int
+	var lastState string
+	var reportedAt time.Time
 	announced := map[string]bool{}
 	for {
 		c, err := r.liveCampaign(ctx, name)
@@ -46,14 +45,16 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 		}
 
 		// Print a line for each new round, and a detailed one within a round if it takes long or has just been paused.
-		reportDue := (c.State == api.CampaignPaused && state != c.State) || time.Since(reported) > reportEvery
-		if c.Round > 0 && !c.Ended() && (c.Round != round || reportDue) {
-			r.notef("%s", r.progress(ctx, &c, c.Round == round))
-			round = c.Round
-			reported = time.Now()
+		isNewRound := c.Round != reportedRound
+		justPaused := c.State == api.CampaignPaused && lastState != c.State
+		reportDue := isNewRound || justPaused || time.Since(reportedAt) > reportEvery
+		if reportDue && c.Round > 0 && !c.Ended() {
+			r.notef("%s", r.progress(ctx, &c, !isNewRound))
+			reportedRound = c.Round
+			reportedAt = time.Now()
 		}
 
-		state = c.State
+		lastState = c.State
 		r.announceLabels(ctx, &c, announced)
 		if !wait.For(ctx, tick.C) {
 			return ctx.Err()
@@ -80,8 +81,9 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 	}
 
 	if round, err := r.client.Round(ctx, c.Name, c.Round, 0); err == nil && round.State == api.RoundPublished {
-		if missing, err := r.missingRound(ctx, c.Name); err == nil &&
-			r.Train != "" && missing > 0 && missing <= c.Round {
+		missing, err := r.missingRound(ctx, c.Name)
+		lacksModel := err == nil && missing > 0 && missing <= c.Round
+		if lacksModel && r.Train != "" {
 			return text + " is generated; waiting for the training job"
 		}
 	}
@@ -133,6 +135,8 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	}
 
 	r.trained = true
+
+	// Report progress during the job, and stop the run if the campaign halts.
 	stop := r.background(ctx, "campaign", func(ctx context.Context) error { return r.watch(ctx, campaign, false) })
 	defer stop()
 
@@ -155,6 +159,7 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 		return err
 	}
 
+	// A job that exits successfully must have sealed a model for every round.
 	missing, err = r.missingRound(ctx, campaign)
 	if err != nil || missing == 0 {
 		return err
@@ -169,8 +174,8 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 // requireOutcomes fails as soon as an arm has ended without outcomes, and not only after the other has trained too.
 func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 	models, err := r.client.Models(ctx)
-	if err != nil ||
-		slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 }) {
+	hasOutcomes := slices.ContainsFunc(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Rows > 0 })
+	if err != nil || hasOutcomes {
 		return err
 	}
 	return noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))

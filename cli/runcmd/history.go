@@ -33,7 +33,11 @@ const (
 	historyFile = stateDir + "/history.json"
 )
 
-// historyEntry records the name under which a version of the project's sources has run on a server.
+// historyEntry records the name under which a version of the project's sources has run on a server. The sources are
+// the files whose edits matter: see [sources].
+//
+// The history lets a repeated command resume. A run whose sources match an entry continues that entry's campaigns. A
+// run with other sources gets a new name (NAME-2, NAME-3, ...), so that no campaign mixes two versions of the code.
 type historyEntry struct {
 	Name string `json:"name"`
 	// Files has the digest of each source. Entries of earlier releases have a Fingerprint instead.
@@ -78,19 +82,20 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 		return err
 	}
 
-	// Find the last entry for this server, and the last with the same sources. Without that, r.entry has no name.
+	// Find the last entry for this server (previous), and the last with the same sources (r.entry). If no entry has
+	// the same sources, r.entry stays a new entry without a name.
 	var previous historyEntry
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
-	for _, e := range r.history {
-		if e.Server != r.remote {
+	for _, entry := range r.history {
+		if entry.Server != r.remote {
 			continue
 		}
-		if e.Files == nil && r.matchesEarlierRelease(&e) {
-			e.Files = r.sources.digests()
+		if entry.Files == nil && r.matchesEarlierRelease(&entry) {
+			entry.Files = r.sources.digests()
 		}
-		previous = e
-		if !r.fresh && r.sources.difference(e.Files) == "" {
-			r.entry = e
+		previous = entry
+		if !r.fresh && r.sources.difference(entry.Files) == "" {
+			r.entry = entry
 		}
 	}
 
@@ -107,6 +112,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	}
 
 	if previous.Name != "" && previous.Name != r.entry.Name {
+		// The project has moved to another entry, so retire the previous run's work.
 		r.previous = previous
 		if err := r.pause(ctx, previous.Name); err != nil {
 			return err
@@ -122,7 +128,8 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 }
 
 // matchesEarlierRelease reports whether an entry with only a fingerprint has the present sources. The fingerprint
-// leaves out many files, so none may be newer than the history. Its controls are uniform.
+// covers only Python files and the code at the top of the project, so no other file may be newer than the history.
+// The controls of such an entry sampled uniformly, so a comparison can continue only if the space's target is even.
 func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 	info, err := os.Stat(historyFile)
 	if err != nil || (r.Train != "" && !r.evenTarget) {
@@ -229,15 +236,17 @@ func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
 
 // saveEntry stores the run's entry as the most recent one.
 func (r *run) saveEntry() error {
-	r.history = append(slices.DeleteFunc(r.history, func(e historyEntry) bool {
+	r.history = slices.DeleteFunc(r.history, func(e historyEntry) bool {
 		return e.Server == r.remote && e.Name == r.entry.Name
-	}), r.entry)
+	})
+	r.history = append(r.history, r.entry)
 	return writeState(historyFile, r.history)
 }
 
 // checkSources stops a run whose code was edited while it ran: the next training job would differ from the last.
 func (r *run) checkSources() error {
-	switch name := r.sources.editedCode(); {
+	name := r.sources.editedCode()
+	switch {
 	case name == "":
 		return nil
 	case r.resume:
@@ -252,7 +261,8 @@ func (r *run) checkSources() error {
 
 // unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
 func (r *run) unusedName(ctx context.Context) (string, error) {
-	for n, name := 1, r.base.Name; ; n, name = n+1, fmt.Sprintf("%s-%d", r.base.Name, n+1) {
+	name := r.base.Name
+	for next := 2; ; next++ {
 		used := slices.ContainsFunc(r.history, func(e historyEntry) bool {
 			return e.Server == r.remote && e.Name == name
 		})
@@ -268,6 +278,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 		if !used {
 			return name, nil
 		}
+		name = fmt.Sprintf("%s-%d", r.base.Name, next)
 	}
 }
 

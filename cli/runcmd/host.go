@@ -23,8 +23,9 @@ func Serve(c *cli.Context, action cli.ActionFunc) error {
 	return serve(c, func(*run) error { return action(c) })
 }
 
+// serve opens the project in the working directory, starts its server, points c at that server and calls action.
 func serve(c *cli.Context, action func(*run) error) error {
-	r := &run{hosting: true, listen: "127.0.0.1:0", stderr: &syncWriter{out: c.App.ErrWriter}}
+	r := &run{hosting: true, listen: anyFreePort, stderr: &syncWriter{out: c.App.ErrWriter}}
 	var err error
 	r.project, err = openProject(c, ".")
 	if err != nil {

@@ -51,8 +51,11 @@ func (r *run) awaitJob(ctx context.Context, j job) error {
 
 	for {
 		missing, err := r.missingRound(ctx, j.Campaign)
-		if err != nil || missing == 0 || !wait.Sleep(ctx, pollEvery) {
+		if err != nil || missing == 0 {
 			return cmp.Or(err, ctx.Err())
+		}
+		if !wait.Sleep(ctx, pollEvery) {
+			return ctx.Err()
 		}
 	}
 }
@@ -66,9 +69,15 @@ func (r *run) awaitScript(ctx context.Context, j job, command, results string) e
 		return err
 	}
 
+	// The script creates the marker file only if the command succeeds.
 	lines := []string{
-		"#!/bin/sh", "set -e", "cd " + placeholder.Quote(project), j.exports(),
-		"(", command, ")", "touch " + placeholder.Quote(marker), "",
+		"#!/bin/sh",
+		"set -e",
+		"cd " + placeholder.Quote(project),
+		j.exports(),
+		"(", command, ")",
+		"touch " + placeholder.Quote(marker),
+		"",
 	}
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o755); err != nil {
 		return err

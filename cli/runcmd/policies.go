@@ -41,6 +41,7 @@ func (r *run) honePolicy() string {
 
 // putPolicies submits the run's own policies.
 func (r *run) putPolicies(ctx context.Context) error {
+	// put submits a policy document under another name, and with the campaign's owner.
 	put := func(name, document string) error {
 		keys := []yaml.MapItem{{Key: "name", Value: name}}
 		if r.base.Owner != "" {
@@ -63,6 +64,8 @@ func (r *run) putPolicies(ctx context.Context) error {
 	if r.honePolicy() == r.base.Policy {
 		return nil
 	}
+
+	// Hone's arm needs the copy that honePolicy describes.
 	original, err := r.client.ShowPolicy(ctx, r.base.Policy, 0)
 	if err != nil {
 		return err

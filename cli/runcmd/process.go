@@ -55,12 +55,13 @@ func runCommand(ctx context.Context, description, line string, environment []str
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = stopGrace
 
-	switch err := cmd.Run(); {
-	case ctx.Err() != nil:
+	err = cmd.Run()
+	if ctx.Err() != nil {
 		return ctx.Err()
-	case err != nil &&
-		!errors.Is(err,
-			exec.ErrWaitDelay): // ErrWaitDelay only means that a process left behind by the command has kept the output open
+	}
+
+	// ErrWaitDelay only means that a process left behind by the command has kept the output open.
+	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("%s failed with %w%s", description, err, output.lastLine())
 	}
 	return nil
@@ -72,14 +73,14 @@ type tailWriter struct {
 	tail []byte
 }
 
-func (l *tailWriter) Write(p []byte) (int, error) {
-	l.tail = append(l.tail, p...)
-	l.tail = l.tail[max(0, len(l.tail)-1024):]
-	return l.out.Write(p)
+func (w *tailWriter) Write(p []byte) (int, error) {
+	w.tail = append(w.tail, p...)
+	w.tail = w.tail[max(0, len(w.tail)-1024):]
+	return w.out.Write(p)
 }
 
 // lastLine returns ": " followed by the last line of the output, or "" if there was no output.
-func (l *tailWriter) lastLine() string {
-	text := bytes.TrimSpace(l.tail)
+func (w *tailWriter) lastLine() string {
+	text := bytes.TrimSpace(w.tail)
 	return humanize.Optional(": %s", string(text[bytes.LastIndexAny(text, "\r\n")+1:]))
 }

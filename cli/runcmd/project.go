@@ -27,7 +27,7 @@ type commands struct {
 	Generator string            `yaml:"generator"`
 	Train     string            `yaml:"train"`
 	Gates     map[string]string `yaml:"gates"`
-	// Ignore has patterns for the files and folders whose changes are no edits.
+	// Ignore has patterns for the files and folders whose changes do not count as edits.
 	Ignore []string `yaml:"ignore"`
 
 	Script trainingScript `yaml:",inline"`
@@ -58,12 +58,13 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 
 	p := &project{dir: dir}
 	var settings document
-	for name, doc := range map[string]*document{
+	documents := map[string]*document{
 		"space":    &p.space,
 		"policy":   &p.policy,
 		"campaign": &p.campaign,
 		"hone":     &settings,
-	} {
+	}
+	for name, doc := range documents {
 		*doc = document{name: name + ".yaml"}
 		if !exists(doc.name) && exists(name+".yml") {
 			doc.name = name + ".yml"
@@ -73,7 +74,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		doc.text = bytes.TrimPrefix(doc.text, []byte("\uFEFF"))
+		doc.text = bytes.TrimPrefix(doc.text, []byte("\uFEFF")) // a byte order mark
 	}
 
 	for _, required := range []document{p.campaign, p.space} {
@@ -90,10 +91,12 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 			p.path(settings.name), yaml.FormatError(err, false, false))
 	}
 
-	for script, command := range map[string]*string{"generator.py": &p.Generator, "train.py": &p.Train} {
-		if *command == "" && exists(script) {
-			*command = "python3 " + script
-		}
+	// Without a command in hone.yaml, a script with the conventional name is used.
+	if p.Generator == "" && exists("generator.py") {
+		p.Generator = "python3 generator.py"
+	}
+	if p.Train == "" && exists("train.py") {
+		p.Train = "python3 train.py"
 	}
 
 	for _, pattern := range p.Ignore {
@@ -142,6 +145,7 @@ func (p *project) parse() error {
 	if err != nil {
 		return cmdutil.InFile(campaign, err)
 	}
+
 	if p.policy.text != nil {
 		policy, err := spec.ParsePolicy(p.policy.text)
 		if err != nil {

@@ -46,7 +46,7 @@ func (r *run) warnf(format string, args ...any) {
 func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	finish := r.compare
 	if r.Train == "" {
-		finish = r.generate
+		finish = r.generate // there are no models to compare
 	}
 	result, err := finish(ctx, name)
 	if err != nil {
@@ -56,30 +56,33 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		r.notef("This is the earlier result. After a change of data or of the environment, --fresh runs again.")
 	}
 
+	// Collect all warnings before writing the report, which shows those of the comparison.
 	if err := r.warnOfEdits(); err != nil {
 		return nil, err
 	}
 	if err := r.warnOfShortfalls(ctx, name); err != nil {
 		return nil, err
 	}
+
 	fitted, err := results.SaveSpace(ctx, r.client, result.Campaign, results.Dir(result.Campaign))
 	if err != nil {
 		r.warnf("The fitted space was not written: %v.", err)
 	} else if fitted != "" {
 		result.FittedSpace = r.path(fitted)
 	}
+
 	result.Warnings = cmdutil.OrEmpty(r.warnings)
 	if result.Result != nil {
 		result.Result.Warnings = result.Warnings
 	}
 
-	d, err := r.client.Dataset(ctx, result.Campaign, 0)
+	dataset, err := r.client.Dataset(ctx, result.Campaign, 0)
 	if err != nil {
 		return nil, err
 	}
-	result.Dataset = humanize.Versioned(d.Name, d.Version)
+	result.Dataset = humanize.Versioned(dataset.Name, dataset.Version)
 
-	numbers, err := report.Gather(ctx, r.client, report.Options{
+	figures, err := report.Gather(ctx, r.client, report.Options{
 		Campaign:   result.Campaign,
 		Control:    result.ControlCampaign,
 		Comparison: result.Result,
@@ -89,9 +92,9 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		return nil, fmt.Errorf("report: %w", err)
 	}
 	result.Report = r.path(reportFile)
-	result.Tilt = numbers.GateTilt
-	result.Advice = numbers.Advice
-	return result, report.Save(reportFile, numbers)
+	result.Tilt = figures.GateTilt
+	result.Advice = figures.Advice
+	return result, report.Save(reportFile, figures)
 }
 
 // generate waits for the campaign of a project without a training job.
@@ -105,12 +108,13 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 
 // compare trains both arms of every seed, and computes the verdict.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
+	// Without --seeds, the verdict includes every seed that an earlier run has finished.
 	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(name, r.seeds)) {
 		r.seeds++
 	}
 
 	var pairs []comparison.Pair
-	var separate []string
+	var separate []string // the seeds whose arms were trained by different runs
 	for seed := range r.seeds {
 		pair := comparison.SeedPair(name, seed)
 		if err := r.createCampaigns(ctx, comparison.SeedName(name, seed), seed); err != nil {
@@ -172,6 +176,7 @@ func (r *run) trainPair(ctx context.Context, pair comparison.Pair, seed int) err
 		return nil
 	}
 
+	// With several seeds, report each seed's figures as soon as they are known.
 	result, err := comparison.Campaigns(ctx, r.client, []comparison.Pair{pair}, "")
 	if err != nil {
 		return noVerdictError(err)
@@ -217,6 +222,7 @@ func (r *run) warnOfEdits() error {
 
 // warnOfUnequalStarts warns if the arms' first rounds, which no evidence has steered, have different distributions.
 func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) error {
+	// The shares of all levels in the base distribution: first the control's, then those of Hone's arm.
 	var shares [2][]float64
 	for side, campaign := range []string{pair.Control, pair.Campaign} {
 		round, err := r.client.Round(ctx, campaign, 1, 0)

@@ -80,7 +80,8 @@ func (r *run) runScript(ctx context.Context, j job) error {
 			return err
 		}
 
-		// The round may not be open yet, or never open, if the campaign ends short.
+		// Poll until the round is published; the request waits for up to a second. The round may not be open yet, or
+		// never open, if the campaign ends short.
 		round, err := r.client.Round(ctx, j.Campaign, number, time.Second)
 		isUndecided := errors.Is(err, loop.ErrNotFound)
 		if isUndecided || (err == nil && round.State != api.RoundPublished) {
@@ -101,7 +102,7 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		return fmt.Errorf("export round %d of %s: %w", round, j.Campaign, err)
 	}
 
-	// The tables of an interrupted call must not pass for this one's.
+	// Empty the folder {results}, so that the tables of an interrupted call are not mistaken for this call's.
 	dir := filepath.Join(filepath.Dir(folder.Dir), fmt.Sprint("round-", round))
 	if err := cmp.Or(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return err
@@ -120,12 +121,12 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		return err
 	}
 
-	left := scriptResults{
+	outputs := scriptResults{
 		run:     r,
 		dir:     dir,
 		folder:  folder,
 		line:    j.Campaign,
 		version: strconv.Itoa(round),
 	}
-	return left.post(ctx, dataset)
+	return outputs.post(ctx, dataset)
 }

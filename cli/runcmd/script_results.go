@@ -53,12 +53,14 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		}
 	}
 
+	// A command may leave embeddings instead of scores. The scores are then computed from them.
 	if embeddings := s.find(embeddingsFile); embeddings != nil && s.find("scores.*") == nil {
 		command := "python3 -m hone._embeddings " + placeholder.Quote(embeddings[0])
 		if err := runCommand(ctx, "scoring "+embeddingsFile, command, s.jobEnvironment(), s.stderr); err != nil {
 			return err
 		}
 	}
+
 	scores := s.find("scores.*")
 	if scores == nil && s.base.TiltBy == "" && s.version == "1" {
 		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.dir, embeddingsFile)
@@ -73,7 +75,8 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		return err
 	}
 
-	// With this count, the server drops the rows of an interrupted run, and all but the last figure of a whole set.
+	// Sealing with the number of distinct examples makes the server keep only the last row of each. That drops the rows
+	// of an interrupted run, and all but the last figure of a whole set.
 	model, err := s.client.SealModel(ctx, s.line, s.version, s.examples)
 	s.printWarning(model.Warning)
 	return err
@@ -90,6 +93,7 @@ func (s *scriptResults) find(pattern string) (paths []string) {
 
 // postTable posts a table as the outcomes on an evaluation set, or as sample scores if the set is "".
 func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
+	// Convert the table to NDJSON in rowsFile.
 	var read tablefile.ReadOptions
 	for _, column := range lists.SortedKeys(s.Script.Rename) {
 		read.Rename = append(read.Rename, column+"="+s.Script.Rename[column])
@@ -113,6 +117,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 			"%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
 	}
 
+	// Check the rows before posting them. For scores, the check also rewrites rowsFile.
 	posts := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
 	post := posts.Post
 	check := s.countExamples
@@ -120,6 +125,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		post = posts.PostScores
 		check = s.replaceFileNames
 	}
+
 	lines, err := os.ReadFile(rowsFile)
 	if err != nil {
 		return err
@@ -141,6 +147,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		EvalSet:     set,
 		ContentType: api.NDJSON,
 	}
+
 	posted, err := post(ctx, s.client, options, func(int64) {})
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)

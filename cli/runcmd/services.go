@@ -44,8 +44,8 @@ func (r *run) lock() (*os.File, error) {
 		return nil, err
 	}
 	if errors.Is(filelock.TryLock(f), filelock.ErrLocked) {
-		return nil, errors.Join(loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C",
-			r.dir), f.Close())
+		conflict := loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C", r.dir)
+		return nil, errors.Join(conflict, f.Close())
 	}
 	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
 }
@@ -70,6 +70,7 @@ func python() string {
 
 // background runs f until the returned function is called. If f ends before that, it ends the run.
 func (r *run) background(ctx context.Context, name string, f func(context.Context) error) (stop func()) {
+	// Only stop cancels f, so the services shut down in the order of the callers' deferred calls.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
 	go func() {
@@ -95,28 +96,26 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		}
 	}
 
-	data := serverDir
-	ready := make(chan string, 1)
-
 	// The user's token is for another server.
 	if err := errors.Join(os.Unsetenv("HONE_TOKEN"), os.Unsetenv("HONE_TOKEN_FILE")); err != nil {
 		return nil, err
 	}
 
+	ready := make(chan string, 1)
 	stop = r.background(ctx, "server", func(ctx context.Context) error {
-		o := server.Options{
-			Dir:     data,
+		options := server.Options{
+			Dir:     serverDir,
 			Listen:  listen,
 			Logger:  r.logger,
 			Gates:   r.gateFlags(),
 			PassEnv: r.passEnv,
 			Ready:   func(url string) { ready <- url },
 		}
-		err := server.Run(ctx, o)
+		err := server.Run(ctx, options)
 		conflict, ok := invalid.As(err)
 		if ok && conflict.Field == "--listen" && r.listen == "" {
-			o.Listen = anyFreePort // another process took the port after the probe
-			err = server.Run(ctx, o)
+			options.Listen = anyFreePort // another process took the port after the probe
+			err = server.Run(ctx, options)
 		}
 		return err
 	})
@@ -126,7 +125,8 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		stop()
 		return nil, ctx.Err()
 	case url := <-ready:
-		if token, _ := filepath.Abs(server.OperatorTokenPath(data)); exists(token) { // --listen is not on loopback
+		// The server writes a token only if --listen is not on loopback.
+		if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); exists(token) {
 			err = os.Setenv("HONE_TOKEN_FILE", token)
 		}
 		r.address = url

@@ -19,9 +19,13 @@ const outputsFile = stateDir + "/outputs.json"
 // A name cannot tell config.json from metrics.json, so sources observes when files are written. A file is an output if
 // it appears during a run, or if the setup or every training job rewrites it. It becomes a source again when it is
 // changed between runs, so a wrong guess hides no later edit.
+//
+// A run calls openSources at its start, afterSetup and afterJob after the project's commands, and close at its end.
+// Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was edited is
+// decided by its digest, so touching a file is no edit.
 type sources struct {
 	project *project
-	files   map[string]*source
+	files   map[string]*source // the sources, by path
 	outputs outputs
 	// appeared has the new files that the project names and that have the format of configuration.
 	appeared map[string]source
@@ -29,12 +33,14 @@ type sources struct {
 	text     string // of the commands and sources; see mentions
 }
 
+// source is a file whose edits start new campaigns.
 type source struct {
-	stamp         // at the last look
+	stamp         // when the file was last checked
 	digest string // at the start of the run
 	writes int    // the training jobs during which it was written
 }
 
+// outputs is the content of outputsFile.
 type outputs struct {
 	// Stamps has each output's stamp at the end of the last run. A zero stamp matches any.
 	Stamps map[string]stamp `json:"stamps"`
@@ -48,12 +54,18 @@ func (p *project) openSources() (*sources, error) {
 	if err := p.readState(outputsFile, &last); err != nil {
 		return nil, err
 	}
-	s := &sources{project: p, files: map[string]*source{}, outputs: outputs{Stamps: map[string]stamp{}}}
-	s.appeared = map[string]source{}
+
+	s := &sources{
+		project:  p,
+		files:    map[string]*source{},
+		outputs:  outputs{Stamps: map[string]stamp{}},
+		appeared: map[string]source{},
+	}
 	maps.Copy(s.outputs.Stamps, last.Stamps)
 
 	for name, info := range p.listFiles() {
-		now := stampOf(info)
+		// The first three cases below are outputs. Every other file is a source.
+		current := stampOf(info)
 		recorded, wasOutput := last.Stamps[name]
 		_, wasSource := slices.BinarySearch(last.Running, name)
 
@@ -61,16 +73,17 @@ func (p *project) openSources() (*sources, error) {
 		switch {
 		case isOwnStream(info):
 			s.outputs.Stamps[name] = stamp{}
-		case wasOutput && (recorded == now || recorded == stamp{}):
+		case wasOutput && (recorded == current || recorded == stamp{}): // unchanged since the last run
 		case isOfKilledRun:
-			s.outputs.Stamps[name] = now
+			s.outputs.Stamps[name] = current
 		default:
-			s.files[name] = &source{stamp: now, digest: digestOf(name)}
+			s.files[name] = &source{stamp: current, digest: digestOf(name)}
 			delete(s.outputs.Stamps, name)
 		}
 	}
 
-	// The file at the end of a pipeline is empty when the run starts.
+	// The file at the end of a pipeline, as in `hone run | tee notes.txt`, is an output. It is recognised because
+	// it is empty when the run starts.
 	for name, file := range s.files {
 		if file.Size == 0 && !isCode(name) && !s.mentions(filepath.Base(name)) {
 			s.outputs.Stamps[name] = file.stamp
@@ -99,10 +112,13 @@ func (s *sources) difference(earlier map[string]string) string {
 	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
 		file, isSource := s.files[name]
+
+		// A source that has become an output still exists, unless it was emptied.
 		recorded, isOutput := s.outputs.Stamps[name]
 		isEmptied := recorded.Size == 0 && recorded != stamp{}
 		isRemoved := !isSource && (!isOutput || isEmptied)
-		if (isSource && file.digest != earlier[name]) || (isRemoved && s.mayBeRead(name, folders)) {
+		isEdited := isSource && file.digest != earlier[name]
+		if isEdited || (isRemoved && s.mayBeRead(name, folders)) {
 			return name
 		}
 	}
@@ -120,6 +136,8 @@ func (s *sources) mayBeRead(name string, folders map[string]bool) bool {
 	if isCode(name) || hasExtension(name, configExtensions) || s.mentions(filepath.Base(name)) {
 		return true
 	}
+
+	// Code may also find the file by a pattern such as *.csv, or by listing its folder.
 	dir := filepath.Dir(name)
 	if dir == "." {
 		return filepath.Ext(name) != "" && s.mentions("*"+filepath.Ext(name))
@@ -143,7 +161,7 @@ func (s *sources) mentions(text string) bool {
 	return strings.Contains(s.text, text)
 }
 
-// written returns the sources that were written or removed since the last look.
+// written returns the sources that were written or removed since the last check, and updates their stamps.
 func (s *sources) written() (names []string) {
 	for name, file := range s.files {
 		info, _ := os.Stat(name) // nil for a removed file
@@ -176,6 +194,7 @@ func (s *sources) afterJob() {
 		s.files[name].writes++
 	}
 
+	// Count the jobs that wrote each new configuration file. A file that some job did not write may be the user's.
 	for name, info := range s.project.listFiles() {
 		_, wasOutput := s.outputs.Stamps[name]
 		isConfig := hasExtension(name, configExtensions) || filepath.Ext(name) == ".json"

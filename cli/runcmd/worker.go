@@ -27,8 +27,11 @@ const generatorLog = stateDir + "/generator.log"
 
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
-	if r.remote == "" || r.Generator == "" {
-		return r.remote == "", nil
+	if r.remote == "" {
+		return true, nil
+	}
+	if r.Generator == "" {
+		return false, nil
 	}
 
 	identity, err := r.client.Whoami(ctx)
@@ -46,7 +49,8 @@ func (r *run) needsWorker(ctx context.Context) (bool, error) {
 
 // startWorker starts a worker with the project's generator, if the run needs one.
 func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
-	if needed, err := r.needsWorker(ctx); !needed || err != nil {
+	needed, err := r.needsWorker(ctx)
+	if !needed || err != nil {
 		return func() {}, err
 	}
 
@@ -55,7 +59,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 
-	o := gpuworker.AgentOptions{
+	options := gpuworker.AgentOptions{
 		Server:      r.address,
 		Token:       r.client.Token,
 		Name:        "local",
@@ -70,11 +74,12 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 
 	if host, _ := os.Hostname(); r.remote != "" { // the name must be unique on a shared server
 		digest := sha256.Sum256([]byte(host + dir))
-		o.Name = fmt.Sprintf("run-%x", digest[:4])
+		options.Name = fmt.Sprintf("run-%x", digest[:4])
 	}
 
 	closeGenerator := func() {}
 	if r.Generator != "" {
+		// A suffix keeps this version of the project apart from other generators of that name: see historyEntry.Suffix.
 		name := r.base.Generator
 		if r.hosting || (r.remote != "" && r.base.GeneratorVersion == "") {
 			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix)
@@ -83,26 +88,26 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 			return nil, err
 		}
 
-		g, err := program.OpenGenerator(ctx, program.Options{
+		generator, err := program.OpenGenerator(ctx, program.Options{
 			Name:        name,
 			Command:     "exec 2>>" + generatorLog + "; " + r.Generator,
 			Dir:         filepath.Join(dir, "programs"),
 			Logger:      r.logger,
 			Credentials: worker.ProgramCredentials(r.client, r.passEnv),
-			StopWithin:  o.Grace,
+			StopWithin:  options.Grace,
 		})
 		if err != nil {
 			return nil, r.generatorFailed(err)
 		}
 
 		// Pin the version, so that a worker with an earlier one makes no samples.
-		r.version = g.Describe().Version
+		r.version = generator.Describe().Version
 		r.generator = strings.TrimSuffix(name+"@"+cmp.Or(r.base.GeneratorVersion, r.version), "@")
-		closeGenerator = func() { _ = g.Close() } // the run's result does not depend on how the generator exits
-		o.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: g}, r}}
+		closeGenerator = func() { _ = generator.Close() } // the run's result does not depend on how the generator exits
+		options.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: generator}, r}}
 	}
 
-	agent, err := gpuworker.NewAgent(o)
+	agent, err := gpuworker.NewAgent(options)
 	if err != nil {
 		closeGenerator()
 		return nil, err
@@ -132,11 +137,14 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 		emitted.Add(1)
 		return emit(index, members)
 	})
+
+	isIncomplete := emitted.Load() < int64(len(work.Samples))
+	isLastAttempt := work.Unit.Attempt+1 >= g.run.base.MaxAttempts
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
-	case emitted.Load() < int64(len(work.Samples)) && work.Unit.Attempt+1 >= g.run.base.MaxAttempts:
+	case isIncomplete && isLastAttempt:
 		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s",
 			g.run.base.MaxAttempts, work.Unit.Campaign)))
 	}
