@@ -17,8 +17,9 @@ import (
 	"hone/spec"
 )
 
-// spaceWithAssets parses the document of a space for a trial of a generator. If the space draws assets, it runs their
-// queries on the server, without storing anything there, and returns a source that downloads assets into dir.
+// spaceWithAssets parses the document of a space for a local trial of a generator. A space may draw assets: files on
+// the server, such as meshes, that an SQL query selects. If it does, spaceWithAssets runs the queries without storing
+// anything on the server, and returns a source that downloads assets into dir.
 func spaceWithAssets(c *cli.Context, path string, text []byte, dir string) (*loop.Space, program.AssetSource, error) {
 	space, err := spec.ParseSpace(text)
 	if err != nil {

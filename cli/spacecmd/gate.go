@@ -48,33 +48,35 @@ Examples:
 			flags.String("builtin", "check the built-in gate `NAME` (deprecated: use hone gate test)"),
 			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
 		Action: func(c *cli.Context) error {
-			space, o, err := checkOptions(c, !c.IsSet("generator-cmd"))
+			space, options, err := checkOptions(c, !c.IsSet("generator-cmd"))
 			if err != nil {
 				return err
 			}
-			defer os.RemoveAll(o.Dir)
+			defer os.RemoveAll(options.Dir)
 
-			if !c.IsSet("builtin") {
-				o.Command, err = commandLine(c)
+			isBuiltIn := c.IsSet("builtin")
+			switch {
+			case !isBuiltIn:
+				options.Command, err = commandLine(c)
 				if err != nil {
 					return err
 				}
-			} else if c.NArg() > 0 {
+			case c.NArg() > 0:
 				return usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
-			} else {
+			default:
 				cmdutil.Notef(c, "--builtin is deprecated: use hone gate test --gates NAME --generator-cmd CMD")
 			}
 
-			samples, err := testSamples(c, o, space)
+			samples, err := testSamples(c, options, space)
 			if err != nil {
 				return err
 			}
 
 			var findings []program.Finding
-			if c.IsSet("builtin") {
+			if isBuiltIn {
 				findings, err = checkBuiltInGate(c.Context, c.String("builtin"), samples)
 			} else {
-				findings, err = program.CheckGate(c.Context, o, samples)
+				findings, err = program.CheckGate(c.Context, options, samples)
 			}
 			if err != nil {
 				return err
@@ -96,11 +98,12 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	}
 
 	needs := "no particular file"
-	if g, ok := g.(interface{ Members() []string }); ok {
-		needs = humanize.List(g.Members())
+	if demanding, ok := g.(interface{ Members() []string }); ok {
+		needs = humanize.List(demanding.Members())
 	}
 
-	if len(samples) > 0 { // apply the default parameters
+	// Load the gate through a stage, which applies its default parameters.
+	if len(samples) > 0 {
 		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
 		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)
 		stage.Close()
@@ -111,15 +114,14 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	}
 
 	accepted := 0
-	problem := ""
+	firstRejection := ""
 	start := time.Now()
-
-	for _, s := range samples {
+	for _, sample := range samples {
 		ok, reason, _, err := g.Judge(ctx, &gate.Sample{
-			Space:    s.Space,
-			Name:     loop.Name{Index: s.Index},
-			Scenario: s.Scenario,
-			Members:  s.Members,
+			Space:    sample.Space,
+			Name:     loop.Name{Index: sample.Index},
+			Scenario: sample.Scenario,
+			Members:  sample.Members,
 		})
 
 		switch {
@@ -127,42 +129,42 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 			return nil, err
 		case ok:
 			accepted++
-		case problem == "":
-			problem = reason
+		case firstRejection == "":
+			firstRejection = reason
 		}
 	}
 
-	f := program.Finding{
+	acceptance := program.Finding{
 		Check:    "accepts valid samples",
 		OK:       accepted > 0,
 		Expected: "that some samples pass",
 		Got:      fmt.Sprintf("%d of %d samples accepted", accepted, len(samples)),
 	}
-	if !f.OK {
-		f.Got += "; the first for: " + problem
-		f.Remedy = fmt.Sprintf(
+	if !acceptance.OK {
+		acceptance.Got += "; the first for: " + firstRejection
+		acceptance.Remedy = fmt.Sprintf(
 			"have the generator produce %s for every sample, or leave %s out of the campaign's gates", needs, name)
 	}
 
 	rate := float64(len(samples)) / time.Since(start).Seconds()
 	return []program.Finding{
 		{Check: "demands", OK: true, Expected: "for information", Got: needs + " in every sample"},
-		f,
+		acceptance,
 		{Check: "speed", OK: true, Expected: "for information", Got: fmt.Sprintf("%.0f samples/s", rate)},
 	}, nil
 }
 
 // testSamples generates samples for checking a gate.
-func testSamples(c *cli.Context, o program.Options, space *loop.Space) (samples []program.TestSample, err error) {
+func testSamples(c *cli.Context, options program.Options, space *loop.Space) (samples []program.TestSample, err error) {
 	var generator program.Maker = builtInAdapter{shapes.Generator{}}
 	if c.IsSet("generator-cmd") {
-		o.Command = c.String("generator-cmd")
-		g, err := program.OpenGenerator(c.Context, o)
+		options.Command = c.String("generator-cmd")
+		opened, err := program.OpenGenerator(c.Context, options)
 		if err != nil {
 			return nil, err
 		}
-		defer func() { err = errors.Join(err, g.Close()) }()
-		generator = g
+		defer func() { err = errors.Join(err, opened.Close()) }()
+		generator = opened
 	}
 
 	samples, err = program.Specimens(c.Context, generator, space)

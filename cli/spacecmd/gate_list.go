@@ -44,8 +44,10 @@ Examples:
 func writeGates(w io.Writer, list *api.GateList) {
 	// Show the pool if there are gate machines, or if some gate needs one. An older server never sets Gate.Server, so
 	// that it would seem to lack every gate; it is recognised by its nil list of machines.
-	pooled := len(list.Pool.Machines) > 0 ||
-		(list.Pool.Machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server }))
+	machines := list.Pool.Machines
+	needsMachine := machines != nil && slices.ContainsFunc(list.Gates, func(g api.Gate) bool { return !g.Server })
+	pooled := len(machines) > 0 || needsMachine
+
 	cmdutil.WriteList(w, []string{"GATE", "NEEDS", "PARAMETERS", "SERVED BY"}, list.Gates, func(g api.Gate) []string {
 		parameters := lists.Map(g.Parameters, func(p loop.GateParameter) string { return p.Name })
 		providers := ""
@@ -72,16 +74,17 @@ func servedBy(g *api.Gate) string {
 	return cmp.Or(humanize.List(providers), "none")
 }
 
+// writeGatePool prints the gate machines, which run gates in place of the server, and the demand for their slots.
 func writeGatePool(w io.Writer, pool *api.GatePool) {
 	if len(pool.Machines) > 0 {
-		cmdutil.WriteList(w, []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"},
-			pool.Machines, func(m api.GateMachine) []string {
-				state := "active"
-				if m.Why != "" {
-					state = "other version"
-				}
-				return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
-			})
+		header := []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}
+		cmdutil.WriteList(w, header, pool.Machines, func(m api.GateMachine) []string {
+			state := "active"
+			if m.Why != "" {
+				state = "other version"
+			}
+			return cmdutil.Row(m.Name, cmp.Or(m.Standing, state), m.Slots, m.Busy, m.Judged, m.Rejected, m.Why)
+		})
 		fmt.Fprintln(w)
 	}
 

@@ -71,26 +71,27 @@ func testGates(c *cli.Context) (err error) {
 		return err
 	}
 
-	o := program.Options{
+	options := program.Options{
 		Name:         "test",
 		Logger:       worker.Logger(c),
 		Credentials:  worker.Credentials(c),
 		StartTimeout: c.Duration("start-timeout"),
 		UnitTimeout:  c.Duration("gate-timeout"),
 	}
-	o.Dir, err = os.MkdirTemp("", "hone-gate-test-")
+	options.Dir, err = os.MkdirTemp("", "hone-gate-test-")
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(o.Dir)) }()
+	defer func() { err = errors.Join(err, os.RemoveAll(options.Dir)) }()
 
-	source, err := openTrialSource(c, o)
+	source, err := openTrialSource(c, options)
 	if err != nil {
 		return err
 	}
 	defer source.close()
 
-	gates, stop, err := server.OpenGates(c.Context, c.StringSlice("gate-cmd"), o)
+	// Start the gate programs, and load the selected gates through a stage, as a server does for a campaign.
+	gates, stop, err := server.OpenGates(c.Context, c.StringSlice("gate-cmd"), options)
 	if err != nil {
 		return err
 	}
@@ -117,6 +118,7 @@ func testGates(c *cli.Context) (err error) {
 		}
 	}
 
+	// The rules of --threshold and --minimum apply to the recorded scores, so they affect only the report.
 	report, err := trial.Report(rules)
 	if err != nil {
 		return usage.Errorf("%v", err)
@@ -182,15 +184,16 @@ func loadGates(
 			fieldErr.Problem, builtInGates())
 	}
 
-	setups, err = stage.Pin(c.Context, source.space, names, setups,
-		func(name string, version int) (loop.Reference, error) {
-			r, err := findDataset(c, name, version)
-			if err == nil && r == source.dataset {
-				cmdutil.Notef(c,
-					"Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", r)
-			}
-			return r, err
-		})
+	// A reference is a dataset that a gate compares samples with. Pin resolves each to an exact version.
+	findReference := func(name string, version int) (loop.Reference, error) {
+		reference, err := findDataset(c, name, version)
+		if err == nil && reference == source.dataset {
+			cmdutil.Notef(c,
+				"Warning: %s is also a reference, so fewer of its samples are rejected than of new ones.", reference)
+		}
+		return reference, err
+	}
+	setups, err = stage.Pin(c.Context, source.space, names, setups, findReference)
 	if err != nil {
 		return nil, err
 	}

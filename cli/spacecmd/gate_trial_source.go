@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"iter"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -18,6 +17,7 @@ import (
 	"hone/cli/importing"
 	"hone/gate"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
 	"hone/program"
@@ -28,6 +28,7 @@ import (
 type trialSource struct {
 	space    *loop.Space
 	examples iter.Seq2[gatetrial.Example, error]
+	// expected is the approximate number of examples, for the progress bar.
 	expected int64
 	// dataset is zero unless the samples are a dataset version.
 	dataset loop.Reference
@@ -92,6 +93,7 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
 }
 
+// findDataset resolves a dataset version, which is the latest if version is 0.
 func findDataset(c *cli.Context, name string, version int) (loop.Reference, error) {
 	d, err := cmdutil.NewClient(c).Dataset(c.Context, name, version)
 	if errors.Is(err, loop.ErrNotFound) {
@@ -115,8 +117,9 @@ func findDataset(c *cli.Context, name string, version int) (loop.Reference, erro
 	}, err
 }
 
+// datasetSource streams the samples of a dataset version from the server.
 func datasetSource(c *cli.Context, name string, version int) (*trialSource, error) {
-	r, err := findDataset(c, name, version)
+	dataset, err := findDataset(c, name, version)
 	if err != nil {
 		return nil, err
 	}
@@ -124,26 +127,28 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 	client := cmdutil.NewClient(c)
 
 	// Only the header is wanted, which names the space, so ask for the rows after the last.
-	header, rows, err := client.Rows(c.Context, r.Dataset, r.Version, int64(r.Samples))
+	header, rows, err := client.Rows(c.Context, dataset.Dataset, dataset.Version, int64(dataset.Samples))
 	if err != nil {
 		return nil, err
 	}
 
 	for range rows { // there are none; this closes the connection
 	}
-	s := &trialSource{dataset: r, close: func() {}}
+
+	source := &trialSource{dataset: dataset, close: func() {}}
 	name, version, err = gate.SplitDataset(header.Space)
 	if err == nil {
-		s.space, err = cmdutil.FetchSpace(c, client, name, version)
+		source.space, err = cmdutil.FetchSpace(c, client, name, version)
 	}
 	if err != nil {
 		return nil, err
 	}
 
 	var keep func(loop.Digest) bool
-	keep, s.expected = sampleSubset(c, int64(r.Samples))
-	s.examples = func(yield func(gatetrial.Example, error) bool) {
-		for sample, err := range (gate.ServerReferences{Client: client}).Samples(c.Context, r, s.space, keep) {
+	keep, source.expected = sampleSubset(c, int64(dataset.Samples))
+	source.examples = func(yield func(gatetrial.Example, error) bool) {
+		references := gate.ServerReferences{Client: client}
+		for sample, err := range references.Samples(c.Context, dataset, source.space, keep) {
 			example := gatetrial.Example{Sample: sample}
 			if err == nil {
 				example.Name = sample.Digest.String()
@@ -153,9 +158,10 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 			}
 		}
 	}
-	return s, nil
+	return source, nil
 }
 
+// folderSource reads a folder or table as hone import does.
 func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	space, err := trialSpace(c, &loop.Space{Name: "unnamed"})
 	if err != nil {
@@ -176,29 +182,30 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 		return nil, err
 	}
 
+	// The subset is chosen by the hash of an example's name, because its content has not been read yet.
 	keep, expected := sampleSubset(c, total)
+	keepName := func(name string) bool { return keep(sha256.Sum256([]byte(name))) }
+
 	return &trialSource{
 		space:    space,
 		expected: expected,
 		close:    source.Close,
 		examples: func(yield func(gatetrial.Example, error) bool) {
 			index := uint64(0)
-			for x, err := range source.Examples(space, func(name string) bool {
-				return keep(sha256.Sum256([]byte(name)))
-			}) {
+			for example, err := range source.Examples(space, keepName) {
 				sample := &gate.Sample{
 					Space:    space,
 					Name:     loop.Name{Index: index},
-					Scenario: x.Scenario,
-					Members:  x.Members,
+					Scenario: example.Scenario,
+					Members:  example.Members,
 				}
-
 				index++
+
 				if err == nil {
-					slices.SortFunc(sample.Members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
+					lists.SortBy(sample.Members, func(m loop.Member) string { return m.Ext })
 					sample.Digest, err = loop.SampleDigest(sample.Members)
 				}
-				if !yield(gatetrial.Example{Name: x.Name, Sample: sample}, err) {
+				if !yield(gatetrial.Example{Name: example.Name, Sample: sample}, err) {
 					return
 				}
 			}
@@ -206,7 +213,8 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	}, nil
 }
 
-func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
+// generatedSource runs --generator-cmd for a few samples.
+func generatedSource(c *cli.Context, options program.Options) (*trialSource, error) {
 	space, err := trialSpace(c, program.CheckSpace())
 	if err != nil {
 		return nil, err
@@ -218,13 +226,13 @@ func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
 			return nil, usage.Errorf(
 				"a space that draws assets must be a file here: hone space show %s > space.yaml", path)
 		}
-		space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir)
+		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
 		if err != nil {
 			return nil, err
 		}
 	}
 
-	samples, err := testSamples(c, o, space)
+	samples, err := testSamples(c, options, space)
 	if err != nil {
 		return nil, err
 	}
@@ -234,14 +242,14 @@ func generatedSource(c *cli.Context, o program.Options) (*trialSource, error) {
 		expected: int64(len(samples)),
 		close:    func() {},
 		examples: func(yield func(gatetrial.Example, error) bool) {
-			for _, s := range samples {
+			for _, generated := range samples {
 				sample := &gate.Sample{
 					Space:    space,
-					Name:     loop.Name{Index: s.Index},
-					Scenario: s.Scenario,
-					Members:  s.Members,
+					Name:     loop.Name{Index: generated.Index},
+					Scenario: generated.Scenario,
+					Members:  generated.Members,
 				}
-				if !yield(gatetrial.Example{Name: fmt.Sprint("sample ", s.Index), Sample: sample}, nil) {
+				if !yield(gatetrial.Example{Name: fmt.Sprint("sample ", generated.Index), Sample: sample}, nil) {
 					return
 				}
 			}

@@ -47,32 +47,30 @@ Examples:
 			Flags: append(checkFlags(),
 				flags.String("builtin", "check the built-in generator `NAME`: "+shapes.GeneratorName)),
 			Action: func(c *cli.Context) error {
-				space, o, err := checkOptions(c, c.IsSet("builtin"))
+				space, options, err := checkOptions(c, c.IsSet("builtin"))
 				if err != nil {
 					return err
 				}
-				defer os.RemoveAll(o.Dir)
+				defer os.RemoveAll(options.Dir)
 
 				var findings []program.Finding
 				if c.IsSet("builtin") {
 					findings, err = checkBuiltIn(c, space)
-					if err != nil {
-						return err
-					}
 				} else {
-					o.Command, err = commandLine(c)
+					options.Command, err = commandLine(c)
 					if err != nil {
 						return err
 					}
 
-					o.Room, err = worker.TrialRoom(c.Context)
+					// Room lets the check measure the program's use of GPU memory.
+					options.Room, err = worker.TrialRoom(c.Context)
 					if err != nil {
 						cmdutil.Notef(c, "Not all memory can be measured: %v", err)
 					}
-					findings, err = program.CheckGenerator(c.Context, o, space)
-					if err != nil {
-						return err
-					}
+					findings, err = program.CheckGenerator(c.Context, options, space)
+				}
+				if err != nil {
+					return err
 				}
 
 				return showFindings(c, findings)
@@ -95,16 +93,17 @@ func checkFlags() []cli.Flag {
 // built-in generator's space if useShapes is set, and a small test space otherwise. The caller must remove the
 // options' Dir.
 func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options, error) {
-	o := program.Options{
+	options := program.Options{
 		Name:         "check",
 		Logger:       worker.Logger(c),
 		Credentials:  worker.Credentials(c),
 		StartTimeout: c.Duration("start-timeout"),
 		UnitTimeout:  c.Duration("unit-timeout"),
 	}
-	if o.StartTimeout <= 0 || o.UnitTimeout <= 0 {
-		return nil, o, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
+	if options.StartTimeout <= 0 || options.UnitTimeout <= 0 {
+		return nil, options, usage.Errorf("--start-timeout and --unit-timeout must be more than 0s")
 	}
+
 	space := program.CheckSpace()
 	var text []byte
 	var err error
@@ -112,25 +111,25 @@ func checkOptions(c *cli.Context, useShapes bool) (*loop.Space, program.Options,
 	if path != "" {
 		text, err = cmdutil.ReadDocument(c, path)
 		if err != nil {
-			return nil, o, err
+			return nil, options, err
 		}
 	} else if useShapes {
 		text = shapes.SpaceDocument
 		path = shapes.GeneratorName
 	}
 
-	o.Dir, err = os.MkdirTemp("", "hone-check-")
+	options.Dir, err = os.MkdirTemp("", "hone-check-")
 	if err != nil {
-		return nil, o, err
+		return nil, options, err
 	}
-	err = cmdutil.ProvidePython(filepath.Join(o.Dir, "python"))
+	err = cmdutil.ProvidePython(filepath.Join(options.Dir, "python"))
 	if err == nil && text != nil {
-		space, o.Assets, err = spaceWithAssets(c, path, text, o.Dir)
+		space, options.Assets, err = spaceWithAssets(c, path, text, options.Dir)
 	}
 	if err != nil {
-		_ = os.RemoveAll(o.Dir)
+		_ = os.RemoveAll(options.Dir)
 	}
-	return space, o, err
+	return space, options, err
 }
 
 // commandLine turns the arguments into a shell command. A single argument is used verbatim; several are quoted and
@@ -160,16 +159,16 @@ func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) 
 type builtInAdapter struct{ gpuworker.Generator }
 
 func (b builtInAdapter) Make(
-	ctx context.Context, u program.Unit, emit func(index uint64, members []loop.Member) error,
+	ctx context.Context, request program.Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
-	unit, err := loop.ParseUnit(u.ID)
+	unit, err := loop.ParseUnit(request.ID)
 	if err != nil {
 		return err
 	}
-	work := gpuworker.Work{Unit: unit, Space: u.Space, Seed: u.CampaignSeed}
-	for _, s := range u.Samples {
-		name := unit.Name(int(s.Index - unit.First))
-		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Scenario: s.Scenario, Seed: s.Seed})
+	work := gpuworker.Work{Unit: unit, Space: request.Space, Seed: request.CampaignSeed}
+	for _, sample := range request.Samples {
+		name := unit.Name(int(sample.Index - unit.First))
+		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Scenario: sample.Scenario, Seed: sample.Seed})
 	}
 	return b.Generator.Make(ctx, work, emit)
 }
@@ -193,6 +192,7 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 		width = max(width, len(f.Check))
 	}
 
+	writeDetail := func(label, text string) { fmt.Fprintf(w, "      %-9s %s\n", label, humanize.Printable(text)) }
 	for _, f := range findings {
 		mark := "ok   "
 		switch {
@@ -209,16 +209,13 @@ func writeFindings(w io.Writer, findings []program.Finding) {
 		}
 
 		fmt.Fprintf(w, "%s %s\n", mark, f.Check)
-		details := [][2]string{{"expected", f.Expected}, {"got", got[0]}}
+		writeDetail("expected", f.Expected)
+		writeDetail("got", got[0])
 		for _, line := range got[1:] {
-			details = append(details, [2]string{"", line})
+			writeDetail("", line)
 		}
-
 		if f.Remedy != "" {
-			details = append(details, [2]string{"fix", f.Remedy})
-		}
-		for _, line := range details {
-			fmt.Fprintf(w, "      %-9s %s\n", line[0], humanize.Printable(line[1]))
+			writeDetail("fix", f.Remedy)
 		}
 	}
 

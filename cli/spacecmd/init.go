@@ -125,13 +125,14 @@ func projectFiles(example string) ([]starterFile, error) {
 				return err
 			}
 
-			schema := strings.TrimSuffix(path.Base(name), ".yaml")
 			if targetDir == "" {
 				text = bytes.ReplaceAll(text, []byte(sourceDir+"/"), nil)
 			}
 			if path.Ext(name) == ".md" {
 				text = outsideLink.ReplaceAll(text, []byte("$1"))
 			}
+
+			schema := strings.TrimSuffix(path.Base(name), ".yaml")
 			if _, ok := Schemas[schema]; ok && path.Ext(name) == ".yaml" {
 				text = append([]byte("# yaml-language-server: $schema=schemas/"+schema+".json\n"), text...)
 				files = append(files, starterFile{"schemas/" + schema + ".json", Schemas[schema]()})
@@ -141,6 +142,7 @@ func projectFiles(example string) ([]starterFile, error) {
 			return nil
 		})
 	}
+
 	err := add(root.Examples, "examples/"+example, "")
 	if example == starter {
 		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))

@@ -40,6 +40,7 @@ func putSpace(c *cli.Context, text []byte) error {
 	return cmdutil.ShowResult(c, put, err, func(w io.Writer, put *api.Put) { cmdutil.WritePut(w, "space", put) })
 }
 
+// spaceShowCommand extends the generic show command with --fitted.
 func spaceShowCommand() *cli.Command {
 	command := cmdutil.ShowCommand("space")
 	command.Description += "\n   hone space show --fitted loop > fitted.yaml"

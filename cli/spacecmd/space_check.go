@@ -83,19 +83,19 @@ func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scen
 			out.Constraints, humanize.Percent(out.Acceptance.Target), humanize.Percent(out.Acceptance.Uniform)))
 
 	fmt.Fprintln(w)
-	cmdutil.WriteList(w, []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"},
-		out.Factors, func(f draft.Factor) []string {
-			shares := lists.Map(f.Levels, func(l draft.Level) string {
-				return l.Name + " " + humanize.Percent(l.Share)
-			})
-			if f.Absent > 0 {
-				shares = append(shares, "absent "+humanize.Percent(f.Absent))
-			}
-			if len(shares) > 8 {
-				shares = humanize.Abbreviate(shares, 7)
-			}
-			return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
+	columns := []string{"FACTOR", "KIND", "LEVELS", "IN DEPLOYMENT"}
+	cmdutil.WriteList(w, columns, out.Factors, func(f draft.Factor) []string {
+		shares := lists.Map(f.Levels, func(l draft.Level) string {
+			return l.Name + " " + humanize.Percent(l.Share)
 		})
+		if f.Absent > 0 {
+			shares = append(shares, "absent "+humanize.Percent(f.Absent))
+		}
+		if len(shares) > 8 { // "and 1 more" would save nothing
+			shares = humanize.Abbreviate(shares, 7)
+		}
+		return cmdutil.Row(f.Name, describeFactor(&f), len(f.Levels), humanize.List(shares))
+	})
 
 	writeSpaceExtras(w, s)
 	for _, warning := range out.Warnings {
@@ -131,26 +131,26 @@ func describeFactor(f *draft.Factor) string {
 }
 
 // writeSpaceExtras prints a space's target classes, derived factors, protected slices, risks and tasks.
-func writeSpaceExtras(w io.Writer, s *loop.Space) {
-	var pairs []string
-	if n := len(s.Classes); n > 0 {
-		pairs = append(pairs, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
+func writeSpaceExtras(w io.Writer, space *loop.Space) {
+	var fields []string // labels and values alternate
+	if n := len(space.Classes); n > 0 {
+		fields = append(fields, "target", fmt.Sprintf("a mixture; classes within which factors are independent: %d", n))
 	}
 
-	for _, d := range s.Derived {
-		pairs = append(pairs, "derived "+d.Name, humanize.List(d.Levels))
+	for _, d := range space.Derived {
+		fields = append(fields, "derived "+d.Name, humanize.List(d.Levels))
 	}
 
-	for _, p := range s.Protected {
-		pairs = append(pairs, "protected",
-			s.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
+	for _, p := range space.Protected {
+		fields = append(fields, "protected",
+			space.Describe(p.Slice)+": at least "+humanize.Percent(p.Share)+" of every training mixture")
 	}
 
-	for _, r := range s.Risks {
-		pairs = append(pairs, "risk", fmt.Sprintf("%s: a failure counts %g times", s.Describe(r.Slice), r.Weight))
+	for _, r := range space.Risks {
+		fields = append(fields, "risk", fmt.Sprintf("%s: a failure counts %g times", space.Describe(r.Slice), r.Weight))
 	}
 
-	for _, t := range s.Tasks {
+	for _, t := range space.Tasks {
 		metrics := make([]string, len(t.Metrics))
 		for i, m := range t.Metrics {
 			metrics[i] = m.Name + humanize.Optional(" in %s", m.Unit) + ", " + string(m.Better) + " is better"
@@ -158,12 +158,12 @@ func writeSpaceExtras(w io.Writer, s *loop.Space) {
 				metrics[i] += fmt.Sprintf(", fails beyond %g", *m.Fail)
 			}
 		}
-		pairs = append(pairs, "task "+t.Name, strings.Join(metrics, "; "))
+		fields = append(fields, "task "+t.Name, strings.Join(metrics, "; "))
 	}
 
-	if len(pairs) > 0 {
+	if len(fields) > 0 {
 		fmt.Fprintln(w)
-		cmdutil.WriteFields(w, pairs...)
+		cmdutil.WriteFields(w, fields...)
 	}
 }
 

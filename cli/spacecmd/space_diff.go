@@ -35,22 +35,23 @@ Example:
 				}
 			}
 
-			d, err := spacediff.Compare(spaces[0], spaces[1])
+			diff, err := spacediff.Compare(spaces[0], spaces[1])
 			if err != nil {
 				return err
 			}
 
+			// Add the slices that A names or that its campaigns boost, where their share differs in B.
 			tracked := spacediff.NewTrackedSlices(spaces[0], spaces[1])
-			d.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == d.A })
+			diff.Campaigns, err = tracked.Boosted(c, func(space string) bool { return space == diff.A })
 			if err != nil {
 				return err
 			}
 
-			d.Slices, err = tracked.Slices()
+			diff.Slices, err = tracked.Slices()
 			if err != nil {
 				return err
 			}
-			return cmdutil.Show(c, d, func(w io.Writer) { spacediff.Write(w, d) })
+			return cmdutil.Show(c, diff, func(w io.Writer) { spacediff.Write(w, diff) })
 		}),
 	}
 }

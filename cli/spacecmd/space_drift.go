@@ -75,20 +75,17 @@ func showDrift(c *cli.Context) (drift api.Drift, err error) {
 		noData = field + " has no values for any factor of " + name
 		drift, err = fieldDrift(c, name, version, field)
 	} else {
-		noData += humanize.Optional(" by %s", c.String("source")) + humanize.Optional(" since %s",
-			c.String("since")) + " (post some with hone observations push)"
-		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, api.DriftOptions{
-			Since:   c.String("since"),
-			Source:  c.String("source"),
-			Version: version,
-		})
+		options := api.DriftOptions{Since: c.String("since"), Source: c.String("source"), Version: version}
+		noData += humanize.Optional(" by %s", options.Source) + humanize.Optional(" since %s", options.Since) +
+			" (post some with hone observations push)"
+		drift, err = cmdutil.NewClient(c).Drift(c.Context, name, options)
 	}
-
 	if err != nil {
 		return drift, err
 	}
-	if err := cmdutil.Show(c, drift,
-		func(w io.Writer) { writeDrift(w, &drift, c.Bool("all"), retargetHint(c, drift.Space)) }); err != nil {
+
+	write := func(w io.Writer) { writeDrift(w, &drift, c.Bool("all"), retargetHint(c, drift.Space)) }
+	if err := cmdutil.Show(c, drift, write); err != nil {
 		return drift, err
 	}
 	if len(drift.Factors) == 0 {
@@ -147,6 +144,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 			humanize.Printable(humanize.List(d.Sources)), from, utcDate(d.Until, -time.Microsecond))
 	}
 
+	// Drifted factors go into a table. Without --all, the others are only named below it.
 	fmt.Fprintln(w)
 	var rows [][]string
 	var stable []string
@@ -175,7 +173,9 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 		}
 	}
 	cmdutil.WriteOptional(w, "Not observed, so drift cannot be detected: %s\n", d.Unobserved...)
-	writeRetargetHint(w, d, retargetCommand, len(stable)+len(d.Unobserved) > 0 || unlisted != "")
+
+	wroteNotes := len(stable)+len(d.Unobserved) > 0 || unlisted != ""
+	writeRetargetHint(w, d, retargetCommand, wroteNotes)
 }
 
 // adviseLevels suggests how to extend a factor if a notable share of observed values matches no level.
@@ -185,7 +185,7 @@ func adviseLevels(f *api.FactorDrift) string {
 		return ""
 	}
 	advice := "Add levels for them to " + f.Factor
-	if value := f.New[0].Value; strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ") {
+	if isOutOfRange(f.New[0].Value) {
 		advice = "Widen the edges of " + f.Factor
 	}
 	return fmt.Sprintf("They are %s of %s, and no sample can show them. %s, and put the space.",
@@ -223,12 +223,7 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	var rows [][]string
 	add := func(name string, target, observed float64, u api.Uses) {
-		rows = append(rows, append([]string{
-			name,
-			humanize.Percent(target),
-			humanize.Percent(observed),
-			cmdutil.Difference(observed - target),
-		}, usesCells(u)...))
+		rows = append(rows, driftRow(target, observed, u, name))
 	}
 
 	for _, p := range d.Pairs {
@@ -263,9 +258,15 @@ func writeDriftTable(w io.Writer, labels []string, rows [][]string) {
 	cmdutil.WriteTable(w, head, rows, "requested", "made", "evaluated")
 }
 
-// usesCells returns the requested, made and evaluated cells of a row for writeDriftTable.
-func usesCells(u api.Uses) []string {
-	return []string{cmdutil.Share(u.Requested), cmdutil.Share(u.Made), cmdutil.Share(u.Evaluated)}
+// driftRow returns a row for writeDriftTable: the labels, followed by the shares.
+func driftRow(target, observed float64, uses api.Uses, labels ...string) []string {
+	return append(labels,
+		humanize.Percent(target),
+		humanize.Percent(observed),
+		cmdutil.Difference(observed-target),
+		cmdutil.Share(uses.Requested),
+		cmdutil.Share(uses.Made),
+		cmdutil.Share(uses.Evaluated))
 }
 
 // minNewShare is the share above which a value that matches no level counts as drift and gets its own row.
@@ -275,16 +276,11 @@ const minNewShare = .01
 func driftRows(f *api.FactorDrift) (rows [][]string) {
 	name := f.Factor
 	for _, l := range f.Levels {
-		rows = append(rows, append([]string{
-			name,
-			l.Level,
-			humanize.Percent(l.Target),
-			humanize.Percent(l.Observed),
-			cmdutil.Difference(l.Observed - l.Target),
-		}, usesCells(l.Uses)...))
-		name = ""
+		rows = append(rows, driftRow(l.Target, l.Observed, l.Uses, name, l.Level))
+		name = "" // only the first row names the factor
 	}
 
+	// A new value has no target share. Rare ones share one row.
 	add := func(value string, share float64) {
 		rows = append(rows, []string{"", value, "", humanize.Percent(share), cmdutil.Difference(share), "", "", ""})
 	}
@@ -319,8 +315,13 @@ func newValues(d *api.Drift) string {
 	return humanize.Printable(humanize.List(values))
 }
 
+// isOutOfRange reports whether a new value stands for the numbers beyond a factor's edges, as "above 10" does.
+func isOutOfRange(value string) bool {
+	return strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ")
+}
+
 func newValue(factor, value string) string {
-	if strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ") {
+	if isOutOfRange(value) {
 		return factor + " " + value
 	}
 	return factor + "=" + value

@@ -23,7 +23,10 @@ import (
 	"hone/loop"
 )
 
-// fieldDrift computes the drift of a local table of deployment ("field") data without posting it.
+// fieldDrift computes the drift of a local table of deployment ("field") data without posting it. It counts the table
+// as the server counts posted observations, and runs the same three tests: on single factors, on pairs of factors, and
+// on the slices that the space names or campaigns boost. The tests' inputs are sightings: weighted counts of a value,
+// of a pair of levels, or of a slice.
 func fieldDrift(c *cli.Context, name string, version int, path string) (drift api.Drift, err error) {
 	space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 	if err != nil {
@@ -31,10 +34,11 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	}
 
 	tracked := spacediff.NewTrackedSlices(space, space)
-	if _, err := tracked.Boosted(c, func(name string) bool {
-		name, _, _ = strings.Cut(name, "@")
+	isAnyVersion := func(versioned string) bool {
+		name, _, _ := strings.Cut(versioned, "@")
 		return name == space.Name
-	}); err != nil {
+	}
+	if _, err := tracked.Boosted(c, isAnyVersion); err != nil {
 		return drift, err
 	}
 
@@ -84,7 +88,8 @@ func (r *observedRow) value(factor string) (string, bool) {
 	return text, value != nil && text != loop.UnknownName
 }
 
-// fieldCounts counts a table's observations. Each group of rows has a total weight of one.
+// fieldCounts counts a table's observations. The rows of a group, such as the frames of one clip, are not independent,
+// so each group has a total weight of one.
 type fieldCounts struct {
 	space *loop.Space
 	// combinations counts each combination of levels. The key is the codes of all factors, two bytes each.
@@ -110,7 +115,7 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 	space := c.space
 	valueCounts := map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
-	for row := int64(1); ; row++ {
+	for number := int64(1); ; number++ {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(line) == 0 {
 			break
@@ -119,22 +124,27 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			return nil, fmt.Errorf("read %s: %w", rows.Name, err)
 		}
 
-		var r observedRow
-		if err := json.Unmarshal(line, &r); err != nil {
-			return nil, &loop.Error{Field: rows.Position(row), Problem: err.Error()}
+		var observed observedRow
+		if err := json.Unmarshal(line, &observed); err != nil {
+			return nil, &loop.Error{Field: rows.Position(number), Problem: err.Error()}
 		}
-		n := *cmp.Or(r.Count, new(1.0))
-		if n < 0 {
-			return nil, invalid.Errorf(rows.Position(row), "%v is not a valid count", n)
+
+		count := 1.0
+		if observed.Count != nil {
+			count = *observed.Count
 		}
-		if r.Factor != "" && space.Factor(r.Factor) < 0 {
-			return nil, invalid.Errorf(rows.Position(row), "%q is not a factor of space %q", r.Factor, space.Name)
+		if count < 0 {
+			return nil, invalid.Errorf(rows.Position(number), "%v is not a valid count", count)
+		}
+		if observed.Factor != "" && space.Factor(observed.Factor) < 0 {
+			return nil, invalid.Errorf(rows.Position(number),
+				"%q is not a factor of space %q", observed.Factor, space.Name)
 		}
 
 		// A row of a group is counted in that group for now, and any other row directly in the totals.
 		values := valueCounts
 		combinations := c.combinations
-		if name := cmp.Or(r.Group, r.Example); name != "" {
+		if name := cmp.Or(observed.Group, observed.Example); name != "" {
 			group := c.groups[name]
 			if group == nil {
 				group = &fieldGroup{values: map[fieldValue]float64{}, combinations: map[string]float64{}}
@@ -142,25 +152,26 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			}
 			values = group.values
 			combinations = group.combinations
-			group.rows += n
+			group.rows += count
 		}
 
 		// Count the row's values, and encode its levels as a combination.
 		combination := make([]byte, 0, 2*len(space.Factors))
 		codes := make([]loop.Code, len(space.Factors))
 		for f := range space.Factors {
+			factor := &space.Factors[f]
 			code := loop.Unknown
-			if value, ok := r.value(space.Factors[f].Name); ok {
-				values[fieldValue{f, value}] += n
-				if l := space.Factors[f].Held(value); l >= 0 {
-					code = loop.Code(l)
+			if value, ok := observed.value(factor.Name); ok {
+				values[fieldValue{f, value}] += count
+				if level := factor.Held(value); level >= 0 { // the level that matches the value
+					code = loop.Code(level)
 				} else if value == loop.AbsentName {
 					code = loop.Absent
 				}
 			}
 
 			// As the server does, infer that a factor whose condition fails is absent.
-			if when := space.Factors[f].When; when != nil && code == loop.Unknown {
+			if when := factor.When; when != nil && code == loop.Unknown {
 				parent := codes[when.Factor]
 				if parent == loop.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
 					code = loop.Absent
@@ -169,16 +180,29 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			codes[f] = code
 			combination = binary.BigEndian.AppendUint16(combination, uint16(code))
 		}
-		combinations[string(combination)] += n
+		combinations[string(combination)] += count
 	}
 
-	// Add the groups to the totals, each scaled to a weight of one per factor, and of one over its combinations.
+	c.addGroups(valueCounts)
+
+	sightings := make([]loop.Sighting, 0, len(valueCounts))
+	for key, count := range valueCounts {
+		sightings = append(sightings, loop.Sighting{Factor: key.factor, Value: key.value, Things: count})
+	}
+	slices.SortFunc(sightings, func(a, b loop.Sighting) int {
+		return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value))
+	})
+	return sightings, nil
+}
+
+// addGroups adds the groups to valueCounts and to c.combinations. It scales each group so that its values of a factor
+// sum to one, as do its combinations.
+func (c *fieldCounts) addGroups(valueCounts map[fieldValue]float64) {
 	for _, group := range c.groups {
-		total := make([]float64, len(space.Factors))
+		total := make([]float64, len(c.space.Factors))
 		for key, n := range group.values {
 			total[key.factor] += n
 		}
-
 		for key, n := range group.values {
 			if n > 0 {
 				valueCounts[key] += n / total[key.factor]
@@ -191,15 +215,6 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			}
 		}
 	}
-
-	sightings := make([]loop.Sighting, 0, len(valueCounts))
-	for key, n := range valueCounts {
-		sightings = append(sightings, loop.Sighting{Factor: key.factor, Value: key.value, Things: n})
-	}
-	slices.SortFunc(sightings, func(a, b loop.Sighting) int {
-		return cmp.Or(a.Factor-b.Factor, cmp.Compare(a.Value, b.Value))
-	})
-	return sightings, nil
 }
 
 // forEachCombination calls visit for every combination of levels, in a deterministic order.
@@ -217,19 +232,23 @@ func (c *fieldCounts) forEachCombination(visit func(codes []loop.Code, weight fl
 func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 	type cell struct{ factors, levels [2]int }
 	weights := map[cell]float64{}
-	c.forEachCombination(func(codes []loop.Code, n float64) {
-		for g := range codes {
-			for f := range g {
-				if codes[f].IsLevel() && codes[g].IsLevel() &&
-					max(len(c.space.Factors[f].Levels), len(c.space.Factors[g].Levels)) <= loop.PairedLevels {
-					weights[cell{[2]int{f, g}, [2]int{int(codes[f]), int(codes[g])}}] += n
+	c.forEachCombination(func(codes []loop.Code, weight float64) {
+		// A factor takes part if its level is known, and if it has few enough levels to be tested in pairs.
+		isPaired := func(f int) bool {
+			return codes[f].IsLevel() && len(c.space.Factors[f].Levels) <= loop.PairedLevels
+		}
+		for second := range codes {
+			for first := range second {
+				if isPaired(first) && isPaired(second) {
+					levels := [2]int{int(codes[first]), int(codes[second])}
+					weights[cell{[2]int{first, second}, levels}] += weight
 				}
 			}
 		}
 	})
 
-	for key, n := range weights {
-		sightings = append(sightings, loop.PairSighting{Factors: key.factors, Levels: key.levels, Things: n})
+	for key, weight := range weights {
+		sightings = append(sightings, loop.PairSighting{Factors: key.factors, Levels: key.levels, Things: weight})
 	}
 
 	slices.SortFunc(sightings, func(a, b loop.PairSighting) int {
@@ -244,9 +263,9 @@ func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSightin
 	for _, slice := range wanted {
 		var inside, knownLevel, unknownLevel, absent float64
 		c.forEachCombination(func(codes []loop.Code, n float64) {
-			switch isAbsent, levelUnknown, known := c.presence(codes, slice); {
-			// Observations that cannot be classified are left out.
-			case !known || (isAbsent && levelUnknown):
+			isAbsent, levelUnknown, known := c.presence(codes, slice)
+			switch {
+			case !known, isAbsent && levelUnknown: // the observation cannot be classified, and is left out
 			case isAbsent:
 				absent += n
 			case levelUnknown:
@@ -277,7 +296,7 @@ func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) (isAbsent, l
 		switch {
 		case codes[p.Factor] == loop.Absent:
 			isAbsent = true
-		case codes[p.Factor] != loop.Unknown:
+		case codes[p.Factor] != loop.Unknown: // the level is known
 		case when == nil || codes[when.Factor] == loop.Unknown:
 			return false, false, false
 		default:

@@ -100,23 +100,24 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 			d.Name)
 	}
 
-	t, err := tableinput.Open(c, d.From)
+	table, err := tableinput.Open(c, d.From)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, t.Close()) }()
+	defer func() { err = errors.Join(err, table.Close()) }()
 
 	if d.DeploymentFile != "" {
-		r, closeBar := tableinput.ReadOptions(c)
-		f, err := t.ReadDeployment(c.Context, d.DeploymentFile, r)
+		options, closeBar := tableinput.ReadOptions(c)
+		deployment, err := table.ReadDeployment(c.Context, d.DeploymentFile, options)
 		closeBar()
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}
-		tableinput.PrintNotes(c.App.ErrWriter, f)
+		tableinput.PrintNotes(c.App.ErrWriter, deployment)
 	}
 
-	coded, err := t.Encode(c.Context, tableinput.Selection(c))
+	// Turn each usable column into a factor, and its values into levels.
+	coded, err := table.Encode(c.Context, tableinput.Selection(c))
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
@@ -132,12 +133,14 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	}
 
 	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, coded.Notes))
+
 	for f := range coded.Space.Factors {
 		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {
 			drop[f] = reason
 		}
 	}
 
+	// The draft lists the dropped factors together with the columns that never became factors.
 	excluded := coded.LeftOut
 	for f, column := range coded.Columns {
 		if drop[f] != "" {
@@ -153,7 +156,7 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	d.Rows = coded.Without(drop)
 
 	if d.DeploymentFile != "" {
-		field, err := t.EncodeDeployment(c.Context, coded)
+		field, err := table.EncodeDeployment(c.Context, coded)
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}

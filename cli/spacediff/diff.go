@@ -37,6 +37,13 @@ type shareDiff struct {
 	B   *float64 `json:"b"`
 }
 
+// levelKey identifies a level by its name and that of its factor.
+type levelKey struct{ factor, level string }
+
+func keyOf(s *loop.Space, factor, level int) levelKey {
+	return levelKey{s.Factors[factor].Name, s.Factors[factor].Levels[level].Name}
+}
+
 // Compare returns the differences between two versions of a space.
 func Compare(a, b *loop.Space) (*Diff, error) {
 	d := &Diff{
@@ -49,40 +56,41 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		Campaigns: []string{},
 	}
 
-	// List the levels of A (i == 0), then those of B. A level of A is keyed by the factor and level names that it has
-	// in B, so that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
-	indexOf := map[[2]string]int{}
-	for i, s := range []*loop.Space{a, b} {
-		shares, err := s.TargetShares()
+	// List the levels of A, then those of B. A level of A is keyed by the factor and level names that it has in B, so
+	// that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
+	indexOf := map[levelKey]int{}
+	for i, space := range []*loop.Space{a, b} {
+		isA := i == 0
+		shares, err := space.TargetShares()
 		if err != nil {
 			return nil, err
 		}
 
 		for f := range shares {
 			for l, share := range shares[f] {
-				key := [2]string{s.Factors[f].Name, s.Factors[f].Levels[l].Name}
+				key := keyOf(space, f, l)
 				was := ""
-				if next, level := b.Successor(s, f, l); i == 0 && level >= 0 {
-					renamed := [2]string{b.Factors[next].Name, b.Factors[next].Levels[level].Name}
-					if renamed[0] != key[0] {
-						was = key[0] + "=" + key[1]
-					} else if renamed[1] != key[1] {
-						was = key[1]
+				if factorInB, levelInB := b.Successor(space, f, l); isA && levelInB >= 0 {
+					renamed := keyOf(b, factorInB, levelInB)
+					if renamed.factor != key.factor {
+						was = key.factor + "=" + key.level
+					} else if renamed.level != key.level {
+						was = key.level
 					}
 					key = renamed
 				}
 
-				n, found := indexOf[key]
+				index, found := indexOf[key]
 				if !found {
-					n = len(d.Shares)
-					indexOf[key] = n
-					d.Shares = append(d.Shares, shareDiff{Factor: key[0], Level: key[1], Was: was})
+					index = len(d.Shares)
+					indexOf[key] = index
+					d.Shares = append(d.Shares, shareDiff{Factor: key.factor, Level: key.level, Was: was})
 				}
 
-				if i == 0 {
-					d.Shares[n].A = &share
+				if isA {
+					d.Shares[index].A = &share
 				} else {
-					d.Shares[n].B = &share
+					d.Shares[index].B = &share
 				}
 			}
 		}
@@ -90,13 +98,16 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 
 	// Keep only the levels that were renamed, added or removed, or whose share has changed.
 	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool {
-		return s.Was == "" && s.A != nil && s.B != nil && math.Abs(*s.A-*s.B) < 5e-5
+		isInBoth := s.A != nil && s.B != nil
+		return isInBoth && s.Was == "" && math.Abs(*s.A-*s.B) < 5e-5
 	})
-	unsorted := slices.Clone(d.Shares)
-	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int { // keep levels that only B has with their factor
-		return slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == x.Factor }) -
-			slices.IndexFunc(unsorted, func(s shareDiff) bool { return s.Factor == y.Factor })
+
+	// Levels that only B has are now at the end. Move them to their factor, and keep the order of the factors.
+	factors := lists.Map(d.Shares, func(s shareDiff) string { return s.Factor })
+	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int {
+		return slices.Index(factors, x.Factor) - slices.Index(factors, y.Factor)
 	})
+
 	before := constraintsOf(a)
 	after := constraintsOf(b)
 	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)
@@ -106,14 +117,16 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 
 // constraintsOf formats the constraints of a space.
 func constraintsOf(s *loop.Space) []string {
-	set := func(set loop.LevelSet) string {
+	format := func(set loop.LevelSet) string {
 		factor := &s.Factors[set.Factor]
-		return factor.Name +
-			"=" + strings.Join(lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name }), "|")
+		levels := lists.Map(set.Levels, func(l int) string { return factor.Levels[l].Name })
+		return factor.Name + "=" + strings.Join(levels, "|")
 	}
+
+	// A constraint requires Then wherever When holds. Without Then, it forbids When.
 	return lists.Map(s.Constraints, func(c loop.Constraint) string {
-		when := strings.Join(lists.Map(c.When, set), " ∧ ")
-		then := strings.Join(lists.Map(c.Then, set), " ∧ ")
+		when := strings.Join(lists.Map(c.When, format), " ∧ ")
+		then := strings.Join(lists.Map(c.Then, format), " ∧ ")
 		switch {
 		case len(c.Then) == 0 && len(c.When) == 1:
 			return when + " is retired"
@@ -138,10 +151,10 @@ func Write(w io.Writer, d *Diff) {
 	for _, s := range d.Shares {
 		name := s.Factor
 		if name == factor {
-			name = ""
+			name = "" // only a factor's first row names it
 		}
-
 		factor = s.Factor
+
 		rows = append(rows, []string{
 			name,
 			s.Level + humanize.Optional(" (was %s)", s.Was),

@@ -24,8 +24,9 @@ type sliceDiff struct {
 
 // TrackedSlices collects the slices that a space names or campaigns boost.
 type TrackedSlices struct {
+	// a and b are the spaces that are compared.
 	a, b *loop.Space
-	// Found are the tracked slices.
+	// Found are the tracked slices, in the terms of a. usedBy[i] lists why Found[i] is tracked: see sliceDiff.By.
 	Found  []loop.Slice
 	usedBy [][]string
 }
@@ -57,13 +58,14 @@ func (t *TrackedSlices) add(slice loop.Slice, user string) {
 // Boosted adds the slices boosted by campaigns whose space satisfies matches, and returns those campaigns' names.
 func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool) (names []string, err error) {
 	names = []string{}
-	campaigns, err := cmdutil.NewClient(c).Campaigns(c.Context)
+	client := cmdutil.NewClient(c)
+	campaigns, err := client.Campaigns(c.Context)
 	if err != nil {
 		return nil, err
 	}
 
 	for _, summary := range campaigns {
-		campaign, err := cmdutil.NewClient(c).Campaign(c.Context, summary.Name)
+		campaign, err := client.Campaign(c.Context, summary.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +77,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 		if campaign.Round == 0 {
 			continue
 		}
-		round, err := cmdutil.NewClient(c).Round(c.Context, summary.Name, campaign.Round, 0)
+		round, err := client.Round(c.Context, summary.Name, campaign.Round, 0)
 		if err != nil {
 			return nil, err
 		}
