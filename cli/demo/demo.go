@@ -144,7 +144,7 @@ type demo struct {
 	started     time.Time
 	logger      *slog.Logger
 	screen      *screen
-	printResult func(*Result) error // prints the result
+	printResult func(*Result) error // prints the result as JSON or YAML, if --output asks for that
 
 	url    string
 	client *api.Client
@@ -171,42 +171,7 @@ func (d *demo) run(ctx context.Context) error {
 		})
 	})
 
-	// The rest runs in a function of its own, so that the server is stopped and awaited however it returns.
-	err := func() error {
-		select {
-		case d.url = <-ready:
-		case <-serverCtx.Done():
-			return nil // the group has the error
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-
-		d.client = api.New(d.url)
-
-		// Workers and jobs stop when ctx ends or the server stops.
-		workCtx, stop := context.WithCancelCause(ctx)
-		defer stop(nil)
-		defer context.AfterFunc(serverCtx, func() { stop(errors.New("the service has stopped")) })()
-
-		fleet, fleetCtx := errgroup.WithContext(workCtx)
-		for i := range d.workers {
-			name := fmt.Sprintf("worker-%d", i+1)
-			agent, err := newAgent(d.url, name, "cpu", 1, filepath.Join(d.dir, name), d.world, d.logger)
-			if err != nil {
-				return err
-			}
-			fleet.Go(func() error { return agent.Run(fleetCtx) })
-		}
-
-		d.screen.intro(d)
-		result, err := d.runCampaigns(fleetCtx)
-		if err == nil {
-			err = d.finish(ctx, result)
-		}
-		stop(nil)
-		return errors.Join(err, fleet.Wait())
-	}()
-
+	err := d.useServer(ctx, serverCtx, ready)
 	stopService()
 	err = errors.Join(err, group.Wait())
 	d.screen.close()
@@ -216,6 +181,45 @@ func (d *demo) run(ctx context.Context) error {
 	return err
 }
 
+// useServer waits for the server's URL on ready, starts the workers, runs the campaigns, and stops the workers.
+// serverCtx ends if the server stops.
+func (d *demo) useServer(ctx, serverCtx context.Context, ready <-chan string) error {
+	select {
+	case d.url = <-ready:
+	case <-serverCtx.Done():
+		return nil // the caller gets the server's error from its group
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	d.client = api.New(d.url)
+
+	// Workers and jobs stop when ctx ends or the server stops.
+	workCtx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	unregister := context.AfterFunc(serverCtx, func() { stop(errors.New("the service has stopped")) })
+	defer unregister()
+
+	fleet, fleetCtx := errgroup.WithContext(workCtx)
+	for i := range d.workers {
+		name := fmt.Sprintf("worker-%d", i+1)
+		agent, err := d.newAgent(name)
+		if err != nil {
+			return err
+		}
+		fleet.Go(func() error { return agent.Run(fleetCtx) })
+	}
+
+	d.screen.intro(d)
+	result, err := d.runCampaigns(fleetCtx)
+	if err == nil {
+		err = d.finish(ctx, result)
+	}
+	stop(nil)
+	return errors.Join(err, fleet.Wait())
+}
+
+// makeDir creates the data directory: that of --data, or a temporary one.
 func (d *demo) makeDir() (err error) {
 	if d.dir == "" {
 		d.dir, err = os.MkdirTemp("", "hone-demo-")
@@ -225,9 +229,11 @@ func (d *demo) makeDir() (err error) {
 		return err
 	}
 
-	if err := os.Mkdir(d.dir, 0o755); errors.Is(err, os.ErrExist) {
+	err = os.Mkdir(d.dir, 0o755)
+	if errors.Is(err, os.ErrExist) {
 		return usage.Errorf("--data %s exists already: the demo needs a new directory", d.dir)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	d.dir, err = filepath.Abs(d.dir)
@@ -297,11 +303,11 @@ func (d *demo) watch(ctx context.Context) error {
 				return err
 			}
 
-			committed = committed + c.Committed
-			requested = requested + c.Requested
+			committed += c.Committed
+			requested += c.Requested
 			if c.Evaluation != nil {
-				committed = committed + c.Evaluation.Committed
-				requested = requested + c.Evaluation.Requested
+				committed += c.Evaluation.Committed
+				requested += c.Evaluation.Requested
 			}
 			running = running || c.State == api.CampaignRunning
 		}

@@ -73,10 +73,12 @@ func (d *demo) submit(ctx context.Context) error {
 		}
 	}
 
+	// The exam pins extra samples in each learnable slice, written as "factor: level, factor: level".
 	pinned := lists.Map(shapes.Learnable(), func(slice map[string]string) string {
-		return humanize.List(lists.Map(lists.SortedKeys(slice), func(factor string) string {
+		conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string {
 			return factor + ": " + slice[factor]
-		}))
+		})
+		return humanize.List(conditions)
 	})
 	err := d.create(ctx, examDocument, map[string]any{
 		"Seed":   d.seed + shapes.ExamSeed,
@@ -84,19 +86,23 @@ func (d *demo) submit(ctx context.Context) error {
 		"Pinned": pinned,
 		"Count":  d.size.Pinned,
 	})
-
-	for _, arm := range []struct{ name, policy string }{{ArmLoop, "hone"}, {ArmUniform, "uniform"}} {
-		if err == nil {
-			err = d.create(ctx, armDocument, map[string]any{
-				"Name":    arm.name,
-				"Policy":  arm.policy,
-				"Seed":    d.seed,
-				"Samples": d.size.Rounds * d.size.Samples,
-				"Rounds":  d.size.Rounds,
-			})
-		}
+	if err != nil {
+		return err
 	}
-	return err
+
+	createArm := func(name, policy string) error {
+		return d.create(ctx, armDocument, map[string]any{
+			"Name":    name,
+			"Policy":  policy,
+			"Seed":    d.seed,
+			"Samples": d.size.Rounds * d.size.Samples,
+			"Rounds":  d.size.Rounds,
+		})
+	}
+	if err := createArm(ArmLoop, "hone"); err != nil {
+		return err
+	}
+	return createArm(ArmUniform, "uniform")
 }
 
 // create creates a campaign from the template of its document.

@@ -12,7 +12,7 @@ import (
 
 // demoReport writes the demo's report into its directory.
 func demoReport(ctx context.Context, client *api.Client, dir string) (string, error) {
-	n, err := report.Gather(ctx, client, report.Options{
+	figures, err := report.Gather(ctx, client, report.Options{
 		Campaign: ArmLoop,
 		Control:  ArmUniform,
 		Exam:     ExamName + ".eval",
@@ -23,5 +23,5 @@ func demoReport(ctx context.Context, client *api.Client, dir string) (string, er
 	}
 
 	path := filepath.Join(dir, "report.html")
-	return path, report.Save(path, n)
+	return path, report.Save(path, figures)
 }

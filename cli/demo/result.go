@@ -58,11 +58,15 @@ const worstGoal = .35
 // result fetches the results of both arms, and checks the server's counts against the manifests.
 func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Result, error) {
 	r := &Result{Rounds: d.size.Rounds, Samples: demoSamples{QuotaExact: true}}
-	for _, arm := range []struct {
+	arms := []struct {
 		name   string
-		scores []shapes.Score
+		scores []shapes.Score // by round
 		result *Arm
-	}{{ArmLoop, hone, &r.Loop}, {ArmUniform, uniform, &r.Uniform}} {
+	}{
+		{ArmLoop, hone, &r.Loop},
+		{ArmUniform, uniform, &r.Uniform},
+	}
+	for _, arm := range arms {
 		last := arm.scores[len(arm.scores)-1]
 		*arm.result = Arm{WorstSliceAccuracy: last.Worst(), MeanAccuracy: last.Mean}
 		if n, ok := shapes.SamplesTo(arm.scores, worstGoal); ok {
@@ -79,6 +83,7 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		r.Samples.Rejected += c.Rejected
 		r.Samples.Replaced += c.Replaced
 		r.Samples.Abandoned += c.Abandoned
+
 		listed, distinct, err := d.countManifest(ctx, arm.name)
 		if err != nil {
 			return nil, err
@@ -87,8 +92,10 @@ func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Resul
 		r.Samples.DuplicateIndices += listed - distinct
 
 		// The quotas are exact if, in both arms, the server's counts and the manifest have each requested sample once.
-		r.Samples.QuotaExact = r.Samples.QuotaExact && c.State == api.CampaignDone &&
-			c.Committed == c.Requested && distinct == c.Requested && listed == distinct
+		countsExact := c.State == api.CampaignDone && c.Committed == c.Requested
+		manifestExact := distinct == c.Requested && listed == distinct
+		r.Samples.QuotaExact = r.Samples.QuotaExact && countsExact && manifestExact
+
 		arm.result.NoiseSliceShare, err = d.noiseShare(ctx, arm.name, c.Sequence)
 		if err != nil {
 			return nil, err

@@ -116,6 +116,8 @@ func (s *screen) phase(p shapes.Progress) {
 		bar.SetCurrent(int64((p.Round-1)*phases + phaseSteps[p.Phase]))
 		return
 	}
+
+	// Without bars, print a line for each round of the control. screen.round shows those of the other arm.
 	if p.Phase == shapes.PhaseDone && p.Campaign != ArmLoop && p.Score != nil {
 		fmt.Fprintf(s.out, "%s, round %d: %s samples, mean %.3f, worst slice %.3f\n",
 			p.Campaign, p.Round, humanize.Thousands(p.Samples), p.Score.Mean, p.Score.Worst())
@@ -143,15 +145,19 @@ const topBoosts = 4
 
 // round shows a finished round and the reasons for its boosts.
 func (s *screen) round(p shapes.Progress, d *api.Decision) {
-	row := cmdutil.Row(p.Round, humanize.Thousands(p.Samples), "", "", fmt.Sprintf("%d of %d", p.Failures, p.Evaluated))
+	var mean, worst string
 	if p.Score != nil {
-		row[2], row[3] = fmt.Sprintf("%.3f", p.Score.Mean), fmt.Sprintf("%.3f", p.Score.Worst())
+		mean = fmt.Sprintf("%.3f", p.Score.Mean)
+		worst = fmt.Sprintf("%.3f", p.Score.Worst())
 	}
+	failed := fmt.Sprintf("%d of %d", p.Failures, p.Evaluated)
+	row := cmdutil.Row(p.Round, humanize.Thousands(p.Samples), mean, worst, failed)
 
 	var b lineBuffer
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"LOOP ROUND", "SAMPLES", "MEAN", "WORST SLICE", "FAILED WHEN UNSEEN"},
 		[][]string{row})
+
 	boosts := lists.Filter(d.Components, func(c api.Component) bool {
 		return c.Domain == loop.Train.String() && c.Reason != nil
 	})
@@ -159,7 +165,8 @@ func (s *screen) round(p shapes.Progress, d *api.Decision) {
 		cmdutil.Paragraph(&b, "   ", c.Reason.Sentence)
 	}
 
-	switch omitted := len(boosts) - topBoosts; {
+	omitted := len(boosts) - topBoosts
+	switch {
 	case len(boosts) == 0:
 		fmt.Fprintln(&b,
 			"   No slice was boosted: there was no evidence yet, or no slice fails significantly more often.")
@@ -191,6 +198,7 @@ func (s *screen) result(d *demo, r *Result) {
 	fmt.Fprintln(&b)
 	cmdutil.WriteTable(&b, []string{"", "WORST SLICE", "MEAN", "SPENT ON THE UNLEARNABLE", "SAMPLES TO WORST .35"},
 		[][]string{row("loop", r.Loop), row("uniform", r.Uniform)})
+
 	exact := "every quota exact"
 	if !r.Samples.QuotaExact {
 		exact = "QUOTAS NOT EXACT"
@@ -205,6 +213,7 @@ func (s *screen) result(d *demo, r *Result) {
 	fmt.Fprintf(&b, "Dataset %s: %s samples, manifest %s. It took %.0f s.\n",
 		r.Dataset.Version, humanize.Thousands(r.Dataset.Samples), r.Dataset.Manifest, r.Elapsed)
 
+	// The suggested commands need a server: the demo's own with --keep, or else a new one on the default address.
 	hone := selfCommand()
 	serverFlag := ""
 	if d.keep {
@@ -264,7 +273,9 @@ func (s *screen) close() {
 		sampleBar.Abort(false)
 	}
 
+	// Wait without the lock: the bars' last refresh calls statusText, which takes it.
 	bars.Wait()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.bars = nil

@@ -1,29 +1,26 @@
 package demo
 
 import (
-	"log/slog"
 	"path/filepath"
 
 	"hone/examples/shapes"
 	"hone/gpuworker"
 )
 
-// newAgent returns a demo worker that runs the built-in generator for the given world.
-func newAgent(
-	server, name, kind string, slots int, dir string, world shapes.World, logger *slog.Logger,
-) (*gpuworker.Agent, error) {
-	dir, err := filepath.Abs(dir)
+// newAgent returns a worker that runs the built-in generator for the demo's world.
+func (d *demo) newAgent(name string) (*gpuworker.Agent, error) {
+	dir, err := filepath.Abs(filepath.Join(d.dir, name))
 	if err != nil {
 		return nil, err
 	}
 
 	return gpuworker.NewAgent(gpuworker.AgentOptions{
-		Server:     server,
+		Server:     d.url,
 		Name:       name,
-		Slots:      slots,
-		Type:       kind,
+		Slots:      1,
+		Type:       "cpu",
 		Dir:        dir,
-		Logger:     logger,
-		Generators: []gpuworker.Generator{shapes.Generator{World: world}},
+		Logger:     d.logger,
+		Generators: []gpuworker.Generator{shapes.Generator{World: d.world}},
 	})
 }

@@ -9,6 +9,9 @@ import (
 	"hone/loop"
 )
 
+// maxInlineWidth is the width up to which levels and their shares are written as a mapping on one line.
+const maxInlineWidth = 110
+
 // writer writes a drafted space as YAML with comments. Throughout this file, f is the index of a factor, and l that of
 // one of its levels.
 type writer struct {
@@ -32,10 +35,11 @@ func (w *writer) line(format string, args ...any) {
 
 // singleLine removes line breaks, control characters and invalid UTF-8 from text.
 func singleLine(text string) string {
-	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").
-		Replace(humanize.Printable(strings.ToValidUTF8(text, "?")))
+	text = humanize.Printable(strings.ToValidUTF8(text, "?"))
+	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").Replace(text)
 }
 
+// write writes the whole document. Rows.Error has one element for each row.
 func (w *writer) write() {
 	w.line("# yaml-language-server: $schema=space.schema.json")
 	w.line("# (hone schema space > space.schema.json lets an editor complete and check this file)")
@@ -145,7 +149,7 @@ func (w *writer) factor(f int) {
 		width += len(pairs[l]) + 2
 	}
 
-	if width <= 110 {
+	if width <= maxInlineWidth {
 		w.line("    levels: {%s}", humanize.List(pairs))
 		return
 	}
@@ -157,26 +161,27 @@ func (w *writer) factor(f int) {
 
 // given writes a factor's conditional shares for each level of its parent factor.
 func (w *writer) given(f int) {
-	d := w.tree[f]
+	dependence := w.tree[f]
 	w.line("    given:")
-	w.line("      %s:", humanize.YAMLText(w.names[d.On]))
+	w.line("      %s:", humanize.YAMLText(w.names[dependence.On]))
 
-	for l, row := range d.Rows {
+	for parentLevel, row := range dependence.Rows {
 		if row == nil {
 			continue
 		}
 
+		// Write a bare list of shares, or name the levels if they have names and the line stays short.
 		texts := shareTexts(row)
 		text := "[" + humanize.List(texts) + "]"
 		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
-			for y, name := range w.levels[f] {
-				texts[y] = humanize.YAMLText(name) + ": " + texts[y]
+			for l, name := range w.levels[f] {
+				texts[l] = humanize.YAMLText(name) + ": " + texts[l]
 			}
-			if named := "{" + humanize.List(texts) + "}"; len(named) <= 110 {
+			if named := "{" + humanize.List(texts) + "}"; len(named) <= maxInlineWidth {
 				text = named
 			}
 		}
-		w.line("        %s: %s", w.level(d.On, l), text)
+		w.line("        %s: %s", w.level(dependence.On, parentLevel), text)
 	}
 }
 
@@ -195,6 +200,7 @@ func (w *writer) level(f, l int) string {
 	return humanize.YAMLText(w.levels[f][l])
 }
 
+// constraints suggests, as comments, a constraint for each pair of levels that never occurs.
 func (w *writer) constraints() {
 	if len(w.inferred.Gaps) == 0 {
 		return
@@ -214,6 +220,7 @@ func (w *writer) constraints() {
 	}
 }
 
+// associations lists, as comments, the correlated factors whose dependence the document does not declare.
 func (w *writer) associations() {
 	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool {
 		return w.root(a.A) != w.root(a.B)

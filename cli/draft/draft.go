@@ -62,13 +62,7 @@ func validateNames(factor string, level loop.Level) error {
 // NameOf derives a space name from a file name.
 func NameOf(path string) string {
 	base, _, _ := strings.Cut(filepath.Base(path), ".")
-	name := strings.Trim(strings.Map(func(r rune) rune {
-		// The prefix "a" tests whether r is valid inside a name, where more characters are allowed than at its start.
-		if isNameRune(r) {
-			return r
-		}
-		return '-'
-	}, base), "-_")
+	name := strings.Trim(hyphenateInvalid(base), "-_")
 	name = name[:min(len(name), 63)]
 	if !loop.ValidName(name) {
 		return "space"
@@ -92,7 +86,7 @@ func factorName(column string, taken map[string]bool) string {
 		name = strings.TrimSuffix("factor_"+name, "_")
 	}
 
-	name = name[:min(len(name), 50)]
+	name = name[:min(len(name), 50)] // leaves room for the suffixes below
 	if validateNames(name, loop.Level{Name: "a"}) != nil {
 		name += "_value"
 	}
@@ -138,9 +132,11 @@ func (d *Draft) Document() (string, error) {
 
 	taken := make(map[string]bool)
 	for f, column := range d.Columns {
-		w.names[f], w.levels[f] = factorName(column, taken), levelNames(&d.Rows.Space.Factors[f])
+		w.names[f] = factorName(column, taken)
+		w.levels[f] = levelNames(&d.Rows.Space.Factors[f])
 	}
 
+	// With Dependence, fit the tree to the deployment rows if there are any. The tree then also decides the order.
 	w.order = w.inferred.Order
 	w.tree = make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
@@ -153,6 +149,16 @@ func (d *Draft) Document() (string, error) {
 		return "", fmt.Errorf("the drafted space does not parse: %w", err)
 	}
 	return text, nil
+}
+
+// hyphenateInvalid replaces each character that a name cannot contain with a hyphen.
+func hyphenateInvalid(text string) string {
+	return strings.Map(func(r rune) rune {
+		if isNameRune(r) {
+			return r
+		}
+		return '-'
+	}, text)
 }
 
 // isNameRune reports whether r may follow the first letter of a name.

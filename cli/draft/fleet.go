@@ -24,38 +24,39 @@ const GateCostHint = "format and blank take about 0.03 per MB of PNG"
 // Fleet drafts a fleet document from the connected workers, their measured throughput and the unfinished campaigns.
 // Each slot counts as one GPU. gateSeconds is the gates' time per sample, or 0 if it is unmeasured.
 func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, now time.Time) string {
+	// A pool is the slots that have the same name, GPU type, price per slot and preemption rate.
 	type pool struct {
 		name, kind         string
 		price, preemptions float64
 	}
 
 	// Group the workers' slots into pools, and collect their speeds.
-	counts := make(map[pool]int)
+	slotsByPool := make(map[pool]int)
 	memory := make(map[pool]int64)
 	sampleSeconds := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
 	for i := range workers {
-		w := &workers[i]
-		slots := max(1, w.Slots)
-		p := pool{name: cmp.Or(w.Type, "cards"), kind: cmp.Or(w.Type, "cards")}
-		if w.Pool != nil {
-			p.name = w.Pool.Name
-			p.price = w.Pool.Price / float64(slots)
-			p.preemptions = w.Pool.Preemptions
+		worker := &workers[i]
+		slots := max(1, worker.Slots)
+		p := pool{name: cmp.Or(worker.Type, "cards"), kind: cmp.Or(worker.Type, "cards")}
+		if worker.Pool != nil {
+			p.name = worker.Pool.Name
+			p.price = worker.Pool.Price / float64(slots)
+			p.preemptions = worker.Pool.Preemptions
 		}
 
-		counts[p] += slots
-		for _, c := range w.Cards {
+		slotsByPool[p] += slots
+		for _, c := range worker.Cards {
 			memory[p] = max(memory[p], c.Memory)
 		}
 
-		for _, g := range w.Generators {
-			name, _, _ := strings.Cut(g, "@")
+		for _, generator := range worker.Generators {
+			name, _, _ := strings.Cut(generator, "@")
 			if sampleSeconds[name] == nil {
 				sampleSeconds[name] = make(map[string][]float64)
 			}
 			seconds := 0.0
-			if w.Rate > 0 {
-				seconds = float64(slots) / w.Rate
+			if worker.Rate > 0 {
+				seconds = float64(slots) / worker.Rate
 			}
 			sampleSeconds[name][p.kind] = append(sampleSeconds[name][p.kind], seconds)
 		}
@@ -67,7 +68,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		"# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
 
 	used := make(map[string]bool)
-	pools := slices.SortedFunc(maps.Keys(counts), func(a, b pool) int {
+	pools := slices.SortedFunc(maps.Keys(slotsByPool), func(a, b pool) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind),
 			cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
 	})
@@ -75,7 +76,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 	for _, p := range pools {
 		name := uniqueName(p.name, used)
 		firstPool = cmp.Or(firstPool, name)
-		fmt.Fprintf(&b, "  - {name: %s, type: %s, count: %d", name, strconv.Quote(p.kind), counts[p])
+		fmt.Fprintf(&b, "  - {name: %s, type: %s, count: %d", name, strconv.Quote(p.kind), slotsByPool[p])
 		if memory[p] > 0 {
 			fmt.Fprintf(&b, ", memory: %.0f", float64(memory[p])/1024)
 		}
@@ -88,20 +89,22 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		b.WriteString("}\n")
 	}
 
+	// A generator's time per sample on a GPU type is the median over the workers of that type.
 	b.WriteString("\ngenerators:\n")
-	for _, g := range lists.SortedKeys(sampleSeconds) {
+	for _, generator := range lists.SortedKeys(sampleSeconds) {
 		var perType []string
 		note := ""
-		for _, kind := range lists.SortedKeys(sampleSeconds[g]) {
-			seconds, measured := median(sampleSeconds[g][kind])
+		for _, kind := range lists.SortedKeys(sampleSeconds[generator]) {
+			seconds, measured := median(sampleSeconds[generator][kind])
 			if !measured {
 				note = "   # only partly measured so far"
 			}
 			perType = append(perType, fmt.Sprintf("%s: %s", strconv.Quote(kind), withoutExponent(seconds, 3)))
 		}
-		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", g, humanize.List(perType), note)
+		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", generator, humanize.List(perType), note)
 	}
 
+	// List the remaining samples of each campaign whose generator some worker offers.
 	b.WriteString("\ncampaigns:\n")
 	unfinished := 0
 	for i := range campaigns {
@@ -147,18 +150,14 @@ func median(seconds []float64) (float64, bool) {
 
 // uniqueName derives a valid name from text that is not yet in used, and adds it.
 func uniqueName(text string, used map[string]bool) string {
-	name := strings.Map(func(r rune) rune {
-		if isNameRune(r) {
-			return r
-		}
-		return '-'
-	}, text)
+	name := hyphenateInvalid(text)
 	if !loop.ValidName(name) {
 		name = "p" + name[:min(len(name), 50)]
 	}
 
-	for n, base := 2, name; used[name]; n++ {
-		name = fmt.Sprintf("%s-%d", base[:min(len(base), 55)], n)
+	base := name[:min(len(name), 55)] // leaves room for the number
+	for n := 2; used[name]; n++ {
+		name = fmt.Sprintf("%s-%d", base, n)
 	}
 	used[name] = true
 	return name

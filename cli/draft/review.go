@@ -49,7 +49,8 @@ type Level struct {
 	Share float64 `json:"share"`
 }
 
-// ReviewSpace reviews a space from its census. The warnings point out probable mistakes.
+// ReviewSpace reviews a space from its census: the number of scenarios, and the shares of the levels once the
+// constraints apply. The warnings point out probable mistakes.
 func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 	out := Review{
 		Name:        s.Name,
@@ -68,6 +69,7 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 			factor.Pin = declared.Levels[*pin].Name
 		}
 
+		// Shares depend on another factor, or on the hidden class of a mixture target.
 		if given := declared.Given; given != nil {
 			factor.Given = "the class"
 			if given.Factor != loop.Hidden {
@@ -75,6 +77,7 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 			}
 		}
 
+		// The shares of a conditional factor sum to the share of scenarios that have the factor.
 		present := 0.0
 		zeroShare := []string{}
 		for l, share := range census.Levels[f] {
@@ -105,9 +108,9 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 	}
 
 	if census.Target < .1 {
-		out.Warnings = append(out.Warnings,
-			fmt.Sprintf("the constraints accept only %s of the draws: lower the shares of the forbidden levels, or make the factor conditional (when)",
-				humanize.Percent(census.Target)))
+		out.Warnings = append(out.Warnings, fmt.Sprintf(
+			"the constraints accept only %s of the draws: lower the shares of the forbidden levels, or make the factor conditional (when)",
+			humanize.Percent(census.Target)))
 	}
 	return out
 }
