@@ -17,7 +17,7 @@ by_component AS (
 		count(*) AS attempts,
 		coalesce(sum(round(millis * 1000)::HUGEINT), 0) AS micros
 	FROM attempts
-	WHERE campaign IN $campaigns
+	WHERE campaign IN (SELECT unnest($campaigns::VARCHAR[]))
 	GROUP BY ALL
 )
 SELECT campaign, coalesce(slice, '') AS slice, cause, sum(attempts) AS attempts, sum(micros) // 1000 AS millis

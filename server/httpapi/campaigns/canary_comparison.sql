@@ -36,6 +36,7 @@ ORDER BY round, component
 
 -- name: inRounds(campaign, split, rounds)
 -- The condition for a campaign's samples of one split in some rounds.
+-- DuckDB skips row groups for IN with a subquery, but not for IN with a list.
 -- within: FROM s.samples WHERE {}
 -- example: rounds = [1, 2]
-campaign = $campaign AND split = $split AND round IN $rounds
+campaign = $campaign AND split = $split AND round IN (SELECT unnest($rounds::INTEGER[]))
