@@ -23,14 +23,17 @@ class Program(BuildHookInterface[Any]):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:  # noqa: ARG002
         self.made = tempfile.TemporaryDirectory(prefix="hone-")
         if self.target_name == "sdist":
-            if commit := self.commit():
+            commit = self.commit()
+            if commit:
                 note = Path(self.made.name, "COMMIT")
                 note.write_text(commit)
                 build_data["force_include"][str(note)] = "COMMIT"
             return
+
         program = os.environ.get("HONE_BINARY") or self.build()
         if not (os.path.isfile(program) and os.access(program, os.X_OK)):
             self.app.abort(f"HONE_BINARY names {program}, which is not an executable")
+
         build_data["shared_scripts"][os.path.abspath(program)] = "hone"
         build_data["extra_metadata"][self.licences()] = "THIRD_PARTY"
         build_data["pure_python"] = False
@@ -61,9 +64,11 @@ class Program(BuildHookInterface[Any]):
     def commit(self) -> str:
         """Returns this clone's commit, for later builds without git; empty if git cannot determine it."""
         try:
-            ask = ["git", "rev-parse", "--show-cdup", "HEAD"]
-            asked = subprocess.run(ask, cwd=self.root, capture_output=True, text=True, check=False)
+            command = ["git", "rev-parse", "--show-cdup", "HEAD"]
+            result = subprocess.run(command, cwd=self.root, capture_output=True, text=True, check=False)
         except OSError:
             return ""
-        outside, _, commit = asked.stdout.partition("\n")
+
+        # The first line is the path up to the repository's root, which is empty at the root itself.
+        outside, _, commit = result.stdout.partition("\n")
         return "" if outside else commit.strip()  # an enclosing repository is a different project

@@ -23,7 +23,8 @@ from typing import Any
 
 import ray
 
-EARLY_EXIT_SECONDS, MAX_EARLY_EXITS = 60, 5
+EARLY_EXIT_SECONDS = 60
+MAX_EARLY_EXITS = 5
 REPLY_SECONDS = 10
 """At shutdown, an actor that does not reply within this time counts as not placed."""
 
@@ -40,7 +41,8 @@ class Worker:
         self.command = [program, "work", "--name", name, "--data", data, *arguments]
         self.environment = {**os.environ, "HONE_TOKEN_FILE": token_file} if token_file else None
         self.process: subprocess.Popen[bytes] | None = None
-        self.lock, self.stopping = threading.Lock(), threading.Event()
+        self.lock = threading.Lock()
+        self.stopping = threading.Event()
 
     def run(self) -> None:
         """Keep the process running until `drain` is called. Raises if the process keeps exiting early."""
@@ -50,11 +52,14 @@ class Worker:
                 if self.stopping.is_set():
                     return
                 self.process = subprocess.Popen(self.command, env=self.environment)
+
             started = time.monotonic()
             status = self.process.wait()
             early_exits = early_exits + 1 if time.monotonic() - started < EARLY_EXIT_SECONDS else 0
             if early_exits == MAX_EARLY_EXITS:
                 raise RuntimeError(f"it exited {early_exits} times in a row, last with status {status}: see its log")
+
+            # Back off exponentially. A call of drain ends the wait.
             if not self.stopping.wait(2**early_exits / 2):
                 print(f"the worker exited with status {status}; restarting it", file=sys.stderr)
 
@@ -102,10 +107,12 @@ def main() -> None:
     arguments = ["--gpus", "all", *options.arguments] if options.gpus else options.arguments
     ray.init()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # in place of Ray's, which aborts
+
     place = Worker.options(num_cpus=options.cpus, num_gpus=options.gpus)  # type: ignore[attr-defined]  # Ray adds it
-    file = os.environ.get("HONE_TOKEN_FILE", "")  # only its name passes through Ray
+    token_file = os.environ.get("HONE_TOKEN_FILE", "")  # only its name passes through Ray
     names = [f"{options.name}-{n}" for n in range(options.workers)]
-    workers = {name: place.remote(name, options.program, arguments, file) for name in names}
+    workers = {name: place.remote(name, options.program, arguments, token_file) for name in names}
+
     try:
         supervise(workers)
         raise SystemExit("no worker is left")

@@ -16,7 +16,9 @@ from typing import Any
 from processes import Processes, until
 
 Object = dict[str, Any]
-API, ETCD, TOKEN = "https://127.0.0.1:6443", "http://127.0.0.1:2379", "test"
+API = "https://127.0.0.1:6443"
+ETCD = "http://127.0.0.1:2379"
+TOKEN = "test"
 GPUS = 2
 """The number of nodes, each with one GPU."""
 
@@ -25,7 +27,8 @@ class Cluster:
     """etcd, the API server, the controllers and the scheduler. KEDA's kinds are accepted, but KEDA does not run."""
 
     def __init__(self, processes: Processes) -> None:
-        self.processes, directory = processes, processes.directory
+        self.processes = processes
+        directory = processes.directory
         processes.environment["KUBECONFIG"] = str(directory / "kubeconfig")
         (directory / "tokens.csv").write_text(f"{TOKEN},admin,1,system:masters\n")
         processes.run("openssl", "genrsa", "-out", "accounts.key", "2048")
@@ -56,7 +59,8 @@ class Cluster:
                 "/api/v1/nodes", {"metadata": {"name": f"node{n}", "labels": labels}, "status": {"capacity": capacity}}
             )
         for kind in ("ScaledObject", "TriggerAuthentication"):
-            plural, schema = f"{kind.lower()}s", {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+            plural = f"{kind.lower()}s"
+            schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
             version = {"name": "v1alpha1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
             spec = {
                 "group": "keda.sh",
@@ -97,7 +101,9 @@ class Kubelet(threading.Thread):
 
     def __init__(self, cluster: Cluster, namespace: str) -> None:
         super().__init__(daemon=True)
-        self.cluster, self.namespace, self.path = cluster, namespace, f"/api/v1/namespaces/{namespace}"
+        self.cluster = cluster
+        self.namespace = namespace
+        self.path = f"/api/v1/namespaces/{namespace}"
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.draining: set[str] = set()
         self.stopped = threading.Event()
@@ -120,7 +126,8 @@ class Kubelet(threading.Thread):
         return self.cluster.processes.directory / self.namespace / name
 
     def sync(self, pod: Object) -> None:
-        name, uid = pod["metadata"]["name"], pod["metadata"]["uid"]
+        name = pod["metadata"]["name"]
+        uid = pod["metadata"]["uid"]
         process = self.running.get(uid)
         alive = process is not None and process.poll() is None
         if "deletionTimestamp" in pod["metadata"]:
@@ -155,8 +162,10 @@ class Kubelet(threading.Thread):
         return {key: b64decode(value).decode() for key, value in data.items()}
 
     def launch(self, pod: Object) -> subprocess.Popen[bytes]:
-        name, (container,) = pod["metadata"]["name"], pod["spec"]["containers"]
-        volumes, local = {volume["name"]: volume for volume in pod["spec"]["volumes"]}, {"0.0.0.0": address(pod)}
+        name = pod["metadata"]["name"]
+        (container,) = pod["spec"]["containers"]
+        volumes = {volume["name"]: volume for volume in pod["spec"]["volumes"]}
+        local = {"0.0.0.0": address(pod)}
         for mount in container["volumeMounts"]:
             volume = volumes[mount["name"]]
             directory = self.volume(volume.get("persistentVolumeClaim", {}).get("claimName", f"{mount['name']}-{name}"))

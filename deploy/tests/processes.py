@@ -54,7 +54,8 @@ class Processes:
 
 def until(what: str, condition: Callable[[], object], seconds: float = 240) -> None:
     """Polls until the condition is true. A failed program or request counts as false."""
-    deadline, last = time.monotonic() + seconds, None
+    deadline = time.monotonic() + seconds
+    last = None
     while time.monotonic() < deadline:
         try:
             if condition():

@@ -28,6 +28,7 @@ def export(kind: str, wider: float, longer: float, to: Path) -> None:
     mesh.polygons.foreach_set("material_index", numbers)
     mesh.shade_smooth()
     mesh.set_sharp_from_angle(angle=0.6)
+
     bpy.context.scene.collection.objects.link(bpy.data.objects.new(kind, mesh))
     bpy.ops.export_scene.gltf(filepath=str(to))
 

@@ -58,10 +58,14 @@ class Belt:
 
 def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = None) -> Belt:
     """Places objects on the belt according to the scenario; everything else is random."""
-    kind, distance, light = scenario["item"], float(scenario["distance"]), scenario["light"]
+    kind = scenario["item"]
+    distance = float(scenario["distance"])
+    light = scenario["light"]
     width, length = SIZES[kind]
     if model:
-        width, length = float(model.attributes["width"]), float(model.attributes["length"])
+        width = float(model.attributes["width"])
+        length = float(model.attributes["length"])
+
     reach = 0.23 * distance - 0.45 * length  # keeps nearly all of the item in the image
     across = min(reach, HALF - length / 2)
     item = Thing(
@@ -72,6 +76,8 @@ def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = 
         colour=random.choice(PLASTIC if kind == "bottle" else PRINT) if scenario["print"] == "coloured" else PLAIN,
         model=model.path if model else None,
     )
+
+    # Scraps that would lie on the item are left out.
     scraps = [scrap(0.25 * distance, 0.004 * n, random) for n in range(random.randint(0, 8))]
     clear = 0.5 * length + 0.05
     return Belt(
@@ -87,17 +93,21 @@ def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = 
 
 def scrap(reach: float, up: float, random: Random) -> Thing:
     """Returns a piece of cardboard or a ball of paper at a random place, on top of the earlier ones."""
-    kind, long, shade = random.choice(("card", "card", "paper")), random.uniform(0.03, 0.08), random.uniform(0.75, 1.1)
-    size = (long, long * random.uniform(0.4, 1), 0.0025) if kind == "card" else (long / 2,) * 3
+    kind = random.choice(("card", "card", "paper"))
+    long = random.uniform(0.03, 0.08)
+    shade = random.uniform(0.75, 1.1)
+    if kind == "card":
+        size = (long, long * random.uniform(0.4, 1), 0.0025)
+        red, green, blue = 0.36, 0.22, 0.12  # brown
+    else:
+        size = (long / 2,) * 3
+        red, green, blue = 0.62, 0.60, 0.55  # grey
+        up += 0.8 * size[2]  # a ball's origin is its centre
+
     across = min(reach, HALF - long / 2)
-    red, green, blue = (0.36, 0.22, 0.12) if kind == "card" else (0.62, 0.60, 0.55)
     return Thing(
         kind,
-        at=(
-            random.uniform(-reach, reach),
-            random.uniform(-across, across),
-            up + (0 if kind == "card" else 0.8 * size[2]),
-        ),
+        at=(random.uniform(-reach, reach), random.uniform(-across, across), up),
         turn=random.uniform(0, math.tau),
         size=size,
         colour=(red * shade, green * shade, blue * shade),

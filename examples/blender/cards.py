@@ -15,6 +15,7 @@ def use_card() -> str:
             preferences.compute_device_type = kind
         except TypeError:  # this build of Blender lacks the backend
             continue
+
         preferences.refresh_devices()
         cards = [device for device in preferences.devices if device.type == kind]
         for device in preferences.devices:
@@ -22,6 +23,7 @@ def use_card() -> str:
         if cards:
             print(f"Cycles renders on {cards[0].name} by {kind}", file=sys.stderr)
             return "GPU"
+
     preferences.compute_device_type = "NONE"
     print("Cycles renders on the CPU: no GPU was found", file=sys.stderr)
     return "CPU"

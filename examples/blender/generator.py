@@ -26,6 +26,7 @@ def make(draft: hone.Draft) -> dict[str, Any]:
     """Renders an image, its instance mask, its boxes, and its depth in millimetres."""
     belt = lay(draft.scenario, draft.rng, draft.assets["model"])
     shot = studio(draft.settings["fidelity"]).shoot(belt, draft.rng.getrandbits(31))
+
     things = enumerate((belt.item, *belt.scraps), start=1)
     boxes = [{"thing": number, "kind": thing.kind, "box": around(shot.things == number)} for number, thing in things]
     return {

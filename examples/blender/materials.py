@@ -1,4 +1,8 @@
-"""Materials, as Blender shader nodes. Some take their colour from the object."""
+"""Materials, as Blender shader nodes. Some take their colour from the object.
+
+The helpers value, noise, ramp and math each add one node to the material ``made`` and return the node's output, so
+that calls nest like a formula.
+"""
 
 from __future__ import annotations
 
@@ -34,11 +38,16 @@ def painted(name: str, **inputs: Any) -> Any:
 def printed(name: str, **inputs: Any) -> Any:
     """The object's colour, with white waves."""
     made = plain(name, **inputs)
-    nodes, link = made.node_tree.nodes, made.node_tree.links.new
+    nodes = made.node_tree.nodes
+    link = made.node_tree.links.new
+
     wave = nodes.new("ShaderNodeTexWave")
-    wave.bands_direction, wave.inputs["Scale"].default_value, wave.inputs["Distortion"].default_value = "DIAGONAL", 9, 5
+    wave.bands_direction = "DIAGONAL"
+    wave.inputs["Scale"].default_value = 9
+    wave.inputs["Distortion"].default_value = 5
     link(nodes.new("ShaderNodeTexCoord").outputs["Object"], wave.inputs["Vector"])
     white = ramp(made, wave.outputs["Fac"], 0.80, 0.84)
+
     mix = nodes.new("ShaderNodeMix")
     mix.data_type = "RGBA"
     link(white, mix.inputs["Factor"])
@@ -51,45 +60,57 @@ def printed(name: str, **inputs: Any) -> Any:
 def rubber(name: str) -> Any:
     """The belt: chevron ribs, dust, and puddles if it is wet. "wet" and "place" are set for each image."""
     made, surface = blank(name)
-    nodes, link = made.node_tree.nodes, made.node_tree.links.new
-    wet, place = value(made, "wet"), value(made, "place")
+    nodes = made.node_tree.nodes
+    link = made.node_tree.links.new
+    wet = value(made, "wet")
+    place = value(made, "place")
+
+    # The ribs repeat along x + |y|, which forms chevrons. The puddles are the peaks of a noise texture.
     where = nodes.new("ShaderNodeSeparateXYZ")
     link(nodes.new("ShaderNodeTexCoord").outputs["Object"], where.inputs[0])
-    along = math(made, "ADD", math(made, "ADD", where.outputs["X"], place), math(made, "ABSOLUTE", where.outputs["Y"]))
+    shifted_x = math(made, "ADD", where.outputs["X"], place)
+    along = math(made, "ADD", shifted_x, math(made, "ABSOLUTE", where.outputs["Y"]))
     ribs = ramp(made, math(made, "PINGPONG", along, 0.02), 0.006, 0.009)
     puddles = math(made, "MULTIPLY", ramp(made, noise(made, place, 7), 0.46, 0.50), wet)
     dry = math(made, "SUBTRACT", 1.0, puddles)
+
+    # Water hides the ribs and is smooth.
     bump = nodes.new("ShaderNodeBump")
     bump.inputs["Distance"].default_value = 0.0025
     link(math(made, "MULTIPLY", ribs, dry), bump.inputs["Height"])
     link(bump.outputs[0], surface.inputs["Normal"])
     link(ramp(made, puddles, 0, 1, to=(0.55, 0.04)), surface.inputs["Roughness"])
+
+    # Dust lightens the dry parts.
     colour = nodes.new("ShaderNodeMix")
     colour.data_type = "RGBA"
-    link(math(made, "MULTIPLY", ramp(made, noise(made, place, 25), 0.3, 0.8), dry), colour.inputs["Factor"])
-    colour.inputs["A"].default_value, colour.inputs["B"].default_value = (
-        (0.012, 0.016, 0.02, 1),
-        (0.075, 0.075, 0.07, 1),
-    )
+    dust = ramp(made, noise(made, place, 25), 0.3, 0.8)
+    link(math(made, "MULTIPLY", dust, dry), colour.inputs["Factor"])
+    colour.inputs["A"].default_value = (0.012, 0.016, 0.02, 1)
+    colour.inputs["B"].default_value = (0.075, 0.075, 0.07, 1)
     link(colour.outputs["Result"], surface.inputs["Base Color"])
     return made
 
 
 def blank(name: str) -> tuple[Any, Any]:
+    """Returns a new material and its surface shader."""
     made = bpy.data.materials.new(name)
     made.use_nodes = True
     return made, made.node_tree.nodes["Principled BSDF"]
 
 
 def value(made: Any, name: str) -> Any:
+    """A named number, which the studio sets for each image."""
     node = made.node_tree.nodes.new("ShaderNodeValue")
     node.name = name
     return node.outputs[0]
 
 
 def noise(made: Any, place: Any, scale: float) -> Any:
+    """A noise texture. Each ``place`` gives another pattern."""
     node = made.node_tree.nodes.new("ShaderNodeTexNoise")
-    node.noise_dimensions, node.inputs["Scale"].default_value = "4D", scale
+    node.noise_dimensions = "4D"
+    node.inputs["Scale"].default_value = scale
     made.node_tree.links.new(made.node_tree.nodes.new("ShaderNodeTexCoord").outputs["Object"], node.inputs["Vector"])
     made.node_tree.links.new(place, node.inputs["W"])
     return node.outputs[0]
@@ -105,6 +126,7 @@ def ramp(made: Any, source: Any, low: float, high: float, to: tuple[float, float
 
 
 def math(made: Any, operation: str, *terms: Any) -> Any:
+    """An arithmetic operation. Each term is a constant or another node's output."""
     node = made.node_tree.nodes.new("ShaderNodeMath")
     node.operation = operation
     for socket, term in zip(node.inputs, terms):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from random import Random
 
 Point = tuple[float, float, float]
@@ -32,29 +32,35 @@ def bottle() -> Mesh:
 
 def carton() -> Mesh:
     """A milk carton: a box that ends in a ridge."""
-    half, thin = 0.035, 0.0015
-    return loft(
-        [
-            (x, [(-half, -z), (half, -z), (half, z), (-half, z)])
-            for x, z in ((-0.0975, half), (-0.045, half), (0.055, half), (0.083, thin), (0.0975, thin))
-        ],
-        [1, 0, 1, 1],
-    )
+    half = 0.035
+    thin = 0.0015
+    profile = ((-0.0975, half), (-0.045, half), (0.055, half), (0.083, thin), (0.0975, thin))  # x and half the height
+    return loft([(x, [(-half, -z), (half, -z), (half, z), (-half, z)]) for x, z in profile], [1, 0, 1, 1])
 
 
 def sheet() -> Mesh:
     """A slightly bent piece of cardboard, of size 1."""
     random = Random(1)
+
+    # The points are two layers of a bent grid: the underside, and then the top.
     across = 6
     grid = [(i / across - 0.5, j / across - 0.5) for i in range(across + 1) for j in range(across + 1)]
     bent = [(x, y, 6 * x * x + 2 * y + random.uniform(0, 0.4)) for x, y in grid]
     points = [(x, y, z + up) for up in (0, 2) for x, y, z in bent]
-    row, layer = across + 1, len(grid)
+
+    # Each square of the grid has a face in both layers.
+    row = across + 1
+    layer = len(grid)
     faces: list[tuple[int, ...]] = []
     for i in range(across):
         for j in range(across):
-            a, b, c, d = i * row + j, (i + 1) * row + j, (i + 1) * row + j + 1, i * row + j + 1
+            a = i * row + j
+            b = a + row
+            c = b + 1
+            d = a + 1
             faces += [(d, c, b, a), (a + layer, b + layer, c + layer, d + layer)]
+
+    # A band of faces joins the layers along the grid's four edges.
     edge = [
         *range(0, layer, row),
         *range(layer - row + 1, layer),
@@ -67,7 +73,9 @@ def sheet() -> Mesh:
 
 def ball() -> Mesh:
     """Crumpled paper, of radius 1."""
-    random, around, along = Random(2), 16, 12
+    random = Random(2)
+    around = 16
+    along = 12
     points = []
     for i in range(along):
         up = math.pi * ((i + 0.5) / along - 0.5)
@@ -92,9 +100,11 @@ def beam(length: float, width: float, height: float) -> Mesh:
 
 def turned(*rings: tuple[float, float, int], around: int = 40) -> Mesh:
     """A solid of revolution about x. Each ring has a position, a radius, and the material from there on."""
-    circle: Callable[[float], Outline] = lambda r: [  # noqa: E731
-        (r * math.cos(math.tau * a / around), r * math.sin(math.tau * a / around)) for a in range(around)
-    ]
+
+    def circle(radius: float) -> Outline:
+        angles = [math.tau * step / around for step in range(around)]
+        return [(radius * math.cos(angle), radius * math.sin(angle)) for angle in angles]
+
     return loft([(x, circle(r)) for x, r, _ in rings], [material for *_, material in rings[:-1]])
 
 

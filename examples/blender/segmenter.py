@@ -23,16 +23,20 @@ def look(image: Array) -> Array:
     light = np.sqrt(image.astype(np.float32) / 255)
     light = (light - light.mean()) / (light.std() + 0.02)
     height, width, _ = light.shape
+
     seen = [light[::STEP, ::STEP]]
     for reach in REACH:
+        # A summed-area table gives the mean of every square from four entries.
         edge = 2 * reach + reach + 1
         sums = np.pad(light, ((edge, edge), (edge, edge), (0, 0)), mode="edge").cumsum(0).cumsum(1)
         side = 2 * reach + 1
         means = (sums[side:, side:] - sums[:-side, side:] - sums[side:, :-side] + sums[:-side, :-side]) / side**2
+
         # means[i] is the square centred on pixel i + reach + 1 of the padded image
         for down in (-2 * reach, 0, 2 * reach):
             for right in (-2 * reach, 0, 2 * reach):
-                top, left = edge - reach - 1 + down, edge - reach - 1 + right
+                top = edge - reach - 1 + down
+                left = edge - reach - 1 + right
                 seen.append(means[top : top + height : STEP, left : left + width : STEP])
     rows: Array = np.concatenate(seen, axis=2).reshape(-1, 3 * len(seen))
     return rows
@@ -51,6 +55,7 @@ class Segmenter:
         ]
 
     def chances(self, seen: Array) -> Array:
+        """Returns the probability of each pixel, from the features that look returns."""
         first, bias, second, offset = self.layers
         chances: Array = 1 / (1 + np.exp(-(np.maximum(seen @ first + bias, 0) @ second + offset)))
         return chances
@@ -60,25 +65,34 @@ class Segmenter:
         random = np.random.default_rng(seed)
         means = [np.zeros_like(layer) for layer in self.layers]
         squares = [np.zeros_like(layer) for layer in self.layers]
-        item, weight = item.astype(np.float32), weight.astype(np.float32)
-        batch, step = 512, 0
+        item = item.astype(np.float32)
+        weight = weight.astype(np.float32)
+
+        batch = 512
+        step = 0
         steps = passes * (len(seen) // batch)
         for _ in range(passes):
             order = random.permutation(len(seen))
             for start in range(0, len(seen) - batch + 1, batch):
-                some, step = order[start : start + batch], step + 1
-                x, rate = seen[some], 0.004 * (1 - step / (steps + 1))
+                step += 1
+                rate = 0.004 * (1 - step / (steps + 1))
+                rows = order[start : start + batch]
+                x = seen[rows]
+
+                # The forward pass, and then the gradient of each array in self.layers.
                 hidden = np.maximum(x @ self.layers[0] + self.layers[1], 0)
                 chance = 1 / (1 + np.exp(-(hidden @ self.layers[2] + self.layers[3])))
-                slope = weight[some] * (chance - item[some]) / batch
+                slope = weight[rows] * (chance - item[rows]) / batch
                 back = np.outer(slope, self.layers[2]) * (hidden > 0)
                 slopes = [x.T @ back, back.sum(0), hidden.T @ slope, slope.sum(keepdims=True)]
+
+                # Adam's update, with bias correction.
                 for i, gradient in enumerate(slopes):
                     means[i] = 0.9 * means[i] + 0.1 * gradient
                     squares[i] = 0.99 * squares[i] + 0.01 * gradient**2
-                    self.layers[i] -= (
-                        rate * (means[i] / (1 - 0.9**step)) / (np.sqrt(squares[i] / (1 - 0.99**step)) + 1e-8)
-                    )
+                    mean = means[i] / (1 - 0.9**step)
+                    square = squares[i] / (1 - 0.99**step)
+                    self.layers[i] -= rate * mean / (np.sqrt(square) + 1e-8)
 
 
 def overlap(found: Array, item: Array) -> float:

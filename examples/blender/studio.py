@@ -35,7 +35,7 @@ class Film:
     """The render quality."""
 
     pixels: int
-    """Either way."""
+    """The width and height of an image."""
     rays: int
     """Rays per pixel."""
     denoise: bool
@@ -68,20 +68,27 @@ class Studio:
 
     def shoot(self, belt: Belt, seed: int) -> Shot:
         """Renders a belt. The same belt and seed give the same image on the same machine."""
-        left = {kind: list(things) for kind, things in self.things.items()}
-        for things in (*left.values(), self.models.values()):
+        # Hide all objects, and then show those that this belt needs.
+        unused = {kind: list(things) for kind, things in self.things.items()}
+        for things in (*unused.values(), self.models.values()):
             for thing in things:
                 thing.hide_render = True
         for number, thing in enumerate((belt.item, *belt.scraps), start=1):
-            place(self._model(thing.model) if thing.model else left[thing.kind].pop(), thing, number)
+            place(self._model(thing.model) if thing.model else unused[thing.kind].pop(), thing, number)
+
+        # Set the camera, the ring light beside it, and the other lights. Weak daylight is orange.
         self.camera.location = (0, -belt.distance * math.sin(TILT), belt.distance * math.cos(TILT))
         self.ring.location = (0.05, self.camera.location.y + 0.05, self.camera.location.z)
         self.sky.default_value = 0.35 * belt.daylight
         for lamp, watts in ((self.window, 42 * belt.daylight), (self.tube, 12 * belt.daylight), (self.ring, belt.lamp)):
-            lamp.data.energy, lamp.hide_render = watts, watts == 0
+            lamp.data.energy = watts
+            lamp.hide_render = watts == 0
         self.window.data.color = (1, 0.93, 0.84) if belt.daylight > 0.5 else (1, 0.62, 0.36)
+
         nodes = material("rubber").node_tree.nodes
-        nodes["wet"].outputs[0].default_value, nodes["place"].outputs[0].default_value = belt.wet, belt.place
+        nodes["wet"].outputs[0].default_value = belt.wet
+        nodes["place"].outputs[0].default_value = belt.place
+
         self.scene.cycles.seed = seed & 0x7FFFFFFF
         bpy.ops.render.render(write_still=True)
         folder = Path(self._folder.name)
@@ -92,48 +99,65 @@ class Studio:
         )
 
     def _load(self, film: Film) -> None:
-        render, cycles = self.scene.render, self.scene.cycles
+        """Applies the render settings."""
+        render = self.scene.render
+        cycles = self.scene.cycles
         render.engine = "CYCLES"
         cycles.device = use_card()
         render.resolution_x = render.resolution_y = film.pixels
         render.use_persistent_data = True
         render.filepath = str(Path(self._folder.name) / "image.png")
         render.image_settings.color_mode = "RGB"
+
         self.scene.view_settings.look = "AgX - Medium High Contrast"
         self.scene.view_settings.exposure = 0.9
-        cycles.samples, cycles.use_denoising, cycles.use_adaptive_sampling = film.rays, film.denoise, False
-        cycles.max_bounces, cycles.transmission_bounces = 8, 6
+
+        cycles.samples = film.rays
+        cycles.use_denoising = film.denoise
+        cycles.use_adaptive_sampling = False
+        cycles.max_bounces = 8
+        cycles.transmission_bounces = 6
         cycles.caustics_reflective = cycles.caustics_refractive = False
 
     def _outputs(self) -> None:
         """Writes Cycles' render passes other than colour to separate files."""
         layer = self.scene.view_layers[0]
         layer.use_pass_object_index = layer.use_pass_z = True
+
         self.scene.use_nodes = True
-        nodes, links = self.scene.node_tree.nodes, self.scene.node_tree.links
+        nodes = self.scene.node_tree.nodes
+        links = self.scene.node_tree.links
         nodes.clear()
         layers = nodes.new("CompositorNodeRLayers")
         links.new(layers.outputs["Image"], nodes.new("CompositorNodeComposite").inputs["Image"])
+
         file = nodes.new("CompositorNodeOutputFile")
         file.base_path = self._folder.name
-        file.format.file_format, file.format.color_depth = "OPEN_EXR", "32"
+        file.format.file_format = "OPEN_EXR"
+        file.format.color_depth = "32"
         file.file_slots.clear()
         for name, output in (("things", "IndexOB"), ("depth", "Depth")):
             file.file_slots.new(name)
             links.new(layers.outputs[output], file.inputs[name])
 
     def _hall(self) -> None:
+        """Adds what every image has: the camera, the lights, the sky, and the belt with its rails."""
         self.camera = self._add("camera", bpy.data.cameras.new("camera"))
-        self.camera.data.angle, self.camera.rotation_euler = ANGLE, (TILT, 0, 0)
+        self.camera.data.angle = ANGLE
+        self.camera.rotation_euler = (TILT, 0, 0)
         self.scene.camera = self.camera
+
         self.window = self._lamp("window", (1.4, 0.9), (-1.3, 1.1, 1.2))
         self.tube = self._lamp("tube", (1.6, 0.06), (0.15, 0.55, 1.5))
         self.ring = self._lamp("ring", (0.09, 0.09), (0, 0, 1))
+
         world = bpy.data.worlds.new("hall")
-        self.scene.world, world.use_nodes = world, True
+        self.scene.world = world
+        world.use_nodes = True
         background = world.node_tree.nodes["Background"]
         background.inputs["Color"].default_value = (0.62, 0.75, 1, 1)
         self.sky = background.inputs["Strength"]
+
         edge = 0.22
         half = edge + 0.05
         floor: meshes.Mesh = ([(-2, -half, 0), (2, -half, 0), (2, half, 0), (-2, half, 0)], [(0, 1, 2, 3)], [0])
@@ -145,10 +169,13 @@ class Studio:
     def _lamp(self, name: str, size: tuple[float, float], where: tuple[float, float, float]) -> Any:
         """Adds an area light that points at the middle of the belt."""
         lamp = self._add(name, bpy.data.lights.new(name, "AREA"))
-        lamp.data.shape, (lamp.data.size, lamp.data.size_y) = "RECTANGLE", size
+        lamp.data.shape = "RECTANGLE"
+        lamp.data.size, lamp.data.size_y = size
         lamp.location = where
         aim = lamp.constraints.new("TRACK_TO")
-        aim.target, aim.track_axis, aim.up_axis = self._middle(), "TRACK_NEGATIVE_Z", "UP_Y"
+        aim.target = self._middle()
+        aim.track_axis = "TRACK_NEGATIVE_Z"
+        aim.up_axis = "UP_Y"
         return lamp
 
     def _middle(self) -> Any:
@@ -187,15 +214,20 @@ class Studio:
 
 
 def place(thing: Any, where: Thing, number: int) -> None:
-    thing.hide_render, thing.pass_index = False, number
-    thing.location, thing.rotation_euler, thing.scale = where.at, (where.roll, 0, where.turn), where.size
+    """Shows a Blender object as ``where`` describes. ``number`` is its value in the instance mask."""
+    thing.hide_render = False
+    thing.pass_index = number
+    thing.location = where.at
+    thing.rotation_euler = (where.roll, 0, where.turn)
+    thing.scale = where.size
     thing.color = (*where.colour, 1)
 
 
 def read(path: Path) -> Any:
     """Reads an image as floats, height x width x channels, top row first."""
     image = bpy.data.images.load(str(path))
-    (width, height), channels = image.size, image.channels
+    width, height = image.size
+    channels = image.channels
     pixels = np.empty(width * height * channels, np.float32)
     image.pixels.foreach_get(pixels)
     bpy.data.images.remove(image)

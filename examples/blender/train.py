@@ -32,12 +32,15 @@ def train(data: hone.Dataset, seed: int) -> Segmenter:
 
     Importance weights are tempered, or they would undo the boosts.
     """
-    features, targets, weights = [], [], []
+    features = []
+    targets = []
+    weights = []
     for sample in data:
         sample_features, is_item = read(sample)
         features.append(sample_features)
         targets.append(is_item)
         weights.append(np.full(len(is_item), min(sample.importance_weight, 5.0) ** 0.25))
+
     model = Segmenter(features[0].shape[1], seed=seed)
     model.learn(np.concatenate(features), np.concatenate(targets), np.concatenate(weights), passes=6, seed=seed)
     return model
@@ -61,6 +64,7 @@ def follow(seed: int) -> None:
     for round in client.rounds():
         if client.sealed(round.model):
             continue
+
         data = hone.dataset(round.dataset)
         model = train(data, seed)
         # Leaving the block seals the model version, and the next round is decided.

@@ -1,4 +1,9 @@
-"""The model: a frozen ResNet-18, and a small head that finds the centres and sizes of objects in its feature maps."""
+"""The model: a frozen ResNet-18, and a small head that finds the centres and sizes of objects in its feature maps.
+
+A cell is one position of a feature map: STRIDE x STRIDE pixels. Cells are numbered row by row. For each cell, the head
+predicts a logit per class and then four numbers for the box: the offset of its centre (x, y) in quarters of its size,
+and the logarithms of its width and height in cells. The logits learn the heat, a Gaussian around each object's centre.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,9 @@ STRIDE = 8
 RINGS = ((1, 1), (3, 3), (7, 5))  # distance and window, in cells
 COMPONENTS = 24
 HIDDEN = 96
-STEPS, IMAGES, CELLS = 250, 16, 24  # a step has IMAGES images, and CELLS cells of each
+STEPS = 250
+IMAGES = 16  # in each step
+CELLS = 24  # of each image in a step
 
 
 @cache
@@ -63,24 +70,33 @@ class Detector:
         sides = [side for side in (synthetic, real) if side is not None and len(side[0])]
         maps = np.concatenate([side[0] for side in sides])
         boxes = [objects for side in sides for objects in side[1]]
-        count = 0 if synthetic is None else len(synthetic[0])
-        batches = hone.mixed_batches(count, len(maps) - count, IMAGES, steps, real_share=real_share, seed=seed)
+        synthetic_count = 0 if synthetic is None else len(synthetic[0])
+        batches = hone.mixed_batches(
+            synthetic_count, len(maps) - synthetic_count, IMAGES, steps, real_share=real_share, seed=seed
+        )
+
         torch.manual_seed(seed)
         self._shape = maps.shape[2], maps.shape[3]
         self._classes = 1 + max(int(objects["labels"].max(initial=0)) for objects in boxes)
         targets = torch.from_numpy(np.stack([_targets(objects, *self._shape) for objects in boxes]))
 
         # Two fifths of the cells are drawn near centres, equally for each class of an image, and the rest anywhere.
-        heat, labels = targets[..., 0], targets[..., 1].long()
-        near = heat / (torch.zeros(len(heat), self._classes).scatter_add_(1, labels, heat).gather(1, labels) + 1)
+        heat = targets[..., 0]
+        labels = targets[..., 1].long()
+        heat_by_class = torch.zeros(len(heat), self._classes).scatter_add_(1, labels, heat)
+        near = heat / (heat_by_class.gather(1, labels) + 1)
         chances = 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
+
+        # In step s, the head trains on the cell cells[s, i] of the image rows[s, i], for each i.
         rows = torch.tensor(list(batches))
         cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(steps, -1)
         rows = rows.repeat_interleave(CELLS, dim=1)
 
+        # Estimate the features' scale and principal components from every eleventh of those cells.
         flat = torch.from_numpy(maps).flatten(2)
         drawn = flat[rows.ravel()[::11], :, cells.ravel()[::11]].float()
-        self._mean, self._deviation = drawn.mean(0), drawn.std(0) + 0.1 * drawn.std(0).mean() + 1e-6
+        self._mean = drawn.mean(0)
+        self._deviation = drawn.std(0) + 0.1 * drawn.std(0).mean() + 1e-6
         variances, axes = torch.linalg.eigh(((drawn - self._mean) / self._deviation).T.cov())
         self._axes = axes[:, -COMPONENTS:] / (variances[-COMPONENTS:] + 1e-3).sqrt()
         tables = self._tables(maps)
@@ -92,8 +108,12 @@ class Detector:
             torch.nn.ReLU(),
             torch.nn.Linear(HIDDEN, self._classes + 4),
         )
+
+        # A fixed bias makes the untrained head predict low scores and the average box.
         typical = (targets[..., 2:] * heat[..., None]).sum((0, 1)) / heat.sum().clamp(min=1e-6)
         self._bias = torch.cat([torch.full((self._classes,), -2.0), typical])
+
+        # The learning rate rises for about 20 steps, and then falls linearly.
         optimiser = torch.optim.AdamW(self._head.parameters(), weight_decay=1.0, fused=True)
         for step, (row, cell) in enumerate(zip(rows, cells)):
             optimiser.param_groups[0]["lr"] = 0.006 * min((step + 1) / 20, 1 - step / steps)
@@ -107,24 +127,31 @@ class Detector:
         height, width = self._shape
         cells = torch.arange(height * width)
         centres = torch.stack([cells % width, cells // width], dim=1) + 0.5
+
         predicted = []
         for at in range(len(maps)):
             with torch.no_grad():
                 outputs = self._outputs(self._tables(maps[at : at + 1]), torch.zeros_like(cells), cells)
             scores, labels = outputs[:, :-4].sigmoid().max(dim=1)
+
+            # Decode each cell's box, and clip it to the image.
             sizes = outputs[:, -2:].clamp(-2, 6).exp()
             middles = centres + outputs[:, -4:-2] * sizes / 4
             corners = torch.cat([middles - sizes / 2, middles + sizes / 2], dim=1)
             corners = STRIDE * corners.clamp(min=0).minimum(torch.tensor([width, height] * 2))
+
+            # Keep the boxes that have a score worth reporting, and an area.
             found = (scores > 0.05) & (corners[:, 2:] > corners[:, :2]).all(dim=1)
             predicted.append(_suppress(corners[found], labels[found], scores[found]))
         return predicted
 
     def _tables(self, maps: Maps) -> tuple[Any, Any]:
         """Each cell's features, and the context maps: image, ring, row and column with a margin, component."""
-        features, margin = torch.from_numpy(np.ascontiguousarray(maps)), RINGS[-1][0]
+        features = torch.from_numpy(np.ascontiguousarray(maps))
+        margin = RINGS[-1][0]
         weights = self._axes / self._deviation[:, None]
         context = torch.zeros(len(maps), len(RINGS), *(side + 2 * margin for side in self._shape), COMPONENTS)
+
         for at in range(0, len(maps), 8):
             reduced = features[at : at + 8].float().permute(0, 2, 3, 1) @ weights - self._mean @ weights
             for ring, (_, window) in enumerate(RINGS):
@@ -137,9 +164,15 @@ class Detector:
         features, context = tables
         _, rings, height, width, _ = context.shape
         margin = RINGS[-1][0]
-        places = (rows * rings * height + cells // self._shape[1] + margin) * width + cells % self._shape[1] + margin
-        around = context.view(-1, COMPONENTS).index_select(0, (places[:, None] + _offsets(height, width)).ravel())
+
+        # places has each cell's position in the first ring of the flattened context maps.
+        y = cells // self._shape[1] + margin
+        x = cells % self._shape[1] + margin
+        places = (rows * rings * height + y) * width + x
+        neighbours = places[:, None] + _offsets(height, width)
+        around = context.view(-1, COMPONENTS).index_select(0, neighbours.ravel())
         own = (features[rows, :, cells].float() - self._mean) / self._deviation
+
         if self._head.training:  # noise, and dropout of whole neighbours, reduce the variance between seeds
             own += 0.5 * torch.randn_like(own)
             around *= functional.dropout(torch.ones(len(around), 1), 0.25)
@@ -156,35 +189,43 @@ def _offsets(height: int, width: int) -> Any:
 def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
     """For each cell, of the nearest object: heat (1 at its centre), label, offset of the centre, and log size."""
     targets = np.zeros((height * width, 6), np.float32)
-    if len(objects["boxes"]):
-        corners = objects["boxes"] / STRIDE
-        sizes = (corners[:, 2:] - corners[:, :2]).clip(0.25)
-        middles = (corners[:, :2] + corners[:, 2:]) / 2
-        across, down = middles[:, :1] - np.arange(width) - 0.5, middles[:, 1:] - np.arange(height) - 0.5
-        spread = (sizes / 7).clip(0.4)
-        distance = ((across / spread[:, :1])[:, None] ** 2 + (down / spread[:, 1:])[..., None] ** 2).reshape(
-            len(sizes), -1
-        )
-        heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)
-        nearest, cells = heat.argmax(axis=0), np.arange(height * width)
-        offsets = np.column_stack([across[nearest, cells % width], down[nearest, cells // width]]) / sizes[nearest]
-        targets[:] = np.column_stack(
-            [heat.max(axis=0), objects["labels"][nearest], 4 * offsets, np.log(sizes)[nearest]]
-        )
+    if not len(objects["boxes"]):
+        return targets
+
+    corners = objects["boxes"] / STRIDE
+    sizes = (corners[:, 2:] - corners[:, :2]).clip(0.25)
+    middles = (corners[:, :2] + corners[:, 2:]) / 2
+
+    # The squared distance from each object's centre to each cell, in standard deviations of the object's Gaussian.
+    across = middles[:, :1] - np.arange(width) - 0.5
+    down = middles[:, 1:] - np.arange(height) - 0.5
+    spread = (sizes / 7).clip(0.4)
+    distance = (across / spread[:, :1])[:, None] ** 2 + (down / spread[:, 1:])[..., None] ** 2
+    distance = distance.reshape(len(sizes), -1)
+    heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)
+
+    nearest = heat.argmax(axis=0)
+    cells = np.arange(height * width)
+    offsets = np.column_stack([across[nearest, cells % width], down[nearest, cells // width]]) / sizes[nearest]
+    targets[:] = np.column_stack([heat.max(axis=0), objects["labels"][nearest], 4 * offsets, np.log(sizes)[nearest]])
     return targets
 
 
 def _loss(outputs: Any, targets: Any) -> Any:
-    heat, logits = targets[:, :1], outputs[:, :-4]
+    """The cross entropy of the heat, plus the L1 error of the box weighted by the heat, per cell."""
+    heat = targets[:, :1]
+    logits = outputs[:, :-4]
     wanted = torch.zeros_like(logits).scatter_(1, targets[:, 1:2].long(), heat)
-    centres = functional.binary_cross_entropy_with_logits(logits, wanted, reduction="sum")
-    return (centres + 0.5 * (heat * (outputs[:, -4:] - targets[:, 2:]).abs()).sum()) / len(targets)
+    centre_loss = functional.binary_cross_entropy_with_logits(logits, wanted, reduction="sum")
+    box_loss = (heat * (outputs[:, -4:] - targets[:, 2:]).abs()).sum()
+    return (centre_loss + 0.5 * box_loss) / len(targets)
 
 
 def _suppress(corners: Any, labels: Any, scores: Any) -> Boxes:
     """Non-maximum suppression. A kept box becomes the weighted mean of the boxes that agree with it."""
     kept = batched_nms(corners, scores, labels, 0.4)[:100]
-    votes = (box_iou(corners[kept], corners) > 0.5) * (labels[kept, None] == labels) * scores**2
+    agrees = (box_iou(corners[kept], corners) > 0.5) * (labels[kept, None] == labels)
+    votes = agrees * scores**2
     boxes = votes @ corners / votes.sum(dim=1, keepdim=True)
     return {"boxes": boxes.numpy(), "labels": labels[kept].numpy(), "scores": scores[kept].numpy()}
 
@@ -194,23 +235,29 @@ def mean_average_precision(predicted: Sequence[Boxes], true: Sequence[Boxes]) ->
     labels = sorted({int(label) for objects in true for label in objects["labels"]})
     if not labels:
         raise ValueError("mAP is undefined: the images have no true boxes")
+
     with contextlib.redirect_stdout(io.StringIO()):
         evaluation = COCOeval(_coco(true, labels), _coco(predicted, labels), "bbox")
-        evaluation.params.iouThrs, evaluation.params.maxDets = np.array([0.5]), [100]
-        evaluation.params.areaRng, evaluation.params.areaRngLbl = [[0, np.inf]], ["all"]
+        evaluation.params.iouThrs = np.array([0.5])
+        evaluation.params.maxDets = [100]
+        evaluation.params.areaRng = [[0, np.inf]]
+        evaluation.params.areaRngLbl = ["all"]
         evaluation.evaluate()
         evaluation.accumulate()
     return float(evaluation.eval["precision"].mean())
 
 
 def _coco(images: Sequence[Boxes], labels: list[int]) -> Any:
+    """The boxes of images as an index of pycocotools."""
     annotations: list[dict[str, Any]] = []
     for image, objects in enumerate(images):
         scores = objects.get("scores", np.ones(len(objects["labels"])))
         for (left, top, right, bottom), label, score in zip(objects["boxes"].tolist(), objects["labels"], scores):
             entry = {"id": len(annotations) + 1, "image_id": image, "category_id": int(label), "score": float(score)}
-            width, height = right - left, bottom - top
+            width = right - left
+            height = bottom - top
             annotations.append(entry | {"bbox": [left, top, width, height], "area": width * height, "iscrowd": 0})
+
     index = COCO()
     index.dataset = {
         "images": [{"id": image} for image in range(len(images))],

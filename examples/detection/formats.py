@@ -45,14 +45,18 @@ def voc(path: Path) -> list[Annotation]:
         root = ElementTree.fromstring(_text(path).lstrip())
     except ElementTree.ParseError as error:
         raise Unreadable(f"invalid XML: {error}") from None
+
+    # Ignore XML namespaces and the case of tags.
     for element in root.iter():
         element.tag = element.tag.rpartition("}")[2].lower()
     if root.tag != "annotation":
         return []
+
     size = _size(root.findtext("size/width"), root.findtext("size/height"))
     annotation = Annotation(path, root.findtext("filename", "").strip(), size)
     for number, item in enumerate(root.iter("object"), 1):
-        if not (name := item.findtext("name", "").strip()):
+        name = item.findtext("name", "").strip()
+        if not name:
             raise Unreadable(f"object {number} has no <name>")
         where = f"object {number}"
         annotation.boxes.append(_box(name, _voc_corners(item, where), where))
@@ -66,6 +70,7 @@ def _voc_corners(item: ElementTree.Element, where: str) -> list[float]:
     if item.find("robndbox") is not None:  # roLabelImg writes the centre, the size and radians
         x, y, width, height, angle = numbers("robndbox", "cx cy w h angle")
         return _rotated([x - width / 2, y - height / 2, x + width / 2, y + height / 2], math.degrees(angle), where)
+
     rotation = item.findtext("attributes/attribute[name='rotation']/value") or item.findtext("rotation")
     return _rotated(numbers("bndbox", "xmin ymin xmax ymax"), rotation, where)
 
@@ -76,6 +81,7 @@ def coco(path: Path) -> list[Annotation]:
         document = json.loads(_text(path))
     except ValueError as error:
         raise Unreadable(f"invalid JSON: {error}") from None
+
     if not isinstance(document, dict) or "images" not in document or not document.get("annotations"):
         return []
     try:
@@ -87,6 +93,7 @@ def coco(path: Path) -> list[Annotation]:
 
 
 def _coco(path: Path, document: dict[str, Any]) -> list[Annotation]:
+    # A category without a name is named by its ID.
     classes = {str(c["id"]): str(c.get("name") or "").strip() or str(c["id"]) for c in document.get("categories", [])}
     images = {
         str(image["id"]): Annotation(path, str(image["file_name"]), _size(image.get("width"), image.get("height")))
@@ -94,8 +101,11 @@ def _coco(path: Path, document: dict[str, Any]) -> list[Annotation]:
     }
     if len(images) < len(document["images"]):
         raise Unreadable("several images have the same id")
+
     for number, item in enumerate(document["annotations"], 1):
-        where, image, category = f"annotation {number}", str(item["image_id"]), str(item["category_id"])
+        where = f"annotation {number}"
+        image = str(item["image_id"])
+        category = str(item["category_id"])
         if image not in images:
             raise Unreadable(f"{where} has the image_id {image}, which is not among the images")
         if classes and category not in classes:
@@ -103,13 +113,15 @@ def _coco(path: Path, document: dict[str, Any]) -> list[Annotation]:
         if item.get("iscrowd") in (1, "1"):
             images[image].crowds += 1
             continue
+
+        polygons = item.get("segmentation")
         if len(item.get("bbox") or []) == 4:
             x, y, width, height = (_number(value, f"the bbox of {where}") for value in item["bbox"])
             corners = [x, y, x + width, y + height]
             # CVAT writes the box before its rotation, unless the shape has a segmentation.
-            if isinstance(item.get("attributes"), dict) and not item.get("segmentation"):
+            if isinstance(item.get("attributes"), dict) and not polygons:
                 corners = _rotated(corners, item["attributes"].get("rotation"), where)
-        elif not item.get("bbox") and isinstance(polygons := item.get("segmentation"), list) and any(polygons):
+        elif not item.get("bbox") and isinstance(polygons, list) and any(polygons):
             corners = _bounds([_number(value, f"the polygon of {where}") for part in polygons for value in part])
         else:
             raise Unreadable(f"{where} has no bbox of the form [x, y, width, height]")
@@ -123,15 +135,20 @@ def yolo(path: Path, names: Names | None) -> list[Annotation]:
     for number, line in enumerate(_text(path).splitlines(), 1):
         if not line.strip() or line.lstrip().startswith("#"):
             continue
+
         where = f"line {number}"
         index, *values = (_number(word, f"a value in {where}") for word in line.split())
-        values = values[:4] if names and names.keypoints else values
+        if names and names.keypoints:
+            values = values[:4]
+
         if index < 0 or not index.is_integer() or len(values) < 4 or len(values) % 2:
             raise Unreadable(f"{where} is neither CLASS X Y WIDTH HEIGHT nor CLASS and a polygon's points")
         if not all(-0.5 <= value <= 1.5 for value in values):
             raise Unreadable(f"{where} has coordinates outside 0 to 1: divide pixels by the image's width and height")
         if names and index not in names.classes:
             raise Unreadable(f"{where} has the class {index:.0f}, which {names.source.name} lacks: classes start at 0")
+
+        # Four values are a box's centre and size, and more are the points of a polygon.
         x, y, width, height = values[:4]
         corners = _bounds(values) if values[4:] else [x - width / 2, y - height / 2, x + width / 2, y + height / 2]
         annotation.boxes.append(_box(names.classes[int(index)] if names else f"{index:.0f}", corners, where))
@@ -143,6 +160,7 @@ def class_names(path: Path) -> Names | None:
     if path.suffix.lower() not in (".yaml", ".yml"):
         lines = [line.strip() for line in _text(path).splitlines() if line.strip()]
         return Names(path, dict(enumerate(lines))) if lines else None
+
     if "names" not in _text(path):
         return None
     import yaml
@@ -151,8 +169,10 @@ def class_names(path: Path) -> Names | None:
         document = yaml.load(_text(path), yaml.BaseLoader)  # keeps a class such as "no" as text
     except yaml.YAMLError as error:
         raise Unreadable(f"invalid YAML: {' '.join(str(error).split())}") from None
-    if not isinstance(document, dict) or not isinstance(listed := document.get("names"), (list, dict)):
+    listed = document.get("names") if isinstance(document, dict) else None
+    if not isinstance(listed, (list, dict)):
         return None
+
     pairs = listed.items() if isinstance(listed, dict) else enumerate(listed)
     classes = {int(_number(index, "a key of names")): str(name).strip() or str(index) for index, name in pairs}
     return Names(path, classes, "kpt_shape" in document)
@@ -170,8 +190,8 @@ def _text(path: Path) -> str:
 
 def _number(value: Any, what: str) -> float:
     try:
-        if math.isfinite(number := float(value)):
-            return number
+        if math.isfinite(float(value)):
+            return float(value)
     except (TypeError, ValueError):
         pass
     raise Unreadable(f"{what} is missing" if value is None else f"{what} is {value!r}, not a number")
@@ -193,7 +213,8 @@ def _rotated(corners: list[float], degrees: Any, where: str) -> list[float]:
     """The bounds of a box after a rotation about its centre."""
     angle = math.radians(_number(degrees or 0, f"the rotation of {where}"))
     left, top, right, bottom = _box("", corners, where)[1:]
-    cos, sin = abs(math.cos(angle)), abs(math.sin(angle))
+    cos = abs(math.cos(angle))
+    sin = abs(math.sin(angle))
     wider = ((right - left) * (cos - 1) + (bottom - top) * sin) / 2
     taller = ((bottom - top) * (cos - 1) + (right - left) * sin) / 2
     return [left - wider, top - taller, right + wider, bottom + taller]

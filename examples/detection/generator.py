@@ -18,7 +18,8 @@ from split import split
 @cache
 def library() -> Library:
     """The images to cut from. A benchmark with its own split pickles them into the file DETECTION_LIBRARY."""
-    if path := os.environ.get("DETECTION_LIBRARY"):
+    path = os.environ.get("DETECTION_LIBRARY")
+    if path:
         return Library(pickle.loads(Path(path).read_bytes()))
     real = split(Notes())
     return Library(real.pool.take(real.library))

@@ -55,7 +55,8 @@ def as_json(objects: Boxes, classes: list[str]) -> list[object]:
 
 def load(annotations: Mapping[Path, Annotation], notes: Notes, area: int = AREA) -> Labelled:
     """Loads the images in the given order, resized to their median aspect ratio and about `area` pixels."""
-    loaded, problems = {}, []
+    loaded = {}
+    problems = []
     for path, annotation in annotations.items():
         try:
             loaded[path] = _open(path, annotation, 2 * math.isqrt(area), notes)
@@ -64,27 +65,34 @@ def load(annotations: Mapping[Path, Annotation], notes: Notes, area: int = AREA)
         except (OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
             problems.append(f"{path}: the image cannot be decoded: {error}")
     notes.unreadable(problems, len(annotations), "labelled images")
+
+    # Both sides are multiples of 16 pixels, and at least 32.
     aspect = float(np.median([image.width / image.height for image, _ in loaded.values()]))
     width, height = (16 * max(2, round(math.sqrt(area * ratio) / 16)) for ratio in (aspect, 1 / aspect))
     classes = sorted({box[0] for _, boxes in loaded.values() for box in boxes})
-    images = [np.asarray(image.resize((width, height), Image.Resampling.BILINEAR)) for image, _ in loaded.values()]
-    objects = [
-        as_boxes(
-            [(left * width, top * height, right * width, bottom * height) for _, left, top, right, bottom in boxes],
-            [classes.index(box[0]) for box in boxes],
-        )
-        for _, boxes in loaded.values()
-    ]
+
+    images = []
+    objects = []
+    for image, boxes in loaded.values():
+        images.append(np.asarray(image.resize((width, height), Image.Resampling.BILINEAR)))
+        corners = [
+            (left * width, top * height, right * width, bottom * height) for _, left, top, right, bottom in boxes
+        ]
+        objects.append(as_boxes(corners, [classes.index(box[0]) for box in boxes]))
     return Labelled(list(loaded), np.stack(images), objects, classes)
 
 
 def _open(path: Path, annotation: Annotation, side: int, notes: Notes) -> tuple[Image.Image, list[Box]]:
     """The image in RGB, reduced towards `side` pixels, and its boxes as shares of its width and height."""
     with Image.open(path) as file:
-        stored, orientation = file.size, file.getexif().get(ExifTags.Base.Orientation, 1)
+        # There are three sizes: as stored in the file, as shown after the EXIF rotation (orientations 5 to 8 swap the
+        # sides), and as the labels state it.
+        stored = file.size
+        orientation = file.getexif().get(ExifTags.Base.Orientation, 1)
         shown = stored[::-1] if orientation in (5, 6, 7, 8) else stored
         stated = annotation.size or shown
         file.draft(None, (side // 2, side // 2))  # a JPEG decodes faster at a fraction of its size
+
         if stated != shown and stated == stored:
             notes.add("EXIF rotations are ignored where the labels state the unrotated size", path)
             image = _rgb(file)
@@ -98,6 +106,7 @@ def _open(path: Path, annotation: Annotation, side: int, notes: Notes) -> tuple[
             if stated != shown:
                 notes.add("boxes are scaled where the labels state another size than the image has", path)
             image = _rgb(ImageOps.exif_transpose(file))
+
     image.thumbnail((side, side))
     return image, _shares(annotation, (1, 1) if annotation.relative else stated, path, notes)
 
@@ -105,17 +114,21 @@ def _open(path: Path, annotation: Annotation, side: int, notes: Notes) -> tuple[
 def _rgb(image: Image.Image) -> Image.Image:
     if image.mode[0] in "IF":  # Pillow would clip 16-bit and floating-point values at 255
         values = np.nan_to_num(np.asarray(image, np.float32))
-        image = Image.fromarray(((values - values.min()) * (255 / (np.ptp(values) or 1))).astype(np.uint8))
+        scale = 255 / (np.ptp(values) or 1)
+        image = Image.fromarray(((values - values.min()) * scale).astype(np.uint8))
     if image.has_transparency_data:
         image = Image.alpha_composite(Image.new("RGBA", image.size, "white"), image.convert("RGBA"))
     return image.convert("RGB")
 
 
 def _shares(annotation: Annotation, size: tuple[float, float], path: Path, notes: Notes) -> list[Box]:
-    if not annotation.relative and 0 < max((max(box[1:]) for box in annotation.boxes), default=0) <= 1.01:
+    """The annotation's boxes as shares of the image's size, clipped to the image."""
+    largest_coordinate = max((max(box[1:]) for box in annotation.boxes), default=0)
+    if not annotation.relative and 0 < largest_coordinate <= 1.01:
         raise Unreadable(f"the boxes of {path.name} lie between 0 and 1: this format needs pixels")
     if annotation.crowds:
         notes.add("crowd regions count as background", path)
+
     boxes: list[Box] = []
     for name, *corners in annotation.boxes:
         whole = np.array(corners) / (size * 2)

@@ -22,7 +22,9 @@ def choose_library(boxes: Sequence[Boxes], seed: int, size: int = 4, most: int =
     """Draws `size` images that have objects. Those that add most classes come first, up to `most` while any do."""
     classes = [set(objects["labels"].tolist()) for objects in boxes]
     rows = [int(row) for row in np.random.default_rng(seed).permutation(len(boxes)) if classes[row]]
-    missing, chosen = set().union(*classes), list[int]()
+    missing = set().union(*classes)
+
+    chosen: list[int] = []
     while rows and len(chosen) < (max(size, most) if missing else size):
         chosen.append(max(rows, key=lambda row: len(classes[row] & missing)))
         rows.remove(chosen[-1])
@@ -34,9 +36,12 @@ class Library:
     """The crops and backgrounds of labelled images, of which at least one has an object."""
 
     def __init__(self, source: Labelled) -> None:
-        self.size, self.classes, self.boxes = source.size, source.classes, source.boxes
+        self.size = source.size
+        self.classes = source.classes
+        self.boxes = source.boxes
         self.photos = [Image.fromarray(pixels) for pixels in source.images]
         self.erased = [_erase(pixels, objects) for pixels, objects in zip(source.images, source.boxes)]
+
         self.crops: list[Image.Image] = []
         for photo, objects in zip(self.photos, source.boxes):
             for left, top, right, bottom in objects["boxes"].tolist():
@@ -49,33 +54,44 @@ def render(scenario: Scenario, seed: int, library: Library) -> tuple[Pixels, Box
     """An image for a scenario of space.yaml, and its objects."""
     rng = np.random.default_rng(seed)
     image, boxes, labels = _background(scenario, rng, library)
+
+    # With a class_mix of 1 all crops are equally likely, and with 0 all classes are.
     weights = np.bincount(library.labels)[library.labels] ** (float(scenario["class_mix"]) - 1)
     mask = _mask(scenario["outline"], round(scenario["feather"], 2))
     for index in rng.choice(len(weights), int(scenario["objects"]), p=weights / weights.sum()):
         crop = library.crops[index]
         for turn in _turns(scenario["orientation"], rng):
             crop = crop.transpose(turn)
+
+        # Stretch and zoom the crop, and shrink it if it would be larger than the frame.
         stretch = scenario["aspect"] ** rng.uniform(-0.5, 0.5)
         wanted = np.array([crop.width * stretch, crop.height / stretch]) * scenario["zoom"] * rng.uniform(0.85, 1.15)
         width, height = (max(3, round(side)) for side in wanted / max(1, *(wanted / library.size)))
-        if corner := _place((width, height), library.size, boxes, scenario["overlap"], rng):
+
+        corner = _place((width, height), library.size, boxes, scenario["overlap"], rng)
+        if corner:
             image.paste(crop.resize((width, height), SMOOTH), corner, mask.resize((width, height), SMOOTH))
             box = np.clip([*corner, corner[0] + width, corner[1] + height], 0, library.size * 2)
-            boxes, labels = np.vstack([boxes, box]), [*labels, int(library.labels[index])]
+            boxes = np.vstack([boxes, box])
+            labels.append(int(library.labels[index]))
+
+    # Apply the camera's effects. Contrast and brightness are one lookup table for all three channels.
     image = image.filter(ImageFilter.GaussianBlur(scenario["blur"]))
     image = ImageEnhance.Color(image).enhance(scenario["saturation"])
     mean = np.asarray(image)[::8, ::8].mean()
     curve = ((np.arange(256) - mean) * scenario["contrast"] + mean) * scenario["brightness"]
-    return np.asarray(image.point(curve.clip(0, 255).round().astype(int).tolist() * 3)), as_boxes(
-        boxes.tolist(), labels
-    )
+    table = curve.clip(0, 255).round().astype(int).tolist()
+    return np.asarray(image.point(table * 3)), as_boxes(boxes.tolist(), labels)
 
 
 def _background(
     scenario: Scenario, rng: np.random.Generator, library: Library
 ) -> tuple[Image.Image, Floats, list[int]]:
     """A background, and the boxes and labels of the objects that it already shows."""
-    row, kind, size = rng.integers(len(library.photos)), scenario["background"], library.size
+    row = rng.integers(len(library.photos))
+    kind = scenario["background"]
+    size = library.size
+
     if kind in ("plain", "clutter"):
         colours = np.asarray(library.erased[row])[::8, ::8].mean(axis=(0, 1), keepdims=True)
         if kind == "clutter":
@@ -83,7 +99,7 @@ def _background(
             colours = colours + rng.normal(0, 30, (cells, cells, 1)) + rng.normal(0, 15, (cells, cells, 3))
         return Image.fromarray(colours.clip(0, 255).astype(np.uint8)).resize(size, SMOOTH), np.zeros((0, 4)), []
 
-    # The zoomed image is repeated until it covers the frame.
+    # The tile is a zoomed and turned image. Its boxes are transformed with it.
     width, height = (round(side * scenario["zoom"]) for side in size)
     tile = (library.photos if kind == "photo" else library.erased)[row].resize((width, height), SMOOTH)
     boxes = library.boxes[row]["boxes"] * ((width / size[0], height / size[1]) * 2)
@@ -95,27 +111,37 @@ def _background(
         else:
             boxes[:, [1, 3]] = tile.height - boxes[:, [3, 1]]
         tile = tile.transpose(turn)
+
+    # Repeat the tile from a random offset until it covers the frame.
     left, top = (-int(rng.integers(-frame % side + 1)) for side, frame in zip(tile.size, size))
     corners = [(x, y) for x in range(left, size[0], tile.width) for y in range(top, size[1], tile.height)]
     image = Image.new("RGB", size)
     for corner in corners:
         image.paste(tile, corner)
+
+    # Only the background "photo" still shows its objects. Keep the boxes of those that are visible enough.
     whole = np.vstack([boxes + corner * 2 for corner in corners])
     clipped = whole.clip(0, size * 2)
-    kept = (_area(clipped) >= VISIBLE * np.minimum(_area(whole), size[0] * size[1])) & (kind == "photo")
+    visible = _area(clipped) >= VISIBLE * np.minimum(_area(whole), size[0] * size[1])
+    kept = visible & (kind == "photo")
     return image, clipped[kept], np.tile(library.boxes[row]["labels"], len(corners))[kept].tolist()
 
 
 def _turns(orientation: str, rng: np.random.Generator) -> list[Image.Transpose]:
+    """Draws the flips of one image: each flip that the orientation allows is applied half of the time."""
     turns = [Image.Transpose.FLIP_LEFT_RIGHT, Image.Transpose.FLIP_TOP_BOTTOM, Image.Transpose.TRANSPOSE]
-    return [turn for turn in turns[: {"upright": 0, "mirrored": 1, "turned": 3}[orientation]] if rng.random() < 0.5]
+    allowed = {"upright": 0, "mirrored": 1, "turned": 3}[orientation]
+    return [turn for turn in turns[:allowed] if rng.random() < 0.5]
 
 
 def _place(size: Size, frame: Size, boxes: Floats, overlap: float, rng: np.random.Generator) -> Size | None:
     """A top left corner at which an object overlaps no other too much, or None. It may leave the frame a little."""
+    # Try twelve random corners, and take the first that is free.
     margin = np.array(size) // 5
     corners = rng.integers(-margin, np.subtract(frame, size) + margin + 1, (12, 2))
     tried = np.hstack([corners, corners + size]).clip(0, frame * 2)[:, None]
+
+    # common has the area of the intersection of each tried box with each existing box.
     common = (np.minimum(tried[..., 2:], boxes[:, 2:]) - np.maximum(tried[..., :2], boxes[:, :2])).clip(0).prod(axis=2)
     free = corners[(common <= overlap * np.minimum(_area(tried), _area(boxes))).all(axis=1)]
     return (int(free[0, 0]), int(free[0, 1])) if len(free) else None
@@ -128,6 +154,7 @@ def _area(boxes: Floats) -> Floats:
 
 @cache
 def _mask(outline: str, feather: float) -> Image.Image:
+    """The opacity of a pasted crop: a box or an ellipse, whose edge fades over the share `feather` of its radius."""
     x, y = np.abs(np.meshgrid(*[np.linspace(-0.98, 0.98, 48)] * 2))
     radius = np.maximum(x, y) if outline == "box" else np.hypot(x, y)
     return Image.fromarray((255 * ((1 - radius) / max(feather, 0.01)).clip(0, 1)).astype(np.uint8))
@@ -138,6 +165,8 @@ def _erase(pixels: Pixels, objects: Boxes) -> Image.Image:
     known = np.ones(pixels.shape[:2], np.float32)
     for left, top, right, bottom in objects["boxes"].astype(int):
         known[max(top - 1, 0) : bottom + 2, max(left - 1, 0) : right + 2] = 0
+
+    # A filled pixel is a weighted mean of the known pixels. The weights fall exponentially with the distance.
     down, across = (np.exp(-np.abs(np.arange(n)[:, None] - np.arange(n)) / 8) for n in known.shape)
     weights = known + 1e-12  # boxes may cover the whole image
     filled = np.stack(

@@ -48,6 +48,9 @@ def read(folder: Path, notes: Notes) -> tuple[str, dict[Path, Annotation]]:
     images = _Images(folder, [path for path in files if path.suffix.lower() in IMAGES])
     if not images.paths:
         raise Unreadable(f"{folder} has no images ({' '.join(sorted(IMAGES))}): name the folder with images and labels")
+
+    # Read the labels in every format, and use the format in which most images have objects. If none has any, the
+    # format with the most problems explains the failure best.
     found = {name: _Labels(images, name, files) for name in ("VOC", "COCO", "YOLO")}
     best = max(found.values(), key=lambda labels: (labels.with_objects, len(labels.problems), len(labels.orphans)))
     for other in found.values():
@@ -62,7 +65,11 @@ def read(folder: Path, notes: Notes) -> tuple[str, dict[Path, Annotation]]:
         )
     for orphan in best.orphans:
         notes.add("labels without an image are left out", orphan)
+
     annotations = {image: _merge(image, claims, notes) for image, claims in best.claims.items()}
+
+    # YOLO omits the label file of an image without objects. That is assumed only in a folder in which at least half of
+    # the images have labels.
     labelled = Counter(image.parent for image in annotations)
     present = Counter(image.parent for image in images.paths)
     for image in images.paths:
@@ -80,7 +87,8 @@ def _files(folder: Path) -> Iterator[Path]:
     """All files but hidden ones and those that macOS adds to archives. Links are followed, once."""
     seen: set[str] = set()
     for parent, folders, names in os.walk(folder, followlinks=True):
-        if (real := os.path.realpath(parent)) in seen:
+        real = os.path.realpath(parent)
+        if real in seen:
             folders.clear()
             continue
         seen.add(real)
@@ -102,7 +110,8 @@ class _Images:
     """Finds the image that a label belongs to. Names may repeat, as in train/1.jpg and val/1.jpg."""
 
     def __init__(self, folder: Path, paths: list[Path]) -> None:
-        self.paths, self._depth = paths, len(folder.parts)
+        self.paths = paths
+        self._depth = len(folder.parts)
         self._named: dict[str, list[Path]] = defaultdict(list)
         for path in paths:
             self._named[_key(path.name)].append(path)
@@ -115,9 +124,12 @@ class _Images:
         """
         name = PurePosixPath(stated.replace("\\", "/"))
         own = [] if shared else self._named.get(_key(label.stem), [])
-        words = _words(*label.parts[self._depth : -1], *((label.stem, *name.parts[:-1]) if shared else ()))
+        words = _words(*label.parts[self._depth : -1])
+        if shared:
+            words |= _words(label.stem, *name.parts[:-1])
 
         def rank(image: Path) -> tuple[int, ...]:
+            """The signs of agreement, strongest first. A higher rank is better."""
             folders = _words(*image.parts[self._depth : -1])
             whole_path = shared and len(name.parts) > 1 and image.parts[-len(name.parts) :] == name.parts
             unrelated = folders - words - IMAGE_FOLDERS
@@ -133,22 +145,26 @@ class _Labels:
     """The label files of one format, matched with their images."""
 
     def __init__(self, images: _Images, format: str, files: list[Path]) -> None:
-        self.format, self.files = format, 0
+        self.format = format
+        self.files = 0
         self.claims: dict[Path, list[Annotation]] = {}  # the annotations that agree best with each image's path
         self.failed: set[Path] = set()  # images whose labels cannot be used
         self.problems: list[str] = []
         self.orphans: list[str] = []
         self._images = images
         self._ranks: dict[Path, tuple[int, ...]] = {}
+
         if format == "YOLO":
             texts = [path for path in _with(files, ".txt") if not NAME_FILES.fullmatch(path.name)]
-            matched = dict.fromkeys(path for path in texts if images.find(path, "", False)[0])
+            matched = dict.fromkeys(path for path in texts if images.find(path, "", shared=False)[0])
             self.orphans = [str(path) for path in texts if path not in matched and "labels" in path.parts]
             names = _names(files) if matched else []
             self._parse(matched, lambda path: formats.yolo(path, _nearest(names, path)))
         else:
             extension, parse = (".xml", formats.voc) if format == "VOC" else (".json", formats.coco)
             self._parse(_with(files, extension), parse)
+
+        # Only COCO files may differ on an image, because _merge can combine them.
         for image, claims in list(self.claims.items()):
             if format != "COCO" and any(claim.boxes != claims[0].boxes for claim in claims):
                 self.problems.append(f"{claims[0].source} and {claims[1].source} both label {image}: remove one")
@@ -171,15 +187,20 @@ class _Labels:
                 self.failed.update(self._images.find(path, "", shared)[0])
 
     def _claim(self, annotation: Annotation, images: list[Path], rank: tuple[int, ...]) -> None:
+        """Assigns an annotation to its image. The claims of the best rank win, and the others become orphans."""
         if not images:
             self.orphans.append(f"{annotation.image} in {annotation.source}")
-        elif images[1:]:
+            return
+        if len(images) > 1:
             raise Unreadable(f"it may label {images[0]} or {images[1]}: put it beside its image, or rename one")
-        elif rank == self._ranks.get(images[0]):
-            self.claims[images[0]].append(annotation)
-        elif rank > self._ranks.get(images[0], ()):
-            self.orphans += [f"{worse.image} in {worse.source}" for worse in self.claims.get(images[0], [])]
-            self.claims[images[0]], self._ranks[images[0]] = [annotation], rank
+
+        image = images[0]
+        if rank == self._ranks.get(image):
+            self.claims[image].append(annotation)
+        elif rank > self._ranks.get(image, ()):
+            self.orphans += [f"{worse.image} in {worse.source}" for worse in self.claims.get(image, [])]
+            self.claims[image] = [annotation]
+            self._ranks[image] = rank
         else:
             self.orphans.append(f"{annotation.image} in {annotation.source}")
 
@@ -189,10 +210,14 @@ def _with(files: list[Path], extension: str) -> list[Path]:
 
 
 def _names(files: list[Path]) -> list[Names]:
+    """The class names of every file that lists some."""
     found = []
     for path in files:
+        if not NAME_FILES.fullmatch(path.name):
+            continue
         try:
-            if NAME_FILES.fullmatch(path.name) and (names := formats.class_names(path)):
+            names = formats.class_names(path)
+            if names:
                 found.append(names)
         except Unreadable as error:
             raise Unreadable(f"{path}: {error}") from None

@@ -40,16 +40,21 @@ class Split:
 def split(notes: Notes) -> Split:
     """Draws images from the folder: two thirds are the pool, and one third is held out."""
     for name, least in MINIMUM.items():
-        if not isinstance(value := getattr(settings, name), int) or value < least:
+        value = getattr(settings, name)
+        if not isinstance(value, int) or value < least:
             raise Unreadable(f"{name} in settings.py is {value!r}: it must be an integer of at least {least}")
+
     folder = Path(__file__).parent / Path(settings.FOLDER).expanduser()
     if not folder.exists():
         raise Unreadable(f"{folder} does not exist: set FOLDER in settings.py to your folder of labelled images")
     format, annotations = read(folder, notes)
     drawn = random.Random(settings.SPLIT_SEED).sample(list(annotations), min(settings.IMAGES, len(annotations)))
     data = load({path: annotations[path] for path in drawn}, notes, settings.SIDE**2)
-    count, labels = len(data.paths), settings.LABELS
-    pool, test = data.take(range(count // 3, count)), data.take(range(count // 3))
+
+    count = len(data.paths)
+    labels = settings.LABELS
+    pool = data.take(range(count // 3, count))
+    test = data.take(range(count // 3))
     if len(pool.paths) <= labels:
         raise Unreadable(
             f"the pool has only {len(pool.paths)} of {count} images: use more, or set LABELS in settings.py below that"
@@ -59,7 +64,9 @@ def split(notes: Notes) -> Split:
             raise Unreadable(
                 f"there is no object in the {name}: use more images with objects, or another SPLIT_SEED in settings.py"
             )
-    library = choose_library(pool.boxes, settings.SPLIT_SEED, size=min(LIBRARY, -(-labels // 2)), most=labels // 2)
+
+    # The library takes about half of the labels at most. The job chooses the others.
+    library = choose_library(pool.boxes, settings.SPLIT_SEED, size=min(LIBRARY, (labels + 1) // 2), most=labels // 2)
     return Split(pool, test, library, format, len(annotations))
 
 
@@ -71,16 +78,25 @@ def describe() -> Split:
     finally:
         for note in notes:
             say(f"note: {note}")
-    pool, (width, height) = real.pool, real.pool.size
+
+    pool = real.pool
+    width, height = pool.size
     say(f"{real.available:,} images with {real.format} labels; classes: {', '.join(pool.classes)}.")
     held_out = len(real.test.paths)
     say(f"A random {len(pool.paths)} are the pool and {held_out} are held out, at {width} x {height} pixels.")
     if real.available > settings.IMAGES:
         say(f"The other {real.available - settings.IMAGES:,} are not used, to save time: see IMAGES in settings.py.")
-    boxes, classes = (np.concatenate([pool.boxes[row][key] for row in real.library]) for key in ("boxes", "labels"))
-    if missing := [name for label, name in enumerate(pool.classes) if label not in classes]:
+
+    # Warn if the generator's images lack a class, or if their objects are too small for the detector.
+    library = pool.take(real.library)
+    classes = np.concatenate([objects["labels"] for objects in library.boxes])
+    missing = [name for label, name in enumerate(pool.classes) if label not in classes]
+    if missing:
         say(f"note: the generator's {len(real.library)} images lack {', '.join(missing)}: raise LABELS in settings.py")
-    if (typical := np.median((boxes[:, 2:] - boxes[:, :2]).max(axis=1))) < SMALL:
+
+    boxes = np.concatenate([objects["boxes"] for objects in library.boxes])
+    typical = np.median((boxes[:, 2:] - boxes[:, :2]).max(axis=1))
+    if typical < SMALL:
         say(f"note: a typical object has only {typical:.0f} pixels at this size: raise SIDE in settings.py")
     return real
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import math
 import os
 
 import numpy as np
@@ -20,34 +21,51 @@ from split import Split, split
 
 def follow(task: Split, seed: int, steered: bool) -> None:
     """Trains a detector on each round. The control labels random images, and its policy ignores scores."""
-    pool, names, size = task.pool, task.pool.classes, task.pool.size
-    pool_maps, test_maps = encode(pool.images), encode(task.test.images)
-    labelled, rng = list(task.library), np.random.default_rng(seed)
-    encoded: dict[str, tuple[Maps, Boxes]] = {}
-    client, previous = hone.Client(), None
+    pool = task.pool
+    names = pool.classes
+    size = pool.size
+    pool_maps = encode(pool.images)
+    test_maps = encode(task.test.images)
+
+    labelled = list(task.library)
+    rng = np.random.default_rng(seed)
+    encoded: dict[str, tuple[Maps, Boxes]] = {}  # by digest, so that each sample is encoded once
+    client = hone.Client()
+    previous = None
+
     for round in client.rounds():
         data = hone.dataset(round.dataset)
         encoded.update((sample.digest, read(sample, names)) for sample in data.since(previous))
         maps = np.stack([encoded[row.digest][0] for row in data.rows])
-        boxes, previous = [encoded[row.digest][1] for row in data.rows], data
+        boxes = [encoded[row.digest][1] for row in data.rows]
+        previous = data
+
         model = Detector((maps, boxes), (pool_maps[labelled], [pool.boxes[row] for row in labelled]), seed)
         with round.run() as run:
             precision = evaluate(model(test_maps), task.test, run)
             print(f"{len(data):,} samples, {len(labelled)} labelled images: mAP@0.5 {precision:.1%}")
+
+            # Spend an equal part of the remaining labels, rounded up, in each round but the last.
             rounds_left = client.campaign(round.campaign)["rounds"] - round.number
-            n = -((len(labelled) - LABELS) // rounds_left) if rounds_left else 0  # an equal part, rounded up
-            if rounds_left and steered:
-                real = hone.match_boxes(model(pool_maps), known(pool, labelled), classes=names, sizes=size)
-                if n:
-                    labelled += list(hone.to_label(pool_maps, None, n, labelled=labelled, uncertainty=real.uncertainty))
-                    real = hone.match_boxes(None, known(pool, labelled), classes=names, sizes=size)
-                made = hone.match_boxes(None, boxes, classes=names, sizes=size)
-                scores = hone.usefulness(
-                    maps, real_embeddings=pool_maps, targets=made.targets, real_targets=real.targets
-                )
-                run.log_scores(data, scores)
-            else:
-                labelled += rng.choice(np.setdiff1d(range(len(pool.boxes)), labelled), n, replace=False).tolist()
+            count = math.ceil((LABELS - len(labelled)) / rounds_left) if rounds_left else 0
+            if not (rounds_left and steered):
+                unlabelled = np.setdiff1d(range(len(pool.boxes)), labelled)
+                labelled += rng.choice(unlabelled, count, replace=False).tolist()
+                continue
+
+            # Hone chooses the images to label.
+            real = hone.match_boxes(model(pool_maps), known(pool, labelled), classes=names, sizes=size)
+            if count:
+                labelled += list(hone.to_label(pool_maps, None, count, labelled=labelled, uncertainty=real.uncertainty))
+                real = hone.match_boxes(None, known(pool, labelled), classes=names, sizes=size)
+
+            # The samples' scores steer the next round.
+            synthetic = hone.match_boxes(None, boxes, classes=names, sizes=size)
+            scores = hone.usefulness(
+                maps, real_embeddings=pool_maps, targets=synthetic.targets, real_targets=real.targets
+            )
+            run.log_scores(data, scores)
+
     if steered:
         ceiling = mean_average_precision(Detector(None, (pool_maps, pool.boxes), seed)(test_maps), task.test.boxes)
         print(f"For reference, with all {len(pool.paths)} images of the pool labelled and no samples: {ceiling:.1%}")

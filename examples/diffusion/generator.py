@@ -56,7 +56,8 @@ def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
         # Each image has its own noise, which is drawn on the CPU to be the same on every GPU.
         generator=[torch.Generator().manual_seed(draft.seed) for draft in drafts],
     )
-    return {"image.png": result.images, "label.json": [{**d.scenario, "prompt": p} for d, p in zip(drafts, prompts)]}
+    labels = [{**draft.scenario, "prompt": text} for draft, text in zip(drafts, prompts)]
+    return {"image.png": result.images, "label.json": labels}
 
 
 if __name__ == "__main__":

@@ -25,21 +25,31 @@ from PIL import Image, ImageDraw
 
 from prompts import prompt
 
-SIZE, WIDTH, BATCH = 32, 32, 32
+SIZE = 32
+WIDTH = 32
+BATCH = 32
 COLOURS = {"red": (220, 50, 40), "green": (40, 180, 70), "blue": (50, 90, 230)}
 CORNERS = {"circle": 24, "square": 4, "triangle": 3}
 
 
 def draw(rng: random.Random) -> tuple[Image.Image, str]:
     """A sign in front of a horizon, and its caption."""
-    shape, colour, light = rng.choice(list(CORNERS)), rng.choice(list(COLOURS)), rng.choice(["day", "night"])
-    side, (darkest, brightest) = 4 * SIZE, {"day": (150, 255), "night": (0, 80)}[light]
-    sky, ground = (3 * (rng.randint(darkest, brightest),) for _ in range(2))
+    shape = rng.choice(list(CORNERS))
+    colour = rng.choice(list(COLOURS))
+    light = rng.choice(["day", "night"])
+    darkest, brightest = {"day": (150, 255), "night": (0, 80)}[light]
+    sky = 3 * (rng.randint(darkest, brightest),)
+    ground = 3 * (rng.randint(darkest, brightest),)
+
+    side = 4 * SIZE  # the image is reduced at the end, which smooths its edges
     image = Image.new("RGB", (side, side), sky)
-    canvas, left, right = ImageDraw.Draw(image), rng.uniform(0.2, 0.9) * side, rng.uniform(0.2, 0.9) * side
-    canvas.polygon([(0, left), (side, right), (side, side), (0, side)], ground)
-    place = (rng.uniform(0.3, 0.7) * side, rng.uniform(0.3, 0.7) * side, rng.uniform(0.22, 0.36) * side)
-    canvas.regular_polygon(place, CORNERS[shape], fill=COLOURS[colour])
+    canvas = ImageDraw.Draw(image)
+    horizon_left = rng.uniform(0.2, 0.9) * side
+    horizon_right = rng.uniform(0.2, 0.9) * side
+    canvas.polygon([(0, horizon_left), (side, horizon_right), (side, side), (0, side)], ground)
+
+    centre_and_radius = (rng.uniform(0.3, 0.7) * side, rng.uniform(0.3, 0.7) * side, rng.uniform(0.22, 0.36) * side)
+    canvas.regular_polygon(centre_and_radius, CORNERS[shape], fill=COLOURS[colour])
     return image.reduce(4), prompt({"shape": shape, "colour": colour, "light": light})
 
 
@@ -48,6 +58,7 @@ def untrained(captions: list[str]) -> Any:
     words = ["<pad>", *sorted({word for caption in captions for word in caption.split()})]
     by_word = tokenizers.Tokenizer(tokenizers.models.WordLevel({word: i for i, word in enumerate(words)}, "<pad>"))
     by_word.pre_tokenizer = tokenizers.pre_tokenizers.Whitespace()
+
     text = {"hidden_size": WIDTH, "intermediate_size": WIDTH, "num_hidden_layers": 1, "num_attention_heads": 2}
     special = {"bos_token_id": 0, "eos_token_id": 0, "pad_token_id": 0}
     return diffusers.StableDiffusionPipeline(
@@ -87,9 +98,11 @@ def fit(models: list[Any], loss: Callable[[], Any], steps: int) -> None:
     parameters = [parameter for model in models for parameter in model.parameters()]
     optimiser = torch.optim.AdamW(parameters, betas=(0.9, 0.99))
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, 4e-3, total_steps=steps + 1, pct_start=0.1)
+
     for _ in range(steps):
         optimiser.zero_grad()
-        (value := loss()).backward()
+        value = loss()
+        value.backward()
         torch.nn.utils.clip_grad_norm_(parameters, 1)
         optimiser.step()
         schedule.step()
@@ -98,7 +111,9 @@ def fit(models: list[Any], loss: Callable[[], Any], steps: int) -> None:
 
 def train(pipeline: Any, records: list[tuple[Image.Image, str]], steps: int) -> None:
     """Trains the autoencoder, and then the denoiser and the text encoder."""
-    vae, scheduler, mse = pipeline.vae, pipeline.scheduler, torch.nn.functional.mse_loss
+    vae = pipeline.vae
+    scheduler = pipeline.scheduler
+    mse = torch.nn.functional.mse_loss
     images = torch.tensor(np.stack([np.asarray(image) for image, _ in records])).permute(0, 3, 1, 2) / 127.5 - 1
 
     def reconstruction() -> Any:
@@ -107,18 +122,23 @@ def train(pipeline: Any, records: list[tuple[Image.Image, str]], steps: int) -> 
         return error.square().mean() + 2 * error.var(dim=1).mean()  # without the second term, colours merge
 
     fit([vae], reconstruction, steps)
+
+    # The denoiser works on latents with a standard deviation of 1.
     with torch.no_grad():
         latents = vae.encode(images).latents
     vae.register_to_config(scaling_factor=1 / latents.std().item())
     latents *= vae.config.scaling_factor
 
     def denoising() -> Any:
-        at = torch.randint(len(records), (BATCH,))
-        captions = [records[i][1] if torch.rand(()) > 0.1 else "" for i in at]  # guidance needs the empty prompt too
+        rows = torch.randint(len(records), (BATCH,))
+        captions = [records[i][1] if torch.rand(()) > 0.1 else "" for i in rows]  # guidance needs the empty prompt too
         tokens = pipeline.tokenizer(captions, padding="max_length", return_tensors="pt").input_ids
-        noise, times = torch.randn_like(latents[at]), torch.randint(1000, (BATCH,))
-        noisy, text = scheduler.add_noise(latents[at], noise, times), pipeline.text_encoder(tokens)[0]
-        return mse(pipeline.unet(noisy, times, text).sample, scheduler.get_velocity(latents[at], noise, times))
+
+        noise = torch.randn_like(latents[rows])
+        times = torch.randint(1000, (BATCH,))
+        noisy = scheduler.add_noise(latents[rows], noise, times)
+        text = pipeline.text_encoder(tokens)[0]
+        return mse(pipeline.unet(noisy, times, text).sample, scheduler.get_velocity(latents[rows], noise, times))
 
     fit([pipeline.unet, pipeline.text_encoder], denoising, steps)
 
@@ -127,14 +147,18 @@ def build(to: Path, steps: int) -> None:
     """Writes the images and both pipelines."""
     rng = random.Random(1)
     torch.manual_seed(1)
-    records, holdout = [draw(rng) for _ in range(1000)], [draw(rng) for _ in range(300)]
+    records = [draw(rng) for _ in range(1000)]
+    holdout = [draw(rng) for _ in range(300)]
+
     for name, drawn in {"records": records, "holdout": holdout}.items():
         (to / name).mkdir(parents=True, exist_ok=True)
         for i, (image, _) in enumerate(drawn):
             image.save(to / name / f"{i}.png")
+
     pipeline = untrained([caption for _, caption in records])
     train(pipeline, records, steps)
     pipeline.save_pretrained(to / "model")
+
     one_for_each_caption = {caption: (image, caption) for image, caption in records}
     train(pipeline, list(one_for_each_caption.values()), steps // 2)
     pipeline.save_pretrained(to / "overfitted")

@@ -14,7 +14,9 @@ from digits import POOL, RANGES, handwritten, scenarios
 def write(folder: Path) -> None:
     """Writes labels.csv, with each image's file, its class, and the factors that can be measured."""
     images, labels = handwritten()
-    images, labels = images[POOL:], labels[POOL:]
+    images = images[POOL:]
+    labels = labels[POOL:]
+
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "labels.csv", "w", newline="", encoding="utf-8") as file:
         table = csv.DictWriter(file, ["file", "class", "digit", *RANGES])

@@ -15,7 +15,8 @@ from digits import Floats, Labels, features
 
 Data = tuple[Floats, Labels]
 
-BATCH, STEPS = 100, 400
+BATCH = 100
+STEPS = 400
 REAL_SHARE = 0.8  # of each batch: see docs/signals.md
 
 
@@ -23,7 +24,8 @@ def read(samples: Iterable[hone.Sample]) -> Data:
     """The features and classes of samples."""
     files = [sample.members for sample in samples]
     images = np.array([np.asarray(Image.open(io.BytesIO(members["image.png"]))) for members in files])
-    return features(images), np.array([int(json.loads(members["label.json"])["class"]) for members in files])
+    labels = np.array([int(json.loads(members["label.json"])["class"]) for members in files])
+    return features(images), labels
 
 
 class Model:
@@ -33,6 +35,8 @@ class Model:
         inputs, labels = (np.concatenate(parts) for parts in zip(synthetic, real))
         batches = hone.mixed_batches(synthetic[1], real[1], BATCH, STEPS, real_share=REAL_SHARE, seed=seed)
         rows = np.concatenate(list(batches))
+
+        # The rows are in the order of the batches, so one pass without shuffling takes one step per batch.
         self._network = MLPClassifier(
             (128,), batch_size=BATCH, learning_rate_init=0.003, alpha=0.01, shuffle=False, random_state=seed
         )

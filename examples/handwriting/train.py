@@ -21,22 +21,30 @@ def follow(budget: int, seed: int, steered: bool) -> None:
     held_out = hone.dataset("handwritten")  # imported by the setup in hone.yaml
     test_samples = list(held_out)
     test = read(test_samples)
-    known = np.full(POOL, -1)  # the labels so far
+    known = np.full(POOL, -1)  # the labels so far; -1 for a digit that has none
+
     for round in hone.Client().rounds():
         data = hone.dataset(round.dataset)
         inputs, labels = read(data)
         labelled = np.flatnonzero(known >= 0)
         model = Model((inputs, labels), (pool[labelled], known[labelled]), seed)
+
+        # The labels that may exist after this round. The budget is spent before the last round trains.
         total = min(budget, budget * round.number // (ROUNDS - 1))
+
         with round.run(eval_set=f"{held_out.name}@{held_out.version}") as run:
             accuracy = evaluate(model, test_samples, test, run)
+
             if steered:
                 rows = hone.to_label(*model(pool), total - len(labelled), labelled=labelled)
             else:
                 rows = np.random.default_rng(seed).permutation(POOL)[:total].tolist()
             known[rows] = digits[rows]  # here, people would label them
+
             if steered:
-                run.log_scores(data, hone.usefulness(*model(inputs), labels, *model(pool), known))
+                # Each call of the model gives two arguments: the embeddings and the probabilities.
+                scores = hone.usefulness(*model(inputs), labels, *model(pool), known)
+                run.log_scores(data, scores)
         print(f"{len(data):,} samples, {len(labelled)} labels: accuracy {accuracy:.1%}")
 
 
@@ -46,6 +54,7 @@ def evaluate(model: Model, samples: list[hone.Sample], test: Data, run: hone.Run
     probabilities = model(inputs)[1]
     predictions = probabilities.argmax(axis=1)
     losses = -np.log(probabilities[np.arange(len(labels)), labels].clip(1e-9))
+
     for sample, label, prediction, loss in zip(samples, labels, predictions, losses):
         run.log({"sample": sample, "label": label, "prediction": prediction, "loss": loss})
     return float(np.mean(predictions == labels))
@@ -57,4 +66,5 @@ if __name__ == "__main__":
     wanted = parser.parse_args().labels
     if not 0 <= wanted <= POOL:
         parser.error(f"--labels must be from 0 to {POOL}, the size of the pool")
+
     follow(wanted, int(os.environ.get("HONE_SEED", "0")), steered=os.environ.get("HONE_ARM") != "control")

@@ -24,7 +24,7 @@ class Model:
     def chances(self, picture: Picture) -> list[float]:
         """Returns each part's probability."""
         scores = [sum(map(mul, w, picture)) + w[-1] for w in self.weights]
-        odds = [math.exp(score - max(scores)) for score in scores]
+        odds = [math.exp(score - max(scores)) for score in scores]  # the shift prevents an overflow
         return [o / sum(odds) for o in odds]
 
     def predict(self, picture: Picture) -> int:
@@ -35,9 +35,10 @@ class Model:
     def learn(self, picture: Picture, part: int, step: float) -> None:
         """Takes one gradient descent step on one image."""
         extended = [*picture, 1.0]
-        for p, chance in enumerate(self.chances(picture)):
-            slope = step * (chance - (p == part))
-            self.weights[p] = [w - slope * x for w, x in zip(self.weights[p], extended)]
+        for candidate, chance in enumerate(self.chances(picture)):
+            # The gradient of the cross entropy with respect to a score is the probability minus the target, 0 or 1.
+            slope = step * (chance - (candidate == part))
+            self.weights[candidate] = [w - slope * x for w, x in zip(self.weights[candidate], extended)]
 
 
 def centred(picture: Picture) -> Picture:
@@ -56,10 +57,17 @@ def train(model: Model, samples: list[hone.Sample], *, temper: float = 0.0, seed
 
     ``temper`` is the power of the importance weights: 0 ignores them, and 1 would undo Hone's choice of samples.
     """
-    model.seen += [(*read(sample), min(sample.importance_weight, 5.0) ** temper) for sample in samples]
-    both = model.seen + model.real
-    batches = hone.mixed_batches(model.seen, model.real, 1, len(both), real_share=REAL_SHARE, seed=len(both) + seed)
+    # The cap keeps a few samples with large weights from dominating.
+    for sample in samples:
+        weight = min(sample.importance_weight, 5.0) ** temper
+        model.seen.append((*read(sample), weight))
+
+    # A batch has one index into the examples. The learning rate decays linearly with each pass.
+    examples = model.seen + model.real
+    batches = hone.mixed_batches(
+        model.seen, model.real, 1, len(examples), real_share=REAL_SHARE, seed=len(examples) + seed
+    )
     for number in range(PASSES):
-        for (at,) in batches:
-            picture, part, weight = both[at]
+        for (index,) in batches:
+            picture, part, weight = examples[index]
             model.learn(picture, part, RATE * weight * (1 - number / PASSES))

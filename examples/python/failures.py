@@ -25,9 +25,15 @@ def evaluate(model: Model, samples: list[hone.Sample]) -> list[dict[str, object]
     for sample in samples:
         picture, part = read(sample)
         chances = model.chances(picture)
-        loss = -math.log(max(chances[part], 1e-12))
-        answer = {"label": PARTS[part], "prediction": PARTS[chances.index(max(chances))]}
-        outcomes.append({"sample": sample, **answer, "correct": chances[part] == max(chances), "loss": loss})
+        outcomes.append(
+            {
+                "sample": sample,
+                "label": PARTS[part],
+                "prediction": PARTS[chances.index(max(chances))],
+                "correct": chances[part] == max(chances),
+                "loss": -math.log(max(chances[part], 1e-12)),
+            }
+        )
     return outcomes
 
 
@@ -42,13 +48,14 @@ def test_then_train(model: Model, samples: list[hone.Sample]) -> list[dict[str, 
 
 
 def main() -> None:
-    arguments = argparse.ArgumentParser(description="Trains on a campaign's rounds until it ends.")
-    arguments.add_argument("campaign")
-    arguments.add_argument("--line", default="parts-classifier", help="the model line that the campaign learns from")
-    arguments.add_argument("--real", metavar="DATASET", help="imported real examples, to train on as well")
-    given = arguments.parse_args()
+    parser = argparse.ArgumentParser(description="Trains on a campaign's rounds until it ends.")
+    parser.add_argument("campaign")
+    parser.add_argument("--line", default="parts-classifier", help="the model line that the campaign learns from")
+    parser.add_argument("--real", metavar="DATASET", help="imported real examples, to train on as well")
+    arguments = parser.parse_args()
+
     try:
-        follow(given.campaign, given.line, given.real)
+        follow(arguments.campaign, arguments.line, arguments.real)
     except hone.HoneError as error:  # the message is enough, as for an unknown campaign or an unreachable server
         raise SystemExit(f"train.py: {error}") from None
     except KeyboardInterrupt:  # an unsealed version is trained again after a restart
@@ -61,18 +68,27 @@ def follow(campaign: str, line: str, real_name: str | None) -> None:
     space = client.campaign(campaign)["space"].partition("@")[0]
     real = [hone.dataset(real_name, client=client)] if real_name else []
     model = Model([(*read(example), 1.0) for examples in real for example in examples])
+
     previous = None
     for round in client.rounds(campaign):
         data = hone.dataset(round.dataset, client=client)  # it holds the earlier rounds, too
-        unseen, previous = test_then_train(model, list(data.since(previous))), data
+        unseen = test_then_train(model, list(data.since(previous)))
+        previous = data
+
+        # After a restart, the training above has rebuilt the model, but a sealed version takes no more outcomes.
         version = f"{line}@{campaign}.{round.number}"  # another campaign may train the same line
         if client.sealed(version):
             continue
-        exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)) if round.eval_dataset else [])
+
+        exam = []
+        if round.eval_dataset:
+            exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)))
+
         # Leaving the block seals the version, and the next round is decided.
         with hone.Run(space=space, model=version, trained_on=[data, *real], client=client) as run:
             run.log(unseen, eval_set=round.dataset)
             run.log(exam, eval_set=round.eval_dataset)
+
         correct = [bool(outcome["correct"]) for outcome in unseen + exam]
         accuracy = sum(correct) / max(1, len(correct))
         print(f"round {round.number}: {len(data)} samples, accuracy {accuracy:.3f} on {len(correct)} tests", flush=True)

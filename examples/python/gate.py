@@ -21,6 +21,7 @@ def visible(candidate: hone.Candidate) -> hone.Verdict:
         picture = from_png(candidate.members["image.png"])
     except (KeyError, ValueError) as error:
         return hone.Verdict(False, f"unreadable image: {error}")
+
     contrast = max(picture) - min(picture)
     reason = f"blank image: contrast {contrast:.2f}, at least {LEAST} is needed"
     return hone.Verdict(contrast >= LEAST, reason if contrast < LEAST else "", {"contrast": contrast})

@@ -29,23 +29,30 @@ def make(draft: hone.Draft) -> dict[str, Any]:
 
 def render(draft: hone.Draft) -> Picture:
     """Renders the image for the draft's scenario and seed."""
-    scenario, rng = draft.scenario, draft.rng
+    scenario = draft.scenario
+    rng = draft.rng
     radius = 4.6 / scenario["distance"]
-    x0, y0 = SIZE / 2 + rng.uniform(-0.4, 0.4), SIZE / 2 + rng.uniform(-0.4, 0.4)
+    centre_x = SIZE / 2 + rng.uniform(-0.4, 0.4)
+    centre_y = SIZE / 2 + rng.uniform(-0.4, 0.4)
     contrast = LIGHT[scenario["light"]]
     metal = scenario["background"] == "metal"
     glint = rng.uniform(0.6, 1.2) if metal and scenario["light"] == "low" else 0.0
+
     picture = []
     for y in range(SIZE):
         streak = rng.uniform(0, 0.08) if metal else 0.0  # brushed metal has lines
         for x in range(SIZE):
-            dx, dy = x + 0.5 - x0, y + 0.5 - y0
+            dx = x + 0.5 - centre_x
+            dy = y + 0.5 - centre_y
             shade = 0.2 + streak + rng.uniform(-0.05, 0.05)
             if covers(scenario["part"], dx, dy, radius):
                 shade += contrast
+
             # In the dark, metal reflects the camera's lamp. The glare is brightest in the middle, where it hides the
             # hole that distinguishes a nut or a washer from a bolt.
             shade += glint * max(0.0, 1 - (dx * dx + dy * dy) / 6)
+
+            # A hand covers the left or the right edge of the image.
             if scenario["hand"] == "holding" and (dx > 3.2 if scenario["hand_side"] == "right" else dx < -3.2):
                 shade = 0.45
             picture.append(shade)

@@ -38,6 +38,7 @@ class Model:
                 logits = np.random.default_rng([self.seed, *context]).normal(0, 2, 10)
                 logits[right] += self.skill
                 self.store([context], logits[None])
+
             digit = bisect(self.cumulative[context], self.random())
             steps.append((context, digit))
             return digit
@@ -50,12 +51,14 @@ class Model:
         if min(rewards) == max(rewards):
             return rewards  # every advantage is 0, so the problem teaches nothing
 
+        # A digit's credit is the sum of the advantages of the rollouts that wrote it in that context.
         advantages = (rewards - np.mean(rewards)) / np.std(rewards)
         credit: dict[Context, list[float]] = {}
         for advantage, steps in zip(advantages.tolist(), rollouts):
             for context, digit in steps:
                 credit.setdefault(context, [0] * 10)[digit] += advantage
 
+        # The policy gradient of a softmax: each digit's credit, minus its expected share of the context's credit.
         logits = np.array([self.logits[context] for context in credit])
         gradient = np.array(list(credit.values()))
         gradient -= gradient.sum(1, keepdims=True) * softmax(logits)
@@ -63,6 +66,7 @@ class Model:
         return rewards
 
     def store(self, contexts: list[Context], logits: Any) -> None:
+        """Sets the logits of contexts, and the cumulative probabilities from which rollout samples."""
         self.logits.update(zip(contexts, logits))
         self.cumulative.update(zip(contexts, softmax(logits).cumsum(1)[:, :-1].tolist()))
 

@@ -25,6 +25,8 @@ def solve(entry: Entry, write: Write) -> str:
         for digit in reversed(term):
             context = (place, total // place % 10, ord(sign), ord(digit))
             total += int(sign + digit) * place
+
+            # Replace the column's correct digit with the one that the model writes.
             right = total // place % 10
             total += (write(context, right) - right) * place
             place *= 10

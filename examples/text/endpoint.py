@@ -23,10 +23,12 @@ async def complete(sample: hone.Draft | hone.Candidate, **request: Any) -> str:
     """Requests a chat completion for a sample, and reports its usage. Raises if the answer is cut off or empty."""
     answer = await client.chat.completions.create(**request)
     sample.report_usage(calls=1)
-    if used := answer.usage:
+    used = answer.usage
+    if used:
         # Reasoning is billed as output. Some services count it only in the total.
         output = max(used.completion_tokens or 0, (used.total_tokens or 0) - used.prompt_tokens)
         sample.report_usage(input_tokens=used.prompt_tokens, output_tokens=output)
+
     text = str(answer.choices[0].message.content or "").strip()
     if answer.choices[0].finish_reason == "length" or not text:
         raise ValueError("the answer is cut off" if text else "the answer is empty")

@@ -18,16 +18,20 @@ LENGTHS = {"short": "one sentence", "long": "three sentences"}
 )
 async def write(draft: hone.Draft) -> dict[str, Any]:
     """One conversation. An exception costs the sample an attempt, and it is tried again with another seed."""
-    domain, task, length = draft.scenario["domain"], draft.scenario["task"], LENGTHS[draft.scenario["length"]]
+    domain = draft.scenario["domain"]
+    task = draft.scenario["task"]
+    length = LENGTHS[draft.scenario["length"]]
     options = {
         "model": draft.settings["model"],
         "temperature": float(draft.settings["temperature"]),
         "seed": draft.rng.getrandbits(31),
         "max_completion_tokens": 2000,  # includes a model's reasoning
     }
+
     facts = draft.assets["source"].path.read_text(encoding="utf-8").strip()
     brief = f"{facts}\n\nYou are a customer of this {domain} company. Write your {task} to it, in {length}."
     request = await complete(draft, messages=[{"role": "user", "content": brief}], **options)
+
     messages = [
         {"role": "system", "content": f"You work in customer support. {facts} Answer in {length}."},
         {"role": "user", "content": request},

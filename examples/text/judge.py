@@ -28,6 +28,7 @@ async def judge(candidate: hone.Candidate) -> hone.Verdict:
         response_format={"type": "json_schema", "json_schema": {"name": "rating", "strict": True, "schema": RATING}},
         temperature=0,  # a sample should always get the same verdict
     )
+
     rating = int(json.loads(answer)["rating"])
     return hone.Verdict(rating >= candidate.parameters["least"], f"the judge rated it {rating}", {"rating": rating})
 
