@@ -103,14 +103,13 @@ func (f *firstToken) create(ctx context.Context) error {
 	token.Pins = f.secure.authority.Pins()
 	command := state.CreateTokens{
 		First: true,
-		Tokens: []state.Token{
-			{
-				ID:           token.ID,
-				Name:         "operator",
-				Role:         string(api.RoleOperator),
-				Hash:         token.Hash(),
-				ReadOnlyHash: token.ReadOnly().Hash(),
-			}},
+		Tokens: []state.Token{{
+			ID:           token.ID,
+			Name:         "operator",
+			Role:         string(api.RoleOperator),
+			Hash:         token.Hash(),
+			ReadOnlyHash: token.ReadOnly().Hash(),
+		}},
 	}
 
 	authoredCtx := replica.WithRequest(ctx, func() state.Request {
@@ -124,10 +123,10 @@ func (f *firstToken) create(ctx context.Context) error {
 			_, hasOurToken = s.Token(token.ID)
 			hasTokens = s.HasTokens()
 		})
-		if hasTokens && written && !hasOurToken { // another leader was first
-			_ = os.Remove(f.path) // the token in the file was never registered
-		}
 		if hasTokens {
+			if written && !hasOurToken { // another leader was first
+				_ = os.Remove(f.path) // the token in the file was never registered
+			}
 			return nil
 		}
 
@@ -143,6 +142,7 @@ func (f *firstToken) create(ctx context.Context) error {
 				return nil
 			}
 
+			// A conflict can last, for example until the other nodes are upgraded, so poll more slowly.
 			if errors.Is(err, loop.ErrConflict) {
 				delay = time.Second
 				if !warned {

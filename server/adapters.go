@@ -39,6 +39,7 @@ type currentView struct {
 	lake *lake.Lake
 }
 
+// Resolve looks up samples by digest. The result omits the digests that are unknown.
 func (v currentView) Resolve(
 	ctx context.Context, space, evalSet string, digests []loop.Digest,
 ) (map[loop.Digest]loop.Resolved, error) {
@@ -51,6 +52,7 @@ func (v currentView) Resolve(
 		return known, err
 	}
 
+	// A digest that the view does not resolve may belong to a withdrawn sample.
 	unknown := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
 		_, ok := known[d]
 		return ok
@@ -137,7 +139,7 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 		}
 	}
 
-	answer, err := run(ctx, query, atLeast)
+	result, err := run(ctx, query, atLeast)
 	if stalled, ok := errors.AsType[*analytics.StalledError](err); ok && ctx.Err() == nil {
 		// Not retryable: a retry would wait in vain.
 		return api.Table{}, api.NewProblem(http.StatusInsufficientStorage, stalled.Error())
@@ -146,8 +148,8 @@ func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.T
 		return api.Table{}, err
 	}
 
-	table := api.Table{Columns: []string{}, Rows: answer.Rows, Sequence: answer.Sequence, Truncated: answer.Truncated}
-	for _, c := range answer.Columns {
+	table := api.Table{Columns: []string{}, Rows: result.Rows, Sequence: result.Sequence, Truncated: result.Truncated}
+	for _, c := range result.Columns {
 		table.Columns = append(table.Columns, c.Name)
 	}
 	return table, nil

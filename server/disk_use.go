@@ -40,6 +40,7 @@ func (m *diskUsageCache) Usage() *api.Disk {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	// If the result has expired, start a count, and wait briefly for it without the lock.
 	if m.countDone == nil && time.Now().After(m.expires) {
 		countDone := make(chan struct{})
 		m.countDone = countDone
@@ -68,6 +69,7 @@ func (m *diskUsageCache) Invalidate() {
 	m.expires = time.Time{}
 }
 
+// count measures the usage, caches the result, and closes countDone. A failed count is repeated after a minute.
 func (m *diskUsageCache) count(countDone chan struct{}) {
 	defer close(countDone)
 
@@ -115,8 +117,8 @@ func folderUse(kind, folder string) api.DiskUse {
 	_ = filepath.WalkDir(folder, func(_ string, e fs.DirEntry, _ error) error { // the callback never fails
 		if e != nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {
-				use.Files = use.Files + 1
-				use.Bytes = use.Bytes + allocated(info)
+				use.Files++
+				use.Bytes += allocated(info)
 			}
 		}
 		return nil

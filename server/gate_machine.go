@@ -33,7 +33,7 @@ type GateMachineOptions struct {
 	Logger    *slog.Logger
 }
 
-// machineCache bounds a gate machine's cache of a bucket's objects. It only writes them.
+// machineCache bounds a gate machine's cache of a bucket's objects. It is small, because a machine only writes objects.
 const machineCache = 256 << 20
 
 // machineLoadWait is how long a batch waits for a machine to load references, before it goes to another. It delays no
@@ -88,7 +88,7 @@ func RunGateMachine(ctx context.Context, o GateMachineOptions) (err error) {
 			owner, err := store.Owner(ctx)
 			switch {
 			case err != nil:
-				// As text, because the store may recover.
+				// The error is not wrapped, so that it does not count as permanent: the store may recover.
 				return fmt.Errorf("read the lake %s: %s", o.Lake, err.Error())
 			case owner == "":
 				return loop.Conflict("--lake",

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"log/slog"
 	"math"
 	"net"
 	"net/http"
@@ -36,6 +35,7 @@ func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]
 
 var _ gate.Batched = gateProgram{}
 
+// testSample converts a sample to the form that a program receives.
 func (g gateProgram) testSample(s *gate.Sample) program.TestSample {
 	return program.TestSample{
 		Space:    s.Space,
@@ -92,7 +92,8 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 		plan.Checks = append(plan.Checks, gate.Check{Name: c.Name, Problem: c.Problem, Floor: c.Floor, Flag: c.Flag})
 	}
 
-	plan.FitShare, plan.Fit = fitShare, func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
+	plan.FitShare = fitShare
+	plan.Fit = func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
 		loaded, err := g.load(ctx, data)
 		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
 			accepted, reason, scores, err := loaded.Judge(ctx, s)
@@ -139,13 +140,10 @@ func OpenGates(
 		return err
 	}
 
+	// A program may override any built-in gate but these two, because users had programs with the names of the others
+	// before those were built in. The last gate of a name wins.
+	reservedNames := map[string]bool{gate.Format{}.Name(): true, gate.Blank{}.Name(): true}
 	gates = gate.BuiltIn()
-	reservedNames := map[string]bool{}
-	for _, g := range gates {
-		// A program may override any built-in gate but these two, because users had programs with the names of the
-		// others before those were built in. The last gate of a name wins.
-		reservedNames[g.Name()] = g.Name() == gate.Format{}.Name() || g.Name() == gate.Blank{}.Name()
-	}
 
 	for _, value := range values {
 		name, command, err := usage.NamedCommand("gate-cmd", value)
@@ -166,7 +164,7 @@ func OpenGates(
 
 		opened = append(opened, g)
 		gates = append(gates, adapt(g))
-		o.Logger.Info("gate", slog.String("name", g.Name()), slog.String("version", g.Version()))
+		o.Logger.Info("gate", "name", g.Name(), "version", g.Version())
 	}
 
 	return gates, stop, nil
@@ -182,6 +180,8 @@ func selfClient(listener net.Addr, secure *nodeTLS) *api.Client {
 	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
 		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
 	}
+
+	// A request to this node must not go through a proxy from the environment.
 	client := secure.client(address)
 	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
 		transport.Proxy = nil

@@ -35,6 +35,7 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 
 	unused := newUnusedConns()
 	server.ConnState = unused.onStateChange
+
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -46,6 +47,8 @@ func RunHTTP(ctx context.Context, listener net.Listener, routes http.Handler, re
 	group.Go(func() error {
 		<-ctx.Done()
 		cancel()
+
+		// Requests that are still running after the grace period lose their connections.
 		grace, cancelGrace := context.WithTimeout(context.WithoutCancel(ctx), ShutdownGrace)
 		defer cancelGrace()
 		unused.close()
@@ -86,6 +89,7 @@ func (u *unusedConns) onStateChange(conn net.Conn, state http.ConnState) {
 	}
 }
 
+// close closes the unused connections, and all that are accepted later.
 func (u *unusedConns) close() {
 	u.mu.Lock()
 	defer u.mu.Unlock()

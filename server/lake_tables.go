@@ -24,11 +24,8 @@ func maintainTablesSQL(
 	defer ticker.Stop()
 
 	writtenSequence := uint64(0)
-	failing := false
-	for {
-		if !wait.For(ctx, ticker.C) {
-			return ctx.Err()
-		}
+	failing := false // only the first of consecutive failures is logged
+	for wait.For(ctx, ticker.C) {
 		if _, leads := coord.LeadsSince(); !leads || coord.Node().Sequence() == writtenSequence {
 			continue
 		}
@@ -50,4 +47,5 @@ func maintainTablesSQL(
 		}
 		failing = err != nil
 	}
+	return ctx.Err()
 }

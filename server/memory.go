@@ -84,7 +84,7 @@ func allowedMemory(root fs.FS) int64 {
 	defer groups.Close()
 
 	for lines := bufio.NewScanner(groups); lines.Scan(); {
-		// "0::/a/b" is cgroup v2; "7:memory:/a/b" is v1.
+		// A line is ID:CONTROLLERS:PATH. "0::/a/b" is cgroup v2; "7:memory:/a/b" is v1.
 		fields := strings.SplitN(lines.Text(), ":", 3)
 		if len(fields) != 3 {
 			continue
@@ -96,15 +96,15 @@ func allowedMemory(root fs.FS) int64 {
 		case strings.Contains(","+fields[1]+",", ",memory,"):
 			mount = "sys/fs/cgroup/memory"
 			file = "memory.limit_in_bytes"
-		case fields[1] != "":
+		case fields[1] != "": // another controller of v1
 			continue
 		}
 
 		// In a container the cgroup's own path often does not exist, and its limit is at the root.
 		for group := path.Clean("/" + fields[2]); ; group = path.Dir(group) {
 			text, err := fs.ReadFile(root, path.Join(mount, group, file))
-			limit, e := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-			if err == nil && e == nil && limit > 0 { // "max" means no limit
+			limit, parseErr := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
+			if err == nil && parseErr == nil && limit > 0 { // "max" means no limit
 				allowed = min(allowed, limit)
 			}
 			if group == "/" {

@@ -47,11 +47,11 @@ func (o *PeerOptions) open(ctx context.Context, http net.Addr) (*replica.Peers, 
 	}
 
 	if o.Listen == "" {
-		n, err := strconv.Atoi(port)
+		httpPort, err := strconv.Atoi(port)
 		if err != nil {
 			return nil, err
 		}
-		o.Listen = net.JoinHostPort(host, strconv.Itoa(n+1))
+		o.Listen = net.JoinHostPort(host, strconv.Itoa(httpPort+1))
 	}
 
 	listener, err := listenAt(ctx, "--peer-listen", o.Listen)
@@ -68,14 +68,12 @@ func (o *PeerOptions) advertised(listenAddr net.Addr) string {
 		return listenAddr.String()
 	}
 
-	ip := net.ParseIP(host)
-	if o.Advertise == "" && ip != nil && ip.IsUnspecified() {
+	if o.Advertise != "" {
+		host = o.Advertise
+	} else if net.ParseIP(host).IsUnspecified() {
 		if name, err := os.Hostname(); err == nil {
 			host = name
 		}
-	}
-	if o.Advertise != "" {
-		host = o.Advertise
 	}
 	return net.JoinHostPort(host, port)
 }

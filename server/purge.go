@@ -59,13 +59,16 @@ func followDeletions(
 	// handled counts the deletions whose datasets the gates have been told to forget.
 	for handled, failing := 0, false; ; {
 		all, err := list(ctx)
-		purges := 0 // grows with each purge, although deletions may be purged out of order
+
+		// purges identifies the set of purged deletions for PurgeCache. It is the sum of their numbers, which grows
+		// with each purge even if deletions are purged out of order.
+		purges := 0
 		for i, deletion := range all {
 			if deletion.Purged && deletion.Kind != string(state.DeleteSeal) {
 				purges += deletion.Number
 			}
-			for _, dataset := range deletion.Datasets {
-				if i >= handled {
+			if i >= handled {
+				for _, dataset := range deletion.Datasets {
 					err = errors.Join(err, stage.Forget(dataset))
 				}
 			}
@@ -74,6 +77,7 @@ func followDeletions(
 		if err == nil { // otherwise the next poll repeats them
 			handled = max(handled, len(all))
 		}
+
 		err = errors.Join(err, store.PurgeCache(uint64(purges)))
 		if err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)

@@ -33,14 +33,15 @@ func scopeOf(s *state.State, canSee func(owner string) bool) *analytics.Scope {
 	scope := &analytics.Scope{Sequence: s.Sequence()}
 	var owners []string
 	all := s.Spaces()
-	for _, v := range all {
-		owner := s.PrivateTo(route.Space, v.Space.Name)
+
+	for _, version := range all {
+		owner := s.PrivateTo(route.Space, version.Space.Name)
 		if !canSee(owner) {
 			continue
 		}
-		scope.Spaces = append(scope.Spaces, v.Space.Name)
+		scope.Spaces = append(scope.Spaces, version.Space.Name)
 		if owner == "" {
-			scope.Public = append(scope.Public, v.Space.Name)
+			scope.Public = append(scope.Public, version.Space.Name)
 		} else {
 			owners = append(owners, owner)
 		}
@@ -60,6 +61,7 @@ const prepareEvery = 5 * time.Second
 // prepareScopes keeps the copies of the view ready for the members of each single owner.
 func prepareScopes(ctx context.Context, node *replica.Node, view *analytics.View) error {
 	for wait.Sleep(ctx, prepareEvery) {
+		// A team is the owner of a private space; "" stands for readers who see only the public spaces.
 		teams := map[string]bool{}
 		node.View(func(s *state.State) {
 			for _, v := range s.Spaces() {

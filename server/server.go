@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"hone/analytics"
@@ -120,9 +121,11 @@ func Run(ctx context.Context, o Options) (err error) {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
 
-	if collects, err := collectsByDefault(o.Dir); err != nil {
+	collects, err := collectsByDefault(o.Dir)
+	if err != nil {
 		return err
-	} else if collects && o.DefaultCollection {
+	}
+	if collects && o.DefaultCollection {
 		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
 
@@ -235,6 +238,7 @@ func (p *process) serve(
 	// The analytics view comes first, because the coordinator reads it. workers gets its coordinator below.
 	memory := budgetOf(o.Memory)
 	memory.limitHeap()
+
 	workers := new(workerSource)
 	viewOptions := analytics.Options{
 		Dir:       filepath.Join(o.Dir, "analytics"),
@@ -244,16 +248,17 @@ func (p *process) serve(
 		Machines:  workers,
 		Records:   workers,
 		Scope:     workers.scope,
+		DiskSpace: func() (int64, int64) { return freeSpace(o.Dir) },
 		Logger:    o.Logger,
 	}
-	viewOptions.DiskSpace = func() (int64, int64) { return freeSpace(o.Dir) }
 	memory.configureView(&viewOptions)
 	view, err := analytics.New(viewOptions)
 	if err != nil {
 		return err
 	}
-	// The gates, the coordinator, and the two ways in which data arrives: the workers' hub and ingestion.
 	current := currentView{view, node, store}
+
+	// The gates: the stage runs them on this node, and the pool adds the gate machines.
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,
@@ -269,6 +274,8 @@ func (p *process) serve(
 		Cluster:   node.Cluster(),
 		Logger:    o.Logger,
 	})
+
+	// The coordinator.
 	disk := &diskUsageCache{
 		ctx:          ctx,
 		dir:          o.Dir,
@@ -301,6 +308,8 @@ func (p *process) serve(
 		OnMaintenance: disk.Invalidate,
 	})
 	workers.Coordinator = coord
+
+	// The two ways in which data arrives: samples through the workers' hub, and outcomes through ingestion.
 	var uploads gpuworker.Uploads
 	if !o.NoDirectUploads {
 		uploads = coord
@@ -314,6 +323,7 @@ func (p *process) serve(
 		Small:      smallBundle,
 		Logger:     o.Logger,
 	})
+
 	ingestOptions := ingest.Options{
 		Spaces:  coord,
 		Samples: current,
@@ -331,6 +341,7 @@ func (p *process) serve(
 	guard := newGuard(coord, p.secure, o.Dir, o.AuditLog, o.Logger)
 	operatorToken := newFirstToken(p.secure, coord, o.Dir, p.url, o.Logger)
 	routes := httpapi.NewAPIWithBudget(mux, buildinfo.Version(), memory.bodyMemory(), guard.Authorise)
+
 	attentionItems := attention.NewSource(route.NewServer(route.Options{
 		Coordinator: coord,
 		Gates:       pool,
@@ -339,6 +350,7 @@ func (p *process) serve(
 		Logger:      o.Logger,
 	}))
 	webhooks := webhook.New(webhook.Options{Leader: coord, Log: node, Items: attentionItems.List, Logger: o.Logger})
+
 	httpapi.Register(routes, httpapi.Options{
 		Webhooks:       webhooks,
 		Coordinator:    coord,
@@ -364,7 +376,11 @@ func (p *process) serve(
 	RegisterGateMachines(routes, pool)
 	ui := web.New(web.Options{API: httpapi.RouteToLeaderTLS(coord, p.secure.clientConfig(), mux), Logger: o.Logger})
 
+	// A request passes the log, Drain, the TLS check, the Host and Origin check and access control, in that order.
+	handler := requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui)))))
+
 	p.stopStartingServer()
+
 	// The parts stop in this order, so the leadership moves while everything else still runs.
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
@@ -373,10 +389,9 @@ func (p *process) serve(
 			return nil
 		},
 		func(ctx context.Context) error {
-			return RunHTTP(ctx, p.secure.httpListener(p.listener),
-				requests.Wrap(httpapi.Drain(p.secure.guard(p.hostCheck.Wrap(guard.Filter(ui))))), func() {
-					p.reportReady(ctx, o, node, coord, operatorToken)
-				})
+			return RunHTTP(ctx, p.secure.httpListener(p.listener), handler, func() {
+				p.reportReady(ctx, o, node, coord, operatorToken)
+			})
 		},
 		func(ctx context.Context) error {
 			if p.flightListener == nil {
@@ -472,11 +487,11 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 	started := make([]running, len(parts))
 
 	// Start dependencies first.
-	for i := len(parts) - 1; i >= 0; i-- {
+	for i, run := range slices.Backward(parts) {
 		partCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 		started[i] = running{stop, make(chan error, 1)}
 		go func() {
-			started[i].done <- parts[i](partCtx)
+			started[i].done <- run(partCtx)
 			anyDone <- struct{}{}
 		}()
 	}
@@ -487,10 +502,10 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 	}
 
 	var err error
-	for _, p := range started {
-		p.stop()
-		if e := <-p.done; !errors.Is(e, context.Canceled) {
-			err = errors.Join(err, e)
+	for _, part := range started {
+		part.stop()
+		if partErr := <-part.done; !errors.Is(partErr, context.Canceled) {
+			err = errors.Join(err, partErr)
 		}
 	}
 	return err

@@ -27,16 +27,17 @@ func serveStarting(listener net.Listener, secure *nodeTLS, delay time.Duration) 
 	server := &http.Server{
 		ReadHeaderTimeout: 10 * time.Second,
 		Handler: secure.guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.URL.Path == "/healthz": // a failed liveness probe would cause a restart loop
+			if r.URL.Path == "/healthz" { // a failed liveness probe would cause a restart loop
 				_, _ = io.WriteString(w, httpapi.Healthy)
 				return
-			case r.URL.Path == "/readyz": // readiness probes retry on their own
-			case r.Method != http.MethodHead && r.Header.Get("Upgrade") == "" && r.URL.Query().Get("consistency") == "":
-				timer := time.NewTimer(delay)
-				defer timer.Stop()
+			}
+
+			// Probes retry on their own. A worker, or a client that accepts stale reads, would rather try another node.
+			isProbe := r.URL.Path == "/readyz" || r.Method == http.MethodHead
+			triesOtherNodes := r.Header.Get("Upgrade") != "" || r.URL.Query().Get("consistency") != ""
+			if !isProbe && !triesOtherNodes {
 				select {
-				case <-timer.C:
+				case <-time.After(delay):
 				case <-stopping:
 				case <-r.Context().Done():
 				}
@@ -55,17 +56,19 @@ func serveStarting(listener net.Listener, secure *nodeTLS, delay time.Duration) 
 		defer close(ended)
 		_ = server.Serve(secure.httpListener(borrowedListener{tcp}))
 	}()
+
 	return sync.OnceFunc(func() {
 		close(stopping)
 		shutdownCtx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		_ = errors.Join(server.Shutdown(shutdownCtx), server.Close())
 		<-ended
-		_ = tcp.SetDeadline(time.Time{})
+		_ = tcp.SetDeadline(time.Time{}) // undoes borrowedListener.Close
 	})
 }
 
 // borrowedListener unblocks Accept on Close but keeps the socket open, so that another server can take it over.
 type borrowedListener struct{ *net.TCPListener }
 
+// Close sets a deadline in the past, which makes Accept fail.
 func (l borrowedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }

@@ -50,9 +50,11 @@ type nodeTLS struct {
 
 // wantsTLS reports whether the server is secure.
 func (o *Options) wantsTLS() (bool, error) {
-	t := o.TLS
-	requested := t.Secure || t.CA != "" || t.Certificate != "" || t.AllowHTTP || t.Migrating || t.SSO != nil
-	switch hasCA := exists(ca.Path(o.Dir)); {
+	flags := o.TLS
+	requested := flags.Secure || flags.CA != "" || flags.Certificate != "" ||
+		flags.AllowHTTP || flags.Migrating || flags.SSO != nil
+	hasCA := exists(ca.Path(o.Dir))
+	switch {
 	case o.InsecureListen && requested:
 		return false, usage.Errorf(
 			"--insecure-listen disables TLS and tokens, which the other flags ask for: remove it")
@@ -62,16 +64,22 @@ func (o *Options) wantsTLS() (bool, error) {
 		return !o.InsecureListen, nil
 	}
 
-	// It is opened only after the CA is created.
+	// The peer address is opened only after the CA is created. Check it now, so that a mistyped address does not count
+	// as exposed and leave a CA behind.
 	if _, _, err := net.SplitHostPort(o.Peers.Listen); o.Peers.Listen != "" && err != nil {
 		return false, usage.Errorf("--peer-listen %q is not HOST:PORT: %v", o.Peers.Listen, err)
 	}
 
 	// No flag decides it. The server is secure if it listens beyond loopback (a peer address with certificates of its
 	// own does not count), or if it is a new node that joins with a Hone token.
-	exposed := !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight)) ||
-		(o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen))
-	return exposed || (len(o.Peers.Join) > 0 && api.IsToken(t.JoinToken) && !exists(RaftDir(o.Dir))), nil
+	exposedToPeers := o.Peers.Listen != "" && o.Peers.Certificates == nil && !isLoopback(o.Peers.Listen)
+	joinsWithToken := len(o.Peers.Join) > 0 && api.IsToken(flags.JoinToken) && !exists(RaftDir(o.Dir))
+	return o.exposedToClients() || exposedToPeers || joinsWithToken, nil
+}
+
+// exposedToClients reports whether other machines can reach the HTTP or the Flight SQL address.
+func (o *Options) exposedToClients() bool {
+	return !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight))
 }
 
 func exists(path string) bool {
@@ -115,8 +123,8 @@ func (o *Options) openTLS(ctx context.Context, listenAddr net.Addr) (_ *nodeTLS,
 	return s, nil
 }
 
-// adoptCA copies the CA of --ca into the data directory. It keeps the file of a different CA, which may be the only
-// one.
+// adoptCA copies the CA of --ca into the data directory. If the directory has a different CA, that CA is saved under
+// another name first, because there may be no other copy of its key.
 func (o *Options) adoptCA(caPath string) (*ca.Authority, error) {
 	given, err := ca.Load(o.TLS.CA)
 	if err != nil {
@@ -176,7 +184,7 @@ func (o *Options) certifiedHosts(listenAddr net.Addr) []string {
 		}
 	}
 
-	if !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight)) {
+	if o.exposedToClients() {
 		interfaceAddrs, _ := net.InterfaceAddrs() // without them, clients can still use a name
 		for _, address := range interfaceAddrs {
 			if network, ok := address.(*net.IPNet); ok && network.IP.IsGlobalUnicast() {
@@ -223,6 +231,7 @@ func (s *nodeTLS) guard(next http.Handler) http.Handler {
 			_, _ = w.Write(s.authority.PEM())
 		case r.TLS != nil || path == "/healthz" || path == "/readyz":
 			next.ServeHTTP(w, r)
+			// Redeeming a node token returns the CA's key, so that route always needs TLS.
 		case (s.options.AllowHTTP || s.options.Migrating) && path != api.RedeemPath:
 			next.ServeHTTP(w, r)
 		default:

@@ -80,10 +80,11 @@ func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
 // yet.
 func (o *otherNodes) call(client *api.Client, url string, request func(*api.Client) error) error {
 	err := request(client)
-	p, ok := errors.AsType[*api.Problem](err)
-	if !ok || p.Status < 500 || !o.tls.options.Migrating || !strings.HasPrefix(url, "http://") {
+	problem, ok := errors.AsType[*api.Problem](err)
+	if !ok || problem.Status < 500 || !o.tls.options.Migrating || !strings.HasPrefix(url, "http://") {
 		return err
 	}
+
 	plain := withoutRetries(api.New(url))
 	defer plain.HTTP.CloseIdleConnections()
 	return request(plain)
@@ -107,11 +108,8 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 
-	for warned := false; ; {
-		if !wait.For(ctx, tick.C) {
-			return ctx.Err()
-		}
-
+	warned := false
+	for wait.For(ctx, tick.C) {
 		var servers []string
 		node.View(func(st *state.State) {
 			for _, member := range st.Nodes() {
@@ -123,8 +121,8 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 
 		text, _ := os.ReadFile(path) // only one node has the file, and the operator may have moved it
 		token, err := api.ParseToken(string(text))
-		if err != nil || len(servers) == 0 ||
-			(slices.Equal(token.Servers, servers) && slices.Equal(token.Pins, s.authority.Pins())) {
+		upToDate := slices.Equal(token.Servers, servers) && slices.Equal(token.Pins, s.authority.Pins())
+		if err != nil || len(servers) == 0 || upToDate {
 			continue
 		}
 
@@ -135,4 +133,5 @@ func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *repli
 			log.Warn("the operator's token does not list the current nodes", "error", err)
 		}
 	}
+	return ctx.Err()
 }

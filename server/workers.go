@@ -38,35 +38,33 @@ func RegisterGateMachines(routes huma.API, pool http.Handler) {
 	}, "gate machines connect by WebSocket: hone gate work --server URL")
 }
 
-// registerSocket adds a WebSocket route. hint is the response to a plain request.
-func registerSocket(routes huma.API, hub http.Handler, role api.Role, o huma.Operation, hint string) {
+// registerSocket adds a WebSocket route. operation has the route's path, ID and description. hint is the response to a
+// request that is not a WebSocket upgrade.
+func registerSocket(routes huma.API, hub http.Handler, role api.Role, operation huma.Operation, hint string) {
 	schemas := routes.OpenAPI().Components.Schemas
 	problem := map[string]*huma.MediaType{
 		api.ProblemType: {Schema: schemas.Schema(reflect.TypeFor[api.Problem](), true, "Problem")},
 	}
 	text := map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: huma.TypeString}}}
-	operation := &huma.Operation{
-		Method:      http.MethodGet,
-		Path:        o.Path,
-		OperationID: o.OperationID,
-		Summary:     o.Summary,
-		Description: o.Description,
-		Tags:        []string{"Workers"},
-		Extensions:  map[string]any{api.RolesExtension: []api.Role{role}},
-		Responses: map[string]*huma.Response{
-			"101": {Description: "The socket is open"},
-			"426": {Description: "The request is not a WebSocket upgrade", Content: problem},
-			"400": {Description: "The WebSocket version is not supported", Content: text},
-			"503": {Description: "The server cannot accept a worker now", Content: text},
-		},
+
+	operation.Method = http.MethodGet
+	operation.Tags = []string{"Workers"}
+	operation.Extensions = map[string]any{api.RolesExtension: []api.Role{role}}
+	operation.Responses = map[string]*huma.Response{
+		"101": {Description: "The socket is open"},
+		"426": {Description: "The request is not a WebSocket upgrade", Content: problem},
+		"400": {Description: "The WebSocket version is not supported", Content: text},
+		"503": {Description: "The server cannot accept a worker now", Content: text},
 	}
-	routes.OpenAPI().AddOperation(operation)
-	routes.Adapter().Handle(operation, routes.Middlewares().Handler(func(c huma.Context) {
+	routes.OpenAPI().AddOperation(&operation)
+
+	routes.Adapter().Handle(&operation, routes.Middlewares().Handler(func(c huma.Context) {
 		r, w := humago.Unwrap(c)
 		if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
 			hub.ServeHTTP(w, r.WithContext(c.Context()))
 			return
 		}
+
 		w.Header().Set("Upgrade", "websocket")
 		w.Header().Set("Content-Type", api.ProblemType)
 		w.WriteHeader(http.StatusUpgradeRequired)

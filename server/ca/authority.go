@@ -50,7 +50,7 @@ func New() (*Authority, error) {
 
 	now := time.Now()
 	template := &x509.Certificate{
-		// unique, because trust stores look CAs up by name.
+		// The name is unique, because trust stores look CAs up by name.
 		Subject:               pkix.Name{CommonName: "Hone cluster CA " + rand.Text()[:8]},
 		NotBefore:             now.Add(-clockSkew),
 		NotAfter:              now.AddDate(authorityYears, 0, 0),
@@ -68,9 +68,11 @@ func New() (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Parse(append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), encode(certificate)...))
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
+	return Parse(append(keyPEM, encode(certificate)...))
 }
 
+// encode converts a certificate from DER to PEM.
 func encode(certificate []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
 }
@@ -96,6 +98,7 @@ func Parse(file []byte) (*Authority, error) {
 		return nil, errors.New(
 			"expected a CA's private key and certificate, as hone cluster ca --create writes them, and at most one more certificate")
 	}
+
 	var err error
 	a.seed, err = a.key.Bytes()
 	return a, err

@@ -52,6 +52,7 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 	if i.current != nil && age > -clockSkew/2 && age < renewAfter {
 		return i.current, nil
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err

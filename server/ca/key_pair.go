@@ -44,6 +44,7 @@ func (p *KeyPair) load() error {
 	return nil
 }
 
+// warn logs a problem, unless it is the same as the last one.
 func (p *KeyPair) warn(message string, err error) {
 	if err.Error() != p.lastWarning {
 		p.lastWarning = err.Error()

@@ -72,6 +72,7 @@ func (l *listener) Close() error {
 	return err
 }
 
+// run accepts connections until Close, and passes each to Accept once its handshake is complete.
 func (l *listener) run() {
 	defer close(l.stopped)
 
@@ -81,8 +82,10 @@ func (l *listener) run() {
 			wait.Send(l.ctx, l.results, acceptResult{err: err}) // the caller decides whether to back off or stop
 			continue
 		}
+
 		go func() {
-			if ready, err := l.negotiate(conn); err != nil || !wait.Send(l.ctx, l.results, acceptResult{conn: ready}) {
+			ready, err := l.negotiate(conn)
+			if err != nil || !wait.Send(l.ctx, l.results, acceptResult{conn: ready}) {
 				_ = conn.Close()
 			}
 		}()
@@ -94,7 +97,9 @@ func (l *listener) run() {
 func (l *listener) negotiate(conn net.Conn) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, handshakeTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	stopWatching := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stopWatching() // runs before cancel, so that the connection stays open
+
 	if l.plaintext {
 		if first, err := peek(conn); err != nil || first != recordHandshake {
 			return conn, err
@@ -116,6 +121,7 @@ func peek(conn net.Conn) (byte, error) {
 		return 0, err
 	}
 
+	// Read calls the function again whenever the socket becomes readable, until the function returns true.
 	var first [1]byte
 	var n int
 	var recvErr error

@@ -102,7 +102,7 @@ func Get[T any](
 	}
 }
 
-// choose returns the computation that answers a request, and starts one if it is due.
+// choose returns the computation whose result a request gets, and starts a new one if a refresh is due.
 func (r *Cache) choose(
 	ctx context.Context, key string, revision Revision, atLeast uint64, compute func(context.Context) (any, error),
 ) (*computation, error) {
@@ -118,10 +118,8 @@ func (r *Cache) choose(
 	if cached := s.latest; cached != nil && cached.Sequence >= atLeast {
 		age := time.Since(s.finishedAt)
 
-		// A result counts as changed if its inputs differ, if it is an error, or if it is old and the state has moved
-		// on.
-		changed := cached.Inputs != revision.Inputs || cached.err != nil ||
-			(cached.Sequence != revision.Sequence && age >= recheckAfter)
+		recheckDue := cached.Sequence != revision.Sequence && age >= recheckAfter
+		changed := cached.Inputs != revision.Inputs || cached.err != nil || recheckDue
 		if !changed {
 			s.validAt = time.Now()
 		}
@@ -159,8 +157,8 @@ func (r *Cache) slot(key string) *slot {
 
 		if len(r.slots) >= maxResults {
 			oldest := ""
-			for candidate, o := range r.slots {
-				if oldest == "" || o.usedAt.Before(r.slots[oldest].usedAt) {
+			for candidate, other := range r.slots {
+				if oldest == "" || other.usedAt.Before(r.slots[oldest].usedAt) {
 					oldest = candidate
 				}
 			}
@@ -213,8 +211,8 @@ func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(c
 	c.value, c.err = compute(ctx)
 	if c.err != nil && ctx.Err() != nil {
 		c.err = errTimeout
-	} else if errors.Is(c.err, context.Canceled) ||
-		errors.Is(c.err, context.DeadlineExceeded) { // a leader change, or a step's own timeout
+	} else if errors.Is(c.err, context.Canceled) || errors.Is(c.err, context.DeadlineExceeded) {
+		// The leader changed, or a step reached its own timeout. A retry may succeed.
 		c.err = fmt.Errorf("%w: %w", c.err, loop.ErrUnavailable)
 	}
 }

@@ -59,9 +59,9 @@ func redeem(
 
 // rejectsClient reports whether the provider did not accept the client's authentication.
 func rejectsClient(err error) bool {
-	r, ok := errors.AsType[*oauth2.RetrieveError](err)
-	if !ok || r.ErrorCode == "authorization_pending" { // which Dex sends with the status 401
+	rejection, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok || rejection.ErrorCode == "authorization_pending" { // which Dex sends with the status 401
 		return false
 	}
-	return r.ErrorCode == "invalid_client" || r.Response.StatusCode == http.StatusUnauthorized
+	return rejection.ErrorCode == "invalid_client" || rejection.Response.StatusCode == http.StatusUnauthorized
 }

@@ -90,10 +90,10 @@ func (c *Config) validate() error {
 	}
 
 	for i, g := range c.Groups {
-		switch {
 		// A valid role is operator, or one that tuner includes, except the role of anonymous callers.
-		case g.Group == "" ||
-			(g.Role != api.RoleOperator && (g.Role == api.RoleAnyone || !api.RoleTuner.Includes(g.Role))):
+		validRole := g.Role == api.RoleOperator || (g.Role != api.RoleAnyone && api.RoleTuner.Includes(g.Role))
+		switch {
+		case g.Group == "" || !validRole:
 			return fmt.Errorf("groups[%d] needs a group, and the role viewer, reviewer, trainer, tuner or operator", i)
 		case g.Role == api.RoleOperator && len(g.Owners) > 0:
 			return fmt.Errorf("groups[%d]: owners cannot limit an operator", i)
@@ -105,8 +105,11 @@ func (c *Config) validate() error {
 // isEncrypted reports whether a URL uses TLS, or needs none.
 func isEncrypted(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && (u.Scheme == "https" ||
-		(u.Scheme == "http" && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())))
+	if err != nil {
+		return false
+	}
+	isLocal := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+	return u.Scheme == "https" || (u.Scheme == "http" && isLocal)
 }
 
 // grant returns the role of the first entry that matches a group, with the owners of all matching entries of that role.
@@ -115,8 +118,10 @@ func (c *Config) grant(groups []string) (role api.Role, owners []string) {
 	for _, g := range c.Groups {
 		// Keycloak sends paths, such as /ml/vision. Only a whole path matches: subgroups' names are not unique.
 		isMember := slices.Contains(groups, g.Group) || slices.Contains(groups, "/"+g.Group)
-		if isMember && (role == "" || (role == g.Role && len(owners) > 0)) {
+		addsOwners := role == g.Role && len(owners) > 0
+		if isMember && (role == "" || addsOwners) {
 			role = g.Role
+			// Add the owners that no earlier entry has.
 			owners = append(owners, slices.DeleteFunc(slices.Clone(g.Owners), func(o string) bool {
 				return slices.Contains(owners, o)
 			})...)

@@ -37,12 +37,16 @@ var client = &http.Client{
 
 // Step begins or continues a sign-in. It returns the person once the provider has identified one, and otherwise what
 // the caller must do next. The error is an [*api.Problem].
+//
+// A browser takes two steps: the first sends it to the provider, and the second redeems the code that it returns with.
+// In the device flow, the first step gets a code for the user to confirm, and each later step polls the provider once.
 func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, _ *Person, _ error) {
 	ctx = oidc.ClientContext(ctx, client)
 	provider, err := oidc.NewProvider(ctx, c.Issuer)
 	if err != nil {
 		return next, nil, c.providerError(err)
 	}
+
 	config := oauth2.Config{
 		ClientID:     c.ClientID,
 		ClientSecret: c.secret,
@@ -50,10 +54,12 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		Scopes:       append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...),
 	}
 	browser := in.Host != ""
-	if browser { // the flow's cookie returns only to the host that set it
-		config.RedirectURL = c.RedirectURLs[max(0, slices.IndexFunc(c.RedirectURLs, func(u string) bool {
+	if browser {
+		// The flow's cookie returns only to the host that set it, so prefer that host's URL to the first one.
+		ofHost := slices.IndexFunc(c.RedirectURLs, func(u string) bool {
 			return strings.Contains(u, "://"+in.Host+"/")
-		}))]
+		})
+		config.RedirectURL = c.RedirectURLs[max(0, ofHost)]
 	} else if c.DeviceClientID != "" {
 		config.ClientID = c.DeviceClientID
 		config.ClientSecret = c.deviceSecret
@@ -65,6 +71,7 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	state := hash("state", verifier)
 	nonce := hash("nonce", verifier)
 	exchangeOptions := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
+
 	switch {
 	case in.Flow == "" && browser:
 		// Begin the browser's flow: send it to the provider.
@@ -77,58 +84,70 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 			"the identity provider does not offer the device flow; ask an operator for a token")
 	case in.Flow == "":
 		// Begin the device flow: get a code for the user to confirm at the provider.
-		d, err := authoriseDevice(ctx, config, verifier)
+		device, err := authoriseDevice(ctx, config, verifier)
 		if err != nil {
 			return next, nil, c.providerError(err)
 		}
 		return api.SignOnStep{
-			Flow:     verifier + " " + d.DeviceCode,
-			URL:      cmp.Or(d.VerificationURIComplete, d.VerificationURI),
-			UserCode: d.UserCode,
-			Interval: cmp.Or(d.Interval, 5),
+			Flow:     verifier + " " + device.DeviceCode,
+			URL:      cmp.Or(device.VerificationURIComplete, device.VerificationURI),
+			UserCode: device.UserCode,
+			Interval: cmp.Or(device.Interval, 5),
 		}, nil, nil
 	case !browser:
 		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and
 		// request.
-		exchangeOptions = append(exchangeOptions, oauth2.SetAuthURLParam("grant_type",
-			"urn:ietf:params:oauth:grant-type:device_code"), oauth2.SetAuthURLParam("device_code", deviceCode))
+		exchangeOptions = append(exchangeOptions,
+			oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"),
+			oauth2.SetAuthURLParam("device_code", deviceCode))
 	case in.State != state:
 		// This case and the next check a browser that has returned from the provider.
 		return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
 	case in.Error != "":
 		return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
 	}
+
 	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again.
 	tokens, err := redeem(ctx, provider, config, in.Code, exchangeOptions)
-	r, ok := errors.AsType[*oauth2.RetrieveError](err)
-	if ok && (r.ErrorCode == "authorization_pending" || r.ErrorCode == "slow_down") {
-		return api.SignOnStep{SlowDown: r.ErrorCode == "slow_down"}, nil, nil
-	} else if err != nil {
+	rejection, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if ok && (rejection.ErrorCode == "authorization_pending" || rejection.ErrorCode == "slow_down") {
+		return api.SignOnStep{SlowDown: rejection.ErrorCode == "slow_down"}, nil, nil
+	}
+	if err != nil {
 		return next, nil, c.providerError(err)
 	}
 
-	// Verify the ID token, and read the person from it.
+	if !browser {
+		nonce = "" // the device flow sends none
+	}
+	person, err := c.identify(ctx, provider, config.ClientID, tokens, nonce)
+	return next, person, err
+}
+
+// identify verifies the ID token among tokens, and reads the person from it. The token must have been issued to
+// clientID, and must carry the nonce unless that is "".
+func (c *Config) identify(
+	ctx context.Context, provider *oidc.Provider, clientID string, tokens *oauth2.Token, nonce string,
+) (*Person, error) {
 	rawIDToken, _ := tokens.Extra("id_token").(string)
-	id, err := provider.Verifier(&oidc.Config{ClientID: config.ClientID}).Verify(ctx, rawIDToken)
-	if err == nil && (id.Subject == "" || (browser && id.Nonce != nonce)) {
+	id, err := provider.Verifier(&oidc.Config{ClientID: clientID}).Verify(ctx, rawIDToken)
+	if err == nil && (id.Subject == "" || (nonce != "" && id.Nonce != nonce)) {
 		err = errors.New("it has no subject, or the nonce of another sign-in")
 	}
 	if err != nil {
-		return next, nil, unauthorised(
+		return nil, unauthorised(
 			"the provider's ID token is not valid (%.300v); an operator must check the server's clock and its --sso file", err)
 	}
 
-	var stated claims
-	_ = id.Claims(&stated) // Verify has decoded them
-	if party := stated["azp"]; party != nil && party != config.ClientID {
-		return next, nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator",
-			party)
+	var idClaims claims
+	_ = id.Claims(&idClaims) // Verify has decoded them
+	if party := idClaims["azp"]; party != nil && party != clientID {
+		return nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator", party)
 	}
-	if err := c.complete(ctx, provider, tokens, stated); err != nil {
-		return next, nil, err
+	if err := c.complete(ctx, provider, tokens, idClaims); err != nil {
+		return nil, err
 	}
-	person, err := c.person(id.Subject, stated)
-	return next, person, err
+	return c.person(id.Subject, idClaims)
 }
 
 // person reads verified claims.
@@ -158,16 +177,17 @@ func (c *Config) person(subject string, claims claims) (*Person, error) {
 	return p, nil
 }
 
+// hash derives 32 hex digits from a text. Each purpose gives an independent value.
 func hash(purpose, text string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(purpose+" "+text)))[:32]
 }
 
 // providerError converts the error of a request to the provider.
 func (c *Config) providerError(err error) error {
-	r, ok := errors.AsType[*oauth2.RetrieveError](err)
-	if ok && r.ErrorCode != "" && r.Response.StatusCode < http.StatusInternalServerError {
+	rejection, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if ok && rejection.ErrorCode != "" && rejection.Response.StatusCode < http.StatusInternalServerError {
 		return unauthorised("the identity provider refused the sign-in: %.300q",
-			strings.TrimSpace(r.ErrorCode+" "+r.ErrorDescription))
+			strings.TrimSpace(rejection.ErrorCode+" "+rejection.ErrorDescription))
 	}
 	return api.NewProblem(http.StatusServiceUnavailable,
 		fmt.Sprintf("the identity provider %s is unavailable or misconfigured (%.300v); existing tokens and sessions still work",
