@@ -28,10 +28,12 @@ def mnist(folder: Path, split: str, count: int) -> None:
     labels = random.integers(0, 10, count, np.uint8)
     blocks = random.uniform(50, 200, (10, 7, 7))[labels] + random.normal(0, 25, (count, 7, 7))
     pixels = np.kron(blocks, np.ones((4, 4))).clip(0, 255).astype(np.uint8)
-    for name, content in {
+
+    files = {
         "images-idx3": struct.pack(">4I", 2051, count, 28, 28) + pixels.tobytes(),
         "labels-idx1": struct.pack(">2I", 2049, count) + labels.tobytes(),
-    }.items():
+    }
+    for name, content in files.items():
         (folder / f"{split}-{name}-ubyte.gz").write_bytes(gzip.compress(content, 1))
 
 

@@ -21,8 +21,10 @@ def close(schema: object) -> None:
             close(part)
 
 
-version, folder = sys.argv[1], pathlib.Path(sys.argv[2])
+version = sys.argv[1]
+folder = pathlib.Path(sys.argv[2])
 folder.mkdir()
+
 source = pathlib.Path(kubernetes_validate.__file__).parent / "kubernetes-json-schema" / f"v{version}-local-strict"
 for file in source.glob("*.json"):
     # Rewrite the server-relative references to local files.

@@ -29,13 +29,16 @@ LEVELS = {
     "belt": ["dry", "wet"],
     "distance": ["near", "far"],
 }
-SAMPLES, REAL, SIDE = 1000, 1200, 96
+SAMPLES = 1000
+REAL = 1200
+SIDE = 96
 
 
 def rendered(hall: studio.Studio, count: int, seed: int) -> tuple[list[Any], list[list[int]]]:
     """Renders images with uniformly distributed levels; returns them with their level indices by factor."""
     random = Random(seed)
-    images, indices = [], []
+    images = []
+    indices = []
     for number in range(count):
         chosen = [random.randrange(len(levels)) for levels in LEVELS.values()]
         scenario: dict[str, Any] = {name: levels[at] for (name, levels), at in zip(LEVELS.items(), chosen)}
@@ -51,11 +54,14 @@ def elsewhere() -> studio.Studio:
     """Returns the scene of the second hall."""
     studio.TILT = math.radians(20)
     hall = studio.Studio(studio.Film(SIDE, rays=16, denoise=False))
-    hall.window.location, hall.tube.location = (1.1, 1.3, 0.9), (-0.5, -0.4, 1.3)
+    hall.window.location = (1.1, 1.3, 0.9)
+    hall.tube.location = (-0.5, -0.4, 1.3)
     hall.scene.view_settings.exposure = 0.5
     hall.scene.view_settings.look = "AgX - Base Contrast"
+
     colour = next(node for node in material("rubber").node_tree.nodes if node.type == "MIX")
-    colour.inputs["A"].default_value, colour.inputs["B"].default_value = (0.03, 0.04, 0.035, 1), (0.12, 0.12, 0.1, 1)
+    colour.inputs["A"].default_value = (0.03, 0.04, 0.035, 1)
+    colour.inputs["B"].default_value = (0.12, 0.12, 0.1, 1)
     return hall
 
 

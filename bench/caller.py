@@ -40,7 +40,8 @@ async def judge(candidate: hone.Candidate) -> bool:
 
 async def alone(count: int, judged: bool) -> None:
     """Makes the samples as fast as two semaphores allow."""
-    writing, judging = asyncio.Semaphore(CONCURRENCY), asyncio.Semaphore(CONCURRENCY)
+    writing = asyncio.Semaphore(CONCURRENCY)
+    judging = asyncio.Semaphore(CONCURRENCY)
 
     async def one(index: int) -> None:
         async with writing:

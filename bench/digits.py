@@ -15,7 +15,8 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from sklearn.datasets import load_digits
 
-SIZE, FINE = 8, 32
+SIZE = 8
+FINE = 32
 """The side of an image, and of the bitmap that it is downsampled from, in pixels."""
 UNLIKE = ("cmex", "cmsy", "cmmi", "STIXNonUni", "STIXSiz", "Display")
 """Fonts without digits."""
@@ -43,6 +44,7 @@ def _scanned(digit: str, font: Any, chance: random.Random) -> Image.Image:
     )
     sheet = sheet.rotate(chance.uniform(-15, 15), Image.Resampling.BILINEAR)
     box = sheet.getbbox()
+
     # Preprocess like the handwritten digits: scale to full height, binarise, and count the pixels per block.
     fine = sheet.crop(box).resize((round(FINE * chance.uniform(0.5, 0.85)), FINE), Image.Resampling.BOX)
     page = Image.new("L", (FINE, FINE))

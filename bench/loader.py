@@ -47,16 +47,19 @@ def decoded(sample: dict[str, Any]) -> dict[str, Any]:
 
 
 def main(name: str, folder: str, turns: int, workers: int) -> None:
-    data, tars = hone.dataset(name), sorted(glob.glob(f"{folder}/*.tar"))
+    data = hone.dataset(name)
+    tars = sorted(glob.glob(f"{folder}/*.tar"))
 
     def tar(turn: int) -> Any:
         return webdataset.WebDataset(tars, shardshuffle=100, seed=turn).shuffle(1000)
 
     for turn in range(turns):
-        hone_rate, tar_rate = rate(data.shuffle(turn), 1), rate(tar(turn), 1)
+        hone_rate = rate(data.shuffle(turn), 1)
+        tar_rate = rate(tar(turn), 1)
         print(json.dumps(["samples", hone_rate, tar_rate]), flush=True)
         if not TORCH:
             continue
+
         hone_rate = rate(torch.utils.data.DataLoader(data, BATCH, shuffle=True, num_workers=workers), 0)
         batched = tar(turn).map(decoded).batched(BATCH, collation_fn=torch.utils.data.default_collate)
         tar_rate = rate(webdataset.WebLoader(batched, batch_size=None, num_workers=workers), 0)

@@ -21,7 +21,8 @@ TORCH = find_spec("torch") is not None  # only `bench --quick` runs without it, 
 if TORCH:
     import torch
 
-BATCH, SIZE = 32, 128
+BATCH = 32
+SIZE = 128
 GPU = TORCH and torch.cuda.is_available()
 STEP = 0.0 if GPU else float(os.environ.get("PAINTER_STEP", "0.5"))
 
@@ -58,6 +59,7 @@ def paint(drafts: list[hone.Draft]) -> dict[str, Any]:
         torch.cuda.synchronize()
     else:
         time.sleep(max(0.0, began + STEP - time.monotonic()))
+
     with open(os.environ["PAINTER_CALLS"], "a") as calls:
         print(began, time.monotonic(), len(drafts), file=calls)
     return {"image.png": images, "label.json": [draft.scenario for draft in drafts]}

@@ -32,7 +32,8 @@ from hone.tag.judging import Factor, doubted, judge
 from hone.tag.views import Array, features
 from picture import PARTS, SIZE
 
-SET, CHECKED = 1000, 50
+SET = 1000
+CHECKED = 50
 ERRORS = (0, 0.05, 0.1)
 """The simulated user's error rates."""
 SETS = int(sys.argv[1]) if len(sys.argv) > 1 else 40
@@ -67,14 +68,19 @@ def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Ima
     # far selects the larger domain shift; it is unrelated to the factor distance.
     side = 8 * SIZE
     radius = 8 * 4.6 / shown["distance"] * (1.1 if far else 1.0)
-    x, y = side / 2 + chance.uniform(-8, 8) * (1 if far else 0.5), side / 2 + chance.uniform(-4, 4)
+    x = side / 2 + chance.uniform(-8, 8) * (1 if far else 0.5)
+    y = side / 2 + chance.uniform(-4, 4)
     down, right = np.mgrid[:side, :side]
+
+    # The background.
     light = np.full((side, side), 0.34 if far else 0.2)
     if shown["background"] == "metal":
         lines = np.repeat([chance.uniform(0, 0.1) for _ in range(side // 8)], 8)
         light += lines[:, None] * (0.8 if far else 1.0)
     if far:
         light += np.linspace(-0.08, 0.08, side) * chance.choice([-1, 1])
+
+    # The part, the glare on metal, and the hand.
     turned = chance.uniform(0, 6) if far else 0.0
     light += shape(shown["part"], side, x, y, radius=radius, turned=turned) * LIGHT[shown["light"]]
     if shown["background"] == "metal" and shown["light"] == "low":
@@ -83,6 +89,8 @@ def photographed(shown: Scene, chance: random.Random, *, far: bool) -> Image.Ima
     if shown["hand"] == "holding":
         offset = (right - x) / 8 * (1 if shown["hand_side"] == "right" else -1)
         light[offset > 3.2] = 0.45
+
+    # The camera: blur, downsampling, noise, and with far a gamma curve.
     image = gray(light).filter(ImageFilter.GaussianBlur(5 if far else 3)).resize((SIZE, SIZE), Image.Resampling.BOX)
     noise = np.random.default_rng(chance.getrandbits(32)).normal(0, 0.05 if far else 0.03, (SIZE, SIZE))
     brightness = np.asarray(image.convert("L")) / 255
@@ -151,7 +159,8 @@ def digits() -> Pair:
     """Returns printed and handwritten digits: one factor with ten levels."""
     from digits import printed, written
 
-    (samples, made), (real, shown) = printed(1500), written()
+    samples, made = printed(1500)
+    real, shown = written()
     return Pair("digits", {"digit": [*"0123456789"]}, samples, np.array([made]).T, real, np.array([shown]).T)
 
 
@@ -175,7 +184,8 @@ def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> 
         weights = shares[truth] / np.bincount(truth)[truth]
         size = min(SET, len(truth) // 2)
         subset = chance.permutation(chance.choice(len(truth), size, replace=False, p=weights / weights.sum()))
-        shown, views_of_set = truth[subset], {view: rows[subset] for view, rows in seen.items()}
+        shown = truth[subset]
+        views_of_set = {view: rows[subset] for view, rows in seen.items()}
 
         # The simulated user's labels of some images: each is a wrong level with probability errs.
         def look(places: Any, shown: Any = shown, chance: Any = chance) -> Any:
@@ -189,6 +199,7 @@ def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> 
         rechecked = doubted(factor, first, [factor.levels[level] for level in labels], CHECKED // 10)
         labels[rechecked] = look(np.array(rechecked, dtype=int))
         judged = judge(factor, views_of_set, checked, [factor.levels[level] for level in labels], chance)
+
         # Compare the estimated shares and the tags with the truth. The error is the total variation, in points.
         true = np.bincount(shown, minlength=count) / size
         covered = (judged.shares.low <= true) & (true <= judged.shares.high)
@@ -207,12 +218,16 @@ def judged(pair: Pair) -> Iterator[list[list[tuple[float, ...]]]]:
         {view.name: np.stack(list(features(view, pictures))) for view in all_views}
         for pictures in (pair.samples, pair.real)
     )
+
     for number, (name, levels) in enumerate(pair.levels.items()):
-        truth, actual = pair.made[:, number].astype(np.int64), pair.shown[:, number]
-        taggers, accuracies = {}, []
+        truth = pair.made[:, number].astype(np.int64)
+        actual = pair.shown[:, number]
+        taggers = {}
+        accuracies = []
         for view, rows in samples.items():
             taggers[view], share = train(rows, truth, len(levels), np.random.default_rng(0))
             accuracies.append(share)
+
         right = max((tagger.chances(real[view]).argmax(axis=1) == actual).mean() for view, tagger in taggers.items())
         results = [measure(Factor(levels, truth, samples, taggers), real, actual, errs) for errs in ERRORS]
         print(f"{pair.name:10}{name:18}{max(accuracies):8.0%}{right:7.0%}  " + "".join(map(row, results)), flush=True)
@@ -225,6 +240,7 @@ def main() -> None:
         f"{'pictures':10}{'factor':18}{'samples':>8}{'real':>7}  "
         + 3 * f"{'holds':>9}{'error':>7}{'tagged':>8}{'wrong':>6}"
     )
+
     everything = []
     for pair in (drawn(far=False), drawn(far=True), digits(), *map(belts, sys.argv[2:])):
         results = list(judged(pair))

@@ -15,10 +15,12 @@ def write(folder: Path) -> None:
     rng = np.random.default_rng(1)
     photo = skimage.data.astronaut()
     y, x = np.mgrid[-1:1:512j, -1:1:512j]
+
     # Neither black nor white, nor wholly transparent: `blank` stops reading when a channel spans the whole range.
     colour = (photo * 0.96 + 4).astype("uint8")
     alpha = (255 - 250 * np.clip(2 * (np.hypot(x, y) - 0.7), 0, 1)).astype("uint8")
     grey = skimage.data.camera() * 240.0 + 1000 + rng.normal(0, 100, (512, 512))
+
     images = {"rgb": colour, "rgba": np.dstack([colour, alpha])[:464], "grey16": grey.astype("uint16")}
     for name, pixels in images.items():
         Image.fromarray(pixels).save(folder / f"{name}.png")

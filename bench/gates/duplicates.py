@@ -63,9 +63,13 @@ def write(folder: Path, images: list[Image.Image], random: np.random.Generator) 
     images = [images[i] for i in random.permutation(len(images))]
     kept = images[: len(images) * 7 // 9]
     groups = {"kept": kept, "valid": images[len(kept) :]}
+
+    # Each fault alters its own part of the kept images.
     copies = min(COPIES, len(images) // 9)
     for n, (name, alter) in enumerate(faults(random).items()):
         groups[name] = [alter(image) for image in kept[n * copies : (n + 1) * copies]]
+
+    # The other groups have another compression level, so that a reencoded copy differs in its bytes.
     paths = {name: [folder / f"{name}-{i}.png" for i in range(len(group))] for name, group in groups.items()}
     for name, group in groups.items():
         for image, path in zip(group, paths[name], strict=True):
@@ -92,6 +96,7 @@ def cleanvision(folder: Path, paths: dict[str, list[Path]]) -> dict[str, list[in
     with contextlib.redirect_stdout(io.StringIO()), contextlib.redirect_stderr(io.StringIO()):
         lab = Imagelab(data_path=str(folder), verbose=False)
         lab.find_issues({issue: {} for issue in issues}, n_jobs=1, verbose=False)
+
     sets = [[Path(path).name for path in found] for issue in issues for found in lab.info[issue]["sets"]]
     flagged = {name for names in sets if any(name.startswith("kept") for name in names) for name in names}
     return {group: [int(path.name not in flagged) for path in paths[group]] for group in paths if group != "kept"}
@@ -104,6 +109,7 @@ def main() -> None:
     if len(sys.argv) > 4:
         pixels = np.frombuffer(gzip.decompress(Path(sys.argv[4]).read_bytes()), np.uint8, offset=16).reshape(-1, 28, 28)
         sets["fashion"] = [Image.fromarray(image) for image in pixels[:most]]
+
     result = {}
     for name, images in sets.items():
         folder = Path(sys.argv[1]) / name

@@ -62,12 +62,12 @@ def alignment(groups: Groups) -> dict[str, dict[str, float]]:
     """cleanvision has no such check. Each group gets the highest rate of any of its four scores, each at 1 %."""
     scored = {name: paths for name, paths in groups.items() if name != "reference"}
     table = examine([path for paths in scored.values() for path in paths], QUALITY).issues
-    rates = [
-        rejected(
-            {name: -table.loc[[str(p) for p in paths], f"{issue}_score"].to_numpy() for name, paths in scored.items()}
-        )
-        for issue in QUALITY
-    ]
+
+    rates = []
+    for issue in QUALITY:
+        quality = table[f"{issue}_score"]  # higher is better
+        scores = {name: -quality.loc[[str(path) for path in paths]].to_numpy() for name, paths in scored.items()}
+        rates.append(rejected(scores))
     return {
         "dcr": rejected(closest_record(groups)),
         "cleanvision": {name: max(r[name] for r in rates) for name in scored},
@@ -78,6 +78,7 @@ def privacy(groups: Groups) -> dict[str, dict[str, float]]:
     """cleanvision has no threshold: it rejects an image that it puts in a set of duplicates with a record."""
     issues = ("exact_duplicates", "near_duplicates")
     lab = examine([path for name, paths in groups.items() if name != "calibration" for path in paths], issues)
+
     sets = [[Path(path).name for path in found] for issue in issues for found in lab.info[issue]["sets"]]
     flagged = {name for names in sets if any(name.startswith("reference") for name in names) for name in names}
     return {

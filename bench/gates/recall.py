@@ -54,6 +54,8 @@ def banding(levels: int) -> Change:
 
 
 def patch(side: int, sigma: float) -> Change:
+    """Copies a square from (y, x) to a place (v, u) that does not overlap it, and adds noise to the copy."""
+
     def copy(image: Pixels, rng: np.random.Generator) -> Pixels:
         while True:
             (y, x), (v, u) = rng.integers(0, SIDE - side + 1, (2, 2))
@@ -104,11 +106,15 @@ def groups(references: int, valid: int, faulty: int) -> Iterator[tuple[str, str,
 
 
 def main() -> None:
-    folder, (seed, *counts) = Path(sys.argv[1]), map(int, sys.argv[2:6])
+    folder = Path(sys.argv[1])
+    seed, *counts = map(int, sys.argv[2:6])
     rng = np.random.default_rng(seed)
+
     crops: list[dict[str, Any]] = []
-    given = {file: np.asarray(Image.open(file).convert("RGB")) for file in sys.argv[6:]}
-    for name, pixels in (given or {name: getattr(skimage.data, name)() for name in PHOTOGRAPHS}).items():
+    photographs = {file: np.asarray(Image.open(file).convert("RGB")) for file in sys.argv[6:]}
+    if not photographs:
+        photographs = {name: getattr(skimage.data, name)() for name in PHOTOGRAPHS}
+    for name, pixels in photographs.items():
         photograph = np.atleast_3d(pixels).astype("float64")
         if min(photograph.shape[:2]) < SIDE + 2 * MARGIN:
             sys.exit(f"{name} is too small: a photograph needs {SIDE + 2 * MARGIN} pixels on each side")
@@ -123,6 +129,7 @@ def main() -> None:
     with contextlib.redirect_stdout(sys.stderr), contextlib.redirect_stderr(io.StringIO()):  # the progress bar
         lab = Imagelab(filepaths=[c["file"] for c in scored], verbose=False)
         lab.find_issues({name: {} for name in SCORES}, n_jobs=1, verbose=False)
+
     issues = lab.issues.to_dict("index")
     for c in scored:
         c["scores"] = [float(issues[c["file"]][f"{name}_score"]) for name in SCORES]

@@ -17,9 +17,9 @@ from sklearn.linear_model import LogisticRegression
 from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import OneHotEncoder, OrdinalEncoder, StandardScaler
 
-NUMBERS = [0, 4, 10, 11, 12]
-NAMES = [1, 3, 5, 6, 7, 8, 9, 13]
-HELD = 10_000
+NUMBERS = [0, 4, 10, 11, 12]  # the numeric columns
+NAMES = [1, 3, 5, 6, 7, 8, 9, 13]  # the categorical columns
+HELD = 10_000  # rows to search, and as many to verify
 
 
 def read(paths: list[str]) -> tuple[NDArray[Any], NDArray[Any]]:
@@ -36,7 +36,10 @@ def main() -> None:
     columns, label = read(sys.argv[2:])
     for split in range(int(sys.argv[1])):
         order = np.random.default_rng(split).permutation(len(label))
-        search, verify, train = order[:HELD], order[HELD : 2 * HELD], order[2 * HELD :]
+        search = order[:HELD]
+        verify = order[HELD : 2 * HELD]
+        train = order[2 * HELD :]
+
         linear = make_pipeline(
             make_column_transformer((StandardScaler(), NUMBERS), (OneHotEncoder(handle_unknown="ignore"), NAMES)),
             LogisticRegression(max_iter=1000),
@@ -48,6 +51,7 @@ def main() -> None:
             ),
             HistGradientBoostingClassifier(random_state=split),
         )
+
         for model in (linear, trees):
             model.fit(columns[train], label[train])
             letters = np.full(len(label), ".", dtype="<U1")

@@ -15,12 +15,14 @@ def main() -> None:
     path, alpha, support, top, depth = sys.argv[1:]
     table = np.loadtxt(path, delimiter=",")
     finder = Slicefinder(alpha=float(alpha), k=int(top), max_l=int(depth), min_sup=int(support), verbose=False)
+
     best = float("inf")
     for _ in range(3):
         start = time.perf_counter()
         finder.fit(table[:, 1:].astype(int), table[:, 0])
         took = time.perf_counter() - start
         best = min(best, took)
+
     print(1000 * best)
     for statistics in finder.top_slices_statistics_:
         print(repr(float(statistics["slice_score"])))

@@ -16,7 +16,11 @@ from sliceline.slicefinder import Slicefinder
 
 # As in bench/decision/search.go, except for the support: divexplorer has no depth limit, and takes hours at a
 # support of 1%.
-ALPHA, DEPTH, SUPPORT, DIVERGENCE_SUPPORT, REDUNDANT = 0.95, 3, 0.01, 0.05, 0.01
+ALPHA = 0.95
+DEPTH = 3
+SUPPORT = 0.01
+DIVERGENCE_SUPPORT = 0.05
+REDUNDANT = 0.01
 
 
 def sliceline(table: NDArray[Any], top: int) -> list[dict[int, int]]:

@@ -42,7 +42,10 @@ class BloodCells:
             stems = (data / "ImageSets" / "Main" / f"{name}.txt").read_text().split()
             return images.load({path: a for path, a in annotations.items() if path.stem in stems}, reader.Notes())
 
-        pool, test = split("train"), split("test")
+        pool = split("train")
+        test = split("test")
+
+        # The generator reads its library from the file that DETECTION_LIBRARY names.
         self.given = paste.choose_library(pool.boxes, seed)
         os.environ["DETECTION_LIBRARY"] = str(folder / "library.pickle")
         (folder / "library.pickle").write_bytes(pickle.dumps(pool.take(self.given)))

@@ -39,7 +39,8 @@ Learner = Callable[[Data, Data, Training], Predict]
 
 def perceptron(made: Data, real: Data, how: Training) -> Predict:
     """196-128-10, by Adam. Unlike scikit-learn's, it has a learning rate schedule, and takes half of the time."""
-    random, shapes = np.random.default_rng(how.seed), ((196, 128), (1, 128), (128, 10), (1, 10))
+    random = np.random.default_rng(how.seed)
+    shapes = ((196, 128), (1, 128), (128, 10), (1, 10))
     layers = [(random.uniform(-1, 1, shape) * (6 / sum(shape)) ** 0.5).astype(np.float32) for shape in shapes]
     first, first_bias, second, second_bias = layers
     moments = [np.full((2, *shape), 1e-20, np.float32) for shape in shapes]
@@ -54,6 +55,7 @@ def perceptron(made: Data, real: Data, how: Training) -> Predict:
         errors *= weights[:, None] / len(labels)
         back = errors @ second.T * (hidden > 0)
         gradients = inputs.T @ back, back.sum(axis=0), hidden.T @ errors, errors.sum(axis=0)
+
         # Adam's update, with weight decay and bias correction. mean and square are the gradient's moving moments.
         for layer, (mean, square), data_gradient in zip(layers, moments, gradients):
             gradient = data_gradient + 1e-4 * layer + 1e-14  # the last term keeps subnormal numbers out
@@ -71,7 +73,9 @@ def cnn(made: Data, real: Data, how: Training) -> Predict:
     torch.manual_seed(how.seed)
     layers = (nn.Conv2d(1, 16, 3), nn.MaxPool2d(2), nn.ReLU(), nn.Conv2d(16, 32, 3), nn.MaxPool2d(2), nn.ReLU())
     body: Any = nn.Sequential(nn.Unflatten(1, (1, 14, 14)), *layers, nn.Flatten())
-    body, head = body.to(memory_format=torch.channels_last), nn.Linear(128, 10)
+    body = body.to(memory_format=torch.channels_last)
+    head = nn.Linear(128, 10)
+
     optimiser = torch.optim.AdamW([*body.parameters(), *head.parameters()], fused=True)
     for inputs, labels, weights, rate in how.batches(made, real, 64, 400):
         optimiser.param_groups[0]["lr"] = 0.01 * rate
@@ -126,7 +130,8 @@ def sign_cnn(made: Data, real: Data, how: Training) -> Predict:
 
 def logistic(made: Data, real: Data, how: Training) -> Predict:
     """Logistic regression on unit-length sentence embeddings, by SGD with momentum."""
-    scale, classes = 4, 77
+    scale = 4
+    classes = 77
     coefficients, momentum = np.zeros((2, real[0].shape[1], classes), np.float32)
     for inputs, labels, weights, rate in how.batches(made, real, 256, 150):
         errors = _softmax(scale * (inputs @ coefficients))

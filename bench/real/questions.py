@@ -53,7 +53,8 @@ def write(scenario: Mapping[str, Any]) -> str:
     elif scenario["spelling"] == "typos":
         rng = random.Random(core + scenario["tone"] + scenario["context"])
         for at in rng.sample(range(len(words)), min(2, len(words))):
-            if len(word := words[at]) > 2:
+            word = words[at]
+            if len(word) > 2:  # swap two neighbouring letters
                 cut = rng.randrange(1, len(word) - 1)
                 words[at] = word[:cut] + word[cut + 1] + word[cut] + word[cut + 2 :]
     return CONTEXTS[scenario["context"]].format(TONES[scenario["tone"]].format(" ".join(words)))
@@ -87,8 +88,13 @@ class Encoder:
         self._cache.execute("CREATE TABLE IF NOT EXISTS embeddings (text TEXT PRIMARY KEY, vector BLOB)")
 
     def __call__(self, texts: Sequence[str]) -> NDArray[np.float32]:
-        query = "SELECT vector FROM embeddings WHERE text = ?"
-        known = {text: row[0] for text in set(texts) if (row := self._cache.execute(query, [text]).fetchone())}
+        known = {}
+        for text in set(texts):
+            row = self._cache.execute("SELECT vector FROM embeddings WHERE text = ?", [text]).fetchone()
+            if row:
+                known[text] = row[0]
+
+        # Token 0 is padding. Sorting by length keeps the padding of a batch small.
         tokens = {text: [t for t in self._tokenizer.encode(text).ids if t] for text in set(texts) - set(known)}
         missing = sorted(tokens, key=lambda text: (len(tokens[text]), text))
         for start in range(0, len(missing), BATCH):
@@ -100,6 +106,7 @@ class Encoder:
         return np.array([np.frombuffer(known[text], np.float32) for text in texts])
 
     def _embed(self, tokens: list[list[int]]) -> NDArray[np.float32]:
+        """Embeds texts that are sorted by length, so that the last one sets the padded length."""
         ids = np.array([row + [0] * (len(tokens[-1]) - len(row)) for row in tokens])
         mask = (ids > 0).astype(np.int64)
         states = self._model.run(None, {"input_ids": ids, "attention_mask": mask, "token_type_ids": 0 * ids})[0]

@@ -39,12 +39,15 @@ def service(program: str, folder: Path, name: str, generator: Path) -> Iterator[
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{free.getsockname()[1]}"
+
     serve = ["serve", "--data", str(folder / "server"), "--listen", address]
     work = ["work", "--server", address, "--data", str(folder / "worker"), "--slots", "1"]
     work += ["--generator-cmd", f"{name}={shlex.join([sys.executable, str(generator)])}"]
+
     with ExitStack() as stack:
         log = stack.enter_context((folder / "log").open("a"))
-        client, logger = hone.Client(address), logging.getLogger("hone")
+        client = hone.Client(address)
+        logger = logging.getLogger("hone")
         for arguments in (serve, work):
             process = stack.enter_context(subprocess.Popen([program, *arguments], stdout=log, stderr=log))
             stack.callback(process.terminate)

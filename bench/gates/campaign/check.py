@@ -24,17 +24,23 @@ def check(export: Path) -> Counter[str]:
         with tarfile.open(shard) as tar:
             for entry in tar:
                 key, _, member = entry.name.partition(".")
-                if file := tar.extractfile(entry):
+                file = tar.extractfile(entry)
+                if file:
                     samples[key][member] = file.read()
+
         for key, files in samples.items():
             metadata = json.loads(files["hone.json"])
-            seed, light = int(metadata["seed"]) % 2**64, metadata["scenario"]["light"]
-            if fault := fault_of(seed):
+            seed = int(metadata["seed"]) % 2**64
+            light = metadata["scenario"]["light"]
+            fault = fault_of(seed)
+            if fault:
                 sys.exit(f"{key} has the fault {fault!r}")
+
             valid = render(seed, light, None)
             got, want = (np.asarray(Image.open(io.BytesIO(f["image.png"]))) for f in (files, valid))
             if not np.array_equal(got, want) or json.loads(files["boxes.json"]) != valid["boxes.json"]:
                 sys.exit(f"{key} differs from the valid sample of its seed")
+
             if seed in seeds:
                 sys.exit(f"{key} repeats a seed")
             seeds.add(seed)

@@ -27,10 +27,14 @@ def render(seed: int, light: str, fault: str | None) -> dict[str, Any]:
     rng = np.random.default_rng(seed)
     coarse = Image.fromarray(rng.integers(30, 220, (6, 6, 3), dtype=np.uint8))
     pixels: Any = np.asarray(coarse.resize((SIZE, SIZE), Image.Resampling.BICUBIC), dtype=float)
+
     y, x = np.mgrid[:SIZE, :SIZE]
-    left, top, radius = (int(n) for n in (rng.integers(2, 30), rng.integers(2, 60), rng.integers(8, 16)))
+    left = int(rng.integers(2, 30))
+    top = int(rng.integers(2, 60))
+    radius = int(rng.integers(8, 16))
     mask = (x - left - radius) ** 2 + (y - top - radius) ** 2 <= radius**2
     pixels[mask] = rng.integers(30, 220, 3)
+
     pixels = pixels * GAIN[light] + rng.normal(0, 20 if fault == "noise" else 2, pixels.shape)
     if fault == "blank":
         pixels[:] = 0
@@ -40,6 +44,7 @@ def render(seed: int, light: str, fault: str | None) -> dict[str, Any]:
         pixels = pixels // 16 * 16
     elif fault == "shifted box":
         left += 30
+
     png = io.BytesIO()
     Image.fromarray(pixels.round().clip(0, 255).astype(np.uint8)).save(png, "PNG", compress_level=1)
     return {
@@ -52,7 +57,8 @@ def render(seed: int, light: str, fault: str | None) -> dict[str, Any]:
 
 @hone.generator(version="1", outputs=["image.png", "mask.png", "boxes.json", "label.json"], deterministic=True)
 def make(draft: hone.Draft) -> dict[str, Any]:
-    if fault := fault_of(draft.seed):
+    fault = fault_of(draft.seed)
+    if fault:
         with open(sys.argv[1], "a") as log:
             log.write(f"{draft.seed} {fault}\n")
     return render(draft.seed, str(draft.scenario["light"]), fault)

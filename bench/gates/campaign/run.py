@@ -54,21 +54,27 @@ def start(stack: ExitStack, name: str, *command: str) -> subprocess.Popen[bytes]
 
 def start_cluster(stack: ExitStack) -> None:
     """Starts the S3 server, Hone's server and two workers."""
-    store, server = free_address(), free_address()
+    store = free_address()
+    server = free_address()
+
+    # The processes use only the local S3 server, whatever AWS settings the caller has.
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         del os.environ[name]
     os.environ.update(AWS_ENDPOINT_URL=f"http://{store}", AWS_ACCESS_KEY_ID="bench", AWS_SECRET_ACCESS_KEY="bench")
     os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, HONE_SERVER=server)
+
     tool = str(HERE.parents[2] / ".ci/tool")
     subprocess.run([tool, "versitygw", "--version"], check=True, stdout=subprocess.DEVNULL)
     Path("buckets/lake").mkdir(parents=True)
     start(stack, "store", tool, "versitygw", "--port", store, "--quiet", "posix", os.path.abspath("buckets"))
     time.sleep(1)
+
     start(stack, "server", "hone", "serve", "--data", "server", "--listen", server, "--lake", LAKE)
     for _ in range(300):
         if subprocess.run(["hone", "status"], check=False, capture_output=True).returncode == 0:
             break
         time.sleep(0.2)
+
     generator = f"discs={sys.executable} {HERE / 'generator.py'} {os.path.abspath('faults')}"
     for name in ("w1", "w2"):
         start(stack, name, "hone", "work", "--name", name, "--data", name, "--generator-cmd", generator)
@@ -94,7 +100,9 @@ def run_campaign(stack: ExitStack, samples: int) -> int:
     machines = {name: gate_machine(name) for name in ("g1", "g2", "g3")}
     options = f"--space discs --generator discs --name faulty -n {samples} --quota-by light --false-rejections 0.01"
     make = start(stack, "make", "hone", "make", *options.split(), "--gates", GATES, "--yes", "--to", "export")
-    rng, kills = random.Random(1), 0
+
+    rng = random.Random(1)
+    kills = 0
     for _ in range(240):
         try:
             if make.wait(5) != 0:
@@ -104,7 +112,8 @@ def run_campaign(stack: ExitStack, samples: int) -> int:
             name = rng.choice(sorted(machines))
             machines[name].kill()
             machines[name].wait()
-            machines[name], kills = gate_machine(name), kills + 1
+            machines[name] = gate_machine(name)
+            kills += 1
     sys.exit("the campaign did not end in 20 minutes")
 
 
@@ -112,11 +121,13 @@ def report_rejections() -> None:
     """Prints the planted faults and the rejections. Exits unless each rejection has a gate and a reason."""
     planted = Counter(line.split(" ", 1)[1] for line in set(Path("faults").read_text().splitlines()))
     print(f"{planted.total()} faults planted: {dict(planted)}")
+
     rows = hone("sql", "SELECT gate, reason, judge FROM discs.verdicts")
     print(f"{len(rows)} rejections, by judge: {dict(Counter(row['judge'] or 'server' for row in rows))}")
     reasons = Counter(f"{row['gate']}: {re.sub(r'[0-9][0-9.,e+]*', 'N', row['reason'])}" for row in rows)
     for reason, count in reasons.most_common():
         print(f"{count:6} {reason}")
+
     counted = hone("sql", "SELECT rejected FROM campaigns")[0]["rejected"]
     if counted != len(rows) or not all(row["gate"] and row["reason"] for row in rows):
         sys.exit(f"not all of {counted} rejections are explained")
@@ -133,6 +144,7 @@ def main() -> None:
         kills = run_campaign(stack, samples)
         print(f"{kills} gate machines killed")
         report_rejections()
+
         stack.close()
         exported = check(Path("export"))
         print(f"exported without a fault: {dict(exported)}")
