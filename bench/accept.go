@@ -114,19 +114,19 @@ func (a *acceptance) run(ctx context.Context) error {
 				continue
 			}
 
-			line, err := runDemo(ctx, binary, filepath.Join(dir, "data"), world, seed)
+			result, err := runDemo(ctx, binary, filepath.Join(dir, "data"), world, seed)
 			if err != nil {
 				return fmt.Errorf("seed %d, world %s: %w", seed, world, err)
 			}
-			if err := a.append(line); err != nil {
+			if err := a.append(result); err != nil {
 				return err
 			}
 
 			fmt.Fprintf(os.Stderr,
 				"seed %d, world %s: worst %.3f against %.3f, mean %.3f against %.3f, %.0f s, %.0f MiB\n",
-				seed, world, line.Loop.Worst, line.Uniform.Worst, line.Loop.Mean,
-				line.Uniform.Mean, line.Elapsed, line.PeakMiB)
-			results = append(results, line)
+				seed, world, result.Loop.Worst, result.Uniform.Worst, result.Loop.Mean,
+				result.Uniform.Mean, result.Elapsed, result.PeakMiB)
+			results = append(results, result)
 		}
 	}
 
@@ -135,7 +135,7 @@ func (a *acceptance) run(ctx context.Context) error {
 
 // runDemo runs one demo and reads the last line that it prints.
 func runDemo(ctx context.Context, binary, data, world string, seed uint64) (demoResult, error) {
-	line := demoResult{World: world, Seed: seed}
+	result := demoResult{World: world, Seed: seed}
 	defer os.RemoveAll(data)
 
 	command := exec.CommandContext(ctx, binary, "demo", "--output", "json", "--world", world,
@@ -144,22 +144,22 @@ func runDemo(ctx context.Context, binary, data, world string, seed uint64) (demo
 	out, err := command.Output()
 	if err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-			return line, fmt.Errorf("hone demo: %w\n%s", err, exit.Stderr)
+			return result, fmt.Errorf("hone demo: %w\n%s", err, exit.Stderr)
 		}
-		return line, fmt.Errorf("hone demo: %w", err)
+		return result, fmt.Errorf("hone demo: %w", err)
 	}
 
-	if err := json.Unmarshal(out, &line); err != nil {
-		return line, fmt.Errorf("hone demo printed no result: %w", err)
+	if err := json.Unmarshal(out, &result); err != nil {
+		return result, fmt.Errorf("hone demo printed no result: %w", err)
 	}
-	line.PeakMiB = measure.PeakMiB(command.ProcessState)
-	return line, nil
+	result.PeakMiB = measure.PeakMiB(command.ProcessState)
+	return result, nil
 }
 
-func findResult(lines []demoResult, world string, seed uint64) *demoResult {
-	for i := range lines {
-		if lines[i].World == world && lines[i].Seed == seed {
-			return &lines[i]
+func findResult(results []demoResult, world string, seed uint64) *demoResult {
+	for i := range results {
+		if results[i].World == world && results[i].Seed == seed {
+			return &results[i]
 		}
 	}
 	return nil
@@ -175,47 +175,49 @@ func (a *acceptance) read() ([]demoResult, error) {
 	}
 	defer file.Close()
 
-	var lines []demoResult
+	var results []demoResult
 	for scanner := bufio.NewScanner(file); scanner.Scan(); {
-		var line demoResult
-		if err := json.Unmarshal(scanner.Bytes(), &line); err != nil {
-			return nil, fmt.Errorf("%s: line %d is not a result: %w", a.resultsPath, len(lines)+1, err)
+		var result demoResult
+		if err := json.Unmarshal(scanner.Bytes(), &result); err != nil {
+			return nil, fmt.Errorf("%s: line %d is not a result: %w", a.resultsPath, len(results)+1, err)
 		}
-		lines = append(lines, line)
+		results = append(results, result)
 	}
-	return lines, nil
+	return results, nil
 }
 
-func (a *acceptance) append(line demoResult) error {
+func (a *acceptance) append(result demoResult) error {
 	file, err := os.OpenFile(a.resultsPath, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	return errors.Join(json.NewEncoder(file).Encode(line), file.Close())
+	return errors.Join(json.NewEncoder(file).Encode(result), file.Close())
 }
 
 // checkCriteria prints each acceptance criterion with its figure, and returns an error if any fails.
 func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
-	var ratios, losses, nullLosses []float64
-	noise := 0.0
-	exact := true
-	seconds := 0.0
-	memory := 0.0
+	// Compare the two campaigns seed by seed. Losses are in percentage points of mean accuracy.
+	var worstSliceRatios, losses, nullLosses []float64
+	maxNoiseShare := 0.0
+	quotasExact := true
+	maxSeconds := 0.0
+	maxMiB := 0.0
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
 		plantedRun := findResult(results, planted, seed)
 		nullRun := findResult(results, null, seed)
-		ratios = append(ratios, plantedRun.Loop.Worst/math.Max(plantedRun.Uniform.Worst, 1e-3))
+		worstSliceRatios = append(worstSliceRatios, plantedRun.Loop.Worst/math.Max(plantedRun.Uniform.Worst, 1e-3))
 		losses = append(losses, 100*(plantedRun.Uniform.Mean-plantedRun.Loop.Mean))
 		nullLosses = append(nullLosses, 100*(nullRun.Uniform.Mean-nullRun.Loop.Mean))
-		noise = math.Max(noise, plantedRun.Loop.Noise)
-		exact = exact && plantedRun.Samples.QuotaExact && nullRun.Samples.QuotaExact
-		seconds = max(seconds, plantedRun.Elapsed, nullRun.Elapsed)
-		memory = max(memory, plantedRun.PeakMiB, nullRun.PeakMiB)
+		maxNoiseShare = math.Max(maxNoiseShare, plantedRun.Loop.Noise)
+		quotasExact = quotasExact && plantedRun.Samples.QuotaExact && nullRun.Samples.QuotaExact
+		maxSeconds = max(maxSeconds, plantedRun.Elapsed, nullRun.Elapsed)
+		maxMiB = max(maxMiB, plantedRun.PeakMiB, nullRun.PeakMiB)
 	}
 
-	mean, lower, upper := measure.Interval(ratios)
+	mean, lower, upper := measure.Interval(worstSliceRatios)
 	loss, _, _ := measure.Interval(losses)
 	nullLoss, _, _ := measure.Interval(nullLosses)
+
 	allPassed := true
 	report := func(ok bool, format string, args ...any) {
 		verdict := "ok  "
@@ -225,16 +227,18 @@ func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 		}
 		fmt.Fprintf(w, "%s  %s\n", verdict, fmt.Sprintf(format, args...))
 	}
+
 	report(mean >= 2 && lower >= 1.5,
 		"worst slice, loop over uniform, paired over %d seeds: %.2f [%.2f, %.2f] (mean >= 2, lower >= 1.5)",
 		a.seeds, mean, lower, upper)
 	report(loss <= 2, "mean accuracy lost: %.2f points (<= 2)", loss)
-	report(noise <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)",
-		100*noise, 100*noiseTarget)
+	report(maxNoiseShare <= 4*noiseTarget, "most spent on the unlearnable slice: %.1f %% (<= 4 x %.2f %%)",
+		100*maxNoiseShare, 100*noiseTarget)
 	report(nullLoss <= 1, "mean accuracy lost where nothing is planted: %.2f points (<= 1)", nullLoss)
-	report(exact, "every quota exact in every run")
-	report(seconds <= 180, "longest run: %.0f s (<= 180)", seconds)
-	report(memory <= 1536, "most memory: %.0f MiB (<= 1536)", memory)
+	report(quotasExact, "every quota exact in every run")
+	report(maxSeconds <= 180, "longest run: %.0f s (<= 180)", maxSeconds)
+	report(maxMiB <= 1536, "most memory: %.0f MiB (<= 1536)", maxMiB)
+
 	if !allPassed && !measure.Quick { // the criteria are those of the full demo
 		return errors.New("an acceptance criterion failed")
 	}

@@ -319,11 +319,11 @@ func measureAnalytics(
 	},
 		measure.Measure{
 			Name:  "round/median",
-			Value: float64(latencies[len(latencies)/2].Microseconds()) / 1000,
+			Value: milliseconds(latencies[len(latencies)/2]),
 			Unit:  "ms",
 		})
 
-	p99 := float64(latencies[len(latencies)*99/100].Microseconds()) / 1000
+	p99 := milliseconds(latencies[len(latencies)*99/100])
 	return append(all, measure.Measure{
 		Name:  "round/p99",
 		Value: p99,
@@ -363,8 +363,9 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 			return nil, err
 		}
 
-		honeRate = honeRate + speed/runs
-		honeCost = honeCost + cpuPerRow/runs
+		honeRate += speed / runs
+		honeCost += cpuPerRow / runs
+
 		cpuBefore := measure.ProcessorTime()
 		first := plain.nextRow
 		speed, err = plain.ingest(rows, b.duration)
@@ -372,9 +373,9 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 			return nil, err
 		}
 
-		plainRate = plainRate + speed/runs
-		plainCost = plainCost +
-			float64((measure.ProcessorTime()-cpuBefore).Microseconds())/float64(plain.nextRow-first)/runs
+		cpuMicros := float64((measure.ProcessorTime() - cpuBefore).Microseconds())
+		plainRate += speed / runs
+		plainCost += cpuMicros / float64(plain.nextRow-first) / runs
 	}
 
 	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: honeRate, Unit: "rows/s"}.Against(plainRate)
@@ -393,8 +394,10 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 // compareSmall returns the p99 latency of small posts in milliseconds, alternately alone and during two expensive
 // queries.
 func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries float64, err error) {
-	var p99s [2][]float64 // the p99 of each run; the median is reported, because a disk stall can dominate a run
+	// The p99 of each run. The median is reported, because a disk stall can dominate a run.
+	var p99sAlone, p99sWithQueries []float64
 	for i := range measure.OrQuick(10, 2) {
+		hasQueries := i%2 == 1
 		queryCtx, stop := context.WithCancel(ctx)
 		var analysts sync.WaitGroup
 
@@ -409,7 +412,7 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 		}
 
 		var err error
-		if i%2 > 0 { // a new query counts as interactive and yields less CPU, so wait until both are older
+		if hasQueries { // a new query counts as interactive and yields less CPU, so wait until both are older
 			err = waitUntil(ctx, startTimeout, "both queries are under way", func() bool {
 				return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= 2
 			})
@@ -425,20 +428,24 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 		if err != nil {
 			return 0, 0, err
 		}
+
 		slices.Sort(posts)
-		p99s[i%2] = append(p99s[i%2], float64(posts[len(posts)*99/100].Microseconds())/1000)
+		p99 := milliseconds(posts[len(posts)*99/100])
+		if hasQueries {
+			p99sWithQueries = append(p99sWithQueries, p99)
+		} else {
+			p99sAlone = append(p99sAlone, p99)
+		}
 	}
 
-	slices.Sort(p99s[0])
-	slices.Sort(p99s[1])
-	return p99s[0][len(p99s[0])/2], p99s[1][len(p99s[1])/2], nil
+	return median(p99sAlone), median(p99sWithQueries), nil
 }
 
 // ingest posts batches of rows from four clients: totalRows rows or, if that is 0, for b.duration. It returns the rows
 // per second and the server's CPU microseconds per row.
 func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed, cost float64, err error) {
 	const clients = 4
-	bodies := make(chan []byte, clients)
+	batches := make(chan []byte, clients)
 	before, err := b.server.usage()
 	if err != nil {
 		return 0, 0, err
@@ -453,8 +460,8 @@ func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed
 
 	for range clients {
 		posting.Go(func() {
-			for body := range bodies {
-				p, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{
+			for body := range batches {
+				response, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{
 					Space:       benchSpace,
 					Model:       "net@1",
 					EvalSet:     "set",
@@ -462,7 +469,7 @@ func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed
 				}, bytes.NewReader(body))
 
 				mu.Lock()
-				posted = posted + float64(p.Accepted)
+				posted += float64(response.Accepted)
 				seconds = time.Since(began).Seconds()
 				postErr = errors.Join(postErr, err)
 				mu.Unlock()
@@ -470,17 +477,23 @@ func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed
 		})
 	}
 
-	for err == nil && ctx.Err() == nil &&
-		((totalRows == 0 && time.Since(began) < b.duration) || b.nextRow-first < totalRows) {
+	// Encode batches on this goroutine while the clients post.
+	needsMore := func() bool {
+		if totalRows == 0 {
+			return time.Since(began) < b.duration
+		}
+		return b.nextRow-first < totalRows
+	}
+	for err == nil && ctx.Err() == nil && needsMore() {
 		var body []byte
 		body, err = outcomeBatch(b.nextRow, rows)
 		if err == nil {
 			b.nextRow += rows
-			bodies <- body
+			batches <- body
 		}
 	}
 
-	close(bodies)
+	close(batches)
 	posting.Wait()
 	err = errors.Join(err, postErr, b.waitForView(ctx))
 	after, usageErr := b.server.usage()
@@ -536,6 +549,7 @@ func (b *analyticsBench) stream(ctx context.Context) (float64, error) {
 	return readAll(body, began)
 }
 
+// readAll reads an Arrow stream to its end, and returns the rows per second since began.
 func readAll(from io.Reader, began time.Time) (float64, error) {
 	r, err := ipc.NewReader(from)
 	if err != nil {
@@ -581,6 +595,7 @@ func openPlain(ctx context.Context, path string) (*plainDuckDB, error) {
 
 func (p *plainDuckDB) close() error { return errors.Join(p.conn.Close(), p.connector.Close()) }
 
+// ingest appends batches of rows, each in its own transaction, for the duration. It returns the rows per second.
 func (p *plainDuckDB) ingest(rows int, duration time.Duration) (float64, error) {
 	began := time.Now()
 	first := p.nextRow

@@ -36,6 +36,7 @@ func (b *analyticsBench) measureRoundLatency(
 		return nil, err
 	}
 
+	// Connect one simulated worker, which reports the round of each unit that it leases.
 	leased := make(chan int, 64)
 	load := &loadGenerator{
 		server:     b.url,
@@ -61,6 +62,8 @@ func (b *analyticsBench) measureRoundLatency(
 	})
 
 	w.requestUnits(1)
+
+	// waitForLease waits until the worker leases a unit of this round or a later one.
 	waitForLease := func(round int) error {
 		for {
 			select {
@@ -80,6 +83,7 @@ func (b *analyticsBench) measureRoundLatency(
 	}
 
 	for round := 1; round <= rounds; round++ {
+		// Start the clock only when the previous round is finished and the request body is ready.
 		if err := b.waitForDataset(ctx, round); err != nil {
 			return latencies, err
 		}
@@ -93,11 +97,12 @@ func (b *analyticsBench) measureRoundLatency(
 		began := time.Now()
 
 		version := fmt.Sprint(round)
-		if _, err := b.client.PostOutcomes(ctx, api.OutcomesOptions{
+		options := api.OutcomesOptions{
 			Space:       benchSpace,
 			Model:       "learner@" + version,
 			ContentType: api.Arrow,
-		}, bytes.NewReader(body)); err != nil {
+		}
+		if _, err := b.client.PostOutcomes(ctx, options, bytes.NewReader(body)); err != nil {
 			return latencies, err
 		}
 

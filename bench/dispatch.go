@@ -154,6 +154,7 @@ func dispatchNames() []string {
 	return names
 }
 
+// readDispatch validates the flags, and returns the options and the parts to run.
 func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 	if c.NArg() > 0 {
 		return nil, nil, fmt.Errorf("dispatch takes no argument, got %q", c.Args().First())
@@ -209,12 +210,13 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 		return nil, nil, err
 	}
 	if !c.IsSet("cycle") {
-		names = names[:2]
+		names = []string{string(product), string(core)}
 	}
 
 	for _, name := range names {
 		o.cycles = append(o.cycles, cycle(name))
 	}
+
 	names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames())
 	if err != nil {
 		return nil, nil, err
@@ -243,9 +245,12 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 		}
 	}
 
-	// The product's binary is not built if only the parts peak and gate run, and only in the cycle core.
-	if slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure) ||
-		slices.ContainsFunc(chosen, func(p dispatchPart) bool { return p != peakPart{} && p != pacedPart{} }) {
+	// Core nodes run from this binary, so the parts peak and gate may not need the product's.
+	cycleNeedsProduct := slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure)
+	partNeedsProduct := slices.ContainsFunc(chosen, func(p dispatchPart) bool {
+		return p != peakPart{} && p != pacedPart{}
+	})
+	if cycleNeedsProduct || partNeedsProduct {
 		if err := o.build(c.Context); err != nil {
 			return err
 		}

@@ -67,6 +67,7 @@ func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, er
 		}
 	}()
 
+	// The nodes of a secure cluster share one CA, which also issues their token.
 	scheme := "http://"
 	token := ""
 	caFile := filepath.Join(dir, "ca.key")
@@ -82,6 +83,7 @@ func (o *dispatchOptions) start(ctx context.Context, mode cycle) (_ *cluster, er
 		token = authority.Token(ca.NodeToken).Encode()
 	}
 
+	// The first node creates the cluster, and the others join it. All share one lake.
 	for i := range cmp.Or(o.nodes, 3) {
 		http, peer, err := freePorts()
 		if err != nil {
@@ -164,6 +166,7 @@ func (n *node) start(ctx context.Context) error {
 		_ = process.Wait() // the log says why
 		close(exited)
 	}(n.process, n.exited)
+
 	client := clientOf(n)
 	return waitUntil(ctx, startTimeout, n.name+" answers", func() bool {
 		info, err := client.Node(ctx)
@@ -237,7 +240,7 @@ func (c *cluster) stop() error {
 // usage is a process's CPU time and current memory.
 type usage struct {
 	cpu      time.Duration
-	children time.Duration // the CPU time of those that have exited
+	children time.Duration // the CPU time of child processes that have exited
 	resident int64         // bytes
 	parent   int           // parent process ID
 }
@@ -274,12 +277,15 @@ func usageOf(process *os.Process) (u usage, err error) {
 	fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
 
 	// Positions of the fields after the name; see proc(5). Times are in ticks of 10 ms.
-	const parent = 1
-	const user = 11
-	const system = 12
-	const childrenUser = 13
-	const childrenSystem = 14
-	const pages = 21
+	const (
+		parent         = 1
+		user           = 11
+		system         = 12
+		childrenUser   = 13
+		childrenSystem = 14
+		pages          = 21
+	)
+
 	u.parent, err = strconv.Atoi(fields[parent])
 	if err != nil {
 		return u, err

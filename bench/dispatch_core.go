@@ -79,25 +79,29 @@ func coreNode(c *cli.Context) error {
 		return err
 	}
 	defer store.Close()
-	o := replica.Options{
+
+	// Create the Raft node. A node that joins needs the existing cluster's ID.
+	options := replica.Options{
 		Dir:   filepath.Join(c.String("data"), "raft"),
 		Name:  c.String("node"),
 		Peers: &replica.Peers{Listener: peers},
 		URL:   "http://" + c.String("listen"),
 	}
-	o.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	options.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if join := c.String("join"); join != "" {
 		joined, err := api.New(join).Node(c.Context)
 		if err != nil {
 			return err
 		}
-		o.Cluster = joined.Cluster
-		o.Join = []string{join}
+		options.Cluster = joined.Cluster
+		options.Join = []string{join}
 	}
-	node, err := replica.New(o)
+	node, err := replica.New(options)
 	if err != nil {
 		return err
 	}
+
+	// Wire the real coordinator, worker hub and API to stubs of the gate stage and the view.
 	coord := coordinator.New(coordinator.Options{
 		Node:       node,
 		Gates:      acceptAll{},
@@ -105,10 +109,11 @@ func coreNode(c *cli.Context) error {
 		Staging:    noStaging{store},
 		Collection: store,
 		View:       noView{},
-		Logger:     o.Logger,
+		Logger:     options.Logger,
 		Build:      "bench",
 	})
-	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: o.Logger})
+	hub := gpuworker.NewHub(gpuworker.HubOptions{Dispatcher: coord, Receiver: coord, Logger: options.Logger})
+
 	mux := http.NewServeMux()
 	httpapi.Register(httpapi.NewAPI(mux, "bench"), httpapi.Options{
 		Coordinator: coord,
@@ -117,7 +122,7 @@ func coreNode(c *cli.Context) error {
 		Objects:     store,
 		Samples:     noView{},
 		Queries:     noView{},
-		Logger:      o.Logger,
+		Logger:      options.Logger,
 		Version:     "bench",
 		Started:     time.Now(),
 	})

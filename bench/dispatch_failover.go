@@ -91,8 +91,9 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	}
 
 	// Kill the leader, time the recovery, and restart the killed node, over and over.
-	var gaps, leased []time.Duration
-	for i, resumed := 0, time.Now(); i < o.failovers; i++ {
+	var gaps, leased []time.Duration // from each kill until any unit, and until a newly leased unit, is acknowledged
+	resumed := time.Now()
+	for i := range o.failovers {
 		time.Sleep(minSteadyTime - time.Since(resumed))
 		leader, err := cluster.leader(ctx)
 		if err != nil {
@@ -156,9 +157,13 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 
 // failoverTimes summarises the times from the kills until an event.
 func failoverTimes(name string, durations []time.Duration, note string) []measure.Measure {
-	underOneSecond := len(slices.DeleteFunc(slices.Clone(durations), func(d time.Duration) bool {
-		return d >= time.Second
-	}))
+	underOneSecond := 0
+	for _, d := range durations {
+		if d < time.Second {
+			underOneSecond++
+		}
+	}
+
 	return []measure.Measure{
 		quantile(name+"/p50", durations, .5),
 		quantile(name+"/p95", durations, .95),
@@ -219,6 +224,7 @@ func (l ackLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return l
 }
 
+// Handle updates the acknowledgements. Each time is set only by its first event since reset, hence cmp.Or.
 func (l ackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	a := l.acks
 	a.mu.Lock()

@@ -25,6 +25,7 @@ func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure
 	return measures, nil
 }
 
+// measureIdle connects o.idle workers to a new cluster that has no campaign, so that their requests stay unanswered.
 func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []measure.Measure, err error) {
 	cluster, err := o.start(ctx, mode)
 	if err != nil {
@@ -53,6 +54,8 @@ func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []meas
 	}
 
 	connectTime := time.Since(began)
+
+	// Let the leader's memory settle for one period, and measure its CPU time over a second one.
 	if err := load.sleep(o.idleFor); err != nil {
 		return nil, err
 	}

@@ -53,6 +53,7 @@ func (t *loadStats) recordLease(now time.Time, latency time.Duration) {
 	}
 }
 
+// recordResponse counts the response to a delivery. count points to t.committed, t.lost or t.later.
 func (t *loadStats) recordResponse(count *uint64, now time.Time, latency time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,6 +125,8 @@ func (o *dispatchOptions) connectWorkers(
 	}
 
 	load.ctx, load.fail = context.WithCancelCause(ctx)
+
+	// Open at most 16 connections at a time. Each worker then runs until load.ctx ends.
 	var group errgroup.Group
 	group.SetLimit(16)
 

@@ -32,6 +32,16 @@ func quantile(name string, durations []time.Duration, q float64) measure.Measure
 	}
 }
 
+// median returns the middle value, or the upper of the two middle values.
+func median(values []float64) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)/2]
+}
+
+// milliseconds converts a duration, truncated to microseconds.
+func milliseconds(d time.Duration) float64 {
+	return float64(d.Microseconds()) / 1000
+}
+
 // measureFsync repeatedly appends 4 KiB to a file and syncs it, which bounds the rate of sequential durable writes. The
 // disk speed of a virtual machine changes from minute to minute, so other figures must be read together with this one.
 func (o *dispatchOptions) measureFsync(name string) (_ []measure.Measure, err error) {

@@ -29,6 +29,7 @@ func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []meas
 	return measures, nil
 }
 
+// cycle measures one cycle on a new cluster.
 func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_ []measure.Measure, err error) {
 	cluster, err := o.start(ctx, mode)
 	if err != nil {
@@ -45,8 +46,9 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 	}
 	defer load.close()
 
-	if err := errors.Join(load.requestAtRate(o.rate, measure.OrQuick(pacedWarmUp, pacedWarmUp/30)),
-		load.sleep(drainTime)); err != nil {
+	// Warm up, and let the warm-up's units drain so that they are not counted.
+	warmUp := measure.OrQuick(pacedWarmUp, pacedWarmUp/30)
+	if err := errors.Join(load.requestAtRate(o.rate, warmUp), load.sleep(drainTime)); err != nil {
 		return nil, err
 	}
 	before, err := cluster.usage()
@@ -54,6 +56,7 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 		return nil, err
 	}
 
+	// CPU time is measured while requests are sent. Commits also count during the drain that follows.
 	load.loadStats.begin()
 	if err := load.requestAtRate(o.rate, o.duration); err != nil {
 		return nil, err
@@ -126,6 +129,7 @@ func (c *loadGenerator) requestAtRate(rate int, d time.Duration) error {
 	}
 }
 
+// unitNote describes the work per unit in a cycle, for the note of a throughput figure.
 func (o *dispatchOptions) unitNote(mode cycle) string {
 	dataPath := "samples' bytes come with the delivery, or are staged over HTTP where a unit has more than 64 KiB; they are hashed, judged by no gate, and packed; each node keeps a DuckDB view"
 	if mode == core {
@@ -156,7 +160,7 @@ func (c *cluster) cpuMeasures(name string, before, after []usage, seconds float6
 	for i := range before {
 		share := (after[i].cpu - before[i].cpu).Seconds() / seconds * 100
 		busiest = max(busiest, share)
-		sum = sum + share
+		sum += share
 	}
 
 	leader := measure.Measure{Name: name + "/cpu/leader", Value: busiest, Unit: "% of a core"}

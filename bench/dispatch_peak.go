@@ -78,8 +78,9 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 				if rates[configuration] == nil {
 					order = append(order, configuration)
 				}
-				rates[configuration], costs[configuration], last[configuration] = append(rates[configuration],
-					r.rate), append(costs[configuration], r.cost), r
+				rates[configuration] = append(rates[configuration], r.rate)
+				costs[configuration] = append(costs[configuration], r.cost)
+				last[configuration] = r
 			}
 		}
 	}
@@ -96,6 +97,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		measures = append(measures, last[configuration].measures...)
 	}
 
+	// If both cycles ran, report what TLS and tokens cost.
 	for _, n := range o.connections {
 		secureName := fmt.Sprint("peak/hone-secure/", n)
 		plainName := fmt.Sprint("peak/hone-product/", n)
@@ -126,14 +128,14 @@ func (o *dispatchOptions) startHone(ctx context.Context, mode cycle) (contender,
 	return &honeContender{o, c}, nil
 }
 
-func (u *honeContender) name() string { return "hone-" + string(u.cluster.cycle) }
+func (h *honeContender) name() string { return "hone-" + string(h.cluster.cycle) }
 
-func (u *honeContender) close() error { return u.cluster.stop() }
+func (h *honeContender) close() error { return h.cluster.stop() }
 
-func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResult, err error) {
+func (h *honeContender) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	// window is the number of units in flight per worker.
-	window := max(1, min(1000, u.o.window/connections))
-	load, err := u.o.connectWorkers(ctx, u.cluster, connections, window, true)
+	window := max(1, min(1000, h.o.window/connections))
+	load, err := h.o.connectWorkers(ctx, h.cluster, connections, window, true)
 	if err != nil {
 		return r, err
 	}
@@ -146,60 +148,60 @@ func (u *honeContender) runOnce(ctx context.Context, connections int) (r runResu
 	if err := load.sleep(measure.OrQuick(peakWarmUp, peakWarmUp/20)); err != nil {
 		return r, err
 	}
-	before, err := u.cluster.usage()
+	before, err := h.cluster.usage()
 	if err != nil {
 		return r, err
 	}
 
-	entries, err := u.entries(ctx)
+	entriesBefore, err := h.entries(ctx)
 	if err != nil {
 		return r, err
 	}
 
 	load.loadStats.begin()
-	if err := load.sleep(u.o.duration); err != nil {
+	if err := load.sleep(h.o.duration); err != nil {
 		return r, err
 	}
 
 	result := load.loadStats.end()
-	after, err := u.cluster.usage()
+	after, err := h.cluster.usage()
 	if err != nil {
 		return r, err
 	}
 
-	entriesAfter, err := u.entries(ctx)
+	entriesAfter, err := h.entries(ctx)
 	if err != nil {
 		return r, err
 	}
 
 	r.rate = float64(result.committed) / result.seconds
-	r.note = u.o.unitNote(u.cluster.cycle)
+	r.note = h.o.unitNote(h.cluster.cycle)
 	for i := range after {
 		r.cost += float64((after[i].cpu - before[i].cpu).Microseconds()) / float64(max(1, result.committed))
 	}
 
-	name := fmt.Sprintf("peak/%s/%d", u.name(), connections)
+	name := fmt.Sprintf("peak/%s/%d", h.name(), connections)
 	r.measures = append(r.measures,
-		measure.Measure{Name: name + "/samples", Value: r.rate * float64(u.o.unitSize), Unit: "samples/s"},
+		measure.Measure{Name: name + "/samples", Value: r.rate * float64(h.o.unitSize), Unit: "samples/s"},
 		measure.Measure{
 			Name:  name + "/batch",
-			Value: float64(result.committed) / float64(max(1, entriesAfter-entries)),
+			Value: float64(result.committed) / float64(max(1, entriesAfter-entriesBefore)),
 			Unit:  "units per entry",
 		},
 		measure.Measure{Name: name + "/window", Value: float64(window * connections), Unit: "units out"},
 		measure.Measure{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"})
 	r.measures = append(r.measures, quantiles(name+"/start", result.leaseLatencies)...)
 	r.measures = append(r.measures, quantiles(name+"/commit", result.commitLatencies)...)
-	r.measures = append(r.measures, u.cluster.cpuMeasures(name, before, after, result.seconds, false)...)
+	r.measures = append(r.measures, h.cluster.cpuMeasures(name, before, after, result.seconds, false)...)
 	return r, nil
 }
 
 // entries returns the last index of the Raft log.
-func (u *honeContender) entries(ctx context.Context) (uint64, error) {
-	leader, err := u.cluster.leader(ctx)
+func (h *honeContender) entries(ctx context.Context) (uint64, error) {
+	leader, err := h.cluster.leader(ctx)
 	if err != nil {
 		return 0, err
 	}
-	info, err := u.cluster.node(ctx, leader)
+	info, err := h.cluster.node(ctx, leader)
 	return info.LastIndex, err
 }

@@ -82,6 +82,7 @@ func (c *bufferedConn) flush() error {
 
 // connect opens the WebSocket, sends Hello and waits for Welcome.
 func (w *worker) connect(ctx context.Context, server string, slots int) error {
+	// Dial through a bufferedConn. TLS is added here too, so the dialer must not add its own.
 	dialer := websocket.Dialer{
 		Subprotocols:     []string{gpuworker.Subprotocol},
 		HandshakeTimeout: startTimeout,
@@ -279,46 +280,46 @@ type deliveryBatch struct {
 func (w *worker) delivery() *deliveryBatch { return &deliveryBatch{worker: w} }
 
 // add adds a unit, with its bundle unless that is staged.
-func (p *deliveryBatch) add(u string, samples []loop.Staged, bundle []byte) {
-	p.units = append(p.units, wire.FinishedUnit{Unit: u, Millis: 1, Bundle: bundle})
-	p.samples = append(p.samples, samples...)
+func (batch *deliveryBatch) add(unitID string, samples []loop.Staged, bundle []byte) {
+	batch.units = append(batch.units, wire.FinishedUnit{Unit: unitID, Millis: 1, Bundle: bundle})
+	batch.samples = append(batch.samples, samples...)
 }
 
 // send delivers the added units.
-func (p *deliveryBatch) send() {
-	if len(p.units) == 0 {
+func (batch *deliveryBatch) send() {
+	if len(batch.units) == 0 {
 		return
 	}
 
-	w := p.worker
-	rows, err := wire.EncodeRows(p.samples)
+	w := batch.worker
+	rows, err := wire.EncodeRows(batch.samples)
 	if err != nil {
 		w.load.fail(err)
 		return
 	}
 
-	b := wire.Encode(wire.Frame{Delivery: &wire.Delivery{
+	message := wire.Encode(wire.Frame{Delivery: &wire.Delivery{
 		Worker:    w.name,
 		Generator: wire.Generator{Name: benchGenerator.Name, Version: benchGenerator.Version},
 		Rows:      rows,
-		Units:     p.units,
+		Units:     batch.units,
 	}})
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	now := time.Now()
-	for i := range p.units {
-		w.deliveredAt[p.units[i].Unit] = now
+	for i := range batch.units {
+		w.deliveredAt[batch.units[i].Unit] = now
 	}
 
 	if w.load.closedLoop {
-		_ = w.conn.WriteMessage(websocket.BinaryMessage, b) // the reader reports connection errors
+		_ = w.conn.WriteMessage(websocket.BinaryMessage, message) // the reader reports connection errors
 	} else {
-		w.pendingDeliveries = append(w.pendingDeliveries, b)
+		w.pendingDeliveries = append(w.pendingDeliveries, message)
 	}
-	p.units = nil
-	p.samples = nil
+	batch.units = nil
+	batch.samples = nil
 }
 
 // handleResponses counts responses and, in a closed loop, requests as many new units.
@@ -368,7 +369,7 @@ func (c *loadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 	return samples, bundle
 }
 
-// stage stages a bundle.
+// stage uploads a bundle that is too large to be sent inline.
 func (c *loadGenerator) stage(ctx context.Context, worker string, u loop.Unit, bundle []byte) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPut,
 		c.server+"/v1/staging/"+worker+"/"+u.ID()+"/"+loop.Bundle, bytes.NewReader(bundle))

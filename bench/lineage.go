@@ -72,8 +72,8 @@ func measureLineage(ctx context.Context, binary, dir string, samples uint64) (al
 
 	// Fill the lake, unless an earlier run has. The samples are committed directly, while the server is stopped.
 	if _, err := os.Stat(filepath.Join(dir, "complete")); err != nil {
-		if err := withServer(ctx, binary, data,
-			func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }); err != nil {
+		open := func(client *api.Client, _ *os.Process) error { return openRound(ctx, client, samples) }
+		if err := withServer(ctx, binary, data, open); err != nil {
 			return nil, err
 		}
 		if err := commitSamples(ctx, data, samples); err != nil {
@@ -129,8 +129,9 @@ func openRound(ctx context.Context, client *api.Client, samples uint64) error {
 	const outcomes = 50_000
 	for i := range outcomes {
 		// The model fails one row in 20, and also one in three in the slice f0=a, f1=b.
-		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`,
-			i, i%20 != 0 && (benchLevel(i, 0) != "a" || benchLevel(i, 1) != "b" || i%3 != 0))
+		inSlice := benchLevel(i, 0) == "a" && benchLevel(i, 1) == "b"
+		fails := i%20 == 0 || (inSlice && i%3 == 0)
+		fmt.Fprintf(&rows, `{"example":"e%d","correct":%v,"scenario":{`, i, !fails)
 		for f := range benchFactors {
 			if f > 0 {
 				rows.WriteByte(',')
@@ -181,6 +182,7 @@ func commitSamples(ctx context.Context, data string, samples uint64) (err error)
 	runCtx, stop := context.WithCancel(ctx)
 	defer stop()
 
+	// Run the stopped server's Raft node in this process, and wait until it leads.
 	isLeader := make(chan struct{})
 	runErr := make(chan error, 1)
 	go func() {
@@ -245,7 +247,11 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 
 	for i := range round.Decided.Round.Components {
 		component := &round.Decided.Round.Components[i]
-		for first := uint64(0); component.Domain == loop.Train && first < component.Quota && c.remaining > 0; {
+		if component.Domain != loop.Train {
+			continue
+		}
+
+		for first := uint64(0); first < component.Quota && c.remaining > 0; {
 			n := min(1_000_000, component.Quota-first, c.remaining)
 			if err := c.commit(ctx, space, sampler, component.Number, first, n); err != nil {
 				return err
@@ -257,10 +263,12 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 	return c.publish(ctx)
 }
 
+// commit writes the rows of n samples of a component, from the index first on, as one part. It commits the part as
+// deliveries of 512 samples.
 func (c *sampleCommitter) commit(
 	ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64,
 ) error {
-	const unit = 512
+	const unitSize = 512
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
 		name := loop.Name{Domain: loop.Train, Round: 1, Component: component, Index: first + uint64(i)}
@@ -276,8 +284,8 @@ func (c *sampleCommitter) commit(
 			Scenario:  scenario,
 			Weight:    1,
 			Digest:    tracedDigest(component, name.Index),
-			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unit) << 14, Length: 1 << 14},
-			Worker:    fmt.Sprint("gpu-", i/unit%100),
+			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unitSize) << 14, Length: 1 << 14},
+			Worker:    fmt.Sprint("gpu-", i/unitSize%100),
 			Generator: "none@1",
 			Millis:    250,
 		}
@@ -286,18 +294,18 @@ func (c *sampleCommitter) commit(
 	_, err := c.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		part, err := c.store.WriteSamples(ctx, epoch, space, rows)
 		command := state.Commit{Samples: &part}
-		for at := uint64(0); at < n; at += unit {
-			count := int(min(unit, n-at))
+		for firstRow := uint64(0); firstRow < n; firstRow += unitSize {
+			count := int(min(unitSize, n-firstRow))
 			command.Deliveries = append(command.Deliveries, state.Delivered{
 				Worker:   "gpu",
-				FirstRow: uint32(at),
+				FirstRow: uint32(firstRow),
 				Accepted: state.FirstOffsets(count),
 				Unit: loop.Unit{
 					Campaign:  tracedCampaign,
 					Domain:    loop.Train,
 					Round:     1,
 					Component: component,
-					First:     first + at,
+					First:     first + firstRow,
 					Count:     count,
 				},
 			})
@@ -372,7 +380,7 @@ func traceSamples(
 			if err := query(digest); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
-			latencies = append(latencies, float64(time.Since(began).Microseconds())/1000)
+			latencies = append(latencies, milliseconds(time.Since(began)))
 		}
 
 		slices.Sort(latencies)
@@ -397,6 +405,7 @@ func traceSamples(
 		return nil
 	}
 
+	// sql returns a query that fails unless it counts some rows. format takes the space and the digest.
 	sql := func(format string) func(loop.Digest) error {
 		return func(d loop.Digest) error {
 			table, err := client.SQL(ctx, fmt.Sprintf(format, benchSpace, d), 0)

@@ -73,8 +73,8 @@ delays each download by 30 ms. One process reads the bytes: by iterating (bucket
 				packages = measure.OrQuick("torch, "+packages, packages)
 			}
 
-			if out, err := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages).
-				CombinedOutput(); err != nil {
+			checkImports := exec.CommandContext(c.Context, c.String("python"), "-c", "import "+packages)
+			if out, err := checkImports.CombinedOutput(); err != nil {
 				return fmt.Errorf("bench loader needs %s; name a Python that has them by --python: %w\n%s",
 					packages, err, out)
 			}
@@ -138,6 +138,7 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		return nil, err
 	}
 	defer log.Close()
+
 	server := &node{
 		name:    "the server",
 		url:     "http://" + address,
@@ -149,6 +150,7 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		return nil, err
 	}
 
+	// With --bucket, the lake is in S3, and loader.py also generates the samples, which are large.
 	var bucketURL string
 	generator := "shapes"
 	shards := filepath.Join(l.dir, "s3", "hone", "shards")
@@ -169,6 +171,7 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	if err := server.start(ctx); err != nil {
 		return nil, err
 	}
+
 	source, err := filepath.Abs("python/src")
 	if err != nil {
 		return nil, err
@@ -185,6 +188,8 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		}
 		return out, err
 	}
+
+	// Generate the dataset, and export it to shards.
 	if _, err := run(l.hone, "space", "put", "examples/shapes/space.yaml"); err != nil {
 		return nil, err
 	}
@@ -203,6 +208,7 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		return nil, err
 	}
 
+	// Read it. A run on the bucket needs a cold server, so each is a separate call of loader.py.
 	var out []byte
 	if l.bucket {
 		for turn, name := range slices.Repeat([]string{"bucket", "bucket-batches"}, runs) {
@@ -239,12 +245,12 @@ func parseLoaderRuns(out []byte) ([]loaderRun, error) {
 // compareLoaders returns a measure for each case that ran, paired by run.
 func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 	for _, name := range []string{"samples", "batches", "bucket", "bucket-batches"} {
-		var honeRate, baselineRate, ratios []float64
-		for _, t := range runs {
-			if t.name == name {
-				honeRate = append(honeRate, t.honeRate)
-				baselineRate = append(baselineRate, t.baselineRate)
-				ratios = append(ratios, t.honeRate/t.baselineRate)
+		var honeRates, baselineRates, ratios []float64
+		for _, run := range runs {
+			if run.name == name {
+				honeRates = append(honeRates, run.honeRate)
+				baselineRates = append(baselineRates, run.baselineRate)
+				ratios = append(ratios, run.honeRate/run.baselineRate)
 			}
 		}
 
@@ -255,10 +261,10 @@ func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 		ratio, lower, upper := measure.Interval(ratios)
 		m := measure.Measure{
 			Name:  "loader/" + name,
-			Value: stat.Mean(honeRate, nil),
+			Value: stat.Mean(honeRates, nil),
 			Unit:  "samples a second",
 			Note:  "the baseline is webdataset, which reads the same samples from tars",
-		}.Against(stat.Mean(baselineRate, nil)).Within(lower, upper)
+		}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
 		m.Ratio = &ratio
 
 		if strings.HasPrefix(name, "bucket") {

@@ -41,6 +41,7 @@ func startBucket(ctx context.Context, dir string, log io.Writer) (bucketURL stri
 		return "", nil, err
 	}
 
+	// A proxy in front of the S3 server delays each download of an existing object.
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := filepath.Join(dir, filepath.Clean(r.URL.Path))

@@ -121,6 +121,8 @@ func reportReal(c *cli.Context, results []realResult) error {
 	return errors.Join(errs...)
 }
 
+// realBench runs bench/real/arms.py for the selected tasks, arms (ways to train; see realArm), seeds and numbers of
+// labels. store is the file of results, a JSON line each.
 type realBench struct {
 	data, python, store string
 	tasks, arms         []string
@@ -136,6 +138,7 @@ type realResult struct {
 	Accuracy float64 `json:"accuracy"`
 }
 
+// repeats reports whether two results are of the same task, seed and cell.
 func (r realResult) repeats(other realResult) bool {
 	return r.Task == other.Task && r.Seed == other.Seed && r.Labels == other.Labels && r.Arm == other.Arm
 }
@@ -256,7 +259,7 @@ func (b *realBench) runJob(ctx context.Context, hone string, job realJob) error 
 	return nil
 }
 
-// read returns the stored results of the tasks and seeds. A repeated result is left out: it is no further seed.
+// read returns the stored results of the tasks and seeds. Duplicates are skipped, or they would count as more seeds.
 func (b *realBench) read() (results []realResult, err error) {
 	lines, err := os.ReadFile(b.store)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

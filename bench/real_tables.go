@@ -13,7 +13,8 @@ import (
 	"hone/bench/measure"
 )
 
-// realCurves are the results of one task.
+// realCurves are the results of one task: for each arm (a way to train; see realArm), accuracy by number of real
+// labels and by seed.
 type realCurves []realResult
 
 func curvesOf(results []realResult, task string) realCurves {
@@ -61,9 +62,14 @@ func (c realCurves) values(arm, reference string, labels int) (values []float64)
 		}
 		if reference == "" {
 			values = append(values, r.Accuracy)
-		} else if at := slices.IndexFunc(c,
-			func(b realResult) bool { return b.Arm == reference && b.Labels == labels && b.Seed == r.Seed }); at >= 0 {
-			values = append(values, r.Accuracy-c[at].Accuracy)
+			continue
+		}
+
+		paired := slices.IndexFunc(c, func(other realResult) bool {
+			return other.Arm == reference && other.Labels == labels && other.Seed == r.Seed
+		})
+		if paired >= 0 {
+			values = append(values, r.Accuracy-c[paired].Accuracy)
 		}
 	}
 
@@ -96,8 +102,8 @@ func (c realCurves) labelsFor(baseline string, accuracy float64) string {
 		case mean >= accuracy && previousLabels == 0:
 			return fmt.Sprintf("≤ %d", labels)
 		case mean >= accuracy:
-			return fmt.Sprintf("%.0f",
-				previousLabels*math.Pow(float64(labels)/previousLabels, (accuracy-previousMean)/(mean-previousMean)))
+			fraction := (accuracy - previousMean) / (mean - previousMean)
+			return fmt.Sprintf("%.0f", previousLabels*math.Pow(float64(labels)/previousLabels, fraction))
 		}
 		previousMean = mean
 		previousLabels = float64(labels)
@@ -195,6 +201,7 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 // weightRows compares the arm weights, which trains on none of its labels, with Hone's arm without labels.
 func (c realCurves) weightRows(task realTask) (rows [][]string) {
 	for _, labels := range c.counts("weights") {
+		// values pairs results with equal numbers of labels, so give both arms the same number.
 		var pairs realCurves
 		for _, r := range c {
 			isWeighted := r.Arm == "weights" && r.Labels == labels

@@ -9,7 +9,7 @@ import (
 // realArm is one way to train a task's model. bench/real/arms.py implements the arms, and bench/REAL.md describes them.
 type realArm struct {
 	name, title string
-	// tilted says that the arm's results depend on Hone's tilt.
+	// tilted says that the arm's results depend on Hone's tilt, the shift of generation towards samples with high scores.
 	tilted bool
 }
 
@@ -74,6 +74,7 @@ type realTask struct {
 	labels map[string][]int
 }
 
+// wide reports whether the task's factors have wide ranges, which steering has to narrow.
 func (t realTask) wide() bool { return t.baseline == "" }
 
 var realTasks = []realTask{

@@ -157,6 +157,7 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 		}
 	}
 
+	// columns has the rows of each size. List each operation once, in the order of its first appearance.
 	var rows [][]string
 	for _, first := range slices.Concat(columns...) {
 		if slices.ContainsFunc(rows, func(row []string) bool { return row[0] == first.operation }) {
@@ -164,21 +165,23 @@ func scaleTable(sizes []int, columns [][]scaleRow) string {
 		}
 
 		row := []string{first.operation}
-		for f := range scaleFigures {
+		for figure := range scaleFigures {
 			values := make([]float64, len(sizes))
 			cells := make([]string, len(sizes))
 			for i, column := range columns {
 				for _, r := range column {
-					if r.operation == first.operation && f < len(r.figures) {
-						cells[i] = measure.Figure(r.figures[f])
-						values[i] = r.figures[f]
+					if r.operation == first.operation && figure < len(r.figures) {
+						cells[i] = measure.Figure(r.figures[figure])
+						values[i] = r.figures[figure]
 					}
 				}
 			}
 
 			row = append(row, cells...)
-			switch last := len(sizes) - 1; {
-			case last == 0:
+
+			last := len(sizes) - 1
+			switch {
+			case last == 0: // a single size has no ratio column
 			case values[0] > 0 && cells[last] != "":
 				row = append(row, strconv.FormatFloat(values[last]/values[0], 'f', 1, 64))
 			default:

@@ -92,7 +92,10 @@ func (m *processMeter) waitIdle(ctx context.Context, processes int) error {
 		case <-ctx.Done():
 			return fmt.Errorf("the servers do not become idle: %w", ctx.Err())
 		}
-		if after, _ := m.read(); measure.Quick || after-before < time.Duration(processes)*window/25 {
+
+		after, _ := m.read()
+		isIdle := after-before < time.Duration(processes)*window/25
+		if isIdle || measure.Quick {
 			return nil
 		}
 	}

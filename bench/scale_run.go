@@ -46,11 +46,13 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 		return err
 	}
 	defer os.RemoveAll(r.data)
+
 	c, err := o.start(ctx, product)
 	if err != nil {
 		return err
 	}
 	defer c.stop()
+
 	var urls []string
 	for _, n := range c.nodes {
 		urls = append(urls, n.url)
@@ -59,6 +61,8 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 	r.cluster = c
 	r.client = c.client
 	r.urls = strings.Join(urls, ",")
+
+	// The worker runs in this process, so its cost is not measured. If it fails, the run ends.
 	agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
 		Server:     r.urls,
 		Name:       "w",
@@ -70,6 +74,7 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 	if err != nil {
 		return err
 	}
+
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -79,7 +84,8 @@ func (r *scaleRun) run(ctx context.Context) (stepErrs error) {
 
 	var done []string
 	for _, s := range scaleSteps {
-		if slices.Contains(r.skip, s.name) || (s.needs != "" && !slices.Contains(done, s.needs)) {
+		lacksPrerequisite := s.needs != "" && !slices.Contains(done, s.needs)
+		if lacksPrerequisite || slices.Contains(r.skip, s.name) {
 			continue
 		}
 

@@ -189,12 +189,9 @@ func (r *scaleRun) evaluate(ctx context.Context) error {
 	}
 
 	version := "c." + strconv.Itoa(r.rounds)
-	if _, err := r.client.PostOutcomes(ctx, api.OutcomesOptions{
-		Space:       "s",
-		Model:       "m@" + version,
-		ContentType: jsonLines,
-	},
-		strings.NewReader(`{"example":"a","scenario":{"light":"low"},"correct":true}`)); err != nil {
+	options := api.OutcomesOptions{Space: "s", Model: "m@" + version, ContentType: jsonLines}
+	outcome := strings.NewReader(`{"example":"a","scenario":{"light":"low"},"correct":true}`)
+	if _, err := r.client.PostOutcomes(ctx, options, outcome); err != nil {
 		return err
 	}
 
@@ -204,10 +201,11 @@ func (r *scaleRun) evaluate(ctx context.Context) error {
 
 // killLeader kills the leader once that many samples are committed, and starts it again.
 func (r *scaleRun) killLeader(ctx context.Context, committed uint64) error {
-	if err := waitUntil(ctx, r.timeout, "half of the round is committed", func() bool {
+	err := waitUntil(ctx, r.timeout, "half of the round is committed", func() bool {
 		all, err := r.client.Campaigns(ctx)
 		return err == nil && all[0].Committed >= committed
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 

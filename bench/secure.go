@@ -68,10 +68,14 @@ func measureSecureAnalytics(
 		return nil, err
 	}
 
-	var servers [2]*analyticsBench // plain, secure
+	const (
+		plainIndex  = 0
+		secureIndex = 1
+	)
+	var servers [2]*analyticsBench
 	for i := range servers {
-		servers[i], err = startAnalyticsBench(ctx, binary,
-			filepath.Join(dir, fmt.Sprint("server", i)), duration, i == 1)
+		data := filepath.Join(dir, fmt.Sprint("server", i))
+		servers[i], err = startAnalyticsBench(ctx, binary, data, duration, i == secureIndex)
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +84,7 @@ func measureSecureAnalytics(
 
 	// compare alternates the servers, and which of them goes first. run returns one figure for each of names.
 	compare := func(names, units []string, run func(b *analyticsBench) ([]float64, error)) error {
-		figures := make([][2][]float64, len(names))
+		figures := make([][2][]float64, len(names)) // by name, server and turn
 		for turn := range measure.OrQuick(10, 1) {
 			for _, i := range []int{turn % 2, 1 - turn%2} {
 				got, err := run(servers[i])
@@ -94,7 +98,8 @@ func measureSecureAnalytics(
 		}
 
 		for n, name := range names {
-			all = append(all, compareWithPlain("secure/"+name, units[n], figures[n][1], figures[n][0]))
+			m := compareWithPlain("secure/"+name, units[n], figures[n][secureIndex], figures[n][plainIndex])
+			all = append(all, m)
 		}
 		return nil
 	}
@@ -117,7 +122,7 @@ func measureSecureAnalytics(
 		compare([]string{"small/median"}, []string{"ms"}, func(b *analyticsBench) ([]float64, error) {
 			latencies, err := b.postSingleRows(ctx)
 			slices.Sort(latencies)
-			return []float64{float64(latencies[len(latencies)/2].Microseconds()) / 1000}, err
+			return []float64{milliseconds(latencies[len(latencies)/2])}, err
 		}))
 	return all, err
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -20,8 +19,11 @@ import (
 	"hone/loop"
 )
 
-// webViews are the measured pages, by name.
-var webViews = [][2]string{
+// webPage is a page of the web UI, with its name in the results.
+type webPage struct{ name, path string }
+
+// webViews are the pages that the part fleet measures.
+var webViews = []webPage{
 	{"overview", "/"}, {"campaign", "/campaigns/bench"}, {"fleet", "/fleet"}, {"worker", "/fleet/w0"},
 	{"datasets", "/datasets"}, {"budgets", "/budgets"}, {"cluster", "/cluster"},
 }
@@ -80,13 +82,16 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 			var measures []measure.Measure
 			var err error
 			for _, name := range c.StringSlice("part") {
-				part, ok := map[string]func(*cli.Context) ([]measure.Measure, error){
-					"fleet":    measureWeb,
-					"examples": measureExamples,
-				}[name]
-				if !ok {
+				var part func(*cli.Context) ([]measure.Measure, error)
+				switch name {
+				case "fleet":
+					part = measureWeb
+				case "examples":
+					part = measureExamples
+				default:
 					return fmt.Errorf("--part: %q is neither fleet nor examples", name)
 				}
+
 				found, partErr := part(c)
 				measures = append(measures, found...)
 				err = errors.Join(err, partErr)
@@ -103,6 +108,7 @@ on all of them. It loads pages of 60 examples with their images, which no cache 
 	}
 }
 
+// measureWeb runs the part fleet: it loads the pages of a busy cluster, and then keeps pages open.
 func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	ctx := c.Context
 	o := &dispatchOptions{
@@ -226,23 +232,22 @@ func (o *dispatchOptions) paints(ctx context.Context, chromium, server string) (
 		var paints []float64
 		var last pageLoad
 		for range o.repeat {
-			last, err = b.load(server + view[1])
+			last, err = b.load(server + view.path)
 			if err != nil {
 				return measures, err
 			}
 			paints = append(paints, last.Paint)
 		}
 
-		slices.Sort(paints)
-		median := paints[len(paints)/2]
-		name := "web/" + view[0]
+		medianPaint := median(paints)
+		name := "web/" + view.name
 		measures = append(measures,
 			measure.Measure{
 				Name:  name + "/first paint",
-				Value: median,
+				Value: medianPaint,
 				Unit:  "ms",
 				Note:  "the median first contentful paint, with an empty cache",
-			}.WithGoal(median < 300, "< 300"),
+			}.WithGoal(medianPaint < 300, "< 300"),
 			measure.Measure{
 				Name:  name + "/transferred",
 				Value: last.Transferred / 1000,
@@ -265,8 +270,8 @@ func (o *dispatchOptions) measurePeriod(load *loadGenerator, leader *node, pages
 	var events atomic.Int64
 	var streams errgroup.Group
 	for i := range pages {
-		page, err := openPage(ctx, leader.url+webViews[i%len(webViews)][1],
-			i) //nolint:bodyclose // readUpdates closes it
+		view := webViews[i%len(webViews)]
+		page, err := openPage(ctx, leader.url+view.path, i) //nolint:bodyclose // readUpdates closes it
 		if err != nil {
 			closePages()
 			return webPeriod{}, errors.Join(err, streams.Wait())
@@ -280,13 +285,14 @@ func (o *dispatchOptions) measurePeriod(load *loadGenerator, leader *node, pages
 	sleepErr := load.sleep(o.duration)
 	after, afterErr := leader.usage()
 	closePages()
+
 	percent := func(d time.Duration) float64 { return 100 * d.Seconds() / o.duration.Seconds() }
-	return webPeriod{
-			percent(after.cpu - before.cpu),
-			percent(after.children - before.children),
-			float64(events.Load()),
-		},
-		errors.Join(warmUpErr, beforeErr, sleepErr, afterErr, streams.Wait())
+	period := webPeriod{
+		leader:  percent(after.cpu - before.cpu),
+		queries: percent(after.children - before.children),
+		updates: float64(events.Load()),
+	}
+	return period, errors.Join(warmUpErr, beforeErr, sleepErr, afterErr, streams.Wait())
 }
 
 // measureOpenPages measures the CPU time that open pages add to the leader's.
@@ -348,13 +354,16 @@ func readUpdates(ctx context.Context, resp *http.Response, events *atomic.Int64)
 
 	url := resp.Request.URL
 	lines := bufio.NewScanner(resp.Body)
-	for lines.Buffer(nil, 1<<20); lines.Scan(); {
-		kind, ok := strings.CutPrefix(lines.Text(), "event: ")
-		if ok && kind == "problem" && lines.Scan() {
-			return fmt.Errorf("%s: %s", url, lines.Text())
-		} else if ok {
-			events.Add(1)
+	lines.Buffer(nil, 1<<20)
+	for lines.Scan() {
+		kind, isEvent := strings.CutPrefix(lines.Text(), "event: ")
+		if !isEvent {
+			continue
 		}
+		if kind == "problem" && lines.Scan() { // the next line has the message
+			return fmt.Errorf("%s: %s", url, lines.Text())
+		}
+		events.Add(1)
 	}
 
 	if ctx.Err() == nil {

@@ -39,6 +39,8 @@ func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
 		args = append(args, "--no-sandbox")
 	}
 
+	// Chromium reads commands from file descriptor 3, and writes responses to 4. This process closes its copies of
+	// those two ends.
 	b := &browser{process: exec.CommandContext(ctx, command, args...)}
 	commands, commandPipe, err := os.Pipe()
 	if err != nil {
@@ -60,6 +62,7 @@ func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
 		return nil, fmt.Errorf("start the browser: %w (install Chromium, or name it with --chromium)", err)
 	}
 
+	// Open a tab, and send all later commands to its session.
 	var ids struct{ TargetID, SessionID string }
 	err = b.call("Target.createTarget", map[string]any{"url": "about:blank"}, &ids)
 	if err == nil {
@@ -96,6 +99,8 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 	}
 
 	err = errors.Join(err, b.responsePipe.SetReadDeadline(time.Now().Add(startTimeout)))
+
+	// Read messages until the response to this command arrives.
 	for err == nil {
 		var response struct {
 			ID     int
@@ -110,7 +115,7 @@ func (b *browser) call(method string, parameters map[string]any, out any) error 
 
 		err = json.Unmarshal(message[:len(message)-1], &response)
 		switch {
-		case err != nil || response.ID != b.lastID: // an event
+		case err != nil || response.ID != b.lastID: // an error ends the loop, and an event is skipped
 		case response.Error != nil:
 			err = errors.New(response.Error.Message)
 		case out == nil:

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +36,7 @@ const (
 )
 
 // examplePages are the measured pages, by name.
-var examplePages = [][2]string{
+var examplePages = []webPage{
 	{"dataset", "/datasets/photos/1?"}, {"dataset, one level", "/datasets/photos/1?where=f0%3Da&"},
 	{"wrong, by loss", "/models/net@9?result=wrong&"}, {"fixed", "/models/net@9?vs=net@0&result=fixed&"},
 }
@@ -69,24 +68,24 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 	}
 
 	for _, page := range examplePages {
-		url := b.url + page[1]
-		name := "web/examples/" + page[0]
-		first, _, err := loadExamples(ctx, b.url, url)
+		url := b.url + page.path
+		name := "web/examples/" + page.name
+		firstVisit, _, err := loadExamples(ctx, b.url, url)
 		if err == nil { // waits for the panels beside the grid, which later pages share
 			_, _, err = loadExamples(ctx, b.url, url+"wait=1")
 		}
 
 		// Load successive pages of the list, so that no cache has them, each beside the baseline query.
-		var whole, documents, baselines []float64
+		var withImagesMillis, pageMillis, baselineMillis []float64
 		for i := 1; i <= c.Int("repeat") && err == nil; i++ {
 			var total, document float64
 			total, document, err = loadExamples(ctx, b.url, fmt.Sprint(url, "offset=", i*examplesPerPage))
 			if err == nil {
 				began := time.Now()
 				_, err = b.client.SQL(ctx, fmt.Sprintf(failuresQuery, i*examplesPerPage), 0)
-				whole = append(whole, total)
-				documents = append(documents, document)
-				baselines = append(baselines, time.Since(began).Seconds()*1000)
+				withImagesMillis = append(withImagesMillis, total)
+				pageMillis = append(pageMillis, document)
+				baselineMillis = append(baselineMillis, time.Since(began).Seconds()*1000)
 			}
 		}
 
@@ -94,23 +93,22 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 			return measures, err
 		}
 
-		median := func(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 		measures = append(measures,
 			measure.Measure{
 				Name:  name + "/page",
-				Value: median(documents),
+				Value: median(pageMillis),
 				Unit:  "ms",
 				Note:  "the median; the baseline is SQL for the names of 60 failures",
-			}.Against(median(baselines)).WithGoal(median(documents) < 300, "< 300"),
+			}.Against(median(baselineMillis)).WithGoal(median(pageMillis) < 300, "< 300"),
 			measure.Measure{
 				Name:  name + "/with images",
-				Value: median(whole),
+				Value: median(withImagesMillis),
 				Unit:  "ms",
 				Note:  "the page, and then its 60 images over six connections",
-			}.WithGoal(median(whole) < 300, "< 300"),
+			}.WithGoal(median(withImagesMillis) < 300, "< 300"),
 			measure.Measure{
 				Name:  name + "/first visit",
-				Value: first,
+				Value: firstVisit,
 				Unit:  "ms",
 				Note:  "with images; it also finds the evaluation set, and starts counting the whole set",
 			})
@@ -178,6 +176,7 @@ func (b *analyticsBench) importImages(ctx context.Context, n int) error {
 	for first := 0; first < n; first += unitSize {
 		size := min(unitSize, n-first)
 		unit := api.ImportedUnit("photos", loop.Evaluation, uint64(first), size)
+		// A unit is staged as two files: the archive of its images, and a JSON line that describes each.
 		var bundle, rows []byte
 		for i := range size {
 			var encoded bytes.Buffer

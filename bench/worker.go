@@ -23,7 +23,7 @@ import (
 //go:embed painter.py
 var painter []byte
 
-// painterBatch is the batch size of the painter, in images.
+// painterBatch is the batch size, in images, of the painter: the generator in painter.py.
 const painterBatch = 32
 
 func workerCommand() *cli.Command {
@@ -98,12 +98,17 @@ They use the package openai against a mock on this machine, which answers after 
 					step:    c.Duration("step"),
 					samples: c.Int("samples"),
 				}
-				run := s.measureImages
-				packages := measure.OrQuick("torch, numpy", "numpy")
-				if part == "api" {
+
+				var run func(context.Context, int) ([]measure.Measure, error)
+				var packages string
+				switch part {
+				case "pictures":
+					run = s.measureImages
+					packages = measure.OrQuick("torch, numpy", "numpy")
+				case "api":
 					run = s.measureAPI
 					packages = "openai"
-				} else if part != "pictures" {
+				default:
 					return fmt.Errorf("--part %q: pictures or api", part)
 				}
 
@@ -172,6 +177,7 @@ func (s *workerBench) withServerAndWorker(
 	}
 	defer log.Close()
 
+	// Add the end of the log to an error, because the log is deleted with the directory.
 	defer func() {
 		if err != nil {
 			text, _ := os.ReadFile(log.Name())
@@ -239,6 +245,7 @@ func (s *workerBench) measureImages(ctx context.Context, turns int) (all []measu
 // alternatePainters keeps a painter running without Hone, and has it and the worker's painter take turns at the same
 // number of batches.
 func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns int) ([]measure.Measure, error) {
+	// The baseline painter reads a number of batches from stdin, and prints a line when it has made them.
 	alone := s.command(ctx, "alone", s.python, filepath.Join(s.dir, "painter.py"), "alone")
 	alone.Stderr = os.Stderr
 	stdin, err := alone.StdinPipe()
@@ -290,6 +297,7 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 		baselineRates = append(baselineRates, baselineRate)
 		gaps = append(gaps, gap.Seconds()*1000)
 	}
+
 	ratio, lower, upper := measure.Interval(ratios)
 	images := measure.Measure{
 		Name:  "worker/pictures",
@@ -309,11 +317,11 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 	}, nil
 }
 
-// command returns a command whose painter logs its calls to the file named by calls.
-func (s *workerBench) command(ctx context.Context, calls, program string, args ...string) *exec.Cmd {
+// command returns a command whose painter logs its calls to the file logName.calls.
+func (s *workerBench) command(ctx context.Context, logName, program string, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
-	c.Env = append(os.Environ(), "PAINTER_CALLS="+filepath.Join(s.dir, calls+".calls"),
+	c.Env = append(os.Environ(), "PAINTER_CALLS="+filepath.Join(s.dir, logName+".calls"),
 		fmt.Sprintf("PAINTER_STEP=%g", s.step.Seconds()), "PYTHONPATH="+s.source)
 	c.Env = append(c.Env, s.environment...)
 	return c
@@ -328,6 +336,7 @@ func (s *workerBench) calls(mode string) (rate float64, between time.Duration, e
 	}
 	defer file.Close()
 
+	// Each line has the start and the end of a call, in seconds, and its number of images.
 	var first, last, busy float64
 	images := 0
 	calls := 0
@@ -345,8 +354,8 @@ func (s *workerBench) calls(mode string) (rate float64, between time.Duration, e
 		}
 		last = ended
 		busy = busy + ended - began
-		images = images + count
-		calls = calls + 1
+		images += count
+		calls++
 	}
 
 	if want := s.batches * painterBatch; images != want || calls < 2 {

@@ -66,7 +66,7 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	time.Sleep(measure.OrQuick(500*time.Millisecond+rand.N(1500*time.Millisecond), 10*time.Millisecond))
 	m.mu.Lock()
 	inFlight[request.Model]--
-	m.succeeded = m.succeeded + 1
+	m.succeeded++
 	m.last = time.Now()
 	m.mu.Unlock()
 
@@ -84,7 +84,7 @@ func (m *mockAPI) take() traffic {
 	return observed
 }
 
-// measureAPI alternates between the caller under Hone and the bare client, first without a gate and then with one.
+// measureAPI alternates between caller.py under Hone and the bare client, first without a gate and then with one.
 func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.Measure, err error) {
 	mock := new(mockAPI)
 	endpoint := httptest.NewServer(mock)
@@ -93,71 +93,91 @@ func (s *workerBench) measureAPI(ctx context.Context, turns int) (all []measure.
 	s.environment = []string{"OPENAI_BASE_URL=" + endpoint.URL, "OPENAI_API_KEY=none"}
 	script := filepath.Join(s.dir, "caller.py")
 	program := s.python + " " + script
-	err = s.withServerAndWorker(ctx, "caller="+program+" write", []string{"--gate-cmd", "judge=" + program + " judge"},
-		func(ctx context.Context, run runHone) error {
-			// flags are for hone make, and bare are the matching arguments of the script without Hone.
-			for _, part := range []struct {
-				name        string
-				calls       int // for each sample
-				flags, bare []string
-			}{{"worker/api", 1, nil, nil}, {"worker/api+judge", 2, []string{"--gates", "judge"}, []string{"judge"}}} {
-				var ratios, honeRates, baselineRates []float64
-				maxInFlight := 0
+	serverFlags := []string{"--gate-cmd", "judge=" + program + " judge"}
 
-				// rate returns the samples a second of the last run, which must not have paid for any call twice.
-				rate := func(mode string) (float64, error) {
-					observed := mock.take()
-					if mode == "hone" {
-						maxInFlight = max(maxInFlight, observed.maxInFlight["writer"], observed.maxInFlight["judge"])
-					}
-					if want := part.calls * s.samples; observed.succeeded != want {
-						return 0, fmt.Errorf("%s: %d calls were answered, not %d", mode, observed.succeeded, want)
-					}
-					return float64(s.samples) / observed.last.Sub(observed.first).Seconds(), nil
-				}
-
-				for turn := range turns {
-					name := fmt.Sprint("calls", part.calls, "-", turn)
-					if err := run(append([]string{"make", "--space", "noise", "--generator", "caller",
-						"--yes", "--name", name, "-n", fmt.Sprint(s.samples)}, part.flags...)...); err != nil {
-						return err
-					}
-
-					honeRate, err := rate("hone")
-					if err != nil {
-						return err
-					}
-
-					if out, err := s.command(ctx, "alone", s.python, append(
-						[]string{script, "alone", fmt.Sprint(s.samples)}, part.bare...)...).
-						CombinedOutput(); err != nil {
-						return fmt.Errorf("the client alone: %w\n%s", err, out)
-					}
-
-					baselineRate, err := rate("alone")
-					if err != nil {
-						return err
-					}
-					ratios = append(ratios, honeRate/baselineRate)
-					honeRates = append(honeRates, honeRate)
-					baselineRates = append(baselineRates, baselineRate)
-				}
-
-				ratio, lower, upper := measure.Interval(ratios)
-				row := measure.Measure{
-					Name:  part.name,
-					Value: stat.Mean(honeRates, nil),
-					Unit:  "a second",
-					Note: fmt.Sprintf(
-						"the baseline is the same client without Hone; up to %d requests in flight from one process",
-						maxInFlight),
-				}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
-				row.Ratio = &ratio
-				all = append(all, row.WithGoal(ratio >= .9, "at least 90 %%"))
+	runCases := func(ctx context.Context, run runHone) error {
+		for _, c := range apiCases {
+			row, err := s.alternateCallers(ctx, run, mock, c, turns)
+			if err != nil {
+				return err
 			}
-
-			return nil
-		})
-
+			all = append(all, row)
+		}
+		return nil
+	}
+	err = s.withServerAndWorker(ctx, "caller="+program+" write", serverFlags, runCases)
 	return all, err
+}
+
+// apiCase is one configuration of the part api.
+type apiCase struct {
+	name  string
+	calls int // API calls per sample
+	// makeFlags are for hone make, and baselineArgs are the matching arguments of caller.py without Hone.
+	makeFlags, baselineArgs []string
+}
+
+var apiCases = []apiCase{
+	{name: "worker/api", calls: 1},
+	{name: "worker/api+judge", calls: 2, makeFlags: []string{"--gates", "judge"}, baselineArgs: []string{"judge"}},
+}
+
+// alternateCallers measures one case, with and without Hone in turn.
+func (s *workerBench) alternateCallers(
+	ctx context.Context, run runHone, mock *mockAPI, c apiCase, turns int,
+) (row measure.Measure, err error) {
+	var ratios, honeRates, baselineRates []float64
+	maxInFlight := 0
+
+	// rate returns the samples a second of the last run, which must not have paid for any call twice.
+	rate := func(mode string) (float64, error) {
+		observed := mock.take()
+		if mode == "hone" {
+			maxInFlight = max(maxInFlight, observed.maxInFlight["writer"], observed.maxInFlight["judge"])
+		}
+		if want := c.calls * s.samples; observed.succeeded != want {
+			return 0, fmt.Errorf("%s: %d calls were answered, not %d", mode, observed.succeeded, want)
+		}
+		return float64(s.samples) / observed.last.Sub(observed.first).Seconds(), nil
+	}
+
+	for turn := range turns {
+		name := fmt.Sprint("calls", c.calls, "-", turn)
+		makeArgs := []string{
+			"make", "--space", "noise", "--generator", "caller", "--yes", "--name", name, "-n", fmt.Sprint(s.samples),
+		}
+		if err := run(append(makeArgs, c.makeFlags...)...); err != nil {
+			return row, err
+		}
+		honeRate, err := rate("hone")
+		if err != nil {
+			return row, err
+		}
+
+		scriptArgs := []string{filepath.Join(s.dir, "caller.py"), "alone", fmt.Sprint(s.samples)}
+		baseline := s.command(ctx, "alone", s.python, append(scriptArgs, c.baselineArgs...)...)
+		if out, err := baseline.CombinedOutput(); err != nil {
+			return row, fmt.Errorf("the client alone: %w\n%s", err, out)
+		}
+		baselineRate, err := rate("alone")
+		if err != nil {
+			return row, err
+		}
+
+		ratios = append(ratios, honeRate/baselineRate)
+		honeRates = append(honeRates, honeRate)
+		baselineRates = append(baselineRates, baselineRate)
+	}
+
+	ratio, lower, upper := measure.Interval(ratios)
+	row = measure.Measure{
+		Name:  c.name,
+		Value: stat.Mean(honeRates, nil),
+		Unit:  "a second",
+		Note: fmt.Sprintf(
+			"the baseline is the same client without Hone; up to %d requests in flight from one process",
+			maxInFlight),
+	}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
+	row.Ratio = &ratio
+	return row.WithGoal(ratio >= .9, "at least 90 %%"), nil
 }

@@ -46,7 +46,8 @@ func Markdown(measures []Measure) string {
 func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 	part, _, _ := strings.Cut(group, "/")
 	var columns, subjects []string
-	cells := map[[2]string]string{}
+	type cell struct{ subject, quantity string }
+	cells := map[cell]string{}
 	for i := range measures {
 		m := &measures[i]
 		name, ok := strings.CutPrefix(m.Name, group+"/")
@@ -80,7 +81,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 		if m.Lower != nil {
 			text += " [" + Figure(*m.Lower) + ", " + Figure(*m.Upper) + "]"
 		}
-		cells[[2]string{subject, quantity}] = text
+		cells[cell{subject, quantity}] = text
 	}
 
 	if len(subjects) < 2 {
@@ -91,7 +92,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 	for _, subject := range subjects {
 		row := []string{subject}
 		for _, quantity := range columns {
-			row = append(row, cells[[2]string{subject, quantity}])
+			row = append(row, cells[cell{subject, quantity}])
 		}
 		rows = append(rows, row)
 	}

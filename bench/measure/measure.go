@@ -114,7 +114,16 @@ func (m *Measure) Row() []string {
 
 // sign returns the prefix of a censored ratio.
 func (m *Measure) sign() string {
-	return map[string]string{AtLeast: "≥ ", AtMost: "≤ ", Unbounded: "~ "}[m.Bound]
+	switch m.Bound {
+	case AtLeast:
+		return "≥ "
+	case AtMost:
+		return "≤ "
+	case Unbounded:
+		return "~ "
+	default:
+		return ""
+	}
 }
 
 // The values of Bound.
