@@ -31,9 +31,10 @@ func adultFiles(path string) []string {
 var adultNames = []string{"age", "workclass", "fnlwgt", "education", "education_num", "marital_status", "occupation",
 	"relationship", "race", "sex", "capital_gain", "capital_loss", "hours", "country"}
 
-// adultNumbers are the numeric columns. adultWeight is the census sampling weight, which is not a feature.
+// adultNumbers are the indices of the numeric columns.
 var adultNumbers = []int{0, 4, 10, 11, 12}
 
+// adultWeight is the index of the census sampling weight, which is not a feature.
 const adultWeight = 2
 
 // readTable reads the rows of Adult.
@@ -119,66 +120,13 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 			continue
 		}
 
-		factor := loop.Factor{Name: name, Kind: loop.Categorical}
-		codes := make([]loop.Code, len(table))
+		encode := categoricalFactor
 		if slices.Contains(adultNumbers, column) {
-			values := make([]float64, len(table))
-			for i := range table {
-				x, err := strconv.ParseFloat(table[i][column], 64)
-				if err != nil {
-					return nil, fmt.Errorf("row %d, column %s: %w", i+1, name, err)
-				}
-				values[i] = x
-			}
-
-			// Equal quantiles merge into one bin.
-			sorted := slices.Sorted(slices.Values(values))
-			edges := []float64(nil)
-			for q := range maxQuantileBins {
-				edges = append(edges, sorted[q*len(sorted)/maxQuantileBins])
-			}
-
-			edges = slices.Compact(edges)
-			factor.Kind = loop.Numeric
-			for l, low := range edges {
-				high := sorted[len(sorted)-1] + 1
-				if l+1 < len(edges) {
-					high = edges[l+1]
-				}
-				factor.Levels = append(factor.Levels, loop.Level{
-					Name: fmt.Sprintf("[%v,%v)", low, high),
-					Low:  low,
-					High: high,
-				})
-			}
-
-			for i, x := range values {
-				index, found := slices.BinarySearch(edges, x)
-				if !found {
-					index--
-				}
-				codes[i] = loop.Code(index)
-			}
-		} else {
-			var names []string
-			for i := range table {
-				if table[i][column] != "?" {
-					names = append(names, table[i][column])
-				}
-			}
-
-			names = slices.Compact(slices.Sorted(slices.Values(names)))
-			for _, level := range names {
-				factor.Levels = append(factor.Levels, loop.Level{Name: level})
-			}
-
-			for i := range table {
-				index, known := slices.BinarySearch(names, table[i][column])
-				codes[i] = loop.Code(index)
-				if !known {
-					codes[i] = loop.Unknown
-				}
-			}
+			encode = quantileFactor
+		}
+		factor, codes, err := encode(table, column, name)
+		if err != nil {
+			return nil, err
 		}
 
 		r.Codes = append(r.Codes, codes)
@@ -186,6 +134,75 @@ func typedRows(table [][]string) (*loop.Rows, error) {
 	}
 
 	return r, nil
+}
+
+// quantileFactor encodes a numeric column as an ordered factor of quantile bins.
+func quantileFactor(table [][]string, column int, name string) (loop.Factor, []loop.Code, error) {
+	factor := loop.Factor{Name: name, Kind: loop.Numeric}
+	values := make([]float64, len(table))
+	for i := range table {
+		x, err := strconv.ParseFloat(table[i][column], 64)
+		if err != nil {
+			return factor, nil, fmt.Errorf("row %d, column %s: %w", i+1, name, err)
+		}
+		values[i] = x
+	}
+
+	// Equal quantiles merge into one bin.
+	sorted := slices.Sorted(slices.Values(values))
+	var edges []float64
+	for q := range maxQuantileBins {
+		edges = append(edges, sorted[q*len(sorted)/maxQuantileBins])
+	}
+
+	edges = slices.Compact(edges)
+	for l, low := range edges {
+		high := sorted[len(sorted)-1] + 1
+		if l+1 < len(edges) {
+			high = edges[l+1]
+		}
+		factor.Levels = append(factor.Levels, loop.Level{
+			Name: fmt.Sprintf("[%v,%v)", low, high),
+			Low:  low,
+			High: high,
+		})
+	}
+
+	codes := make([]loop.Code, len(table))
+	for i, x := range values {
+		index, found := slices.BinarySearch(edges, x)
+		if !found {
+			index--
+		}
+		codes[i] = loop.Code(index)
+	}
+	return factor, codes, nil
+}
+
+// categoricalFactor encodes a column by its sorted values. Adult writes a missing value as "?".
+func categoricalFactor(table [][]string, column int, name string) (loop.Factor, []loop.Code, error) {
+	factor := loop.Factor{Name: name, Kind: loop.Categorical}
+	var names []string
+	for i := range table {
+		if table[i][column] != "?" {
+			names = append(names, table[i][column])
+		}
+	}
+
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	for _, level := range names {
+		factor.Levels = append(factor.Levels, loop.Level{Name: level})
+	}
+
+	codes := make([]loop.Code, len(table))
+	for i := range table {
+		index, known := slices.BinarySearch(names, table[i][column])
+		codes[i] = loop.Code(index)
+		if !known {
+			codes[i] = loop.Unknown
+		}
+	}
+	return factor, codes, nil
 }
 
 // encodeColumn encodes a column: as ten equal-width bins (some may be empty) if it is numeric, otherwise by its sorted
@@ -217,8 +234,8 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 
 	// Add the names of all ten bins, so that an empty one is a level too.
 	all := slices.Clone(names)
-	for bin := range 10 {
-		if numeric {
+	if numeric {
+		for bin := range 10 {
 			all = append(all, fmt.Sprintf("bin%02d", bin+1))
 		}
 	}
@@ -236,7 +253,9 @@ func encodeColumn(table [][]string, column int, numeric bool) ([]loop.Code, []st
 // all rows by a fixed number of gradient descent steps.
 func fitLogistic(r *loop.Rows, label []float64) []float64 {
 	const steps = 300
-	const rate = 2.0
+	const learningRate = 2.0
+
+	// There is one weight for each level of each factor.
 	weights := make([][]float64, len(r.Codes))
 	for f := range weights {
 		weights[f] = make([]float64, len(r.Space.Factors[f].Levels))
@@ -245,13 +264,14 @@ func fitLogistic(r *loop.Rows, label []float64) []float64 {
 	bias := 0.0
 	n := float64(len(label))
 	predict := func(i int) float64 {
-		x := bias
+		logit := bias
 		for f := range weights {
-			x += weights[f][r.Codes[f][i]]
+			logit += weights[f][r.Codes[f][i]]
 		}
-		return 1 / (1 + math.Exp(-x))
+		return 1 / (1 + math.Exp(-logit))
 	}
 
+	// Each step follows the gradient of the mean log loss over all rows.
 	for range steps {
 		biasGradient := 0.0
 		gradients := make([][]float64, len(weights))
@@ -260,17 +280,17 @@ func fitLogistic(r *loop.Rows, label []float64) []float64 {
 		}
 
 		for i := range label {
-			d := predict(i) - label[i]
-			biasGradient += d
+			residual := predict(i) - label[i]
+			biasGradient += residual
 			for f := range gradients {
-				gradients[f][r.Codes[f][i]] += d
+				gradients[f][r.Codes[f][i]] += residual
 			}
 		}
 
-		bias -= rate * biasGradient / n
+		bias -= learningRate * biasGradient / n
 		for f := range weights {
 			for l := range weights[f] {
-				weights[f][l] -= rate * gradients[f][l] / n
+				weights[f][l] -= learningRate * gradients[f][l] / n
 			}
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"hone/loop"
 )
 
-// arm runs a campaign and its training job in process. Decisions, scenarios, seeds and importance weights come from
-// production code.
+// arm is one side of a comparison of strategies: it runs a campaign and its training job in process. Decisions,
+// scenarios, seeds and importance weights come from production code.
 type arm struct {
 	settings
 	world   *world
@@ -104,10 +104,11 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 	result := &campaign{settings: a.settings}
 
 	var previous *loop.Round
-	rows := 0
-	inNoise := 0
+	evaluationRows := 0
+	unlearnableSamples := 0
 	spec := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
 	for number := 1; number <= a.Rounds || number <= a.Long; number++ {
+		// Extra rounds run only until the worst slice reaches the target.
 		if number > a.Rounds {
 			if _, ok := result.firstAtTarget(); ok {
 				break
@@ -132,13 +133,14 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 
 		previous = &round
 		a.logRound(&round)
+
 		var drawn [][]loop.Code
 		var samples []shapes.Sample
 		err = a.world.generate(&round, loop.Train, func(s generatedSample) {
 			samples = append(samples, shapes.Sample{Picture: s.picture, Class: s.class, Weight: s.weight})
 			drawn = append(drawn, s.codes)
 			if a.world.unlearnable.Matches(s.codes) {
-				inNoise++
+				unlearnableSamples++
 			}
 		})
 		if err != nil {
@@ -150,7 +152,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			return nil, err
 		}
 		if number == a.Rounds {
-			result.Noise = float64(inNoise) / float64(a.learner.Len())
+			result.Noise = float64(unlearnableSamples) / float64(a.learner.Len())
 		}
 
 		p := point{Samples: a.learner.Len()}
@@ -170,11 +172,11 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			return nil, err
 		}
 
-		rows += evaluated
+		evaluationRows += evaluated
 
 		// The test set only measures progress. No decision sees it.
 		_, score := a.testSet.Take(a.learner)
-		p.Rows = rows
+		p.Rows = evaluationRows
 		p.Mean = score.Mean
 		p.Slices = score.Slices
 		result.Points = append(result.Points, p)
@@ -220,9 +222,9 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 		return 0, err
 	}
 
-	for i, j := range a.learner.Evaluate(images, classes) {
+	for i, judgement := range a.learner.Evaluate(images, classes) {
 		s := &samples[i]
-		e.Append(outcome(s.codes, s.component.Source, s.weight, j))
+		e.Append(outcome(s.codes, s.component.Source, s.weight, judgement))
 	}
 	a.recent = append([]*loop.Evidence{e}, a.recent...)
 	a.recent = a.recent[:min(len(a.recent), a.policy.Window)]

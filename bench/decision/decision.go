@@ -168,6 +168,7 @@ func runParts(c *cli.Context, o *options, chosen []part) error {
 	return partErr
 }
 
+// readOptions validates the flags, and returns the options and the parts to run.
 func readOptions(c *cli.Context) (*options, []part, error) {
 	if c.NArg() > 0 {
 		return nil, nil, fmt.Errorf("decision takes no argument, got %q", c.Args().First())

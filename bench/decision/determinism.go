@@ -13,8 +13,8 @@ import (
 	"hone/loop"
 )
 
-// determinism checks I4: it repeats sequences of decisions under conditions that must not affect them, and counts the
-// rounds whose bytes differ.
+// determinism checks rule I4 of docs/rules.md: it repeats sequences of decisions under conditions that must not affect
+// them, and counts the rounds whose bytes differ.
 type determinism struct{}
 
 func (determinism) name() string { return "determinism" }
@@ -53,17 +53,18 @@ var conditions = []struct {
 }
 
 func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, error) {
+	// For each seed, world and strategy, decide a reference chain of rounds. Then repeat it under each condition.
 	differing := make([]int, len(conditions))
 	rounds := 0
 	seeds := o.seedList()[:min(o.seeds, chainSeeds)]
 	for i, seed := range seeds {
-		for _, name := range o.worlds {
-			w, err := newWorld(name, false)
+		for _, worldName := range o.worlds {
+			w, err := newWorld(worldName, false)
 			if err != nil {
 				return nil, err
 			}
 
-			fmt.Fprintf(o.log, "determinism: seed %d of %d, world %s\n", i+1, len(seeds), name)
+			fmt.Fprintf(o.log, "determinism: seed %d of %d, world %s\n", i+1, len(seeds), worldName)
 			for _, strategy := range o.strategies {
 				if err := ctx.Err(); err != nil {
 					return nil, err
@@ -72,19 +73,19 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 				c := chain{world: w, strategy: strategy, seed: seed}
 				reference, err := c.decide()
 				if err != nil {
-					return nil, fmt.Errorf("%s by %s, seed %d: %w", name, strategy, seed, err)
+					return nil, fmt.Errorf("%s by %s, seed %d: %w", worldName, strategy, seed, err)
 				}
 
 				rounds += len(reference)
-				for j := range conditions {
-					repeated, err := conditions[j].run(c)
+				for condition := range conditions {
+					repeated, err := conditions[condition].run(c)
 					if err != nil {
 						return nil, fmt.Errorf("%s by %s, seed %d, %s: %w",
-							name, strategy, seed, conditions[j].name, err)
+							worldName, strategy, seed, conditions[condition].name, err)
 					}
-					for k := range reference {
-						if !bytes.Equal(reference[k], repeated[k]) {
-							differing[j]++
+					for round := range reference {
+						if !bytes.Equal(reference[round], repeated[round]) {
+							differing[condition]++
 						}
 					}
 				}
@@ -93,15 +94,15 @@ func (determinism) run(ctx context.Context, o *options) ([]measure.Measure, erro
 	}
 
 	var out []measure.Measure
-	for j := range conditions {
+	for condition := range conditions {
 		out = append(out, measure.Measure{
-			Name:  "determinism/" + conditions[j].name,
-			Value: float64(differing[j]),
+			Name:  "determinism/" + conditions[condition].name,
+			Value: float64(differing[condition]),
 			Unit:  "rounds differ",
 			Seeds: seeds,
 			Note:  fmt.Sprintf("of %d rounds, by %d strategies in %d worlds", rounds, len(o.strategies), len(o.worlds)),
 		}.
-			WithGoal(differing[j] == 0, "0"))
+			WithGoal(differing[condition] == 0, "0"))
 	}
 	return out, nil
 }
@@ -128,6 +129,7 @@ func (c chain) decide() ([][]byte, error) {
 	return out, err
 }
 
+// rounds decides n rounds, each from the previous round and the evidence that followed it.
 func (c chain) rounds(n int) ([]*loop.Round, error) {
 	policy := loop.DefaultPolicy()
 	policy.Name = "chain"
@@ -136,29 +138,30 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 
 	space := c.world.space
 	var previous *loop.Round
-	var e *loop.Evidence
+	var evidence *loop.Evidence
 	var out []*loop.Round
 	for number := 1; number <= n; number++ {
+		// Imitate a restart, after which the inputs of a decision come from storage.
 		if c.restore {
-			s := loop.Space{}
-			p := loop.Policy{}
-			if err := jsonRoundTrip(space, &s); err != nil {
+			restoredSpace := loop.Space{}
+			restoredPolicy := loop.Policy{}
+			if err := jsonRoundTrip(space, &restoredSpace); err != nil {
 				return nil, err
 			}
-			if err := jsonRoundTrip(&policy, &p); err != nil {
+			if err := jsonRoundTrip(&policy, &restoredPolicy); err != nil {
 				return nil, err
 			}
 
 			if previous != nil {
-				r := loop.Round{}
-				if err := jsonRoundTrip(previous, &r); err != nil {
+				restoredRound := loop.Round{}
+				if err := jsonRoundTrip(previous, &restoredRound); err != nil {
 					return nil, err
 				}
-				previous = &r
+				previous = &restoredRound
 			}
 
-			space = &s
-			policy = p
+			space = &restoredSpace
+			policy = restoredPolicy
 		}
 
 		budget := loop.Budget{
@@ -167,14 +170,14 @@ func (c chain) rounds(n int) ([]*loop.Round, error) {
 			Train:      1500,
 			Evaluation: loop.EvaluationPlan{Target: 100, Mixture: 100},
 		}
-		round, err := loop.Decide(space, &policy, previous, e, budget, c.seed)
+		round, err := loop.Decide(space, &policy, previous, evidence, budget, c.seed)
 		if err != nil {
 			return nil, err
 		}
 
 		out = append(out, &round)
 		previous = &round
-		e, err = c.evidence(number)
+		evidence, err = c.evidence(number)
 		if err != nil {
 			return nil, err
 		}
@@ -217,31 +220,31 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 		}
 
 		for index := range uint64(chainRows) {
-			x, err := sampler.Scenario(loop.Train, 0, index)
+			scenario, err := sampler.Scenario(loop.Train, 0, index)
 			if err != nil {
 				return nil, err
 			}
 
 			rate := .06
 			for _, slice := range slices.Concat(c.world.learnable, []loop.Slice{c.world.unlearnable}) {
-				if !c.flat && slice.Matches(x.Codes) {
+				if !c.flat && slice.Matches(scenario.Codes) {
 					rate = .7
 				}
 			}
 
-			l := loop.Line{
-				Codes:  x.Codes,
+			line := loop.Line{
+				Codes:  scenario.Codes,
 				Age:    uint8(age),
 				Source: loop.SourceMixture,
 				Origin: loop.Synthetic,
 				Rows:   1,
-				Weight: int64(sampler.Weight(loop.Train, 0, x.Codes) * loop.MicroUnits),
+				Weight: int64(sampler.Weight(loop.Train, 0, scenario.Codes) * loop.MicroUnits),
 				Loss:   int64(random.Uint64N(loop.MicroUnits)),
 			}
 			if random.Float64() < rate {
-				l.Failures = 1
+				line.Failures = 1
 			}
-			lines = append(lines, l)
+			lines = append(lines, line)
 		}
 	}
 
@@ -251,8 +254,8 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 	}
 
 	e := &loop.Evidence{}
-	for _, l := range lines {
-		e.Append(l)
+	for _, line := range lines {
+		e.Append(line)
 	}
 
 	e.Sort()

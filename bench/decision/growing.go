@@ -50,12 +50,15 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			goals:          true,
 		}
 		out = append(out, c.measures()...)
+
 		c.name = "growing/" + name + "/hone-against-even"
 		c.uniform = equalRounds
 		c.goals = false
 		out = append(out, c.measures()...)
-		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), campaignsOf(campaigns,
-			name, true, loop.StrategyHone), campaignsOf(campaigns, name, true, loop.StrategyUniform)))
+
+		nullHone := campaignsOf(campaigns, name, true, loop.StrategyHone)
+		nullUniform := campaignsOf(campaigns, name, true, loop.StrategyUniform)
+		out = append(out, nullWorldLoss("growing/"+name, o.seedList(), nullHone, nullUniform))
 	}
 
 	return out, nil

@@ -82,8 +82,8 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		return nil, err
 	}
 
-	codings := []encoding{{"columns", columns}, {"categories", categories}}
-	out, err := knownTruth(ctx, o, codings, fitLogistic(categories, incomeLabels(table)))
+	encodings := []encoding{{"columns", columns}, {"categories", categories}}
+	out, err := knownTruth(ctx, o, encodings, fitLogistic(categories, incomeLabels(table)))
 	if err != nil {
 		return nil, err
 	}
@@ -92,8 +92,8 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		return out, nil
 	}
 
-	real, err := realErrors(ctx, o, codings)
-	return append(out, real...), err
+	ofModels, err := realErrors(ctx, o, encodings)
+	return append(out, ofModels...), err
 }
 
 // knownTruth searches tables whose errors are drawn from known probabilities, several per seed.
@@ -111,6 +111,7 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 				random := rand.New(rand.NewPCG(seed, uint64(n)))
 				r := coding.rows
 
+				// Draw each row's error from its true probability, and then split the rows at random.
 				table := &splitTable{
 					rows:         &loop.Rows{Space: r.Space, Codes: r.Codes, Error: make([]float64, len(predictions))},
 					failureProbs: model.probabilities(r, predictions, random),
@@ -138,8 +139,9 @@ func knownTruth(ctx context.Context, o *options, codings []encoding, predictions
 	}
 
 	total := replicationMeasures("holdout/known truth/all", o.seedList(), all)
-	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
-	return append(append(total, intervals("holdout/intervals", o.seedList(), all)...), out...), nil
+	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95") // the share that replicates
+	total = append(total, intervals("holdout/intervals", o.seedList(), all)...)
+	return append(total, out...), nil
 }
 
 // find searches the search split and verifies the findings on the other.
@@ -165,13 +167,14 @@ func (h *splitTable) trueRate(slice loop.Slice) float64 {
 	n := 0.0
 	sum := 0.0
 	forEachRow(h.rows, slice, func(i int) {
-		n = n + 1
-		sum = sum + h.failureProbs[i]
+		n++
+		sum += h.failureProbs[i]
 	})
 	return sum / n
 }
 
-// errorModels are error models. Each returns every row's true failure probability, given a classifier's predictions.
+// errorModels are the ways to simulate errors. Each returns every row's true failure probability, given a
+// classifier's predictions.
 var errorModels = []struct {
 	name          string
 	probabilities func(r *loop.Rows, predictions []float64, random *rand.Rand) []float64
@@ -194,12 +197,16 @@ var errorModels = []struct {
 // with the standard deviation size. It sums them per row around a base rate of 8 %.
 func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64 {
 	out := make([]float64, len(r.Codes[0]))
+
+	// levelIndex returns row i's level of factor f, counted from 1; 0 is unknown.
 	levelIndex := func(f, i int) int {
 		if code := r.Codes[f][i]; code.IsLevel() {
 			return int(code) + 1
 		}
 		return 0
 	}
+
+	// add draws an effect for each combination of the levels of factors f and g, and adds it to the matching rows.
 	add := func(f, g int) {
 		width := len(r.Space.Factors[g].Levels) + 1
 		effect := make([]float64, (len(r.Space.Factors[f].Levels)+1)*width)

@@ -25,21 +25,22 @@ func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.
 		return nil, err
 	}
 
+	// The script prints one word per model and split; see splitBy.
 	var out []measure.Measure
 	var all [][]verdict
 	for _, coding := range codings {
 		var splits []*splitTable
 		var tables [][]verdict
 		for _, letters := range strings.Fields(output) {
-			h, err := splitBy(letters, coding.rows)
+			split, err := splitBy(letters, coding.rows)
 			if err != nil {
 				return nil, err
 			}
-			found, err := h.find()
+			found, err := split.find()
 			if err != nil {
 				return nil, err
 			}
-			splits = append(splits, h)
+			splits = append(splits, split)
 			tables = append(tables, found)
 		}
 
@@ -108,9 +109,9 @@ func otherPackages(
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
 	var args []string
-	for i, h := range splits {
+	for i, split := range splits {
 		path := filepath.Join(dir, fmt.Sprintf("%d.csv", i))
-		if err := writeCodes(path, h.part(h.search)); err != nil {
+		if err := writeCodes(path, split.part(split.search)); err != nil {
 			return nil, err
 		}
 		args = append(args, strconv.Itoa(len(found[i])), path)
@@ -151,10 +152,10 @@ func otherPackages(
 				slice = slice.With(p)
 			}
 
-			h := splits[table]
+			split := splits[table]
 			tables[table] = append(tables[table], verdict{
-				replicates: replicates(h.part(h.verify), slice),
-				repeated:   overlapFraction(h.part(h.search), slice, earlier[table]),
+				replicates: replicates(split.part(split.verify), slice),
+				repeated:   overlapFraction(split.part(split.search), slice, earlier[table]),
 			})
 			earlier[table] = append(earlier[table], slice)
 		}

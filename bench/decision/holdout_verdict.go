@@ -23,6 +23,7 @@ type verdict struct {
 	estimateError, observedError float64
 }
 
+// compare fills in the fields that need the slice's true failure rate.
 func (v *verdict) compare(f *loop.Finding, trueRate float64) {
 	v.covered = f.Lower <= trueRate && trueRate <= f.Upper
 	lower, upper := wilson(f.Failures, float64(f.Rows))
@@ -46,17 +47,17 @@ func forEachRow(r *loop.Rows, slice loop.Slice, f func(i int)) {
 
 // replicates reports whether rows of a slice fail more than all of them do (p < .05).
 func replicates(r *loop.Rows, slice loop.Slice) bool {
-	n := 0
-	k := 0.0
-	all := 0.0
+	sliceRows := 0
+	sliceFailures := 0.0
+	allFailures := 0.0
 	forEachRow(r, slice, func(i int) {
-		n = n + 1
-		k = k + r.Error[i]
+		sliceRows++
+		sliceFailures += r.Error[i]
 	})
 	for _, e := range r.Error {
-		all += e
+		allFailures += e
 	}
-	return n > 0 && fisherExact(int(k), n, int(all), len(r.Error)) < .05
+	return sliceRows > 0 && fisherExact(int(sliceFailures), sliceRows, int(allFailures), len(r.Error)) < .05
 }
 
 // fisherExact returns the probability of at least k failures among n rows drawn at random from a table (Fisher's exact
@@ -94,23 +95,24 @@ func share(name string, tables [][]verdict, predicate func(v *verdict) bool) mea
 	n := 0.0
 	k := 0.0
 
-	// sums has each table's number of verdicts, and the number that satisfy predicate.
-	sums := make([][2]float64, len(tables))
+	// n and k are the sums of these counts over the tables.
+	counts := make([]struct{ all, satisfying float64 }, len(tables))
 	for i, t := range tables {
 		for j := range t {
-			sums[i][0]++
+			counts[i].all++
 			if predicate(&t[j]) {
-				sums[i][1]++
+				counts[i].satisfying++
 			}
 		}
-		n = n + sums[i][0]
-		k = k + sums[i][1]
+		n += counts[i].all
+		k += counts[i].satisfying
 	}
 
 	p := k / n
 	squares := 0.0
-	for _, s := range sums {
-		squares += (s[1] - p*s[0]) * (s[1] - p*s[0])
+	for _, c := range counts {
+		residual := c.satisfying - p*c.all
+		squares += residual * residual
 	}
 	half := 1.96 * math.Sqrt(squares) / n
 	return measure.Measure{Name: name, Value: p, Unit: "share"}.Share(p-half, p+half)
@@ -139,8 +141,9 @@ func replicationMeasures(name string, seeds []uint64, tables [][]verdict) []meas
 func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measure {
 	var out []measure.Measure
 
-	// Each entry is a range of ranks, in which 99 means no upper limit.
-	for _, r := range []struct{ from, to int }{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {6, 7}, {8, 99}, {1, 99}} {
+	const lastRank = 99 // more than any table has
+	rankRanges := []struct{ from, to int }{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {6, 7}, {8, lastRank}, {1, lastRank}}
+	for _, r := range rankRanges {
 		atRank := make([][]verdict, len(tables))
 		n := 0
 		for i, t := range tables {
@@ -156,9 +159,9 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 
 		rank := fmt.Sprintf("finding %d", r.from)
 		switch {
-		case r.to == 99 && r.from == 1:
+		case r.to == lastRank && r.from == 1:
 			rank = "all"
-		case r.to == 99:
+		case r.to == lastRank:
 			rank += " and later"
 		case r.to > r.from:
 			rank += fmt.Sprint(" and ", r.to)
@@ -170,14 +173,17 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 		// Allow for the sampling error of a proportion of n.
 		tolerance := .02 + 1.96*math.Sqrt(.95*.05/float64(n))
 		coverage = coverage.WithGoal(math.Abs(coverage.Value-.95) <= tolerance, "0.93 to 0.97, but for chance")
+
 		wilsonCoverage := share(name+"/"+rank+"/of counted rows", atRank, func(v *verdict) bool {
 			return v.wilsonCovered
 		})
 
 		wilsonCoverage.Note = "coverage by Wilson intervals of the searched rows, which ignore selection bias"
 		out = append(out, coverage, wilsonCoverage)
+
+		// For all ranks together, also report the mean error of the two estimates of the failure rate.
 		if rank == "all" {
-			bias := func(what, note string, value func(v *verdict) float64) {
+			bias := func(what string, value func(v *verdict) float64) {
 				sum := 0.0
 				for _, t := range tables {
 					for j := range t {
@@ -189,11 +195,10 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 					Name:  name + "/" + rank + "/" + what,
 					Value: 100 * sum,
 					Unit:  "points",
-					Note:  note,
 				})
 			}
-			bias("expected too high by", "", func(v *verdict) float64 { return v.estimateError })
-			bias("counted too high by", "", func(v *verdict) float64 { return v.observedError })
+			bias("expected too high by", func(v *verdict) float64 { return v.estimateError })
+			bias("counted too high by", func(v *verdict) float64 { return v.observedError })
 		}
 	}
 

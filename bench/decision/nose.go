@@ -183,6 +183,7 @@ func (n *nose) respond(
 	if activeTrap != trapNone {
 		apparentGas = (gas + noseDecoy[activeTrap]) % len(n.patterns)
 	}
+
 	// rise is the response over time: it approaches 1 from the onset, and decays from the purge.
 	var rise [noseTimes]float64
 	top := 0.0
@@ -196,6 +197,7 @@ func (n *nose) respond(
 			top = rise[t]
 		}
 	}
+
 	// Each value is the sensor's baseline, plus the apparent gas at full strength, plus the true gas's trace in a trap.
 	for s := range value {
 		gain := 1 + jitter(.03)
@@ -221,7 +223,7 @@ func (n *nose) respond(
 			v := baseline + supplyInterference(int(codes[noseSupply]), t)
 			v += gain * strength * n.patterns[apparentGas][s] * rise[t]
 			v += gain * noseTrace * strength * n.trace(activeTrap, gas, s, t, onset, &rise)
-			if codes[noseVent] == 3 {
+			if codes[noseVent] == 3 { // gusty
 				v *= 1 + .06*math.Sin(gust+float64(t)*1.9)
 			}
 			value[s][t] = v

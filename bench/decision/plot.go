@@ -48,16 +48,21 @@ type plot struct {
 
 // The plot area of a panel.
 const (
-	plotTop                        = 118.0
-	plotBottom                     = 424.0
-	plotLeft                       = 34.0
-	plotRight                      = 524.0
-	plotMinSamples, plotMaxSamples = 1500.0, 72000.0 // samples
+	plotTop    = 118.0
+	plotBottom = 424.0
+	plotLeft   = 34.0
+	plotRight  = 524.0
+)
+
+// The ends of the logarithmic axis of samples.
+const (
+	plotMinSamples = 1500.0
+	plotMaxSamples = 72000.0
 )
 
 func plotX(samples float64) float64 {
-	part := math.Log(min(max(samples, plotMinSamples), plotMaxSamples)/plotMinSamples) / math.Log(
-		plotMaxSamples/plotMinSamples)
+	clamped := min(max(samples, plotMinSamples), plotMaxSamples)
+	part := math.Log(clamped/plotMinSamples) / math.Log(plotMaxSamples/plotMinSamples)
 	return plotLeft + (plotRight-plotLeft)*part
 }
 
@@ -65,6 +70,7 @@ func plotY(accuracy float64) float64 {
 	return plotBottom - (plotBottom-plotTop)*min(max(accuracy, 0), 1)
 }
 
+// prominent reports whether a strategy is drawn with a thick line and a confidence band.
 func prominent(strategy string) bool {
 	return strategy == loop.StrategyHone || strategy == loop.StrategyUniform
 }
@@ -79,7 +85,7 @@ func (p *plot) legend(strategies []string) {
 		entryWidth := 27 + 6.6*float64(len(s)) + 20
 		if x+entryWidth > float64(p.width) {
 			x = 24
-			y = y + 18
+			y += 18
 		}
 
 		class := "line"
@@ -92,9 +98,10 @@ func (p *plot) legend(strategies []string) {
 	}
 }
 
-func (p *plot) panel(at float64, world string, campaigns []*campaign, strategies []string) {
+// panel draws the axes and lines of one world, with its left edge at x = left.
+func (p *plot) panel(left float64, world string, campaigns []*campaign, strategies []string) {
 	fmt.Fprintf(&p.b, `<g transform="translate(%.0f)"><text x="%.0f" y="%.0f" class="panel">%s</text>`,
-		at, plotLeft, plotTop-12, world)
+		left, plotLeft, plotTop-12, world)
 	for _, v := range []float64{0, .2, .4, .6, .8, 1} {
 		fmt.Fprintf(&p.b,
 			`<path d="M%.1f %.1fH%.1f" class="grid"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.0f%%</text>`,
@@ -138,22 +145,28 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 
 	var path, upperBand, lowerBand strings.Builder
 	var x, lower, upper float64
-	for r := range rounds {
-		worst := mapCampaigns(campaigns, func(c *campaign) float64 { return c.Points[min(r, len(c.Points)-1)].worst() })
+	for round := range rounds {
+		worst := mapCampaigns(campaigns, func(c *campaign) float64 { return c.Points[min(round, len(c.Points)-1)].worst() })
 		for _, c := range campaigns {
-			if r < len(c.Points) {
-				x = plotX(float64(c.Points[r].Samples))
+			if round < len(c.Points) {
+				x = plotX(float64(c.Points[round].Samples))
 			}
 		}
 
-		var m float64
-		m, lower, upper = measure.Interval(worst)
+		var meanWorst float64
+		meanWorst, lower, upper = measure.Interval(worst)
 		if math.IsNaN(lower) {
-			lower = m
-			upper = m
+			lower = meanWorst
+			upper = meanWorst
 		}
 
-		fmt.Fprintf(&path, "%s%.1f %.1f", map[bool]string{true: "M", false: "L"}[r == 0], x, plotY(m))
+		pathCommand := "L"
+		if round == 0 {
+			pathCommand = "M"
+		}
+		fmt.Fprintf(&path, "%s%.1f %.1f", pathCommand, x, plotY(meanWorst))
+
+		// The band's lower edge is built backwards, to close the polygon.
 		fmt.Fprintf(&upperBand, "%.1f,%.1f ", x, plotY(upper))
 		back := lowerBand.String()
 		lowerBand.Reset()

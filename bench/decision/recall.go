@@ -34,7 +34,7 @@ var tableLevels = []int{8, 6, 6, 5, 5, 4, 4, 4}
 type trial struct {
 	name    string
 	rows    int
-	null    bool
+	null    bool    // no slice is planted
 	missing float64 // fraction of values that are unknown
 	// A clip is a group of consecutive rows that are not independent, like the frames of a video. clip is the number of
 	// rows per clip, and correlation the correlation of errors within one. Half of the factors are constant within a
@@ -75,15 +75,16 @@ var trials = func() []trial {
 
 		base := trial{rows: 10_000, find: finder.find}
 		missing := base
-		missingNull := base
 		missing.name = finder.name + "/10k-half-missing"
 		missing.missing = .5
-		missingNull.name = finder.name + "/10k-half-missing-null"
-		missingNull.missing = .5
+
+		missingNull := missing
+		missingNull.name += "-null"
 
 		missingNull.null = true
 		missingNull.maxFalseSlices = .05
 		all = append(all, missing, missingNull)
+
 		for _, correlation := range []float64{.05, .2} {
 			t := base
 			t.name = fmt.Sprintf("%s/8k-clips-%g-null", finder.name, correlation)
@@ -125,6 +126,7 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		trial.rows = measure.OrQuick(trial.rows, 1000)
 		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), trial.name)
 
+		// Search several tables per seed, and score each.
 		var recalled, falseRates, falseCounts []float64
 		var kinds recalledKinds
 		for _, seed := range o.seedList() {
@@ -147,6 +149,7 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			}
 		}
 
+		// A null table has nothing to recall, so only its false findings count.
 		note := fmt.Sprintf("%d tables", len(recalled))
 		if trial.null {
 			m, lower, upper := measure.Interval(falseCounts)
@@ -182,7 +185,8 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			found = found.WithGoal(found.Value >= trial.recall, ">= %v", trial.recall)
 			wrong = wrong.WithGoal(m <= .05, "<= 0.05")
 		}
-		out = append(append(out, found, wrong), kinds.measures(trial, o.seedList(), note)...)
+		out = append(out, found, wrong)
+		out = append(out, kinds.measures(trial, o.seedList(), note)...)
 	}
 
 	return out, nil
@@ -200,6 +204,7 @@ type table struct {
 	random  *rand.Rand
 }
 
+// table draws the trial's nth table of a seed: random shares of the levels, then planted slices, then rows.
 func (t *trial) table(seed, n uint64) *table {
 	out := &table{trial: t, space: &loop.Space{Name: "table", Version: 1}, random: rand.New(rand.NewPCG(seed, n))}
 	for f, levels := range t.factorLevels() {
@@ -272,7 +277,8 @@ func (t *table) draw() {
 		codes := make([]loop.Code, len(t.space.Factors))
 		for f := range codes {
 			codes[f] = t.level(f)
-			if t.clip > 0 && f%2 == 0 && row%t.clip > 0 {
+			continuesClip := t.clip > 0 && row%t.clip > 0
+			if continuesClip && f%2 == 0 { // every second factor is constant within a clip
 				codes[f] = t.codes[f][row-1]
 			}
 		}
@@ -287,6 +293,7 @@ func (t *table) draw() {
 	}
 }
 
+// level draws a level of factor f, in proportion to the targets.
 func (t *table) level(f int) loop.Code {
 	u := t.random.Float64()
 	for l := range t.space.Factors[f].Levels {
@@ -330,15 +337,20 @@ func (t *table) score(found []loop.Slice) (hits, wrong int) {
 			hits++
 			continue
 		}
-		if !slices.ContainsFunc(t.planted, func(s loop.Slice) bool {
-			return slice.Within(s) || s.Within(slice) || (t.runs && t.overlap(s, slice) >= .5)
-		}) {
+
+		// A finding that is close to a planted slice is neither a hit nor false.
+		isClose := func(planted loop.Slice) bool {
+			isNested := slice.Within(planted) || planted.Within(slice)
+			return isNested || (t.runs && t.overlap(planted, slice) >= .5)
+		}
+		if !slices.ContainsFunc(t.planted, isClose) {
 			wrong++
 		}
 	}
 	return hits, wrong
 }
 
+// survey returns the slices that slice discovery finds, including the uncertain ones.
 func (t *table) survey() ([]loop.Slice, error) {
 	rows := &loop.Rows{Space: t.space, Codes: t.codes, Error: t.errors, Group: t.groups}
 	search := loop.DefaultSearch()
@@ -421,6 +433,7 @@ func (t *table) truncate(rows int) {
 	}
 }
 
+// boosted returns the slices that a round oversamples for training.
 func boosted(round *loop.Round) []loop.Slice {
 	var out []loop.Slice
 	for i := range round.Components {

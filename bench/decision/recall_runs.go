@@ -15,7 +15,7 @@ var (
 	orderedLevels  = []int{10, 10, 6, 6, 5, 5, 4, 4}
 	longLevels     = []int{20, 20, 10, 6, 5, 5, 4, 4}
 	orderedFactors = 3
-	searchedRun    = 4
+	searchedRun    = 4 // the longest run that the search considers
 	plantedZScore  = 7.
 )
 
@@ -26,6 +26,7 @@ func runTrials() []trial {
 		name    string
 		longest int
 	}{{"runs", searchedRun}, {"levels", 1}} {
+		// add adds a trial in this variant of the search.
 		add := func(t trial) {
 			t.name = t.name + "-" + variant.name
 			t.ordinal = orderedFactors
@@ -33,6 +34,7 @@ func runTrials() []trial {
 			all = append(all, t)
 		}
 
+		// At each size: planted runs, planted single levels, and two tables without planted slices.
 		for _, rows := range []int{3000, 10_000, 30_000} {
 			k := fmt.Sprintf("%dk", rows/1000)
 			add(trial{
@@ -211,29 +213,31 @@ func (k *recalledKinds) record(t *table, found []loop.Slice) {
 				near = 1
 			}
 		}
-		k.exact[kind], k.near[kind] = append(k.exact[kind], exact), append(k.near[kind], near)
+		k.exact[kind] = append(k.exact[kind], exact)
+		k.near[kind] = append(k.near[kind], near)
 	}
 }
 
 func (k *recalledKinds) measures(t *trial, seeds []uint64, note string) []measure.Measure {
 	var out []measure.Measure
-	for kind, name := range kindNames {
-		for i, values := range [][]float64{k.exact[kind], k.near[kind]} {
-			if len(values) == 0 {
-				continue
-			}
-
-			m, lower, upper := measure.Interval(values)
-			unit := []string{"recall", "recall at 70 % overlap"}[i]
-			suffix := []string{"", "-near"}[i]
-			out = append(out, measure.Measure{
-				Name:  "recall/" + t.name + "-of-" + name + suffix,
-				Value: m,
-				Unit:  unit,
-				Seeds: seeds,
-				Note:  note,
-			}.Share(lower, upper))
+	add := func(name, unit string, values []float64) {
+		if len(values) == 0 {
+			return
 		}
+
+		m, lower, upper := measure.Interval(values)
+		out = append(out, measure.Measure{
+			Name:  "recall/" + t.name + "-of-" + name,
+			Value: m,
+			Unit:  unit,
+			Seeds: seeds,
+			Note:  note,
+		}.Share(lower, upper))
+	}
+
+	for kind, name := range kindNames {
+		add(name, "recall", k.exact[kind])
+		add(name+"-near", "recall at 70 % overlap", k.near[kind])
 	}
 
 	return out

@@ -123,7 +123,7 @@ type comparison struct {
 	seeds              []uint64
 	treatment, uniform []*campaign
 	deploymentMass     float64 // the unlearnable slice's mass in deployment
-	goals              bool
+	goals              bool    // whether the measures get regression thresholds
 }
 
 func (c *comparison) measures() []measure.Measure {
@@ -232,39 +232,39 @@ func (c *comparison) noise() measure.Measure {
 func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	name := c.name + "/to-mark"
 	goal := 1.0 / 12
-	count := func(p *point) float64 { return float64(p.Samples) }
+	count := func(treatmentPoint *point) float64 { return float64(treatmentPoint.Samples) }
 	if charged {
-		name = name + "-charged"
+		name += "-charged"
 		goal = 1.0 / 5
-		count = func(p *point) float64 { return float64(p.Samples + p.Rows) }
+		count = func(treatmentPoint *point) float64 { return float64(treatmentPoint.Samples + treatmentPoint.Rows) }
 	}
 
 	censored := 0
 	uniformCensored := 0
-	var treatment, uniform, logs []float64
+	var treatment, uniform, logRatios []float64
 	for i := range c.treatment {
-		p, ok := c.treatment[i].firstAtTarget()
+		treatmentPoint, ok := c.treatment[i].firstAtTarget()
 		if !ok {
 			censored++
 		}
 
-		q, ok := c.uniform[i].firstAtTarget()
+		uniformPoint, ok := c.uniform[i].firstAtTarget()
 		if !ok {
 			uniformCensored++
 		}
 
-		n := count(p)
+		spent := count(treatmentPoint)
 		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) {
-			n = float64(p.Samples)
+			spent = float64(treatmentPoint.Samples)
 		}
-		treatment = append(treatment, n)
-		uniform = append(uniform, float64(q.Samples))
-		logs = append(logs, math.Log(n/float64(q.Samples)))
+		treatment = append(treatment, spent)
+		uniform = append(uniform, float64(uniformPoint.Samples))
+		logRatios = append(logRatios, math.Log(spent/float64(uniformPoint.Samples)))
 	}
 
 	// The ratio is the geometric mean of the seeds' ratios.
-	l, lower, upper := measure.Interval(logs)
-	ratio := math.Exp(l)
+	meanLogRatio, lower, upper := measure.Interval(logRatios)
+	ratio := math.Exp(meanLogRatio)
 	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
 		Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio

@@ -27,17 +27,21 @@ func (search) name() string { return "search" }
 
 func (search) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	var adult []measure.Measure
-	var err error
 	if o.adult == "" {
 		fmt.Fprintln(o.log, "search: without --adult FILE the search over Adult is left out")
-	} else if adult, err = searchAdult(ctx, o); err != nil {
-		return nil, err
+	} else {
+		var err error
+		adult, err = searchAdult(ctx, o)
+		if err != nil {
+			return nil, err
+		}
 	}
+
 	large, err := searchLarge(ctx, o)
 	return append(adult, large...), err
 }
 
-// parallel runs do on every core.
+// parallel calls do for each i below n, on all cores.
 func parallel(n int, do func(i int)) {
 	var next atomic.Int64
 	var group sync.WaitGroup
@@ -104,6 +108,7 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	return r
 }
 
+// searchLarge times slice discovery on the synthetic table, first from scratch and then after adding rows.
 func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 	space := &loop.Space{Name: "many"}
 	for f := range largeFactors {
@@ -221,6 +226,7 @@ const (
 	adultTop     = 10
 )
 
+// searchAdult times the search for the best slices of Adult by SliceLine's objective.
 func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 	rows, err := readAdult(o.adult)
 	if err != nil {
@@ -237,6 +243,8 @@ func searchAdult(ctx context.Context, o *options) ([]measure.Measure, error) {
 		Support: int(math.Ceil(adultSupport * float64(len(rows.Error)))),
 		Top:     adultTop,
 	}
+
+	// timed repeats a search. It returns the best slices, the median time and all times, in milliseconds.
 	timed := func(objective loop.Objective) ([]loop.ScoredSlice, float64, []float64, error) {
 		var best []loop.ScoredSlice
 		var durations []float64
@@ -360,7 +368,9 @@ func readAdult(path string) (*loop.Rows, error) {
 	label := incomeLabels(table)
 	r.Error = make([]float64, len(table))
 	for i, probability := range fitLogistic(r, label) {
-		if probability >= .5 != (label[i] == 1) {
+		predictsHighIncome := probability >= .5
+		hasHighIncome := label[i] == 1
+		if predictsHighIncome != hasHighIncome {
 			r.Error[i] = 1
 		}
 	}

@@ -22,6 +22,7 @@ const (
 )
 
 func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error) {
+	// The first compared strategy is uniform, whose mixture never changes. Only hone also runs in the null world.
 	var wanted []settings
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
@@ -97,6 +98,7 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 					return nil, err
 				}
 
+				// In a flat chain all scenarios fail equally often, so any change of the mixture follows noise.
 				rounds, err := chain{world: w, strategy: strategy, seed: seed, flat: true}.rounds(noiseRounds)
 				if err != nil {
 					return nil, err
@@ -148,10 +150,10 @@ func (w *world) variation(a, b *loop.Round) (float64, error) {
 
 	var drawn [][]loop.Code
 	for i := range a.Components {
+		if a.Components[i].Domain != loop.Train {
+			continue
+		}
 		for index := range a.Components[i].Quota {
-			if a.Components[i].Domain != loop.Train {
-				break
-			}
 			x, err := p.Scenario(loop.Train, a.Components[i].Number, index)
 			if err != nil {
 				return 0, err

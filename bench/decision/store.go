@@ -77,6 +77,7 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 		}
 	}
 
+	// Store each campaign as soon as it finishes, so that an interruption loses only those that are running.
 	var lock sync.Mutex
 	finished := 0
 	start := time.Now()

@@ -53,8 +53,8 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 			})
 		}
 
-		hone := run(name, loop.StrategyHone, halfSeeds, true, shapes.Temper)
-		control := run(name, loop.StrategyUniform, halfSeeds, true, shapes.Temper)
+		nullHone := run(name, loop.StrategyHone, halfSeeds, true, shapes.Temper)
+		nullUniform := run(name, loop.StrategyUniform, halfSeeds, true, shapes.Temper)
 		if err != nil {
 			return nil, err
 		}
@@ -63,8 +63,8 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 			c.uniform = uniform[:len(c.treatment)]
 			toTarget := c.samplesToTarget(false)
 			if c.treatment[0].Temper == shapes.Temper {
-				toTarget = toTarget.WithGoal(*toTarget.Ratio <= .25 && toTarget.Bound != measure.AtLeast &&
-					toTarget.Bound != measure.Unbounded, "ratio <= 1/4")
+				honeReachedTarget := toTarget.Bound != measure.AtLeast && toTarget.Bound != measure.Unbounded
+				toTarget = toTarget.WithGoal(*toTarget.Ratio <= .25 && honeReachedTarget, "ratio <= 1/4")
 			}
 			for _, m := range []measure.Measure{c.worst(), c.accuracyLost(), toTarget} {
 				m.Seeds = c.seeds
@@ -72,7 +72,7 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 			}
 		}
 
-		null := nullWorldLoss("unseen/"+name, halfSeeds, hone, control)
+		null := nullWorldLoss("unseen/"+name, halfSeeds, nullHone, nullUniform)
 		null.Goal = ""
 		null.Met = nil
 		out = append(out, null)

@@ -65,6 +65,7 @@ func shapesWorld(null bool) (*world, error) {
 	return w, nil
 }
 
+// emptyWorld returns a world without a renderer. Each slice is given as level names by factor.
 func emptyWorld(
 	name string, document []byte, learnable []map[string]string, unlearnable map[string]string,
 ) (*world, error) {
@@ -122,6 +123,7 @@ func (w *world) generate(round *loop.Round, domain loop.Domain, emit func(genera
 				weight:    sampler.Weight(domain, c.Number, scenario.Codes),
 			}
 
+			// The attempt is part of the name, and so changes the seed.
 			for attempt := range loop.DefaultMaxAttempts {
 				name := loop.Name{
 					Domain:    domain,

@@ -12,28 +12,29 @@ import (
 	"hone/loop"
 )
 
-// runAlignment measures the gate named alignment beside other tools, and the alarms of the report.
+// runAlignment measures the alignment gate, which rejects images that are unlike a reference dataset, and compares it
+// with other tools. It also counts the alarms of the report's two-sample test.
 func runAlignment(ctx context.Context, o *options) (measures []Measure, err error) {
-	all, err := imageSources(o)
+	sources, err := imageSources(o)
 	if err != nil {
 		return nil, err
 	}
 
-	for i, d := range all {
-		fmt.Fprintf(o.log, "alignment: %s\n", d.name)
+	for i, source := range sources {
+		fmt.Fprintf(o.log, "alignment: %s\n", source.name)
 
 		// Foreign images are those of the other set, if there is one.
 		var foreign []labelledImage
-		if other := all[(i+1)%len(all)]; other != d {
+		if other := sources[(i+1)%len(sources)]; other != source {
 			other.shuffle()
-			foreign = other.take(d.scaled(faultsPerKind))
+			foreign = other.take(source.scaled(faultsPerKind))
 		}
 
-		found, err := alignmentRecall(ctx, o, d, foreign)
-		if err = errors.Join(err, d.err); err != nil {
+		found, err := alignmentRecall(ctx, o, source, foreign)
+		if err = errors.Join(err, source.err); err != nil {
 			return measures, err
 		}
-		measures = slices.Concat(measures, found, reportAlarms(d))
+		measures = slices.Concat(measures, found, reportAlarms(source))
 	}
 
 	return measures, nil
@@ -53,6 +54,7 @@ func alignmentRecall(
 		return nil, err
 	}
 	defer perClass.stage.Close()
+
 	sliced := slices.Concat(plain, source.samples(source.takeSlice(source.scaled(6000), 1)),
 		source.samples(source.takeSlice(source.scaled(6000), 2)))
 	perSlice, err := loadGate(ctx, "alignment", gate.MemoryReferences{"reference": sliced},
@@ -71,25 +73,10 @@ func alignmentRecall(
 	if foreign != nil {
 		groups = append(groups, group{"foreign", source.samples(foreign)})
 	}
-	groups = append(groups, group{"wrong_label",
-		source.samples(mapImages(source.take(source.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
-			c.class = (c.class + 1 + loop.Code(source.random.IntN(9))) % 10
-			return c
-		}))}, group{
-		"halves",
-		source.samples(mapImages(source.take(source.scaled(faultsPerKind)), func(c labelledImage) labelledImage {
-			other := source.take(1)[0]
-			for other.class == c.class {
-				other = source.take(1)[0]
-			}
-			return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
-				if int(x) < c.Stride/2 {
-					return at(x, y)
-				}
-				return float64(other.GrayAt(int(x), int(y)).Y)
-			})
-		})),
-	})
+	mislabelled := mapImages(source.take(source.scaled(faultsPerKind)), source.mislabel)
+	spliced := mapImages(source.take(source.scaled(faultsPerKind)), source.splice)
+	groups = append(groups, group{"wrong_label", source.samples(mislabelled)}, group{"halves", source.samples(spliced)})
+
 	baselines, err := o.baselines(ctx, "alignment", source.name, append([]group{
 		{"reference", plain[:source.scaled(1800)]},
 		{"calibration", plain[source.scaled(1800):source.scaled(3000)]},
@@ -97,6 +84,7 @@ func alignmentRecall(
 	if err != nil {
 		return nil, err
 	}
+
 	for _, g := range groups {
 		name := fmt.Sprintf("alignment/%s/%s/", source.name, g.name)
 		for _, by := range []struct {
@@ -122,6 +110,27 @@ func alignmentRecall(
 	return measures, nil
 }
 
+// mislabel gives an image one of the nine other classes.
+func (s *imageSource) mislabel(img labelledImage) labelledImage {
+	img.class = (img.class + 1 + loop.Code(s.random.IntN(9))) % 10
+	return img
+}
+
+// splice replaces the right half of an image with that of an image of another class.
+func (s *imageSource) splice(img labelledImage) labelledImage {
+	other := s.take(1)[0]
+	for other.class == img.class {
+		other = s.take(1)[0]
+	}
+
+	return img.altered(func(at func(x, y float64) float64, x, y float64) float64 {
+		if int(x) < img.Stride/2 {
+			return at(x, y)
+		}
+		return float64(other.GrayAt(int(x), int(y)).Y)
+	})
+}
+
 // reportAlarms counts the batches that the report's test finds different from a reference. Each batch has its own
 // reference. One class is boosted to 40 %.
 func reportAlarms(source *imageSource) (measures []Measure) {
@@ -136,7 +145,7 @@ func reportAlarms(source *imageSource) (measures []Measure) {
 		}
 	}
 
-	for _, c := range []struct {
+	for _, setup := range []struct {
 		name     string
 		weighted bool
 		// tilted is the share of samples that are unlike the reference.
@@ -146,28 +155,28 @@ func reportAlarms(source *imageSource) (measures []Measure) {
 		for range batches {
 			var samples, reference []neighbours.Weighted
 			source.shuffle()
-			for _, x := range source.take(source.scaled(600)) {
-				reference = append(reference, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: 1})
+			for _, drawn := range source.take(source.scaled(600)) {
+				reference = append(reference, neighbours.Weighted{Vector: neighbours.Pixels(drawn.Gray), Weight: 1})
 			}
 
 			for range source.scaled(300) {
 				// Draw an image inside or outside the boosted class, with the importance weight that undoes the boost.
-				x := source.take(1)[0]
-				inSlice := source.random.Float64() < boosted
+				drawn := source.take(1)[0]
+				inBoostedClass := source.random.Float64() < boosted
 				weight := (1 - target) / (1 - boosted)
-				for (x.class == 0) != inSlice {
-					x = source.take(1)[0]
+				for (drawn.class == 0) != inBoostedClass {
+					drawn = source.take(1)[0]
 				}
 
-				if !c.weighted {
+				if !setup.weighted {
 					weight = 1
-				} else if inSlice {
+				} else if inBoostedClass {
 					weight = target / boosted
 				}
-				if source.random.Float64() < c.tilted {
-					x = source.rotated(20, 40)(x)
+				if source.random.Float64() < setup.tilted {
+					drawn = source.rotated(20, 40)(drawn)
 				}
-				samples = append(samples, neighbours.Weighted{Vector: neighbours.Pixels(x.Gray), Weight: weight})
+				samples = append(samples, neighbours.Weighted{Vector: neighbours.Pixels(drawn.Gray), Weight: weight})
 			}
 
 			if test := neighbours.MMD(samples, reference, source.random); test.Squared > test.Threshold {
@@ -176,7 +185,7 @@ func reportAlarms(source *imageSource) (measures []Measure) {
 		}
 
 		measures = append(measures, Measure{
-			Name:  fmt.Sprintf("alignment/%s/report/%s", source.name, c.name),
+			Name:  fmt.Sprintf("alignment/%s/report/%s", source.name, setup.name),
 			Value: float64(alarms),
 			Unit:  "alarms",
 			Note:  fmt.Sprintf("of %d boosted batches", batches),

@@ -42,21 +42,21 @@ func imageSources(o *options) (all []*imageSource, err error) {
 			continue
 		}
 
-		d := &imageSource{
+		source := &imageSource{
 			divisor: o.orQuick(1, 10),
 			random:  rand.New(rand.NewPCG(o.seed, 31)),
 			encoder: png.Encoder{CompressionLevel: png.NoCompression, BufferPool: new(oneBuffer)},
 		}
-		d.realSet, err = idxSet(file)
+		source.realSet, err = idxSet(file)
 		if err != nil {
 			return nil, fmt.Errorf("--%s-images: %w", name, err)
 		}
 
-		d.name = name
-		if d.count < d.scaled(60_000) {
-			return nil, fmt.Errorf("--%s-images has %d images: give the training set", name, d.count)
+		source.name = name
+		if source.count < source.scaled(60_000) {
+			return nil, fmt.Errorf("--%s-images has %d images: give the training set", name, source.count)
 		}
-		all = append(all, d)
+		all = append(all, source)
 	}
 
 	return all, nil
@@ -69,62 +69,67 @@ type labelledImage struct {
 }
 
 // scaled returns a number of images or trials at the size of this run.
-func (d *imageSource) scaled(n int) int { return n / d.divisor }
+func (s *imageSource) scaled(n int) int { return n / s.divisor }
 
-func (d *imageSource) shuffle() { d.order = d.random.Perm(d.count) }
+func (s *imageSource) shuffle() { s.order = s.random.Perm(s.count) }
 
 // take returns n images that were not taken since the last shuffle.
-func (d *imageSource) take(n int) []labelledImage {
+func (s *imageSource) take(n int) []labelledImage {
 	images := make([]labelledImage, n)
-	for i, at := range d.order[:n] {
-		images[i] = labelledImage{Gray: d.images[at].(*image.Gray), class: loop.Code(d.classes[at])}
+	for i, at := range s.order[:n] {
+		images[i] = labelledImage{Gray: s.images[at].(*image.Gray), class: loop.Code(s.classes[at])}
 	}
-	d.order = d.order[n:]
+	s.order = s.order[n:]
 	return images
 }
 
-// alteration returns the level of a pixel of an altered image. at interpolates the original, which is black outside.
+// alteration returns the grey level of a pixel of an altered image. at interpolates the original, which is black
+// outside its bounds.
 type alteration func(at func(x, y float64) float64, x, y float64) float64
 
-func (c labelledImage) altered(alter alteration) labelledImage {
-	from := c.Gray
+// altered returns a copy of the image, each pixel of which alter computes. The interpolation is bilinear.
+func (img labelledImage) altered(alter alteration) labelledImage {
+	original := img.Gray
 	at := func(x, y float64) float64 {
 		left := math.Floor(x)
 		top := math.Floor(y)
-		level := func(dx, dy int) float64 { return float64(from.GrayAt(int(left)+dx, int(top)+dy).Y) }
+		level := func(dx, dy int) float64 { return float64(original.GrayAt(int(left)+dx, int(top)+dy).Y) }
 		u := x - left
 		v := y - top
 		return (1-v)*((1-u)*level(0, 0)+u*level(1, 0)) + v*((1-u)*level(0, 1)+u*level(1, 1))
 	}
 
-	c.Gray = image.NewGray(from.Rect)
-	for i := range c.Pix {
-		c.Pix[i] = uint8(min(255, max(0, math.Round(alter(at, float64(i%c.Stride), float64(i/c.Stride))))))
+	img.Gray = image.NewGray(original.Rect)
+	for i := range img.Pix {
+		level := alter(at, float64(i%img.Stride), float64(i/img.Stride))
+		img.Pix[i] = uint8(min(255, max(0, math.Round(level))))
 	}
-	return c
+	return img
 }
 
 func mapImages(images []labelledImage, change func(labelledImage) labelledImage) []labelledImage {
 	out := make([]labelledImage, len(images))
-	for i, c := range images {
-		out[i] = change(c)
+	for i, img := range images {
+		out[i] = change(img)
 	}
 	return out
 }
 
-func (d *imageSource) noisy(gain, sigma float64) func(labelledImage) labelledImage {
-	return func(c labelledImage) labelledImage {
-		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
-			return gain*at(x, y) + sigma*d.random.NormFloat64()
+// noisy returns a change that multiplies grey levels by gain, and adds Gaussian noise.
+func (s *imageSource) noisy(gain, sigma float64) func(labelledImage) labelledImage {
+	return func(img labelledImage) labelledImage {
+		return img.altered(func(at func(x, y float64) float64, x, y float64) float64 {
+			return gain*at(x, y) + sigma*s.random.NormFloat64()
 		})
 	}
 }
 
-func (d *imageSource) rotated(minDegrees, maxDegrees float64) func(labelledImage) labelledImage {
-	return func(c labelledImage) labelledImage {
-		sin, cos := math.Sincos((minDegrees + (maxDegrees-minDegrees)*d.random.Float64()) * math.Pi / 180)
-		mid := float64(c.Stride-1) / 2
-		return c.altered(func(at func(x, y float64) float64, x, y float64) float64 {
+// rotated returns a change that rotates an image about its centre, by a random angle in the range.
+func (s *imageSource) rotated(minDegrees, maxDegrees float64) func(labelledImage) labelledImage {
+	return func(img labelledImage) labelledImage {
+		sin, cos := math.Sincos((minDegrees + (maxDegrees-minDegrees)*s.random.Float64()) * math.Pi / 180)
+		mid := float64(img.Stride-1) / 2
+		return img.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 			return at(mid+(x-mid)*cos-(y-mid)*sin, mid+(x-mid)*sin+(y-mid)*cos)
 		})
 	}
@@ -134,15 +139,15 @@ func (d *imageSource) rotated(minDegrees, maxDegrees float64) func(labelledImage
 var sliceNames = []string{"plain", "dark", "tilted"}
 
 // takeSlice takes n images and alters them to belong to a slice.
-func (d *imageSource) takeSlice(n, slice int) []labelledImage {
+func (s *imageSource) takeSlice(n, slice int) []labelledImage {
 	change := []func(labelledImage) labelledImage{
-		func(c labelledImage) labelledImage { return c },
-		d.noisy(0.15, 2),
-		d.rotated(20, 40),
+		func(img labelledImage) labelledImage { return img },
+		s.noisy(0.15, 2),
+		s.rotated(20, 40),
 	}[slice]
-	return mapImages(d.take(n), func(c labelledImage) labelledImage {
-		c.slice = loop.Code(slice)
-		return change(c)
+	return mapImages(s.take(n), func(img labelledImage) labelledImage {
+		img.slice = loop.Code(slice)
+		return change(img)
 	})
 }
 
@@ -157,16 +162,16 @@ var imageSpace = func() *loop.Space {
 	return space
 }()
 
-// samples encodes images. A failure is kept in d.err.
-func (d *imageSource) samples(images []labelledImage) []*gate.Sample {
+// samples encodes images. A failure is kept in s.err.
+func (s *imageSource) samples(images []labelledImage) []*gate.Sample {
 	samples := make([]*gate.Sample, len(images))
-	for i, c := range images {
+	for i, img := range images {
 		var b bytes.Buffer
-		d.err = errors.Join(d.err, d.encoder.Encode(&b, c.Gray))
+		s.err = errors.Join(s.err, s.encoder.Encode(&b, img.Gray))
 		samples[i] = &gate.Sample{
 			Space:    imageSpace,
 			Members:  []loop.Member{{Ext: "image.png", Bytes: b.Bytes()}},
-			Scenario: loop.Scenario{Codes: []loop.Code{c.class, c.slice}, Fractions: []uint32{0, 0}},
+			Scenario: loop.Scenario{Codes: []loop.Code{img.class, img.slice}, Fractions: []uint32{0, 0}},
 		}
 	}
 	return samples
@@ -250,8 +255,8 @@ func (o *options) baselines(
 
 	for _, g := range groups {
 		for i, s := range g.samples {
-			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", g.name, i)),
-				s.Members[0].Bytes, 0o600); err != nil {
+			file := filepath.Join(dir, fmt.Sprintf("%s-%d.png", g.name, i))
+			if err := os.WriteFile(file, s.Members[0].Bytes, 0o600); err != nil {
 				return nil, err
 			}
 		}

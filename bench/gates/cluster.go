@@ -214,11 +214,12 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 	}
 
 	c.client = api.New(c.address)
-	c.client.Patience = 0
-	if err := c.waitUntil(ctx, "the server", 50*time.Millisecond, func() bool {
+	c.client.Patience = 0 // no retries while polling
+	err = c.waitUntil(ctx, "the server", 50*time.Millisecond, func() bool {
 		node, err := c.client.Node(ctx)
 		return err == nil && node.Role == "leader"
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 
@@ -246,8 +247,8 @@ func (c *cluster) startPool(ctx context.Context, slotsEach int, flags ...string)
 	for i := range gateMachines {
 		name := fmt.Sprint("gates-", i)
 		command := []string{
-			c.hone, "gate", "work", "--server", c.address, "--name", name, "--data", filepath.Join(c.dir,
-				name), "--lake", c.lake, "--slots", strconv.Itoa(slotsEach),
+			c.hone, "gate", "work", "--server", c.address, "--name", name,
+			"--data", filepath.Join(c.dir, name), "--lake", c.lake, "--slots", strconv.Itoa(slotsEach),
 		}
 		if _, err := c.start(name, c.credentials, append(command, flags...)...); err != nil {
 			return err
@@ -260,6 +261,7 @@ func (c *cluster) startPool(ctx context.Context, slotsEach int, flags ...string)
 	})
 }
 
+// create creates a campaign. gates is a comma-separated list of names.
 func (c *cluster) create(ctx context.Context, name string, samples, unit int, gates string) error {
 	_, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil,
 		"{name: %s, space: lab, policy: plain, generator: noise, samples: %d, unit_size: %d, gates: [%s]}",
@@ -294,7 +296,8 @@ func (p *process) usage() (u usage, err error) {
 		return u, fmt.Errorf("this part needs Linux: %w", err)
 	}
 
-	// The program's name, in parentheses, may contain spaces.
+	// The program's name, in parentheses, may contain spaces. Of the fields after it, 11 and 12 are the user and system
+	// time, in ticks of 10 ms; see proc(5).
 	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	var user, system time.Duration
 	if _, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system); err != nil {

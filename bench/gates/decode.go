@@ -25,7 +25,7 @@ var decodeScript string
 // Hone and Pillow take turns, and the medians are reported.
 func decode(ctx context.Context, o *options) ([]Measure, error) {
 	runs := o.orQuick(5, 1)
-	times := o.orQuick(30, 1)
+	callsPerRun := o.orQuick(30, 1)
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn()})
 	defer stage.Close()
 
-	all, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts"}, nil)
+	loaded, err := stage.Load(ctx, &loop.Space{}, []string{"format", "blank", "labels", "artifacts"}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -46,13 +46,14 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 			return nil, err
 		}
 
+		// Time the first two gates, all four gates, and Go's PNG decoder alone.
 		calls := []struct {
 			name     string
 			call     func() error
 			readings []float64
 		}{
-			{name: "format+blank", call: func() error { return passGates(ctx, all.Gates[:2], content) }},
-			{name: "format+blank+labels+artifacts", call: func() error { return passGates(ctx, all.Gates, content) }},
+			{name: "format+blank", call: func() error { return passGates(ctx, loaded.Gates[:2], content) }},
+			{name: "format+blank+labels+artifacts", call: func() error { return passGates(ctx, loaded.Gates, content) }},
 			{
 				name: "image-png",
 				call: func() error {
@@ -65,13 +66,13 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 		var pillow []float64
 		for range runs {
 			var seconds [1]float64
-			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(times), file); err != nil {
+			if err := o.python(ctx, decodeScript, &seconds, "measure", strconv.Itoa(callsPerRun), file); err != nil {
 				return nil, err
 			}
 
 			pillow = append(pillow, 1000*seconds[0])
 			for i := range calls {
-				millis, err := millisPerCall(times, calls[i].call)
+				millis, err := millisPerCall(callsPerRun, calls[i].call)
 				if err != nil {
 					return nil, err
 				}
@@ -95,6 +96,7 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 	return measures, nil
 }
 
+// passGates runs the gates on a PNG image, and returns an error if any rejects it.
 func passGates(ctx context.Context, gates []gate.Gate, content []byte) error {
 	s := &gate.Sample{Members: []loop.Member{
 		{Ext: "image.png", Bytes: content},

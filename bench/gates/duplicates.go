@@ -101,7 +101,7 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 	return append(measures, large...), err
 }
 
-// fingerprinter is the gate with its default parameters.
+// fingerprinter is the duplicates gate with its default parameters.
 type fingerprinter struct{ gate.Gate }
 
 func loadDuplicates(ctx context.Context) (fingerprinter, error) {
@@ -203,11 +203,14 @@ func duplicateRecall(
 		index.Add(&groups["kept"][i], uint64(i))
 	}
 
-	hone := map[string][]int{}
+	honeDistances := map[string][]int{}
 	defaultDistance := 0
 	for name, group := range groups {
-		for i := 0; name != "kept" && i < len(group); i++ {
-			f := group[i]
+		if name == "kept" {
+			continue
+		}
+
+		for _, f := range group {
 			nearest := maxDistance + 1
 			if f.Near {
 				defaultDistance = int(f.Distance)
@@ -217,13 +220,13 @@ func duplicateRecall(
 			// is found.
 			for found := true; found && nearest > 0; {
 				f.Distance = uint8(nearest - 1)
-				m := index.Search(&f)
-				found = m.Found
+				match := index.Search(&f)
+				found = match.Found
 				if found {
-					nearest = m.Distance
+					nearest = match.Distance
 				}
 			}
-			hone[name] = append(hone[name], nearest)
+			honeDistances[name] = append(honeDistances[name], nearest)
 		}
 	}
 
@@ -247,8 +250,8 @@ func duplicateRecall(
 		report(method, distances, threshold)
 	}
 
-	report("hone-default", hone, defaultDistance)
-	calibrated("hone", hone, maxDistance)
+	report("hone-default", honeDistances, defaultDistance)
+	calibrated("hone", honeDistances, maxDistance)
 	for _, method := range slices.Sorted(maps.Keys(baselines)) {
 		calibrated(method, baselines[method], fingerprint.HashBits)
 	}
@@ -290,7 +293,8 @@ func falseDuplicates(set string, all []fingerprint.Fingerprint) (measures []Meas
 				unhashed++
 			}
 
-			switch m := index.Search(&f); {
+			m := index.Search(&f)
+			switch {
 			case m.Exact:
 				exact++
 			case m.Found:

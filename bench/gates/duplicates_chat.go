@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 
 	"hone/loop"
@@ -55,9 +54,13 @@ func runConversations(ctx context.Context, o *options) (measures []Measure, err 
 		if err != nil {
 			return measures, err
 		}
-		measures = append(measures, slices.DeleteFunc(duplicateRecall(layout.name, groups, nil), func(m Measure) bool {
-			return !strings.Contains(m.Name, "/hone-default/")
-		})...)
+
+		// Report only the gate's default distance.
+		for _, m := range duplicateRecall(layout.name, groups, nil) {
+			if strings.Contains(m.Name, "/hone-default/") {
+				measures = append(measures, m)
+			}
+		}
 	}
 
 	return measures, nil

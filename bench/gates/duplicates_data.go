@@ -100,8 +100,8 @@ func idxSet(file string) (realSet, error) {
 		return realSet{}, err
 	}
 
-	labels, err := gunzipFile(
-		filepath.Join(filepath.Dir(file), strings.Replace(filepath.Base(file), "images-idx3", "labels-idx1", 1)))
+	labelsName := strings.Replace(filepath.Base(file), "images-idx3", "labels-idx1", 1)
+	labels, err := gunzipFile(filepath.Join(filepath.Dir(file), labelsName))
 	if err != nil {
 		return realSet{}, err
 	}

@@ -27,6 +27,7 @@ type blender struct {
 }
 
 func newBlender(o *options, sets []realSet) (*blender, error) {
+	// The photo crops that duplicates.py wrote form a set with a single class.
 	photos, err := filepath.Glob(filepath.Join(o.dir, "photos", "kept-*.png"))
 	if err != nil {
 		return nil, err
@@ -45,6 +46,7 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 		crops.images = append(crops.images, img)
 	}
 
+	// Group each set's spectra by class. Sets without images are left out.
 	b := &blender{seed: o.seed}
 	for _, set := range append([]realSet{crops}, sets...) {
 		var classes [][]fingerprint.Spectrum
@@ -55,7 +57,8 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 				classes = append(classes, nil)
 			}
 			spectrum, _ := fingerprint.SpectrumOf(img)
-			classes[position[set.classes[i]]] = append(classes[position[set.classes[i]]], spectrum)
+			at := position[set.classes[i]]
+			classes[at] = append(classes[at], spectrum)
 		}
 
 		if classes != nil {
@@ -85,7 +88,7 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	y := &class[random.IntN(len(class))]
 	z := &class[random.IntN(len(class))]
 
-	// weights, in 128ths.
+	// The weights of the three images, in 128ths.
 	u := 16 + random.Int32N(32)
 	v := 16 + random.Int32N(32)
 	w := 128 - u - v
@@ -134,7 +137,9 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 				return measures, err
 			}
 
-			for fingerprints = fingerprints[:0]; len(fingerprints) < min(batch, n-index.Len()); {
+			// Blend a batch first, so that only the insertions are timed.
+			fingerprints = fingerprints[:0]
+			for len(fingerprints) < min(batch, n-index.Len()) {
 				fingerprints = append(fingerprints, b.blend(index.Len()+len(fingerprints), false))
 			}
 
@@ -156,7 +161,8 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 		add("build", addSeconds, "CPU s")
 
 		// Search for blends that are not in the index.
-		for fingerprints = fingerprints[:0]; len(fingerprints) < queries; {
+		fingerprints = fingerprints[:0]
+		for len(fingerprints) < queries {
 			fingerprints = append(fingerprints, b.blend(size+len(fingerprints), false))
 		}
 
@@ -188,7 +194,7 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 		add("found", 100*float64(found)/float64(matching), "% of brute force")
 	}
 
-	runtime.KeepAlive(sets) // they are part of before
+	runtime.KeepAlive(sets) // the baseline heap size includes them
 	return measures, nil
 }
 

@@ -62,11 +62,13 @@ func copyRecall(ctx context.Context, o *options, source *imageSource) (measures 
 	}
 	defer privacyGate.stage.Close()
 
+	// The groups are valid images of each slice, and copies of the records with one alteration each.
 	var groups []group
 	for slice, name := range sliceNames {
 		groups = append(groups, group{"valid_" + name, source.samples(source.takeSlice(source.scaled(1000), slice))})
 	}
 
+	// transformed maps x to scale*x + shift, which shifts or mirrors an image.
 	transformed := func(scale, shift float64) func(labelledImage) labelledImage {
 		return func(c labelledImage) labelledImage {
 			return c.altered(func(at func(x, y float64) float64, x, y float64) float64 { return at(scale*x+shift, y) })
@@ -81,7 +83,8 @@ func copyRecall(ctx context.Context, o *options, source *imageSource) (measures 
 		{"flip", transformed(-1, float64(records[0].Stride-1))},
 		{"darker", source.noisy(0.5, 0)}, {"shift3", transformed(1, 3)}, {"rotated15", source.rotated(15, 15)},
 	} {
-		groups = append(groups, group{fault.name, source.samples(mapImages(records[i*copies:][:copies], fault.alter))})
+		originals := records[i*copies:][:copies]
+		groups = append(groups, group{fault.name, source.samples(mapImages(originals, fault.alter))})
 	}
 
 	baselines, err := o.baselines(ctx, "privacy", source.name, append([]group{
@@ -197,20 +200,20 @@ func auditCoverage(ctx context.Context, _ *options, source *imageSource) (measur
 		var rate, lower, upper float64
 
 		// Count the audits whose interval covers the truth, that show a leak, and whose upper end exceeds the bound.
-		var covered, shown, withheld int
+		var covered, showingLeak, exceedingBound int
 		for _, r := range results[i] {
-			rate = rate + 100*r.TPR/float64(trials)
-			lower = lower + 100*r.Lower/float64(trials)
-			upper = upper + 100*r.Upper/float64(trials)
+			rate += 100 * r.TPR / float64(trials)
+			lower += 100 * r.Lower / float64(trials)
+			upper += 100 * r.Upper / float64(trials)
 
-			for counter, holds := range map[*int]bool{
-				&covered:  r.Lower <= truth && truth <= r.Upper,
-				&shown:    r.Lower > membership.FalsePositives,
-				&withheld: r.Upper > bound,
-			} {
-				if holds {
-					*counter++
-				}
+			if r.Lower <= truth && truth <= r.Upper {
+				covered++
+			}
+			if r.Lower > membership.FalsePositives {
+				showingLeak++
+			}
+			if r.Upper > bound {
+				exceedingBound++
 			}
 		}
 
@@ -221,7 +224,7 @@ func auditCoverage(ctx context.Context, _ *options, source *imageSource) (measur
 			Lower: &lower,
 			Upper: &upper,
 			Note: fmt.Sprintf("true %.2f %%; of %d audits %d cover it, %d show a leak, %d exceed max_tpr %g",
-				100*truth, trials, covered, shown, withheld, bound),
+				100*truth, trials, covered, showingLeak, exceedingBound, bound),
 		})
 	}
 
@@ -248,6 +251,7 @@ func auditBehindFilter(ctx context.Context, _ *options, source *imageSource) (me
 		return nil, err
 	}
 
+	// Raise the noise of each copy by 10 % at a time, until the gate lets the copy pass.
 	var copies []*gate.Sample
 	for _, record := range records[:audited/10] {
 		var passed []*gate.Sample

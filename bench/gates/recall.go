@@ -73,39 +73,45 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Sort the crops into the references for calibration, and the groups to test.
+	type cropGroup struct{ slice, fault string }
 	references := gate.MemoryReferences{}
-	var groups [][2]string // of slice and fault
-	tests := map[[2]string][]*crop{}
+	var groups []cropGroup // in order of appearance
+	tests := map[cropGroup][]*crop{}
 	for _, c := range crops {
-		switch group := [2]string{c.Slice, c.Fault}; {
-		case !c.Reference:
-			tests[group] = append(tests[group], c)
-			if len(tests[group]) == 1 {
-				groups = append(groups, group)
-			}
-		case c.Slice == plainSlice:
-			references["plain"] = append(references["plain"], c.sample)
-			fallthrough
-		default:
+		if c.Reference {
 			references["all"] = append(references["all"], c.sample)
+			if c.Slice == plainSlice {
+				references["plain"] = append(references["plain"], c.sample)
+			}
+			continue
 		}
+
+		group := cropGroup{slice: c.Slice, fault: c.Fault}
+		if len(tests[group]) == 0 {
+			groups = append(groups, group)
+		}
+		tests[group] = append(tests[group], c)
 	}
+
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn(), References: references})
 	defer stage.Close()
-	// Calibrate the gate three ways: with one threshold, by class, and by class and slice. Each setup is a reference
-	// and the factors to stratify by.
-	var pooled, byClass, bySlice detector
-	for d, setup := range map[*detector][2]string{
-		&pooled:  {"plain", `[]`},
-		&byClass: {"plain", `["class"]`},
-		&bySlice: {"all", `["class","slice"]`},
-	} {
-		*d, err = calibratedArtifacts(ctx, stage, space, setup[0], setup[1])
-		if err != nil {
-			return nil, err
-		}
+
+	// Calibrate the gate three ways: with one threshold, by class, and by class and slice.
+	pooled, err := calibratedArtifacts(ctx, stage, space, "plain", `[]`)
+	if err != nil {
+		return nil, err
 	}
+	byClass, err := calibratedArtifacts(ctx, stage, space, "plain", `["class"]`)
+	if err != nil {
+		return nil, err
+	}
+	bySlice, err := calibratedArtifacts(ctx, stage, space, "all", `["class","slice"]`)
+	if err != nil {
+		return nil, err
+	}
+
 	peers := calibratedCleanvision(crops)
 	peerDefaults := func(c *crop) (bool, error) { return c.Flagged, nil }
 
@@ -118,15 +124,13 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 			detectors []detector // the one that rejects most is reported
 		}
 
-		prefix := "recall/" + group[0] + "/" + group[1]
+		prefix := "recall/" + group.slice + "/" + group.fault
 		rows := []row{{"by-slice", []detector{bySlice}}}
-		slice := group[0]
-		fault := group[1]
 		switch {
-		case fault == "":
-			prefix = "false-rejections/" + slice
+		case group.fault == "":
+			prefix = "false-rejections/" + group.slice
 			rows = []row{{"by-class", []detector{byClass}}, rows[0], {"cleanvision-defaults", []detector{peerDefaults}}}
-		case slice == plainSlice:
+		case group.slice == plainSlice:
 			rows = []row{
 				{"by-class", []detector{byClass}},
 				{"one-threshold", []detector{pooled}},
@@ -223,7 +227,8 @@ func calibratedCleanvision(crops []*crop) (detectors []detector) {
 			}
 			detectors = append(detectors, func(c *crop) (bool, error) {
 				scores := byClass[c.Class]
-				return sign*c.Scores[score] > scores[int(math.Ceil(float64(len(scores)+1)*(1-recallBudget)))-1], nil
+				rank := int(math.Ceil(float64(len(scores)+1) * (1 - recallBudget)))
+				return sign*c.Scores[score] > scores[rank-1], nil
 			})
 		}
 	}

@@ -51,6 +51,7 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 			}
 		}
 
+		// compare adds a figure of the run with the pool, against the same figure of the baseline.
 		compare := func(name, unit, note string, value func(i int) float64) {
 			inServer := value(0)
 			all = append(all, Measure{
@@ -145,42 +146,47 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 		}
 
 		fmt.Fprintln(o.log, name)
-		ideal := float64(s.slots*s.batch) / gateWait.Seconds()
+		ideal := float64(s.slots*s.batch) / gateWait.Seconds() // samples per second if all slots stay full
 		err := o.withCluster(ctx, hone, func(c *cluster) (err error) {
 			gate := "--gate-cmd=" + c.program("wait", gateWait.Seconds(), s.batch)
 			if s.where == "server" {
 				err = c.serve(ctx, gate, "--gate-slots", strconv.Itoa(s.slots))
-			} else if err = c.serve(ctx); err == nil {
-				err = c.startPool(ctx, s.slots/gateMachines, gate)
+			} else {
+				err = c.serve(ctx)
+				if err == nil {
+					err = c.startPool(ctx, s.slots/gateMachines, gate)
+				}
 			}
 
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(c.startWorker("worker", smallSide),
-				c.create(ctx, "measured", 1_000_000, 20, "wait")); err != nil {
+
+			err = errors.Join(c.startWorker("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait"))
+			if err != nil {
 				return err
 			}
 
-			rate, cpu, err := c.steadyRate(ctx, uint64(o.orQuick(int(2*ideal), 1)),
-				time.Duration(o.orQuick(6, 1))*time.Second)
-			if err == nil {
-				all = append(all, Measure{
-					Name:     name,
-					Value:    rate,
-					Unit:     "samples/s",
-					Baseline: &ideal,
-					Note:     "committed samples through a gate that waits 200 ms per message; the baseline keeps all slots full; the design load is 687 samples/s",
-				},
-					Measure{
-						Name:  name + "/cpu",
-						Value: 1000 * cpu.Seconds(),
-						Unit:  "ms/sample",
-						Note:  "of the server, the gate machines and the worker, without their programs",
-					})
+			warmUpSamples := uint64(o.orQuick(int(2*ideal), 1))
+			window := time.Duration(o.orQuick(6, 1)) * time.Second
+			rate, cpu, err := c.steadyRate(ctx, warmUpSamples, window)
+			if err != nil {
+				return err
 			}
 
-			return err
+			all = append(all, Measure{
+				Name:     name,
+				Value:    rate,
+				Unit:     "samples/s",
+				Baseline: &ideal,
+				Note:     "committed samples through a gate that waits 200 ms per message; the baseline keeps all slots full; the design load is 687 samples/s",
+			}, Measure{
+				Name:  name + "/cpu",
+				Value: 1000 * cpu.Seconds(),
+				Unit:  "ms/sample",
+				Note:  "of the server, the gate machines and the worker, without their programs",
+			})
+			return nil
 		})
 		if err != nil {
 			return all, err
@@ -201,8 +207,8 @@ func (c *cluster) steadyRate(
 		committed = max(committed, status.Committed)
 		return err == nil
 	}
-	if err := c.waitUntil(ctx, "the warm-up", 100*time.Millisecond,
-		func() bool { return poll() && committed >= warmUp }); err != nil {
+	isWarm := func() bool { return poll() && committed >= warmUp }
+	if err := c.waitUntil(ctx, "the warm-up", 100*time.Millisecond, isWarm); err != nil {
 		return 0, 0, err
 	}
 
@@ -213,13 +219,15 @@ func (c *cluster) steadyRate(
 
 	began := time.Now()
 	var seconds, counts []float64
-	if err := c.waitUntil(ctx, "a steady rate", 100*time.Millisecond, func() bool {
+	err = c.waitUntil(ctx, "a steady rate", 100*time.Millisecond, func() bool {
 		if poll() {
 			seconds = append(seconds, time.Since(began).Seconds())
 			counts = append(counts, float64(committed))
 		}
-		return time.Since(began) >= window && len(counts) > 0 && counts[len(counts)-1] > counts[0]
-	}); err != nil {
+		hasGrown := len(counts) > 0 && counts[len(counts)-1] > counts[0]
+		return time.Since(began) >= window && hasGrown
+	})
+	if err != nil {
 		return 0, 0, err
 	}
 

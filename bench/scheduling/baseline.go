@@ -13,15 +13,15 @@ import (
 	"hone/loop"
 )
 
-// baselineScheduler leases a unit to any free worker, and is given unit durations instead of learning
-// them.
+// baselineScheduler is a simple implementation of fleet.Schedule. It leases a unit to any free worker, from the
+// campaign that choose picks. It is given unit durations instead of learning them, and has no plan and no timers.
 type baselineScheduler struct {
 	choose     func(r *baselineScheduler, w *baselineWorker) *campaignQueue
 	campaigns  map[string]*fleet.Campaign
 	generators map[string]*fleet.Generator
 	queues     []*campaignQueue // in order of arrival
 	workers    map[string]*baselineWorker
-	left       uint64
+	left       uint64 // samples in all queues
 	random     *rand.Rand
 }
 
@@ -77,8 +77,11 @@ func (r *baselineScheduler) eligible(w *baselineWorker) func(yield func(*campaig
 			return
 		}
 		for _, queue := range r.queues {
-			if queue.left > 0 && slices.ContainsFunc(w.Generators,
-				func(g loop.Generator) bool { return g.Name == queue.Generator }) && !yield(queue) {
+			isNeeded := func(g loop.Generator) bool { return g.Name == queue.Generator }
+			if queue.left == 0 || !slices.ContainsFunc(w.Generators, isNeeded) {
+				continue
+			}
+			if !yield(queue) {
 				return
 			}
 		}
@@ -120,8 +123,17 @@ func earliestFinish(r *baselineScheduler, w *baselineWorker) (best *campaignQueu
 func earliestDeadline(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 	due := func(queue *campaignQueue) time.Duration { return cmp.Or(queue.Deadline, fleet.MaxDuration) }
 	for queue := range r.eligible(w) {
-		if best == nil || cmp.Or(cmp.Compare(due(queue), due(best)), trueFirst(queue.Generator == w.loaded,
-			best.Generator == w.loaded), cmp.Compare(best.left, queue.left)) < 0 {
+		if best == nil {
+			best = queue
+			continue
+		}
+
+		order := cmp.Or(
+			cmp.Compare(due(queue), due(best)),
+			trueFirst(queue.Generator == w.loaded, best.Generator == w.loaded),
+			cmp.Compare(best.left, queue.left),
+		)
+		if order < 0 {
 			best = queue
 		}
 	}
@@ -155,7 +167,7 @@ func (r *baselineScheduler) Leave(name string, _ time.Time) {
 	r.workers[name].loaded = ""
 }
 
-// requeue requeues a unit.
+// requeue returns a unit's samples to its campaign's queue.
 func (r *baselineScheduler) requeue(u loop.Unit) {
 	r.Offer(schedule.Run{
 		Place:   schedule.PlaceOf(u),
@@ -198,8 +210,8 @@ func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []l
 			Count:     int(n),
 		}
 
-		run.First = run.First + n
-		run.Count = run.Count - n
+		run.First += n
+		run.Count -= n
 		if run.Count == 0 {
 			queue.runs = queue.runs[:len(queue.runs)-1]
 		}

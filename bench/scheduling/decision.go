@@ -16,7 +16,7 @@ import (
 // the CPU and its cache. Plans take long enough to be measured in CPU time.
 func decisions() []measure.Measure {
 	small, _ := newWorkload(1000, 20, 3)
-	var out []measure.Measure
+	var lowest []measure.Measure
 	workers := measure.OrQuick(10_000, 1000)
 	generators := measure.OrQuick(200, 20)
 	for range measure.OrQuick(5, 1) {
@@ -29,18 +29,19 @@ func decisions() []measure.Measure {
 			medianMeasure("same-generator-of-1000-workers", smallFleet, 0),
 		}
 
+		// Keep each figure's lowest value over the runs.
 		for i := range run {
-			if i == len(out) {
-				out = append(out, run[i])
-			} else if run[i].Value < out[i].Value {
-				out[i] = run[i]
+			if i == len(lowest) {
+				lowest = append(lowest, run[i])
+			} else if run[i].Value < lowest[i].Value {
+				lowest[i] = run[i]
 			}
 		}
 	}
 
-	out = append(out, medianMeasure("plan", timePlans(small, 20), 20_000))
+	lowest = append(lowest, medianMeasure("plan", timePlans(small, 20), 20_000))
 	large, _ := newWorkload(workers, generators, 1)
-	return append(out, medianMeasure("plan-of-200-generators", timePlans(large, 3), 0))
+	return append(lowest, medianMeasure("plan-of-200-generators", timePlans(large, 3), 0))
 }
 
 // unitsPerWorker is the total size of a workload, in units per worker.
@@ -66,8 +67,8 @@ func newWorkload(workers, generators, campaigns int) (*schedule.Schedule, []loop
 		}
 		if i < 3 { // one worker reports the throughput of its type
 			for g := range generatorList[:min(generators, loop.MaxPaces)] {
-				all[i].Paces.Add(generatorList[g].Name, nil, unitSize,
-					20_000+(20_000+997*int64(g)%13_000)*int64(kind+1), loading.Milliseconds())
+				unitMillis := 20_000 + (20_000+997*int64(g)%13_000)*int64(kind+1) // varies by generator and type
+				all[i].Paces.Add(generatorList[g].Name, nil, unitSize, unitMillis, loading.Milliseconds())
 			}
 		}
 		s.Join(all[i], fleet.Start)
@@ -123,6 +124,7 @@ func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 		}
 	}
 
+	// The workers take turns to finish their current unit and lease the next.
 	overhead := clockOverhead()
 	for range unitsPerWorker - 2 {
 		for i := range workers {
@@ -138,7 +140,7 @@ func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 			decisionStart := time.Now()
 			leases := s.Next(w, 1, now)
 			ended := time.Now()
-			current[i].Unit = (loop.Unit{})
+			current[i].Unit = loop.Unit{}
 			if len(leases) == 0 {
 				continue
 			}

@@ -137,6 +137,7 @@ func perSample(h100, a100, l40s float64) map[string]time.Duration {
 	return map[string]time.Duration{"H100": per(h100), "A100": per(a100), "L40S": per(l40s)}
 }
 
+// evenly splits samples into parts whose sizes differ by at most one.
 func evenly(samples uint64, parts int) []uint64 {
 	out := make([]uint64, parts)
 	for i := range out {
@@ -326,8 +327,8 @@ func week(seed uint64) (*fleet.Fleet, error) {
 
 	// Campaigns arrive as a Poisson process, and favour the first generators.
 	total := time.Duration(0)
-	for at := time.Duration(0); at < days*24*time.Hour; at += time.Duration(
-		random.ExpFloat64() * float64(time.Hour) / perHour) {
+	nextGap := func() time.Duration { return time.Duration(random.ExpFloat64() * float64(time.Hour) / perHour) }
+	for at := time.Duration(0); at < days*24*time.Hour; at += nextGap() {
 		i := min(random.IntN(12), random.IntN(12))
 		c := fleet.Campaign{
 			Name:      fmt.Sprintf("campaign-%03d", len(f.Campaigns)+1),

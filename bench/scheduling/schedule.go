@@ -43,7 +43,8 @@ func Command() *cli.Command {
 		names = append(names, s.name)
 	}
 
-	names = append(names, "decision")
+	names = append(names, "decision") // not a simulation, but selected like one
+
 	var description strings.Builder
 	for _, s := range scenarios {
 		fmt.Fprintf(&description, "%s: %s.\n", s.name, s.description)
@@ -100,7 +101,7 @@ func Command() *cli.Command {
 
 				seeds := measure.Seeds(c.Uint64("first"), c.Int("seeds"))
 				if scenarios[i].large {
-					seeds = seeds[:(len(seeds)+2)/3]
+					seeds = seeds[:(len(seeds)+2)/3] // a third, rounded up
 				}
 				found, err := contest(c.Context, &scenarios[i], schedulers, seeds)
 				if err != nil {
@@ -199,24 +200,25 @@ func (s *scenario) simulate(
 		}
 
 		began := time.Now()
-		tally, err := fleet.Simulate(f, c.build(f, s.durationError))
+		stats, err := fleet.Simulate(f, c.build(f, s.durationError))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
 
 		fmt.Fprintf(os.Stderr, "%s, seed %d, %s: %s, simulated in %s\n",
-			s.name, seed, c.name, tally.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
+			s.name, seed, c.name, stats.End.Round(time.Second), time.Since(began).Round(10*time.Millisecond))
 
-		run := simulationResult{Stats: tally, lowerBound: lowerBound}
+		// The makespan's bound says little if campaigns arrive over time or workers break, so those have other figures.
+		run := simulationResult{Stats: stats, lowerBound: lowerBound}
 		if slices.ContainsFunc(f.Campaigns, func(c fleet.Campaign) bool { return c.Arrival > 0 }) {
-			run.slowdown, err = meanSlowdown(f, &tally)
+			run.slowdown, err = meanSlowdown(f, &stats)
 			if err != nil {
 				return nil, err
 			}
 		}
 
 		if f.Noise.Broken > 0 {
-			run.available = capacityOverDemand(f, &tally)
+			run.available = capacityOverDemand(f, &stats)
 		}
 		runs[c.name] = run
 	}
@@ -236,38 +238,38 @@ type simulationResult struct {
 }
 
 // capacityOverDemand computes available for a fleet with one campaign.
-func capacityOverDemand(f *fleet.Fleet, t *fleet.Stats) float64 {
+func capacityOverDemand(f *fleet.Fleet, stats *fleet.Stats) float64 {
 	units := 0.0
 	g := &f.Generators[0]
 	samplesPerUnit := g.Overhead + float64(f.Campaigns[0].UnitSize)
-	for i, steps := range t.Timeline.Pools {
-		for _, u := range steps {
-			units += float64(u.Online-u.Held) / float64(g.PerSample[f.Pools[i].Type]) / samplesPerUnit
+	for i, steps := range stats.Timeline.Pools {
+		for _, step := range steps {
+			units += float64(step.Online-step.Held) / float64(g.PerSample[f.Pools[i].Type]) / samplesPerUnit
 		}
 	}
 	return units * float64(f.Campaigns[0].UnitSize) / float64(f.Campaigns[0].Samples())
 }
 
 // meanSlowdown returns the mean slowdown of campaigns relative to running alone.
-func meanSlowdown(f *fleet.Fleet, t *fleet.Stats) (float64, error) {
+func meanSlowdown(f *fleet.Fleet, stats *fleet.Stats) (float64, error) {
 	sum := 0.0
-	for i := range t.Campaigns {
-		c := &t.Campaigns[i]
+	for i := range stats.Campaigns {
+		c := &stats.Campaigns[i]
 		lowerBound, err := soloDuration(f, c.Campaign)
 		if err != nil {
 			return 0, err
 		}
 		sum += (c.At - c.Arrival).Seconds() / lowerBound.Seconds()
 	}
-	return sum / float64(len(t.Campaigns)), nil
+	return sum / float64(len(stats.Campaigns)), nil
 }
 
 // missed returns the numbers of missed and of all deadlines, and the worst ratio of duration to allowed time. Campaigns
 // with the same deadline count once.
-func (p *simulationResult) missed() (missed, total int, worst float64) {
+func (r *simulationResult) missed() (missed, total int, worst float64) {
 	deadlines := make(map[time.Duration]bool)
-	for i := range p.Campaigns {
-		if c := &p.Campaigns[i]; c.Deadline > 0 {
+	for i := range r.Campaigns {
+		if c := &r.Campaigns[i]; c.Deadline > 0 {
 			deadlines[c.Deadline] = deadlines[c.Deadline] || c.Lateness() > 0
 			worst = max(worst, (c.At-c.Arrival).Seconds()/(c.Deadline-c.Arrival).Seconds())
 		}
@@ -283,7 +285,7 @@ func (p *simulationResult) missed() (missed, total int, worst float64) {
 
 // measures summarises one scheduler's runs of a scenario.
 func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []uint64) (out []measure.Measure) {
-	addMean := func(quantity, unit string, value func(p *simulationResult) float64) {
+	addMean := func(quantity, unit string, value func(r *simulationResult) float64) {
 		var values []float64
 		for i := range runs {
 			values = append(values, value(&runs[i]))
@@ -295,15 +297,15 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 
 	// The main figure depends on the scenario: faulty workers, campaigns that arrive over time, or neither.
 	if runs[0].available > 0 {
-		addMean("makespan-over-available", "", func(p *simulationResult) float64 { return p.available })
-		addMean("bad-samples", "", func(p *simulationResult) float64 { return float64(p.BadSamples) })
-		addMean("sound-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldHealthy) })
-		addMean("bad-workers-held", "", func(p *simulationResult) float64 { return float64(p.HeldBroken) })
+		addMean("makespan-over-available", "", func(r *simulationResult) float64 { return r.available })
+		addMean("bad-samples", "", func(r *simulationResult) float64 { return float64(r.BadSamples) })
+		addMean("sound-workers-held", "", func(r *simulationResult) float64 { return float64(r.HeldHealthy) })
+		addMean("bad-workers-held", "", func(r *simulationResult) float64 { return float64(r.HeldBroken) })
 	} else if runs[0].slowdown > 0 {
-		addMean("time-over-alone", "", func(p *simulationResult) float64 { return p.slowdown })
+		addMean("time-over-alone", "", func(r *simulationResult) float64 { return r.slowdown })
 	} else {
-		addMean("makespan-over-bound", "", func(p *simulationResult) float64 {
-			return p.End.Seconds() / p.lowerBound.Seconds()
+		addMean("makespan-over-bound", "", func(r *simulationResult) float64 {
+			return r.End.Seconds() / r.lowerBound.Seconds()
 		})
 	}
 
@@ -311,10 +313,10 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 	deadlines := 0
 	worst := 0.0
 	for i := range runs {
-		m, total, w := runs[i].missed()
-		missed = missed + m
-		deadlines = deadlines + total
-		worst = max(worst, w)
+		missedInRun, total, worstOfRun := runs[i].missed()
+		missed += missedInRun
+		deadlines += total
+		worst = max(worst, worstOfRun)
 	}
 
 	if deadlines > 0 {
@@ -323,16 +325,16 @@ func (s *scenario) measures(scheduler string, runs []simulationResult, seeds []u
 			s.measure(scheduler, "worst-end-over-deadline", "", worst, seeds))
 	}
 
-	addMean("loading", "share of time", func(p *simulationResult) float64 {
-		return timeShare(p.GPUTime.Loading, p.GPUTime.Online)
+	addMean("loading", "share of time", func(r *simulationResult) float64 {
+		return timeShare(r.GPUTime.Loading, r.GPUTime.Online)
 	})
-	addMean("lost-work", "share of time", func(p *simulationResult) float64 {
-		return timeShare(p.GPUTime.Lost, p.GPUTime.Online)
+	addMean("lost-work", "share of time", func(r *simulationResult) float64 {
+		return timeShare(r.GPUTime.Lost, r.GPUTime.Online)
 	})
-	addMean("made-twice", "share of time", func(p *simulationResult) float64 {
-		return timeShare(p.GPUTime.Duplicated, p.GPUTime.Online)
+	addMean("made-twice", "share of time", func(r *simulationResult) float64 {
+		return timeShare(r.GPUTime.Duplicated, r.GPUTime.Online)
 	})
-	addMean("cost", "USD", func(p *simulationResult) float64 { return p.Cost })
+	addMean("cost", "USD", func(r *simulationResult) float64 { return r.Cost })
 	return out
 }
 
