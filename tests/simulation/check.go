@@ -9,36 +9,41 @@ import (
 	"hone/loop"
 )
 
-// everything is a limit that is never reached.
-const everything = 1 << 30
+// This file has the checks that the ledger runs after each log entry. They compare the reference state with the rows
+// that the ledger has counted itself. doc.go defines the terms.
 
-// entered checks the reference state after an entry is applied.
-func (l *ledger) entered(e *state.Entry, events []state.Event) {
-	s := l.w.truth
+// noLimit is a limit that is never reached.
+const noLimit = 1 << 30
+
+// checkEntry checks the reference state after an entry is applied.
+func (l *ledger) checkEntry(e *state.Entry, events []state.Event) {
+	s := l.w.reference
+	// No command may need a newer encoding than the cluster had agreed on before this entry.
 	for i := range e.Commands {
-		if needs := e.Commands[i].RequiredVersion(); needs > l.inForce {
-			violation("C25: the log has an entry of version %d, but the cluster version is %d", needs, l.inForce)
+		if needs := e.Commands[i].RequiredVersion(); needs > l.clusterVersion {
+			violation("C25: the log has an entry of version %d, but the cluster version is %d", needs, l.clusterVersion)
 		}
 	}
 
-	l.inForce = s.Version()
+	l.clusterVersion = s.Version()
 	if s.Time() < l.time || s.Time() < e.At {
 		violation("C24: state's time is %d; it was %d, and the entry's time is %d", s.Time(), l.time, e.At)
 	}
 
 	l.time = s.Time()
 	for i := range events {
+		// This check needs the view from before the entry.
 		if event, ok := events[i].(state.Deduplicated); ok {
-			l.deduplicating(e.Commands[i].Deduplicate, event)
+			l.checkDeduplication(e.Commands[i].Deduplicate, event)
 		}
 	}
 
-	l.view.follow(l.w, s, everything) // the reference state's catalogue has no gaps
+	l.view.follow(l.w, s, noLimit) // the reference state's catalogue has no gaps
 	for i := range events {
-		l.answered(&e.Commands[i], events[i], events[i+1:])
+		l.checkEvent(&e.Commands[i], events[i], events[i+1:])
 	}
 
-	l.counts()
+	l.checkCounts()
 	l.w.checkCharges()
 	for _, x := range l.view.samples {
 		if j := s.Classify(x.row.sample.campaign, x.row.sample.name); j != state.JudgedDuplicate {
@@ -46,135 +51,142 @@ func (l *ledger) entered(e *state.Entry, events []state.Event) {
 		}
 	}
 
+	// Whatever a worker was told earlier must still be true.
 	for i := range l.acks {
-		l.stands(&l.acks[i])
+		l.checkAck(&l.acks[i])
 	}
 }
 
-// answered checks the event that Apply returned for a command. then holds the events of the later commands in the same
-// entry, which the view has already applied.
-func (l *ledger) answered(c *state.Command, event state.Event, then []state.Event) {
+// checkEvent checks the event that Apply returned for a command, and counts the situations that it covers. later holds
+// the events of the later commands in the same entry, which the view has already applied.
+func (l *ledger) checkEvent(c *state.Command, event state.Event, later []state.Event) {
 	w := l.w
 	switch event := event.(type) {
 	case state.GivenUp:
 		l.ended[event.Name] = true
-		w.meet("open samples are abandoned", event.Indices > 0)
+		w.cover("open samples are abandoned", event.Indices > 0)
 	case state.Accounted:
-		l.metered(c.Account.Meters)
+		l.recordMeters(c.Account.Meters)
 	case state.Committed:
-		l.metered(c.Commit.Meters)
-		for i, j := range event.Deliveries {
+		l.recordMeters(c.Commit.Meters)
+		for i, standing := range event.Deliveries {
 			d := &c.Commit.Deliveries[i]
-			w.meet("a sample is committed", j.Fresh > j.Rejected)
-			w.meet("a sample is rejected", j.Rejected > 0)
-			w.meet("a sample is a duplicate", j.Duplicate > 0)
-			w.meet("a sample is stale", j.Stale > 0)
-			w.meet("a sample is closed", j.Closed > 0)
-			if _, gatings := w.truth.Gates(d.Unit.Campaign); d.Gates != gatings {
+			w.cover("a sample is committed", standing.Fresh > standing.Rejected)
+			w.cover("a sample is rejected", standing.Rejected > 0)
+			w.cover("a sample is a duplicate", standing.Duplicate > 0)
+			w.cover("a sample is stale", standing.Stale > 0)
+			w.cover("a sample is closed", standing.Closed > 0)
+			if _, gatings := w.reference.Gates(d.Unit.Campaign); d.Gates != gatings {
 				violation("I7: %s was judged by gates %d of %s, which has gates %d",
 					d.Unit.ID(), d.Gates, d.Unit.Campaign, gatings)
 			}
-			if n := j.Fresh + j.Duplicate + j.Stale + j.Closed; n != d.Accepted.Count()+len(d.Rejected) {
-				violation("C10: %d samples of %s are judged %+v", d.Unit.Count, d.Unit.ID(), j)
+
+			classified := standing.Fresh + standing.Duplicate + standing.Stale + standing.Closed
+			if classified != d.Accepted.Count()+len(d.Rejected) {
+				violation("C10: %d samples of %s are judged %+v", d.Unit.Count, d.Unit.ID(), standing)
 			}
 		}
 
-		w.meet("a campaign is halted", len(event.Halted) > 0)
+		w.cover("a campaign is halted", len(event.Halted) > 0)
 		for _, h := range event.Halted { // its abandoned samples are reopened
 			maps.DeleteFunc(l.abandoned, func(at schedule.Place, _ uint64) bool { return at.Campaign == h.Campaign })
 		}
 	case state.GatesChanged:
-		w.meet("a campaign has other gates", !event.Duplicate)
+		w.cover("a campaign has other gates", !event.Duplicate)
 	case state.TermsChanged:
-		w.meet("a campaign has other terms", !event.Duplicate)
+		w.cover("a campaign has other terms", !event.Duplicate)
 	case state.RoundOpened:
-		w.meet("a round is opened once more", event.Duplicate)
+		w.cover("a round is opened once more", event.Duplicate)
 	case state.ProposalRuled:
-		w.meet("a proposal is "+string(event.To), !event.Duplicate)
+		w.cover("a proposal is "+string(event.To), !event.Duplicate)
 	case state.Compacted:
-		w.meet("parts are compacted", !event.Duplicate)
-		w.meet("parts are compacted once more", event.Duplicate)
+		w.cover("parts are compacted", !event.Duplicate)
+		w.cover("parts are compacted once more", event.Duplicate)
 	case state.Revoked:
-		w.meet("a sample is revoked", len(event.Reopened) > 0)
-		w.meet("a revoke comes too late", len(event.Reopened) == 0)
-		w.meet("a published version gets an advisory", len(event.Advisories) > 0)
+		w.cover("a sample is revoked", len(event.Reopened) > 0)
+		w.cover("a revoke comes too late", len(event.Reopened) == 0)
+		w.cover("a published version gets an advisory", len(event.Advisories) > 0)
 	case state.Deleted:
-		w.meet("a sample is erased", !event.Duplicate)
-		w.meet("an erasure is repeated", event.Duplicate)
+		w.cover("a sample is erased", !event.Duplicate)
+		w.cover("an erasure is repeated", event.Duplicate)
 	case state.CampaignSteered:
-		w.meet("a campaign is "+string(event.To), !event.Duplicate)
+		w.cover("a campaign is "+string(event.To), !event.Duplicate)
 	case state.CampaignExtended:
-		w.meet("a campaign is extended", !event.Duplicate)
+		w.cover("a campaign is extended", !event.Duplicate)
 	case state.EpochRaised:
-		w.meet("an epoch is closed", !event.Duplicate)
+		w.cover("an epoch is closed", !event.Duplicate)
 	case state.VersionRaised:
-		w.meet("a version is raised", !event.Duplicate)
+		w.cover("a version is raised", !event.Duplicate)
 	case state.Appended:
-		for i, a := range event.Posts {
-			l.judgedPost(&c.Append.Posts[i], a)
+		for i, result := range event.Posts {
+			l.checkPost(&c.Append.Posts[i], result)
 		}
 	case state.Published:
-		l.version(c.Publish, event, then)
+		l.checkPublished(c.Publish, event, later)
 	}
 }
 
-func (l *ledger) judgedPost(p *state.Posted, a state.PostResult) {
+// checkPost checks that a post of outcomes counts at most once, and then with all its rows (C22).
+func (l *ledger) checkPost(p *state.Posted, result state.PostResult) {
 	id := (&post{post: p.Post}).id()
-	l.w.meet("a post is a duplicate", a.DuplicateOf > 0)
-	l.w.meet("a key is used for another body", a.Refused != nil)
-	if a.Accepted == 0 {
+	l.w.cover("a post is a duplicate", result.DuplicateOf > 0)
+	l.w.cover("a key is used for another body", result.Refused != nil)
+	if result.Accepted == 0 {
 		return
 	}
-	if l.counted[id] != nil || l.asks[id] == nil {
+	if l.counted[id] != nil || l.sentPosts[id] == nil {
 		violation("C22: %s is counted twice, or was never posted", id)
 	}
 
-	l.counted[id] = l.asks[id]
-	if a.Accepted != uint64(p.Rows) || l.view.posts[id] != int(p.Rows) {
-		violation("C22: %d of %d rows of %s are accepted, and %d count", a.Accepted, p.Rows, id, l.view.posts[id])
+	l.counted[id] = l.sentPosts[id]
+	if result.Accepted != uint64(p.Rows) || l.view.posts[id] != int(p.Rows) {
+		violation("C22: %d of %d rows of %s are accepted, and %d count", result.Accepted, p.Rows, id, l.view.posts[id])
 	}
 }
 
-// version checks a newly published dataset version, and that it never changes (I8, C26).
-func (l *ledger) version(c *state.Publish, event state.Published, then []state.Event) {
-	v, ok := l.w.truth.Dataset(event.Name, event.Version)
+// checkPublished checks a newly published dataset version, and that it never changes (I8, C26).
+func (l *ledger) checkPublished(c *state.Publish, event state.Published, later []state.Event) {
+	v, ok := l.w.reference.Dataset(event.Name, event.Version)
 	id := fmt.Sprintf("%s@%d", event.Name, event.Version)
-	if before, ok := l.published[id]; (ok && before != v.Manifest.Digest) || (!ok && event.Duplicate) {
+	before, wasPublished := l.published[id]
+	hasChanged := wasPublished && before != v.Manifest.Digest
+	isFalseDuplicate := !wasPublished && event.Duplicate
+	if hasChanged || isFalseDuplicate {
 		violation("I8: %s was %s, and is %s", id, before, v.Manifest.Digest)
 	}
 	if !ok {
 		violation("I1: %s is published, but missing from state", id)
 	}
 
-	l.w.meet("a version is published once more", event.Duplicate)
+	l.w.cover("a version is published once more", event.Duplicate)
 	if event.Duplicate {
 		return
 	}
 
 	l.published[id] = v.Manifest.Digest
-	l.refer(v.Manifest.Key)
-	l.refer(v.Addresses.Key)
+	l.recordReference(v.Manifest.Key)
+	l.recordReference(v.Addresses.Key)
 
-	since := make(map[sample]bool)
-	for _, e := range then {
+	// A later command of the same entry may have removed samples from the view, after they were rightly published.
+	withdrawnLater := make(map[sample]bool)
+	for _, e := range later {
 		if deleted, ok := e.(state.Deleted); ok {
 			for _, x := range l.erasures[deleted.ID] {
-				since[sample{x.Campaign, x.Name}] = true
+				withdrawnLater[sample{x.Campaign, x.Name}] = true
 			}
 		}
 		if revoked, ok := e.(state.Revoked); ok {
 			for _, x := range revoked.Reopened {
-				since[sample{x.Campaign, x.Name}] = true
+				withdrawnLater[sample{x.Campaign, x.Name}] = true
 			}
 		}
 	}
 
 	rows := l.w.lake.objects[v.Manifest.Key].rows
-	l.distinct(c, rows)
+	l.checkDistinct(c, rows)
 	for _, r := range rows {
-		l.refer(r.pack)
-		if there, ok := l.view.samples[anyAttempt(r.sample)]; (!ok || there.row.sample != r.sample) &&
-			!since[r.sample] {
+		l.recordReference(r.pack)
+		if !l.view.has(r.sample) && !withdrawnLater[r.sample] {
 			violation("C26: %s is published with %s, which is not committed", id, r.sample)
 		}
 		if r.sample.campaign != c.Campaign {
@@ -187,43 +199,44 @@ func (l *ledger) version(c *state.Publish, event state.Published, then []state.E
 	}
 }
 
-// counts checks that the visible rows match the counters in state, and that the counters add up.
-func (l *ledger) counts() {
-	s := l.w.truth
+// checkCounts checks that the visible rows match the counters in state, and that the counters add up.
+func (l *ledger) checkCounts() {
+	s := l.w.reference
 	for _, c := range l.w.campaigns {
-		train := uint64(0)
+		trainQuota := uint64(0)
 		for _, round := range s.Rounds(c.Name) {
-			l.opened(&round)
+			l.checkNewRound(&round)
 			for i := range round.Components {
-				p := &round.Components[i]
+				progress := &round.Components[i]
 				at := schedule.Place{
 					Campaign:  c.Name,
 					Round:     round.Decided.Round.Number,
-					Domain:    p.Domain,
-					Component: p.Component,
+					Domain:    progress.Domain,
+					Component: progress.Component,
 				}
-				l.component(s, at, p)
-				if p.Domain == loop.Train {
-					train += p.Quota
+				l.checkComponent(s, at, progress)
+				if progress.Domain == loop.Train {
+					trainQuota += progress.Quota
 				}
 			}
 		}
 
-		now, ok := s.Campaign(c.Name)
+		campaign, ok := s.Campaign(c.Name)
 		if !ok {
 			continue
 		}
 		if spent, _ := s.Spent(c.Name); spent.Millis != l.spent[c.Name] {
 			violation("C14: %s has spent %d by its meters, and %d in state", c.Name, l.spent[c.Name], spent.Millis)
 		}
-		if train > now.Campaign.Samples {
-			violation("C3: the quotas of %s sum to %d, and %d were asked for", c.Name, train, now.Campaign.Samples)
+		if trainQuota > campaign.Campaign.Samples {
+			violation("C3: the quotas of %s sum to %d, and %d were asked for",
+				c.Name, trainQuota, campaign.Campaign.Samples)
 		}
 	}
 }
 
-// opened checks that a new round's evidence sequence does not decrease (C15).
-func (l *ledger) opened(r *state.Round) {
+// checkNewRound checks that a new round's evidence sequence does not decrease (C15).
+func (l *ledger) checkNewRound(r *state.Round) {
 	campaign := r.Decided.Round.Campaign
 	number := r.Decided.Round.Number
 	if number <= l.rounds[campaign] {
@@ -237,10 +250,11 @@ func (l *ledger) opened(r *state.Round) {
 	}
 	l.rounds[campaign] = number
 	l.evidence[campaign] = r.Decided.Sequence
-	l.refer(r.Decided.EvidenceKey)
+	l.recordReference(r.Decided.EvidenceKey)
 }
 
-func (l *ledger) component(s *state.State, at schedule.Place, p *state.Progress) {
+// checkComponent checks the counters of one component against the visible rows, and against their previous values.
+func (l *ledger) checkComponent(s *state.State, at schedule.Place, p *state.Progress) {
 	if p.Committed != l.visible[at] {
 		violation("I2: for %+v state counts %d, but %d rows are visible", at, p.Committed, l.visible[at])
 	}
@@ -254,35 +268,39 @@ func (l *ledger) component(s *state.State, at schedule.Place, p *state.Progress)
 		violation("C3: the abandoned count of %+v fell to %d from %d", at, p.Abandoned, l.abandoned[at])
 	}
 
-	given := p.Abandoned > l.abandoned[at]
+	hasNewlyAbandoned := p.Abandoned > l.abandoned[at]
 	if before, ok := l.quotas[at]; ok {
-		l.w.meet("a quota is cut", p.Quota < before)
+		l.w.cover("a quota is cut", p.Quota < before)
 		l.cut[at.Campaign] = l.cut[at.Campaign] || p.Quota < before
 	}
 
 	l.reserved[at] = p.Reserved
 	l.quotas[at] = p.Quota
 	l.abandoned[at] = p.Abandoned
-	open := l.open(s, at)
-	if p.Quota != l.visible[at]+p.Abandoned+open+(p.Quota-p.Reserved) || p.Pending != open+p.Quota-p.Reserved {
+
+	// Each index of the quota is visible, abandoned, open or not yet reserved. The last two kinds are pending.
+	open := l.countOpen(s, at)
+	unreserved := p.Quota - p.Reserved
+	if p.Quota != l.visible[at]+p.Abandoned+open+unreserved || p.Pending != open+unreserved {
 		violation("I3: in %+v the quota is %d: %d visible, %d abandoned, %d open, %d not reserved, %d pending",
-			at, p.Quota, l.visible[at], p.Abandoned, open, p.Quota-p.Reserved, p.Pending)
+			at, p.Quota, l.visible[at], p.Abandoned, open, unreserved, p.Pending)
 	}
-	if given {
-		l.givenUp(s, at, p.Abandoned)
+	if hasNewlyAbandoned {
+		l.checkAbandoned(s, at, p.Abandoned)
 	}
 }
 
-// open counts the open indices, and checks that each is fresh and at a justified attempt.
-func (l *ledger) open(s *state.State, at schedule.Place) (open uint64) {
-	for _, u := range s.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, everything) {
+// countOpen counts the open indices. It checks that state would accept a sample for each, and that each is at a
+// justified attempt.
+func (l *ledger) countOpen(s *state.State, at schedule.Place) (open uint64) {
+	for _, u := range s.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, noLimit) {
 		for i := range u.Count {
 			x := sample{u.Campaign, u.Name(i)}
 			if j := s.Classify(x.campaign, x.name); j != state.JudgedFresh {
 				violation("C1: %s is to be leased, and is judged %d", x, j)
 			}
-			if s == l.w.truth {
-				l.attempt(x)
+			if s == l.w.reference {
+				l.checkAttempt(x)
 			}
 		}
 		open += uint64(u.Count)
@@ -290,8 +308,8 @@ func (l *ledger) open(s *state.State, at schedule.Place) (open uint64) {
 	return open
 }
 
-// attempt checks that every earlier attempt of an index was rejected by the gates or revoked (C4, C13).
-func (l *ledger) attempt(x sample) {
+// checkAttempt checks that every earlier attempt of an index was rejected by the gates or revoked (C4, C13).
+func (l *ledger) checkAttempt(x sample) {
 	index := anyAttempt(x)
 	known := l.attempts[index]
 	if x.name.Attempt < known {
@@ -301,16 +319,21 @@ func (l *ledger) attempt(x sample) {
 	for ; known < x.name.Attempt; known++ {
 		before := x
 		before.name.Attempt = known
-		if accepts(x.campaign, before.name) && !l.revoked[before] &&
-			!l.blank[before] && !l.w.kills(x.campaign, before.name) {
+		if !l.mayBeRejected(before) && !l.revoked[before] {
 			violation("C4: %s is open, but %s was neither rejected nor revoked", x, before)
 		}
 	}
 	l.attempts[index] = known
 }
 
-// givenUp checks that every abandoned index has used up its attempts, or that its campaign has ended (C4).
-func (l *ledger) givenUp(s *state.State, at schedule.Place, count uint64) {
+// mayBeRejected reports whether there is a reason to reject an attempt: the gates' verdict, a faulty or held worker, or
+// a crash of the generator.
+func (l *ledger) mayBeRejected(s sample) bool {
+	return !gatesAccept(s.campaign, s.name) || l.blank[s] || l.w.crashesGenerator(s.campaign, s.name)
+}
+
+// checkAbandoned checks that every abandoned index has used up its attempts, or that its campaign has ended (C4).
+func (l *ledger) checkAbandoned(s *state.State, at schedule.Place, count uint64) {
 	campaign, _ := s.Campaign(at.Campaign)
 	seen := uint64(0)
 	for _, a := range campaign.Abandoned {
@@ -325,13 +348,17 @@ func (l *ledger) givenUp(s *state.State, at schedule.Place, count uint64) {
 				loop.Name{Domain: at.Domain, Round: at.Round, Component: at.Component, Index: index},
 			}
 			last.name.Attempt = l.attempts[last]
+			wasRejected := l.mayBeRejected(last) || l.duplicates[last]
+			hasAttemptsLeft := last.name.Attempt+1 < campaign.Campaign.MaxAttempts
+
 			switch {
 			case s.Classify(last.campaign, last.name) != state.JudgedClosed:
 				violation("C4: %s is abandoned, and is judged otherwise", last)
 			case a.Gate == "" && (campaign.State == state.Closed || l.ended[at.Campaign]):
+				// No gate rejected the sample: the campaign ended first.
 			case a.Gate == loop.DuplicatesGate && campaign.State == state.Closed && l.duplicates[last]:
-			case accepts(last.campaign, last.name) && !l.blank[last] && !l.duplicates[last] &&
-				!l.w.kills(last.campaign, last.name), last.name.Attempt+1 < campaign.Campaign.MaxAttempts:
+				// A closed campaign does not replace a duplicate.
+			case !wasRejected || hasAttemptsLeft:
 				violation("C4: %s is abandoned at attempt %d, but the gates had not rejected it %d times",
 					last, last.name.Attempt, campaign.Campaign.MaxAttempts)
 			}

@@ -12,94 +12,98 @@ import (
 
 // client is a simulated user. It retries each request until it gets a response.
 type client struct {
-	party
+	actor
 	w *world
-	// asks counts the pending requests.
-	asks int
+	// pending counts the pending requests.
+	pending int
 }
 
 // startClients starts a trainer per campaign, and clients that approve, compact, revoke, steer and garbage-collect.
 func (w *world) startClients() {
-	person := func(name string, least, most time.Duration, do func(c *client)) {
-		c := &client{party: party{name: name, life: 1}, w: w}
+	// start adds a client that acts at random intervals.
+	start := func(name string, minInterval, maxInterval time.Duration, act func(c *client)) {
+		c := &client{actor: actor{name: name, incarnation: 1}, w: w}
 		w.clients = append(w.clients, c)
 		var tick func()
 		tick = func() {
-			do(c)
-			w.after(w.between(least, most), &c.party, "looks again", tick)
+			act(c)
+			w.after(w.between(minInterval, maxInterval), &c.actor, "looks again", tick)
 		}
-		w.after(w.between(0, most), &c.party, "looks", tick)
+		w.after(w.between(0, maxInterval), &c.actor, "looks", tick)
 	}
 
 	for _, c := range w.campaigns {
-		person("trainer", time.Second/2, 3*time.Second, (&trainer{campaign: c}).look)
+		start("trainer", time.Second/2, 3*time.Second, (&trainer{campaign: c}).train)
 	}
 
-	person("approver", time.Second, 8*time.Second, (*client).approve)
-	person("compactor", time.Second, 10*time.Second, compactor(w))
+	start("approver", time.Second, 8*time.Second, (*client).approve)
+	start("compactor", time.Second, 10*time.Second, compactor(w))
 
 	// Revocations, steering and epoch changes are drawn like faults, and stop when the faults do.
-	person("auditor", time.Second/2, 4*time.Second, revoker(w))
-	person("operator", time.Second, 10*time.Second, steerer(w))
-	person("maintainer", time.Second, 15*time.Second, maintainer(w))
-	person("earlyOpener", time.Second/2, 4*time.Second, earlyOpener(w))
-	person("treasurer", time.Second, 6*time.Second, treasurer(w))
+	start("auditor", time.Second/2, 4*time.Second, revoker(w))
+	start("operator", time.Second, 10*time.Second, steerer(w))
+	start("maintainer", time.Second, 15*time.Second, maintainer(w))
+	start("earlyOpener", time.Second/2, 4*time.Second, earlyOpener(w))
+	start("treasurer", time.Second, 6*time.Second, treasurer(w))
 	if len(w.pool.machines) > 0 {
-		person("repairer", time.Second, 5*time.Second, repairer(w))
+		start("repairer", time.Second, 5*time.Second, repairer(w))
 	}
 }
 
-// answer is a node's response: an event, or the result of a post.
-type answer any
+// response is a node's response: an event, or the result of a post.
+type response any
 
-// ask sends a request to the leader and retries until it gets a response.
-func (c *client) ask(what string, serve func(n *node, reply func(answer, error)), done func(answer)) {
+// request sends a request to the leader, and retries until it gets a successful response. serve runs on the node that
+// receives the request, possibly more than once. done runs once, on the client.
+func (c *client) request(what string, serve func(n *node, reply func(response, error)), done func(response)) {
 	w := c.w
-	c.asks++
-	over := false
+	c.pending++
+	finished := false
 	var try func()
 	try = func() {
+		// Sometimes try a random node, as a client with outdated knowledge does.
 		n := w.leader
 		if n == nil || w.chance(0.2) {
 			n = pick(w, w.nodes)
 		}
 
-		heard := false
-		again := func() {
-			w.after(w.between(100*time.Millisecond, 2*time.Second), &c.party, "asks again: "+what, func() {
-				if !over {
+		// An attempt ends with its first response or with its timeout. Later responses to it are ignored.
+		attemptEnded := false
+		retry := func() {
+			w.after(w.between(100*time.Millisecond, 2*time.Second), &c.actor, "asks again: "+what, func() {
+				if !finished {
 					try()
 				}
 			})
 		}
-		reply := func(a answer, err error) {
-			w.send(&c.party, "an answer to "+what, func() {
+		reply := func(result response, err error) {
+			w.send(&c.actor, "an answer to "+what, func() {
 				switch {
-				case over || heard:
+				case finished || attemptEnded: // a late or duplicated response
 				case err != nil:
-					heard = true
-					again()
+					attemptEnded = true
+					retry()
 				default:
-					over = true
-					heard = true
-					c.asks--
-					done(a)
+					finished = true
+					attemptEnded = true
+					c.pending--
+					done(result)
 				}
 			})
 		}
 
-		w.send(&n.party, what, func() {
+		w.send(&n.actor, what, func() {
 			if !n.leads() {
-				reply(nil, errElsewhere)
+				reply(nil, errNotLeader)
 				return
 			}
 			serve(n, reply)
 		})
 
-		w.after(8*time.Second, &c.party, "has no answer to "+what, func() {
-			if !heard && !over {
-				heard = true
-				again()
+		w.after(8*time.Second, &c.actor, "has no answer to "+what, func() {
+			if !attemptEnded && !finished {
+				attemptEnded = true
+				retry()
 			}
 		})
 	}
@@ -108,13 +112,13 @@ func (c *client) ask(what string, serve func(n *node, reply func(answer, error))
 
 // command asks the leader to propose a command.
 func (c *client) command(what string, command state.Command, done func(state.Event)) {
-	c.ask(what, func(n *node, reply func(answer, error)) {
+	c.request(what, func(n *node, reply func(response, error)) {
 		n.propose(command, func(e state.Event, err error) { reply(e, err) })
-	}, func(a answer) { done(a.(state.Event)) })
+	}, func(a response) { done(a.(state.Event)) })
 }
 
-// able picks a random node for a read, however stale; it returns nil if that node is down.
-func (w *world) able() *node {
+// randomLiveNode picks a random node for a read, however stale; it returns nil if that node is down.
+func (w *world) randomLiveNode() *node {
 	if n := pick(w, w.nodes); !n.down {
 		return n
 	}
@@ -123,10 +127,10 @@ func (w *world) able() *node {
 
 // revoker revokes or erases a few samples at a time, chosen from a possibly stale view (C13).
 func revoker(w *world) func(*client) {
-	left := w.random.IntN(3) * w.random.IntN(10)
+	revocationsLeft := w.random.IntN(3) * w.random.IntN(10)
 	return func(c *client) {
-		n := w.able()
-		if n == nil || left == 0 || w.odds == (odds{}) {
+		n := w.randomLiveNode()
+		if n == nil || revocationsLeft == 0 || w.faultsStopped() {
 			return
 		}
 
@@ -135,7 +139,7 @@ func revoker(w *world) func(*client) {
 			return
 		}
 
-		left--
+		revocationsLeft--
 		command := &state.Revoke{}
 		for range 1 + w.random.IntN(4) {
 			x := pick(w, all)
@@ -143,16 +147,16 @@ func revoker(w *world) func(*client) {
 				Campaign:  x.row.sample.campaign,
 				Name:      x.row.sample.name,
 				Reference: x.reference,
-				Row:       x.at,
+				Row:       x.position,
 			})
-			w.ledger.unwanted[x.row.sample] = true
+			w.ledger.revokeRequested[x.row.sample] = true
 		}
 
 		request := state.Command{Revoke: command}
 
 		// Erasing a published sample leads to republishing, which is not simulated.
 		if n.state.Version() >= state.Deleting && n.state.PublishedVersions() == 0 && w.chance(0.5) {
-			id := fmt.Sprint("erasure ", left)
+			id := fmt.Sprint("erasure ", revocationsLeft)
 			request = state.Command{Delete: &state.Delete{
 				ID:       id,
 				Kind:     state.DeleteSamples,
@@ -161,17 +165,17 @@ func revoker(w *world) func(*client) {
 			}}
 			w.ledger.erasures[id] = command.Samples
 		}
-		c.command("a revoke", request, func(e state.Event) { w.ledger.tookBack(command, e) })
+		c.command("a revoke", request, func(e state.Event) { w.ledger.checkRevocation(command, e) })
 	}
 }
 
 // steerer pauses, resumes and extends campaigns, changes their gates, priorities and deadlines, and rarely closes one.
 func steerer(w *world) func(*client) {
-	left := w.random.IntN(3) * w.random.IntN(4)
-	closes := w.chance(0.3)
+	changesLeft := w.random.IntN(3) * w.random.IntN(4)
+	mayClose := w.chance(0.3)
 	return func(c *client) {
-		n := w.able()
-		if n == nil || c.asks > 0 {
+		n := w.randomLiveNode()
+		if n == nil || c.pending > 0 {
 			return
 		}
 
@@ -188,20 +192,21 @@ func steerer(w *world) func(*client) {
 			}}, func(state.Event) {})
 		}
 
-		calm := w.odds == (odds{})
+		faultsStopped := w.faultsStopped()
 		switch {
-		case campaign.Steered.To == state.Paused && (calm || w.chance(0.5)):
+		case campaign.Steered.To == state.Paused && (faultsStopped || w.chance(0.5)):
 			steer(state.Running)
-		case calm || left == 0 || campaign.State != state.Running:
+		case faultsStopped || changesLeft == 0 || campaign.State != state.Running:
+			// Change nothing.
 		case n.state.Version() >= state.Halting && w.chance(0.3):
-			left--
+			changesLeft--
 			c.command("other gates", state.Command{ChangeGates: &state.ChangeGates{
 				Campaign: campaign.Campaign.Name,
 				Version:  campaign.Version,
 				Gates:    pick(w, [][]string{nil, {"format"}, {"blank"}}),
 			}}, func(state.Event) {})
 		case n.state.Version() >= state.Halting && w.chance(0.3):
-			left--
+			changesLeft--
 
 			// Some deadlines are in the past, and clocks jump; that must affect only the scheduling order.
 			c.command("other terms", state.Command{ChangeTerms: &state.ChangeTerms{
@@ -211,18 +216,18 @@ func steerer(w *world) func(*client) {
 				Deadline: new(pick(w, []int64{
 					0,
 					1,
-					begun.Add(w.now + time.Minute).UnixMicro(),
-					begun.Add(w.now + 24*time.Hour).UnixMicro(),
+					startTime.Add(w.now + time.Minute).UnixMicro(),
+					startTime.Add(w.now + 24*time.Hour).UnixMicro(),
 				})),
 			}}, func(state.Event) {})
-		case closes && w.chance(0.3):
-			left--
+		case mayClose && w.chance(0.3):
+			changesLeft--
 			steer(state.Closed)
 		case w.chance(0.5):
-			left--
+			changesLeft--
 			steer(state.Paused)
 		default:
-			left--
+			changesLeft--
 			c.command("more", state.Command{ExtendCampaign: &state.ExtendCampaign{
 				Campaign: campaign.Campaign.Name,
 				Version:  campaign.Version,
@@ -236,30 +241,35 @@ func steerer(w *world) func(*client) {
 // approve approves most pending proposals and rejects the others (C8).
 func (c *client) approve() {
 	w := c.w
-	n := c.w.able()
-	if n == nil || c.asks > 0 {
+	n := c.w.randomLiveNode()
+	if n == nil || c.pending > 0 {
 		return
 	}
 
 	for _, campaign := range w.campaigns {
-		if p, _, ok := n.state.Proposed(campaign.Name); ok && p.Ruling == nil {
+		p, _, ok := n.state.Proposed(campaign.Name)
+		if !ok {
+			continue
+		}
+
+		if p.Ruling == nil {
 			c.command("a ruling", state.Command{RuleProposal: &state.RuleProposal{
 				Campaign: campaign.Name,
 				Serial:   p.Serial,
 				Digest:   p.Digest,
-				Approve:  w.odds == (odds{}) || w.chance(0.7),
+				Approve:  w.faultsStopped() || w.chance(0.7),
 				Author:   c.name,
 			}}, func(state.Event) {})
-		} else if ok && p.Ruling != nil && p.Ruling.To == state.ProposalRejected {
-			c.ask("another proposal", func(n *node, reply func(answer, error)) {
-				n.term.proposeAnew(campaign.Name, c.name, reply)
-			}, func(answer) {})
+		} else if p.Ruling.To == state.ProposalRejected {
+			c.request("another proposal", func(n *node, reply func(response, error)) {
+				n.term.proposeAgain(campaign.Name, c.name, reply)
+			}, func(response) {})
 		}
 	}
 }
 
-// proposeAnew decides a round again at a client's request.
-func (t *term) proposeAnew(name, author string, reply func(answer, error)) {
+// proposeAgain decides a round again at a client's request.
+func (t *term) proposeAgain(name, author string, reply func(response, error)) {
 	s := t.n.state
 	campaign, _ := s.Campaign(name)
 	p, _, ok := s.Proposed(name)
@@ -281,46 +291,47 @@ func (t *term) proposeAnew(name, author string, reply func(answer, error)) {
 
 // compactor requests compactions.
 func compactor(w *world) func(*client) {
-	left := w.random.IntN(3) * w.random.IntN(8)
+	compactionsLeft := w.random.IntN(3) * w.random.IntN(8)
 	return func(c *client) {
-		if left == 0 || c.asks > 0 || w.odds == (odds{}) {
+		if compactionsLeft == 0 || c.pending > 0 || w.faultsStopped() {
 			return
 		}
-		left--
-		c.ask("a compaction", (*node).compact, func(answer) {})
+		compactionsLeft--
+		c.request("a compaction", (*node).compact, func(response) {})
 	}
 }
 
 // maintainer raises the cluster version, closes lake epochs and runs garbage collection (C18).
 func maintainer(w *world) func(*client) {
-	raises := w.random.IntN(2) * w.random.IntN(6)
-	raised := w.chance(0.3)
+	epochRaisesLeft := w.random.IntN(2) * w.random.IntN(6)
+	versionRaised := w.chance(0.3) // if set from the start, the old version stays until the faults stop
 	return func(c *client) {
-		n := w.able()
+		n := w.randomLiveNode()
 		if n == nil {
 			return
 		}
 
-		calm := w.odds == (odds{}) // by then every node runs the latest build
-		if c.asks == 0 && (!raised || (calm && n.state.Version() < state.LatestVersion)) {
-			raised = true
+		faultsStopped := w.faultsStopped() // by then every node runs the latest build
+		mustRaiseVersion := faultsStopped && n.state.Version() < state.LatestVersion
+		if c.pending == 0 && (!versionRaised || mustRaiseVersion) {
+			versionRaised = true
 			c.command("a version", state.Command{RaiseVersion: &state.RaiseVersion{To: state.LatestVersion}},
 				func(state.Event) {})
 		}
 
-		if calm {
+		if faultsStopped {
 			return
 		}
 
-		w.collect(n)
+		w.collectGarbage(n)
 		if w.chance(0.1) {
 			w.copyDirectory(n)
 		}
-		if raises == 0 || c.asks > 0 {
+		if epochRaisesLeft == 0 || c.pending > 0 {
 			return
 		}
 
-		raises--
+		epochRaisesLeft--
 		c.command("another epoch", state.Command{RaiseEpoch: &state.RaiseEpoch{Closes: n.state.Epoch()}},
 			func(e state.Event) {
 				if r, ok := e.(state.Refused); ok && !errors.Is(r, loop.ErrConflict) {

@@ -8,8 +8,9 @@ import (
 	"hone/loop"
 )
 
-// compact replaces consecutive parts with one that holds their live rows (C21). Rows may be voided concurrently.
-func (n *node) compact(reply func(answer, error)) {
+// compact replaces consecutive parts with one that holds their live rows (C21). A row is live unless it is void,
+// which means revoked. Rows may be voided concurrently.
+func (n *node) compact(reply func(response, error)) {
 	w := n.w
 	parts := n.state.Parts(pick(w, []loop.PartKind{
 		loop.SampleParts, loop.SampleParts, loop.OutcomeParts, loop.VerdictParts,
@@ -19,10 +20,11 @@ func (n *node) compact(reply func(answer, error)) {
 		return
 	}
 
+	// Merge two to five parts. The command lists the rows that were void at this point, and so were left out.
 	from := w.random.IntN(len(parts) - 1)
 	parts = parts[from:min(len(parts), from+2+w.random.IntN(4))]
 	command := &state.Compact{}
-	var whole content
+	var merged content
 	for i := range parts {
 		p := &parts[i]
 		void := make([]uint64, len(p.Part.Void))
@@ -33,18 +35,18 @@ func (n *node) compact(reply func(answer, error)) {
 			Reference: p.Reference,
 			Void:      state.IndicesOf(void...),
 		})
-		whole.join(w.lake.objects[p.Part.Object.Key], p.Part.Void)
+		merged.join(w.lake.objects[p.Part.Object.Key], p.Part.Void)
 	}
 
-	whole.text = fmt.Sprintf("%d to %d\n", parts[0].First, parts[len(parts)-1].Last)
-	rows := len(whole.rows) + len(whole.posts)
+	merged.text = fmt.Sprintf("%d to %d\n", parts[0].First, parts[len(parts)-1].Last)
+	rows := len(merged.rows) + len(merged.posts)
 	if rows == 0 {
 		reply(nil, nil)
 		return
 	}
 
-	w.after(w.between(0, w.bulk), &n.party, "has merged parts", func() {
-		n.put("parts", whole, int64(rows), func(o loop.Object, err error) {
+	w.after(w.between(0, w.maxBulkTime), &n.actor, "has merged parts", func() {
+		n.put("parts", merged, int64(rows), func(o loop.Object, err error) {
 			if err != nil {
 				reply(nil, nil)
 				return
@@ -56,65 +58,78 @@ func (n *node) compact(reply func(answer, error)) {
 }
 
 // join appends another object's rows, except the void ones.
-func (c *content) join(o content, void []uint32) {
-	for at, r := range o.rows {
-		if _, is := slices.BinarySearch(void, uint32(at)); !is {
+func (c *content) join(other content, void []uint32) {
+	for at, r := range other.rows {
+		if !isVoid(void, at) {
 			c.rows = append(c.rows, r)
 		}
 	}
-	for at, p := range o.posts {
-		if _, is := slices.BinarySearch(void, uint32(at)); !is {
+	for at, p := range other.posts {
+		if !isVoid(void, at) {
 			c.posts = append(c.posts, p)
 		}
 	}
 }
 
+// isVoid reports whether a row is in the sorted list of a part's void rows.
+func isVoid(void []uint32, row int) bool {
+	_, found := slices.BinarySearch(void, uint32(row))
+	return found
+}
+
 // replace swaps the replaced parts' rows for those of the new part. In a complete view the visible rows must not
 // change.
 func (v *view) replace(w *world, c *loop.Change) {
-	r := c.Replace
-	old := make(map[sample]seen)
-	posts := make(map[string]int)
+	replacement := c.Replace
+
+	// Remove the rows of the replaced parts, and remember them.
+	oldSamples := make(map[sample]visibleRow)
+	oldPosts := make(map[string]int)
 	for reference, p := range v.parts {
-		if p.gone || p.part.Kind != r.Part.Kind || p.first < r.First || p.last > r.Last {
+		if p.gone || p.part.Kind != replacement.Part.Kind || p.first < replacement.First || p.last > replacement.Last {
 			continue
 		}
 
 		p.gone = true
 		for name, x := range v.samples {
 			if x.reference == reference {
-				old[name] = x
+				oldSamples[name] = x
 				delete(v.samples, name)
 			}
 		}
 
 		for id, n := range p.posts {
-			posts[id] += n
+			oldPosts[id] += n
 			v.posts[id] -= n
 		}
 	}
 
-	before := v.changed
-	v.changed = nil
-	v.show(w, c)
-	v.changed = before
-	if !v.whole() || !v.built {
+	// Add the new part without notifying the ledger: its rows have only moved.
+	onChange := v.onChange
+	v.onChange = nil
+	v.addPart(w, c)
+	v.onChange = onChange
+
+	// Only a view that has seen every change can compare the rows before and after.
+	if !v.isComplete() || !v.sawEveryChange {
 		return
 	}
 
-	for name, x := range old {
-		if there, ok := v.samples[name]; !ok || there.row != x.row {
+	for name, x := range oldSamples {
+		if current, ok := v.samples[name]; !ok || current.row != x.row {
 			violation("C21: %s is not visible any more, by change %d", x.row.sample, c.Sequence)
 		}
 	}
 
-	for id, n := range posts {
+	for id, n := range oldPosts {
 		if v.parts[c.Sequence].posts[id] != n {
 			violation("C21: %s has %d visible rows after change %d, but had %d",
 				id, v.parts[c.Sequence].posts[id], c.Sequence, n)
 		}
 	}
-	if n := len(w.lake.objects[r.Part.Object.Key].rows); r.Part.Kind == loop.SampleParts && n != len(old) {
-		violation("C21: change %d puts %d samples in the place of %d", c.Sequence, n, len(old))
+
+	n := len(w.lake.objects[replacement.Part.Object.Key].rows)
+	if replacement.Part.Kind == loop.SampleParts && n != len(oldSamples) {
+		violation("C21: change %d puts %d samples in the place of %d", c.Sequence, n, len(oldSamples))
 	}
 }

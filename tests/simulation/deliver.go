@@ -10,8 +10,18 @@ import (
 	"hone/loop"
 )
 
-// errRefused means that a delivery does not match its description, or can never pass through the gates.
-var errRefused = errors.New("refused")
+// This file is the leader's pipeline for a finished unit. Each stage schedules the next:
+//
+//	deliver   checks the unit against the state, and queues it
+//	judge     runs the gates
+//	pack      writes the accepted samples to the lake
+//	commit    writes the rows of a batch of units, proposes one entry for them, and responds
+//
+// A delivery ends with the status of its samples, with errRejected, or with errUnknown, after which the worker retries.
+// Each call of the leader is mirrored in t.model, the reference model of leases.
+
+// errRejected means that a delivery does not match its description, or can never pass through the gates.
+var errRejected = errors.New("refused")
 
 // delivery is a delivery in progress through the gates and the commit.
 type delivery struct {
@@ -22,44 +32,47 @@ type delivery struct {
 // deliver passes a finished unit through the gates and commits it (C9). Reporting a unit as settled requires a
 // linearizable read, like every response that a user may act on: a deposed or lagging node may not know the attempt or
 // the round, and the worker would then drop needed samples.
-func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Standing, error)) {
+func (t *term) deliver(session string, finished loop.Delivery, reply func(loop.Standing, error)) {
 	s := t.n.state
-	u := made.Unit
+	u := finished.Unit
 	t.session(session) // counts as a heartbeat
 
 	_, known := s.Round(u.Campaign, u.Round)
 	standing := s.ClassifyUnit(u)
-	d := &delivery{Delivery: leader.Delivery{Delivery: made, Session: session}, reply: reply}
+	d := &delivery{Delivery: leader.Delivery{Delivery: finished, Session: session}, reply: reply}
+	needsNoCommit := !known || standing.Fresh == 0
+	stateIsCurrent := t.w.leader == t.n && t.n.applied >= len(t.w.log.entries) // stands for a linearizable read
+
 	switch {
-	case (!known || standing.Fresh == 0) && (t.w.leader != t.n || t.n.applied < len(t.w.log.entries)):
-		t.w.meet("a deposed leader settles nothing", true)
+	case needsNoCommit && !stateIsCurrent:
+		t.w.cover("a deposed leader settles nothing", true)
 		reply(loop.Standing{}, errUnknown)
 	case !known:
-		t.read([]*loop.Meter{made.Meter})
-		reply(loop.Standing{}, errRefused)
-	case standing.Fresh == 0:
-		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+		t.recordMeters([]*loop.Meter{finished.Meter})
+		reply(loop.Standing{}, errRejected)
+	case standing.Fresh == 0: // none of the samples is still needed
+		t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			l.Settled(s, &d.Delivery, standing, now)
-			t.model.forgotten(d)
-			t.model.over(u)
+			t.model.forgetFailure(d)
+			t.model.remove(u)
 		})
-		t.w.sweep(made.Worker, u)
+		t.w.sweep(finished.Worker, u)
 		reply(standing, nil)
-	case t.w.happens(t.w.odds.unput):
-		t.w.meet("staging a unit fails", true)
-		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-			if t.of(made.Worker) != nil {
-				d.Session = t.of(made.Worker).id
-				t.model.unjudged(d)
+	case t.w.injectFault(t.w.rates.failWrite):
+		t.w.cover("staging a unit fails", true)
+		t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			if t.sessionOfWorker(finished.Worker) != nil {
+				d.Session = t.sessionOfWorker(finished.Worker).id
+				t.model.gatesFailed(d)
 			}
-			l.StagingFailed(s, made.Worker, u, errDisk, now)
+			l.StagingFailed(s, finished.Worker, u, errLakeUnavailable, now)
 		})
 		reply(loop.Standing{}, errUnknown)
 	default:
-		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-			l.Uploading(made.Worker, now)
+		t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			l.Uploading(finished.Worker, now)
 			l.Staged(s, &d.Delivery, now)
-			t.model.staged(u, made.Worker)
+			t.model.staged(u, finished.Worker)
 			if from := t.session(session); from != nil {
 				delete(from.leased, u)
 			}
@@ -67,7 +80,7 @@ func (t *term) deliver(session string, made loop.Delivery, reply func(loop.Stand
 
 		t.inbox = append(t.inbox, d)
 		if len(t.inbox) == 1 {
-			t.after(t.w.between(0, linger), "judges", t.judge)
+			t.after(t.w.between(0, maxStepDelay), "judges", t.judge)
 		}
 	}
 }
@@ -77,60 +90,60 @@ func (t *term) judge() {
 	batch := t.inbox
 	t.inbox = nil
 	for _, d := range batch {
-		staged, ok := t.w.lake.staged[stagingOf(d.Worker, d.Unit)]
+		staged, ok := t.w.lake.staged[stagingKey(d.Worker, d.Unit)]
 		switch {
 		case !ok:
-			t.w.meet("the bytes of a unit are gone", true)
+			t.w.cover("the bytes of a unit are gone", true)
 			var standing loop.Standing
-			t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+			t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 				standing = l.DeliveryLost(s, &d.Delivery, now)
-				t.model.forgotten(d)
-				t.model.over(d.Unit)
+				t.model.forgetFailure(d)
+				t.model.remove(d.Unit)
 			})
 			d.reply(standing, nil)
 			continue
-		case staged.false:
-			t.w.meet("a delivery is refused", true)
-			t.ask(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
-			t.refuse(d)
+		case staged.corrupt:
+			t.w.cover("a delivery is refused", true)
+			t.callLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) })
+			t.reject(d)
 			continue
-		case t.spares(d):
+		case t.skipsGates(d):
 			continue
-		case t.w.hangs():
-			t.unknown(d, errHangs)
+		case t.w.gatesAreDown():
+			t.respondUnknown(d, errGateOutage)
 			continue
 		}
 
 		_, d.GateChanges = t.n.state.Gates(d.Unit.Campaign)
-		t.gate(d, staged.blank, func() { t.pack(d) })
+		t.runGates(d, staged.blank, func() { t.pack(d) })
 	}
 }
 
 // pack writes the accepted samples of a delivery to the lake.
 func (t *term) pack(d *delivery) {
-	t.put("packs", content{text: "pack of " + d.Worker + d.Unit.ID()},
-		int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
-			if err != nil {
-				t.unknown(d, err)
-				return
-			}
+	pack := content{text: "pack of " + d.Worker + d.Unit.ID()}
+	t.put("packs", pack, int64(len(d.Judged.Samples)), func(o loop.Object, err error) {
+		if err != nil {
+			t.respondUnknown(d, err)
+			return
+		}
 
-			for i := range d.Judged.Samples {
-				d.Judged.Samples[i].Address.Key = o.Key
-			}
-			if len(d.Judged.Samples) > 0 {
-				d.Judged.Packs = []loop.Object{o}
-			}
-			t.pass(d)
-		})
+		for i := range d.Judged.Samples {
+			d.Judged.Samples[i].Address.Key = o.Key
+		}
+		if len(d.Judged.Samples) > 0 {
+			d.Judged.Packs = []loop.Object{o}
+		}
+		t.queueCommit(d)
+	})
 }
 
-// verdicts records a judge's verdict on each sample of a delivery; by is nil for the server.
-func (t *term) verdicts(d *delivery, by *gateMachine, blank bool) {
+// recordVerdicts records a judge's verdict on each sample of a delivery; machine is nil for the server.
+func (t *term) recordVerdicts(d *delivery, machine *gateMachine, blank bool) {
 	d.Judged = loop.Judged{Delivery: d.Delivery.Delivery}
 	judge := ""
-	if by != nil {
-		judge = by.name
+	if machine != nil {
+		judge = machine.name
 	}
 
 	for i := range d.Unit.Count {
@@ -139,7 +152,7 @@ func (t *term) verdicts(d *delivery, by *gateMachine, blank bool) {
 			t.w.ledger.blank[sample{d.Unit.Campaign, name}] = true
 		}
 
-		v := t.w.verdict(by, d.Unit.Campaign, name, blank)
+		v := t.w.verdict(machine, d.Unit.Campaign, name, blank)
 		d.Judged.Verdicts = append(d.Judged.Verdicts, v)
 		if v.Accepted {
 			d.Judged.Samples = append(d.Judged.Samples, loop.SampleRow{
@@ -162,69 +175,69 @@ func (t *term) verdicts(d *delivery, by *gateMachine, blank bool) {
 	}
 }
 
-// pass queues a gated delivery for a group commit: one part and one log entry.
-func (t *term) pass(d *delivery) {
+// queueCommit queues a gated delivery for a group commit: one part and one log entry.
+func (t *term) queueCommit(d *delivery) {
 	t.judged = append(t.judged, d)
 	if len(t.judged) == 1 {
-		t.after(t.w.between(0, linger), "commits", t.commit)
+		t.after(t.w.between(0, maxStepDelay), "commits", t.commit)
 	}
 }
 
-// refuse rejects a whole delivery.
-func (t *term) refuse(d *delivery) {
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+// reject rejects a whole delivery.
+func (t *term) reject(d *delivery) {
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.Rejected(s, &d.Delivery, "it is not what it says", now)
-		t.model.forgotten(d)
-		t.model.over(d.Unit)
+		t.model.forgetFailure(d)
+		t.model.remove(d.Unit)
 	})
-	d.reply(loop.Standing{}, errRefused)
+	d.reply(loop.Standing{}, errRejected)
 }
 
-// unknown responds that a delivery's result is unknown.
-func (t *term) unknown(d *delivery, why error) {
-	hopeless := false
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		t.model.unjudged(d)
-		hopeless = l.InDoubt(s, &d.Delivery, why, now)
-		if !hopeless {
-			t.model.kept(d.Unit, d.Worker)
+// respondUnknown responds that a delivery's result is unknown.
+func (t *term) respondUnknown(d *delivery, cause error) {
+	giveUp := false
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		t.model.gatesFailed(d)
+		giveUp = l.InDoubt(s, &d.Delivery, cause, now)
+		if !giveUp {
+			t.model.keepOrRelease(d.Unit, d.Worker)
 		}
 	})
-	t.later(d, hopeless)
+	t.retryOrReject(d, giveUp)
 }
 
-// spares reports whether a delivery must skip the gates because they are failing, and if so responds to it.
-func (t *term) spares(d *delivery) bool {
-	tries := false
-	hopeless := false
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
-		tries = l.BreakerAllows(d.Unit.Campaign, now)
-		if tries {
+// skipsGates reports whether a delivery must skip the gates because they are failing, and if so responds to it.
+func (t *term) skipsGates(d *delivery) bool {
+	allowed := false
+	giveUp := false
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		allowed = l.BreakerAllows(d.Unit.Campaign, now)
+		if allowed {
 			return
 		}
-		t.model.spared(d)
-		hopeless, _ = l.ShortCircuited(s, &d.Delivery, now)
-		if !hopeless {
-			t.model.kept(d.Unit, d.Worker)
+		t.model.gatesSkipped(d)
+		giveUp, _ = l.ShortCircuited(s, &d.Delivery, now)
+		if !giveUp {
+			t.model.keepOrRelease(d.Unit, d.Worker)
 		}
 	})
 
-	if !tries {
-		t.w.meet("a delivery skips the failing gates", true)
-		t.later(d, hopeless)
+	if !allowed {
+		t.w.cover("a delivery skips the failing gates", true)
+		t.retryOrReject(d, giveUp)
 	}
-	return !tries
+	return !allowed
 }
 
-// later tells a worker to retry a delivery, or rejects it if hopeless is set.
-func (t *term) later(d *delivery, hopeless bool) {
-	if !hopeless {
+// retryOrReject tells a worker to retry a delivery, or rejects it if giveUp is set.
+func (t *term) retryOrReject(d *delivery, giveUp bool) {
+	if !giveUp {
 		d.reply(loop.Standing{}, errUnknown)
 		return
 	}
-	t.w.meet("a unit is never judged", true)
-	t.w.ledger.hopeless[d.Unit] = true
-	t.refuse(d)
+	t.w.cover("a unit is never judged", true)
+	t.w.ledger.neverJudged[d.Unit] = true
+	t.reject(d)
 }
 
 // fail releases a unit on which a generator crashed or, if problem is empty, that its worker will not finish.
@@ -234,14 +247,14 @@ func (t *term) fail(session string, u loop.Unit, problem string) {
 		return
 	}
 
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		rejection, _ := l.Fail(s, session, u, problem, now)
 		t.model.failed(u, from.worker)
 		delete(from.leased, u)
 		if rejection != nil {
-			t.w.meet("a sample that crashes the generator is rejected", true)
+			t.w.cover("a sample that crashes the generator is rejected", true)
 			t.model.staged(u, "")
-			t.pass(&delivery{Delivery: *rejection, reply: func(loop.Standing, error) {}})
+			t.queueCommit(&delivery{Delivery: *rejection, reply: func(loop.Standing, error) {}})
 		}
 	})
 }
@@ -258,7 +271,7 @@ func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow, now int64) (c 
 		})
 		if r.Judge != "" {
 			c.rows[i].judge = r.Judge
-			c.rows[i].judged = now
+			c.rows[i].judgedAt = now
 		}
 	}
 
@@ -271,10 +284,11 @@ func rowsOf(samples []loop.SampleRow, verdicts []loop.VerdictRow, now int64) (c 
 
 // commit writes the rows of the gated deliveries to the lake, proposes the commit, and responds (C17).
 func (t *term) commit() {
+	// Verdicts do not count if their gate machine was put on hold in the meantime (C29).
 	deliveries := slices.DeleteFunc(t.judged, func(d *delivery) bool {
 		held := d.JudgeHeld(t.n.state)
 		if held {
-			t.unknown(d, errNoJudge)
+			t.respondUnknown(d, errNoJudge)
 		}
 		return held
 	})
@@ -284,13 +298,13 @@ func (t *term) commit() {
 		return
 	}
 
-	known := make([]*leader.Delivery, len(deliveries))
+	leaderDeliveries := make([]*leader.Delivery, len(deliveries))
 	for i, d := range deliveries {
-		known[i] = &d.Delivery
+		leaderDeliveries[i] = &d.Delivery
 	}
 
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordVerdicts(s, known, now) })
-	for _, d := range known {
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.RecordVerdicts(s, leaderDeliveries, now) })
+	for _, d := range leaderDeliveries {
 		for _, row := range d.Judged.Rejected {
 			if row.Gate == "" { // rejected by the leader, not by a gate
 				t.w.ledger.blank[sample{row.Campaign, row.Name}] = true
@@ -298,9 +312,13 @@ func (t *term) commit() {
 		}
 	}
 
-	batch := leader.BatchOf(known)
-	t.ask(func(l *leader.Leader, s *state.State, now time.Time) { l.FillCommit(s, &batch.Commit, known, now) })
-	settle := func(event state.Event, err error) {
+	batch := leader.BatchOf(leaderDeliveries)
+	t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+		l.FillCommit(s, &batch.Commit, leaderDeliveries, now)
+	})
+
+	// respond reports the proposal's result to the leader, and then to the workers.
+	respond := func(event state.Event, err error) {
 		if t.n.term != t {
 			for _, d := range deliveries {
 				d.reply(loop.Standing{}, errUnknown)
@@ -312,16 +330,16 @@ func (t *term) commit() {
 		if err != nil || !ok {
 			t.w.note("cannot commit: %v %v", event, err)
 			for _, d := range deliveries {
-				t.unknown(d, errUnknown)
+				t.respondUnknown(d, errUnknown)
 			}
 			return
 		}
 
-		t.ask(func(l *leader.Leader, s *state.State, now time.Time) {
+		t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 			l.Accounted(s, batch.Commit.Meters)
 			for i, d := range deliveries {
 				l.Committed(s, &d.Delivery, committed.Deliveries[i], now)
-				t.model.over(d.Unit)
+				t.model.remove(d.Unit)
 				t.model.judged(d, committed.Deliveries[i])
 			}
 			l.Halted(s, committed.Halted)
@@ -333,26 +351,27 @@ func (t *term) commit() {
 		}
 	}
 
-	part := func(of content, then func(*loop.Object)) {
-		if len(of.rows) == 0 {
+	// writePart passes nil to then if there are no rows.
+	writePart := func(rows content, then func(*loop.Object)) {
+		if len(rows.rows) == 0 {
 			then(nil)
 			return
 		}
 
-		t.put("parts", of, int64(len(of.rows)), func(o loop.Object, err error) {
+		t.put("parts", rows, int64(len(rows.rows)), func(o loop.Object, err error) {
 			if err != nil {
-				settle(nil, err)
+				respond(nil, err)
 				return
 			}
 			then(&o)
 		})
 	}
 
-	part(rowsOf(batch.Samples, nil, t.n.state.Time()), func(o *loop.Object) {
+	writePart(rowsOf(batch.Samples, nil, t.n.state.Time()), func(o *loop.Object) {
 		batch.Commit.Samples = o
-		part(rowsOf(nil, batch.Verdicts, t.n.state.Time()), func(o *loop.Object) {
+		writePart(rowsOf(nil, batch.Verdicts, t.n.state.Time()), func(o *loop.Object) {
 			batch.Commit.Verdicts = o
-			t.n.propose(state.Command{Commit: &batch.Commit}, settle)
+			t.n.propose(state.Command{Commit: &batch.Commit}, respond)
 		})
 	})
 }

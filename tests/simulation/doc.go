@@ -4,6 +4,29 @@
 // revoke, erase, steer and set budgets. Time is virtual and execution is single-threaded, so equal seeds give equal
 // runs.
 //
+// # Structure
+//
+// [Run] builds a [world] from the seed, and pops events off one queue until all campaigns have finished (event.go).
+// Nothing blocks: whatever takes time schedules a callback. Every random draw comes from the seed, so a change to the
+// order of draws changes what each seed covers.
+//
+//   - The cluster: [node] applies the [log] and maintains a [view] of the [lake]. On the leader, [term] manages worker
+//     sessions and deliveries, and a [campaignDriver] advances each campaign.
+//   - Its users: [worker] generates and delivers units, and [client] sends all other requests.
+//   - The checkers: [ledger], [leaseModel] and [books]. A failed check calls [violation], which ends the run.
+//
+// A name such as I2 or C18, in a comment or a violation, is a rule in docs/rules.md.
+//
+// # Terms
+//
+//   - A campaign generates samples in rounds. A round has components, each with a quota of sample indices.
+//   - An index is reserved in the log before it is leased. It is then open until a sample is committed for it, or until
+//     it is abandoned. A rejection or a revocation opens its next attempt.
+//   - A unit is a range of indices that one worker leases, generates, uploads (stages) and delivers.
+//   - Gates are the quality checks. A judge, which is the server or a gate machine, runs them.
+//   - The lake is the object store. A pack holds the bytes of samples, and a part holds table rows.
+//   - The catalogue is the list of changes to the set of parts, numbered by a sequence.
+//
 // # Fault injection
 //
 // Messages are dropped, delayed, duplicated and reordered. Nodes and workers crash before or after any step and restart

@@ -16,7 +16,7 @@ import (
 // attempts have few distinct contents, and in a third of those campaigns very few.
 func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 	seed := w.ledger.campaign(campaign).Seed
-	if seed%3 != 0 || w.truth.Version() < state.Deduplicating {
+	if seed%3 != 0 || w.reference.Version() < state.Deduplicating {
 		return nil
 	}
 
@@ -32,12 +32,13 @@ func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 }
 
 // fingerprints returns the rows of a view that a query selects, in its order.
-func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []seen {
-	all := slices.DeleteFunc(v.sorted(func(x *sample) bool { return x.campaign == q.Campaign }), func(x seen) bool {
+func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []visibleRow {
+	all := v.sorted(func(x *sample) bool { return x.campaign == q.Campaign })
+	all = slices.DeleteFunc(all, func(x visibleRow) bool {
 		at := w.ledger.committedAt[x.row.sample]
 		return x.row.fingerprint == "" || at <= q.After || at > q.Through
 	})
-	slices.SortStableFunc(all, func(x, y seen) int {
+	slices.SortStableFunc(all, func(x, y visibleRow) int {
 		a := x.row.sample.name
 		b := y.row.sample.name
 		return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt)
@@ -45,16 +46,16 @@ func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []seen {
 	return all
 }
 
-// deduplicate performs a pass (C28).
-func (c *conductor) deduplicate(pass *leader.DedupPass) {
+// deduplicate performs a pass (C28): it compares each unchecked sample with the kept ones, and rejects the duplicates.
+func (c *campaignDriver) deduplicate(pass *leader.DedupPass) {
 	t := c.t
-	t.after(t.w.between(0, linger), "reads fingerprints", func() {
-		if t.n.view.sequence < pass.Unchecked.AtLeast || !t.n.view.whole() {
-			c.done(false, errBehind)
+	t.after(t.w.between(0, maxStepDelay), "reads fingerprints", func() {
+		if t.n.view.sequence < pass.Unchecked.AtLeast || !t.n.view.isComplete() {
+			c.done(false, errViewBehind)
 			return
 		}
 
-		each := func(q loop.FingerprintQuery, do func(loop.Fingerprinted) error) {
+		scan := func(q loop.FingerprintQuery, do func(loop.Fingerprinted) error) {
 			for _, x := range t.w.fingerprints(t.n.view, q) {
 				err := do(loop.Fingerprinted{Name: x.row.sample.name, Fingerprint: []byte(x.row.fingerprint)})
 				if err != nil {
@@ -63,22 +64,25 @@ func (c *conductor) deduplicate(pass *leader.DedupPass) {
 			}
 		}
 
-		if c.duplicates.Begin(pass, func(name loop.Name) bool {
-			return t.n.state.Classify(c.name, name) != state.JudgedDuplicate
-		}) {
-			t.w.meet("an index of fingerprints is rebuilt", true)
-			each(pass.Kept, c.duplicates.Keep)
+		// State classifies a committed sample as a duplicate delivery, so any other class means that it is gone.
+		isGone := func(name loop.Name) bool { return t.n.state.Classify(c.name, name) != state.JudgedDuplicate }
+		mustRebuild := c.duplicates.Begin(pass, isGone)
+		if mustRebuild {
+			t.w.cover("an index of fingerprints is rebuilt", true)
+			scan(pass.Kept, c.duplicates.Keep)
 		}
-		t.w.meet("a partly recorded pass is continued", t.n.state.Deduplication(c.name).Partial != 0)
-		each(pass.Unchecked, c.duplicates.Check)
+		t.w.cover("a partly recorded pass is continued", t.n.state.Deduplication(c.name).Partial != 0)
+		scan(pass.Unchecked, c.duplicates.Check)
 		c.rejectDuplicates()
 	})
 }
 
 // rejectDuplicates proposes the pass's remaining commands, with few duplicates each, so that faults fall between them.
-func (c *conductor) rejectDuplicates() {
+func (c *campaignDriver) rejectDuplicates() {
 	t := c.t
 	command, duplicates := c.duplicates.Next(2)
+
+	// Each duplicate is revoked by its position in a part, and gets a row in a new part of verdicts.
 	verdicts := content{text: fmt.Sprint("duplicates ", duplicates)}
 	for _, d := range duplicates {
 		x, ok := t.n.view.samples[anyAttempt(sample{c.name, d.Name})]
@@ -91,7 +95,7 @@ func (c *conductor) rejectDuplicates() {
 			Campaign:  c.name,
 			Name:      d.Name,
 			Reference: x.reference,
-			Row:       x.at,
+			Row:       x.position,
 		})
 		verdicts.rows = append(verdicts.rows, row{sample: x.row.sample})
 	}
@@ -102,11 +106,11 @@ func (c *conductor) rejectDuplicates() {
 			if ok && err == nil && t.n.term == t {
 				c.duplicates.Recorded(&command, applied)
 				if command.More {
-					t.after(t.w.between(0, linger), "rejects more duplicates", c.rejectDuplicates)
+					t.after(t.w.between(0, maxStepDelay), "rejects more duplicates", c.rejectDuplicates)
 					return
 				}
 			}
-			c.proposed(event, err)
+			c.afterProposal(event, err)
 		})
 	}
 
@@ -125,29 +129,35 @@ func (c *conductor) rejectDuplicates() {
 	})
 }
 
-// deduplicating checks a command that is about to show in the ledger's view: each sample that it rejects follows an
-// equal one in the fixed order, and was never published.
-func (l *ledger) deduplicating(c *state.Deduplicate, event state.Deduplicated) {
-	l.w.meet("a duplicate is rejected", len(c.Samples) > 0)
-	l.w.meet("duplicates halt a campaign", event.Halted)
+// checkDeduplication checks a command that is about to show in the ledger's view: each sample that it rejects follows
+// an equal one in the fixed order, and was never published.
+func (l *ledger) checkDeduplication(c *state.Deduplicate, event state.Deduplicated) {
+	l.w.cover("a duplicate is rejected", len(c.Samples) > 0)
+	l.w.cover("duplicates halt a campaign", event.Halted)
 
-	ordered := slices.Concat(l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.After}),
-		l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, After: c.After, Through: c.Through}))
+	kept := l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.After})
+	unchecked := l.w.fingerprints(l.view, loop.FingerprintQuery{
+		Campaign: c.Campaign,
+		After:    c.After,
+		Through:  c.Through,
+	})
+	ordered := slices.Concat(kept, unchecked)
+
 	for _, x := range c.Samples {
 		s := sample{x.Campaign, x.Name}
-		at := slices.IndexFunc(ordered, func(y seen) bool { return y.row.sample == s })
-		if at < 0 || l.committedAt[s] <= c.After || !slices.ContainsFunc(ordered[:at], func(y seen) bool {
-			return y.row.fingerprint == ordered[at].row.fingerprint
-		}) {
+		index := slices.IndexFunc(ordered, func(y visibleRow) bool { return y.row.sample == s })
+		isUnchecked := index >= 0 && l.committedAt[s] > c.After
+		isEqual := func(y visibleRow) bool { return y.row.fingerprint == ordered[index].row.fingerprint }
+		if !isUnchecked || !slices.ContainsFunc(ordered[:index], isEqual) {
 			violation("C28: %s is rejected, but is not an unchecked duplicate of a kept sample", s)
 		}
-		l.unwanted[s] = true
+		l.revokeRequested[s] = true
 		l.duplicates[s] = true
 	}
 }
 
-// distinct checks that no row of a new version equals another sample of the campaign that was committed by then.
-func (l *ledger) distinct(c *state.Publish, rows []row) {
+// checkDistinct checks that no row of a new version equals another sample of the campaign that was committed by then.
+func (l *ledger) checkDistinct(c *state.Publish, rows []row) {
 	for _, x := range l.w.fingerprints(l.view, loop.FingerprintQuery{Campaign: c.Campaign, Through: c.Sequence}) {
 		for _, r := range rows {
 			if r.sample != x.row.sample && r.fingerprint == x.row.fingerprint && !l.revoked[r.sample] {

@@ -12,45 +12,47 @@ import (
 // but the rules allow it, so state must handle it (C3, I5): the old round's reserved samples are still owed, and its
 // unreserved ones are dropped.
 func earlyOpener(w *world) func(*client) {
-	left := w.random.IntN(2) * w.random.IntN(4)
+	roundsLeft := w.random.IntN(2) * w.random.IntN(4)
 	return func(c *client) {
-		if left == 0 || c.asks > 0 || w.odds == (odds{}) {
+		if roundsLeft == 0 || c.pending > 0 || w.faultsStopped() {
 			return
 		}
 
-		c.ask("an early round", func(n *node, reply func(answer, error)) {
+		c.request("an early round", func(n *node, reply func(response, error)) {
 			campaign, _ := n.state.Campaign(pick(w, w.campaigns).Name)
-			asked := campaign.Campaign
-			if campaign.State != state.Running || campaign.Round == 0 || campaign.Round >= asked.Rounds ||
-				campaign.Total.Pending == 0 || asked.Decide == loop.DecidePropose {
+			spec := campaign.Campaign
+			inProgress := campaign.State == state.Running && campaign.Round != 0 && campaign.Total.Pending != 0
+			if !inProgress || campaign.Round >= spec.Rounds || spec.Decide == loop.DecidePropose {
 				reply(nil, nil)
 				return
 			}
 
-			left--
-			previous, _ := n.state.Round(asked.Name, campaign.Round)
-			d := leader.Decide(n.state, &campaign, &previous, new(leader.Models), begun.Add(w.now))
+			roundsLeft--
+			previous, _ := n.state.Round(spec.Name, campaign.Round)
+			d := leader.Decide(n.state, &campaign, &previous, new(leader.Models), startTime.Add(w.now))
 
-			decided := campaign.Domains[loop.Train].Quota
+			// The training quota of the rounds so far, once the unreserved samples are dropped.
+			trainQuota := campaign.Domains[loop.Train].Quota
 			for _, p := range previous.Components {
 				if p.Domain == loop.Train {
-					decided -= p.Quota - p.Reserved
+					trainQuota -= p.Quota - p.Reserved
 				}
 			}
 
-			w.after(w.between(0, 200*linger), &n.party, "decides an early round", func() {
+			w.after(w.between(0, 200*maxStepDelay), &n.actor, "decides an early round", func() {
 				d.Open.Sequence = max(d.Open.Sequence, n.view.sequence)
-				d.SetRound(w.round(asked, campaign.Round+1, asked.NextSamples(campaign.Round+1, decided)))
-				n.put("evidence", content{text: fmt.Sprint("evidence at ", d.Open.Sequence)},
-					1, func(o loop.Object, err error) {
-						if err != nil {
-							reply(nil, nil)
-							return
-						}
-						d.Open.EvidenceKey = o.Key
-						n.propose(state.Command{OpenRound: d.Open}, func(e state.Event, err error) { reply(e, err) })
-					})
+				d.SetRound(w.randomRound(spec, campaign.Round+1, spec.NextSamples(campaign.Round+1, trainQuota)))
+
+				evidence := content{text: fmt.Sprint("evidence at ", d.Open.Sequence)}
+				n.put("evidence", evidence, 1, func(o loop.Object, err error) {
+					if err != nil {
+						reply(nil, nil)
+						return
+					}
+					d.Open.EvidenceKey = o.Key
+					n.propose(state.Command{OpenRound: d.Open}, func(e state.Event, err error) { reply(e, err) })
+				})
 			})
-		}, func(answer) {})
+		}, func(response) {})
 	}
 }

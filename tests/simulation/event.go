@@ -7,29 +7,30 @@ import (
 	"time"
 )
 
-// party is a simulated process that can crash, pause and restart: a node, a worker or a client.
-type party struct {
+// actor is a simulated process that can crash, pause and restart: a node, a worker or a client.
+type actor struct {
 	name string
-	// life is the incarnation number. Events scheduled in an earlier incarnation are dropped.
-	life int
-	down bool
-	// paused is the time until which the process handles no events.
-	paused time.Duration
+	// incarnation counts the starts of the process. Events scheduled in an earlier incarnation are dropped.
+	incarnation int
+	down        bool
+	// pausedUntil is the time until which the process handles no events.
+	pausedUntil time.Duration
 	// crash is the process's crash handler.
 	crash func()
 }
 
-// event is an action scheduled for a party, or for the world if to is nil.
+// event is an action scheduled for an actor, or for the world if to is nil.
 type event struct {
 	at    time.Duration
-	order uint64
-	to    *party
-	// life is the incarnation in which the event is valid; 0 means any.
-	life int
-	what string
-	do   func()
+	order uint64 // breaks ties in the order of scheduling
+	to    *actor
+	// incarnation is the incarnation in which the event is valid; 0 means any.
+	incarnation int
+	what        string
+	do          func()
 }
 
+// eventHeap is the queue of events, earliest first.
 type eventHeap []*event
 
 func (h eventHeap) Len() int { return len(h) }
@@ -52,36 +53,36 @@ func (w *world) push(e *event) {
 	heap.Push(&w.events, e)
 }
 
-// after schedules an action for a party. A crash cancels it.
-func (w *world) after(d time.Duration, p *party, what string, do func()) {
-	life := 0
+// after schedules an action for an actor, or for the world if p is nil. A crash cancels it.
+func (w *world) after(d time.Duration, p *actor, what string, do func()) {
+	incarnation := 0
 	if p != nil {
-		life = p.life
+		incarnation = p.incarnation
 	}
 
 	w.push(&event{
-		at:   w.now + d,
-		to:   p,
-		life: life,
-		what: what,
-		do:   do,
+		at:          w.now + d,
+		to:          p,
+		incarnation: incarnation,
+		what:        what,
+		do:          do,
 	})
 }
 
-// send delivers a message to any incarnation of a party. The message may be dropped, delayed or duplicated.
-func (w *world) send(to *party, what string, do func()) {
+// send delivers a message to any incarnation of an actor. The message may be dropped, delayed or duplicated.
+func (w *world) send(to *actor, what string, do func()) {
 	copies := 1
 	switch {
-	case w.happens(w.odds.drop):
+	case w.injectFault(w.rates.drop):
 		w.note("%s to %s is lost", what, to.name)
 		copies = 0
-	case w.happens(w.odds.duplicate):
+	case w.injectFault(w.rates.duplicate):
 		copies = 2
 	}
 
 	for range copies {
 		d := w.between(200*time.Microsecond, 5*time.Millisecond)
-		if w.happens(w.odds.delay) {
+		if w.injectFault(w.rates.delay) {
 			d = w.between(d, 20*time.Second)
 		}
 		w.push(&event{at: w.now + d, to: to, what: what, do: do})
@@ -98,52 +99,54 @@ func (w *world) step() bool {
 	w.now = max(w.now, e.at)
 	p := e.to
 	if p == nil {
-		w.begin("", e.what)
+		w.beginStep("", e.what)
 		e.do()
 		return true
 	}
 
-	if p.down || (e.life != 0 && e.life != p.life) {
+	if p.down || (e.incarnation != 0 && e.incarnation != p.incarnation) {
 		return true
 	}
 
-	if p.paused > w.now {
-		e.at = p.paused + w.between(0, 10*time.Millisecond)
+	// A paused process handles the event when it resumes.
+	if p.pausedUntil > w.now {
+		e.at = p.pausedUntil + w.between(0, 10*time.Millisecond)
 		w.push(e)
 		return true
 	}
 
-	w.begin(p.name, e.what)
-	if p.crash != nil && w.happens(w.odds.crash) {
-		w.crashParty(p, "before it")
+	// The process may crash just before or just after any event.
+	w.beginStep(p.name, e.what)
+	if p.crash != nil && w.injectFault(w.rates.crash) {
+		w.crashActor(p, "before it")
 		return true
 	}
 
 	e.do()
-	if p.crash != nil && !p.down && w.happens(w.odds.crash) {
-		w.crashParty(p, "after it")
+	if p.crash != nil && !p.down && w.injectFault(w.rates.crash) {
+		w.crashActor(p, "after it")
 	}
 	return true
 }
 
-// crashParty crashes a party.
-func (w *world) crashParty(p *party, when string) {
+// crashActor crashes an actor.
+func (w *world) crashActor(p *actor, when string) {
 	w.note("%s crashes %s", p.name, when)
 	w.faults++
-	p.life++
+	p.incarnation++
 	p.down = true
-	p.paused = 0
+	p.pausedUntil = 0
 	p.crash()
 }
 
-// restart restarts a crashed party after d.
-func (w *world) restart(p *party, d time.Duration, start func()) {
-	life := p.life
+// restart restarts a crashed actor after d.
+func (w *world) restart(p *actor, d time.Duration, start func()) {
+	incarnation := p.incarnation
 	w.push(&event{
 		at:   w.now + d,
 		what: "starts again",
 		do: func() {
-			if p.down && p.life == life {
+			if p.down && p.incarnation == incarnation {
 				w.current.who = p.name
 				p.down = false
 				start()
@@ -152,8 +155,8 @@ func (w *world) restart(p *party, d time.Duration, start func()) {
 	})
 }
 
-// traced is the number of steps kept for a failure report.
-const traced = 40
+// traceLength is the number of steps kept for a failure report.
+const traceLength = 40
 
 // step is one trace entry with its notes.
 type step struct {
@@ -169,10 +172,10 @@ type note struct {
 	args   []any
 }
 
-// begin begins a step of the trace.
-func (w *world) begin(who, what string) {
+// beginStep begins a step of the trace.
+func (w *world) beginStep(who, what string) {
 	w.steps++
-	s := &w.trace[w.steps%traced]
+	s := &w.trace[w.steps%traceLength]
 	*s = step{
 		n:     w.steps,
 		at:    w.now,
@@ -191,8 +194,8 @@ func (w *world) note(format string, args ...any) {
 // traceText formats the trace, oldest step first.
 func (w *world) traceText() string {
 	var b strings.Builder
-	for i := range traced {
-		s := &w.trace[(w.steps+1+i)%traced]
+	for i := range traceLength {
+		s := &w.trace[(w.steps+1+i)%traceLength]
 		if s.n == 0 {
 			continue
 		}

@@ -7,17 +7,17 @@ import (
 	"hone/loop"
 )
 
-// watch checks that the leader detects two failures by itself: a campaign whose gates keep failing, and a worker that
-// produces only bad samples.
-type watch struct {
-	// unsaid holds, per campaign, the deliveries that the gates failed to judge. row counts the distinct failures since
-	// the last success.
-	unsaid map[string]map[deliveryKey]bool
-	row    map[string]int
-	// paused is the time until which a campaign must get no leases.
-	paused map[string]time.Duration
-	// blank counts a session's consecutive rejected first attempts.
-	blank map[string]int
+// failureModel checks that the leader detects two failures by itself: a campaign whose gates keep failing, and a worker
+// that produces only bad samples.
+type failureModel struct {
+	// failedDeliveries holds, per campaign, the deliveries that the gates failed to judge. failureStreak counts the
+	// distinct failures since the last success.
+	failedDeliveries map[string]map[deliveryKey]bool
+	failureStreak    map[string]int
+	// pausedUntil is the time until which a campaign must get no leases.
+	pausedUntil map[string]time.Duration
+	// rejectionStreak counts a session's consecutive rejected first attempts.
+	rejectionStreak map[string]int
 }
 
 // deliveryKey identifies a delivery by session and unit.
@@ -26,58 +26,59 @@ type deliveryKey struct {
 	unit    loop.Unit
 }
 
-func newWatch() watch {
-	return watch{
-		unsaid: make(map[string]map[deliveryKey]bool),
-		row:    make(map[string]int),
-		paused: make(map[string]time.Duration),
-		blank:  make(map[string]int),
+func newFailureModel() failureModel {
+	return failureModel{
+		failedDeliveries: make(map[string]map[deliveryKey]bool),
+		failureStreak:    make(map[string]int),
+		pausedUntil:      make(map[string]time.Duration),
+		rejectionStreak:  make(map[string]int),
 	}
 }
 
-// enough is the number of consecutive gate failures that pauses a campaign.
-const enough = 8
+// gateFailureLimit is the number of consecutive gate failures that pauses a campaign.
+const gateFailureLimit = 8
 
-// enoughBlank is the number of consecutive rejected samples that must make a worker suspect, even if the only other
+// rejectionLimit is the number of consecutive rejected samples that must make a worker suspect, even if the only other
 // worker has little history.
-const enoughBlank = 24
+const rejectionLimit = 24
 
-// unjudged records a gate failure. A worker's retry of the same delivery is not counted again.
-func (f *leaseModel) unjudged(d *delivery) {
-	c := d.Unit.Campaign
-	this := deliveryKey{d.Session, d.Unit}
-	known := f.unsaid[c]
-	if known == nil {
-		known = make(map[deliveryKey]bool)
-		f.unsaid[c] = known
+// gatesFailed records a gate failure. A worker's retry of the same delivery is not counted again.
+func (m *leaseModel) gatesFailed(d *delivery) {
+	campaign := d.Unit.Campaign
+	key := deliveryKey{d.Session, d.Unit}
+	failed := m.failedDeliveries[campaign]
+	if failed == nil {
+		failed = make(map[deliveryKey]bool)
+		m.failedDeliveries[campaign] = failed
 	}
-	if known[this] && f.there(d.Session) {
+	if failed[key] && m.hasSession(d.Session) {
 		return
 	}
 
-	known[this] = true
-	f.row[c]++
-	if f.row[c] == enough {
-		f.paused[c] = f.t.w.now + options.Timeouts.MinBackoff
-		f.t.w.meet("a campaign pauses because its gates fail", true)
+	failed[key] = true
+	m.failureStreak[campaign]++
+	if m.failureStreak[campaign] == gateFailureLimit {
+		m.pausedUntil[campaign] = m.t.w.now + leaderOptions.Timeouts.MinBackoff
+		m.t.w.cover("a campaign pauses because its gates fail", true)
 	}
 }
 
-// spared records a delivery that skipped the gates, so that a later failure on it is not counted.
-func (f *leaseModel) spared(d *delivery) {
-	if f.unsaid[d.Unit.Campaign] == nil {
-		f.unsaid[d.Unit.Campaign] = make(map[deliveryKey]bool)
+// gatesSkipped records a delivery that skipped the gates, so that a later failure on it is not counted.
+func (m *leaseModel) gatesSkipped(d *delivery) {
+	if m.failedDeliveries[d.Unit.Campaign] == nil {
+		m.failedDeliveries[d.Unit.Campaign] = make(map[deliveryKey]bool)
 	}
-	f.unsaid[d.Unit.Campaign][deliveryKey{d.Session, d.Unit}] = true
+	m.failedDeliveries[d.Unit.Campaign][deliveryKey{d.Session, d.Unit}] = true
 }
 
-// forgotten forgets a delivery, so that its next failure counts.
-func (f *leaseModel) forgotten(d *delivery) {
-	delete(f.unsaid[d.Unit.Campaign], deliveryKey{d.Session, d.Unit})
+// forgetFailure forgets a delivery, so that its next failure counts.
+func (m *leaseModel) forgetFailure(d *delivery) {
+	delete(m.failedDeliveries[d.Unit.Campaign], deliveryKey{d.Session, d.Unit})
 }
 
-func (f *leaseModel) there(session string) bool {
-	for _, s := range f.t.sessions {
+// hasSession reports whether a session is open.
+func (m *leaseModel) hasSession(session string) bool {
+	for _, s := range m.t.sessions {
 		if s.id == session {
 			return true
 		}
@@ -86,44 +87,44 @@ func (f *leaseModel) there(session string) bool {
 }
 
 // judged records a delivery's result, and checks that a consistently failing worker is suspected.
-func (f *leaseModel) judged(d *delivery, standing loop.Standing) {
-	c := d.Unit.Campaign
-	f.forgotten(d)
-	delete(f.row, c)
-	delete(f.paused, c)
+func (m *leaseModel) judged(d *delivery, standing loop.Standing) {
+	campaign := d.Unit.Campaign
+	m.forgetFailure(d)
+	delete(m.failureStreak, campaign)
+	delete(m.pausedUntil, campaign)
 
 	switch {
-	case standing.Rejected < standing.Fresh:
-		f.blank[d.Session] = 0
+	case standing.Rejected < standing.Fresh: // some sample was accepted
+		m.rejectionStreak[d.Session] = 0
 		return
 	case d.Unit.Attempt > 0 || standing.Rejected == 0:
 		return
 	}
 
-	f.blank[d.Session] += standing.Rejected
-	row := f.blank[d.Session]
-	if !f.there(d.Session) {
+	m.rejectionStreak[d.Session] += standing.Rejected
+	streak := m.rejectionStreak[d.Session]
+	if !m.hasSession(d.Session) {
 		return
 	}
 
-	for _, k := range f.t.leader.Workers() {
+	for _, k := range m.t.leader.Workers() {
 		if k.Name != d.Worker {
 			continue
 		}
-		f.t.w.meet("a faulty worker is held", k.Health == health.Held.String())
-		if row >= enoughBlank && k.Health == "" && f.others(d.Unit, uint64(row)) {
+		m.t.w.cover("a faulty worker is held", k.Health == health.Held.String())
+		if streak >= rejectionLimit && k.Health == "" && m.othersPass(d.Unit, uint64(streak)) {
 			violation("%s is not suspected, although its last %d samples were rejected and other workers' samples pass",
-				k.Name, row)
+				k.Name, streak)
 		}
 	}
 }
 
-// others reports whether most of the other workers' samples in a unit's component pass.
-func (f *leaseModel) others(u loop.Unit, own uint64) bool {
-	round, _ := f.t.n.state.Round(u.Campaign, u.Round)
+// othersPass reports whether most of the other workers' samples in a unit's component pass.
+func (m *leaseModel) othersPass(u loop.Unit, ownRejections uint64) bool {
+	round, _ := m.t.n.state.Round(u.Campaign, u.Round)
 	for _, p := range round.Components {
 		if p.Domain == u.Domain && p.Component == u.Component {
-			return p.Committed >= 10 && p.Committed+2*own >= 2*p.Rejected
+			return p.Committed >= 10 && p.Committed+2*ownRejections >= 2*p.Rejected
 		}
 	}
 	return false

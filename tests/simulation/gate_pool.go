@@ -13,11 +13,15 @@ import (
 	"hone/loop"
 )
 
+// This file simulates gate machines, which run the gates in place of the server (C29). One of them may be faulty. The
+// production auditor finds that machine by asking other judges for second opinions. The leader then holds the machine,
+// which means that it gets no more work, and withdraws the samples that it passed.
+
 // gatePool is the gate machines of a seed. Most seeds have none.
 type gatePool struct {
 	machines []*gateMachine
-	// only means that the server lacks the gates, once the cluster accepts machines.
-	only bool
+	// serverLacksGates means that the server lacks the gates, once the cluster accepts machines.
+	serverLacksGates bool
 	// crash is the probability that a machine dies during a batch or a second opinion.
 	crash float64
 }
@@ -25,11 +29,11 @@ type gatePool struct {
 // gateMachine is a simulated gate machine.
 type gateMachine struct {
 	name string
-	// down is the time at which the machine is available again.
-	down time.Duration
-	// From broken on, until the faults stop, it accepts everything if it is lenient, and rejects everything if harsh.
+	// downUntil is the time at which the machine is available again.
+	downUntil time.Duration
+	// From faultyFrom on, until the faults stop, it accepts everything if lenient, and rejects everything if harsh.
 	lenient, harsh bool
-	broken         time.Duration
+	faultyFrom     time.Duration
 }
 
 // drawGatePool uses a separate random source, so that it does not change the simulation's other draws.
@@ -47,14 +51,14 @@ func drawGatePool(seed uint64) (p gatePool) {
 	kind := random.IntN(4)
 	faulty.lenient = kind < 2
 	faulty.harsh = kind == 2
-	faulty.broken = time.Duration(random.IntN(2)*random.IntN(10)) * time.Second
+	faulty.faultyFrom = time.Duration(random.IntN(2)*random.IntN(10)) * time.Second
 
-	// The faulty machine may be alone at first, and pass faulty samples before anybody can tell.
+	// The faulty machine may be alone at first, and pass faulty samples before another judge can check it.
 	late := time.Duration(random.IntN(3)*random.IntN(15)) * time.Second
 	for _, m := range p.machines[1:] {
-		m.down = late
+		m.downUntil = late
 	}
-	p.only = random.IntN(2) == 0
+	p.serverLacksGates = random.IntN(2) == 0
 	p.crash = float64(random.IntN(3)) / 10
 	return p
 }
@@ -63,7 +67,7 @@ func drawGatePool(seed uint64) (p gatePool) {
 func (t *term) activeMachines() (active []*gateMachine) {
 	for _, m := range t.w.pool.machines {
 		_, held := t.n.state.GateHold(m.name)
-		if !held && !t.holding[m.name] && m.down <= t.w.now && t.n.state.Version() >= state.GatePool {
+		if !held && !t.pendingHolds[m.name] && m.downUntil <= t.w.now && t.n.state.Version() >= state.GatePool {
 			active = append(active, m)
 		}
 	}
@@ -71,7 +75,9 @@ func (t *term) activeMachines() (active []*gateMachine) {
 }
 
 // serverJudges reports whether the server has the gates.
-func (t *term) serverJudges() bool { return !t.w.pool.only || t.n.state.Version() < state.GatePool }
+func (t *term) serverJudges() bool {
+	return !t.w.pool.serverLacksGates || t.n.state.Version() < state.GatePool
+}
 
 // watchMachines tells the leader when the pool's capacity has changed.
 func (t *term) watchMachines() {
@@ -85,24 +91,24 @@ func (t *term) watchMachines() {
 
 	if c != t.capacity {
 		t.capacity = c
-		t.w.meet("a campaign waits for a gate machine", c.Missing != "")
-		t.ask(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, nil) })
+		t.w.cover("a campaign waits for a gate machine", c.Missing != "")
+		t.callLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, nil) })
 	}
 	t.after(time.Second, "watches the gate machines", t.watchMachines)
 }
 
-// dies draws whether a machine dies now.
-func (w *world) dies(m *gateMachine) bool {
-	if w.odds != (odds{}) && w.happens(w.pool.crash) {
-		m.down = w.now + w.between(0, 10*time.Second)
+// machineDies draws whether a machine dies now.
+func (w *world) machineDies(m *gateMachine) bool {
+	if !w.faultsStopped() && w.injectFault(w.pool.crash) {
+		m.downUntil = w.now + w.between(0, 10*time.Second)
 	}
-	return m.down > w.now
+	return m.downUntil > w.now
 }
 
 // verdict is a judge's verdict on a sample; m is nil for the server.
 func (w *world) verdict(m *gateMachine, campaign string, name loop.Name, blank bool) loop.Verdict {
-	accepted := !blank && accepts(campaign, name)
-	if m != nil && w.odds != (odds{}) && w.now >= m.broken {
+	accepted := !blank && gatesAccept(campaign, name)
+	if m != nil && !w.faultsStopped() && w.now >= m.faultyFrom {
 		accepted = m.lenient || (accepted && !m.harsh)
 	}
 	if accepted {
@@ -113,43 +119,43 @@ func (w *world) verdict(m *gateMachine, campaign string, name loop.Name, blank b
 
 var errNoJudge = errors.New("no judge is available")
 
-// gate has a machine, or else the server, judge a delivery, and calls done when it has verdicts that count.
-func (t *term) gate(d *delivery, blank bool, done func()) {
+// runGates has a machine, or else the server, judge a delivery, and calls done when it has verdicts that count.
+func (t *term) runGates(d *delivery, blank bool, done func()) {
 	w := t.w
 	active := t.activeMachines()
 	if len(active) == 0 {
 		if !t.serverJudges() {
-			t.unknown(d, errNoJudge)
+			t.respondUnknown(d, errNoJudge)
 			return
 		}
-		t.verdicts(d, nil, blank)
+		t.recordVerdicts(d, nil, blank)
 		done()
 		return
 	}
 
-	m := pick(w, active)
-	t.after(w.between(0, 200*time.Millisecond), "hears from gate machine "+m.name, func() {
-		if w.dies(m) {
-			w.meet("a gate machine dies with a batch", true)
-			t.gate(d, blank, done)
+	machine := pick(w, active)
+	t.after(w.between(0, 200*time.Millisecond), "hears from gate machine "+machine.name, func() {
+		if w.machineDies(machine) {
+			w.cover("a gate machine dies with a batch", true)
+			t.runGates(d, blank, done)
 			return
 		}
 
-		t.verdicts(d, m, blank)
-		o := t.audit(d, m, blank)
+		t.recordVerdicts(d, machine, blank)
+		outcome := t.audit(d, machine, blank)
 		switch {
-		case o.Undecided != "":
-			w.meet("a dispute is undecided", true)
-			t.unknown(d, errors.New(o.Undecided))
-		case t.holding[m.name] || d.JudgeHeld(t.n.state):
-			t.gate(d, blank, done)
+		case outcome.Undecided != "":
+			w.cover("a dispute is undecided", true)
+			t.respondUnknown(d, errors.New(outcome.Undecided))
+		case t.pendingHolds[machine.name] || d.JudgeHeld(t.n.state): // the verdicts do not count: start again
+			t.runGates(d, blank, done)
 		default:
 			// Only a rejection that no other judge could check may be wrong (C29).
 			for i, v := range d.Judged.Verdicts {
-				x := (sample{d.Unit.Campaign, d.Unit.Name(i)})
+				x := sample{d.Unit.Campaign, d.Unit.Name(i)}
 				if v.Accepted != w.verdict(nil, x.campaign, x.name, blank).Accepted {
 					w.ledger.misjudged[x] = w.ledger.misjudged[x] || v.Accepted
-					w.ledger.blank[x] = w.ledger.blank[x] || (!v.Accepted && o.Checked == 0)
+					w.ledger.blank[x] = w.ledger.blank[x] || (!v.Accepted && outcome.Checked == 0)
 				}
 			}
 			done()
@@ -158,42 +164,43 @@ func (t *term) gate(d *delivery, blank bool, done func()) {
 }
 
 // audit runs the production audit on a machine's verdicts, and holds the machines that it finds wrong.
-func (t *term) audit(d *delivery, m *gateMachine, blank bool) audit.Outcome {
+func (t *term) audit(d *delivery, machine *gateMachine, blank bool) audit.Outcome {
 	w := t.w
-	judges := map[string]*gateMachine{m.name: m}
-	b := &audit.Batch{Machine: m.name, Verdicts: d.Judged.Verdicts, Server: t.serverJudges()}
+	judges := map[string]*gateMachine{machine.name: machine}
+	batch := &audit.Batch{Machine: machine.name, Verdicts: d.Judged.Verdicts, Server: t.serverJudges()}
 	for _, peer := range t.activeMachines() {
-		if peer != m {
-			b.Peers = append(b.Peers, peer.name)
+		if peer != machine {
+			batch.Peers = append(batch.Peers, peer.name)
 			judges[peer.name] = peer
 		}
 	}
 
-	if b.Server {
-		b.ServerLimit = 4 * w.random.IntN(2)
+	if batch.Server {
+		batch.ServerLimit = 4 * w.random.IntN(2)
 	}
 
-	o := t.auditor.Audit(b, func(questions []audit.Request) [][]loop.Verdict {
-		answers := make([][]loop.Verdict, len(questions))
-		for i, q := range questions {
-			if judge := judges[q.Judge]; judge == nil || !w.dies(judge) {
-				for _, offset := range q.Samples {
-					answers[i] = append(answers[i], w.verdict(judge, d.Unit.Campaign, d.Unit.Name(offset), blank))
+	// The callback gets the second opinions. A nil judge is the server, and a machine that dies gives none.
+	outcome := t.auditor.Audit(batch, func(requests []audit.Request) [][]loop.Verdict {
+		opinions := make([][]loop.Verdict, len(requests))
+		for i, request := range requests {
+			if judge := judges[request.Judge]; judge == nil || !w.machineDies(judge) {
+				for _, offset := range request.Samples {
+					opinions[i] = append(opinions[i], w.verdict(judge, d.Unit.Campaign, d.Unit.Name(offset), blank))
 				}
 			}
 		}
-		return answers
+		return opinions
 	}, t.now())
 
-	for _, f := range o.Wrong {
-		if wrong := judges[f.Machine]; !wrong.lenient && !wrong.harsh {
-			violation("C29: %s is held, but its verdicts were right: %s", f.Machine, f.Reason)
+	for _, finding := range outcome.Wrong {
+		if wrong := judges[finding.Machine]; !wrong.lenient && !wrong.harsh {
+			violation("C29: %s is held, but its verdicts were right: %s", finding.Machine, finding.Reason)
 		}
-		t.holding[f.Machine] = true
-		t.auditor.Forget(f.Machine)
-		t.holdMachine(f)
+		t.pendingHolds[finding.Machine] = true
+		t.auditor.Forget(finding.Machine)
+		t.holdMachine(finding)
 	}
-	return o
+	return outcome
 }
 
 // holdMachine proposes a hold until it is committed.
@@ -201,23 +208,23 @@ func (t *term) holdMachine(f audit.Finding) {
 	t.n.propose(state.Command{HoldWorker: leader.HoldGateMachine(f.Machine, f.Gate, f.Reason, f.Since)},
 		func(event state.Event, _ error) {
 			if _, ok := event.(state.WorkerHeldBack); !ok {
-				t.after(again, "holds a gate machine again", func() { t.holdMachine(f) })
+				t.after(retryDelay, "holds a gate machine again", func() { t.holdMachine(f) })
 				return
 			}
-			t.w.meet("a gate machine is held", true)
-			delete(t.holding, f.Machine)
+			t.w.cover("a gate machine is held", true)
+			delete(t.pendingHolds, f.Machine)
 		})
 }
 
 // passedBy returns the visible samples that a machine passed in the period of its hold.
-func (v *view) passedBy(h state.Hold) []seen {
-	return slices.DeleteFunc(v.sorted(func(*sample) bool { return true }), func(x seen) bool {
+func (v *view) passedBy(h state.Hold) []visibleRow {
+	return slices.DeleteFunc(v.sorted(func(*sample) bool { return true }), func(x visibleRow) bool {
 		return x.row.judge != h.Worker || !x.row.suspect(h)
 	})
 }
 
 // suspect reports whether a row was committed in the period of a hold.
-func (r *row) suspect(h state.Hold) bool { return r.judged >= h.Since && r.judged < h.Until }
+func (r *row) suspect(h state.Hold) bool { return r.judgedAt >= h.Since && r.judgedAt < h.Until }
 
 // withdrawMisjudged withdraws what held machines passed.
 func (t *term) withdrawMisjudged() {
@@ -228,9 +235,9 @@ func (t *term) withdrawMisjudged() {
 				Campaign:  x.row.sample.campaign,
 				Name:      x.row.sample.name,
 				Reference: x.reference,
-				Row:       x.at,
+				Row:       x.position,
 			})
-			t.w.ledger.unwanted[x.row.sample] = true
+			t.w.ledger.revokeRequested[x.row.sample] = true
 		}
 
 		if len(rows) > 0 {
@@ -238,18 +245,18 @@ func (t *term) withdrawMisjudged() {
 			command.Revise = false // republishing is not simulated
 			t.n.propose(state.Command{Revoke: command}, func(event state.Event, _ error) {
 				revoked, _ := event.(state.Revoked)
-				t.w.meet("what a held gate machine passed is withdrawn", len(revoked.Reopened) > 0)
+				t.w.cover("what a held gate machine passed is withdrawn", len(revoked.Reopened) > 0)
 			})
 		}
 	}
-	t.after(2*again, "withdraws what held gate machines passed", t.withdrawMisjudged)
+	t.after(2*retryDelay, "withdraws what held gate machines passed", t.withdrawMisjudged)
 }
 
 // repairer releases the held gate machines once they are repaired.
 func repairer(w *world) func(*client) {
 	return func(c *client) {
-		n := w.able()
-		if n == nil || c.asks > 0 || w.odds != (odds{}) {
+		n := w.randomLiveNode()
+		if n == nil || c.pending > 0 || !w.faultsStopped() {
 			return
 		}
 
@@ -266,7 +273,7 @@ func repairer(w *world) func(*client) {
 
 // unwithdrawn describes a sample that still counts although the machine that passed it was held, or returns "".
 func (w *world) unwithdrawn() string {
-	for _, h := range w.truth.Holds() {
+	for _, h := range w.reference.Holds() {
 		if h.Gate == "" {
 			continue
 		}

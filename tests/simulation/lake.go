@@ -35,22 +35,22 @@ type row struct {
 	pack        string
 	fingerprint string
 	// judge is the gate machine that passed the sample, and judged the state's time when its row was written.
-	judge  string
-	judged int64
+	judge    string
+	judgedAt int64
 }
 
 // staging is a unit's staging area.
 type staging struct {
-	// false: the bytes do not match the worker's description. invented: the unit was never leased. blank: the gates
-	// reject every sample.
-	false, invented, blank bool
+	corrupt  bool // the bytes do not match the worker's description
+	invented bool // the unit was never leased
+	blank    bool // the gates reject every sample
 }
 
 func newLake() lake {
 	return lake{objects: make(map[string]content), staged: make(map[string]staging), marks: make(map[string]mark)}
 }
 
-func stagingOf(worker string, u loop.Unit) string { return worker + "/" + u.ID() }
+func stagingKey(worker string, u loop.Unit) string { return worker + "/" + u.ID() }
 
 func (c *content) digest() loop.Digest {
 	var b strings.Builder
@@ -59,7 +59,7 @@ func (c *content) digest() loop.Digest {
 		r := &c.rows[i]
 		fmt.Fprintf(&b, "%s %+v %s %s%x\n", r.sample.campaign, r.sample.name, r.worker, r.pack, r.fingerprint)
 		if r.judge != "" {
-			fmt.Fprintln(&b, r.judge, r.judged)
+			fmt.Fprintln(&b, r.judge, r.judgedAt)
 		}
 	}
 
@@ -70,7 +70,7 @@ func (c *content) digest() loop.Digest {
 	return sha256.Sum256([]byte(b.String()))
 }
 
-var errDisk = errors.New("the lake is unavailable")
+var errLakeUnavailable = errors.New("the lake is unavailable")
 
 // put stores an object under the epoch that the node believes to be open. That epoch may close before the write
 // completes (C18).
@@ -82,6 +82,7 @@ func (t *term) put(kind string, c content, rows int64, then func(loop.Object, er
 	})
 }
 
+// put is like [term.put], but calls then even if the node's term has ended. Keys have the form KIND/EPOCH/...
 func (n *node) put(kind string, c content, rows int64, then func(loop.Object, error)) {
 	w := n.w
 	epoch := n.state.Epoch()
@@ -98,9 +99,9 @@ func (n *node) put(kind string, c content, rows int64, then func(loop.Object, er
 		return
 	}
 
-	w.after(w.between(0, 3*time.Millisecond), &n.party, "puts an object", func() {
-		if w.happens(w.odds.unput) {
-			then(loop.Object{}, errDisk)
+	w.after(w.between(0, 3*time.Millisecond), &n.actor, "puts an object", func() {
+		if w.injectFault(w.rates.failWrite) {
+			then(loop.Object{}, errLakeUnavailable)
 			return
 		}
 		if !w.lake.has(o.Key) {
@@ -118,29 +119,31 @@ func (l *lake) has(key string) bool {
 
 // stage stores a worker's output for a unit.
 func (w *world) stage(worker string, u loop.Unit, s staging) {
-	w.lake.staged[stagingOf(worker, u)] = s
+	w.lake.staged[stagingKey(worker, u)] = s
 }
 
 // sweep removes a staging area after its last verdict, and not before (C9).
 func (w *world) sweep(worker string, u loop.Unit) {
-	if standing := w.truth.ClassifyUnit(u); standing.Fresh > 0 && w.lake.staged[stagingOf(worker, u)] == (staging{}) {
+	standing := w.reference.ClassifyUnit(u)
+	isFaultless := w.lake.staged[stagingKey(worker, u)] == staging{}
+	if standing.Fresh > 0 && isFaultless {
 		violation("C9: the staging of %s is swept, but it stands %+v", u.ID(), standing)
 	}
-	delete(w.lake.staged, stagingOf(worker, u))
+	delete(w.lake.staged, stagingKey(worker, u))
 }
 
-// collect garbage-collects the objects of closed epochs that one node's state does not reference. The deletions may be
+// collectGarbage deletes the objects of closed epochs that one node's state does not reference. The deletions may be
 // long delayed (C18).
-func (w *world) collect(n *node) {
+func (w *world) collectGarbage(n *node) {
 	if n.down {
 		return
 	}
 
 	var garbage []string
-	packs, all := packsOf(n.state, &w.lake)
-	if !all {
+	packs, complete := packsOf(n.state, &w.lake)
+	if !complete {
 		// The node is behind: a part is gone, and its replacement references the same packs.
-		w.meet("a collector is behind", true)
+		w.cover("a collector is behind", true)
 		return
 	}
 
@@ -153,8 +156,8 @@ func (w *world) collect(n *node) {
 	for keys := range slices.Chunk(garbage, 4) {
 		w.after(w.between(0, 20*time.Second), nil, "garbage is deleted", func() {
 			for _, key := range keys {
-				w.ledger.deleted(key)
-				w.meet("garbage is deleted", true)
+				w.ledger.checkDeletion(key)
+				w.cover("garbage is deleted", true)
 				delete(w.lake.objects, key)
 			}
 		})
@@ -176,6 +179,7 @@ func packsOf(s *state.State, l *lake) (packs map[string]bool, all bool) {
 	return packs, true
 }
 
+// epochOf returns the epoch in an object's key.
 func epochOf(key string) (epoch uint64) {
 	for _, digit := range strings.Split(key, "/")[1] {
 		epoch = 10*epoch + uint64(digit-'0')

@@ -13,15 +13,15 @@ import (
 // sample name.
 type leaseModel struct {
 	t *term
-	watch
-	// by maps each sample to its assignment.
-	by map[sample]assignment
+	failureModel
+	// assignments maps each sample to its assignment.
+	assignments map[sample]assignment
 	// seen are the samples that a worker has announced or delivered in this term.
 	seen map[sample]bool
 	// inherited is the reservation at the start of the term. Its unannounced samples may be leased again only after
-	// until.
-	inherited map[schedule.Place]uint64
-	until     time.Duration
+	// reconnectUntil, because a worker of the previous leader may still have them.
+	inherited      map[schedule.Place]uint64
+	reconnectUntil time.Duration
 }
 
 // assignment is the worker that has a sample.
@@ -29,27 +29,27 @@ type assignment struct {
 	worker string
 	// staged is the unit in which the sample was delivered, or zero while it is being generated.
 	staged loop.Unit
-	// left is the end of the grace period of a disconnected worker, or 0 while it is connected.
-	left time.Duration
-	// overtakes marks speculative execution: a straggler also has the sample.
-	overtakes bool
+	// graceUntil is the end of the grace period of a disconnected worker, or 0 while it is connected.
+	graceUntil time.Duration
+	// speculative marks speculative execution: a straggler also has the sample.
+	speculative bool
 }
 
 func newLeaseModel(t *term) *leaseModel {
-	f := &leaseModel{
-		t:         t,
-		watch:     newWatch(),
-		by:        make(map[sample]assignment),
-		seen:      make(map[sample]bool),
-		inherited: make(map[schedule.Place]uint64),
-		until:     t.w.now + window,
+	m := &leaseModel{
+		t:              t,
+		failureModel:   newFailureModel(),
+		assignments:    make(map[sample]assignment),
+		seen:           make(map[sample]bool),
+		inherited:      make(map[schedule.Place]uint64),
+		reconnectUntil: t.w.now + reconnectWindow,
 	}
 
 	for _, c := range t.n.state.Campaigns() {
 		for _, r := range t.n.state.Rounds(c.Campaign.Name) {
 			for i := range r.Components {
 				p := &r.Components[i]
-				f.inherited[schedule.Place{
+				m.inherited[schedule.Place{
 					Campaign:  c.Campaign.Name,
 					Round:     r.Decided.Round.Number,
 					Domain:    p.Domain,
@@ -58,179 +58,185 @@ func newLeaseModel(t *term) *leaseModel {
 			}
 		}
 	}
-	return f
+	return m
 }
 
 // leased checks that a lease's samples are reserved (C2), are not in flight elsewhere, and cannot belong to a worker
 // that may still reconnect.
-func (f *leaseModel) leased(u loop.Unit, worker string) {
+func (m *leaseModel) leased(u loop.Unit, worker string) {
 	at := schedule.PlaceOf(u)
-	reserved := f.t.leader.Supply(at).Reserved
-	if steered, _ := f.t.n.state.Steered(u.Campaign); steered.To == state.Paused || steered.To == state.Closed {
+	reserved := m.t.leader.Supply(at).Reserved
+	if steered, _ := m.t.n.state.Steered(u.Campaign); steered.To == state.Paused || steered.To == state.Closed {
 		violation("%s is leased, and its campaign is %s", u.ID(), steered.To)
 	}
-	if f.t.w.now < f.paused[u.Campaign] {
+	if m.t.w.now < m.pausedUntil[u.Campaign] {
 		violation("%s is leased, although its campaign's gates are failing", u.ID())
 	}
 
-	f.paid(u)
-	late := f.t.leader.Straggler(u, worker)
+	m.checkFunds(u)
+	straggler := m.t.leader.Straggler(u, worker)
 	for i := range u.Count {
 		s := sample{u.Campaign, u.Name(i)}
-		other, ok := f.by[s]
-		overtaken := ok && late != "" && late != worker && other == assignment{worker: late, left: other.left}
-		if ok && !overtaken && (other.left == 0 || f.t.w.now < other.left) {
+		other, inFlight := m.assignments[s]
+
+		// A sample in flight may be leased again if a straggler is still generating it, or if its worker's grace period
+		// is over.
+		withStraggler := straggler != "" && other == assignment{worker: straggler, graceUntil: other.graceUntil}
+		overtaken := inFlight && withStraggler && straggler != worker
+		graceExpired := other.graceUntil != 0 && m.t.w.now >= other.graceUntil
+		if inFlight && !overtaken && !graceExpired {
 			violation("%s is leased to %s and in flight with %+v", s, worker, other)
 		}
 		if s.name.Index >= reserved {
 			violation("C2: %s is leased, but only %d are reserved", s, reserved)
 		}
-		if f.t.w.now < f.until && s.name.Index < f.inherited[at] && !f.seen[s] {
+		if m.t.w.now < m.reconnectUntil && s.name.Index < m.inherited[at] && !m.seen[s] {
 			violation("C2: %s is leased to %s before the reconnect window is over, and may be with another", s, worker)
 		}
-		f.by[s] = assignment{worker: worker, overtakes: overtaken}
+		m.assignments[s] = assignment{worker: worker, speculative: overtaken}
 	}
 }
 
-// paid checks that a campaign whose money is spent leases nothing (C14).
-func (f *leaseModel) paid(u loop.Unit) {
-	asked, _ := f.t.n.state.CampaignSpec(u.Campaign)
-	if spent, _ := f.t.n.state.Spent(u.Campaign); asked.Money > 0 && float64(spent.Micros) >= 1e6*asked.Money {
+// checkFunds checks that a campaign whose money is spent leases nothing (C14).
+func (m *leaseModel) checkFunds(u loop.Unit) {
+	asked, _ := m.t.n.state.CampaignSpec(u.Campaign)
+	if spent, _ := m.t.n.state.Spent(u.Campaign); asked.Money > 0 && float64(spent.Micros) >= 1e6*asked.Money {
 		violation("C14: %s is leased, and %d of %v are spent", u.ID(), spent.Micros, asked.Money)
 	}
 }
 
-func (f *leaseModel) each(u loop.Unit, do func(sample)) {
+func (m *leaseModel) eachSample(u loop.Unit, do func(sample)) {
 	for i := range u.Count {
 		do(sample{u.Campaign, u.Name(i)})
 	}
 }
 
 // joined releases a reconnecting worker's unfinished samples, except those that it announces.
-func (f *leaseModel) joined(k *loop.Worker) {
-	for s, with := range f.by {
-		if with.worker == k.Name && with.staged == (loop.Unit{}) {
-			delete(f.by, s)
+func (m *leaseModel) joined(k *loop.Worker) {
+	for s, a := range m.assignments {
+		if a.worker == k.Name && a.staged == (loop.Unit{}) {
+			delete(m.assignments, s)
 		}
 	}
 
 	for _, u := range k.Holds {
-		if f.t.n.state.ClassifyUnit(u).Fresh == 0 {
+		if m.t.n.state.ClassifyUnit(u).Fresh == 0 {
 			continue // the worker will learn that the unit is settled
 		}
-		f.each(u, func(s sample) {
-			f.seen[s] = true
-			if _, ok := f.by[s]; !ok {
-				f.by[s] = assignment{worker: k.Name}
+		m.eachSample(u, func(s sample) {
+			m.seen[s] = true
+			if _, ok := m.assignments[s]; !ok {
+				m.assignments[s] = assignment{worker: k.Name}
 			}
 		})
 	}
 }
 
 // left starts the grace period for a disconnected worker's unfinished samples.
-func (f *leaseModel) left(worker string) {
-	for s, with := range f.by {
-		if with.worker == worker && with.staged == (loop.Unit{}) {
-			with.left = f.t.w.now + window
-			f.by[s] = with
+func (m *leaseModel) left(worker string) {
+	for s, a := range m.assignments {
+		if a.worker == worker && a.staged == (loop.Unit{}) {
+			a.graceUntil = m.t.w.now + reconnectWindow
+			m.assignments[s] = a
 		}
 	}
 }
 
-func (f *leaseModel) staged(u loop.Unit, worker string) {
-	f.each(u, func(s sample) {
-		f.seen[s] = true
-		f.by[s] = assignment{worker: worker, staged: u}
+// staged records that a worker has delivered a unit, which now awaits its verdicts.
+func (m *leaseModel) staged(u loop.Unit, worker string) {
+	m.eachSample(u, func(s sample) {
+		m.seen[s] = true
+		m.assignments[s] = assignment{worker: worker, staged: u}
 	})
 }
 
-// kept handles a delivery with an unknown result. A connected worker keeps the unit if all of it is open and the
-// campaign is not closed; otherwise the unit is released.
-func (f *leaseModel) kept(u loop.Unit, worker string) {
-	s := f.t.n.state
+// keepOrRelease handles a delivery with an unknown result. A connected worker keeps the unit if all of it is open and
+// the campaign is not closed; otherwise the unit is released.
+func (m *leaseModel) keepOrRelease(u loop.Unit, worker string) {
+	s := m.t.n.state
 	steered, _ := s.Steered(u.Campaign)
-	if f.t.of(worker) == nil || steered.To == state.Closed || s.ClassifyUnit(u).Fresh < u.Count {
-		f.over(u)
+	if m.t.sessionOfWorker(worker) == nil || steered.To == state.Closed || s.ClassifyUnit(u).Fresh < u.Count {
+		m.remove(u)
 		return
 	}
 
-	f.each(u, func(s sample) {
-		switch f.by[s] {
+	m.eachSample(u, func(s sample) {
+		switch m.assignments[s] {
 		case assignment{worker: worker, staged: u}:
-			f.by[s] = assignment{worker: worker}
+			m.assignments[s] = assignment{worker: worker}
 		default: // it was delivered some other way meanwhile, or its lease expired
-			delete(f.by, s)
+			delete(m.assignments, s)
 		}
 	})
 }
 
 // failed releases a unit that a worker could not generate.
-func (f *leaseModel) failed(u loop.Unit, worker string) {
-	f.each(u, func(s sample) {
-		if is := f.by[s]; is == (assignment{worker: worker, overtakes: is.overtakes}) {
-			delete(f.by, s)
+func (m *leaseModel) failed(u loop.Unit, worker string) {
+	m.eachSample(u, func(s sample) {
+		if a := m.assignments[s]; a == (assignment{worker: worker, speculative: a.speculative}) {
+			delete(m.assignments, s)
 		}
 	})
 }
 
 // expired releases an expired lease. Speculative copies stay with their workers.
-func (f *leaseModel) expired(u loop.Unit, worker string) {
-	f.each(u, func(s sample) {
-		if f.by[s].worker == worker {
-			delete(f.by, s)
+func (m *leaseModel) expired(u loop.Unit, worker string) {
+	m.eachSample(u, func(s sample) {
+		if m.assignments[s].worker == worker {
+			delete(m.assignments, s)
 		}
 	})
 }
 
-// over removes a unit from the model, at this attempt and all earlier ones, which may have been judged since.
-func (f *leaseModel) over(u loop.Unit) {
-	f.each(u, func(s sample) {
+// remove removes a unit from the model, at this attempt and all earlier ones, which may have been judged since.
+func (m *leaseModel) remove(u loop.Unit) {
+	m.eachSample(u, func(s sample) {
 		for ; s.name.Attempt >= 0; s.name.Attempt-- {
-			f.seen[s] = true
-			delete(f.by, s)
+			m.seen[s] = true
+			delete(m.assignments, s)
 		}
 		// The next attempt, which this one may cause, counts as seen too.
 		s.name.Attempt = u.Attempt + 1
-		f.seen[s] = true
+		m.seen[s] = true
 	})
 }
 
-// opened marks the next attempt of a sample revoked in this term as seen: no earlier leader can have leased it.
-func (f *leaseModel) opened(campaign string, n loop.Name) {
+// reopened marks the next attempt of a sample revoked in this term as seen: no earlier leader can have leased it.
+func (m *leaseModel) reopened(campaign string, n loop.Name) {
 	n.Attempt++
-	f.seen[sample{campaign, n}] = true
+	m.seen[sample{campaign, n}] = true
 }
 
 // closed removes all samples of a closed campaign.
-func (f *leaseModel) closed(campaign string) {
-	for s := range f.by {
+func (m *leaseModel) closed(campaign string) {
+	for s := range m.assignments {
 		if s.campaign == campaign {
-			delete(f.by, s)
+			delete(m.assignments, s)
 		}
 	}
 }
 
-// look checks between steps that the leader has not lost track of any open index (I3).
-func (w *world) look() {
+// checkOpenIndices checks between steps that the leader has not lost track of any open index (I3).
+func (w *world) checkOpenIndices() {
 	n := w.leader
 	if w.steps%4 != 0 || n == nil || n.down || !n.leads() {
 		return
 	}
 
-	n.term.leader.Supplies(func(at schedule.Place, has leader.Supply) {
-		if has.Inherited > 0 {
+	n.term.leader.Supplies(func(at schedule.Place, supply leader.Supply) {
+		if supply.Inherited > 0 {
 			return
 		}
 
 		open := uint64(0)
-		for _, u := range n.state.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, everything) {
-			if u.First < has.Offered {
-				open += min(uint64(u.Count), has.Offered-u.First)
+		for _, u := range n.state.OpenRuns(at.Campaign, at.Round, at.Domain, at.Component, 0, noLimit) {
+			if u.First < supply.Offered {
+				open += min(uint64(u.Count), supply.Offered-u.First)
 			}
 		}
-		if has.InFlight+has.Waiting < open {
+		if supply.InFlight+supply.Waiting < open {
 			violation("I3: in %+v %d are open, but only %d in flight and %d waiting",
-				at, open, has.InFlight, has.Waiting)
+				at, open, supply.InFlight, supply.Waiting)
 		}
 	})
 }

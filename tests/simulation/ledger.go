@@ -14,16 +14,16 @@ type ledger struct {
 	view *view
 
 	acks []ack
-	// unwanted are the samples that a client asked to revoke, and revoked those that were revoked.
-	unwanted, revoked map[sample]bool
+	// revokeRequested are the samples whose revocation was requested, and revoked those that were revoked.
+	revokeRequested, revoked map[sample]bool
 	// erasures are the samples of each deletion that was requested, by ID.
 	erasures map[string][]state.RevokedSample
 	// duplicates are the samples that a pass rejected, and committedAt the change that first added each sample.
 	duplicates  map[sample]bool
 	committedAt map[sample]uint64
-	// asks are the posts that were sent, by ID, and counted those whose rows count.
-	asks, counted map[string]*post
-	acked         map[string]bool
+	// sentPosts are the posts that were sent, by ID, and counted those whose rows count.
+	sentPosts, counted map[string]*post
+	acked              map[string]bool
 	// seeds maps the seed of every sample that was ever visible to that sample.
 	seeds map[uint64]sample
 
@@ -38,7 +38,7 @@ type ledger struct {
 	published        map[string]loop.Digest
 	referenced       map[string]bool // keys that stay referenced forever
 	time             int64
-	inForce          int // the version of the encoding (C25)
+	clusterVersion   int // the version of the encoding (C25)
 	committed        int
 
 	// meters are the highest usage readings by campaign and connection, and spent their sums by campaign.
@@ -49,8 +49,8 @@ type ledger struct {
 	blank map[sample]bool
 	// misjudged are the faulty samples that a gate machine passed.
 	misjudged map[sample]bool
-	// hopeless are the units that were rejected because the gates could never judge them.
-	hopeless map[loop.Unit]bool
+	// neverJudged are the units that were rejected because the gates could never judge them.
+	neverJudged map[loop.Unit]bool
 	// ended are the campaigns that abandoned their open samples when their budget ran out.
 	ended map[string]bool
 }
@@ -64,47 +64,47 @@ type ack struct {
 
 func newLedger(w *world) *ledger {
 	l := &ledger{
-		w:          w,
-		unwanted:   make(map[sample]bool),
-		revoked:    make(map[sample]bool),
-		asks:       make(map[string]*post),
-		counted:    make(map[string]*post),
-		acked:      make(map[string]bool),
-		seeds:      make(map[uint64]sample),
-		visible:    make(map[schedule.Place]uint64),
-		reserved:   make(map[schedule.Place]uint64),
-		quotas:     make(map[schedule.Place]uint64),
-		abandoned:  make(map[schedule.Place]uint64),
-		attempts:   make(map[sample]int),
-		rounds:     make(map[string]int),
-		evidence:   make(map[string]uint64),
-		published:  make(map[string]loop.Digest),
-		referenced: make(map[string]bool),
-		meters:     make(map[string]uint64),
-		spent:      make(map[string]uint64),
-		ended:      make(map[string]bool),
-		hopeless:   make(map[loop.Unit]bool),
-		blank:      make(map[sample]bool),
-		cut:        make(map[string]bool),
-		misjudged:  make(map[sample]bool),
+		w:               w,
+		revokeRequested: make(map[sample]bool),
+		revoked:         make(map[sample]bool),
+		sentPosts:       make(map[string]*post),
+		counted:         make(map[string]*post),
+		acked:           make(map[string]bool),
+		seeds:           make(map[uint64]sample),
+		visible:         make(map[schedule.Place]uint64),
+		reserved:        make(map[schedule.Place]uint64),
+		quotas:          make(map[schedule.Place]uint64),
+		abandoned:       make(map[schedule.Place]uint64),
+		attempts:        make(map[sample]int),
+		rounds:          make(map[string]int),
+		evidence:        make(map[string]uint64),
+		published:       make(map[string]loop.Digest),
+		referenced:      make(map[string]bool),
+		meters:          make(map[string]uint64),
+		spent:           make(map[string]uint64),
+		ended:           make(map[string]bool),
+		neverJudged:     make(map[loop.Unit]bool),
+		blank:           make(map[sample]bool),
+		cut:             make(map[string]bool),
+		misjudged:       make(map[sample]bool),
 	}
 	l.duplicates = make(map[sample]bool)
 	l.committedAt = make(map[sample]uint64)
 	l.erasures = make(map[string][]state.RevokedSample)
 	l.view = newView()
-	l.view.changed = l.row
-	l.inForce = state.FirstVersion
+	l.view.onChange = l.recordRow
+	l.clusterVersion = state.FirstVersion
 	return l
 }
 
-// row records that a row appeared (by is 1) or disappeared (-1).
-func (l *ledger) row(x seen, by int) {
+// recordRow records that a row appeared (delta is 1) or disappeared (-1).
+func (l *ledger) recordRow(x visibleRow, delta int) {
 	s := x.row.sample
 	at := schedule.Place{Campaign: s.campaign, Round: s.name.Round, Domain: s.name.Domain, Component: s.name.Component}
 
-	l.visible[at] += uint64(by)
-	if by < 0 {
-		if !l.unwanted[s] {
+	l.visible[at] += uint64(delta)
+	if delta < 0 {
+		if !l.revokeRequested[s] {
 			violation("C13: %s was revoked without a request", s)
 		}
 		l.revoked[s] = true
@@ -120,7 +120,7 @@ func (l *ledger) row(x seen, by int) {
 	switch {
 	case l.revoked[s]:
 		violation("C13: %s was revoked, but counts again", s)
-	case !accepts(s.campaign, s.name) && !l.misjudged[s]:
+	case !gatesAccept(s.campaign, s.name) && !l.misjudged[s]:
 		violation("I7: %s counts, but the gates rejected it", s)
 	}
 
@@ -141,16 +141,17 @@ func (l *ledger) campaign(name string) *loop.Campaign {
 	return nil
 }
 
-// refer records a permanent reference to a key; deleted checks that a deleted key has none (C18).
-func (l *ledger) refer(key string) {
+// recordReference records a permanent reference to a key, whose object must exist (C18).
+func (l *ledger) recordReference(key string) {
 	if !l.w.lake.has(key) {
 		violation("C18: %s is referenced, and is not in the lake", key)
 	}
 	l.referenced[key] = true
 }
 
-func (l *ledger) deleted(key string) {
-	needed := l.referenced[key] || l.w.truth.References(key)
+// checkDeletion checks that nothing references an object that garbage collection deletes (C18).
+func (l *ledger) checkDeletion(key string) {
+	needed := l.referenced[key] || l.w.reference.References(key)
 	for _, x := range l.view.samples {
 		needed = needed || x.row.pack == key
 	}
@@ -161,47 +162,47 @@ func (l *ledger) deleted(key string) {
 
 // acknowledged records a result that a worker received. It must be true now and stay true (I1).
 func (l *ledger) acknowledged(worker string, u loop.Unit, s loop.Standing) {
-	l.w.note("%s hears of %s: %+v", worker, idOf(u), s)
+	l.w.note("%s hears of %s: %+v", worker, lazyUnitID(u), s)
 	if s.Fresh+s.Duplicate+s.Stale+s.Closed != u.Count {
 		violation("C10: the %d samples of %s were reported as %+v", u.Count, u.ID(), s)
 	}
 	a := ack{worker, u, s}
 	l.acks = append(l.acks, a)
-	l.stands(&a)
+	l.checkAck(&a)
 }
 
-// stands checks that an acknowledgement is still true.
-func (l *ledger) stands(a *ack) {
+// checkAck checks that an acknowledgement is still true.
+func (l *ledger) checkAck(a *ack) {
 	for i := range a.unit.Count {
 		s := sample{a.unit.Campaign, a.unit.Name(i)}
-		if l.w.truth.Classify(s.campaign, s.name) == state.JudgedFresh {
+		if l.w.reference.Classify(s.campaign, s.name) == state.JudgedFresh {
 			violation("I1: %s was acknowledged to %s as %+v, and is open", s, a.worker, a.standing)
 		}
 		if s.name.Attempt > l.attempts[anyAttempt(s)] {
 			violation("C9: %s was to be made, and is dropped as %+v", s, a.standing)
 		}
-		if a.standing.Stale+a.standing.Closed > 0 || !accepts(s.campaign, s.name) || l.blank[s] {
+		if a.standing.Stale+a.standing.Closed > 0 || !gatesAccept(s.campaign, s.name) || l.blank[s] {
 			continue
 		}
 
-		there, ok := l.view.samples[anyAttempt(s)]
-		if (!ok || there.row.sample != s) && !l.revoked[s] {
+		if !l.view.has(s) && !l.revoked[s] {
 			violation("I1: %s was acknowledged to %s as %+v, and does not count", s, a.worker, a.standing)
 		}
 	}
 }
 
-// refused checks that a rejected delivery came from a lying worker or could never be judged.
-func (l *ledger) refused(k *worker, u loop.Unit) {
-	if !k.lies && !l.hopeless[u] {
+// checkRejection checks that a rejected delivery came from a lying worker or could never be judged.
+func (l *ledger) checkRejection(k *worker, u loop.Unit) {
+	if !k.lies && !l.neverJudged[u] {
 		violation("I5: %s was leased %s, made it, and is refused", k.name, u.ID())
 	}
 }
 
-// asked records a post, and posted checks its response (I1, C22).
-func (l *ledger) asked(p *post) { l.asks[p.id()] = p }
+// recordPost records that a client has sent a post.
+func (l *ledger) recordPost(p *post) { l.sentPosts[p.id()] = p }
 
-func (l *ledger) posted(p *post, a state.PostResult) {
+// checkPostResponse checks the response to a post (I1, C22).
+func (l *ledger) checkPostResponse(p *post, a state.PostResult) {
 	l.w.note("%s is answered %+v", p.id(), a)
 	if a.Refused != nil {
 		violation("C22: %s is refused: %v", p.id(), a.Refused)
@@ -216,15 +217,15 @@ func (l *ledger) posted(p *post, a state.PostResult) {
 	}
 }
 
-// misposted checks the response to a post that reuses another post's idempotency key.
-func (l *ledger) misposted(p *post, a state.PostResult) {
+// checkKeyConflict checks the response to a post that reuses another post's idempotency key.
+func (l *ledger) checkKeyConflict(p *post, a state.PostResult) {
 	if a.Refused == nil || l.view.posts[p.id()] > 0 {
 		violation("C22: %s is answered %+v, but another post has its key", p.id(), a)
 	}
 }
 
-// tookBack checks the response to a revocation.
-func (l *ledger) tookBack(c *state.Revoke, e state.Event) {
+// checkRevocation checks the response to a revocation.
+func (l *ledger) checkRevocation(c *state.Revoke, e state.Event) {
 	if _, ok := e.(state.Deleted); ok {
 		for _, x := range c.Samples {
 			if s := (sample{x.Campaign, x.Name}); l.view.samples[anyAttempt(s)].row.sample == s {
@@ -245,8 +246,8 @@ func (l *ledger) tookBack(c *state.Revoke, e state.Event) {
 	}
 }
 
-// metered sums each connection's highest usage reading in the log. State must report exactly that sum.
-func (l *ledger) metered(readings []state.Meter) {
+// recordMeters sums each connection's highest usage reading in the log. State must report exactly that sum.
+func (l *ledger) recordMeters(readings []state.Meter) {
 	for _, r := range readings {
 		if key := r.Campaign + " " + r.Connection; r.Millis > l.meters[key] {
 			l.spent[r.Campaign] += r.Millis - l.meters[key]

@@ -22,31 +22,31 @@ type log struct {
 // digestEvery is how many entries lie between comparisons of whole states.
 const digestEvery = 12
 
-// enter commits an entry and notifies the ledger and the nodes.
-func (w *world) enter(encoded []byte) (index int) {
+// commitEntry commits an entry and notifies the ledger and the nodes.
+func (w *world) commitEntry(encoded []byte) (index int) {
 	index = len(w.log.entries)
 	w.log.entries = append(w.log.entries, encoded)
 	entry := decode(encoded)
-	events := w.truth.Apply(entry)
+	events := w.reference.Apply(entry)
 	w.log.events = append(w.log.events, events)
 
 	if index%digestEvery == 0 {
 		if w.log.digests == nil {
 			w.log.digests = make(map[int]loop.Digest)
 		}
-		w.log.digests[index] = w.truth.Digest()
+		w.log.digests[index] = w.reference.Digest()
 	}
 
 	for i := range events {
 		if r, ok := events[i].(state.Refused); ok {
-			w.meet("a command is refused as "+r.Reason.String(), true)
+			w.cover("a command is refused as "+r.Reason.String(), true)
 		}
 		w.note("entry %d: %s", index, appliedCommand{&entry.Commands[i], events[i]})
 	}
 
-	w.ledger.entered(&entry, events)
+	w.ledger.checkEntry(&entry, events)
 	for _, n := range w.nodes {
-		n.learn()
+		n.scheduleApply()
 	}
 	return index
 }
@@ -70,15 +70,16 @@ func decode(encoded []byte) state.Entry {
 // proposal is a command on its way into the log.
 type proposal struct {
 	command state.Command
-	// answer receives Apply's event, or errUnknown after a timeout (C10).
-	answer   func(state.Event, error)
-	answered bool
+	// callback receives Apply's event, or errUnknown after a timeout (C10).
+	callback func(state.Event, error)
+	resolved bool
 }
 
-func (p *proposal) hear(e state.Event, err error) {
-	if !p.answered {
-		p.answered = true
-		p.answer(e, err)
+// resolve passes the first result to the proposer, and ignores later ones.
+func (p *proposal) resolve(e state.Event, err error) {
+	if !p.resolved {
+		p.resolved = true
+		p.callback(e, err)
 	}
 }
 
@@ -90,47 +91,48 @@ func (n *node) propose(c state.Command, answer func(state.Event, error)) {
 		answer(nil, refused.Err)
 		return
 	}
-	p := &proposal{command: c, answer: answer}
-	n.group = append(n.group, p)
-	n.w.after(proposeTimeout, &n.party, "gives up on a proposal", func() { p.hear(nil, errUnknown) })
-	if len(n.group) == 1 {
-		n.w.after(n.w.between(0, 2*time.Millisecond), &n.party, "proposes", n.flush)
+	p := &proposal{command: c, callback: answer}
+	n.batch = append(n.batch, p)
+	n.w.after(proposeTimeout, &n.actor, "gives up on a proposal", func() { p.resolve(nil, errUnknown) })
+	if len(n.batch) == 1 {
+		n.w.after(n.w.between(0, 2*time.Millisecond), &n.actor, "proposes", n.flush)
 	}
 }
 
 // flush sends the batch as one entry. The entry is lost if the node is no longer the leader.
 func (n *node) flush() {
 	w := n.w
-	group := n.group
-	n.group = nil
+	group := n.batch
+	n.batch = nil
 	e := state.Entry{At: n.clock()}
 	for _, p := range group {
 		e.Commands = append(e.Commands, p.command)
 	}
 
-	if w.leader != n || w.happens(w.odds.lose) {
+	if w.leader != n || w.injectFault(w.rates.loseEntry) {
 		w.note("the entry is lost")
 		return
 	}
 
 	encoded := encode(e)
 	copies := 1
-	if w.happens(w.odds.twice) {
+	if w.injectFault(w.rates.duplicateEntry) {
 		copies = 2
 	}
 
 	for range copies {
 		d := w.between(200*time.Microsecond, 4*time.Millisecond)
-		if w.happens(w.odds.late) {
+		if w.injectFault(w.rates.delayEntry) {
 			d = w.between(d, 30*time.Second)
 		}
 
-		life := n.life
+		// Once sent, the entry is committed even if the node crashes, but then no proposer gets a result.
+		incarnation := n.incarnation
 		w.after(d, nil, "enters the log", func() {
-			index := w.enter(encoded)
-			w.meet("an entry is committed after its proposal timed out", group[0].answered)
-			if n.life == life && !w.happens(w.odds.deaf) {
-				n.flights[index] = group
+			index := w.commitEntry(encoded)
+			w.cover("an entry is committed after its proposal timed out", group[0].resolved)
+			if n.incarnation == incarnation && !w.injectFault(w.rates.loseResult) {
+				n.awaitingApply[index] = group
 			}
 		})
 	}
@@ -138,10 +140,10 @@ func (n *node) flush() {
 
 // clock returns the node's wall-clock time in microseconds.
 func (n *node) clock() int64 {
-	if n.w.happens(n.w.odds.jump) {
+	if n.w.injectFault(n.w.rates.clockJump) {
 		n.skew = n.w.between(-time.Hour, time.Hour)
 	}
-	return begun.Add(n.w.now + n.skew).UnixMicro()
+	return startTime.Add(n.w.now + n.skew).UnixMicro()
 }
 
 // appliedCommand formats a command and its event for the trace.
@@ -152,6 +154,8 @@ type appliedCommand struct {
 
 func (s appliedCommand) String() string {
 	text := ""
+
+	// A command is a struct of pointers, one of which is set. Commands with packs are too long to print whole.
 	v := reflect.ValueOf(s.command).Elem()
 	for i := range v.NumField() {
 		if f := v.Field(i); !f.IsNil() {
@@ -178,6 +182,7 @@ func (s appliedCommand) String() string {
 	return fmt.Sprintf("%s: %T%+v", text, s.event, s.event)
 }
 
+// stack returns the current stack trace, from the panic onwards.
 func stack() string {
 	s := debug.Stack()
 	if at := bytes.Index(s, []byte("panic(")); at >= 0 {

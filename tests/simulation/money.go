@@ -12,44 +12,52 @@ import (
 
 // books are the generators' own record of what they have spent, against which the state's meters are checked (C14).
 type books struct {
-	// made is what the generators have spent, and lost the part of it that a crashed worker had not reported with a
+	// spent is what the generators have spent, and lost the part of it that a crashed worker had not reported with a
 	// committed delivery: the only spending that may go uncharged. Both are by campaign.
-	made, lost map[string]cost
+	spent, lost map[string]cost
 	// unanswered bounds the leader's estimates, by campaign: the milliseconds for which leases ran that then expired,
 	// or whose session ended.
 	unanswered map[string]uint64
 	// committed holds the greatest readings that an acknowledged, fresh delivery has carried, by process and campaign.
-	committed map[[2]string]cost
+	committed map[meterKey]cost
 }
+
+// meterKey identifies a meter: the running total of what one worker process has spent on one campaign.
+type meterKey struct{ process, campaign string }
 
 type cost struct{ millis, tokens uint64 }
 
 func newBooks() books {
-	return books{map[string]cost{}, map[string]cost{}, map[string]uint64{}, map[[2]string]cost{}}
+	return books{
+		spent:      map[string]cost{},
+		lost:       map[string]cost{},
+		unanswered: map[string]uint64{},
+		committed:  map[meterKey]cost{},
+	}
 }
 
-// tokensEach is the usage of one attempt.
-const tokensEach = 7
+// tokensPerSample is the usage of one attempt.
+const tokensPerSample = 7
 
 // process names a worker's current incarnation.
-func (k *worker) process() string { return fmt.Sprint(k.name, ".", k.life) }
+func (k *worker) process() string { return fmt.Sprint(k.name, ".", k.incarnation) }
 
 // spend records a unit that the generator has finished or failed, in the books and in the worker's meter.
 func (k *worker) spend(u loop.Unit) *loop.Meter {
 	m := k.meters[u.Campaign]
-	made := k.w.books.made[u.Campaign]
+	made := k.w.books.spent[u.Campaign]
 	m.Process = k.process()
 	m.Campaign = u.Campaign
-	m.Millis = m.Millis + int64(u.Count)*each
-	made.millis += uint64(u.Count) * each
+	m.Millis += int64(u.Count) * millisPerSample
+	made.millis += uint64(u.Count) * millisPerSample
 	n := k.w.leader
 	if n != nil && n.leads() && n.state.Version() >= state.Usage { // older clusters cannot count it
-		m.Usage = m.Usage.Plus(loop.Usage{"tokens": uint64(u.Count) * tokensEach})
-		made.tokens += uint64(u.Count) * tokensEach
+		m.Usage = m.Usage.Plus(loop.Usage{"tokens": uint64(u.Count) * tokensPerSample})
+		made.tokens += uint64(u.Count) * tokensPerSample
 	}
 
 	k.meters[u.Campaign] = m
-	k.w.books.made[u.Campaign] = made
+	k.w.books.spent[u.Campaign] = made
 	return &m
 }
 
@@ -66,7 +74,7 @@ func (b *books) acknowledged(m *loop.Meter) {
 	if m.Usage == nil {
 		return // the cluster's version may not have had meters
 	}
-	key := [2]string{m.Process, m.Campaign}
+	key := meterKey{m.Process, m.Campaign}
 	b.committed[key] = cost{
 		max(b.committed[key].millis, uint64(m.Millis)),
 		max(b.committed[key].tokens, m.Usage["tokens"]),
@@ -76,7 +84,7 @@ func (b *books) acknowledged(m *loop.Meter) {
 // crashed records the final readings of a worker's process.
 func (b *books) crashed(readings []*loop.Meter) {
 	for _, m := range readings {
-		safe := b.committed[[2]string{m.Process, m.Campaign}]
+		safe := b.committed[meterKey{m.Process, m.Campaign}]
 		lost := b.lost[m.Campaign]
 		b.lost[m.Campaign] = cost{
 			lost.millis + uint64(m.Millis) - safe.millis,
@@ -85,25 +93,25 @@ func (b *books) crashed(readings []*loop.Meter) {
 	}
 }
 
-// abandons records that a session will not answer a lease.
-func (t *term) abandons(s *session, u loop.Unit) {
+// recordUnanswered records that a session will not answer a lease.
+func (t *term) recordUnanswered(s *session, u loop.Unit) {
 	if since, ok := s.leased[u]; ok {
 		t.w.books.unanswered[u.Campaign] += uint64((t.w.now-since)/time.Millisecond) + 1
 	}
 }
 
-// ends records the end of a session, which may be nil.
-func (t *term) ends(s *session) {
+// recordSessionEnd records the end of a session, which may be nil.
+func (t *term) recordSessionEnd(s *session) {
 	if s != nil {
 		for u := range s.leased {
-			t.abandons(s, u)
+			t.recordUnanswered(s, u)
 		}
 	}
 }
 
 // charged returns what the state has charged a campaign.
 func (w *world) charged(campaign string) cost {
-	c, _ := w.truth.Campaign(campaign)
+	c, _ := w.reference.Campaign(campaign)
 	return cost{c.Spent.Millis, c.Usage["tokens"]}
 }
 
@@ -111,7 +119,7 @@ func (w *world) charged(campaign string) cost {
 func (w *world) checkCharges() {
 	for _, c := range w.campaigns {
 		got := w.charged(c.Name)
-		made := w.books.made[c.Name]
+		made := w.books.spent[c.Name]
 		if got.tokens > made.tokens || got.millis > made.millis+w.books.unanswered[c.Name] {
 			violation("C14: %s is charged %+v, but its generators spent %+v, and unanswered leases ran for %d ms",
 				c.Name, got, made, w.books.unanswered[c.Name])
@@ -123,24 +131,26 @@ func (w *world) checkCharges() {
 func (w *world) uncharged() string {
 	for _, c := range w.campaigns {
 		got := w.charged(c.Name)
-		made := w.books.made[c.Name]
+		made := w.books.spent[c.Name]
 		lost := w.books.lost[c.Name]
 		if got.millis+lost.millis < made.millis || got.tokens+lost.tokens < made.tokens {
 			return fmt.Sprintf(
 				"C14: %s is charged %+v, but its generators spent %+v, of which crashes may have lost %+v",
 				c.Name, got, made, lost)
 		}
-		w.meet("the charges equal the generators' books after a failover", got == made && got.tokens > 0 && w.terms > 1)
+
+		isExact := got == made && got.tokens > 0
+		w.cover("the charges equal the generators' books after a failover", isExact && w.terms > 1)
 	}
 	return ""
 }
 
 // treasurer sets and removes a budget that the first unit exhausts. It removes it for good when the faults stop.
 func treasurer(w *world) func(*client) {
-	left := w.random.IntN(2) * w.random.IntN(4)
+	budgetsLeft := w.random.IntN(2) * w.random.IntN(4)
 	return func(c *client) {
-		n := w.able()
-		if n == nil || c.asks > 0 || n.state.Version() < state.Budgeting {
+		n := w.randomLiveNode()
+		if n == nil || c.pending > 0 || n.state.Version() < state.Budgeting {
 			return
 		}
 
@@ -148,10 +158,13 @@ func treasurer(w *world) func(*client) {
 			Budget:  state.Budget{Yearly: true, Currency: "EUR"},
 			Version: n.state.ConfigVersion(),
 		}
-		switch set, calm := len(n.state.Budgets()) > 0, w.odds == (odds{}); {
-		case set && (calm || w.chance(0.3)):
-		case !set && !calm && left > 0:
-			left--
+		hasBudget := len(n.state.Budgets()) > 0
+		faultsStopped := w.faultsStopped()
+		switch {
+		case hasBudget && (faultsStopped || w.chance(0.3)):
+		// An amount of zero removes the budget.
+		case !hasBudget && !faultsStopped && budgetsLeft > 0:
+			budgetsLeft--
 			command.Budget.Micros = 1
 		default:
 			return
@@ -160,16 +173,18 @@ func treasurer(w *world) func(*client) {
 	}
 }
 
-// reopened records that a campaign has to replace a sample. If the budget is spent by then, nothing of the campaign may
-// be leased until the budget changes (C36).
-func (t *term) reopened(campaign string) {
+// recordReplacement records that a campaign has to replace a sample. If the budget is spent by then, nothing of the
+// campaign may be leased until the budget changes (C36).
+func (t *term) recordReplacement(campaign string) {
 	s := t.n.state
 	c, _ := s.Campaign(campaign)
-	left := c.Requested[loop.Train] + c.Requested[loop.Evaluation] - c.Total.Abandoned
+	needed := c.Requested[loop.Train] + c.Requested[loop.Evaluation] - c.Total.Abandoned
+	budgetIsSpent := len(s.Budgets()) > 0 && c.Spent.Micros > 0
+
 	// A campaign with a limit of its own may have reached it, and one whose last samples await the gates needs no more.
-	if len(s.Budgets()) > 0 && c.Spent.Micros > 0 && c.State == state.Running &&
-		c.Campaign.Money == 0 && c.Total.Committed+t.leader.Queued(campaign) < left {
-		t.w.meet("a replacement waits for the budget", true)
-		t.barred[campaign] = true
+	runsWithoutLimit := c.State == state.Running && c.Campaign.Money == 0
+	if budgetIsSpent && runsWithoutLimit && c.Total.Committed+t.leader.Queued(campaign) < needed {
+		t.w.cover("a replacement waits for the budget", true)
+		t.awaitingBudget[campaign] = true
 	}
 }

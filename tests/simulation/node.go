@@ -12,47 +12,47 @@ import (
 var (
 	// errUnknown means that the result is unknown and the caller must retry (C10).
 	errUnknown = errors.New("unknown")
-	// errElsewhere means that the node is not the leader.
-	errElsewhere = errors.New("not the leader")
+	// errNotLeader means that the node is not the leader.
+	errNotLeader = errors.New("not the leader")
 )
 
 // node is one replica.
 type node struct {
-	party
-	w    *world
-	pace time.Duration
+	actor
+	w      *world
+	maxLag time.Duration // the usual longest delay before the node applies an entry, or updates its view
 
 	// in memory
 	state   *state.State
 	applied int
-	busy    bool // an entry is about to be applied
-	group   []*proposal
-	// flights are the proposals that await a response, by log index.
-	flights map[int][]*proposal
-	posts   []*post // posts waiting to be written as one part
-	term    *term   // nil unless the node believes that it is the leader
-	view    *view
-	skew    time.Duration
+	busy    bool        // an entry is about to be applied
+	batch   []*proposal // proposals waiting to be sent as one entry
+	// awaitingApply are the proposals that await a response, by log index.
+	awaitingApply map[int][]*proposal
+	posts         []*post // posts waiting to be written as one part
+	term          *term   // nil unless the node believes that it is the leader
+	view          *view
+	skew          time.Duration // the error of the node's wall clock
 
 	// on disk
-	saved   []byte
-	savedAt int
+	snapshot      []byte
+	snapshotIndex int // the number of entries that the snapshot covers
 }
 
 func newNode(w *world, name string) *node {
-	n := &node{party: party{name: name}, w: w}
-	n.life = 1
-	n.pace = w.between(0, 200*time.Millisecond)
+	n := &node{actor: actor{name: name}, w: w}
+	n.incarnation = 1
+	n.maxLag = w.between(0, 200*time.Millisecond)
 	n.crash = func() {
 		n.state = nil
 		n.term = nil
-		n.group = nil
+		n.batch = nil
 		n.posts = nil
 		if w.leader == n {
 			w.leader = nil
 			w.after(w.between(time.Second/2, 3*time.Second), nil, "an election", w.elect)
 		}
-		w.restart(&n.party, w.between(time.Second/10, 10*time.Second), n.start)
+		w.restart(&n.actor, w.between(time.Second/10, 10*time.Second), n.start)
 	}
 
 	n.view = newView()
@@ -63,22 +63,22 @@ func newNode(w *world, name string) *node {
 // start starts the node from the snapshot on its disk, if there is one.
 func (n *node) start() {
 	w := n.w
-	n.flights = make(map[int][]*proposal)
+	n.awaitingApply = make(map[int][]*proposal)
 	n.busy = false
 
-	if n.saved == nil {
+	if n.snapshot == nil {
 		n.state = state.New("simulated")
 		n.applied = 0
 	} else {
-		n.restore(n.saved, n.savedAt)
+		n.restore(n.snapshot, n.snapshotIndex)
 	}
 
 	if w.chance(0.3) {
 		n.view = newView() // the view's directory is lost, so it is rebuilt
 	}
 	n.view.busy = false
-	n.learn()
-	n.tail()
+	n.scheduleApply()
+	n.updateView()
 }
 
 func (n *node) restore(snapshot []byte, applied int) {
@@ -89,25 +89,25 @@ func (n *node) restore(snapshot []byte, applied int) {
 	n.state = restored
 	n.applied = applied
 	n.w.note("%s is restored, as after %d entries", n.name, applied)
-	n.w.meet("a snapshot is restored", true)
-	n.w.ledger.restored(n)
+	n.w.cover("a snapshot is restored", true)
+	n.w.ledger.checkDerivedState(n)
 }
 
-// learn schedules the node to apply new entries.
-func (n *node) learn() {
+// scheduleApply schedules the node to apply new entries.
+func (n *node) scheduleApply() {
 	if n.busy || n.down || n.applied >= len(n.w.log.entries) {
 		return
 	}
 
 	n.busy = true
-	d := n.w.between(0, n.pace)
+	d := n.w.between(0, n.maxLag)
 	if n.w.leader == n {
 		d = n.w.between(0, time.Millisecond)
 	}
-	if n.w.happens(n.w.odds.stall) {
+	if n.w.injectFault(n.w.rates.stall) {
 		d += n.w.between(0, 10*time.Second)
 	}
-	n.w.after(d, &n.party, "applies", n.apply)
+	n.w.after(d, &n.actor, "applies", n.apply)
 }
 
 // apply applies the next entry and responds to its proposers.
@@ -130,56 +130,56 @@ func (n *node) apply() {
 		violation("I6: after entry %d node %s has diverged from the others", index, n.name)
 	}
 
-	w.ledger.applied(n)
-	if group := n.flights[index]; group != nil {
-		delete(n.flights, index)
+	w.ledger.afterApply(n)
+	if group := n.awaitingApply[index]; group != nil {
+		delete(n.awaitingApply, index)
 		for i, p := range group {
-			p.hear(events[i], nil)
+			p.resolve(events[i], nil)
 		}
 	}
 
 	if n.down {
 		return
 	}
-	n.lead(&entry, events)
-	n.keep()
-	n.tail()
-	n.learn()
+	n.notifyTerm(&entry, events)
+	n.maybeSnapshot()
+	n.updateView()
+	n.scheduleApply()
 }
 
-// keep occasionally takes a snapshot and writes it in the background, or installs a peer's snapshot.
-func (n *node) keep() {
+// maybeSnapshot occasionally takes a snapshot and writes it in the background, or installs a peer's snapshot.
+func (n *node) maybeSnapshot() {
 	w := n.w
-	if w.chance(w.odds.snapshot) {
+	if w.chance(w.rates.snapshot) {
 		frozen := n.state.Snapshot()
 		applied := n.applied
-		w.after(w.between(0, 2*time.Second), &n.party, "writes a snapshot", func() {
+		w.after(w.between(0, 2*time.Second), &n.actor, "writes a snapshot", func() {
 			var b bytes.Buffer
 			if err := frozen.Encode(&b); err != nil {
 				violation("node %s cannot write its snapshot: %v", n.name, err)
 			}
-			n.saved = b.Bytes()
-			n.savedAt = applied
+			n.snapshot = b.Bytes()
+			n.snapshotIndex = applied
 		})
 	}
 
 	from := pick(w, w.nodes)
-	if n.term == nil && from.savedAt > n.applied && w.happens(w.odds.install) {
-		n.saved = from.saved
-		n.savedAt = from.savedAt
-		n.restore(n.saved, n.savedAt)
-		w.meet("a peer's snapshot is installed", true)
+	if n.term == nil && from.snapshotIndex > n.applied && w.injectFault(w.rates.installSnapshot) {
+		n.snapshot = from.snapshot
+		n.snapshotIndex = from.snapshotIndex
+		n.restore(n.snapshot, n.snapshotIndex)
+		w.cover("a peer's snapshot is installed", true)
 	}
 }
 
-// lead passes an applied entry to the node's term, or begins the term once all entries from before the election are
-// applied.
-func (n *node) lead(entry *state.Entry, events []state.Event) {
+// notifyTerm passes an applied entry to the node's term, or begins the term once all entries from before the election
+// are applied.
+func (n *node) notifyTerm(entry *state.Entry, events []state.Event) {
 	t := n.term
 	switch {
 	case t == nil:
 	case t.leader != nil:
-		t.watch(entry, events)
+		t.onEntry(entry, events)
 	case n.applied >= t.barrier:
 		t.begin()
 	}
@@ -187,14 +187,14 @@ func (n *node) lead(entry *state.Entry, events []state.Event) {
 
 // elect makes another node the leader. The old leader finds out later, or never.
 func (w *world) elect() {
-	var able []*node
+	var candidates []*node
 	for _, n := range w.nodes {
-		if !n.down && n.paused <= w.now && n != w.leader {
-			able = append(able, n)
+		if !n.down && n.pausedUntil <= w.now && n != w.leader {
+			candidates = append(candidates, n)
 		}
 	}
 
-	if len(able) == 0 {
+	if len(candidates) == 0 {
 		if w.leader == nil {
 			w.after(time.Second, nil, "an election", w.elect)
 		}
@@ -202,38 +202,40 @@ func (w *world) elect() {
 	}
 
 	old := w.leader
-	n := pick(w, able)
+	n := pick(w, candidates)
 	w.terms++
 	w.leader = n
-	n.flights = make(map[int][]*proposal)
+	n.awaitingApply = make(map[int][]*proposal)
 	n.term = newTerm(n, w.terms)
 	w.note("%s is elected, for term %d", n.name, w.terms)
 	if old != nil && old.term != nil {
 		t := old.term
-		w.after(w.between(0, 3*time.Second), &old.party, "is deposed", t.end)
+		w.after(w.between(0, 3*time.Second), &old.actor, "is deposed", t.end)
 	}
 	if n.applied >= n.term.barrier {
 		n.term.begin()
 	}
 
-	number := w.terms
-	var watch func()
-	watch = func() {
-		if w.terms != number || w.leader != n {
+	termNumber := w.terms
+
+	// While the term lasts, occasionally pause the leader or force another election.
+	var checkLeader func()
+	checkLeader = func() {
+		if w.terms != termNumber || w.leader != n {
 			return
 		}
 
 		switch {
-		case n.paused > w.now && w.chance(0.5), w.happens(w.odds.elect):
+		case n.pausedUntil > w.now && w.chance(0.5), w.injectFault(w.rates.elect):
 			w.elect()
-			if w.terms != number {
+			if w.terms != termNumber {
 				return
 			}
-		case w.happens(w.odds.pause):
-			n.paused = w.now + w.between(time.Second/10, 30*time.Second)
+		case w.injectFault(w.rates.pause):
+			n.pausedUntil = w.now + w.between(time.Second/10, 30*time.Second)
 			w.note("%s is paused", n.name)
 		}
-		w.after(w.between(time.Second/2, 5*time.Second), nil, "a check on the leader", watch)
+		w.after(w.between(time.Second/2, 5*time.Second), nil, "a check on the leader", checkLeader)
 	}
-	w.after(time.Second, nil, "a check on the leader", watch)
+	w.after(time.Second, nil, "a check on the leader", checkLeader)
 }

@@ -6,9 +6,9 @@ import (
 	"hone/loop"
 )
 
-// restored checks the state that a node derives after a restore, because snapshots omit it. applied runs the same check
-// periodically on every node.
-func (l *ledger) restored(n *node) {
+// checkDerivedState checks the state that a node derives after a restore, because snapshots omit it: the open indices,
+// and the set of referenced objects.
+func (l *ledger) checkDerivedState(n *node) {
 	for _, c := range l.w.campaigns {
 		for _, round := range n.state.Rounds(c.Name) {
 			for i := range round.Components {
@@ -19,14 +19,14 @@ func (l *ledger) restored(n *node) {
 					Domain:    p.Domain,
 					Component: p.Component,
 				}
-				if open := l.open(n.state, at); p.Quota != p.Committed+p.Abandoned+open+p.Quota-p.Reserved {
+				if open := l.countOpen(n.state, at); p.Quota != p.Committed+p.Abandoned+open+p.Quota-p.Reserved {
 					violation("I3: on %s the quota of %+v is %d: %+v, %d open", n.name, at, p.Quota, *p, open)
 				}
 			}
 		}
 	}
 
-	for _, c := range n.state.Changes(0, everything) {
+	for _, c := range n.state.Changes(0, noLimit) {
 		if key := keyOf(&c); key != "" && !n.state.References(key) {
 			violation("C18: %s does not know that %s is referenced", n.name, key)
 		}
@@ -34,21 +34,22 @@ func (l *ledger) restored(n *node) {
 
 	if n.applied == len(l.w.log.entries) {
 		for _, key := range l.w.lake.keys {
-			if n.state.References(key) != l.w.truth.References(key) {
+			if n.state.References(key) != l.w.reference.References(key) {
 				violation("I6: %s disagrees with the others on whether %s is referenced", n.name, key)
 			}
 		}
 	}
 }
 
-func (l *ledger) applied(n *node) {
+// afterApply periodically runs the checks of [ledger.checkDerivedState] on a node that has applied an entry.
+func (l *ledger) afterApply(n *node) {
 	if n.applied%digestEvery == 0 {
-		l.restored(n)
+		l.checkDerivedState(n)
 	}
 }
 
-// followed checks a view that has caught up with its node's state (I7).
-func (l *ledger) followed(v *view, s *state.State) {
+// checkView checks a view that has caught up with its node's state (I7).
+func (l *ledger) checkView(v *view, s *state.State) {
 	committed := uint64(0)
 	for _, c := range s.Campaigns() {
 		committed += c.Total.Committed
@@ -58,41 +59,42 @@ func (l *ledger) followed(v *view, s *state.State) {
 	}
 }
 
-// audit checks the final state.
-func (l *ledger) audit() {
+// checkFinalState checks the final state.
+func (l *ledger) checkFinalState() {
 	w := l.w
-	s := l.w.truth
+	s := l.w.reference
 	for _, c := range w.campaigns {
-		now, _ := s.Campaign(c.Name)
-		w.meet("a campaign ends "+string(now.State), true)
-		for d, asked := range now.Requested {
-			n := now.Domains[d]
+		campaign, _ := s.Campaign(c.Name)
+		w.cover("a campaign ends "+string(campaign.State), true)
+		for d, requested := range campaign.Requested {
+			counts := campaign.Domains[d]
 			if loop.Domain(d) == loop.Evaluation && l.cut[c.Name] {
-				asked = n.Quota // a superseded round has fewer evaluation samples
+				requested = counts.Quota // a superseded round has fewer evaluation samples
 			}
-			if asked != n.Committed+n.Abandoned || asked != n.Quota || n.Pending != 0 {
+			if requested != counts.Committed+counts.Abandoned || requested != counts.Quota || counts.Pending != 0 {
 				violation("I3: in the end %s was asked for %d %s samples, and has %+v",
-					c.Name, asked, loop.Domain(d), n)
+					c.Name, requested, loop.Domain(d), counts)
 			}
 		}
 
-		if (now.State == state.Done && now.Total.Abandoned > 0) ||
-			(now.State == state.DoneShort && len(now.Abandoned) == 0) {
-			violation("I3: in the end %s is %s, with %d abandoned", c.Name, now.State, now.Total.Abandoned)
+		wronglyDone := campaign.State == state.Done && campaign.Total.Abandoned > 0
+		wronglyShort := campaign.State == state.DoneShort && len(campaign.Abandoned) == 0
+		if wronglyDone || wronglyShort {
+			violation("I3: in the end %s is %s, with %d abandoned", c.Name, campaign.State, campaign.Total.Abandoned)
 		}
 	}
 
 	for id := range l.acked {
-		if l.view.posts[id] != l.asks[id].rows {
-			violation("I1: %s was acknowledged, and %d of %d rows count", id, l.view.posts[id], l.asks[id].rows)
+		if l.view.posts[id] != l.sentPosts[id].rows {
+			violation("I1: %s was acknowledged, and %d of %d rows count", id, l.view.posts[id], l.sentPosts[id].rows)
 		}
 	}
 
 	want := s.Digest()
-	for _, n := range w.nodes {
-		if n.state.Digest() != want {
-			violation("I6: in the end node %s has diverged from the others", n.name)
+	for _, counts := range w.nodes {
+		if counts.state.Digest() != want {
+			violation("I6: in the end node %s has diverged from the others", counts.name)
 		}
-		l.restored(n)
+		l.checkDerivedState(counts)
 	}
 }

@@ -40,20 +40,20 @@ type Failure struct {
 func (f *Failure) Error() string {
 	return fmt.Sprintf(
 		"%s\nthe last %d steps:\n%s\nto reproduce: HONE_SIMULATION_SEED=%d go test -run 'TestSimulation$' -v ./tests/simulation",
-		f.Broken, traced, f.Trace, f.Seed)
+		f.Broken, traceLength, f.Trace, f.Seed)
 }
 
-// broken is the panic value of a failed check.
-type broken string
+// violationPanic is the panic value of a failed check.
+type violationPanic string
 
-func violation(format string, args ...any) { panic(broken(fmt.Sprintf(format, args...))) }
+func violation(format string, args ...any) { panic(violationPanic(fmt.Sprintf(format, args...))) }
 
-// A run has between leastFaulty and mostFaulty steps with faults, then at most mostCalm fault-free steps in which the
-// campaigns must finish.
+// A run has between minFaultSteps and maxFaultSteps steps with faults, then at most maxRecoverySteps fault-free steps
+// in which the campaigns must finish.
 const (
-	leastFaulty = 300
-	mostFaulty  = 2500
-	mostCalm    = 30000
+	minFaultSteps    = 300
+	maxFaultSteps    = 2500
+	maxRecoverySteps = 30000
 )
 
 // Run simulates one seed. The error is a *Failure.
@@ -62,7 +62,7 @@ func Run(seed uint64) (outcome Outcome, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			text := fmt.Sprint(r)
-			if _, ours := r.(broken); !ours {
+			if _, ours := r.(violationPanic); !ours {
 				text = "panic: " + text + "\n" + stack()
 			}
 			err = &Failure{seed, text, w.traceText()}
@@ -77,75 +77,76 @@ func Run(seed uint64) (outcome Outcome, err error) {
 			Revoked:   len(w.ledger.revoked),
 			Posted:    len(w.ledger.counted),
 			Time:      w.now,
-			Digest:    w.truth.Digest(),
-			Met:       w.met,
+			Digest:    w.reference.Digest(),
+			Met:       w.covered,
 		}
 	}()
-	w.play()
+	w.run()
 	return
 }
 
 // world is the whole state of a simulation.
 type world struct {
-	random *rand.Rand
-	now    time.Duration
-	events eventHeap
-	order  uint64
-	steps  int
-	faults int
-	odds   odds
-	met    map[string]int
-	// hung is the end of the gates' current outage. deadly makes the generator crash on some samples.
-	hung   time.Duration
-	deadly bool
-	// bulk is how long it may take to read or write a whole dataset.
-	bulk time.Duration
+	random  *rand.Rand
+	now     time.Duration
+	events  eventHeap
+	order   uint64
+	steps   int
+	faults  int
+	rates   faultRates
+	covered map[string]int
+	// gateOutageUntil is the end of the gates' current outage.
+	gateOutageUntil time.Duration
+	// generatorCrashes makes the generator crash on some samples.
+	generatorCrashes bool
+	// maxBulkTime is how long it may take to read or write a whole dataset.
+	maxBulkTime time.Duration
 
-	trace   [traced]step
+	trace   [traceLength]step
 	current *step
 
-	log     log
-	nodes   []*node
-	leader  *node // the only node whose proposals enter the log; nil if there is none
-	terms   int
-	joined  int
-	lake    lake
-	workers []*worker
-	clients []*client
-	pool    gatePool
+	log          log
+	nodes        []*node
+	leader       *node // the only node whose proposals enter the log; nil if there is none
+	terms        int   // the number of elections so far
+	sessionCount int   // the number of worker sessions so far
+	lake         lake
+	workers      []*worker
+	clients      []*client
+	pool         gatePool
 
 	campaigns []*loop.Campaign
-	// truth is the reference state: a fault-free replica that applies each entry as soon as it is committed.
-	truth  *state.State
-	ledger *ledger
-	books  books
+	// reference is the reference state: a fault-free replica that applies each entry as soon as it is committed.
+	reference *state.State
+	ledger    *ledger
+	books     books
 }
 
-// begun is the wall-clock time at which a simulation starts.
-var begun = time.Unix(1_800_000_000, 0).UTC()
+// startTime is the wall-clock time at which a simulation starts.
+var startTime = time.Unix(1_800_000_000, 0).UTC()
 
 func newWorld(seed uint64) *world {
 	w := &world{
-		random: rand.New(rand.NewPCG(seed, 0x686f6e65)),
-		truth:  state.New("simulated"),
-		lake:   newLake(),
-		met:    make(map[string]int),
+		random:    rand.New(rand.NewPCG(seed, 0x686f6e65)),
+		reference: state.New("simulated"),
+		lake:      newLake(),
+		covered:   make(map[string]int),
 	}
 	w.current = &w.trace[0]
 	w.ledger = newLedger(w)
 	w.books = newBooks()
-	w.odds = w.draw()
+	w.rates = w.drawFaultRates()
 	if w.chance(0.5) {
-		w.bulk = w.between(0, 25*time.Second)
+		w.maxBulkTime = w.between(0, 25*time.Second)
 	}
 
 	w.pool = drawGatePool(seed)
-	w.deadly = w.chance(0.3)
+	w.generatorCrashes = w.chance(0.3)
 	return w
 }
 
-// happens draws a fault with probability p, and counts it.
-func (w *world) happens(p float64) bool {
+// injectFault draws a fault with probability p, and counts it.
+func (w *world) injectFault(p float64) bool {
 	if p > 0 && w.random.Float64() < p {
 		w.faults++
 		return true
@@ -153,104 +154,113 @@ func (w *world) happens(p float64) bool {
 	return false
 }
 
-// meet counts a situation that the simulation should cover.
-func (w *world) meet(what string, is bool) {
-	if is {
-		w.met[what]++
+// cover counts a situation that the simulation should cover.
+func (w *world) cover(situation string, occurred bool) {
+	if occurred {
+		w.covered[situation]++
 	}
 }
 
-// chance is like happens, but does not count a fault.
+// chance is like injectFault, but does not count a fault.
 func (w *world) chance(p float64) bool { return w.random.Float64() < p }
 
-func (w *world) between(least, most time.Duration) time.Duration {
-	if most <= least {
-		return least
+// between draws a duration from a range.
+func (w *world) between(low, high time.Duration) time.Duration {
+	if high <= low {
+		return low
 	}
-	return least + time.Duration(w.random.Int64N(int64(most-least)))
+	return low + time.Duration(w.random.Int64N(int64(high-low)))
 }
 
 func pick[T any](w *world, from []T) T { return from[w.random.IntN(len(from))] }
 
-// odds are the probabilities of the faults.
-type odds struct {
+// faultRates are the probabilities of the faults.
+type faultRates struct {
 	// per message
 	drop, duplicate, delay float64
-	// per step of a party that can crash
+	// per step of an actor that can crash
 	crash float64
 	// per check on the leader
 	elect, pause float64
-	// per proposal, and per response to a proposal
-	lose, late, twice, deaf float64
-	// per worker crash, and per staged unit
-	wiped, mislaid float64
+	// per proposal
+	loseEntry, delayEntry, duplicateEntry, loseResult float64
+	// per worker crash
+	wipeDisk float64
+	// per staged unit
+	loseStaging float64
 	// per unit of a lying worker
 	lie float64
 	// per applied entry
-	snapshot, stall, install float64
+	snapshot, stall, installSnapshot float64
 	// per wall-clock reading
-	jump float64
+	clockJump float64
 	// per read of a view
-	behind float64
+	staleEvidence float64
 	// per object write
-	unput float64
-	// per delivery at the gates, and per machine
-	hang, faulty float64
+	failWrite float64
+	// per delivery at the gates
+	gateOutage float64
+	// per run
+	faultyWorker float64
 }
 
-// draw chooses a seed's faults. Each is usually disabled, because one fault can mask another (swarm testing).
-func (w *world) draw() odds {
-	some := func(most float64) float64 {
+// drawFaultRates chooses a seed's faults. Each is usually disabled, because one fault can mask another (swarm testing).
+func (w *world) drawFaultRates() faultRates {
+	zeroOrUpTo := func(limit float64) float64 {
 		if w.chance(0.55) {
 			return 0
 		}
-		return most * (0.05 + 0.95*w.random.Float64())
+		return limit * (0.05 + 0.95*w.random.Float64())
 	}
-	return odds{
-		drop:      some(0.2),
-		duplicate: some(0.2),
-		delay:     some(0.15),
-		crash:     some(0.01),
-		elect:     some(0.3),
-		pause:     some(0.3),
-		lose:      some(0.2),
-		late:      some(0.3),
-		twice:     some(0.2),
-		deaf:      some(0.2),
-		wiped:     some(0.5),
-		mislaid:   some(0.1),
-		lie:       some(0.6),
-		snapshot:  0.02 + some(0.3),
-		stall:     some(0.1),
-		install:   some(0.15),
-		jump:      some(0.1),
-		behind:    some(0.2),
-		unput:     some(0.1),
-		hang:      some(0.03),
-		faulty:    some(0.6),
+	return faultRates{
+		drop:            zeroOrUpTo(0.2),
+		duplicate:       zeroOrUpTo(0.2),
+		delay:           zeroOrUpTo(0.15),
+		crash:           zeroOrUpTo(0.01),
+		elect:           zeroOrUpTo(0.3),
+		pause:           zeroOrUpTo(0.3),
+		loseEntry:       zeroOrUpTo(0.2),
+		delayEntry:      zeroOrUpTo(0.3),
+		duplicateEntry:  zeroOrUpTo(0.2),
+		loseResult:      zeroOrUpTo(0.2),
+		wipeDisk:        zeroOrUpTo(0.5),
+		loseStaging:     zeroOrUpTo(0.1),
+		lie:             zeroOrUpTo(0.6),
+		snapshot:        0.02 + zeroOrUpTo(0.3),
+		stall:           zeroOrUpTo(0.1),
+		installSnapshot: zeroOrUpTo(0.15),
+		clockJump:       zeroOrUpTo(0.1),
+		staleEvidence:   zeroOrUpTo(0.2),
+		failWrite:       zeroOrUpTo(0.1),
+		gateOutage:      zeroOrUpTo(0.03),
+		faultyWorker:    zeroOrUpTo(0.6),
 	}
 }
 
-// play runs with faults for a while, then without faults until everything finishes.
-func (w *world) play() {
+// run runs with faults for a while, then without faults until everything finishes.
+func (w *world) run() {
 	w.setUp()
-	for faulty := leastFaulty + w.random.IntN(mostFaulty-leastFaulty); faulty > 0 && w.step(); faulty-- {
-		w.look()
+	faultSteps := minFaultSteps + w.random.IntN(maxFaultSteps-minFaultSteps)
+	for stepsLeft := faultSteps; stepsLeft > 0 && w.step(); stepsLeft-- {
+		w.checkOpenIndices()
 	}
 
-	w.calm()
-	for left := mostCalm; left%8 > 0 || !w.settled(); left-- {
-		if left == 0 || !w.step() {
-			violation("the campaigns do not end, %d steps after the last fault: %s", mostCalm, w.why())
+	w.stopFaults()
+
+	// To save time, look for the end only at every eighth step.
+	for stepsLeft := maxRecoverySteps; stepsLeft%8 > 0 || !w.finished(); stepsLeft-- {
+		if stepsLeft == 0 || !w.step() {
+			violation("the campaigns do not end, %d steps after the last fault: %s",
+				maxRecoverySteps, w.unfinishedWork())
 		}
-		w.look()
+		w.checkOpenIndices()
 	}
-	w.ledger.audit()
+	w.ledger.checkFinalState()
 }
 
 // lab and plain are the space and the policy of all campaigns.
 var (
-	lab = loop.Space{
+	labSpace = loop.Space{
 		Name:    "lab",
 		Version: 1,
 		Factors: []loop.Factor{{
@@ -259,7 +269,7 @@ var (
 			Levels: []loop.Level{{Name: "low", Target: .25}, {Name: "high", Target: .75}},
 		}},
 	}
-	plain = func() loop.Policy {
+	plainPolicy = func() loop.Policy {
 		p := loop.DefaultPolicy()
 		p.Name = "plain"
 		p.Version = 1
@@ -274,9 +284,10 @@ func (w *world) setUp() {
 		w.nodes = append(w.nodes, newNode(w, fmt.Sprint("n", i+1)))
 	}
 
+	// The first entry creates the space, the policy, and one or two small campaigns with random settings.
 	commands := []state.Command{
-		{PutSpace: &state.PutSpace{Space: lab, Document: "name: lab"}},
-		{PutPolicy: &state.PutPolicy{Policy: plain, Document: "name: plain"}},
+		{PutSpace: &state.PutSpace{Space: labSpace, Document: "name: lab"}},
+		{PutPolicy: &state.PutPolicy{Policy: plainPolicy, Document: "name: plain"}},
 	}
 	for i := range 1 + w.random.IntN(2) {
 		c := &loop.Campaign{
@@ -293,7 +304,7 @@ func (w *world) setUp() {
 			Decide:      loop.DecideAuto,
 		}
 		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
-		if w.chance(0.15) || (w.odds.faulty > 0 && w.chance(0.3)) { // more than the initial reservation
+		if w.chance(0.15) || (w.rates.faultyWorker > 0 && w.chance(0.3)) { // more than the initial reservation
 			c.UnitSize = 1 + w.random.IntN(2)
 			c.Samples = 3 * c.Samples
 		}
@@ -306,14 +317,14 @@ func (w *world) setUp() {
 		}
 
 		if i == 0 && w.chance(0.1) {
-			c.Name = strict
+			c.Name = strictCampaign
 			c.Rounds = 1
 			c.MaxAttempts = 1 + w.random.IntN(2)
 		}
 
 		c.Price = loop.Price{GPUHour: 3600} // 1 for each second
 		if c.Rounds > 1 && w.chance(0.4) {
-			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*each/1000))
+			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*millisPerSample/1000))
 		}
 
 		w.campaigns = append(w.campaigns, c)
@@ -325,53 +336,58 @@ func (w *world) setUp() {
 		}})
 	}
 
-	w.enter(encode(state.Entry{At: begun.UnixMicro(), Commands: commands}))
+	w.commitEntry(encode(state.Entry{At: startTime.UnixMicro(), Commands: commands}))
+
+	// Only the second worker may be faulty.
 	for i := range 2 + w.random.IntN(4) {
 		k := newWorker(w, fmt.Sprint("w", i+1))
-		k.faulty = i == 1 && w.happens(w.odds.faulty)
+		k.faulty = i == 1 && w.injectFault(w.rates.faultyWorker)
 		w.workers = append(w.workers, k)
 	}
 	w.startClients()
 	w.elect()
 }
 
-// calm stops all faults, resumes paused nodes and repairs faulty workers.
-func (w *world) calm() {
-	w.odds = odds{}
+// stopFaults stops all faults, resumes paused nodes and repairs faulty workers.
+func (w *world) stopFaults() {
+	w.rates = faultRates{}
 	for _, n := range w.nodes {
-		n.paused = min(n.paused, w.now)
+		n.pausedUntil = min(n.pausedUntil, w.now)
 	}
 	for _, k := range w.workers {
 		k.faulty = false
-		k.elsewhere(nil) // a real connection that has lost a message is broken
+		k.reconnect(nil) // a real connection that has lost a message is broken
 	}
 }
 
-// settled reports whether all work is finished.
-func (w *world) settled() bool { return w.why() == "" }
+// faultsStopped reports whether the run has reached its fault-free phase.
+func (w *world) faultsStopped() bool { return w.rates == faultRates{} }
 
-// why describes unfinished work, or returns "".
-func (w *world) why() string {
+// finished reports whether all work is finished.
+func (w *world) finished() bool { return w.unfinishedWork() == "" }
+
+// unfinishedWork describes unfinished work, or returns "".
+func (w *world) unfinishedWork() string {
 	for _, c := range w.campaigns {
-		now, _ := w.truth.Campaign(c.Name)
+		campaign, _ := w.reference.Campaign(c.Name)
+		hasEnded := campaign.State == state.Done || campaign.State == state.DoneShort || campaign.State == state.Closed
 		switch {
-		case (now.State != state.Done && now.State != state.DoneShort && now.State != state.Closed) ||
-			now.Total.Pending > 0:
+		case !hasEnded || campaign.Total.Pending > 0:
 			return fmt.Sprintf("campaign %s is %s in round %d of %d: %+v",
-				c.Name, now.State, now.Round, now.Campaign.Rounds, now.Total)
-		case now.Round > 0 && now.Total.Committed > 0 && owes(w.truth, &now):
+				c.Name, campaign.State, campaign.Round, campaign.Campaign.Rounds, campaign.Total)
+		case campaign.Round > 0 && campaign.Total.Committed > 0 && hasUnpublished(w.reference, &campaign):
 			return fmt.Sprintf("campaign %s has unpublished samples", c.Name)
 		}
 	}
 
 	for _, k := range w.workers {
-		if len(k.holds) > 0 {
-			return fmt.Sprintf("worker %s holds %s, and has no verdict", k.name, k.holds[0].unit.ID())
+		if len(k.units) > 0 {
+			return fmt.Sprintf("worker %s holds %s, and has no verdict", k.name, k.units[0].unit.ID())
 		}
 	}
 
 	for _, c := range w.clients {
-		if c.asks > 0 {
+		if c.pending > 0 {
 			return fmt.Sprintf("%s waits for an answer", c.name)
 		}
 	}
@@ -385,8 +401,8 @@ func (w *world) why() string {
 	return cmp.Or(w.unwithdrawn(), w.uncharged())
 }
 
-// owes reports whether a campaign's latest round is still to be published.
-func owes(s *state.State, campaign *state.Campaign) bool {
+// hasUnpublished reports whether a campaign's latest round is still to be published.
+func hasUnpublished(s *state.State, campaign *state.Campaign) bool {
 	round, _ := s.Round(campaign.Campaign.Name, campaign.Round)
 	return len(leader.Unpublished(s, campaign.Campaign.Name, &round)) > 0
 }

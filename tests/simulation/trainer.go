@@ -15,9 +15,11 @@ type trainer struct {
 	trained  int // the latest dataset version trained on
 }
 
-func (t *trainer) look(c *client) {
-	n := c.w.able()
-	if n == nil || c.asks > 0 {
+// train trains on the latest dataset version if it is new. It sends one to three posts at once, and seals the model
+// version when all are acknowledged.
+func (t *trainer) train(c *client) {
+	n := c.w.randomLiveNode()
+	if n == nil || c.pending > 0 {
 		return
 	}
 
@@ -30,7 +32,7 @@ func (t *trainer) look(c *client) {
 	line := t.campaign.LearnFrom[0].ModelLine
 	posts := 1 + c.w.random.IntN(3)
 	accepted := uint64(0)
-	left := posts
+	unacknowledged := posts
 	for i := range posts {
 		p := &post{
 			rows: 1 + c.w.random.IntN(3),
@@ -42,18 +44,18 @@ func (t *trainer) look(c *client) {
 				Body:      sha256.Sum256(fmt.Append(nil, "body of ", line, latest.Version, i)),
 			},
 		}
-		c.w.ledger.asked(p)
-		c.post(p, func(a state.PostResult) {
-			c.w.ledger.posted(p, a)
-			if c.w.happens(c.w.odds.duplicate) {
+		c.w.ledger.recordPost(p)
+		c.post(p, func(result state.PostResult) {
+			c.w.ledger.checkPostResponse(p, result)
+			if c.w.injectFault(c.w.rates.duplicate) {
 				other := *p // the same key for another body
 				other.post.Body[0]++
-				c.post(&other, func(a state.PostResult) { c.w.ledger.misposted(&other, a) })
+				c.post(&other, func(result state.PostResult) { c.w.ledger.checkKeyConflict(&other, result) })
 			}
 
 			accepted += uint64(p.rows)
-			left--
-			if left > 0 {
+			unacknowledged--
+			if unacknowledged > 0 {
 				return
 			}
 
@@ -75,7 +77,7 @@ func (t *trainer) look(c *client) {
 type post struct {
 	post  loop.Post
 	rows  int
-	reply func(answer, error)
+	reply func(response, error)
 }
 
 // id identifies the post in its rows.
@@ -84,14 +86,14 @@ func (p *post) id() string {
 }
 
 func (c *client) post(p *post, done func(state.PostResult)) {
-	c.ask("a post", func(n *node, reply func(answer, error)) {
+	c.request("a post", func(n *node, reply func(response, error)) {
 		received := *p
 		received.reply = reply
 		n.posts = append(n.posts, &received)
 		if len(n.posts) == 1 {
-			c.w.after(c.w.between(0, 2*linger), &n.party, "takes posts in", n.ingest)
+			c.w.after(c.w.between(0, 2*maxStepDelay), &n.actor, "takes posts in", n.ingest)
 		}
-	}, func(a answer) { done(a.(state.PostResult)) })
+	}, func(a response) { done(a.(state.PostResult)) })
 }
 
 // ingest writes the queued posts as one part, commits a reference to it, and responds (C17).

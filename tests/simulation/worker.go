@@ -15,107 +15,108 @@ var generator = loop.Generator{Name: "shapes", Version: "1"}
 
 // worker is a simulated machine. It keeps its unacknowledged units on disk (C9).
 type worker struct {
-	party
+	actor
 	w     *world
 	slots int
-	lies  bool
+	lies  bool // the worker sometimes sends invented or corrupt deliveries
 	// faulty marks a machine that quickly produces only blank samples.
-	faulty bool
-	pace   time.Duration
+	faulty      bool
+	maxUnitTime time.Duration // the longest time to generate a unit
 
 	// on disk
-	holds []*hold
-	// made lists the units that it has generated, as material for lies.
-	made []loop.Unit
+	units []*pendingUnit
+	// generated lists the units that it has generated, as material for lies.
+	generated []loop.Unit
 
 	// in memory
 	node *node // the node that it is connected to
-	// call numbers the requests, so that responses to earlier ones are ignored.
-	call    int
-	session string                // empty without one
-	meters  map[string]loop.Meter // by campaign
+	// requestNumber numbers the requests, so that responses to earlier ones are ignored.
+	requestNumber int
+	session       string                // empty without one
+	meters        map[string]loop.Meter // by campaign
 }
 
-// hold is a unit that has no verdict yet.
-type hold struct {
+// pendingUnit is a unit that has no verdict yet.
+type pendingUnit struct {
 	unit loop.Unit
-	// staged is set once the bytes are staged; underway while this incarnation generates or delivers the unit.
-	staged, underway bool
+	// staged is set once the bytes are staged; inProgress while this incarnation generates or delivers the unit.
+	staged, inProgress bool
 	// meter is the reading after the unit was made.
 	meter *loop.Meter
 }
 
 func newWorker(w *world, name string) *worker {
 	k := &worker{
-		party: party{name: name},
-		w:     w,
-		slots: 1 + w.random.IntN(2),
-		lies:  w.odds.lie > 0 && w.chance(0.5),
-		pace:  w.between(200*time.Millisecond, 2*time.Second),
+		actor:       actor{name: name},
+		w:           w,
+		slots:       1 + w.random.IntN(2),
+		lies:        w.rates.lie > 0 && w.chance(0.5),
+		maxUnitTime: w.between(200*time.Millisecond, 2*time.Second),
 	}
-	k.life = 1
+	k.incarnation = 1
 	k.meters = make(map[string]loop.Meter)
 	k.crash = func() {
 		if s := k.session; s != "" {
 			// The node sees the connection break, at once or never.
 			n := k.node
-			w.send(&n.party, "a connection breaks", func() { n.dropped(s) })
+			w.send(&n.actor, "a connection breaks", func() { n.onDisconnect(s) })
 		}
 
 		k.session = ""
 		w.books.crashed(k.readings())
 		clear(k.meters)
-		if w.happens(w.odds.wiped) {
+		if w.injectFault(w.rates.wipeDisk) {
 			w.note("the disk of %s is new", k.name)
-			k.holds = nil
+			k.units = nil
 		}
-		w.restart(&k.party, w.between(time.Second/10, 5*time.Second), k.start)
+		w.restart(&k.actor, w.between(time.Second/10, 5*time.Second), k.start)
 	}
-	w.after(w.between(0, time.Second), &k.party, "starts", k.start)
+	w.after(w.between(0, time.Second), &k.actor, "starts", k.start)
 	return k
 }
 
 func (k *worker) start() {
 	k.node = pick(k.w, k.w.nodes)
-	for _, h := range k.holds {
-		h.underway = false
+	for _, h := range k.units {
+		h.inProgress = false
 	}
 	k.connect()
 }
 
-// ask sends a request to the node. If no response arrives before the timeout, the worker reconnects to a random node.
-func (k *worker) ask(what string, timeout time.Duration, do func(n *node, answer func(then func()))) {
+// request sends a request to the node. If no response arrives before the timeout, the worker reconnects to a random
+// node. serve runs on the node, and passes to respond the function that the worker runs when the response arrives.
+func (k *worker) request(what string, timeout time.Duration, serve func(n *node, respond func(then func()))) {
 	w := k.w
 	n := k.node
-	life := k.life
-	k.call++
-	call := k.call
-	w.send(&n.party, what+" of "+k.name, func() {
-		do(n, func(then func()) {
-			w.send(&k.party, "an answer to "+what, func() {
-				if k.life == life && k.call == call {
+	incarnation := k.incarnation
+	k.requestNumber++
+	call := k.requestNumber
+	w.send(&n.actor, what+" of "+k.name, func() {
+		serve(n, func(then func()) {
+			w.send(&k.actor, "an answer to "+what, func() {
+				if k.incarnation == incarnation && k.requestNumber == call {
 					then()
 				}
 			})
 		})
 	})
 
-	w.after(timeout, &k.party, "has no answer to "+what, func() {
-		if k.call == call {
-			k.elsewhere(nil)
+	w.after(timeout, &k.actor, "has no answer to "+what, func() {
+		if k.requestNumber == call {
+			k.reconnect(nil)
 		}
 	})
 }
 
-// elsewhere reconnects to the given node, or to a random one if to is nil.
-func (k *worker) elsewhere(to *node) {
+// reconnect reconnects to the given node, or to a random one if to is nil.
+func (k *worker) reconnect(to *node) {
 	k.session = ""
-	k.call++
+	k.requestNumber++
 	k.node = to
 	if to == nil {
 		k.node = pick(k.w, k.w.nodes)
 	}
-	k.w.after(k.w.between(10*time.Millisecond, time.Second), &k.party, "connects", k.connect)
+	k.w.after(k.w.between(10*time.Millisecond, time.Second), &k.actor, "connects", k.connect)
 }
 
 // connect opens a session with the leader and announces the worker's units (C9).
@@ -124,7 +125,7 @@ func (k *worker) connect() {
 		return
 	}
 
-	me := loop.Worker{
+	hello := loop.Worker{
 		Name:       k.name,
 		Process:    k.process(),
 		Metered:    true,
@@ -133,43 +134,44 @@ func (k *worker) connect() {
 		Generators: []loop.Generator{generator},
 	}
 
-	for _, h := range k.holds {
-		me.Holds = append(me.Holds, h.unit)
+	for _, h := range k.units {
+		hello.Holds = append(hello.Holds, h.unit)
 	}
 
-	k.ask("hello", 2*time.Second, func(n *node, answer func(func())) {
+	k.request("hello", 2*time.Second, func(n *node, respond func(func())) {
 		if !n.leads() {
 			leader := k.w.leader
-			answer(func() { k.elsewhere(leader) })
+			respond(func() { k.reconnect(leader) })
 			return
 		}
 
-		life := k.life
+		incarnation := k.incarnation
 		var s *session
-		s = n.term.join(me, func(leases []loop.Lease) {
-			k.w.send(&k.party, "leases", func() {
-				if k.life == life && k.session == s.id {
+		s = n.term.join(hello, func(leases []loop.Lease) {
+			k.w.send(&k.actor, "leases", func() {
+				if k.incarnation == incarnation && k.session == s.id {
 					for _, l := range leases {
-						k.take(l.Unit)
+						k.acceptLease(l.Unit)
 					}
 				}
 			})
 		})
 
-		answer(func() {
+		// With the new session, send the meters again, and resume the unacknowledged units.
+		respond(func() {
 			k.session = s.id
-			k.tell()
-			for _, h := range slices.Clone(k.holds) {
-				h.underway = false
-				k.goOn(h)
+			k.sendMeters()
+			for _, h := range slices.Clone(k.units) {
+				h.inProgress = false
+				k.resume(h)
 			}
 			k.poll()
 		})
 	})
 }
 
-// dropped handles a broken worker connection.
-func (n *node) dropped(session string) {
+// onDisconnect handles a broken worker connection.
+func (n *node) onDisconnect(session string) {
 	if n.leads() {
 		if s := n.term.session(session); s != nil {
 			n.term.leave(s)
@@ -177,13 +179,13 @@ func (n *node) dropped(session string) {
 	}
 }
 
-// hangUp tells a worker that its session is over.
-func (w *world) hangUp(s *session) {
+// closeSession tells a worker that its session is over.
+func (w *world) closeSession(s *session) {
 	for _, k := range w.workers {
 		if k.name == s.worker {
-			w.send(&k.party, "the connection is closed", func() {
+			w.send(&k.actor, "the connection is closed", func() {
 				if k.session == s.id {
-					k.elsewhere(nil)
+					k.reconnect(nil)
 				}
 			})
 		}
@@ -194,25 +196,25 @@ func (w *world) hangUp(s *session) {
 func (k *worker) poll() {
 	w := k.w
 	session := k.session
-	free := k.room()
-	k.ask("a request for leases", 20*time.Second, func(n *node, answer func(func())) {
+	free := k.freeSlots()
+	k.request("a request for leases", 20*time.Second, func(n *node, respond func(func())) {
 		if !n.leads() || n.term.session(session) == nil {
-			answer(func() { k.elsewhere(w.leader) })
+			respond(func() { k.reconnect(w.leader) })
 			return
 		}
 
-		n.term.ask(func(l *leader.Leader, _ *state.State, now time.Time) {
+		n.term.callLeader(func(l *leader.Leader, _ *state.State, now time.Time) {
 			l.RequestUnits(session, 0, now) // withdraw the earlier request
 			if free > 0 {
 				out, _ := l.RequestUnits(session, free, now)
-				n.term.hand(out)
+				n.term.sendLeases(out)
 			}
 		})
 
-		answer(func() {
-			call := k.call
-			w.after(8*time.Second, &k.party, "asks for leases again", func() {
-				if k.call == call && k.session == session {
+		respond(func() {
+			call := k.requestNumber
+			w.after(8*time.Second, &k.actor, "asks for leases again", func() {
+				if k.requestNumber == call && k.session == session {
 					k.poll()
 				}
 			})
@@ -220,94 +222,96 @@ func (k *worker) poll() {
 	})
 }
 
-// room returns how many more units the worker accepts: one per idle slot, unless it has too many unacknowledged units.
-func (k *worker) room() int {
+// freeSlots returns how many more units the worker accepts: one per idle slot, unless it has too many unacknowledged
+// units.
+func (k *worker) freeSlots() int {
 	making := 0
-	for _, h := range k.holds {
+	for _, h := range k.units {
 		if !h.staged {
 			making++
 		}
 	}
-	return max(0, min(k.slots-making, 6-len(k.holds)))
+	const maxUnacknowledged = 6
+	return max(0, min(k.slots-making, maxUnacknowledged-len(k.units)))
 }
 
-// take records a leased unit and starts it.
-func (k *worker) take(u loop.Unit) {
-	for _, h := range k.holds {
+// acceptLease records a leased unit and starts it.
+func (k *worker) acceptLease(u loop.Unit) {
+	for _, h := range k.units {
 		if h.unit == u {
 			return
 		}
 	}
 
-	h := &hold{unit: u}
-	k.holds = append(k.holds, h)
-	if k.w.happens(k.w.odds.crash) {
-		k.w.meet("a worker returns an unstarted unit", true)
+	h := &pendingUnit{unit: u}
+	k.units = append(k.units, h)
+	if k.w.injectFault(k.w.rates.crash) {
+		k.w.cover("a worker returns an unstarted unit", true)
 		k.fail(h, "")
 		return
 	}
-	k.goOn(h)
+	k.resume(h)
 }
 
-// goOn generates a unit or, if it is staged, delivers it.
-func (k *worker) goOn(h *hold) {
-	if h.underway {
+// resume generates a unit or, if it is staged, delivers it.
+func (k *worker) resume(h *pendingUnit) {
+	if h.inProgress {
 		return
 	}
 
-	h.underway = true
+	h.inProgress = true
 	if h.staged {
 		k.deliver(h)
 		return
 	}
 
-	pace := k.pace
+	maxTime := k.maxUnitTime
 	if k.faulty {
-		pace /= 10
+		maxTime /= 10
 	}
 
-	k.w.after(k.w.between(pace/4, pace), &k.party, "has made a unit", func() {
+	k.w.after(k.w.between(maxTime/4, maxTime), &k.actor, "has made a unit", func() {
 		h.meter = k.spend(h.unit)
 		for i := range h.unit.Count {
-			if k.w.kills(h.unit.Campaign, h.unit.Name(i)) {
-				k.tell()
+			if k.w.crashesGenerator(h.unit.Campaign, h.unit.Name(i)) {
+				k.sendMeters()
 				k.fail(h, "it dies")
 				return
 			}
 		}
 
 		h.staged = true
-		k.made = append(k.made, h.unit)
-		if k.w.happens(k.w.odds.mislaid) {
-			k.w.note("the staging of %s is lost", idOf(h.unit))
-			delete(k.w.lake.staged, stagingOf(k.name, h.unit))
+		k.generated = append(k.generated, h.unit)
+		if k.w.injectFault(k.w.rates.loseStaging) {
+			k.w.note("the staging of %s is lost", lazyUnitID(h.unit))
+			delete(k.w.lake.staged, stagingKey(k.name, h.unit))
 		} else {
-			k.w.stage(k.name, h.unit, staging{false: k.lies && k.w.happens(k.w.odds.lie/4), blank: k.faulty})
+			k.w.stage(k.name, h.unit, staging{corrupt: k.lies && k.w.injectFault(k.w.rates.lie/4), blank: k.faulty})
 		}
 
-		if k.lies && k.w.happens(k.w.odds.lie) {
+		if k.lies && k.w.injectFault(k.w.rates.lie) {
 			k.lie()
 		}
 		k.deliver(h)
 	})
 }
 
-// tell sends the worker's readings.
-func (k *worker) tell() {
+// sendMeters sends the worker's readings.
+func (k *worker) sendMeters() {
 	readings := k.readings()
 	n := k.node
-	k.w.send(&n.party, "the meters of "+k.name, func() {
+	k.w.send(&n.actor, "the meters of "+k.name, func() {
 		if n.leads() {
-			n.term.read(readings)
+			n.term.recordMeters(readings)
 		}
 	})
 }
 
 // fail reports that the generator crashed on a unit or, if problem is empty, that the worker returns it unstarted.
-func (k *worker) fail(h *hold, problem string) {
+func (k *worker) fail(h *pendingUnit, problem string) {
 	session := k.session
 	n := k.node
-	k.w.send(&n.party, "a failure of "+k.name, func() {
+	k.w.send(&n.actor, "a failure of "+k.name, func() {
 		if n.leads() {
 			n.term.fail(session, h.unit, problem)
 		}
@@ -316,44 +320,45 @@ func (k *worker) fail(h *hold, problem string) {
 }
 
 // deliver delivers a staged unit, and retries until it gets a verdict.
-func (k *worker) deliver(h *hold) {
+func (k *worker) deliver(h *pendingUnit) {
 	w := k.w
 	n := k.node
 	session := k.session
-	life := k.life
+	incarnation := k.incarnation
 	if session == "" {
-		h.underway = false // retried in the next session
+		h.inProgress = false // retried in the next session
 		return
 	}
 
-	heard := false
+	// An attempt ends with its first response or with its timeout.
+	attemptEnded := false
 	retry := func() {
-		w.after(w.between(time.Second/2, 2*time.Second), &k.party, "delivers again", func() {
-			if slices.Contains(k.holds, h) {
+		w.after(w.between(time.Second/2, 2*time.Second), &k.actor, "delivers again", func() {
+			if slices.Contains(k.units, h) {
 				k.deliver(h)
 			}
 		})
 	}
-	w.send(&n.party, "a delivery of "+k.name, func() {
+	w.send(&n.actor, "a delivery of "+k.name, func() {
 		if !n.leads() {
 			return // the connection is broken, as the worker will notice
 		}
 
 		n.term.deliver(session, k.delivery(h.unit, h.meter), func(standing loop.Standing, err error) {
-			w.send(&k.party, "a verdict", func() {
-				if k.life != life || heard || !slices.Contains(k.holds, h) {
+			w.send(&k.actor, "a verdict", func() {
+				if k.incarnation != incarnation || attemptEnded || !slices.Contains(k.units, h) {
 					return
 				}
 
-				heard = true
+				attemptEnded = true
 				switch {
 				case errors.Is(err, errUnknown):
 					retry()
 				case err != nil:
-					w.ledger.refused(k, h.unit)
+					w.ledger.checkRejection(k, h.unit)
 					k.drop(h)
-				case standing.Again:
-					w.note("%s is told to drop %s", k.name, idOf(h.unit))
+				case standing.Again: // the staged bytes are gone; dropping the unit reopens its indices
+					w.note("%s is told to drop %s", k.name, lazyUnitID(h.unit))
 					k.drop(h)
 				default:
 					if standing.Fresh > 0 {
@@ -366,16 +371,16 @@ func (k *worker) deliver(h *hold) {
 		})
 	})
 
-	w.after(15*time.Second, &k.party, "has no verdict", func() {
-		if !heard && slices.Contains(k.holds, h) {
-			heard = true
+	w.after(15*time.Second, &k.actor, "has no verdict", func() {
+		if !attemptEnded && slices.Contains(k.units, h) {
+			attemptEnded = true
 			retry()
 		}
 	})
 }
 
-// each is the generation time per sample that workers report, in milliseconds.
-const each = 1000
+// millisPerSample is the generation time per sample that workers report, in milliseconds.
+const millisPerSample = 1000
 
 // delivery returns the worker's description of a finished unit.
 func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
@@ -383,17 +388,18 @@ func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
 		Worker:    k.name,
 		Unit:      u,
 		Generator: generator,
-		Millis:    int64(u.Count) * each,
+		Millis:    int64(u.Count) * millisPerSample,
 		Meter:     reading,
 	}
 	if reading.Usage != nil {
-		d.Usage = loop.Usage{"tokens": uint64(u.Count) * tokensEach}
+		d.Usage = loop.Usage{"tokens": uint64(u.Count) * tokensPerSample}
 	}
 	return d
 }
 
-func (k *worker) drop(h *hold) {
-	k.holds = slices.DeleteFunc(k.holds, func(x *hold) bool { return x == h })
+// drop forgets a unit, and asks for more work.
+func (k *worker) drop(h *pendingUnit) {
+	k.units = slices.DeleteFunc(k.units, func(x *pendingUnit) bool { return x == h })
 	if k.session != "" {
 		k.poll()
 	}
