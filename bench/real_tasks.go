@@ -9,7 +9,8 @@ import (
 // realArm is one way to train a task's model. bench/real/arms.py implements the arms, and bench/REAL.md describes them.
 type realArm struct {
 	name, title string
-	// tilted says that the arm's results depend on Hone's tilt, the shift of generation towards samples with high scores.
+	// tilted says that the arm's results depend on Hone's tilt, the shift of generation towards samples with high
+	// scores.
 	tilted bool
 }
 

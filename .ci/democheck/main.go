@@ -48,6 +48,7 @@ func main() {
 	}
 }
 
+// check prints the last non-empty line of in, and returns all its problems.
 func check(in io.Reader) error {
 	var last []byte
 	lines := bufio.NewScanner(in)
@@ -71,20 +72,21 @@ func check(in io.Reader) error {
 	}
 
 	fmt.Printf("%s\n", last)
+
 	s := r.Samples
-	var wrong []error
-	claim := func(holds bool, format string, args ...any) {
+	var problems []error
+	require := func(holds bool, format string, args ...any) {
 		if !holds {
-			wrong = append(wrong, fmt.Errorf(format, args...))
+			problems = append(problems, fmt.Errorf(format, args...))
 		}
 	}
-	claim(r.Rounds > 0, "no rounds")
-	claim(s.QuotaExact, "quota_exact is false")
-	claim(s.DuplicateIndices == 0, "%d indices were committed twice", s.DuplicateIndices)
-	claim(s.Requested > 0 && s.Committed+s.Abandoned == s.Requested,
+	require(r.Rounds > 0, "no rounds")
+	require(s.QuotaExact, "quota_exact is false")
+	require(s.DuplicateIndices == 0, "%d indices were committed twice", s.DuplicateIndices)
+	require(s.Requested > 0 && s.Committed+s.Abandoned == s.Requested,
 		"%d committed + %d abandoned are not the %d requested", s.Committed, s.Abandoned, s.Requested)
-	claim(r.Dataset.Version != "" && r.Dataset.Samples > 0, "no dataset")
-	claim(len(strings.TrimPrefix(r.Dataset.ManifestSHA256, "sha256:")) == 64, "%q is not a SHA-256",
+	require(r.Dataset.Version != "" && r.Dataset.Samples > 0, "no dataset")
+	require(len(strings.TrimPrefix(r.Dataset.ManifestSHA256, "sha256:")) == 64, "%q is not a SHA-256",
 		r.Dataset.ManifestSHA256)
 
 	for name, a := range map[string]arm{"loop": r.Loop, "uniform": r.Uniform} {
@@ -93,10 +95,10 @@ func check(in io.Reader) error {
 			"mean_accuracy":        a.MeanAccuracy,
 			"noise_slice_share":    a.NoiseSliceShare,
 		} {
-			claim(v != nil && *v >= 0 && *v <= 1, "%s.%s is missing or outside [0, 1]", name, field)
+			require(v != nil && *v >= 0 && *v <= 1, "%s.%s is missing or outside [0, 1]", name, field)
 		}
 	}
 
-	claim(r.ElapsedSeconds > 0, "elapsed_seconds is not positive")
-	return errors.Join(wrong...)
+	require(r.ElapsedSeconds > 0, "elapsed_seconds is not positive")
+	return errors.Join(problems...)
 }

@@ -17,38 +17,40 @@ type instance struct {
 	parameters, arguments []string
 }
 
-func (u *uses) instantiate(object types.Object) (of instance, err error) {
-	of = instance{name: u.pkg.Name() + "." + object.Name(), kind: object.Type()}
+// instantiate returns the instance of an exported name. It fails if other packages cannot write a constraint.
+func (u *uses) instantiate(object types.Object) (inst instance, err error) {
+	inst = instance{name: u.pkg.Name() + "." + object.Name(), kind: object.Type()}
 	switch object.(type) {
 	case *types.Const, *types.Var: // the type may be an instance, which reports the parameters of its origin
-		return of, nil
+		return inst, nil
 	}
 
-	generic, ok := of.kind.(interface{ TypeParams() *types.TypeParamList })
+	generic, ok := inst.kind.(interface{ TypeParams() *types.TypeParamList })
 	if !ok || generic.TypeParams().Len() == 0 {
-		return of, nil
+		return inst, nil
 	}
 
 	var arguments []types.Type
 	for p := range generic.TypeParams().TypeParams() {
 		constraint := u.text(expanded(p.Constraint()))
 		if constraint == unnameable {
-			return of, fmt.Errorf(
+			return inst, fmt.Errorf(
 				"%s: other packages cannot write the constraint %s, so it cannot be recorded: export it",
-				of.name, p.Constraint())
+				inst.name, p.Constraint())
 		}
 
+		// A blank parameter needs a name, to be passed on as an argument.
 		if p.Obj().Name() == "_" {
 			p = types.NewTypeParam(types.NewTypeName(0, nil, fmt.Sprint("Blank", p.Index()), nil), p.Constraint())
 		}
 		arguments = append(arguments, p)
-		of.parameters, of.arguments = append(of.parameters,
-			p.Obj().Name()+" "+constraint), append(of.arguments, p.Obj().Name())
+		inst.parameters = append(inst.parameters, p.Obj().Name()+" "+constraint)
+		inst.arguments = append(inst.arguments, p.Obj().Name())
 	}
 
-	of.name += bracketed(of.arguments)
-	of.kind, err = types.Instantiate(nil, of.kind, arguments, false)
-	return of, err
+	inst.name += bracketed(inst.arguments)
+	inst.kind, err = types.Instantiate(nil, inst.kind, arguments, false)
+	return inst, err
 }
 
 // expanded replaces the unexported interfaces in an interface or a constraint by their definitions.
@@ -84,34 +86,39 @@ func bracketed(list []string) string {
 }
 
 // within calls emit where the instance's type parameters are in scope.
-func (u *uses) within(of instance, emit func()) {
-	if len(of.parameters) > 0 {
-		u.line("func _%s() {", bracketed(of.parameters))
+func (u *uses) within(inst instance, emit func()) {
+	if len(inst.parameters) > 0 {
+		u.line("func _%s() {", bracketed(inst.parameters))
 		defer u.line("}")
 	}
 	emit()
 }
 
 // unused returns a name for one more type parameter.
-func (of instance) unused() string {
+func (inst instance) unused() string {
 	name := "T"
-	for slices.Contains(of.arguments, name) {
+	for slices.Contains(inst.arguments, name) {
 		name += "_"
 	}
 	return name
 }
 
+// parametersWith returns the instance's list of type parameters, with one more that has the constraint.
+func (inst instance) parametersWith(constraint string) string {
+	return bracketed(slices.Concat(inst.parameters, []string{inst.unused() + " " + constraint}))
+}
+
 // requirement emits a type with a constrained parameter. It returns a declaration that compiles only if argument
 // satisfies the constraint.
-func (u *uses) requirement(of instance, constraint, argument string) string {
+func (u *uses) requirement(inst instance, constraint, argument string) string {
 	u.kinds++
-	is := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.kinds)
-	u.line("type %s%s struct{}", is, bracketed(slices.Concat(of.parameters, []string{of.unused() + " " + constraint})))
-	return "var _ " + is + bracketed(slices.Concat(of.arguments, []string{argument}))
+	typeName := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.kinds)
+	u.line("type %s%s struct{}", typeName, inst.parametersWith(constraint))
+	return "var _ " + typeName + bracketed(slices.Concat(inst.arguments, []string{argument}))
 }
 
 // implies emits an assertion that every type that satisfies one constraint also satisfies the other.
-func (u *uses) implies(of instance, one, other string) {
-	satisfies := u.requirement(of, other, of.unused())
-	u.line("func _%s() { %s }", bracketed(slices.Concat(of.parameters, []string{of.unused() + " " + one})), satisfies)
+func (u *uses) implies(inst instance, one, other string) {
+	satisfies := u.requirement(inst, other, inst.unused())
+	u.line("func _%s() { %s }", inst.parametersWith(one), satisfies)
 }

@@ -12,19 +12,23 @@ import (
 	"strings"
 )
 
-// uses generates the program for one package.
+// uses generates the program for one package. The program is a list of declarations that compile only while the
+// package stays compatible, such as
+//
+//	var _ func(string) *api.Client = api.New
 type uses struct {
 	pkg     *types.Package
 	facades map[string]*types.Package // see facadesOf
 	imports map[string]string         // import paths by local name
 	body    bytes.Buffer
-	kinds   int
+	kinds   int // numbers the helper types that requirement emits
 }
 
 func newUses(pkg *types.Package, facades map[string]*types.Package) *uses {
 	return &uses{pkg: pkg, facades: facades, imports: map[string]string{pkg.Name(): pkg.Path()}}
 }
 
+// source returns the unformatted program.
 func (u *uses) source() ([]byte, error) {
 	for _, name := range u.pkg.Scope().Names() {
 		object := u.pkg.Scope().Lookup(name)
@@ -32,22 +36,22 @@ func (u *uses) source() ([]byte, error) {
 			continue
 		}
 
-		of, err := u.instantiate(object)
+		inst, err := u.instantiate(object)
 		if err != nil {
 			return nil, err
 		}
 
 		switch object := object.(type) {
 		case *types.Const:
-			u.constant(of.name, object)
+			u.constant(inst.name, object)
 		case *types.Var:
-			u.has("*"+u.text(of.kind), "&"+of.name)
+			u.has("*"+u.text(inst.kind), "&"+inst.name)
 		case *types.Func:
-			u.within(of, func() { u.has(u.text(of.kind), of.name) })
+			u.within(inst, func() { u.has(u.text(inst.kind), inst.name) })
 		case *types.TypeName:
-			u.typeName(of)
-			if alias, ok := of.kind.(*types.Alias); ok {
-				u.identical(of, alias)
+			u.typeName(inst)
+			if alias, ok := inst.kind.(*types.Alias); ok {
+				u.identical(inst, alias)
 			}
 		}
 	}
@@ -81,6 +85,7 @@ func (u *uses) has(kind, value string) {
 	u.line("var _ %s = %s", kind, value)
 }
 
+// unnameable stands for a type that only its own package can name.
 const unnameable = "?"
 
 // text returns a type as it is written in the generated program.
@@ -111,53 +116,55 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 	}
 
 	seen[t] = true
-	some := func(parts ...types.Type) bool {
+	anyHidden := func(parts ...types.Type) bool {
 		return slices.ContainsFunc(parts, func(t types.Type) bool { return hidden(t, seen) })
 	}
+
+	// A composite type is hidden if any type in it is, or if it has an unexported field or method.
 	switch t := t.(type) {
 	case interface { // named types and aliases
 		Obj() *types.TypeName
 		TypeArgs() *types.TypeList
 	}:
-		return (!t.Obj().Exported() && t.Obj().Pkg() != nil) || some(slices.Collect(t.TypeArgs().Types())...)
+		return (!t.Obj().Exported() && t.Obj().Pkg() != nil) || anyHidden(slices.Collect(t.TypeArgs().Types())...)
 	case *types.Union:
 		for term := range t.Terms() {
-			if some(term.Type()) {
+			if anyHidden(term.Type()) {
 				return true
 			}
 		}
 	case *types.Map:
-		return some(t.Key(), t.Elem())
+		return anyHidden(t.Key(), t.Elem())
 	case interface{ Elem() types.Type }: // pointers, slices, arrays, channels
-		return some(t.Elem())
+		return anyHidden(t.Elem())
 	case *types.Tuple:
 		for v := range t.Variables() {
-			if some(v.Type()) {
+			if anyHidden(v.Type()) {
 				return true
 			}
 		}
 	case *types.Signature:
-		return some(t.Params(), t.Results())
+		return anyHidden(t.Params(), t.Results())
 	case *types.Struct:
 		for f := range t.Fields() {
-			if !f.Exported() || some(f.Type()) {
+			if !f.Exported() || anyHidden(f.Type()) {
 				return true
 			}
 		}
 	case *types.Interface:
 		for m := range t.Methods() {
-			if !m.Exported() || some(m.Type()) {
+			if !m.Exported() || anyHidden(m.Type()) {
 				return true
 			}
 		}
-		return some(slices.Collect(t.EmbeddedTypes())...)
+		return anyHidden(slices.Collect(t.EmbeddedTypes())...)
 	}
 
 	return false
 }
 
-// A constant must keep its type and its value. The value is checked by a map literal, since duplicate keys do not
-// compile.
+// constant emits assertions that a constant keeps its type and its value. The value is checked by a map literal, since
+// duplicate keys do not compile.
 func (u *uses) constant(name string, c *types.Const) {
 	if basic, ok := c.Type().(*types.Basic); !ok || basic.Info()&types.IsUntyped == 0 {
 		u.has(u.text(c.Type()), name)
@@ -167,27 +174,30 @@ func (u *uses) constant(name string, c *types.Const) {
 	}
 }
 
-func (u *uses) typeName(of instance) {
-	name, t := of.name, of.kind
+// typeName emits assertions of a type's definition, according to its underlying type, and of its methods.
+func (u *uses) typeName(inst instance) {
+	name := inst.name
+	t := inst.kind
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
 		// Callers must still find every method, and existing implementations must still satisfy the interface.
-		switch kind := u.text(expanded(under)); {
-		case kind == unnameable:
+		kind := u.text(expanded(under))
+		switch {
+		case kind == unnameable: // its definition cannot be repeated
 		case under.IsMethodSet():
-			u.within(of, func() {
+			u.within(inst, func() {
 				u.line("var _ %s = %s(nil)", kind, name)
 				u.line("var _ %s = (%s)(nil)", name, kind)
 			})
 			return
 		default: // a constraint has no values
-			u.implies(of, kind, name)
-			u.implies(of, name, kind)
+			u.implies(inst, kind, name)
+			u.implies(inst, name, kind)
 			return
 		}
 
 		if !under.IsMethodSet() { // only its name can be used
-			u.implies(of, name, "any")
+			u.implies(inst, name, "any")
 			return
 		}
 	case *types.Struct:
@@ -205,17 +215,17 @@ func (u *uses) typeName(of instance) {
 		}
 
 		if len(fields) > 0 {
-			u.line("func _%s(x %s) {\n%s\n}", bracketed(of.parameters), name, strings.Join(fields, "\n"))
+			u.line("func _%s(x %s) {\n%s\n}", bracketed(inst.parameters), name, strings.Join(fields, "\n"))
 		}
 	default:
 		if kind := u.text(under); kind != unnameable {
-			satisfies := u.requirement(of, "interface{ ~"+kind+" }", name)
-			u.within(of, func() { u.line("%s", satisfies) })
+			satisfies := u.requirement(inst, "interface{ ~"+kind+" }", name)
+			u.within(inst, func() { u.line("%s", satisfies) })
 		}
 	}
 
-	u.within(of, func() {
-		if len(of.parameters) > 0 { // the type's constraints, even if it has neither fields nor methods
+	u.within(inst, func() {
+		if len(inst.parameters) > 0 { // the type's constraints, even if it has neither fields nor methods
 			u.line("var _ %s", name)
 		}
 		u.methods(name, t)
@@ -224,7 +234,7 @@ func (u *uses) typeName(of instance) {
 
 // identical emits an assertion that an alias and the promised type that it names stay the same type. A program may mix
 // the two, such as the old and the new name of a renamed type.
-func (u *uses) identical(of instance, alias *types.Alias) {
+func (u *uses) identical(inst instance, alias *types.Alias) {
 	target, ok := alias.Rhs().(interface{ Obj() *types.TypeName })
 	if !ok || target.Obj().Pkg() == nil {
 		return
@@ -232,11 +242,12 @@ func (u *uses) identical(of instance, alias *types.Alias) {
 
 	from := target.Obj().Pkg()
 	constraint, _ := alias.Underlying().(*types.Interface)
-	if (constraint != nil && !constraint.IsMethodSet()) ||
-		(from != u.pkg && !slices.Contains(promised, strings.TrimPrefix(from.Path(), "hone/"))) {
+	isOnlyConstraint := constraint != nil && !constraint.IsMethodSet()
+	isPromised := from == u.pkg || slices.Contains(promised, strings.TrimPrefix(from.Path(), "hone/"))
+	if isOnlyConstraint || !isPromised {
 		return
 	}
-	u.within(of, func() { u.has("*"+u.text(alias.Rhs()), "(*"+of.name+")(nil)") })
+	u.within(inst, func() { u.has("*"+u.text(alias.Rhs()), "(*"+inst.name+")(nil)") })
 }
 
 // methods emits assertions of a type's methods, and that it is still comparable.
@@ -252,9 +263,12 @@ func (u *uses) methods(name string, t types.Type) {
 			continue
 		}
 
-		of, receiver := name, t
+		// Assert the type of the method expression: T.M, or (*T).M if only the pointer has the method.
+		receiverText := name
+		receiver := t
 		if types.NewMethodSet(t).Lookup(method.Pkg(), method.Name()) == nil {
-			of, receiver = "(*"+name+")", types.NewPointer(t)
+			receiverText = "(*" + name + ")"
+			receiver = types.NewPointer(t)
 		}
 
 		signature := m.Type().(*types.Signature)
@@ -264,6 +278,6 @@ func (u *uses) methods(name string, t types.Type) {
 		}
 		expression := types.NewSignatureType(nil, nil, nil, types.NewTuple(parameters...),
 			signature.Results(), signature.Variadic())
-		u.has(u.text(expression), of+"."+method.Name())
+		u.has(u.text(expression), receiverText+"."+method.Name())
 	}
 }

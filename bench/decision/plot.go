@@ -146,7 +146,9 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 	var path, upperBand, lowerBand strings.Builder
 	var x, lower, upper float64
 	for round := range rounds {
-		worst := mapCampaigns(campaigns, func(c *campaign) float64 { return c.Points[min(round, len(c.Points)-1)].worst() })
+		worst := mapCampaigns(campaigns, func(c *campaign) float64 {
+			return c.Points[min(round, len(c.Points)-1)].worst()
+		})
 		for _, c := range campaigns {
 			if round < len(c.Points) {
 				x = plotX(float64(c.Points[round].Samples))

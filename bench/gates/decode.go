@@ -53,7 +53,10 @@ func decode(ctx context.Context, o *options) ([]Measure, error) {
 			readings []float64
 		}{
 			{name: "format+blank", call: func() error { return passGates(ctx, loaded.Gates[:2], content) }},
-			{name: "format+blank+labels+artifacts", call: func() error { return passGates(ctx, loaded.Gates, content) }},
+			{
+				name: "format+blank+labels+artifacts",
+				call: func() error { return passGates(ctx, loaded.Gates, content) },
+			},
 			{
 				name: "image-png",
 				call: func() error {

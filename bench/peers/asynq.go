@@ -22,6 +22,7 @@ type asynqQueue struct {
 	watch   *redis.Client
 }
 
+// asynqKind returns a function that starts Redis with this value of appendfsync.
 func asynqKind(sync string) func(context.Context, *options) (queue, error) {
 	return func(ctx context.Context, o *options) (queue, error) {
 		port, err := freePort()
@@ -77,10 +78,11 @@ func (q *asynqQueue) work(ctx context.Context, o *options, started func([]byte),
 		q.servers = append(q.servers, s)
 
 		// asynq does not report when a completion has reached Redis, so count polls Redis.
-		if err := s.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
+		handler := asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
 			started(t.Payload())
 			return nil
-		})); err != nil {
+		})
+		if err := s.Start(handler); err != nil {
 			return err
 		}
 	}

@@ -64,8 +64,9 @@ func run(ctx context.Context, args []string) error {
 	}
 
 	at := slices.IndexFunc(peers, func(p kind) bool { return p.name == *name })
-	if at < 0 || flags.NArg() > 0 || o.connections < 1 || o.window < o.connections ||
-		o.payload < 16 || o.seconds < time.Second {
+	validLoad := o.connections >= 1 && o.window >= o.connections
+	validSizes := o.payload >= 16 && o.seconds >= time.Second
+	if at < 0 || flags.NArg() > 0 || !validLoad || !validSizes {
 		return fmt.Errorf(
 			"--peer must be one of %s, --window at least --connections, --payload at least 16, --seconds at least 1s",
 			strings.Join(names(), ", "))

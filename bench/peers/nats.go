@@ -30,7 +30,10 @@ func natsServer(ctx context.Context, args []string) error {
 		return err
 	}
 
-	o.Host, o.JetStream, o.NoSigs, o.NoLog = "127.0.0.1", true, true, true
+	o.Host = "127.0.0.1"
+	o.JetStream = true
+	o.NoSigs = true
+	o.NoLog = true
 	o.SyncInterval = 2 * time.Minute // the default of its configuration file
 	s, err := server.NewServer(&o)
 	if err != nil {
@@ -48,13 +51,14 @@ func natsServer(ctx context.Context, args []string) error {
 type natsQueue struct {
 	process *exec.Cmd
 	url     string
-	double  bool
+	double  bool // workers wait until the server confirms each acknowledgement
 	conn    *nats.Conn
 	open    []*nats.Conn
 	working sync.WaitGroup
 }
 
-func natsKind(always, double bool) func(context.Context, *options) (queue, error) {
+// natsKind returns a function that starts a server with an empty work queue. With syncAlways, each write is synced.
+func natsKind(syncAlways, double bool) func(context.Context, *options) (queue, error) {
 	return func(ctx context.Context, o *options) (queue, error) {
 		port, err := freePort()
 		if err != nil {
@@ -68,17 +72,19 @@ func natsKind(always, double bool) func(context.Context, *options) (queue, error
 
 		q := &natsQueue{url: "nats://127.0.0.1:" + strconv.Itoa(port), double: double}
 		args := []string{"nats-server", "--port", strconv.Itoa(port), "--dir", o.dir}
-		if always {
+		if syncAlways {
 			args = append(args, "--sync-always")
 		}
-		if q.process, err = launch(exec.Command(self, args...)); err != nil {
+		q.process, err = launch(exec.Command(self, args...))
+		if err != nil {
 			return nil, err
 		}
 
-		if err := within(ctx, func() (err error) {
+		err = within(ctx, func() (err error) {
 			q.conn, err = nats.Connect(q.url)
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return nil, errors.Join(err, q.stop())
 		}
 
@@ -148,7 +154,7 @@ func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 }
 
 func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), done func()) error {
-	each := max(1, min(200, o.window/o.connections))
+	windowEach := max(1, min(200, o.window/o.connections))
 	for range o.connections {
 		conn, err := nats.Connect(q.url)
 		if err != nil {
@@ -166,7 +172,7 @@ func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), 
 			return err
 		}
 
-		out := make(chan struct{}, each)
+		acksInFlight := make(chan struct{}, windowEach)
 		consuming, err := consumer.Consume(func(m jetstream.Msg) {
 			started(m.Data())
 			if !q.double {
@@ -177,14 +183,14 @@ func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), 
 			}
 
 			// The window also limits the acknowledgements in flight.
-			out <- struct{}{}
+			acksInFlight <- struct{}{}
 			q.working.Go(func() {
-				defer func() { <-out }()
+				defer func() { <-acksInFlight }()
 				if m.DoubleAck(ctx) == nil {
 					done()
 				}
 			})
-		}, jetstream.PullMaxMessages(each))
+		}, jetstream.PullMaxMessages(windowEach))
 		if err != nil {
 			return err
 		}

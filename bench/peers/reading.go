@@ -89,30 +89,34 @@ func read(ctx context.Context, k *kind, o *options) (_ []measure, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, q.stop()) }()
-	in, took, err := fill(ctx, q, o)
+
+	enqueued, fillTime, err := fill(ctx, q, o)
 	if err != nil {
 		return nil, fmt.Errorf("put: %w", err)
 	}
 
-	working, rest := context.WithCancel(ctx)
-	defer rest()
-	t := &tally{want: in, all: make(chan struct{})}
+	working, stopWorkers := context.WithCancel(ctx)
+	defer stopWorkers()
+	t := &tally{want: enqueued, all: make(chan struct{})}
 	if err := q.work(working, o, t.started, t.done); err != nil {
 		return nil, fmt.Errorf("work: %w", err)
 	}
+
 	select {
 	case <-t.all:
 	case <-time.After(o.seconds):
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	ended, within := t.since()
+
+	completed, workTime := t.since()
 	name := fmt.Sprintf("peak/%s/%d", k.name, o.connections)
 	measures := []measure{
-		{Name: name + "/units", Value: float64(ended) / within.Seconds(), Unit: "units/s", Note: k.durable},
-		{Name: name + "/put", Value: float64(in) / took.Seconds(), Unit: "jobs/s"},
+		{Name: name + "/units", Value: float64(completed) / workTime.Seconds(), Unit: "units/s", Note: k.durable},
+		{Name: name + "/put", Value: float64(enqueued) / fillTime.Seconds(), Unit: "jobs/s"},
 		{Name: name + "/window", Value: float64(o.window), Unit: "units out"},
 	}
+
 	if o.rate > 0 {
 		select { // a backlog would delay the measured jobs
 		case <-t.all:
@@ -136,13 +140,16 @@ func fill(ctx context.Context, q queue, o *options) (jobs int, took time.Duratio
 	for range producers {
 		group.Go(func() {
 			for time.Since(began) < o.seconds && ctx.Err() == nil {
-				e := q.put(ctx, fresh(batch, o.payload))
+				putErr := q.put(ctx, fresh(batch, o.payload))
 				lock.Lock()
-				if jobs, err = jobs+batch, errors.Join(err, e); err != nil {
-					lock.Unlock()
+				jobs += batch
+				err = errors.Join(err, putErr)
+				failed := err != nil
+				lock.Unlock()
+
+				if failed {
 					return
 				}
-				lock.Unlock()
 			}
 		})
 	}
@@ -158,13 +165,13 @@ func pace(ctx context.Context, q queue, o *options) error {
 
 	var group sync.WaitGroup
 	var lock sync.Mutex
-	var failed error
+	var putErrs error
 	for put, began := 0, time.Now(); time.Since(began) < o.seconds; {
 		for due := int(time.Since(began).Seconds() * float64(o.rate)); put < due; put++ {
 			group.Go(func() {
 				if err := q.put(ctx, fresh(1, o.payload)); err != nil {
 					lock.Lock()
-					failed = errors.Join(failed, err)
+					putErrs = errors.Join(putErrs, err)
 					lock.Unlock()
 				}
 			})
@@ -179,7 +186,7 @@ func pace(ctx context.Context, q queue, o *options) error {
 
 	group.Wait()
 	time.Sleep(time.Second) // let the last jobs start
-	return failed
+	return putErrs
 }
 
 // fresh returns jobs whose payload begins with their creation time.
@@ -200,8 +207,9 @@ type tally struct {
 	mu          sync.Mutex
 	ended       int
 	first, last time.Time
-	pacing      bool
-	after       []time.Duration
+	// While pacing, latencies collects the time from each job's creation to its start.
+	pacing    bool
+	latencies []time.Duration
 }
 
 func (t *tally) started(job []byte) {
@@ -212,7 +220,8 @@ func (t *tally) started(job []byte) {
 		t.first = now
 	}
 	if t.pacing {
-		t.after = append(t.after, now.Sub(time.Unix(0, int64(binary.LittleEndian.Uint64(job)))))
+		created := time.Unix(0, int64(binary.LittleEndian.Uint64(job)))
+		t.latencies = append(t.latencies, now.Sub(created))
 	}
 }
 
@@ -242,7 +251,7 @@ func (t *tally) paced() {
 func (t *tally) starts() []time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.after)
+	return slices.Clone(t.latencies)
 }
 
 // quantiles are the median and the 99th percentile, by nearest rank.

@@ -47,6 +47,7 @@ func (w *jobWorker) Work(_ context.Context, j *river.Job[job]) error {
 // pooled is the size of the connection pool; each connection is a PostgreSQL process.
 const pooled = 48
 
+// startRiver creates a PostgreSQL database in o.dir, starts it, and installs River's tables.
 func startRiver(ctx context.Context, o *options) (queue, error) {
 	port, err := freePort()
 	if err != nil {
@@ -57,13 +58,14 @@ func startRiver(ctx context.Context, o *options) (queue, error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
-	as, err := notRoot(dir)
+	credentials, err := notRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 
 	initdb := exec.Command("initdb", "--pgdata", dir, "--username", "bench", "--auth", "trust", "--no-sync")
-	initdb.SysProcAttr, initdb.Dir = as, dir
+	initdb.SysProcAttr = credentials
+	initdb.Dir = dir
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("initdb: %w\n%s", err, out)
 	}
@@ -72,19 +74,23 @@ func startRiver(ctx context.Context, o *options) (queue, error) {
 	postgres := exec.Command("postgres", "-D", dir, "-p", strconv.Itoa(port), "-c",
 		"listen_addresses=127.0.0.1", "-c", "unix_socket_directories=",
 		"-c", "logging_collector=off", "-c", "log_min_messages=fatal", "-c", "log_min_error_statement=panic")
-	postgres.SysProcAttr, postgres.Dir = as, dir
-	if q.process, err = launch(postgres); err != nil {
+	postgres.SysProcAttr = credentials
+	postgres.Dir = dir
+	q.process, err = launch(postgres)
+	if err != nil {
 		return nil, err
 	}
 
 	url := fmt.Sprintf("postgres://bench@127.0.0.1:%d/postgres?sslmode=disable&pool_max_conns=%d", port, pooled)
-	if q.pool, err = pgxpool.New(ctx, url); err == nil {
+	q.pool, err = pgxpool.New(ctx, url)
+	if err == nil {
 		err = within(ctx, func() error { return q.pool.Ping(ctx) })
 	}
 
 	if err == nil {
 		var migrator *rivermigrate.Migrator[pgx.Tx]
-		if migrator, err = rivermigrate.New(riverpgxv5.New(q.pool), nil); err == nil {
+		migrator, err = rivermigrate.New(riverpgxv5.New(q.pool), nil)
+		if err == nil {
 			_, err = migrator.Migrate(ctx, rivermigrate.DirectionUp, nil)
 		}
 	}

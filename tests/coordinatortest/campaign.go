@@ -22,10 +22,10 @@ const (
 // Show returns a campaign from the API.
 func (w *World) Show(name string) api.Campaign {
 	w.T.Helper()
-	answer := w.Request("GET", "/v1/campaigns/"+name, "")
+	response := w.Request("GET", "/v1/campaigns/"+name, "")
 	c := api.Campaign{}
-	if err := json.Unmarshal(answer.Body.Bytes(), &c); err != nil || answer.Code != http.StatusOK {
-		w.T.Errorf("%s is answered with %d %s", name, answer.Code, answer.Body)
+	if err := json.Unmarshal(response.Body.Bytes(), &c); err != nil || response.Code != http.StatusOK {
+		w.T.Errorf("%s is answered with %d %s", name, response.Code, response.Body)
 	}
 	return c
 }
@@ -45,8 +45,8 @@ func (w *World) Ends(name, state string, counts api.Counts) {
 func (w *World) FailWrites(kind string, err error) {
 	w.Lake.Mu.Lock()
 	defer w.Lake.Mu.Unlock()
-	w.Lake.fail = func(of string) error {
-		if of == kind {
+	w.Lake.fail = func(written string) error {
+		if written == kind {
 			return err
 		}
 		return nil
@@ -90,11 +90,16 @@ func (w *World) Post(line, version, key string, rows int) {
 
 	err = patiently(func() error {
 		receipts, err := w.Coord.Append(w.T.Context(), posts, object)
-		if err == nil &&
-			(receipts[0].Err != nil || (receipts[0].Accepted != int64(rows) && receipts[0].DuplicateOf == 0)) {
-			err = fmt.Errorf("%+v", receipts)
+		if err != nil {
+			return err
 		}
-		return err
+
+		receipt := receipts[0]
+		isCounted := receipt.Accepted == int64(rows) || receipt.DuplicateOf != 0
+		if receipt.Err != nil || !isCounted {
+			return fmt.Errorf("%+v", receipts)
+		}
+		return nil
 	})
 	if err != nil {
 		w.T.Fatalf("append: %v", err)
@@ -121,8 +126,9 @@ func Asked[T any](w *World, method, path, body string) (out T) {
 // Refused sends a request that must fail with the given status and text.
 func (w *World) Refused(status int, want, method, path, body string) {
 	w.T.Helper()
-	if answer := w.Request(method, path, body); answer.Code != status || !strings.Contains(answer.Body.String(), want) {
-		w.T.Errorf("%s %s %s: %d %s, want %d with %q", method, path, body, answer.Code, answer.Body, status, want)
+	response := w.Request(method, path, body)
+	if response.Code != status || !strings.Contains(response.Body.String(), want) {
+		w.T.Errorf("%s %s %s: %d %s, want %d with %q", method, path, body, response.Code, response.Body, status, want)
 	}
 }
 
@@ -137,8 +143,13 @@ func (w *World) Revoke(row loop.SampleRow) {
 
 		for i, r := range w.Lake.Samples[part.Object.Key] {
 			if r.Campaign == row.Campaign && r.Name == row.Name {
-				w.Propose(state.Command{Revoke: &state.Revoke{Samples: []state.RevokedSample{
-					{Campaign: row.Campaign, Name: row.Name, Reference: c.Sequence, Row: uint32(i)}}}})
+				sample := state.RevokedSample{
+					Campaign:  row.Campaign,
+					Name:      row.Name,
+					Reference: c.Sequence,
+					Row:       uint32(i),
+				}
+				w.Propose(state.Command{Revoke: &state.Revoke{Samples: []state.RevokedSample{sample}}})
 				return
 			}
 		}
@@ -186,10 +197,10 @@ func Ruling(p api.Proposal, author, more string) string {
 func (w *World) Rule(verb string, p api.Proposal, author, more string) int {
 	w.T.Helper()
 	path := fmt.Sprintf("/v1/campaigns/c/rounds/%d/%s", p.Round, verb)
-	answer := w.Request("POST", path, Ruling(p, author, more))
-	for try := 0; answer.Code == http.StatusServiceUnavailable && try < 50; try++ {
-		answer = w.Request("POST", path, Ruling(p, author, more))
+	response := w.Request("POST", path, Ruling(p, author, more))
+	for try := 0; response.Code == http.StatusServiceUnavailable && try < 50; try++ {
+		response = w.Request("POST", path, Ruling(p, author, more))
 	}
 	w.Settle()
-	return answer.Code
+	return response.Code
 }

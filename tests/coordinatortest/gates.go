@@ -71,6 +71,7 @@ func (g *Gates) Judge(
 	return out, ctx.Err()
 }
 
+// judge runs the gates on one delivery, and stores the accepted samples as a pack. The caller holds g.mu.
 func (g *Gates) judge(
 	lookup func(string, int) (*loop.Definition, []string, error), epoch uint64, d *loop.Delivery,
 ) loop.Judged {
@@ -92,22 +93,23 @@ func (g *Gates) judge(
 	g.Judged = append(g.Judged, d.Unit)
 	g.By = append(g.By, gates)
 
-	j := loop.Judged{Delivery: *d}
+	// Give each sample a verdict and a row. The rows get their pack's key once the pack is stored.
+	judged := loop.Judged{Delivery: *d}
 	var pack []byte
 	for k := range d.Unit.Count {
-		n := d.Unit.Name(k)
-		verdict := loop.Verdict{Index: n.Index, Accepted: true}
+		name := d.Unit.Name(k)
+		verdict := loop.Verdict{Index: name.Index, Accepted: true}
 		if g.Reject != nil {
-			if gate, reason := g.Reject(d, n); gate != "" {
-				verdict = loop.Verdict{Index: n.Index, Gate: gate, Reason: reason}
+			if gate, reason := g.Reject(d, name); gate != "" {
+				verdict = loop.Verdict{Index: name.Index, Gate: gate, Reason: reason}
 			}
 		}
 
-		j.Verdicts = append(j.Verdicts, verdict)
+		judged.Verdicts = append(judged.Verdicts, verdict)
 		if !verdict.Accepted {
-			j.Rejected = append(j.Rejected, loop.VerdictRow{
+			judged.Rejected = append(judged.Rejected, loop.VerdictRow{
 				Campaign: d.Unit.Campaign,
-				Name:     n,
+				Name:     name,
 				Worker:   d.Worker,
 				Gate:     verdict.Gate,
 				Reason:   verdict.Reason,
@@ -115,69 +117,69 @@ func (g *Gates) judge(
 			continue
 		}
 
-		content := sampleBytes(d.Unit.Campaign, n)
-		j.Samples = append(j.Samples, loop.SampleRow{
+		content := sampleBytes(d.Unit.Campaign, name)
+		judged.Samples = append(judged.Samples, loop.SampleRow{
 			Campaign: d.Unit.Campaign,
-			Name:     n,
+			Name:     name,
 			Weight:   1,
 			Worker:   d.Worker,
-			Digest:   SampleDigest(d.Unit.Campaign, n),
+			Digest:   SampleDigest(d.Unit.Campaign, name),
 			Address:  loop.Address{Offset: int64(len(pack)), Length: int64(len(content))},
 		})
 		if g.Fingerprint != nil {
-			j.Samples[len(j.Samples)-1].Fingerprint = g.Fingerprint(d.Unit.Campaign, n)
+			judged.Samples[len(judged.Samples)-1].Fingerprint = g.Fingerprint(d.Unit.Campaign, name)
 		}
 		pack = append(pack, content...)
 	}
 
-	if len(j.Samples) > 0 {
-		object, err := g.Lake.Put("packs", epoch, int64(len(j.Samples)), pack)
+	if len(judged.Samples) > 0 {
+		object, err := g.Lake.Put("packs", epoch, int64(len(judged.Samples)), pack)
 		if err != nil {
 			return fail(err)
 		}
-		for k := range j.Samples {
-			j.Samples[k].Address.Key = object.Key
+		for k := range judged.Samples {
+			judged.Samples[k].Address.Key = object.Key
 		}
-		j.Packs = []loop.Object{object}
+		judged.Packs = []loop.Object{object}
 	}
 
-	if g.KeepAll && len(j.Rejected) > 0 {
-		object, err := g.Lake.Put("packs", epoch, int64(len(j.Rejected)), []byte("rejected "+d.Unit.ID()))
+	if g.KeepAll && len(judged.Rejected) > 0 {
+		object, err := g.Lake.Put("packs", epoch, int64(len(judged.Rejected)), []byte("rejected "+d.Unit.ID()))
 		if err != nil {
 			return fail(err)
 		}
-		for k := range j.Rejected {
-			j.Rejected[k].Address = loop.Address{Key: object.Key, Length: object.Bytes}
+		for k := range judged.Rejected {
+			judged.Rejected[k].Address = loop.Address{Key: object.Key, Length: object.Bytes}
 		}
-		j.Packs = append(j.Packs, object)
+		judged.Packs = append(judged.Packs, object)
 	}
-	return j
+	return judged
 }
 
 // Import packs samples without running any gate.
 func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error) {
-	j := loop.Judged{Delivery: d}
+	judged := loop.Judged{Delivery: d}
 	in, _, err := g.Lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if err != nil {
-		return j, loop.ErrStagingGone
+		return judged, loop.ErrStagingGone
 	}
 
 	bundle, err := io.ReadAll(in)
 	if err != nil {
-		return j, err
+		return judged, err
 	}
 	object, err := g.Lake.Put("packs", epoch, int64(len(d.Samples)), bundle)
 	if err != nil {
-		return j, err
+		return judged, err
 	}
 
 	for i, s := range d.Samples {
 		_, _, digest, err := loop.ReadSample(bundle[s.Offset:s.Offset+s.Length], loop.MaxSampleBytes)
 		if err != nil || digest != s.Digest {
-			return j, &loop.Error{Field: "digest", Problem: fmt.Sprintf("%v, %s", err, digest)}
+			return judged, &loop.Error{Field: "digest", Problem: fmt.Sprintf("%v, %s", err, digest)}
 		}
 
-		j.Samples = append(j.Samples, loop.SampleRow{
+		judged.Samples = append(judged.Samples, loop.SampleRow{
 			Campaign: d.Unit.Campaign,
 			Name:     d.Unit.Name(i),
 			Weight:   1,
@@ -186,8 +188,8 @@ func (g *Gates) Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop
 		})
 	}
 
-	j.Packs = []loop.Object{object}
-	return j, nil
+	judged.Packs = []loop.Object{object}
+	return judged, nil
 }
 
 // Members reports that the gate "blank" requires an image.

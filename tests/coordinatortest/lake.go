@@ -127,30 +127,30 @@ func (l *Lake) PutEvidence(_ context.Context, epoch uint64, lines int64, encoded
 func (l *Lake) WriteManifest(
 	_ context.Context, epoch uint64, name string, rows int64, samples iter.Seq2[loop.ManifestRow, loop.Address],
 ) (manifest, addresses loop.Object, err error) {
-	var lines, places bytes.Buffer
+	var lines, addressLines bytes.Buffer
 	fmt.Fprintf(&lines, "{\"hone\":\"manifest/1\",\"name\":%q,\"rows\":%d}\n", name, rows)
 
 	n := int64(0)
-	at := []loop.Address(nil)
+	var allAddresses []loop.Address
 	for row, address := range samples {
 		fmt.Fprintf(&lines,
 			"{\"round\":%d,\"component\":%d,\"index\":%d,\"attempt\":%d,\"digest\":%q,\"importance_weight\":%g,\"split\":%q}\n",
 			row.Name.Round, row.Name.Component, row.Name.Index, row.Name.Attempt, row.Digest, row.Weight, row.Split)
-		fmt.Fprintln(&places, address)
-		at = append(at, address)
+		fmt.Fprintln(&addressLines, address)
+		allAddresses = append(allAddresses, address)
 		n++
 	}
 
 	if n != rows {
 		return manifest, addresses, fmt.Errorf("%d samples of %d", n, rows)
 	}
-	addresses, err = l.Put("manifests", epoch, rows, places.Bytes())
+	addresses, err = l.Put("manifests", epoch, rows, addressLines.Bytes())
 	if err != nil {
 		return manifest, addresses, err
 	}
 
 	l.Mu.Lock()
-	l.Addressed[addresses.Key] = at
+	l.Addressed[addresses.Key] = allAddresses
 	l.Mu.Unlock()
 	manifest, err = l.Put("manifests", epoch, rows, lines.Bytes())
 	return manifest, addresses, err
@@ -285,7 +285,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) (rows []
 			return nil, err
 		}
 		domain, _ := loop.ParseDomain(row.Split)
-		name := (loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index})
+		name := loop.Name{Domain: domain, Round: row.Round, Component: row.Component, Index: row.Index}
 		if slices.Contains(names, name) {
 			name.Attempt = row.Attempt
 			rows = append(rows, loop.ManifestRow{Name: name, Digest: row.Digest, Weight: row.Weight, Split: row.Split})
@@ -337,7 +337,8 @@ func (l *Lake) Objects(_ context.Context, kind string, last uint64) iter.Seq2[lo
 	var all []loop.Object
 	for _, key := range slices.Sorted(maps.Keys(l.Bytes)) {
 		words := strings.Split(key, "/")
-		if epoch, _ := strconv.ParseUint(words[1], 10, 64); words[0] == kind && epoch <= last {
+		epoch, _ := strconv.ParseUint(words[1], 10, 64) // a key begins with KIND/EPOCH/
+		if words[0] == kind && epoch <= last {
 			all = append(all, loop.Object{Key: key, Bytes: int64(len(l.Bytes[key]))})
 		}
 	}
@@ -379,13 +380,14 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 		l.Merging()
 	}
 
+	// Collect the rows that are not void. The merged object's bytes only describe its inputs, to give it a unique key.
 	kind := parts[0].Part.Kind
-	name := ""
+	content := ""
 	var samples []loop.SampleRow
 	var added []uint64
 	var verdicts []loop.VerdictRow
 	for _, p := range parts {
-		name += fmt.Sprintln(p)
+		content += fmt.Sprintln(p)
 		if kind == loop.OutcomeParts || p.Part.Kind != kind {
 			return loop.Object{}, 1, nil
 		}
@@ -415,7 +417,7 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 		return loop.Object{}, len(parts), nil
 	}
 
-	o, err := l.Put("parts", epoch, int64(len(samples)+len(verdicts)), []byte(name))
+	o, err := l.Put("parts", epoch, int64(len(samples)+len(verdicts)), []byte(content))
 	l.Mu.Lock()
 	defer l.Mu.Unlock()
 
@@ -428,7 +430,8 @@ func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.
 	return o, len(parts), err
 }
 
-// firstAdded returns the sequence that first added a row of the part that the change reference added. Mu must be held.
+// firstAdded returns the sequence that first added a row of a part. Unless the part was merged from others, that is
+// reference, the sequence of the part itself. The caller holds Mu.
 func (l *Lake) firstAdded(key string, row int, reference uint64) uint64 {
 	if added := l.added[key]; added != nil {
 		return added[row]

@@ -43,6 +43,7 @@ func (v *View) Set(change func(*View)) {
 	change(v)
 }
 
+// await waits until the catalogue has reached a sequence.
 func (v *View) await(ctx context.Context, atLeast uint64) error {
 	for atLeast > 0 && v.Sequence() < atLeast {
 		if _, err := v.Node.Changes(ctx, atLeast-1, 1); err != nil {
@@ -71,8 +72,10 @@ func (v *View) Changes() []loop.Change {
 // Rows returns all sample rows in the catalogue that are not void.
 func (v *View) Rows() []loop.SampleRow {
 	changes := v.Changes()
+
+	// A void row is a revoked one. void has them by the sequence of their part, and by position.
 	void := map[uint64]map[uint32]bool{}
-	note := func(reference uint64, rows []uint32) {
+	markVoid := func(reference uint64, rows []uint32) {
 		if void[reference] == nil {
 			void[reference] = map[uint32]bool{}
 		}
@@ -83,10 +86,10 @@ func (v *View) Rows() []loop.SampleRow {
 
 	for _, c := range changes {
 		if part := PartOf(&c); part != nil {
-			note(c.Sequence, part.Void)
+			markVoid(c.Sequence, part.Void)
 		}
 		if c.Void != nil {
-			note(c.Void.Reference, c.Void.Rows)
+			markVoid(c.Void.Reference, c.Void.Rows)
 		}
 	}
 
@@ -112,16 +115,16 @@ func (v *View) Rows() []loop.SampleRow {
 func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error) {
 	v.mu.Lock()
 	v.Asked = append(v.Asked, q)
-	answer := v.EvidenceOf
+	evidenceOf := v.EvidenceOf
 	v.mu.Unlock()
 
 	if err := v.await(ctx, q.AtLeast); err != nil {
 		return loop.Evidence{}, 0, err
 	}
-	if answer == nil {
+	if evidenceOf == nil {
 		return loop.Evidence{}, v.Sequence(), nil
 	}
-	e, err := answer(q)
+	e, err := evidenceOf(q)
 	return e, v.Sequence(), err
 }
 
@@ -145,15 +148,19 @@ func (v *View) Committed(ctx context.Context, s loop.Selection, _ ...uint64) ite
 
 		for _, row := range rows {
 			n := row.Name
-			if row.Campaign != s.Campaign || n.Domain != s.Domain || n.Round < s.FirstRound ||
-				n.Round > s.LastRound || (hide != nil && hide(row)) {
+			inRounds := s.FirstRound <= n.Round && n.Round <= s.LastRound
+			if row.Campaign != s.Campaign || n.Domain != s.Domain || !inRounds {
+				continue
+			}
+			if hide != nil && hide(row) {
 				continue
 			}
 
-			if !yield(loop.CommittedSample{
+			sample := loop.CommittedSample{
 				Row:     loop.ManifestRow{Name: n, Digest: row.Digest, Weight: row.Weight, Split: n.Domain.String()},
 				Address: row.Address,
-			}, nil) {
+			}
+			if !yield(sample, nil) {
 				return
 			}
 		}
@@ -282,14 +289,14 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 // ImportedSamples reads the samples of an imported version.
 func (v *View) ImportedSamples(
 	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
-) (of *loop.Space, samples []loop.ImportedSample, err error) {
+) (latestSpace *loop.Space, samples []loop.ImportedSample, err error) {
 	if err := v.await(ctx, atLeast); err != nil {
 		return nil, nil, err
 	}
 
 	v.Node.View(func(s *state.State) {
 		latest, _ := s.Space(space, 0)
-		of = latest.Space
+		latestSpace = latest.Space
 	})
 
 	for _, row := range v.Rows() {
@@ -302,16 +309,16 @@ func (v *View) ImportedSamples(
 			})
 		}
 	}
-	return of, samples, nil
+	return latestSpace, samples, nil
 }
 
 // Query stands in for analysts' SQL.
 func (v *View) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
-	var takes time.Duration
-	v.Set(func(v *View) { takes = v.QueryTime })
-	if takes > 0 {
+	var duration time.Duration
+	v.Set(func(v *View) { duration = v.QueryTime })
+	if duration > 0 {
 		select {
-		case <-time.After(takes):
+		case <-time.After(duration):
 		case <-ctx.Done():
 			return api.Table{}, ctx.Err()
 		}
@@ -327,8 +334,8 @@ func (v *View) Query(ctx context.Context, query string, atLeast uint64) (api.Tab
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	for part, table := range v.Tables {
-		if strings.Contains(query, part) {
+	for substring, table := range v.Tables {
+		if strings.Contains(query, substring) {
 			return table, nil
 		}
 	}

@@ -35,7 +35,7 @@ type World struct {
 	// Problems says, for each part of the node, why it fails, or "".
 	Problems map[string]string
 
-	// Outside is the node's environment. Start sets its Carry hook to apply Lose.
+	// Outside is the node's environment. Start sets its WrapProposal hook to apply Lose.
 	Outside replica.Hooks
 	// Lose chooses the fault for each proposal; nil injects none.
 	Lose   func() Loss
@@ -86,20 +86,23 @@ func (w *World) Start() {
 
 	w.Node = node
 	w.View = &View{Node: node, Lake: w.Lake}
-	o := w.o
-	if o.Gates == nil {
-		o.Gates = w.Gates
+
+	// Wire the coordinator and its HTTP API to the fakes. Only the gates can be replaced by a test's own.
+	options := w.o
+	if options.Gates == nil {
+		options.Gates = w.Gates
 	}
 
-	o.Node = node
-	o.Parts = w.Lake
-	o.Staging = w.Lake
-	o.Collection = w.Lake
-	o.Merger = w.Lake
-	o.View = w.View
-	o.Packs = w.Lake
-	o.Logger = slog.New(slog.NewTextHandler(&w.Log, nil))
-	w.Coord = coordinator.New(o)
+	options.Node = node
+	options.Parts = w.Lake
+	options.Staging = w.Lake
+	options.Collection = w.Lake
+	options.Merger = w.Lake
+	options.View = w.View
+	options.Packs = w.Lake
+	options.Logger = slog.New(slog.NewTextHandler(&w.Log, nil))
+	w.Coord = coordinator.New(options)
+
 	w.Mux = http.NewServeMux()
 	httpapi.Register(httpapi.NewAPI(w.Mux, "test"), httpapi.Options{
 		Coordinator: w.Coord,
@@ -108,10 +111,10 @@ func (w *World) Start() {
 		Objects:     w.Lake,
 		Samples:     w.View,
 		Queries:     w.View,
-		Logger:      o.Logger,
+		Logger:      options.Logger,
 		Version:     "test",
 		Started:     time.Now(),
-		Responses:   httpapi.NewRequestLog(o.Logger).Responses,
+		Responses:   httpapi.NewRequestLog(options.Logger).Responses,
 		Refusals:    func() map[string]uint64 { return map[string]uint64{"role": 0} },
 		Problems:    func() map[string]string { return w.Problems },
 		Disk: func() *api.Disk {
@@ -246,23 +249,23 @@ func (w *World) Request(method, path, body string, header ...string) *httptest.R
 	for i := 0; i+1 < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	answer := httptest.NewRecorder()
-	w.Mux.ServeHTTP(answer, r)
-	return answer
+	response := httptest.NewRecorder()
+	w.Mux.ServeHTTP(response, r)
+	return response
 }
 
 // Must sends a request that must return 200, and waits for its effects.
 func (w *World) Must(method, path, body string) string {
 	w.T.Helper()
-	answer := w.Request(method, path, body)
-	for try := 0; answer.Code == http.StatusServiceUnavailable && try < 50; try++ {
-		answer = w.Request(method, path, body)
+	response := w.Request(method, path, body)
+	for try := 0; response.Code == http.StatusServiceUnavailable && try < 50; try++ {
+		response = w.Request(method, path, body)
 	}
-	if answer.Code != http.StatusOK {
-		w.T.Fatalf("%s %s: %d %s", method, path, answer.Code, answer.Body)
+	if response.Code != http.StatusOK {
+		w.T.Fatalf("%s %s: %d %s", method, path, response.Code, response.Body)
 	}
 	w.Settle()
-	return answer.Body.String()
+	return response.Body.String()
 }
 
 // Campaign creates the space, the policy and a campaign that uses them.
@@ -426,6 +429,8 @@ const (
 // Check asserts the invariants that hold at every moment.
 func (w *World) Check(mode int) {
 	w.T.Helper()
+
+	// Count the visible rows of each component.
 	rows := map[schedule.Place]uint64{}
 	seen := map[string]bool{}
 	for _, row := range w.View.Rows() {
@@ -438,6 +443,7 @@ func (w *World) Check(mode int) {
 		rows[schedule.Place{Campaign: row.Campaign, Round: n.Round, Domain: n.Domain, Component: n.Component}]++
 	}
 
+	// Compare those counts with the state's, and the open indices with the scheduler's.
 	names := []string{}
 	w.Coord.View(func(s *state.State, l *coordinator.Leadership) {
 		if l == nil {
@@ -460,10 +466,12 @@ func (w *World) Check(mode int) {
 					}
 
 					open := p.Reserved - p.Committed - p.Abandoned
-					flying, pending := l.InFlight(at)
-					if (mode >= Covered && flying+pending < open) || (mode == Exact && flying+pending > open) {
+					inFlight, pending := l.InFlight(at)
+					tooFew := mode >= Covered && inFlight+pending < open
+					tooMany := mode == Exact && inFlight+pending > open
+					if tooFew || tooMany {
 						w.T.Errorf("%v: %d in flight and %d to be leased, but %d are open (I3)",
-							at, flying, pending, open)
+							at, inFlight, pending, open)
 					}
 				}
 			}

@@ -36,6 +36,7 @@ type Disk struct {
 	stalled chan struct{}
 }
 
+// handle is an open file or directory.
 type handle struct {
 	in      *inode
 	file    *os.File
@@ -175,16 +176,18 @@ func (d *Disk) Lose(random *rand.Rand) (loss Loss, err error) {
 	return loss, d.lose(d.root, random, &loss)
 }
 
+// lose reverts a directory, and everything below it, to what survives the power loss.
 func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
-	survive := 0
+	// A prefix of the unsynced changes becomes durable. Every change gives up its references.
+	surviving := 0
 	if random != nil {
-		survive = random.IntN(len(dir.changes) + 1)
+		surviving = random.IntN(len(dir.changes) + 1)
 	}
 
-	loss.Names += len(dir.changes) - survive
+	loss.Names += len(dir.changes) - surviving
 	for i, c := range dir.changes {
 		for _, e := range c {
-			if i < survive {
+			if i < surviving {
 				d.put(dir.synced, e)
 			}
 			d.drop(e.of)
@@ -192,6 +195,8 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 	}
 
 	dir.changes = nil
+
+	// Replace the current entries by the durable ones. Add references first, so that no surviving inode is deleted.
 	before := dir.entries
 	dir.entries = maps.Clone(dir.synced)
 	for _, in := range dir.entries {
@@ -307,6 +312,7 @@ func (d *Disk) settle(dir *inode) {
 	dir.changes = nil
 }
 
+// put sets or removes one name, and updates the reference counts.
 func (d *Disk) put(names map[string]*inode, e entry) {
 	before := names[e.name]
 	if e.of != nil {

@@ -58,6 +58,7 @@ func (d *Disk) attr(in *inode, out *fuse.Attr) fuse.Status {
 	return fuse.OK
 }
 
+// found fills in the response to a request that looks up or creates an entry.
 func (d *Disk) found(in *inode, out *fuse.EntryOut) fuse.Status {
 	out.NodeId = in.id
 	out.EntryValid = valid
@@ -242,27 +243,28 @@ func (n *fuseFS) Rename(_ <-chan struct{}, input *fuse.RenameIn, from, to string
 		return status
 	}
 
-	const noReplace = 1
+	const noReplace = 1 // RENAME_NOREPLACE
 	in := source.entries[from]
-	there := target.entries[to]
+	replaced := target.entries[to]
 	switch {
 	case in == nil:
 		return fuse.ENOENT
 	case input.Flags&^noReplace != 0:
 		return fuse.EINVAL
-	case there == in:
+	case replaced == in:
 		return fuse.OK
-	case there == nil:
+	case replaced == nil: // the new name is free
 	case input.Flags&noReplace != 0:
 		return fuse.Status(syscall.EEXIST)
-	case there.isDir() && !in.isDir():
+	case replaced.isDir() && !in.isDir():
 		return fuse.EISDIR
-	case !there.isDir() && in.isDir():
+	case !replaced.isDir() && in.isDir():
 		return fuse.ENOTDIR
-	case len(there.entries) > 0:
+	case len(replaced.entries) > 0:
 		return fuse.Status(syscall.ENOTEMPTY)
 	}
 
+	// A rename within a directory is one change, and so atomic. Between directories it is two.
 	if source == target {
 		d.set(source, change{{to, in}, {from, nil}})
 		return fuse.OK
