@@ -13,7 +13,7 @@ import (
 	"hone/loop/statistics"
 )
 
-// Request selects a comparison.
+// Request selects a comparison of two sides. A side is a list of model versions, one per training run.
 type Request struct {
 	Source
 	// Sides holds the control's models, and those that are compared with them.
@@ -79,7 +79,7 @@ type Result struct {
 	// Sides holds the models, as in [Request].
 	Sides [2][]Model `json:"-"`
 	// Overall holds the sums that Gain is computed from. Counts has those of the whole space, and then of each slice.
-	// A comparison by a criterion has neither.
+	// A comparison by a criterion, which is a figure other than accuracy, has neither.
 	Overall *Sums    `json:"-"`
 	Counts  []Counts `json:"-"`
 }
@@ -163,45 +163,49 @@ func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool
 	// Prefer the examples drawn from the target, which estimate accuracy in deployment. With too few, use all examples.
 	minGroups := float64(r.minGroups())
 	whole := &out.Counts[0]
-	d := &whole.Target
-	if d.Groups[0] < minGroups && !r.Unpaired {
-		d = &whole.All
+	sums := &whole.Target
+	if sums.Groups[0] < minGroups && !r.Unpaired {
+		sums = &whole.All
 	}
+
 	isEmpty := func(c statistics.Count) bool { return c.N == 0 }
-	runs := slices.Concat(d.Runs[0], d.Runs[1])
-	if min(d.Groups[0], d.Groups[1]) < minGroups || len(runs) < len(r.models()) || slices.ContainsFunc(runs, isEmpty) {
+	runs := slices.Concat(sums.Runs[0], sums.Runs[1])
+	lacksModel := len(runs) < len(r.models()) || slices.ContainsFunc(runs, isEmpty)
+	if min(sums.Groups[0], sums.Groups[1]) < minGroups || lacksModel {
 		return false, nil
 	}
 
-	out.Overall = d
-	out.Examples = int64(d.Examples)
-	out.unpaired = int64(d.Unpaired)
-	out.offTarget = d.Examples > whole.Target.Examples
-	out.summariseAccuracy(d.Difference, r.BySeed)
+	out.Overall = sums
+	out.Examples = int64(sums.Examples)
+	out.unpaired = int64(sums.Unpaired)
+	out.offTarget = sums.Examples > whole.Target.Examples
+	out.summariseAccuracy(sums.Difference, r.BySeed)
 	return true, nil
 }
 
 // summariseAccuracy computes a result's figures from sums in which K of a side's N outcomes are failures.
-func (r *Result) summariseAccuracy(d statistics.Difference, bySeed bool) {
-	margin := func() float64 {
-		lower, expected, upper := d.Interval(alpha)
+func (r *Result) summariseAccuracy(sums statistics.Difference, bySeed bool) {
+	halfWidth := func() float64 {
+		lower, expected, upper := sums.Interval(alpha)
 		return max(upper-expected, expected-lower) // one end may be clipped
 	}
+
+	// Without seeds to pair the runs by, each side's outcomes are pooled.
 	if !bySeed {
-		r.Control = 1 - d.K[0]/d.N[0]
-		r.Accuracy = 1 - d.K[1]/d.N[1]
+		r.Control = 1 - sums.K[0]/sums.N[0]
+		r.Accuracy = 1 - sums.K[1]/sums.N[1]
 		r.Gain = r.Accuracy - r.Control
-		r.hasInterval = len(d.Runs[0])+len(d.Runs[1]) > 2
-		r.conclude(margin())
+		r.hasInterval = len(sums.Runs[0])+len(sums.Runs[1]) > 2
+		r.conclude(halfWidth())
 		return
 	}
 
-	for seed, control := range d.Runs[0] {
-		run := d.Runs[1][seed]
+	for seed, control := range sums.Runs[0] {
+		run := sums.Runs[1][seed]
 		r.addRun([2]float64{1 - control.K/control.N, 1 - run.K/run.N})
 	}
-	d.Runs = [2][]statistics.Count{} // the margin then covers only the examples
-	r.summariseRuns(margin())
+	sums.Runs = [2][]statistics.Count{} // the margin then covers only the examples
+	r.summariseRuns(halfWidth())
 }
 
 // warn lists what weakens a result.
@@ -219,7 +223,8 @@ func (r *Request) warn(out *Result) {
 	}
 
 	for i, m := range r.Sides[1] {
-		if control := r.Sides[0][i%len(r.Sides[0])]; r.BySeed && m.Round != control.Round {
+		control := r.Sides[0][i%len(r.Sides[0])]
+		if r.BySeed && m.Round != control.Round {
 			add("The models are from different rounds: %s from round %d, and %s from round %d.",
 				m, m.Round, control, control.Round)
 		}

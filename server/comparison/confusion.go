@@ -23,7 +23,9 @@ func (s *Source) labelColumn() string {
 		return "NULL::VARCHAR"
 	}
 
-	// The factor describes a whole image, whereas each of a detector's objects has its class in its name.
+	// The space has a factor named label, which describes a whole image. A detector's outcome is about one object,
+	// named true:CLASS:N or, for a false detection, false:CLASS:N. A true object's label is its class, and a false
+	// detection has no label.
 	return fmt.Sprintf(`if(regexp_matches(%[1]s, '^(true|false):.+:\d+$'),
 		nullif(regexp_extract(%[1]s, '^true:(.+):\d+$', 1), ''), "label"::VARCHAR)`, s.object())
 }
@@ -58,8 +60,8 @@ type Mistake struct {
 
 // Confusion is a confusion matrix. It is empty unless the outcomes have labels and predictions.
 type Confusion struct {
-	// Classes are the most frequent classes, and Shown those of the matrix: all, or those of the most frequent
-	// mistakes.
+	// Classes are the most frequent classes. Shown are the rows and columns of the matrix: all classes if they fit,
+	// and otherwise the classes of the most frequent mistakes.
 	Classes, Shown []string
 	Counts         map[Cell]int
 	// Mistakes are the most frequent ones.

@@ -34,22 +34,23 @@ func (s *Sums) add(other *Sums) {
 	s.Unpaired += other.Unpaired
 }
 
-// countInBatches is like count, but bounds the seeds in a query, whose memory grows with its models. If the batches
-// share their examples, only the runs of the later ones are kept. The first batch then gives the variance of the
-// examples, which is no less than that of all seeds together.
+// countInBatches is like count, but counts a few seeds at a time, because a query's memory grows with its models.
+//
+// If all seeds share their examples, the later batches contribute only their runs. The variance from the sampling of
+// examples is then that of the first batch, which is no less than that of all seeds together.
 func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error) {
 	if !r.BySeed {
 		return r.count(ctx, set)
 	}
-	size := 10
+	seedsPerBatch := 10
 	if loop.EvaluatedCampaign(set.Name) != "" {
-		size = 4 // each model needs a join with the samples
+		seedsPerBatch = 4 // each model needs a join with the samples
 	}
 
 	var total []Counts
 	seeds := len(r.Sides[0])
-	for first := 0; first < seeds; first += size {
-		end := min(first+size, seeds)
+	for first := 0; first < seeds; first += seedsPerBatch {
+		end := min(first+seedsPerBatch, seeds)
 		batch := *r
 		batch.Sides = [2][]Model{r.Sides[0][first:end], r.Sides[1][first:end]}
 		counts, err := batch.count(ctx, set)
@@ -111,15 +112,20 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	return out, nil
 }
 
-// countQuery returns the query counts for one partition of the groups. counts.sql explains its columns.
+// countQuery returns the query named counts for one partition of the groups of examples.
+//
+// The query has a column per model at each step, so those lists of columns are generated here. The models are numbered
+// from 0, the controls first. For model #, _has# says that it was evaluated on an example, _paired# that the example
+// counts, and _rate# is its failure rate there. _n# and _k# are its outcomes and failures in a group. counts.sql has
+// the steps.
 func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	// The factors' levels are needed only to assign rows to slices.
-	var levels, anyLevels []string
+	var levels, aggregatedLevels []string
 	if len(r.Slices) > 0 {
 		for _, f := range r.Space.Factors {
 			column := api.LevelColumn(&f)
 			levels = append(levels, column)
-			anyLevels = append(anyLevels, "any_value("+column+") AS "+column)
+			aggregatedLevels = append(aggregatedLevels, "any_value("+column+") AS "+column)
 		}
 	}
 	inSlices := []string{"true"} // the whole space
@@ -148,7 +154,7 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	rows := r.perModel("_n#")
 	failures := r.perModel("_k#")
 	terms := [][]string{rows[:controls], failures[:controls], rows[controls:], failures[controls:]}
-	totals := []string{"_na", "_ka", "_nb", "_kb"}
+	totals := []string{"_na", "_ka", "_nb", "_kb"} // the means of the terms: a is side 0, and b is side 1
 	var means, products []string
 	for i, total := range totals {
 		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms[i], " + "), len(terms[i]), total))
@@ -159,7 +165,7 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	runs := r.perModel("{n: sum(_n#), k: sum(_k#)}")
 	return queries.Text("counts",
 		sqlfile.UnionAll(outcomes),
-		sqlList(anyLevels),
+		sqlList(aggregatedLevels),
 		sqlList(r.perModel("avg(_failed) FILTER (_model = #) AS _rate#")),
 		sqlList(r.perModel("count(_rate#) OVER example > 0 AS _has#")),
 		sqlList(pairings),

@@ -87,6 +87,8 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 	if err != nil {
 		return false, err
 	}
+
+	// Each seed adds a run, and its share of each replicate.
 	for _, cells := range bySeed {
 		whole := lists.Find(cells, func(c *cell) bool { return c.Slice == "" && c.Omitted == noFold })
 		if whole == nil || (!c.WholeSet && whole.Groups < r.minGroups()) {
@@ -114,7 +116,8 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 	return true, nil
 }
 
-// criterionValues returns both sides' values of the criterion for one seed, by the omitted fold.
+// criterionValues returns both sides' values of the criterion for one seed, keyed by the omitted fold or noFold. A
+// side's value is its worst among the candidate slices. whole is the cell of all examples.
 func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
 	c := r.Criterion
 	if c.WholeSet && whole.Examples > 1 {
@@ -122,13 +125,15 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 			whole.Examples).WithRemedy("post it once, in a row without an example")
 	}
 
-	candidates := map[string]bool{"": len(c.WorstOf) == 0}
+	// Without WorstOf, the only candidate is "", which stands for all examples. With it, the candidates are the slices
+	// that have enough groups.
+	isCandidate := map[string]bool{"": len(c.WorstOf) == 0}
 	for _, cell := range cells {
 		if cell.Slice == "" || cell.Omitted != noFold {
 			continue
 		}
-		candidates[cell.Slice] = cell.Groups >= minSliceGroups
-		if !candidates[cell.Slice] && !slices.Contains(out.Warnings, smallSlices) {
+		isCandidate[cell.Slice] = cell.Groups >= minSliceGroups
+		if !isCandidate[cell.Slice] && !slices.Contains(out.Warnings, smallSlices) {
 			out.Warnings = append(out.Warnings, smallSlices)
 		}
 	}
@@ -139,7 +144,7 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 	}
 	values := map[int][2]float64{}
 	for _, cell := range cells {
-		if !candidates[cell.Slice] {
+		if !isCandidate[cell.Slice] {
 			continue
 		}
 		worst, found := values[cell.Omitted]

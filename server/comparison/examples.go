@@ -80,9 +80,9 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 
 // Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
 // evaluated on.
-func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, error) {
-	m := r.Sides[1][0]
-	value, join, err := r.sortValue(l.Sort, OfModels(m.String()))
+func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Page, error) {
+	model := r.Sides[1][0]
+	value, join, err := r.sortValue(listing.Sort, OfModels(model.String()))
 	if err != nil {
 		return Page{}, err
 	}
@@ -95,28 +95,28 @@ func (r *Request) Examples(ctx context.Context, set *Set, l *Listing) (Page, err
 
 	// The query counts the examples under every filter, and lists those that pass the requested one.
 	filters := resultFilters(hasControl)
-	if filters[l.Result] == "" {
-		return Page{}, invalid.Errorf("result", "%q is not a result here", l.Result).
+	if filters[listing.Result] == "" {
+		return Page{}, invalid.Errorf("result", "%q is not a result here", listing.Result).
 			WithRemedy("use right or wrong or, with a second model, fixed or broken")
 	}
 	counts := lists.Map(lists.SortedKeys(filters), func(result string) string {
 		return fmt.Sprintf("'%s': count(*) FILTER (%s)", result, filters[result])
 	})
 
-	where := api.InSlice(r.Space, l.Slice)
-	if l.Real {
+	where := api.InSlice(r.Space, listing.Slice)
+	if listing.Real {
 		where += " AND origin = 'real'"
 	}
 	sortColumn := "_loss"
 	if join != "" {
 		sortColumn = "_digest"
 	}
-	examples := r.examplesQuery(set, where, l.Cell, sortColumn)
+	examples := r.examplesQuery(set, where, listing.Cell, sortColumn)
 
 	page, err := r.list(ctx, queries.Text("example_page",
-		r.Schema, m.Line, m.Version,
-		examples, sqlList(counts), filters[l.Result],
-		value, join, order(l.Sort), l.Limit, l.Offset,
+		r.Schema, model.Line, model.Version,
+		examples, sqlList(counts), filters[listing.Result],
+		value, join, order(listing.Sort), listing.Limit, listing.Offset,
 		r.rebinned(), r.levels(),
 	))
 	if err != nil || len(page.Examples) == 0 {
@@ -150,19 +150,19 @@ func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn st
 }
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
-func (s *Source) Samples(ctx context.Context, where string, l *Listing) (Page, error) {
-	value, join, err := s.sortValue(l.Sort, "true")
+func (s *Source) Samples(ctx context.Context, where string, listing *Listing) (Page, error) {
+	value, join, err := s.sortValue(listing.Sort, "true")
 	if err != nil {
 		return Page{}, err
 	}
-	if join == "" && value != "NULL" {
+	if value == "_loss" {
 		return Page{}, invalid.Errorf("sort", "a sample has a loss only for a model").
 			WithRemedy("open a model that was evaluated on it")
 	}
 
 	return s.list(ctx, queries.Text("sample_page",
-		s.Schema, where+" AND "+api.InSlice(s.Space, l.Slice),
-		value, join, order(l.Sort), l.Limit, l.Offset,
+		s.Schema, where+" AND "+api.InSlice(s.Space, listing.Slice),
+		value, join, order(listing.Sort), listing.Limit, listing.Offset,
 		s.rebinned(), s.levels(), api.PlaceOf("chosen"),
 	))
 }
@@ -220,10 +220,10 @@ func (s *Source) list(ctx context.Context, query string) (Page, error) {
 		}
 
 		// A row may have been stored under a level's former name.
-		for f, name := range row.Levels {
-			renamed := lists.Find(s.Space.Factors[f].Levels, func(l *loop.Level) bool { return l.Was == name })
+		for factor, name := range row.Levels {
+			renamed := lists.Find(s.Space.Factors[factor].Levels, func(l *loop.Level) bool { return l.Was == name })
 			if name != "" && renamed != nil {
-				row.Levels[f] = renamed.Name
+				row.Levels[factor] = renamed.Name
 			}
 		}
 		page.Examples = append(page.Examples, row.Example)

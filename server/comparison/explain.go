@@ -65,26 +65,30 @@ type scoreSummary struct {
 	Differ bool
 }
 
+// warnOfUnsteered warns if campaigns of side 1 have no steered round, and gives the reason for the first of them.
 func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 	unsteered, err := Rows[unsteeredCampaign](ctx, &r.Source, queries.Text("unsteered", r.campaignList(1)))
 	if err != nil || len(unsteered) == 0 {
 		return err
 	}
 	first := unsteered[0]
-	m := lists.Find(r.Sides[1], func(m *Model) bool { return m.Campaign == first.Campaign })
+	model := lists.Find(r.Sides[1], func(model *Model) bool { return model.Campaign == first.Campaign })
 
 	fixedStrategies := []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
 	isFixed := slices.Contains(fixedStrategies, first.Strategy)
-	if isFixed && ExperimentOf(m.Campaign) == "" {
+	if isFixed && ExperimentOf(model.Campaign) == "" {
 		return nil // the experiment is about something else, such as a setting
 	}
-	scores, err := Rows[scoreSummary](ctx, &r.Source, queries.Text("earlier_scores", r.Schema, m.Line, m.Version))
+
+	query := queries.Text("earlier_scores", r.Schema, model.Line, model.Version)
+	scores, err := Rows[scoreSummary](ctx, &r.Source, query)
 	if err != nil {
 		return err
 	}
 
+	// The first reason that applies is reported.
 	var reason string
-	details := fmt.Sprintf(" (hone round explain %s %d)", m.Campaign, first.Rounds)
+	details := fmt.Sprintf(" (hone round explain %s %d)", model.Campaign, first.Rounds)
 	switch {
 	case isFixed:
 		reason = "the strategy " + first.Strategy + " ignores scores and outcomes"
@@ -114,9 +118,9 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 
 // sliceChange has the figures of a slice, summed over the seeds.
 type sliceChange struct {
-	name  string
-	sums  [2]float64
-	gains []float64
+	name  string     // FACTOR=LEVEL
+	sums  [2]float64 // by side
+	gains []float64  // by seed
 	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not
 	// lead.
 	weight float64
@@ -124,20 +128,22 @@ type sliceChange struct {
 
 // findChangedSlices names the classes and levels in which the sides differ most. They are leads, and are not tested.
 func (r *Request) findChangedSlices(ctx context.Context, out *Result) error {
+	// Each slice is measured by the criterion's metric, without its WorstOf and WholeSet.
 	request := *r
-	figure := Result{}
 	if c := r.Criterion; c != nil {
 		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile}
 		if c.WholeSet {
 			request.Criterion = nil // the outcomes of single examples, if there are any, show their accuracy
 		}
 	}
+	var figure Result // holds only the metric and its direction
 	figure.Metric, figure.Direction = request.describeCriterion()
 
 	changes, err := request.sliceChanges(ctx, &out.Set, &figure)
 	if err != nil {
 		return err
 	}
+
 	var worse, better []string
 	for i, c := range changes {
 		// A class is often both the label and a factor's level, and is named once.
@@ -180,8 +186,9 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 	}
 
 	byName := map[string]sliceChange{}
-	for some := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
-		bySeed, err := r.measure(ctx, set, some, 0)
+	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
+		bySeed, err := r.measure(ctx, set, batch, 0)
+		// Factors with too many levels to measure are left out.
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
@@ -214,6 +221,7 @@ type movedLevel struct {
 	Before, After, Move float64
 }
 
+// findMovedLevels names the levels whose share of the training samples differs most between the sides.
 func (r *Request) findMovedLevels(ctx context.Context, out *Result) error {
 	query := queries.Text("moved_levels", r.Schema, r.campaignList(0), r.campaignList(1), r.levels())
 	levels, err := Rows[movedLevel](ctx, &r.Source, query)

@@ -67,9 +67,13 @@ func (r *Request) measurement(set *Set, factors []string, seed, first, end int) 
 	return queries.Text("measurement", seed, control, model, sqlList(sliceNames), value, summary, folds, first, end)
 }
 
-// measure computes each seed's figures on a set, for all examples and for each level of the factors, among which may be
-// "label". It does so with all folds, and without each of the first omitted folds.
-func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitted int) ([][]cell, error) {
+// measure computes each seed's figures on a set, for all examples and for each level of the factors, which may include
+// "label".
+//
+// A pass computes one seed's cells once. Each seed needs a pass over all examples (noFold), and for the jackknife a
+// pass without each of the folds 0 to omittedFolds-1. A part is a subquery with consecutive passes of one seed. The
+// passes are divided into parts, and the parts into queries, so that each query stays within the limits above.
+func (r *Request) measure(ctx context.Context, set *Set, factors []string, omittedFolds int) ([][]cell, error) {
 	// The size of one pass over the first seed tells how many passes fit into a query.
 	bySeed := make([][]cell, len(r.Sides[0]))
 	if err := r.addCells(ctx, bySeed, r.measurement(set, factors, 0, noFold, 0)); err != nil {
@@ -77,20 +81,22 @@ func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitt
 	}
 	byCells := maxCells / (1 + 2*len(bySeed[0])) // other seeds may have more levels
 	byRows := maxMeasuredRows / (set.Rows * (1 + len(factors)))
-	passes := max(1, min(byCells, byRows))
+	passesPerQuery := max(1, min(byCells, byRows))
 
 	var parts []string
 	for seed := range bySeed {
 		first := noFold
 		if seed == 0 {
-			first = 0
+			first = 0 // its pass over all examples is done
 		}
-		for ; first < omitted; first += passes {
-			parts = append(parts, r.measurement(set, factors, seed, first, min(first+passes, omitted)))
+		for ; first < omittedFolds; first += passesPerQuery {
+			parts = append(parts, r.measurement(set, factors, seed, first, min(first+passesPerQuery, omittedFolds)))
 		}
 	}
-	for some := range slices.Chunk(parts, max(1, min(maxParts, passes/(omitted+1)))) {
-		if err := r.addCells(ctx, bySeed, some...); err != nil {
+
+	seedsPerQuery := passesPerQuery / (omittedFolds + 1)
+	for batch := range slices.Chunk(parts, max(1, min(maxParts, seedsPerQuery))) {
+		if err := r.addCells(ctx, bySeed, batch...); err != nil {
 			return nil, err
 		}
 	}

@@ -103,7 +103,10 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 			}
 
 			s.Sequence = max(s.Sequence, campaign.Sequence)
-			if spaceName, _, _ := strings.Cut(campaign.Space, "@"); s.Space == nil {
+
+			// The first campaign determines the space.
+			spaceName, _, _ := strings.Cut(campaign.Space, "@")
+			if s.Space == nil {
 				if err := s.open(ctx, client, spaceName); err != nil {
 					return Result{}, err
 				}
@@ -117,6 +120,7 @@ func Campaigns(ctx context.Context, client *api.Client, pairs []Pair, evalSet st
 	return s.Campaigns(ctx, pairs, evalSet)
 }
 
+// open sets the source's space and schema.
 func (s *Source) open(ctx context.Context, client *api.Client, name string) error {
 	response, err := client.ShowSpace(ctx, name, 0)
 	if err != nil {
@@ -149,6 +153,7 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 		if !models[name].Sealed {
 			return Result{}, noSealedModelError(name)
 		}
+		// The names alternate between a control and its campaign.
 		r.Sides[i%2] = append(r.Sides[i%2], models[name])
 	}
 

@@ -8,8 +8,9 @@ import (
 	"hone/loop"
 )
 
-// Outcomes returns the query for a model's outcomes, with the column _failed and, if it has a campaign, _counts. task
-// is as in [Request].
+// Outcomes returns the query for a model's outcomes, with the added column _failed. If the model has a campaign, the
+// outcomes come from the view examined, which applies the campaign's definition of a failure, and they also have the
+// column _counts. A nil task selects all tasks.
 func (s *Source) Outcomes(m Model, task *string) string {
 	if m.Campaign == "" {
 		return queries.Text("outcomes", s.Schema, m.Line, m.Version, task, "NOT correct", "_failed")
@@ -38,6 +39,7 @@ func (s *Source) examinedColumns() string {
 
 // outcomes returns the query for those of a model's outcomes that the request's figure is computed from.
 func (r *Request) outcomes(m Model) string {
+	// Outcomes in which this column is NULL are left out.
 	required := "_failed"
 	if !r.measuresCorrectness() {
 		required = r.Criterion.Metric
@@ -71,8 +73,8 @@ func (s *Source) object() string {
 	return "coalesce(object, '')"
 }
 
-// rebinned selects all columns of a table. A row that was stored with a bin that the space no longer has gets the bin
-// of its value.
+// rebinned returns a select list for all columns of a table. A later version of a space may change the bins of a
+// numeric factor. A row that was stored with a bin that no longer exists gets the current bin of its value.
 func (s *Source) rebinned() string {
 	var replaced []string
 	for i := range s.Space.Factors {
@@ -82,16 +84,17 @@ func (s *Source) rebinned() string {
 		}
 
 		column := api.LevelColumn(f)
-		names := api.SQLText(loop.AbsentName)
-		bins := ""
+		currentBins := api.SQLText(loop.AbsentName)
+		binByValue := ""
 		for _, l := range f.Levels {
-			names += ", " + api.SQLText(l.Name)
-			bins += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s",
+			currentBins += ", " + api.SQLText(l.Name)
+			binByValue += fmt.Sprintf(" WHEN %[1]s >= '%[2]v'::DOUBLE AND %[1]s < '%[3]v'::DOUBLE THEN %[4]s",
 				api.SQLName(f.Name), l.Low, l.High, api.SQLText(l.Name))
 		}
 
 		replaced = append(replaced, fmt.Sprintf(
-			"CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s", column, names, bins))
+			"CASE WHEN %[1]s::VARCHAR IN (%[2]s) THEN %[1]s::VARCHAR%[3]s END AS %[1]s",
+			column, currentBins, binByValue))
 	}
 
 	if replaced == nil {

@@ -55,6 +55,7 @@ func (s *Source) Seeds(ctx context.Context, pair Pair) ([]Pair, error) {
 		return nil, err
 	}
 
+	// A repetition counts only if its campaign has the seed that its name implies.
 	repeats := func(campaign string, seed int) bool {
 		return slices.Contains(rows, repetition{Campaign: campaign, SeedOffset: float64(seed)})
 	}

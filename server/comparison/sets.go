@@ -74,11 +74,14 @@ type setRow struct {
 // sets returns the sets that match EvalSet and on which all models have outcomes, the best first: held-out sets, then
 // those drawn from the target, then real ones, then the largest. If there is none, it returns a [*loop.Error].
 //
-// A set is not held out if it is training data of a model, or if an involved campaign names it in learn_from or had it
-// in the evidence of a round. A campaign is involved if it has one of the models or made their data. The versions of a
-// set share their examples, except in a set that a campaign generates: each of those versions is held out until a
-// decision uses it. If the models have outcomes on several versions of another set, only the latest that all of them
-// have counts, because the same example may differ between versions.
+// A set is held out unless it may have influenced a model. It may have if:
+//   - it is training data of the model, or
+//   - an involved campaign names it in learn_from, or used it as evidence in a round. A campaign is involved if it has
+//     one of the models, or generated their data.
+//
+// Each version of a set that a campaign generates has new examples, and is held out until a decision uses it. The
+// versions of any other set share their examples, but an example may change between versions. So only the latest
+// version that all models have counts.
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	rows, err := Rows[setRow](ctx, &r.Source, r.setsQuery())
 	if err != nil {

@@ -29,26 +29,30 @@ func (r *Request) Measure(ctx context.Context) (Result, error) {
 // BySlice compares the sides overall, and in each of the request's slices that has enough examples. The slices with a
 // significant difference come first, and then the larger differences.
 func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []api.ImpactSlice) {
-	tooFew := func(d *statistics.Difference) bool { return min(d.Groups[0], d.Groups[1]) < MinGroups }
+	tooFew := func(difference *statistics.Difference) bool {
+		return min(difference.Groups[0], difference.Groups[1]) < MinGroups
+	}
 	var names []string
 	var differences []statistics.Difference
 	for i, slice := range r.Slices {
 		// An evaluation set oversamples narrow slices of interest, and those examples would bias every broad slice that
-		// contains them. So they are used only for a narrow slice that has too few examples drawn from the target.
-		d := &result.Counts[1+i].Target.Difference
-		if tooFew(d) && !r.Unpaired && (len(slice) > 1 || result.Overall == &result.Counts[0].All) {
-			d = &result.Counts[1+i].All.Difference
+		// contains them. So they are used only if too few examples were drawn from the target, and only for a narrow
+		// slice, unless the overall figure uses them too. Counts[0] is the whole space.
+		difference := &result.Counts[1+i].Target.Difference
+		mayUseAll := len(slice) > 1 || result.Overall == &result.Counts[0].All
+		if tooFew(difference) && !r.Unpaired && mayUseAll {
+			difference = &result.Counts[1+i].All.Difference
 		}
-		if !tooFew(d) {
-			differences = append(differences, *d)
+		if !tooFew(difference) {
+			differences = append(differences, *difference)
 			names = append(names, r.Space.Describe(slice))
 		}
 	}
 
 	// Many slices are tested at once, so the significance level is corrected for multiple comparisons.
-	alpha := statistics.Discoveries(differences)
+	correctedAlpha := statistics.Discoveries(differences)
 	bySlice = lists.Tabulate(len(differences), func(i int) api.ImpactSlice {
-		return sliceImpact(names[i], &differences[i], alpha)
+		return sliceImpact(names[i], &differences[i], correctedAlpha)
 	})
 	slices.SortStableFunc(bySlice, func(a, b api.ImpactSlice) int {
 		switch {
@@ -59,7 +63,7 @@ func (r *Request) BySlice(result *Result) (overall api.ImpactSlice, bySlice []ap
 		}
 		return 1
 	})
-	return sliceImpact("everything", &result.Overall.Difference, .05), bySlice
+	return sliceImpact("everything", &result.Overall.Difference, alpha), bySlice
 }
 
 func sliceImpact(name string, d *statistics.Difference, alpha float64) api.ImpactSlice {

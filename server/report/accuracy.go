@@ -16,13 +16,14 @@ type accuracyRow struct {
 	Correct float64
 }
 
-// accuracy returns, for each slice, the accuracy of each version of the arm's model line. wanted[0] is the whole space.
+// accuracy returns a curve for each wanted slice, with a point for each version of the model line that an arm (a
+// campaign or its control) learns from. wanted[0] is the whole space.
 func accuracy(
 	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string,
 ) ([][]AccuracyPoint, error) {
-	out := make([][]AccuracyPoint, len(wanted))
+	curves := make([][]AccuracyPoint, len(wanted))
 	if a.line == "" {
-		return out, nil
+		return curves, nil
 	}
 
 	// Make one point per version, which has no accuracy yet. Its samples and round include those of earlier versions.
@@ -46,16 +47,16 @@ func accuracy(
 
 	// Count each version's outcomes in each slice. Overall accuracy uses the outcomes drawn from the target. If there
 	// are none it uses all outcomes, which are counted under the index after the last slice.
-	parts := []string{queries.Text("slice_accuracy", 0, "_source = 'target'")}
+	subqueries := []string{queries.Text("slice_accuracy", 0, "_source = 'target'")}
 	for i, s := range wanted[1:] {
 		// The control's version of the space may lack the slice's factors or levels.
 		if slice, ok := sliceOf(a.space, s.Slice); ok {
 			condition := api.InSlice(a.space, slice) + " AND " + api.StandsFor(a.space, slice, a.config.QuotaBy)
-			parts = append(parts, queries.Text("slice_accuracy", i+1, condition))
+			subqueries = append(subqueries, queries.Text("slice_accuracy", i+1, condition))
 		}
 	}
-	parts = append(parts, queries.Text("slice_accuracy", len(wanted), true))
-	rows, err := queryRows[accuracyRow](ctx, q, queries.Text("accuracy", judged.Query(), sqlfile.UnionAll(parts)))
+	subqueries = append(subqueries, queries.Text("slice_accuracy", len(wanted), true))
+	rows, err := queryRows[accuracyRow](ctx, q, queries.Text("accuracy", judged.Query(), sqlfile.UnionAll(subqueries)))
 	if err != nil {
 		return nil, err
 	}
@@ -83,14 +84,16 @@ func accuracy(
 	if len(pointsBySlice[0]) == 0 {
 		pointsBySlice[0] = pointsBySlice[len(wanted)]
 	}
-	for i := range out {
+
+	// Order each slice's points by version.
+	for i := range curves {
 		for version := range points {
 			if p, ok := pointsBySlice[i][version]; ok {
-				out[i] = append(out[i], p)
+				curves[i] = append(curves[i], p)
 			}
 		}
 	}
-	return out, nil
+	return curves, nil
 }
 
 // wilson returns the 95% Wilson confidence interval of a rate over n independent rows.

@@ -54,15 +54,16 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 	if i < 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
 	}
-	r, ok := q.arm.GateSetups[i].References["reference"]
-	if !ok || r.Protected {
+	dataset, ok := q.arm.GateSetups[i].References["reference"]
+	if !ok || dataset.Protected {
 		return nil, nil //nolint:nilnil // as above
 	}
-	reference, err := q.referenceImages(ctx, r)
+	reference, err := q.referenceImages(ctx, dataset)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", r, err)
+		return nil, fmt.Errorf("read %s: %w", dataset, err)
 	}
 
+	// Choose samples of the latest rounds, and group them by round.
 	rows, err := queryRows[sampleRow](ctx, q, queries.Text("weighted_samples",
 		q.arm.schema, q.arm.Name, q.arm.Round-alignmentRounds, maxSampleBytes, comparedPerRound))
 	if err != nil {
@@ -75,7 +76,8 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 		weights[row.Round] = append(weights[row.Round], row.Weight)
 	}
 
-	out := &Alignment{Reference: r.String(), References: len(reference), Rounds: []RoundAlignment{}}
+	// Test each round against the reference. A fixed seed makes the threshold reproducible.
+	out := &Alignment{Reference: dataset.String(), References: len(reference), Rounds: []RoundAlignment{}}
 	for _, round := range lists.SortedKeys(digests) {
 		samples, err := weightedImages(q.client.Samples(ctx, digests[round]), weights[round], comparedBytes)
 		if err != nil {
@@ -85,14 +87,14 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 			continue
 		}
 
-		d := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
+		test := neighbours.MMD(samples, reference, rand.New(rand.NewPCG(q.arm.Seed, uint64(round))))
 		out.Rounds = append(out.Rounds, RoundAlignment{
 			Round:     round,
 			Samples:   len(samples),
-			Effective: d.Effective,
-			MMD:       d.Squared,
-			Threshold: d.Threshold,
-			Differs:   d.Squared > d.Threshold,
+			Effective: test.Effective,
+			MMD:       test.Squared,
+			Threshold: test.Threshold,
+			Differs:   test.Squared > test.Threshold,
 		})
 	}
 	return out, nil
@@ -111,7 +113,7 @@ func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 func (q *querier) referenceRows(
 	ctx context.Context, r loop.Reference, limit int,
 ) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
-	_, all, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
+	_, allRows, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -122,7 +124,7 @@ func (q *querier) referenceRows(
 	var digests []loop.Digest
 	var positions []int64
 	position := int64(0)
-	for row, err := range all {
+	for row, err := range allRows {
 		if err != nil {
 			return nil, nil, err
 		}
@@ -131,8 +133,9 @@ func (q *querier) referenceRows(
 			return bytes.Compare(a[:], b[:])
 		})
 		if n := min(len(digests)+1, limit); at < n && !row.Erased {
-			digests, positions, rows = slices.Insert(digests, at, row.Digest)[:n], slices.Insert(positions,
-				at, position)[:n], slices.Insert(rows, at, &row)[:n]
+			digests = slices.Insert(digests, at, row.Digest)[:n]
+			positions = slices.Insert(positions, at, position)[:n]
+			rows = slices.Insert(rows, at, &row)[:n]
 		}
 		position++
 	}
@@ -144,7 +147,8 @@ func (q *querier) referenceRows(
 // entry per sample, and weights[0] is always that of the current one.
 func weightedImages(
 	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
-) (all []neighbours.Weighted, err error) {
+) (images []neighbours.Weighted, err error) {
+	// A first pass finds one white level for the whole set, so that the images keep their relative brightness.
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return nil, err
@@ -156,19 +160,19 @@ func weightedImages(
 		}
 		if img := imageOf(sample.Members); img != nil && weights[0] > 0 {
 			imagefile.Stretch(img, 0, white)
-			all = append(all, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
+			images = append(images, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
 		}
 
 		weights = weights[1:]
 		for _, m := range sample.Members {
 			budget -= len(m.Bytes)
 		}
-		if budget <= 0 && len(all) >= minCompared {
+		if budget <= 0 && len(images) >= minCompared {
 			break
 		}
 	}
 
-	return all, nil
+	return images, nil
 }
 
 // imagesOf yields the readable images of samples. It stores a read error in failure.

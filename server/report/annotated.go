@@ -40,48 +40,49 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
 // keypoints as dots. If there is nothing to draw, it returns the image unchanged. missed is as in [Drawing].
 func annotated(img image.Image, name string, members []loop.Member, missed string) image.Image {
-	p, err := readLabels(members)
-	// Draw only annotations that are valid, belong to this image, and have objects.
-	if err != nil || p == nil || strings.TrimPrefix(p.Name, "image.") != strings.TrimPrefix(name, "image.") ||
-		len(p.Objects) == 0 {
+	labels, err := readLabels(members)
+	if err != nil || labels == nil || len(labels.Objects) == 0 {
 		return img // hone generator check reports invalid annotations
 	}
-
-	bounds := img.Bounds()
+	if strings.TrimPrefix(labels.Name, "image.") != strings.TrimPrefix(name, "image.") {
+		return img // the annotations belong to another image of the sample
+	}
 
 	// If one is landscape and the other portrait, these are COCO labels that ignore the image's orientation.
-	if (bounds.Dx()-bounds.Dy())*(p.Width-p.Height) < 0 {
+	bounds := img.Bounds()
+	if (bounds.Dx()-bounds.Dy())*(labels.Width-labels.Height) < 0 {
 		return img
 	}
 
 	out := image.NewRGBA(image.Rect(0, 0, bounds.Dx(), bounds.Dy()))
 	draw.Draw(out, out.Bounds(), img, bounds.Min, draw.Src)
 
-	scale := float64(bounds.Dx()) / float64(p.Width)
-	at := func(x float64) int { return int(math.Round(x * scale)) }
-	isMissed := findMissed(p.Objects, missed)
-	for i := range p.Objects {
-		o := &p.Objects[i]
-		colour := classColour(o.Class)
+	scale := float64(bounds.Dx()) / float64(labels.Width)
+	scaled := func(x float64) int { return int(math.Round(x * scale)) }
+	isMissed := findMissed(labels.Objects, missed)
+	for i := range labels.Objects {
+		object := &labels.Objects[i]
+		colour := classColour(object.Class)
 		if isMissed[i] {
 			colour = missedColour
 		} else if len(isMissed) > 0 {
 			colour = foundColour
 		}
 
-		box := image.Rect(at(o.Box.X), at(o.Box.Y), at(o.Box.X+o.Box.Width), at(o.Box.Y+o.Box.Height))
-		tint(out, o.Runs, p.Height, scale, colour)
-		if slices.Contains(p.Kinds, annotation.Boxes) {
+		b := object.Box
+		box := image.Rect(scaled(b.X), scaled(b.Y), scaled(b.X+b.Width), scaled(b.Y+b.Height))
+		tint(out, object.Runs, labels.Height, scale, colour)
+		if slices.Contains(labels.Kinds, annotation.Boxes) {
 			drawOutline(out, box, colour)
 		}
-		if isMissed[i] && o.HasArea() { // thickness marks it without relying on colour
+		if isMissed[i] && object.HasArea() { // thickness marks it without relying on colour
 			for ring := range 2 + bounds.Dx()/200 {
 				drawOutline(out, box.Inset(-ring), colour)
 			}
 		}
-		for _, point := range o.Points {
+		for _, point := range object.Points {
 			if point != nil {
-				dot := image.Rect(at(point.X)-1, at(point.Y)-1, at(point.X)+2, at(point.Y)+2)
+				dot := image.Rect(-1, -1, 2, 2).Add(image.Pt(scaled(point.X), scaled(point.Y)))
 				draw.Draw(out, dot, image.NewUniform(colour), image.Point{}, draw.Src)
 			}
 		}
@@ -99,6 +100,7 @@ var (
 // found: the model was then evaluated on other annotations, and the wrong objects would be marked.
 func findMissed(objects []annotation.Object, missed string) map[int]bool {
 	found := map[int]bool{}
+	// Each object that is found is removed from the list, so that only a comma remains if all are.
 	rest := "," + missed + ","
 	for i := range objects {
 		if before, after, ok := strings.Cut(rest, fmt.Sprintf(",%s:%d,", objects[i].Class, i)); ok {
@@ -118,16 +120,16 @@ func findMissed(objects []annotation.Object, missed string) map[int]bool {
 // once.
 func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, colour color.RGBA) {
 	colour.A = 128
-	over := image.NewUniform(color.NRGBA(colour))
-	done := make([]bool, out.Rect.Dx()*out.Rect.Dy())
+	overlay := image.NewUniform(color.NRGBA(colour))
+	isTinted := make([]bool, out.Rect.Dx()*out.Rect.Dy())
 	for _, r := range runs {
 		for i := r.From; i < r.From+r.Length; i++ {
 			p := image.Pt(int(float64(i/height)*scale), int(float64(i%height)*scale))
-			if !p.In(out.Rect) || done[p.Y*out.Rect.Dx()+p.X] {
+			if !p.In(out.Rect) || isTinted[p.Y*out.Rect.Dx()+p.X] {
 				continue
 			}
-			done[p.Y*out.Rect.Dx()+p.X] = true
-			draw.Draw(out, image.Rectangle{Min: p, Max: p.Add(image.Pt(1, 1))}, over, image.Point{}, draw.Over)
+			isTinted[p.Y*out.Rect.Dx()+p.X] = true
+			draw.Draw(out, image.Rectangle{Min: p, Max: p.Add(image.Pt(1, 1))}, overlay, image.Point{}, draw.Over)
 		}
 	}
 }
@@ -136,11 +138,9 @@ func tint(out *image.RGBA, runs []annotation.Run, height int, scale float64, col
 func drawOutline(out *image.RGBA, r image.Rectangle, colour color.RGBA) {
 	// Clip to the right and bottom edges, and widen an empty rectangle to one pixel.
 	r.Max.X = max(r.Min.X+1, min(r.Max.X, out.Rect.Max.X))
-	if r.Max.Y <= r.Min.Y {
-		r.Max.Y = r.Min.Y + 1
-	}
+	r.Max.Y = min(max(r.Max.Y, r.Min.Y+1), out.Rect.Max.Y)
 
-	r.Max.Y = min(r.Max.Y, out.Rect.Max.Y)
+	// The top, bottom, left and right edges.
 	for _, edge := range []image.Rectangle{
 		{r.Min, image.Pt(r.Max.X, r.Min.Y+1)}, {image.Pt(r.Min.X, r.Max.Y-1), r.Max},
 		{r.Min, image.Pt(r.Min.X+1, r.Max.Y)}, {image.Pt(r.Max.X-1, r.Min.Y), r.Max},

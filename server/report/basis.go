@@ -23,28 +23,28 @@ type Basis struct {
 	controlEvalSet string
 }
 
-// chooseBasis compares a campaign with its control, which is the second arm, if any. evalSet and known are as Exam
-// and Comparison in [Options].
-// Without a comparison, it chooses the best set that the arms share, or else the campaign's best.
+// chooseBasis compares a campaign, arms[0], with its control, arms[1], if it has one. If they cannot be compared, it
+// chooses the best evaluation set that they share, or else the campaign's best. evalSet and known are as Exam and
+// Comparison in [Options].
 func chooseBasis(
 	ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result,
 ) (b Basis, err error) {
 	b.Exam = evalSet
 	b.controlEvalSet = evalSet
-	a := arms[0]
-	control := arms[len(arms)-1]
-	r := comparison.Request{
+	campaign := arms[0]
+	control := arms[len(arms)-1] // the campaign itself, if it has no control
+	request := comparison.Request{
 		Source: comparison.Source{
 			Query:    sql,
-			Space:    a.space,
-			Schema:   a.schema,
-			Sequence: max(a.Sequence, control.Sequence),
+			Space:    campaign.space,
+			Schema:   campaign.schema,
+			Sequence: max(campaign.Sequence, control.Sequence),
 		},
 		EvalSet: evalSet,
 	}
 
 	useSet := func(set *comparison.Set) {
-		b.Exam = set.Of(comparison.Model{Campaign: a.Name})
+		b.Exam = set.Of(comparison.Model{Campaign: campaign.Name})
 		b.controlEvalSet = set.Of(comparison.Model{Campaign: control.Name})
 	}
 
@@ -52,13 +52,13 @@ func chooseBasis(
 	if len(arms) > 1 {
 		b.Comparison = known
 		if known == nil {
-			b.Comparison, err = compareSeeds(ctx, &r.Source,
-				comparison.Pair{Campaign: a.Name, Control: control.Name}, evalSet)
+			b.Comparison, err = compareSeeds(ctx, &request.Source,
+				comparison.Pair{Campaign: campaign.Name, Control: control.Name}, evalSet)
 		}
 
 		if err == nil {
 			useSet(&b.Comparison.Set)
-			b.describeComparison(a.Name, control.Name)
+			b.describeComparison(campaign.Name, control.Name)
 			return b, nil
 		}
 
@@ -72,10 +72,11 @@ func chooseBasis(
 	// Without a comparison, find each arm's newest model, up to the first arm that has none.
 	var models []comparison.Model
 	for _, arm := range arms {
-		m, err := r.Newest(ctx, arm.Name, 0)
-		if _, otherErr := comparison.Obstacle(err); otherErr != nil {
-			return b, otherErr
-		} else if err != nil {
+		m, err := request.Newest(ctx, arm.Name, 0)
+		if _, fatal := comparison.Obstacle(err); fatal != nil {
+			return b, fatal
+		}
+		if err != nil {
 			break
 		}
 		models = append(models, m)
@@ -83,13 +84,14 @@ func chooseBasis(
 
 	// Choose a set for all of these models. If they share none, drop the control's model and try again.
 	for ; len(models) > 0; models = models[:len(models)-1] {
-		r.Sides[0] = models
-		set, err := r.Choose(ctx)
-		if _, otherErr := comparison.Obstacle(err); otherErr != nil {
-			return b, otherErr
-		} else if err == nil {
-			if len(models) < len(arms) || a.config.Seed != control.config.Seed {
-				control = a // the control's own set is not comparable
+		request.Sides[0] = models
+		set, err := request.Choose(ctx)
+		if _, fatal := comparison.Obstacle(err); fatal != nil {
+			return b, fatal
+		}
+		if err == nil {
+			if len(models) < len(arms) || campaign.config.Seed != control.config.Seed {
+				control = campaign // the control's own set is not comparable
 			}
 			useSet(&set)
 			b.Caveats = append(b.Caveats, set.Caveats()...)
@@ -148,24 +150,25 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 		return err
 	}
 
-	// campaignCurves[0] is the whole space. A point's Examples is a fingerprint of the examples that it was measured
-	// on.
+	// A point's Examples is a fingerprint of the examples that it was measured on.
+	overall := campaignCurves[0]
+	needsSameExamples := b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet
 	for i := range wanted {
 		wanted[i].Campaign = campaignCurves[i]
 		wanted[i].Control = slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {
-			return b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet &&
-				!slices.ContainsFunc(campaignCurves[0], func(q AccuracyPoint) bool { return q.Examples == p.Examples })
+			return needsSameExamples &&
+				!slices.ContainsFunc(overall, func(q AccuracyPoint) bool { return q.Examples == p.Examples })
 		})
 	}
 
-	newest, ok := last(campaignCurves[0])
+	newest, ok := last(overall)
 	if ok && b.Comparison != nil && newest.ModelVersion != b.Models[1].Version {
 		b.Caveats = append(b.Caveats,
 			fmt.Sprintf("The verdict is about %s, the newest sealed version. The accuracy is that of version %s, whose outcomes may be incomplete.",
 				b.Models[1], newest.ModelVersion))
 	}
 
-	if all := campaignCurves[0]; len(all) > 1 && len(trend(all)) < len(all) {
+	if len(trend(overall)) < len(overall) {
 		b.Caveats = append(b.Caveats,
 			"The model versions were evaluated on different examples. A line joins only versions with the same examples; evaluate every version on one fixed set to see a trend.")
 	}

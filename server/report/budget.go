@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"hone/internal/humanize"
 )
@@ -47,7 +48,8 @@ const (
 	legendRows    = 13
 )
 
-// newBudgetChart stacks each round's base and boosted slices, and colours the largest boosts.
+// newBudgetChart stacks each round's base (the samples drawn from the whole space) and its boosted slices (those that
+// got extra samples), and colours the largest boosts.
 func newBudgetChart(rounds []RoundBudget) budgetChart {
 	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
 
@@ -95,8 +97,8 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	if len(legend) > legendRows {
 		rest := budgetLegend{Class: "more", Name: fmt.Sprintf("%d more slices", len(legend)-legendRows)}
 		for _, l := range legend[legendRows:] {
-			rest.Samples = rest.Samples + l.Samples
-			rest.Share = rest.Share + l.Share
+			rest.Samples += l.Samples
+			rest.Share += l.Share
 		}
 		legend = append(legend[:legendRows:legendRows], rest)
 	}
@@ -123,11 +125,11 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 
 		chart.Bars = append(chart.Bars, bar)
 
-		// Stack from the bottom: the base, the slices with their own colour (the group ""), and then the rest.
-		for _, group := range []string{"base", "", "more"} {
+		// Stack from the bottom: the base, the slices with their own colour, and then the rest.
+		for _, classPrefix := range []string{"base", "c", "more"} {
 			for _, p := range r.Parts {
 				partClass := class[p.Name]
-				if partClass != group && (group != "" || partClass == "base" || partClass == "more") {
+				if !strings.HasPrefix(partClass, classPrefix) {
 					continue
 				}
 

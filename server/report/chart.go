@@ -108,15 +108,14 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	draw := func(points []AccuracyPoint) (segments []chartSegment, dots []chartDot) {
 		var band, line []string
 		for i, p := range points {
-			xs := []float64{x(p.Samples)}
+			xs := []float64{x(p.Samples)} // where the point's confidence band is drawn
 			segmentEnds := i+1 == len(points) || points[i+1].Examples != p.Examples
 			line = append(line, xy(xs[0], y(p.Accuracy)))
 			if segmentEnds && len(line) == 1 {
 				xs = []float64{max(chart.Left, xs[0]-3), min(chart.Right, xs[0]+3)} // a single point's band is a bar
 			}
 
-			// Inserting in the middle makes the polygon run right along the upper bounds, and back along the lower
-			// ones.
+			// Inserting in the middle makes the polygon run along the upper bounds, and back along the lower bounds.
 			for _, bandX := range xs {
 				band = slices.Insert(band, len(band)/2, xy(bandX, y(p.Upper)), xy(bandX, y(p.Lower)))
 			}
@@ -133,6 +132,8 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 	}
 	chart.Segments, chart.Dots = draw(s.Campaign)
 	chart.ControlSegments, chart.ControlDots = draw(s.Control)
+
+	// Put ticks at the multiples of a round step. The 1e-9 keeps a tick at either end despite rounding errors.
 	step := tickStep(high - low)
 	for v := math.Ceil(low/step-1e-9) * step; v <= high+1e-9; v += step {
 		chart.YTicks = append(chart.YTicks, chartTick{y(v), strconv.FormatFloat(math.Abs(100*v), 'f', 0, 64) + "%"})
@@ -202,6 +203,7 @@ func accuracyRange(s *SliceAccuracy) (low, high float64) {
 		return 0, 1
 	}
 
+	// Round outwards to multiples of 5 %.
 	low = math.Floor(low*20) / 20
 	high = math.Ceil(high*20) / 20
 	const minSpan = .15

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/image/math/fixed"
 
 	"hone/api"
+	"hone/internal/lists"
 )
 
 // ContactSheet shows samples next to their scenarios, so that a user can inspect a generator's output before spending
@@ -62,6 +63,7 @@ const (
 
 // WritePNG renders the sheet as a PNG, with the samples in rows. It fails if a sample's image is not a PNG.
 func (s *ContactSheet) WritePNG(w io.Writer) error {
+	// A cell is a square tile with the sample's facts below it. All cells are as tall as the one with most facts.
 	columns := min(sheetColumns, max(1, len(s.Samples)))
 	lines := 1
 	for _, sample := range s.Samples {
@@ -71,10 +73,12 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	cell := image.Pt(sheetTile+sheetMargin, sheetTile+sheetMargin+lines*sheetLine+6)
 	rows := (len(s.Samples) + columns - 1) / columns
 	page := image.NewRGBA(image.Rect(0, 0, sheetMargin+columns*cell.X, 3*sheetMargin+2*sheetLine+rows*cell.Y))
+
+	// Draw the background and the heading.
 	draw.Draw(page, page.Bounds(), image.White, image.Point{}, draw.Src)
-	drawText(page, sheetMargin, sheetMargin+sheetLine, s.Title, color.Black, page.Bounds().Dx()/sheetCharWidth)
-	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle,
-		color.Gray{Y: 110}, page.Bounds().Dx()/sheetCharWidth)
+	pageChars := page.Bounds().Dx() / sheetCharWidth
+	drawText(page, sheetMargin, sheetMargin+sheetLine, s.Title, color.Black, pageChars)
+	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle, color.Gray{Y: 110}, pageChars)
 
 	for i, sample := range s.Samples {
 		corner := image.Pt(sheetMargin+i%columns*cell.X, 2*sheetMargin+2*sheetLine+i/columns*cell.Y)
@@ -111,13 +115,15 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 func drawTurns(page draw.Image, tile image.Rectangle, turns []api.PreviewTurn) {
 	const lines = sheetTile / sheetLine
 	const maxChars = sheetLineChars - 1
-	turns = turns[:min(len(turns), lines/2)]
+	turns = lists.Head(turns, lines/2) // a turn needs a line for its role, and at least one for its text
+
 	y := tile.Min.Y
 	for _, turn := range turns {
 		y += sheetLine
 		drawText(page, tile.Min.X+4, y, turn.Role, color.Gray{Y: 120}, maxChars)
 		text := []rune(strings.Join(strings.Fields(turn.Text), " "))
-		for line := range slices.Chunk(text[:min(len(text), (lines/len(turns)-1)*maxChars)], maxChars) {
+		textLines := lines/len(turns) - 1
+		for line := range slices.Chunk(lists.Head(text, textLines*maxChars), maxChars) {
 			y += sheetLine
 			drawText(page, tile.Min.X+4, y, string(line), color.Black, maxChars)
 		}

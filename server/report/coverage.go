@@ -85,10 +85,12 @@ func (q *querier) countPairs(
 	if err != nil {
 		return nil, err
 	}
+
 	// Fill in the cells: the target's shares, then the samples, then the ratio of the two.
 	for i, p := range pairs {
 		out[i].estimateTarget(space, p, drawn)
 	}
+
 	total := make([]int64, len(out))
 	for _, count := range counts {
 		pair := &out[count.Pair]
@@ -99,6 +101,7 @@ func (q *querier) countPairs(
 			total[count.Pair] += count.Samples
 		}
 	}
+
 	for i := range out {
 		for _, row := range out[i].Cells {
 			for c := range row {
@@ -156,10 +159,12 @@ func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 	f := &space.Factors[factor]
 	shifts := make([]float64, len(f.Levels))
-	tilted := map[string]float64{}
 	if d == nil || factor >= len(d.Base) {
 		return shifts
 	}
+
+	// A level's share is that of the base distribution, plus the change that a tilt makes to it.
+	tilted := map[string]float64{}
 
 	if d.Tilt != nil {
 		for _, l := range d.Tilt.Levels {
@@ -243,8 +248,12 @@ func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []
 	}
 
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(abandoned[loop.Code(b)], abandoned[loop.Code(a)]), charted[b]-charted[a],
-			cmp.Compare(shifts[b], shifts[a]), cmp.Compare(levels[b].Target, levels[a].Target))
+		return cmp.Or(
+			cmp.Compare(abandoned[loop.Code(b)], abandoned[loop.Code(a)]),
+			charted[b]-charted[a],
+			cmp.Compare(shifts[b], shifts[a]),
+			cmp.Compare(levels[b].Target, levels[a].Target),
+		)
 	})
 	return order
 }

@@ -33,30 +33,30 @@ type Missing struct {
 // Coverage compares the training samples with the target, and with the samples that the rounds requested, by two
 // factors.
 func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
-	n := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}
+	numbers := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}
 	pair := q.Pair
 
 	// The default is the best pair or, if there is none, the first and the last factor.
-	candidates := append(choosePairs(s.Space, n), [2]int{0, len(s.Space.Factors) - 1})[0]
+	defaults := append(choosePairs(s.Space, numbers), [2]int{0, len(s.Space.Factors) - 1})[0]
 
 	// Rows have more room than columns.
-	if len(s.Space.Factors[candidates[1]].Levels) > len(s.Space.Factors[candidates[0]].Levels) {
-		candidates = [2]int{candidates[1], candidates[0]}
+	if len(s.Space.Factors[defaults[1]].Levels) > len(s.Space.Factors[defaults[0]].Levels) {
+		defaults = [2]int{defaults[1], defaults[0]}
 	}
 
 	// Fill in the factors that the query leaves open, without using one factor for both rows and columns.
 	for side := range pair {
 		if pair[side] < 0 {
-			pair[side] = candidates[side]
+			pair[side] = defaults[side]
 			if pair[side] == pair[1-side] {
-				pair[side] = candidates[1-side]
+				pair[side] = defaults[1-side]
 			}
 		}
 	}
 
 	shown := map[int]levelPage{
-		pair[0]: shownLevels(s.Space, pair[0], n, &q),
-		pair[1]: shownLevels(s.Space, pair[1], n, &q),
+		pair[0]: shownLevels(s.Space, pair[0], numbers, &q),
+		pair[1]: shownLevels(s.Space, pair[1], numbers, &q),
 	}
 	coverages, err := s.querier().countPairs(ctx, [][2]int{pair},
 		func(f int) []string { return shown[f].names }, q.Target)
@@ -65,11 +65,11 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 	}
 
 	// Add the samples that were requested but not committed to their cells.
-	p := &coverages[0]
+	counted := &coverages[0]
 	rows := shown[pair[0]]
 	columns := shown[pair[1]]
 
-	cellOf := p.locator(s.Space, pair)
+	cellOf := counted.locator(s.Space, pair)
 	pending := map[*CoverageCell]float64{}
 	abandoned := map[*CoverageCell]float64{}
 	for _, m := range q.Missing {
@@ -81,17 +81,17 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 	}
 
 	out := api.Coverage{
-		Rows:         p.Rows,
-		Columns:      p.Columns,
-		RowLevels:    p.Levels[0],
-		ColumnLevels: p.Levels[1],
+		Rows:         counted.Rows,
+		Columns:      counted.Columns,
+		RowLevels:    counted.Levels[0],
+		ColumnLevels: counted.Levels[1],
 		Sequence:     s.Sequence,
 		OtherRows:    rows.others,
 		OtherColumns: columns.others,
 		Pages:        max(rows.pages, columns.pages),
 	}
 
-	for _, row := range p.Cells {
+	for _, row := range counted.Cells {
 		cells := make([]api.Covered, len(row))
 		for i, c := range row {
 			target := int64(math.Round(c.Target * float64(s.Campaign.Samples)))

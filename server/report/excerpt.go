@@ -29,10 +29,10 @@ func turnsOf(m loop.Member, maxBytes int) (turns []api.PreviewTurn, clipped bool
 
 // clipTurns shortens the longest texts until all fit into maxBytes, and reports whether it had to.
 func clipTurns(turns []api.PreviewTurn, maxBytes int) (clipped bool) {
-	order := lists.Tabulate(len(turns), func(i int) *api.PreviewTurn { return &turns[i] })
-	slices.SortStableFunc(order, func(a, b *api.PreviewTurn) int { return len(a.Text) - len(b.Text) })
-	for i, turn := range order {
-		text, wasClipped := clipText(turn.Text, maxBytes/(len(order)-i))
+	shortestFirst := lists.Tabulate(len(turns), func(i int) *api.PreviewTurn { return &turns[i] })
+	slices.SortStableFunc(shortestFirst, func(a, b *api.PreviewTurn) int { return len(a.Text) - len(b.Text) })
+	for i, turn := range shortestFirst {
+		text, wasClipped := clipText(turn.Text, maxBytes/(len(shortestFirst)-i))
 		maxBytes -= len(text)
 		if wasClipped {
 			turn.Text = text + "…"
@@ -61,6 +61,7 @@ func Excerpt(members []loop.Member, maxBytes int) []api.PreviewTurn {
 		}
 	}
 
+	// Show the first kind of text that the sample has.
 	for _, shown := range [][]api.PreviewTurn{turns, prose, data} {
 		shown = lists.Head(shown, maxTurns)
 		if len(shown) > 0 {

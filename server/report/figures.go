@@ -49,14 +49,18 @@ type Figures struct {
 // worst slice's number of outcomes.
 func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	f.Overall = NewFigure(&curves[0])
-	pinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
+	anyPinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
 	for i := range curves[1:] {
 		s := NewFigure(&curves[i+1])
 
 		// Skip a slice that has no points, is not pinned although others are, or lacks the newest model.
-		if s == nil || s.Pinned != pinned || (f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion) {
+		if s == nil || s.Pinned != anyPinned {
 			continue
 		}
+		if f.Overall != nil && s.Now.ModelVersion != f.Overall.Now.ModelVersion {
+			continue
+		}
+
 		if f.Worst == nil || s.Now.Accuracy < f.Worst.Now.Accuracy {
 			f.Worst = s
 		}
@@ -74,8 +78,8 @@ func KeyFigures(curves []api.SliceCurves) (f Figures) {
 func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop.Slice) []SliceAccuracy {
 	out := []SliceAccuracy{{Name: space.Describe(nil), Slice: map[string]string{}}}
 	add := func(slice loop.Slice, pinned bool) {
-		if len(out) <= maxSlices &&
-			!slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) }) {
+		isListed := slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) })
+		if len(out) <= maxSlices && !isListed {
 			out = append(out, SliceAccuracy{
 				Name:  space.Describe(slice),
 				Slice: space.Names(slice),

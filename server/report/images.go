@@ -7,6 +7,7 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
 )
@@ -63,10 +64,7 @@ func (q *querier) thumbnails(ctx context.Context, n *Numbers) error {
 		shown = n.Accuracy
 	}
 
-	for i, s := range shown {
-		if len(n.pictures) == maxImageSlices {
-			break
-		}
+	for i, s := range lists.Head(shown, maxImageSlices) {
 		n.pictures = append(n.pictures, sliceGallery{Name: s.Name})
 		subqueries = append(subqueries, queries.Text("newest_samples",
 			q.arm.schema, q.arm.Name, i, api.InSlice(q.arm.space, s.slice), maxSampleBytes, imagesPerSlice))

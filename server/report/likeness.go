@@ -21,7 +21,11 @@ import (
 	"hone/loop/tilting"
 )
 
-// GateTilt is what the tilt by a gate's scores has done to a campaign.
+// GateTilt is the section of a report for a campaign that is tilted by a gate: its later rounds draw more samples from
+// the levels that the gate scores well.
+//
+// The gate likeness scores how much a sample resembles a reference set of real images. Some of those images are held
+// out from the scoring, so they can measure whether the tilt brought the samples closer to reality: see [Gap].
 type GateTilt struct {
 	By string `json:"by"`
 	// Tilted counts the tilted rounds. Notes say why there is none, which factors are protected, or why Likeness is
@@ -109,6 +113,7 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Only the gate likeness has real images to compare with.
 	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == out.By })
 	if i >= 0 && out.By == loop.LikenessGate {
@@ -119,6 +124,7 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 		}
 		out.Likeness, err = q.likeness(ctx, reference)
 	}
+
 	// The real images may have been deleted.
 	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 {
 		out.Notes = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err))
@@ -219,10 +225,10 @@ func (q *querier) framing(ctx context.Context, r loop.Reference) (neighbours.Fra
 }
 
 // likeness compares the campaign's samples with the real images of a reference.
-func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, error) {
-	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
+func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Likeness, error) {
+	rows, samples, err := q.referenceRows(ctx, reference, neighbours.MaxReal)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", r, err)
+		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
 
 	names := make([]imageRequest, len(rows))
@@ -232,13 +238,13 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		isHeldOut[names[i].digest] = neighbours.HeldOut(rows[i].Digest)
 	}
 
-	framing, err := q.framing(ctx, r)
+	framing, err := q.framing(ctx, reference)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", r, err)
+		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
 	real, err := readSet(samples, names, framing)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", r, err)
+		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
 
 	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
@@ -247,17 +253,18 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 		inDataset = fmt.Sprintf("round > %d", search)
 	}
 
-	var sets [3]imageSet
-	for i, condition := range []string{inDataset, "round = 1", fmt.Sprintf("round = %d", q.arm.Round)} {
-		sets[i], err = q.sampleSet(ctx, condition, []int{likenessSamples, likenessSamples / 2, imagesPerSlice}[i])
-		if err != nil {
-			return nil, err
-		}
+	all, err := q.sampleSet(ctx, inDataset, likenessSamples)
+	if err != nil {
+		return nil, err
 	}
-
-	all := sets[0]
-	first := sets[1]
-	last := sets[2]
+	first, err := q.sampleSet(ctx, "round = 1", likenessSamples/2)
+	if err != nil {
+		return nil, err
+	}
+	last, err := q.sampleSet(ctx, fmt.Sprintf("round = %d", q.arm.Round), imagesPerSlice)
+	if err != nil {
+		return nil, err
+	}
 
 	// Split the real images into those that steered the tilt, and those that were held out.
 	var steeringImages, heldOut [][]float32
@@ -270,13 +277,13 @@ func (q *querier) likeness(ctx context.Context, r loop.Reference) (*Likeness, er
 	}
 
 	out := &Likeness{
-		Reference: r.String(),
+		Reference: reference.String(),
 		Real:      len(real.names),
 		HeldOut:   len(heldOut),
 		Samples:   len(all.names),
 		Far:       []string{},
+		framing:   framing,
 	}
-	out.framing = framing
 	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
 		return out, nil
 	}
@@ -332,8 +339,9 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 		}
 		return meanDistances
 	}
-	before, after, floor := distances(untilted, &gap.Untilted), distances(dataset,
-		&gap.Dataset), distances(real, &gap.Floor)
+	before := distances(untilted, &gap.Untilted)
+	after := distances(dataset, &gap.Dataset)
+	floor := distances(real, &gap.Floor)
 
 	// margin returns the half-width of a mean's 95% interval, given each held-out image's deviation from that mean.
 	margin := func(deviation func(i int) float64) (squares float64) {
@@ -345,9 +353,10 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 
 	// The closed share is meaningful only if there was a gap: one that is significant, and above 1% of the floor.
 	untiltedGap := gap.Untilted - gap.Floor
-	if untiltedGap > max(gap.Floor/100, margin(func(i int) float64 { return before[i] - floor[i] - untiltedGap })) {
+	untiltedMargin := margin(func(i int) float64 { return before[i] - floor[i] - untiltedGap })
+	if untiltedGap > max(gap.Floor/100, untiltedMargin) {
 		closed := (gap.Untilted - gap.Dataset) / untiltedGap
-		// The delta method.
+		// closed is a ratio of two means, whose margin comes from the delta method.
 		halfWidth := margin(func(i int) float64 {
 			return before[i] - after[i] - closed*(before[i]-floor[i])
 		}) / untiltedGap
@@ -362,10 +371,10 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 func farImages(metric *neighbours.Real, real, samples [][]float32) (far []int) {
 	spacings := slices.Sorted(slices.Values(metric.Spacings()))
 	distances := metric.Distances(real, samples)
-	lower := spacings[len(spacings)/4]
-	upper := spacings[len(spacings)*3/4]
+	lowerQuartile := spacings[len(spacings)/4]
+	upperQuartile := spacings[len(spacings)*3/4]
 	for i, d := range distances {
-		if d > max(0.01, upper+1.5*(upper-lower)) { // less is a rounding error
+		if d > max(0.01, upperQuartile+1.5*(upperQuartile-lowerQuartile)) { // less is a rounding error
 			far = append(far, i)
 		}
 	}
@@ -394,39 +403,43 @@ func (t *GateTilt) Sentences() (out []string) {
 	}
 
 	out = append(out, t.Notes...)
-	l := t.Likeness
-	if l == nil {
+	likeness := t.Likeness
+	if likeness == nil {
 		return out
 	}
 
-	if tile := l.framing.Tile; tile.X > 0 {
+	// Say how the images were compared, how the distance changed, and which real images have no similar sample.
+	if tile := likeness.framing.Tile; tile.X > 0 {
 		out = append(out,
 			fmt.Sprintf("The real images are larger than the samples, and are compared in tiles of %d × %d pixels. "+
 				"If a sample stands for a whole image, scale the images to the samples' size and repeat.",
 				tile.X, tile.Y))
-	} else if l.framing.Large {
+	} else if likeness.framing.Large {
 		out = append(out, "The real images are larger than the samples, and are compared whole. "+
 			"If a sample stands for a part of an image, cut the images into such parts and repeat.")
 	}
 
-	if g := l.Gap; g == nil {
+	if gap := likeness.Gap; gap == nil {
 		out = append(out,
 			fmt.Sprintf("The similarity to the real images is not measured: that needs samples, and %d real images that did not steer, which are about a quarter.",
 				minHeldOut))
 	} else {
 		out = append(out,
 			fmt.Sprintf("On %s that did not steer, the mean distance to the nearest sample went from %.2f (first round) to %.2f (whole dataset); to other real images it is %.2f. %s",
-				plural(l.HeldOut, "real image"), g.Untilted, g.Dataset, g.Floor, g.verdict()), appearanceOnly)
+				plural(likeness.HeldOut, "real image"), gap.Untilted, gap.Dataset, gap.Floor, gap.verdict()),
+			appearanceOnly)
 	}
 
-	if len(l.Far) > 0 {
+	if len(likeness.Far) > 0 {
 		out = append(out, fmt.Sprintf("The generator did not reproduce %s of %s: none of %s is near. The farthest: %s.",
-			humanize.Thousands(len(l.Far)), plural(l.Real, "real image"), plural(l.Samples,
-				"compared sample"), humanize.List(lists.Head(l.Far, namedImages))))
-	} else if len(l.strips) > 0 {
+			humanize.Thousands(len(likeness.Far)),
+			plural(likeness.Real, "real image"),
+			plural(likeness.Samples, "compared sample"),
+			humanize.List(lists.Head(likeness.Far, namedImages))))
+	} else if len(likeness.strips) > 0 {
 		out = append(out,
 			fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.",
-				plural(l.Real, "real image")))
+				plural(likeness.Real, "real image")))
 	}
 	return out
 }
@@ -446,7 +459,7 @@ func (g *Gap) verdict() string {
 	switch {
 	case low > 0:
 		return fmt.Sprintf("The samples look more like the real images: the excess distance fell by %.0f%% "+
-			"(95%% interval over those images: %.0f%% to %.0f%%).", 100**g.Closed, low, high)
+			"(95%% interval over those images: %.0f%% to %.0f%%).", *g.Closed*100, low, high)
 	case high < 0:
 		return "The samples look less like the real images than those of the first round."
 	}

@@ -37,7 +37,7 @@ var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions)
 	"outlook":   outlookClass,
 	"link":      webLink,
 	"moment":    humanize.UTC,
-	"join":      func(texts []string) string { return humanize.List(texts) },
+	"join":      humanize.List,
 	"drifted": func(d api.Drift, drifted bool) []api.FactorDrift {
 		return lists.Filter(d.Factors, func(f api.FactorDrift) bool { return f.Drifted == drifted })
 	},
@@ -115,6 +115,7 @@ func newPage(n *Numbers) *page {
 		control = n.Control.Name
 	}
 
+	// The first slice is the whole space, which gets a large, zoomed chart.
 	for i := range n.Accuracy {
 		s := &n.Accuracy[i]
 		if i == 0 {
@@ -127,6 +128,7 @@ func newPage(n *Numbers) *page {
 	}
 
 	p.addTiles(control)
+
 	for _, s := range n.Forecast.Slices {
 		row := forecastRow{
 			Name:    s.Name,
@@ -163,14 +165,6 @@ func (p *page) HasForecast() bool {
 func (p *page) addTiles(control string) {
 	n := p.Numbers
 	add := func(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
-
-	note := "every quota exact"
-	switch {
-	case n.Campaign.Abandoned > 0:
-		note = humanize.Thousands(n.Campaign.Abandoned) + " abandoned"
-	case n.Campaign.Committed < n.Campaign.Requested:
-		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
-	}
 
 	p.Headline = humanize.Optional("%s. ", n.Verdict)
 
@@ -211,15 +205,22 @@ func (p *page) addTiles(control string) {
 
 		sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
 		if key.ControlWorst != nil {
-			controlAccuracy := key.ControlWorst.Other.Accuracy
-			tileNote += ", " + control + "'s worst " + humanize.Percent(controlAccuracy)
-			sentence += fmt.Sprintf("; the control's worst slice is at %s", humanize.Percent(controlAccuracy))
+			controlAccuracy := humanize.Percent(key.ControlWorst.Other.Accuracy)
+			tileNote += ", " + control + "'s worst " + controlAccuracy
+			sentence += "; the control's worst slice is at " + controlAccuracy
 		}
 		p.Headline += sentence + "."
 		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
 	}
 
 	// The samples, and their cost or else their generation time.
+	note := "every quota exact"
+	switch {
+	case n.Campaign.Abandoned > 0:
+		note = humanize.Thousands(n.Campaign.Abandoned) + " abandoned"
+	case n.Campaign.Committed < n.Campaign.Requested:
+		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
+	}
 	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
 	if total := n.Total; total != nil && total.Money != nil {
 		add(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")

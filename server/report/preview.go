@@ -55,7 +55,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 	for _, m := range members {
 		file := api.PreviewFile{Member: m.Ext, Bytes: len(m.Bytes)}
 		if isText(m.Bytes) {
-			addText(&file, m, previewBytes/texts)
+			addText(&file, m, previewBytes/texts) // the text files share the limit equally
 		}
 		out.Files = append(out.Files, file)
 	}

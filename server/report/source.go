@@ -111,8 +111,8 @@ func (s *Source) addOrigins(
 		rate := &api.FailureRate{Rows: int64(row.Rows), Rate: row.Failures / max(1, row.Rows)}
 		rate.Lower, rate.Upper = wilson(rate.Rate, min(row.Rows, row.Groups))
 
-		// The last condition, "true", wraps around to the whole space. Its rows come last, so they fill only what is
-		// still nil.
+		// The index of the last condition, "true", wraps around to the whole space. Its rows come last, so cmp.Or uses
+		// them only if the outcomes drawn from the target gave no rate.
 		curve := &curves[row.Slice%len(curves)]
 		if row.IsReal {
 			curve.Real = cmp.Or(curve.Real, rate)

@@ -68,7 +68,10 @@ func plural[T int | int64 | uint64](n T, noun string) string {
 // as links.
 func webLink(uri string) string {
 	u, err := url.Parse(uri)
-	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
+	if err != nil || u.Host == "" {
+		return ""
+	}
+	if u.Scheme != "http" && u.Scheme != "https" {
 		return ""
 	}
 	return uri

@@ -31,6 +31,7 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 	if err := json.Unmarshal(canonical, round); err != nil {
 		return nil, fmt.Errorf("decode round %d of %s: %w", latest, campaign, err)
 	}
+	// The tilt may apply only to the round's canary arm.
 	if round.Tilt == nil && round.Canary != nil {
 		round = round.Arm(true)
 	}
@@ -68,7 +69,7 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 	}
 
 	budget := maxThumbnailBytes
-	for _, set := range []struct {
+	sets := []struct {
 		title, source string
 		round         int
 		anySplit      bool
@@ -76,7 +77,8 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 		{"Real images of " + reference.Name, reference.Name, reference.Version, true},
 		{"Samples of the first round", q.arm.Name, 1, false},
 		{fmt.Sprintf("Samples of round %d", q.arm.Round), q.arm.Name, q.arm.Round, false},
-	} {
+	}
+	for _, set := range sets {
 		digests, err := queryRows[string](ctx, q, queries.Text("strip_samples",
 			q.arm.schema, set.source, set.round, set.anySplit, maxSampleBytes, imagesPerSlice))
 		if err != nil {
