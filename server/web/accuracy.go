@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"net/url"
 	"slices"
-	"strings"
 
 	"hone/api"
 	"hone/internal/lists"
@@ -68,11 +67,7 @@ type originComparison struct {
 // modelURL returns the URL of the examples on which a model version, LINE@VERSION, was evaluated. The query may have
 // set, where, vs and result. Empty values are left out.
 func modelURL(model string, query url.Values) string {
-	nonEmpty := url.Values{}
-	for name, values := range query {
-		nonEmpty[name] = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
-	}
-	return strings.TrimSuffix("/models/"+url.PathEscape(model)+"?"+nonEmpty.Encode(), "?")
+	return withQuery("/models/"+url.PathEscape(model), query)
 }
 
 // failuresURL returns the URL of the examples in a slice that the model of a point got wrong.
@@ -91,16 +86,21 @@ func examplesURL(p, control *api.AccuracyPoint, slice map[string]string) string 
 
 func modelOf(p *api.AccuracyPoint) string { return p.ModelLine + "@" + p.ModelVersion }
 
-// accuracy loads the curves that the request's URL selects.
-func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error) {
-	o := api.AccuracyOptions{
-		Selection: api.Selection{Where: f.r.where()},
-		Control:   f.r.query("control"),
-		Exam:      f.r.query("exam"),
+// accuracyOptions reads the slice, the control and the evaluation set from the request's URL.
+func (r *request) accuracyOptions() api.AccuracyOptions {
+	return api.AccuracyOptions{
+		Selection: api.Selection{Where: r.where()},
+		Control:   r.query("control"),
+		Exam:      r.query("exam"),
 	}
-	curves, err := f.r.API.Accuracy(ctx, f.Name, o)
+}
+
+// accuracy loads the curves that the request's URL selects.
+func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ error) {
+	options := f.r.accuracyOptions()
+	curves, err := f.r.API.Accuracy(ctx, f.Name, options)
 	if err != nil {
-		return a, err
+		return charts, err
 	}
 
 	// Offer the controls and the evaluation sets (exams) to choose from.
@@ -111,16 +111,14 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	}
 
 	if len(curves.Exams) > 1 || curves.Exam != "" {
-		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None), curves.Exams, option{
-			Value: api.None,
-			Text:  "what it learns from",
-		}))
+		choices = append(choices, newChoice("exam", "On", cmp.Or(curves.Exam, api.None),
+			curves.Exams, option{Value: api.None, Text: "what it learns from"}))
 	}
 
-	a.Accuracy = &curves
-	a.Filters = f.r.filters("accuracy", choices...)
+	charts.Accuracy = &curves
+	charts.Filters = f.r.filters("accuracy", choices...)
 	if len(curves.Compared) == 2 && len(curves.Slices[0].Campaign) > 0 {
-		a.VerdictURL = modelURL(curves.Compared[0], url.Values{
+		charts.VerdictURL = modelURL(curves.Compared[0], url.Values{
 			"set": {cmp.Or(curves.Exam, loop.NoEvalSet)},
 			"vs":  curves.Compared[1:],
 		})
@@ -129,39 +127,38 @@ func (f *campaignFrame) accuracy(ctx context.Context) (a accuracyCharts, _ error
 	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is
 	// shown.
 	shown := curves.Slices
-	if len(o.Where) > 0 {
+	if len(options.Where) > 0 {
 		shown = shown[len(shown)-1:]
 	}
-	if err := a.draw(f, shown); err != nil {
-		return a, err
+	if err := charts.draw(f, shown); err != nil {
+		return charts, err
 	}
 
-	for _, p := range slices.Backward(shown[0].Campaign[max(0, len(shown[0].Campaign)-maxCurveRows):]) {
-		a.Rows = append(a.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
+	points := shown[0].Campaign
+	for _, p := range slices.Backward(points[max(0, len(points)-maxCurveRows):]) {
+		charts.Rows = append(charts.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
 	}
 
 	// Compare real with synthetic examples in each slice that has outcomes on real ones.
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
-			failures := modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}})
-			verdict := compareOrigins(s.Real, s.Synthetic)
-			a.Origins = append(a.Origins, originComparison{
+			charts.Origins = append(charts.Origins, originComparison{
 				SliceCurves: s,
 				URL:         f.SliceURL(s.Slice),
-				Failures:    failures,
-				Verdict:     verdict,
+				Failures:    modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}),
+				Verdict:     compareOrigins(s.Real, s.Synthetic),
 			})
 		}
 	}
 
-	if len(a.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
+	if len(charts.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
 		severity := map[string]int{"warn": 2, "info": 1}
-		slices.SortStableFunc(a.Origins[1:], func(x, y originComparison) int {
+		slices.SortStableFunc(charts.Origins[1:], func(x, y originComparison) int {
 			return severity[y.Verdict.Tone] - severity[x.Verdict.Tone]
 		})
-		a.Origins = a.Origins[:maxOrigins]
+		charts.Origins = charts.Origins[:maxOrigins]
 	}
-	return a, nil
+	return charts, nil
 }
 
 // draw draws the first curve as the main chart, the worst slice beside it, and further slices as small charts. Only the
@@ -179,14 +176,19 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 	}
 
 	for i := range curves[1:] {
-		s := report.NewFigure(&curves[i+1])
-		if s != nil && len(a.Small) < maxSmallCharts && (a.Worst == nil || s.Now != a.Worst.Now) {
-			c, err := f.accuracyChart(s, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
-			if err != nil {
-				return err
-			}
-			a.Small = append(a.Small, c)
+		figure := report.NewFigure(&curves[i+1])
+		if figure == nil || len(a.Small) == maxSmallCharts {
+			continue
 		}
+		if a.Worst != nil && figure.Now == a.Worst.Now {
+			continue // the worst slice already has a chart
+		}
+
+		chart, err := f.accuracyChart(figure, a.Control, chartSize{220, 100, maxSmallCurvePoints}, false)
+		if err != nil {
+			return err
+		}
+		a.Small = append(a.Small, chart)
 	}
 
 	if a.Key.Overall != nil {

@@ -52,19 +52,20 @@ func (h *Handler) serveAction(w http.ResponseWriter, httpRequest *http.Request, 
 	}
 
 	w.Header()["Set-Cookie"] = outcome.cookies
+	outcome.Next = relativeRoot(httpRequest) + strings.TrimPrefix(outcome.Next, "/")
+
 	wantsJSON := r.Header.Get("Accept") == "application/json"
 	switch {
 	case wantsJSON && err != nil:
 		problem := h.problem(r, err)
 		writeJSON(w, problem.Status, result{Message: problem.Error()})
 	case wantsJSON:
-		outcome.Next = relativeRoot(httpRequest) + strings.TrimPrefix(outcome.Next, "/")
 		writeJSON(w, http.StatusOK, outcome)
 	case err != nil:
 		h.serveProblem(w, r, err)
 	default:
-		// http.Redirect would make it absolute.
-		w.Header().Set("Location", relativeRoot(httpRequest)+strings.TrimPrefix(outcome.Next, "/"))
+		// http.Redirect would make the URL absolute, which fails behind a proxy with a path prefix.
+		w.Header().Set("Location", outcome.Next)
 		w.WriteHeader(http.StatusSeeOther)
 	}
 }

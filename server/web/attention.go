@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"net/url"
 
 	"hone/api"
 )
@@ -50,7 +49,10 @@ func (r *request) attention(offset, limit int) (attentionView, error) {
 			Attention:      item,
 			attentionStyle: cmp.Or(attentionStyles[item.Kind], attentionStyle{"info", "info", "Open"}),
 		}
-		switch campaign := "/campaigns/" + url.PathEscape(item.Campaign); {
+
+		// Link to the page on which the user can deal with the item.
+		campaign := campaignURL(item.Campaign)
+		switch {
 		case item.Kind == api.AttentionBudget:
 			row.URL = "/budgets"
 		case item.Request != "":

@@ -86,9 +86,13 @@ func loadBudgets(r *request) (page, error) {
 		})
 	}
 
-	v.Groups = r.segments("by", link{Text: "Campaign"}, link{Text: "Owner", URL: api.ByOwner},
+	v.Groups = r.segments("by",
+		link{Text: "Campaign"},
+		link{Text: "Owner", URL: api.ByOwner},
 		link{Text: "Cause", URL: api.ByCause})
-	v.Periods = r.segments("period", link{Text: "This month"},
-		link{Text: "This year", URL: time.Now().UTC().Format("2006")}, link{Text: "All time", URL: "all"})
+	v.Periods = r.segments("period",
+		link{Text: "This month"},
+		link{Text: "This year", URL: time.Now().UTC().Format("2006")},
+		link{Text: "All time", URL: "all"})
 	return page{Title: "Budgets", JSON: "/v1/budgets", Command: command("budget", "list"), Data: v}, nil
 }

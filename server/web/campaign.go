@@ -44,6 +44,8 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
+	// The panels that may need SQL load concurrently, and do not delay the page: see [deferred].
 	loader := f.deferredLoader()
 	v.Throughput.load(loader, func(ctx context.Context) (throughput, error) {
 		rates, err := r.API.Rates(ctx, f.Name, api.RatesOptions{By: r.query("by"), Window: r.query("window")})
@@ -84,17 +86,18 @@ func (v *campaignView) addFilters(space *loop.Space) {
 	factors := lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
 	v.Filters = map[string]filters{}
 	if t := v.Throughput.Value; t != nil {
-		v.Filters["throughput"] = v.r.filters("throughput", newChoice("by", "By", t.By, factors),
+		v.Filters["throughput"] = v.r.filters("throughput",
+			newChoice("by", "By", t.By, factors),
 			newChoice("window", "Last", v.r.query("window"), nil,
-				option{Text: "15 minutes"}, option{Value: "1h", Text: "hour"},
-				option{Value: "24h", Text: "day"}, option{
-					Value: "8760h",
-					Text:  "year",
-				}))
+				option{Text: "15 minutes"},
+				option{Value: "1h", Text: "hour"},
+				option{Value: "24h", Text: "day"},
+				option{Value: "8760h", Text: "year"}))
 	}
 
 	if c := v.Coverage.Value; c != nil {
-		v.Filters["coverage"] = v.r.filters("coverage", newChoice("rows", "Rows", c.Rows, factors),
+		v.Filters["coverage"] = v.r.filters("coverage",
+			newChoice("rows", "Rows", c.Rows, factors),
 			newChoice("columns", "Columns", c.Columns, factors))
 		v.Filters["coverage"].Kept.Del("levels")
 	}
@@ -105,7 +108,9 @@ func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
 
 // Limit says what the campaign waits for, or what limits its throughput.
 func (f *campaignFrame) Limit() statusNotice {
-	switch steered := f.Steered; {
+	// The first case that applies is shown: what needs a user, then other waits, the end states, and the bottleneck.
+	steered := f.Steered // who last paused or resumed the campaign, and why
+	switch {
 	case f.Proposed() && f.State == api.CampaignRunning:
 		return statusNotice{
 			Icon: "decision",
@@ -146,15 +151,14 @@ func (f *campaignFrame) Limit() statusNotice {
 		return statusNotice{
 			Icon: "alert",
 			Tone: "warn",
-			Text: "Done, with " + plural(float64(f.Abandoned), "sample") +
-				" abandoned. " + sentence(strings.Join(lists.Head(f.Reasons, 2), "; ")),
+			Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " +
+				sentence(strings.Join(lists.Head(f.Reasons, 2), "; ")),
 		}
 	case f.State == api.CampaignClosed:
 		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
 	case f.Completion != nil && f.Completion.Limit != "":
 		return statusNotice{
 			Icon: "gpu",
-			Tone: "",
 			Text: sentence("Generating; limited by " + limitText(f.Completion.Limit)),
 			Link: "See the fleet",
 			URL:  "/fleet",

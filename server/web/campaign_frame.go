@@ -9,6 +9,7 @@ import (
 
 	"hone/api"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/spec"
 )
@@ -109,18 +110,16 @@ func (f *campaignFrame) deferredLoader() *deferredLoader {
 // page adds the tabs to the frame, and the campaign's name to the title of p. tab is the text of the current tab, if
 // any.
 func (f *campaignFrame) page(tab string, p page) page {
-	f.Tabs = []link{
-		{Text: "Progress", URL: f.URL},
-		{Text: "Samples", URL: f.URL + "/samples"},
-		{Text: "Decisions", URL: f.URL + "/decisions"},
-		{Text: "Review", URL: f.URL + "/review"},
-	}
+	decisions := link{Text: "Decisions", URL: f.URL + "/decisions"}
 	if f.Proposed() {
-		f.Tabs[2].Count = 1
+		decisions.Count = 1
 	}
+	review := link{Text: "Review", URL: f.URL + "/review"}
 	if f.Queued.Value != nil {
-		f.Tabs[3].Count = *f.Queued.Value
+		review.Count = *f.Queued.Value
 	}
+
+	f.Tabs = []link{{Text: "Progress", URL: f.URL}, {Text: "Samples", URL: f.URL + "/samples"}, decisions, review}
 
 	for i := range f.Tabs {
 		f.Tabs[i].Current = f.Tabs[i].Text == tab
@@ -195,8 +194,11 @@ func splitVersion(text string) (name string, version int) {
 
 // where returns the slice in the request's URL, as FACTOR=LEVEL predicates. It drops empty ones, which a filter form
 // sends if scripts are disabled.
-func (r *request) where() []string {
-	return slices.DeleteFunc(r.URL.Query()["where"], func(predicate string) bool { return predicate == "" })
+func (r *request) where() []string { return nonEmpty(r.URL.Query()["where"]...) }
+
+// nonEmpty returns the values that are not "", in a new slice.
+func nonEmpty(values ...string) []string {
+	return lists.Filter(values, func(v string) bool { return v != "" })
 }
 
 // slice returns the predicates of [request.where] as a map from factor to level.
@@ -209,20 +211,27 @@ func (r *request) slice() map[string]string {
 	return slice
 }
 
+// withQuery returns a path with query parameters. Empty values are left out.
+func withQuery(path string, query url.Values) string {
+	kept := url.Values{}
+	for name, values := range query {
+		kept[name] = nonEmpty(values...)
+	}
+	return strings.TrimSuffix(path+"?"+kept.Encode(), "?")
+}
+
+// withWhere returns a path with a slice's FACTOR=LEVEL predicates.
 func withWhere(path string, where []string) string {
-	return strings.TrimSuffix(path+"?"+url.Values{"where": where}.Encode(), "?")
+	return withQuery(path, url.Values{"where": where})
 }
 
 // withParameters returns a path with the named query parameters copied from the request, except for empty values.
 func (r *request) withParameters(path string, names ...string) string {
 	query := url.Values{}
 	for _, name := range names {
-		values := slices.DeleteFunc(r.URL.Query()[name], func(v string) bool { return v == "" })
-		if len(values) > 0 {
-			query[name] = values
-		}
+		query[name] = r.URL.Query()[name]
 	}
-	return strings.TrimSuffix(path+"?"+query.Encode(), "?")
+	return withQuery(path, query)
 }
 
 // intParameter returns a query parameter that is a whole number, or 0 if it is not set.

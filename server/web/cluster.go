@@ -33,22 +33,24 @@ func loadCluster(r *request) (page, error) {
 	}
 
 	v := clusterView{Cluster: cluster}
-	if disk, err := r.API.Disk(r.Context()); err == nil {
+	disk, err := r.API.Disk(r.Context())
+	if err == nil {
 		v.Disk = &disk
 	} else if !errors.Is(err, loop.ErrNotFound) {
 		return page{}, err
 	}
 
-	var newest uint64
+	// Lag is measured against the node with the longest log.
+	var newestIndex uint64
 	for _, m := range cluster.Members {
-		newest = max(newest, m.LastIndex)
+		newestIndex = max(newestIndex, m.LastIndex)
 	}
 
 	for _, m := range cluster.Members {
 		row := nodeRow{
 			Member:  m,
 			Status:  healthy,
-			Lag:     newest - m.LastIndex,
+			Lag:     newestIndex - m.LastIndex,
 			Contact: time.Duration(max(m.ContactMillis, m.SilentMillis)) * time.Millisecond,
 		}
 

@@ -91,7 +91,8 @@ type column struct {
 // "name" or "-rate"; the next click reverses it.
 func (p *page) Sort(text, initialSort, class string) column {
 	c := column{Text: text, Class: class, URL: p.With("sort", initialSort)}
-	switch key := strings.TrimPrefix(initialSort, "-"); p.Query("sort") {
+	key := strings.TrimPrefix(initialSort, "-")
+	switch p.Query("sort") {
 	case key:
 		c.Order = "ascending"
 		c.URL = p.With("sort", "-"+key)

@@ -42,24 +42,26 @@ type confusionCell struct {
 }
 
 // confusion loads the confusion matrix of the listing's slice.
-func (v *modelView) confusion(ctx context.Context, l *comparison.Listing) (confusionView, error) {
+func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) (confusionView, error) {
 	r := v.r
-	key := []any{v.request.Sides, v.set, r.query("task"), v.request.Space.Version, l.Slice, l.Cell}
+	key := []any{v.request.Sides, v.set, r.query("task"), v.request.Space.Version, listing.Slice, listing.Cell}
 	matrix, err := cachedCurrent(ctx, r, key, func(ctx context.Context) (comparison.Confusion, error) {
-		return v.request.Confusion(ctx, &v.set, l.Slice, l.Cell)
+		return v.request.Confusion(ctx, &v.set, listing.Slice, listing.Cell)
 	})
 	if err != nil {
 		return confusionView{}, err
 	}
 
+	// A cell links to its examples, unless it is empty or stands for all other classes.
 	newCell := func(cell comparison.Cell, outcomes int) confusionCell {
-		out := confusionCell{Cell: cell, Outcomes: outcomes, Current: cell == l.Cell}
+		out := confusionCell{Cell: cell, Outcomes: outcomes, Current: cell == listing.Cell}
 		if outcomes > 0 && cell.Label != "" && cell.Prediction != "" {
 			out.URL = r.with("label", cell.Label, "prediction", cell.Prediction, "result", "", "wait", "") + "#examples"
 		}
 		return out
 	}
 
+	// If some classes do not fit, a last row and column stand for them, and the most frequent mistakes are listed.
 	out := confusionView{
 		Classes: slices.Clone(matrix.Shown),
 		Partial: len(matrix.Shown) < len(matrix.Classes),
@@ -85,22 +87,19 @@ func (v *modelView) confusion(ctx context.Context, l *comparison.Listing) (confu
 	}
 
 	out.Filters = r.filters("class",
-		newChoice("label", "label", l.Cell.Label, matrix.Classes, option{Text: "all"}),
-		newChoice("prediction", "predicted", l.Cell.Prediction, matrix.Classes, option{Text: "all"}))
+		newChoice("label", "label", listing.Cell.Label, matrix.Classes, option{Text: "all"}),
+		newChoice("prediction", "predicted", listing.Cell.Prediction, matrix.Classes, option{Text: "all"}))
 	out.Filters.Kept.Del("offset")
 	return out, nil
 }
 
 // shadeRow shades the mistakes by their share of the row.
 func shadeRow(row []confusionCell) {
-	total := 0
-	for _, cell := range row {
-		total += cell.Outcomes
-	}
-
+	total := lists.SumOf(row, func(cell confusionCell) int { return cell.Outcomes })
 	for i := range row {
 		cell := &row[i]
-		switch share := float64(cell.Outcomes) / float64(total); {
+		share := float64(cell.Outcomes) / float64(total)
+		switch {
 		case cell.URL == "":
 			cell.Shade = "fewer"
 		case cell.Label == cell.Prediction:
@@ -121,6 +120,7 @@ func answerLines(a comparison.Answer) (lines []string) {
 		return []string{"label " + a.Label, "predicted " + a.Prediction}
 	}
 
+	// Count the missed objects, which are named CLASS:N, by class.
 	counts := map[string]int{}
 	for _, object := range a.Missed {
 		counts[strings.TrimSuffix(strings.TrimRight(object, "0123456789"), ":")]++

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"maps"
 	"math"
 	"net/url"
 	"slices"
@@ -35,34 +36,39 @@ type coverageCell struct {
 
 // coverage loads the map that the request's URL selects.
 func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err error) {
-	o := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
-	o.Page, err = f.r.intParameter("levels")
+	options := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
+	options.Page, err = f.r.intParameter("levels")
 	if err != nil {
 		return view, err
 	}
 
-	c, err := f.r.API.Coverage(ctx, f.Name, o)
-	view = coverageMap{Coverage: c, Grid: make([][]coverageCell, len(c.Cells)), Find: o.Find, Kept: f.r.URL.Query()}
+	response, err := f.r.API.Coverage(ctx, f.Name, options)
+	view = coverageMap{
+		Coverage: response,
+		Grid:     make([][]coverageCell, len(response.Cells)),
+		Find:     options.Find,
+		Kept:     f.r.URL.Query(),
+	}
+
+	// Prepare the search form, and the links to the other pages of levels.
 	view.Kept.Del("find")
 	view.Kept.Del("levels")
-	view.Found = strings.Contains(strings.ToLower(strings.Join(slices.Concat(c.RowLevels, c.ColumnLevels), "\n")),
-		strings.ToLower(o.Find))
-	if o.Page > 0 {
-		view.Previous = f.r.with("levels", strconv.Itoa(min(o.Page, c.Pages)-1)) + "#coverage"
+	shownLevels := strings.Join(slices.Concat(response.RowLevels, response.ColumnLevels), "\n")
+	view.Found = strings.Contains(strings.ToLower(shownLevels), strings.ToLower(options.Find))
+	if options.Page > 0 {
+		view.Previous = f.r.with("levels", strconv.Itoa(min(options.Page, response.Pages)-1)) + "#coverage"
 	}
-	if o.Page+1 < c.Pages {
-		view.Next = f.r.with("levels", strconv.Itoa(o.Page+1)) + "#coverage"
+	if options.Page+1 < response.Pages {
+		view.Next = f.r.with("levels", strconv.Itoa(options.Page+1)) + "#coverage"
 	}
 
 	// Link each cell to its slice. "(other)" and an absent factor are not levels that a slice can name.
-	for i, cells := range c.Cells {
+	for i, cells := range response.Cells {
 		for j, covered := range cells {
-			slice := map[string]string{}
-			for factor, level := range map[string]string{c.Rows: c.RowLevels[i], c.Columns: c.ColumnLevels[j]} {
-				if level != report.OtherLevels && level != loop.AbsentName {
-					slice[factor] = level
-				}
-			}
+			slice := map[string]string{response.Rows: response.RowLevels[i], response.Columns: response.ColumnLevels[j]}
+			maps.DeleteFunc(slice, func(_, level string) bool {
+				return level == report.OtherLevels || level == loop.AbsentName
+			})
 
 			view.Grid[i] = append(view.Grid[i], coverageCell{
 				covered,
@@ -79,21 +85,23 @@ func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err err
 // cellClass returns the CSS class of a cell, given the campaign's committed and requested training samples. Only
 // abandoned samples make a cell short. A difference from the target is marked if it exceeds a quarter, and two standard
 // deviations of the count and of the target's estimate.
-func cellClass(c api.Covered, committed, requested float64) string {
-	expected := float64(c.Target) * committed / max(requested, 1)
-	if c.Ratio > 0 {
-		expected = float64(c.Made) / c.Ratio // without the rounding of Target
+func cellClass(cell api.Covered, committed, requested float64) string {
+	expected := float64(cell.Target) * committed / max(requested, 1)
+	if cell.Ratio > 0 {
+		expected = float64(cell.Made) / cell.Ratio // without the rounding of Target
 	}
 
-	switch noise := 2 * math.Sqrt(max(expected, float64(c.Made))*(1+committed/report.CoverageDraws)); {
-	case c.Short > 0:
+	made := float64(cell.Made)
+	noise := 2 * math.Sqrt(max(expected, made)*(1+committed/report.CoverageDraws))
+	switch {
+	case cell.Short > 0:
 		return "short"
-	case c.Target+c.Made+c.Pending == 0:
+	case cell.Target+cell.Made+cell.Pending == 0:
 		return "none"
-	case math.Abs(float64(c.Made)-expected) <= max(noise, expected/4):
-		return "m0"
-	case float64(c.Made) < expected:
+	case math.Abs(made-expected) <= max(noise, expected/4):
+		return "m0" // about right, as in report.HeatClass
+	case made < expected:
 		return "fewer"
 	}
-	return report.HeatClass(report.CoverageCell{Samples: c.Made, Target: expected, Ratio: c.Ratio})
+	return report.HeatClass(report.CoverageCell{Samples: cell.Made, Target: expected, Ratio: cell.Ratio})
 }

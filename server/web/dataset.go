@@ -74,32 +74,32 @@ func (v *datasetView) load(r *request, name string) error {
 	}
 
 	space, _ := splitVersion(header.Space)
-	s, err := r.tables(ctx, space)
+	tables, err := r.tables(ctx, space)
 	if err != nil {
 		return err
 	}
 
 	// List the samples by SQL if a condition can select them, and otherwise from the manifest, without filters.
-	l := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
+	listing := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
 	where := v.condition()
-	v.Examples, err = r.examples(ctx, s.Space, l, []any{name, v.Sequence},
+	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence},
 		func(ctx context.Context) (comparison.Page, error) {
 			if where == "" {
-				return v.rows(ctx, r, &s, l)
+				return v.rows(ctx, r, &tables, listing)
 			}
-			return s.Samples(ctx, where, l)
+			return tables.Samples(ctx, where, listing)
 		})
 	if err == nil && where != "" {
 		var sort choice
-		sort, err = r.sortChoice(ctx, &s, where, l.Sort, "score")
-		v.Examples.Filters = r.levelFilters(s.Space, sort)
+		sort, err = r.sortChoice(ctx, &tables, where, listing.Sort, "score")
+		v.Examples.Filters = r.levelFilters(tables.Space, sort)
 	}
 
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
-		all, err := cached(ctx, r, revisionAt(s.Sequence).Slowly(), []any{s.Schema, name},
+		all, err := cached(ctx, r, revisionAt(tables.Sequence).Slowly(), []any{tables.Schema, name},
 			func(ctx context.Context) ([]comparison.Accuracy, error) {
-				return s.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
+				return tables.Accuracies(ctx, queries.Text("on_set", name), maxDatasetModels)
 			})
 		return withLinks(all), err
 	})
@@ -121,14 +121,14 @@ func (v *datasetView) condition() string {
 
 // rows lists a page of the manifest.
 func (v *datasetView) rows(
-	ctx context.Context, r *request, s *comparison.Source, l *comparison.Listing,
+	ctx context.Context, r *request, tables *comparison.Source, listing *comparison.Listing,
 ) (comparison.Page, error) {
 	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
-	if len(l.Slice) > 0 || l.Sort != "" {
+	if len(listing.Slice) > 0 || listing.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
 			WithRemedy("open one of its sources")
 	}
-	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(l.Offset), v.Samples))
+	_, rows, err := r.API.Rows(ctx, v.Name, v.Version, min(int64(listing.Offset), v.Samples))
 	if err != nil {
 		return out, err
 	}
@@ -139,25 +139,26 @@ func (v *datasetView) rows(
 			return out, err
 		}
 
-		e := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
+		example := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
-		for _, factor := range s.Space.Factors {
+		for _, factor := range tables.Space.Factors {
 			level, _ := row.Scenario[factor.Name].(string)
-			e.Levels = append(e.Levels, cmp.Or(row.Levels[factor.Name], level))
+			example.Levels = append(example.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}
-		out.Examples = append(out.Examples, e)
-		if len(out.Examples) == l.Limit {
+		out.Examples = append(out.Examples, example)
+		if len(out.Examples) == listing.Limit {
 			break
 		}
 	}
 
 	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
-	stored, err := comparison.Rows[string](ctx, s, queries.Text("stored_digests", s.Schema, humanize.List(prefixes)))
+	query := queries.Text("stored_digests", tables.Schema, humanize.List(prefixes))
+	stored, err := comparison.Rows[string](ctx, tables, query)
 	for i := range out.Examples {
-		e := &out.Examples[i]
-		if !slices.Contains(stored, e.Digest) {
-			e.Digest = ""
-			e.URI = "This sample was withdrawn or erased."
+		example := &out.Examples[i]
+		if !slices.Contains(stored, example.Digest) {
+			example.Digest = ""
+			example.URI = "This sample was withdrawn or erased."
 		}
 	}
 	return out, err

@@ -44,6 +44,7 @@ func loadDatasets(r *request) (page, error) {
 			row.Status = badge{"protected", "info"}
 		}
 
+		// Only the page of one dataset offers to retire its versions.
 		if name != "" && !d.Retired && r.can(api.RoleTuner) {
 			row.Retire = &form{
 				ID:      "retire-" + version,
@@ -78,6 +79,6 @@ func retireDataset(r *request) (result, error) {
 	d, err := r.API.RetireDataset(r.Context(), r.PathValue("name"), version, r.steer())
 	return result{
 		Message: fmt.Sprintf("%s@%d is retired.", d.Name, d.Version),
-		Next:    "/datasets/" + url.PathEscape(d.Name),
+		Next:    datasetURL(d.Name),
 	}, err
 }

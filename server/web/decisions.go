@@ -66,9 +66,10 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 		return page{}, err
 	}
 
-	slices.Reverse(proposals)
-	v.Rulings = lists.Head(slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil }),
-		maxRulings)
+	// List the proposals that a user has ruled on, the latest first.
+	ruled := slices.DeleteFunc(proposals, func(p api.Proposal) bool { return p.Ruling == nil })
+	slices.Reverse(ruled)
+	v.Rulings = lists.Head(ruled, maxRulings)
 
 	if f.CanTune && f.Proposal != nil && f.Proposal.State == api.ProposalRejected {
 		v.Propose = &form{
@@ -128,8 +129,8 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	parts := f.parts(preview.Decision)
 	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
-		i := slices.IndexFunc(parts, func(view mixturePart) bool {
-			return view.Name == change.Name || (len(view.Slice) > 0 && maps.Equal(view.Slice, change.Slice))
+		i := slices.IndexFunc(parts, func(part mixturePart) bool {
+			return part.Name == change.Name || (len(part.Slice) > 0 && maps.Equal(part.Slice, change.Slice))
 		})
 		if i >= 0 {
 			row.Why = parts[i].Why
@@ -138,9 +139,10 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 		}
 
 		if canDecide && len(change.Slice) > 0 && len(view.Changes) <= maxRowForms {
+			id := strconv.Itoa(len(view.Changes))
 			row.Actions = []form{
-				f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Set share", change.Slice),
-				f.amendmentForm(&preview, strconv.Itoa(len(view.Changes)), "Ban", change.Slice),
+				f.amendmentForm(&preview, id, "Set share", change.Slice),
+				f.amendmentForm(&preview, id, "Ban", change.Slice),
 			}
 		}
 		view.Changes = append(view.Changes, row)
@@ -154,15 +156,16 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 			}
 		}
 	}
-
 	view.Shifts = largestShifts(view.Shifts)
+
 	if canDecide {
 		reject := f.rulingForm(&preview, "reject", "Reject")
-		approve := f.rulingForm(&preview, "approve", "Approve")
 		reject.Tone = "danger"
 		reject.Reason = false
 		reject.Fields = []field{requiredReason}
 		reject.Text = "The campaign then waits for new evidence, another policy, or a request for a new proposal."
+
+		approve := f.rulingForm(&preview, "approve", "Approve")
 		approve.Tone = "primary"
 		approve.Text = "It opens exactly as shown, with " +
 			plural(float64(preview.Price.Training), "training sample") + "."
@@ -199,9 +202,9 @@ func (f *campaignFrame) amendmentForm(p *api.Preview, id, label string, slice ma
 	if label == "Ban" {
 		amendment.ID = "exclude-" + id
 		amendment.Title = fmt.Sprintf("Ban a slice from round %d", p.Round)
-		amendment.Fields = amendment.Fields[1:]
+		amendment.Fields = []field{requiredReason}
 		amendment.Hidden["ban"] = "true"
-		amendment.Command = amendment.Command + " --ban"
+		amendment.Command += " --ban"
 	}
 	return onSlice(amendment, slice)
 }
@@ -280,25 +283,28 @@ var (
 	rejectRound = rulingAction("rejected", func(r *request, round int, rule api.Rule) (api.Proposal, error) {
 		return r.API.RejectRound(r.Context(), r.PathValue("name"), round, rule)
 	})
-	amendRound = rulingAction("amended, and waits for approval",
-		func(r *request, round int, rule api.Rule) (_ api.Proposal, err error) {
-			amend := api.Amend{Rule: rule}
-			override := []loop.Override{{}}
-			override[0].Slice, err = r.postedSlice()
-			if err != nil {
-				return api.Proposal{}, err
-			}
-
-			if r.PostFormValue("ban") != "" {
-				amend.Bans = override
-			} else if override[0].Share, err = r.postedShare(); err == nil {
-				amend.Pins = override
-			} else {
-				return api.Proposal{}, err
-			}
-			return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
-		})
+	amendRound = rulingAction("amended, and waits for approval", sendAmendment)
 )
+
+// sendAmendment bans the posted slice from a proposed round, or pins its share.
+func sendAmendment(r *request, round int, rule api.Rule) (api.Proposal, error) {
+	slice, err := r.postedSlice()
+	if err != nil {
+		return api.Proposal{}, err
+	}
+
+	amend := api.Amend{Rule: rule}
+	if r.PostFormValue("ban") != "" {
+		amend.Bans = []loop.Override{{Slice: slice}}
+	} else {
+		share, err := r.postedShare()
+		if err != nil {
+			return api.Proposal{}, err
+		}
+		amend.Pins = []loop.Override{{Slice: slice, Share: share}}
+	}
+	return r.API.AmendRound(r.Context(), r.PathValue("name"), round, amend)
+}
 
 func proposeRound(r *request) (result, error) {
 	p, err := r.API.ProposeRound(r.Context(), r.PathValue("name"), r.steer())

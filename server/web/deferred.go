@@ -64,7 +64,8 @@ func (l *deferredLoader) wait() {
 func (d *deferred[T]) load(loader *deferredLoader, fetch func(context.Context) (T, error)) {
 	d.Retry = loader.retryURL
 	loader.group.Go(func() {
-		switch value, err := fetch(loader.ctx); {
+		value, err := fetch(loader.ctx)
+		switch {
 		case err == nil:
 			d.Value = &value
 		case loader.ctx.Err() == nil && !errors.Is(err, loop.ErrUnavailable):

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -55,10 +54,9 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 		}
 
 		if len(factor.Levels) > maxDriftLevels {
-			factor.Levels = lists.Head(
-				slices.SortedStableFunc(slices.Values(factor.Levels), func(a, b api.LevelDrift) int {
-					return cmp.Compare(math.Abs(b.Observed-b.Target), math.Abs(a.Observed-a.Target))
-				}), maxDriftLevels)
+			levels := slices.Clone(factor.Levels) // the cached result must not be modified
+			lists.SortByDescending(levels, func(l api.LevelDrift) float64 { return math.Abs(l.Observed - l.Target) })
+			factor.Levels = levels[:maxDriftLevels]
 		}
 		factor.New = lists.Head(factor.New, maxDriftLevels)
 		d.Shown = append(d.Shown, factor)

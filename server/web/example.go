@@ -51,25 +51,29 @@ func loadExample(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	s, err := r.tables(r.Context(), r.PathValue("space"))
+	tables, err := r.tables(r.Context(), r.PathValue("space"))
 	if err != nil {
 		return page{}, err
 	}
 
-	key := []any{s.Schema, s.Space.Version, digest}
+	// Find the sample's row. The cache's keys include the type of the result, so the queries below share this key.
+	key := []any{tables.Schema, tables.Space.Version, digest}
 	found, err := cachedCurrent(r.Context(), r, key, func(ctx context.Context) ([]sampleRow, error) {
-		values := lists.Map(s.Space.Factors, func(f loop.Factor) string { return api.SQLName(f.Name) + "::VARCHAR" })
-		query := queries.Text("latest_sample", s.Schema, digest, humanize.List(values))
-		return comparison.Rows[sampleRow](ctx, &s, query)
+		values := lists.Map(tables.Space.Factors, func(f loop.Factor) string {
+			return api.SQLName(f.Name) + "::VARCHAR"
+		})
+		query := queries.Text("latest_sample", tables.Schema, digest, humanize.List(values))
+		return comparison.Rows[sampleRow](ctx, &tables, query)
 	})
 	if err != nil {
 		return page{}, err
 	}
 	if len(found) == 0 {
 		return page{}, loop.NotFound("digest", "space %s has no sample %s; it may have been withdrawn or erased",
-			s.Space.Name, digest)
+			tables.Space.Name, digest)
 	}
 
+	// Link a generated sample to its campaign, and an imported one to its dataset.
 	row := found[0]
 	name := row.Name
 	var v exampleView
@@ -86,34 +90,42 @@ func loadExample(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	for f, cell := range row.Values {
+
+	// List the factors whose values are known.
+	for i, cell := range row.Values {
 		value, known := cell.(string)
-		if x, err := strconv.ParseFloat(value, 64); err == nil && s.Space.Factors[f].Kind == loop.Numeric {
+		factor := tables.Space.Factors[i]
+		if x, err := strconv.ParseFloat(value, 64); err == nil && factor.Kind == loop.Numeric {
 			value = formatSignificant(x)
 		}
 		if known && value != loop.AbsentName {
-			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: s.Space.Factors[f].Name, Value: value})
+			v.Sample.Facts = append(v.Sample.Facts, sampleFact{Name: factor.Name, Value: value})
 		}
 	}
 
-	loadAnswers := func(ctx context.Context) (map[string]comparison.Answer, error) { return s.AnswersOn(ctx, digest) }
+	// If the URL names a model, mark the objects that it missed in the image.
+	loadAnswers := func(ctx context.Context) (map[string]comparison.Answer, error) {
+		return tables.AnswersOn(ctx, digest)
+	}
 	hasObjects := len(v.Sample.Preview.Objects) > 0
 	if model := r.query("model"); model != "" && hasObjects {
 		answers, err := cachedCurrent(r.Context(), r, key, loadAnswers)
 		if err != nil {
 			return page{}, err
 		}
-		if marked := withMissed(v.Sample.Picture, answers[model]); marked != v.Sample.Picture {
+		marked := withMissed(v.Sample.Picture, answers[model])
+		if marked != v.Sample.Picture {
 			v.MissedBy = model
 			v.Sample.Picture = marked
 			v.Sample.Preview.Objects = nil // the colours of their legend no longer apply
 		}
 	}
 
+	// List every model's result on the example.
 	loader := r.deferredLoader()
 	v.Outcomes.load(loader, func(ctx context.Context) ([]exampleOutcome, error) {
 		all, err := cachedCurrent(ctx, r, key, func(ctx context.Context) ([]comparison.Accuracy, error) {
-			return s.Accuracies(ctx, queries.Text("of_sample", digest), maxExampleOutcomes)
+			return tables.Accuracies(ctx, queries.Text("of_sample", digest), maxExampleOutcomes)
 		})
 		if err != nil {
 			return nil, err

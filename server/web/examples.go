@@ -78,30 +78,30 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 func (r *request) examples(
 	ctx context.Context,
 	space *loop.Space,
-	l *comparison.Listing,
+	listing *comparison.Listing,
 	key []any,
 	list func(context.Context) (comparison.Page, error),
 ) (v examplesView, err error) {
-	l.Slice, err = r.sliceOf(space)
+	listing.Slice, err = r.sliceOf(space)
 	if err != nil {
 		return v, err
 	}
 
-	found, err := cachedCurrent(ctx, r, append(key, space.Version, *l), list)
+	found, err := cachedCurrent(ctx, r, append(key, space.Version, *listing), list)
 	if err != nil {
 		return v, err
 	}
 
 	v.Counts = found.Counts
 	v.Query = found.Query
-	v.Pager = r.pager(l.Limit, found.Counts[l.Result])
+	v.Pager = r.pager(listing.Limit, found.Counts[listing.Result])
 	v.Space = space.Name
-	if l.Cell != (comparison.Cell{}) {
-		v.Cell = l.Cell
+	if listing.Cell != (comparison.Cell{}) {
+		v.Cell = listing.Cell
 		v.AllURL = r.with("label", "", "prediction", "")
 	}
 
-	err = v.draw(ctx, r, space, found.Examples, l.Sort)
+	err = v.draw(ctx, r, space, found.Examples, listing.Sort)
 	v.Gallery.Matching = int64(v.Pager.Total)
 	return v, err
 }
@@ -116,8 +116,8 @@ func (v *examplesView) draw(
 	}
 
 	var digests []loop.Digest
-	for _, example := range examples {
-		if digest, err := loop.ParseDigest(example.Digest); err == nil {
+	for _, listed := range examples {
+		if digest, err := loop.ParseDigest(listed.Digest); err == nil {
 			digests = append(digests, digest)
 		}
 	}
@@ -131,24 +131,25 @@ func (v *examplesView) draw(
 	fileTiles := v.Gallery.Tiles
 	tiles := make([]tile, len(examples))
 	for i := range examples {
-		e := &examples[i]
+		example := &examples[i]
 		t := &tiles[i]
-		if e.Digest == "" {
-			t.Text = strings.TrimSpace(e.Name + "\n" + e.URI)
-			v.WithoutFiles = v.WithoutFiles || e.Outcomes > 0
+		if example.Digest == "" {
+			t.Text = strings.TrimSpace(example.Name + "\n" + example.URI)
+			v.WithoutFiles = v.WithoutFiles || example.Outcomes > 0
 		} else {
 			*t = fileTiles[0]
 			fileTiles = fileTiles[1:]
-			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+e.Digest, displayParameters...)
+			t.URL = r.withParameters("/examples/"+url.PathEscape(space.Name)+"/"+example.Digest, displayParameters...)
 		}
 
-		t.Sample = fmt.Sprint(e.Name, "-", i)
-		t.Caption = cmp.Or(caption(space, e.Levels), e.Name)
-		t.Result = resultBadge(e, v.Counts)
-		t.Name = e.Name
-		v.addAnswer(t, e.Answer, r.PathValue("model"))
-		if e.Value != nil {
-			t.Note = strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:") + " " + fmt.Sprintf("%.3g", *e.Value)
+		t.Sample = fmt.Sprint(example.Name, "-", i)
+		t.Caption = cmp.Or(caption(space, example.Levels), example.Name)
+		t.Result = resultBadge(example, v.Counts)
+		t.Name = example.Name
+		v.addAnswer(t, example.Answer, r.PathValue("model"))
+		if example.Value != nil {
+			sortKey := strings.TrimPrefix(strings.TrimPrefix(sort, "-"), "gate:")
+			t.Note = fmt.Sprintf("%s %.3g", sortKey, *example.Value)
 		}
 	}
 
@@ -169,6 +170,7 @@ func (v *examplesView) addAnswer(t *tile, answer comparison.Answer, model string
 		return
 	}
 
+	// Mark the missed objects in the thumbnail, and on the page that it links to.
 	v.HasMissed = v.Gallery.Labelled
 	t.Image = withMissed(t.Image, answer)
 	path, query, _ := strings.Cut(t.URL, "?")
@@ -192,6 +194,7 @@ func caption(space *loop.Space, levels []string) string {
 		strings.Join(lists.Head(bins, captionFactors), " · "))
 }
 
+// resultBadge says how a model did on an example. counts has the key "fixed" only if there is a control.
 func resultBadge(e *comparison.Example, counts map[string]int) badge {
 	_, compared := counts["fixed"]
 	switch {
@@ -227,10 +230,9 @@ func (r *request) sortChoice(
 	}
 	for _, key := range keys {
 		name := strings.TrimPrefix(key, "gate:")
-		options = append(options, option{Value: "-" + key, Text: name + ", highest first"}, option{
-			Value: key,
-			Text:  name + ", lowest first",
-		})
+		options = append(options,
+			option{Value: "-" + key, Text: name + ", highest first"},
+			option{Value: key, Text: name + ", lowest first"})
 	}
 	return newChoice("sort", "order", selected, nil, options...), err
 }

@@ -67,14 +67,12 @@ func loadFleet(r *request) (page, error) {
 		return page{}, err
 	}
 
-	t := fleet.Totals
-	v := fleetView{Totals: t, Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
-	v.Subsets = r.segments("only", link{Text: "All", Count: t.Workers},
-		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: t.Unhealthy}, link{
-			Text:  "Idle",
-			URL:   api.WorkersIdle,
-			Count: t.Idle,
-		})
+	totals := fleet.Totals
+	v := fleetView{Totals: totals, Pager: r.pager(pageSize, fleet.Total), Pool: gates.Pool}
+	v.Subsets = r.segments("only",
+		link{Text: "All", Count: totals.Workers},
+		link{Text: "Unhealthy", URL: api.WorkersUnhealthy, Count: totals.Unhealthy},
+		link{Text: "Idle", URL: api.WorkersIdle, Count: totals.Idle})
 
 	for _, w := range fleet.Workers {
 		row := newWorkerRow(w)
@@ -109,7 +107,9 @@ func loadWorker(r *request) (page, error) {
 	name := r.PathValue("name")
 	w, err := r.API.Worker(r.Context(), name)
 	row := newWorkerRow(w)
-	if w.Connected == "" { // holds also apply to gate machines
+
+	// A name that is not that of a connected worker may be that of a gate machine, which can be held too.
+	if w.Connected == "" {
 		gates, _ := r.API.GateList(r.Context()) // on an error, keep the worker's page or error
 		m, ok := lists.First(gates.Pool.Machines, func(m api.GateMachine) bool { return m.Name == name })
 		if ok {

@@ -64,7 +64,8 @@ const missing = "–"
 
 // number converts any number. A nil pointer becomes NaN.
 func number(value any) float64 {
-	switch v := reflect.Indirect(reflect.ValueOf(value)); {
+	v := reflect.Indirect(reflect.ValueOf(value))
+	switch {
 	case v.CanInt():
 		return float64(v.Int())
 	case v.CanUint():
@@ -75,6 +76,7 @@ func number(value any) float64 {
 	return math.NaN()
 }
 
+// numeric adapts a formatter for templates: it accepts any number, and shows NaN and infinities as [missing].
 func numeric(format func(float64) string) func(any) string {
 	return func(value any) string {
 		if x := number(value); !math.IsNaN(x) && !math.IsInf(x, 0) {
@@ -92,6 +94,8 @@ func compact(x float64) string {
 	if math.Abs(x) < 10_000 {
 		return count(x)
 	}
+
+	// Divide by 1000 until three digits remain, even after rounding. unit indexes the suffixes.
 	unit := 0
 	for x /= 1000; math.Abs(x) >= 999.5 && unit < 3; x /= 1000 {
 		unit++
@@ -114,12 +118,13 @@ func rate(x float64) string {
 
 // percent formats a fraction, with a decimal near 0 and 1, where it is never rounded to either.
 func percent(x float64) string {
-	switch p := 100 * x; {
+	p := 100 * x
+	switch {
 	case p > 0 && p < 0.05:
 		return "<0.1%"
 	case p > 99.9 && p < 100:
 		return "99.9%"
-	case (p > 0 && p < 9.95) || (p > 99 && p < 100):
+	case p > 0 && p < 9.95, p > 99 && p < 100:
 		return strconv.FormatFloat(p, 'f', 1, 64) + "%"
 	default:
 		return count(p) + "%"
@@ -146,17 +151,18 @@ func gibibytes(x float64) string {
 }
 
 func duration(d time.Duration) string {
-	switch s := int64(d / time.Second); {
+	seconds := int64(d / time.Second)
+	switch {
 	case d < time.Second:
 		return fmt.Sprintf("%d ms", d.Milliseconds())
 	case d < time.Minute:
-		return fmt.Sprintf("%d s", s)
+		return fmt.Sprintf("%d s", seconds)
 	case d < time.Hour:
-		return fmt.Sprintf("%d min", s/60)
+		return fmt.Sprintf("%d min", seconds/60)
 	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h %d min", s/3600, s/60%60)
+		return fmt.Sprintf("%d h %d min", seconds/3600, seconds/60%60)
 	default:
-		return fmt.Sprintf("%d days", s/86400)
+		return fmt.Sprintf("%d days", seconds/86400)
 	}
 }
 

@@ -55,6 +55,7 @@ func loadLabels(r *request) (page, error) {
 		v.Last = r.with("show", last, "after", "", "last", "")
 	}
 
+	// Skipping and labelling both lead to the next open example.
 	if index := v.shownIndex(r); index >= 0 {
 		number := strconv.Itoa(index + 1)
 		v.Item = &v.Examples[index]

@@ -80,7 +80,7 @@ func (m *mixture) OnlyTilted() bool {
 
 // parts lists a decision's training components by slice: those of the whole space first, and then by descending share.
 func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
-	index := map[string]int{}
+	indexByName := map[string]int{}
 	for i := range d.Components {
 		c := &d.Components[i]
 		if c.Domain != loop.Train.String() {
@@ -88,12 +88,13 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 		}
 
 		name := c.Name
-		if len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over { // the name includes the level of quota_by
+		nameHasQuotaLevel := len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over
+		if nameHasQuotaLevel { // quota_by split the slice into one component per level
 			name = sliceName(c.Slice)
 		}
 
-		if _, listed := index[name]; !listed {
-			index[name] = len(parts)
+		if _, listed := indexByName[name]; !listed {
+			indexByName[name] = len(parts)
 			parts = append(parts, mixturePart{
 				Name:  name,
 				URL:   f.SliceURL(c.Slice),
@@ -102,8 +103,8 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 			})
 		}
 
-		parts[index[name]].Share += c.Share
-		parts[index[name]].Samples += c.Quota
+		parts[indexByName[name]].Share += c.Share
+		parts[indexByName[name]].Samples += c.Quota
 	}
 
 	slices.SortStableFunc(parts, func(a, b mixturePart) int {
@@ -150,8 +151,8 @@ func sliceName(slice map[string]string) string {
 func remarks(d *api.Decision, hasControl bool) (out []string) {
 	out = report.RoundNotes(d.Notes, d.Tilt != nil, hasControl)
 	for _, m := range d.Memory {
-		if m.Sentence != "" &&
-			!slices.ContainsFunc(out, func(note string) bool { return strings.Contains(note, m.Sentence) }) {
+		repeatsIt := func(note string) bool { return strings.Contains(note, m.Sentence) }
+		if m.Sentence != "" && !slices.ContainsFunc(out, repeatsIt) {
 			out = append(out, m.Sentence)
 		}
 	}

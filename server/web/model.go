@@ -70,7 +70,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 
 	// Look up the control and then the model, so that the model is the one that remains in modelRow.
 	view := &modelView{r: r}
-	for _, wanted := range slices.DeleteFunc([]string{control, name}, func(n string) bool { return n == "" }) {
+	for _, wanted := range nonEmpty(control, name) {
 		index := slices.IndexFunc(all, func(model modelRow) bool { return model.Name == wanted })
 		if index < 0 {
 			return nil, loop.NotFound("model", "there is no model version %q", wanted)
@@ -94,13 +94,12 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return view, nil
 	}
 
-	var others []string
+	setName, _ := splitVersion(set)
+	isRequestedSet := func(s string) bool { return strings.HasPrefix(s+"@", setName+"@") }
 	model := inSpaces[0]
 	for _, e := range inSpaces {
 		view.sets = append(view.sets, e.Sets...)
-		if slices.ContainsFunc(e.Sets, func(s string) bool {
-			return strings.Split(s, "@")[0] == strings.Split(set, "@")[0]
-		}) {
+		if slices.ContainsFunc(e.Sets, isRequestedSet) {
 			model = e
 		}
 	}
@@ -112,6 +111,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		view.request.Task = &task
 	}
 
+	var others []string
 	view.request.Sides[1] = []comparison.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
@@ -127,19 +127,26 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return nil, err
 	}
 
-	// Choose the evaluation set. If there is none, the page shows the obstacle instead of examples.
 	if control != "" && view.request.Sides[0] == nil {
 		view.Obstacle = "No comparison: " + control +
 			" is not another model version with outcomes in the space " + model.Space + "."
-	} else if view.set, err = cachedForModels(ctx, r, view.rows,
-		[]any{set, r.query("task")}, view.request.Inspect); err == nil {
-		view.request.EvalSet = view.set.Name
-	} else if view.Obstacle, err = comparison.Obstacle(err); err != nil {
+	} else if err := view.chooseSet(ctx); err != nil {
 		return nil, err
 	}
 
 	view.addChoices(control, others)
 	return view, nil
+}
+
+// chooseSet chooses the evaluation set to show. If there is none, it sets the obstacle, which replaces the examples.
+func (v *modelView) chooseSet(ctx context.Context) (err error) {
+	v.set, err = cachedForModels(ctx, v.r, v.rows, []any{v.request.EvalSet, v.r.query("task")}, v.request.Inspect)
+	if err != nil {
+		v.Obstacle, err = comparison.Obstacle(err)
+		return err
+	}
+	v.request.EvalSet = v.set.Name
+	return nil
 }
 
 // addChoices adds the choices of the set, the task and the control.
@@ -184,18 +191,19 @@ func loadModel(r *request) (page, error) {
 		return page{Title: v.Name, JSON: "/v1/models", Data: v}, nil
 	}
 
-	l := &comparison.Listing{
+	listing := &comparison.Listing{
 		Result: r.query("result"),
 		Sort:   cmp.Or(r.query("sort"), "-loss"),
 		Offset: r.offset(),
 		Limit:  galleryPage,
+		Cell:   comparison.Cell{Label: r.query("label"), Prediction: r.query("prediction")},
 	}
-	l.Cell = comparison.Cell{Label: r.query("label"), Prediction: r.query("prediction")}
-	v.Examples, err = v.examples(ctx, l)
+	v.Examples, err = v.examples(ctx, listing)
 	if err != nil {
 		return page{}, err
 	}
 
+	// Offer the filters by result, with their counts, and those by level.
 	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
 		if n, ok := v.Examples.Counts[result]; ok {
 			v.Examples.Results = append(v.Examples.Results, link{
@@ -205,18 +213,20 @@ func loadModel(r *request) (page, error) {
 		}
 	}
 
-	sort, err := r.sortChoice(ctx, &v.request.Source, "true", l.Sort, "loss", "score")
+	sort, err := r.sortChoice(ctx, &v.request.Source, "true", listing.Sort, "loss", "score")
 	if err != nil {
 		return page{}, err
 	}
 
 	v.Examples.Results = r.segments("result", v.Examples.Results...)
 	v.Examples.Filters = r.levelFilters(v.request.Space, sort)
+
+	// The summary and the confusion matrix count the whole set, so the page does not wait long for them.
 	loader := r.deferredLoader()
 	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
 		return cachedForModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
 	})
-	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, l) })
+	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, listing) })
 	loader.wait()
 	return page{Title: v.Name, JSON: sqlRoute(v.Examples.Query), Data: v}, nil
 }
@@ -245,16 +255,20 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 	if v.Control == nil {
 		out.Result, err = request.Measure(ctx)
 		out.Notes = out.Set.Caveats()
-	} else if out.Result, err = request.Compare(ctx); err == nil {
+	} else {
+		out.Result, err = request.Compare(ctx)
+	}
+	if err != nil {
+		out.Obstacle, err = comparison.Obstacle(err)
+		return out, err
+	}
+
+	if v.Control != nil {
 		out.Verdict = out.Figures(v.Name, v.Control.Name)
 		out.Notes = append([]string{out.Scope()}, out.Warnings...)
 		query.Set("vs", v.Control.Name)
 	}
 
-	if err != nil {
-		out.Obstacle, err = comparison.Obstacle(err)
-		return out, err
-	}
 	overall, bySlice := request.BySlice(&out.Result)
 	if overall.Examples > out.Examples {
 		out.Notes = append(out.Notes,
@@ -265,31 +279,32 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			"A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
 	}
 
-	// Show the most urgent levels. In an api.ImpactSlice, A is the control's failure rate and B the model's.
-	urgency := func(s api.ImpactSlice) float64 { // the failure rate; with a control, only that of a significant regression
-		if v.Control == nil || (s.Differs && s.B > s.A) {
-			return s.B
+	// Show the levels with the highest failure rates. With a control, only significant regressions rank that way. In an
+	// api.ImpactSlice, A is the control's failure rate and B the model's.
+	urgency := func(impact api.ImpactSlice) float64 {
+		if v.Control == nil || (impact.Differs && impact.B > impact.A) {
+			return impact.B
 		}
 		return 0
 	}
 	lists.SortByDescending(bySlice, urgency)
 
-	for _, s := range lists.Head(bySlice, maxSliceRows) {
-		row := modelSlice{Name: s.Name, Examples: s.Examples, Accuracy: 1 - s.B, Control: 1 - s.A}
+	for _, impact := range lists.Head(bySlice, maxSliceRows) {
+		row := modelSlice{Name: impact.Name, Examples: impact.Examples, Accuracy: 1 - impact.B, Control: 1 - impact.A}
 		result := "wrong"
-		if s.B < s.A {
+		if impact.B < impact.A {
 			result = "fixed"
 			row.Change = badge{Text: "higher"}
-		} else if s.B > s.A {
+		} else if impact.B > impact.A {
 			result = "broken"
 			row.Change = badge{Text: "lower"}
 		}
 
-		if !s.Differs {
+		if !impact.Differs {
 			row.Change = badge{}
 		}
 
-		query["where"] = []string{where[s.Name]}
+		query["where"] = []string{where[impact.Name]}
 		query["result"] = []string{result}
 		row.URL = modelURL(v.Name, query)
 		if v.Campaign != "" {

@@ -17,6 +17,9 @@ import (
 // experiments.
 const recentModels = 200
 
+// maxModelSets is the number of evaluation sets whose accuracy the list shows for one model version.
+const maxModelSets = 4
+
 // modelsView is the list of model versions, the latest first.
 type modelsView struct {
 	Rows    []modelRow
@@ -80,7 +83,7 @@ func cachedForModels[T any](
 	for _, m := range models {
 		// The models' names extend the key, and their row counts, seals and sequences make up the revision.
 		key = append(key, m.Name)
-		revision.Inputs = revision.Inputs + fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";")
+		revision.Inputs += fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";")
 		if !r.Live {
 			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
 		}
@@ -91,8 +94,8 @@ func cachedForModels[T any](
 // evaluated returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
 func (r *request) evaluated(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
 	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
-		return (&comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}).Models(ctx,
-			modelNames(models), recentModels)
+		source := comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
+		return source.Models(ctx, modelNames(models), recentModels)
 	})
 }
 
@@ -127,7 +130,6 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 	}
 
 	// Find each campaign's newest sealed model. The list is walked from the oldest, so a newer one overwrites an older.
-	doneSpaces := map[string]bool{}
 	newest := map[string]string{}
 	for _, e := range slices.Backward(evaluated) {
 		if e.Sealed && e.Entry == 0 {
@@ -135,6 +137,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		}
 	}
 
+	doneSpaces := map[string]bool{}
 	for _, e := range evaluated {
 		if !slices.Contains(names, e.String()) {
 			continue
@@ -170,7 +173,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 		}
 
 		for _, a := range withLinks(found) {
-			out.Accuracies[a.Model] = lists.Head(append(out.Accuracies[a.Model], a), 4)
+			out.Accuracies[a.Model] = lists.Head(append(out.Accuracies[a.Model], a), maxModelSets)
 		}
 	}
 

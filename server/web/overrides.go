@@ -14,7 +14,8 @@ import (
 	"hone/spec"
 )
 
-// overrides is the pins and bans in the latest version of a campaign's policy.
+// overrides is the pins and bans in the latest version of a campaign's policy. A pin gives a slice a fixed share of
+// every round, and a ban keeps a slice from being boosted.
 type overrides struct {
 	api.Definition
 	CanEdit bool
@@ -95,10 +96,10 @@ func (f *campaignFrame) policy() (*overrides, error) {
 
 // override returns the form of hone policy VERB. Without a slice, the form has a field for one.
 func (o *overrides) override(f *campaignFrame, verb string, slice map[string]string) form {
-	label := strings.ToUpper(verb[:1]) + verb[1:]
+	label := capitalise(verb)
 	version := strconv.Itoa(o.Version)
 	digest := sha256.Sum256([]byte(sliceName(slice))) // an ID that stays with the slice when other rows change
-	a := form{
+	out := form{
 		ID:      fmt.Sprintf("%s-%.6x", verb, digest[:]),
 		Label:   label,
 		Title:   label + " a slice",
@@ -112,15 +113,15 @@ func (o *overrides) override(f *campaignFrame, verb string, slice map[string]str
 	expires := field{Name: "expires", Label: "Last day (optional)", Example: "YYYY-MM-DD", Optional: true}
 	switch verb {
 	case "pin":
-		a.Text = "The slice gets this share of every round, whatever the evidence. " + a.Text
-		a.Fields = []field{shareField, requiredReason, expires}
+		out.Text = "The slice gets this share of every round, whatever the evidence. " + out.Text
+		out.Fields = []field{shareField, requiredReason, expires}
 	case "ban":
-		a.Text = "The slice is never boosted, but the base still draws from it. " + a.Text
-		a.Fields = []field{requiredReason, expires}
+		out.Text = "The slice is never boosted, but the base still draws from it. " + out.Text
+		out.Fields = []field{requiredReason, expires}
 	default:
-		a.Reason = true
+		out.Reason = true
 	}
-	return onSlice(a, slice)
+	return onSlice(out, slice)
 }
 
 func changeOverride(r *request) (result, error) {

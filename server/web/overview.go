@@ -58,15 +58,15 @@ func loadOverview(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	t := list.Totals
-	if t == nil { // the leader runs an older build
-		t = new(api.CampaignTotals)
+	totals := list.Totals
+	if totals == nil { // the leader runs an older build
+		totals = new(api.CampaignTotals)
 	}
 
 	v := overview{
-		Totals: t,
+		Totals: totals,
 		Fleet:  fleet.Totals,
-		All:    t.Running + t.Paused + t.Ended,
+		All:    totals.Running + totals.Paused + totals.Ended,
 		Pager:  r.pager(pageSize, list.Total),
 	}
 	v.Attention, err = r.attention(0, overviewAttention)
@@ -74,16 +74,11 @@ func loadOverview(r *request) (page, error) {
 		return page{}, err
 	}
 
-	v.States = r.segments("state", link{Text: "All", Count: v.All}, link{
-		Text:  "Running",
-		URL:   api.CampaignRunning,
-		Count: t.Running,
-	},
-		link{Text: "Paused", URL: api.CampaignPaused, Count: t.Paused}, link{
-			Text:  "Ended",
-			URL:   api.CampaignEnded,
-			Count: t.Ended,
-		})
+	v.States = r.segments("state",
+		link{Text: "All", Count: v.All},
+		link{Text: "Running", URL: api.CampaignRunning, Count: totals.Running},
+		link{Text: "Paused", URL: api.CampaignPaused, Count: totals.Paused},
+		link{Text: "Ended", URL: api.CampaignEnded, Count: totals.Ended})
 
 	v.Campaigns = lists.Map(list.Campaigns, newCampaignRow)
 	r.loadAccuracies(v.Campaigns)
@@ -124,26 +119,32 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	}
 
 	running := c.State == api.CampaignRunning
-	switch waiting := row.Progress.Waiting; {
+	waiting := row.Progress.Waiting
+	switch {
 	case c.Halt != "":
 		row.Note = c.Halt
 	case running && waiting != "":
 		row.Note = "waits for " + waiting
-		row.Tone = ""
 	case running && row.Completion.Limit != "":
 		row.Note = "limited by " + limitText(row.Completion.Limit)
-		row.Tone = ""
-	case running:
-		row.Note = "space " + c.Space
-		row.Tone = ""
 	default:
 		row.Note = "space " + c.Space
 	}
 
-	if !running || c.Halt != "" || row.Progress.Waiting != "" { // an estimate excludes waiting
+	isActive := running && c.Halt == ""
+	if isActive {
+		row.Tone = ""
+	}
+	if !isActive || waiting != "" { // an estimate excludes waiting
 		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
 	}
-	row.ETATone = map[string]string{api.DeadlineAtRisk: "warn", api.DeadlineMissed: "bad"}[row.Completion.Deadline]
+
+	switch row.Completion.Deadline {
+	case api.DeadlineAtRisk:
+		row.ETATone = "warn"
+	case api.DeadlineMissed:
+		row.ETATone = "bad"
+	}
 	return row
 }
 

@@ -37,7 +37,7 @@ func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.Cancel
 	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
 	client := *h.client
 	client.HTTP = &http.Client{Transport: tr}
-	client.Patience = 0
+	client.Patience = 0 // a page reports a failure at once, and its next update retries
 	client.Election = 0
 	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
 }
@@ -62,7 +62,7 @@ func (r *request) identify() error {
 	r.Caller = identity.Caller
 	switch {
 	case identity.Role == api.RoleAnyone && identity.Authentication == api.AuthenticationLogged:
-		r.Caller.Role = api.RoleOperator // the server logs what it would refuse, and allows it
+		r.Caller.Role = api.RoleOperator // the server logs what it would reject, and allows it
 	case identity.Role == api.RoleAnyone:
 		return api.NewProblem(http.StatusUnauthorized, "sign in first")
 	}
@@ -108,7 +108,8 @@ func (r *request) can(role api.Role) bool { return r.Caller.Has(role) }
 // owns reports whether the visitor's owners allow changes of a resource. declared is the owner that the resource's
 // document names. Without one, the resource may have been assigned to an owner.
 func (r *request) owns(kind, name, declared string) bool {
-	if owned := r.Caller.Owns(declared); owned || declared != "" {
+	owned := r.Caller.Owns(declared)
+	if owned || declared != "" {
 		return owned
 	}
 

@@ -29,13 +29,13 @@ type reviewView struct {
 }
 
 // queueNames are the queues of a review, in the order in which they are opened. Rejected samples come last: they are
-// not in the dataset, and many are blank or broken.
+// not in the dataset, and many are blank or broken. Each URL is only the queue's name in the API.
 var queueNames = []link{
-	{Text: "New slices", URL: api.QueueSlice}, {Text: "Tilted rounds", URL: api.QueueTilt}, {
-		Text: "Uncalibrated",
-		URL:  api.QueueUncalibrated,
-	},
-	{Text: "Suspected labels", URL: api.QueueSuspectedLabel}, {Text: "Rejected", URL: api.QueueRejected},
+	{Text: "New slices", URL: api.QueueSlice},
+	{Text: "Tilted rounds", URL: api.QueueTilt},
+	{Text: "Uncalibrated", URL: api.QueueUncalibrated},
+	{Text: "Suspected labels", URL: api.QueueSuspectedLabel},
+	{Text: "Rejected", URL: api.QueueRejected},
 }
 
 // pendingReviews returns the number of samples without a verdict in all queues. q.Pending omits the tilt queue.
@@ -46,11 +46,11 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	filter := api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
 	v.Queue, err = f.queue(filter)
 
-	// If the URL names no queue, open the first that is not empty. The page is fetched again unless the one just read
-	// can only have samples of that queue.
+	// If the URL names no queue, open the first that is not empty.
 	index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 })
 	if filter.Queue == "" && index >= 0 {
 		filter.Queue = queueNames[index].URL
+		// The unfiltered page mixes all queues, and omits the tilt queue. It can stay if no other queue has samples.
 		if v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
 		}
@@ -66,7 +66,7 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 
 	f.Queued.Value = new(pendingReviews(&v.Queue))
 
-	// Link to the queues that have samples. In queueNames, URL is a queue's name.
+	// Link to the queues that have samples.
 	for _, queue := range queueNames {
 		queue.Count = v.Queue.Queues[queue.URL]
 		queue.Current = queue.URL == filter.Queue
@@ -134,7 +134,10 @@ func (v *reviewView) open(after string) error {
 	var err error
 	if index >= 0 {
 		item = items[index]
-	} else if item, err = v.item(requested); err != nil {
+	} else {
+		item, err = v.item(requested)
+	}
+	if err != nil {
 		return err
 	}
 
@@ -144,14 +147,15 @@ func (v *reviewView) open(after string) error {
 		v.Previous = v.sampleURL("", "")
 	}
 
-	// The next sample, as the values of the parameters after and sample. After the page's last sample, it is the first
-	// of the following page.
-	next := [2]string{item.Sample, ""}
+	// The next sample is on this page, or else is the first of the page that starts after this sample.
+	nextAfter := item.Sample
+	nextSample := ""
 	if index+1 < len(items) {
-		next = [2]string{after, items[index+1].Sample}
+		nextAfter = after
+		nextSample = items[index+1].Sample
 	}
 	if index+1 < len(items) || v.Queue.Next != "" {
-		v.Next = v.sampleURL(next[0], next[1])
+		v.Next = v.sampleURL(nextAfter, nextSample)
 	}
 
 	loader := v.r.deferredLoader()
@@ -166,7 +170,7 @@ func (v *reviewView) open(after string) error {
 
 	if v.CanReview {
 		// A verdict leads to the next sample, and names this one as last.
-		_, query, _ := strings.Cut(v.r.with("after", next[0], "sample", next[1], "last", item.Sample), "?")
+		_, query, _ := strings.Cut(v.r.with("after", nextAfter, "sample", nextSample, "last", item.Sample), "?")
 		v.addVerdicts(&item, v.URL+"/review?"+query)
 	}
 	return nil
@@ -191,6 +195,7 @@ func (v *reviewView) queueGallery(ctx context.Context, after, current string) (g
 
 // addVerdicts offers the verdicts that a sample can still get. The forms are posted to the page that follows them.
 func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
+	// An acceptance can be overruled. Any other verdict is final.
 	accepted := item.Review != nil && item.Review.Verdict == "accept"
 	if item.Review != nil && !accepted {
 		return
@@ -210,7 +215,7 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 
 		if accepted {
 			f.Hidden["overrule"] = "true"
-			f.Command = f.Command + " --overrule"
+			f.Command += " --overrule"
 		}
 		return f
 	}

@@ -28,6 +28,7 @@ func loadReviews(r *request) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+
 	names := lists.Map(list.Campaigns, func(c api.CampaignSummary) string { return c.Name })
 	v := reviewsView{Pager: r.pager(pageSize, list.Total)}
 	loader := r.deferredLoader()
@@ -51,9 +52,11 @@ func (r *request) reviewRows(ctx context.Context, campaigns []string) (rows []re
 		queue, err := r.API.ReviewQueue(ctx, name, api.ReviewFilter{Limit: 1})
 		if errors.Is(err, loop.ErrNotFound) { // it has just been deleted
 			continue
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
+
 		queue.Pending = pendingReviews(&queue)
 		awaited := lists.Count(queue.Slices, func(s api.SliceReview) bool { return s.SignOff == "waiting" })
 		rows = append(rows, reviewsRow{ReviewQueue: queue, Awaited: awaited})

@@ -43,7 +43,8 @@ func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
 func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoader) (*shownSample, error) {
 	s := &shownSample{ReviewItem: *item, Status: sampleBadge(item)}
 
-	// Even a first paint waits for it: it needs no SQL, and a reviewer must see what gets a verdict.
+	// The preview loads beside the deferred parts, but without their timeout: it needs no SQL, and a reviewer must see
+	// the sample that gets a verdict.
 	if !item.Withdrawn {
 		loader.group.Go(func() {
 			var err error
@@ -104,7 +105,8 @@ func (r *request) showSample(name string, digest loop.Digest) (*shownSample, err
 // addImage adds the image that the sample's preview describes, if any.
 func (s *shownSample) addImage(r *request, campaign string) error {
 	options, err := r.thumbnailOptions()
-	if preview := &s.Preview; err == nil && preview.Image != nil {
+	preview := &s.Preview
+	if err == nil && preview.Image != nil {
 		options.Size = imageSize
 		options.Campaign = campaign
 		s.Picture = thumbnailURL(s.Digest, options)
@@ -156,6 +158,7 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	v.Lineage.load(loader, func(ctx context.Context) (lineage, error) {
 		return cached(ctx, r, revisionAt(f.Sequence), []any{name, f.Verdicts},
 			func(ctx context.Context) (lineage, error) {
+				// The response lists all samples with these bytes. It may lack one that was never committed.
 				why, err := r.API.Why(ctx, item.Digest)
 				i := slices.IndexFunc(why.Made, func(m api.Made) bool { return m.Sample == name })
 				if i >= 0 {

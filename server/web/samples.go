@@ -97,6 +97,7 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 	v.Gallery.load(loader, func(ctx context.Context) (gallery, error) { return f.gallery(ctx, filter, options) })
 	loader.wait()
 
+	// The display controls and the link to the next page depend on the gallery, which may still be loading.
 	if g := v.Gallery.Value; g != nil {
 		v.Display = r.display(g.Image, g.Labelled, options)
 		if g.Next != "" {
@@ -266,26 +267,34 @@ func (r *request) preview(ctx context.Context, digest loop.Digest, campaign stri
 // excerpt returns the beginning of a sample's conversation, or else of its longest text. Files that are not JSON take
 // precedence, because labels often are.
 func excerpt(files []api.PreviewFile) string {
-	// The file of the highest kind wins: 2 is a conversation, 1 plain text, and 0 JSON.
+	// The kinds of file, in ascending order of preference.
+	const (
+		noFile = iota
+		jsonFile
+		plainText
+		conversation
+	)
+
 	text := "This sample has neither an image nor text."
-	rank := -1
+	bestKind := noFile
 	for _, file := range files {
 		candidate := file.Text
-		kind := 1
+		kind := plainText
 		if len(file.Turns) > 0 {
-			kind = 2
+			kind = conversation
 			for _, turn := range file.Turns {
 				if turn.Role != "system" || len(file.Turns) == 1 { // samples often share the system prompt
 					candidate += turn.Role + ": " + turn.Text + "\n"
 				}
 			}
 		} else if strings.HasSuffix(file.Member, "json") {
-			kind = 0
+			kind = jsonFile
 		}
 
-		if candidate != "" && (kind > rank || (kind == rank && len(candidate) > len(text))) {
+		isBetter := kind > bestKind || (kind == bestKind && len(candidate) > len(text))
+		if candidate != "" && isBetter {
 			text = candidate
-			rank = kind
+			bestKind = kind
 		}
 	}
 
@@ -321,7 +330,8 @@ type display struct {
 	// Labels is the URL that switches labels on or off, if there are any.
 	Labels   string
 	NoLabels bool
-	// Deep is set for 16-bit images. Window and Level are then current, and Limit is the end of both sliders.
+	// Deep is set for 16-bit images. Window is then the width of the range of values that is shown from black to white,
+	// Level is its centre, and Limit is the end of both sliders.
 	Deep                 bool
 	Window, Level, Limit int
 	// Automatic is the URL without a window, if there is one.
@@ -353,7 +363,9 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 	}
 
 	// Sensors have a whole number of bits, so the sliders end at a power of two.
-	for d.Limit = 255; d.Limit < min(max(image.High, d.Window, d.Level), 1<<16-1); {
+	needed := min(max(image.High, d.Window, d.Level), 1<<16-1)
+	d.Limit = 255
+	for d.Limit < needed {
 		d.Limit = 2*d.Limit + 1
 	}
 	return d

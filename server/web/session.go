@@ -36,7 +36,7 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 	defer cancel()
 
 	r.API.Patience = actionRetryTimeout
-	in := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}
+	signOn := api.SignOn{Host: r.Host, Code: r.query("code"), State: r.query("state"), Error: r.query("error")}
 	next := r.query("next")
 	cookie := &http.Cookie{
 		Name:     "__Host-hone-sso",
@@ -47,20 +47,20 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 		MaxAge:   600,
 	}
 
-	if stored, err := r.Cookie(cookie.Name); err == nil && in.State != "" {
+	if stored, err := r.Cookie(cookie.Name); err == nil && signOn.State != "" {
 		values, _ := url.ParseQuery(stored.Value) // a damaged cookie has no flow
-		in.Flow = values.Get("flow")
+		signOn.Flow = values.Get("flow")
 		next = values.Get("next")
 	}
 
-	step, err := r.API.SignOn(r.Context(), in)
+	step, err := r.API.SignOn(r.Context(), signOn)
 	switch {
 	case err != nil:
-	case in.Flow == "" && in.State != "":
+	case signOn.Flow == "" && signOn.State != "":
 		// The browser has returned from the provider without the flow's cookie.
 		err = api.NewProblem(http.StatusUnauthorized,
 			"the sign-in has expired, or began in another browser or at another address; sign in again")
-	case in.Flow == "":
+	case signOn.Flow == "":
 		// The sign-in begins: remember the flow, and redirect to the provider.
 		cookie.Value = url.Values{"flow": {step.Flow}, "next": {next}}.Encode()
 	default:

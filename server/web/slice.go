@@ -62,9 +62,10 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	}
 
 	if decision != nil {
-		v.Boosts = lists.Head(slices.DeleteFunc(f.parts(decision), func(p mixturePart) bool {
-			return len(p.Slice) == 0 || (!within(p.Slice, slice) && !within(slice, p.Slice))
-		}), maxParts)
+		overlaps := func(p mixturePart) bool {
+			return len(p.Slice) > 0 && (within(p.Slice, slice) || within(slice, p.Slice))
+		}
+		v.Boosts = lists.Head(lists.Filter(f.parts(decision), overlaps), maxParts)
 	}
 
 	policy, err := f.policy()
@@ -75,11 +76,12 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	if policy != nil && policy.CanEdit {
 		for _, verb := range []string{"pin", "ban"} {
 			override := policy.override(f, verb, slice)
+			override.Hidden["leave"] = "true" // continue on the decisions page: see changeOverride
 			v.Overrides = append(v.Overrides, override)
-			override.Hidden["leave"] = "true"
 		}
 	}
 
+	// Load the slice's accuracy, and its pass rates beside those of the whole campaign.
 	loader := f.deferredLoader()
 	v.Accuracy.load(loader, f.accuracy)
 	v.Gates.load(loader, func(ctx context.Context) (api.PassRates, error) {
@@ -88,12 +90,13 @@ func loadSlice(r *request, f *campaignFrame) (page, error) {
 	v.Overall.load(loader, func(ctx context.Context) (api.PassRates, error) {
 		return r.API.PassRates(ctx, f.Name, api.Selection{})
 	})
+
+	// Load the columns of images: real failures, the first round, and the latest round.
 	v.Columns = []*sliceColumn{{
 		Title: "Real failures",
 		Empty: emptyState{
-			"No real failures",
-			"The newest model has no outcomes on real examples of this slice, or none of them failed.",
-			"",
+			Title: "No real failures",
+			Text:  "The newest model has no outcomes on real examples of this slice, or none of them failed.",
 		},
 	}}
 	v.Columns[0].Gallery.load(loader, f.realFailures)
@@ -152,17 +155,14 @@ func (v *sliceView) addRound(loader *deferredLoader, round int) {
 // outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such
 // examples.
 func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
-	curves, err := f.r.API.Accuracy(ctx, f.Name, api.AccuracyOptions{
-		Selection: api.Selection{Where: f.r.where()},
-		Control:   f.r.query("control"),
-		Exam:      f.r.query("exam"),
-	})
+	curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
 	if err != nil || curves.Model == "" {
 		return g, err
 	}
 
 	// sets starts with only the campaign's set. Opening the model reveals all its sets, which are then tried in turn.
-	for sets, i := []string{curves.Exam}, 0; i < min(len(sets), maxRealSets); i++ {
+	sets := []string{curves.Exam}
+	for i := 0; i < min(len(sets), maxRealSets); i++ {
 		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
 		if err != nil {
 			return g, err

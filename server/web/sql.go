@@ -69,6 +69,7 @@ func loadSQL(r *request) (page, error) {
 	ctx, cancel := context.WithTimeout(r.transport.visitor.Context(), queryTimeout)
 	loader := &deferredLoader{ctx: ctx, cancel: cancel}
 	defer loader.wait()
+
 	v := sqlView{Query: strings.ReplaceAll(r.query("q"), "\r\n", "\n")} // a form sends line breaks as CRLF
 	p := page{Title: "SQL", Script: "sql.js", Command: command("sql"), Data: &v}
 	v.Schema.load(loader, func(ctx context.Context) (api.Table, error) {
@@ -85,6 +86,7 @@ func loadSQL(r *request) (page, error) {
 	if v.Foreign || v.Query == "" {
 		return p, nil
 	}
+
 	table, err := r.API.SQL(ctx, v.Query, r.node.Sequence)
 	if err != nil {
 		v.Problem = strings.TrimPrefix(api.ProblemFrom(err).Detail, "query: ")
@@ -93,10 +95,12 @@ func loadSQL(r *request) (page, error) {
 		}
 		return p, nil
 	}
-	rows := "/v1/sql?q=" + url.QueryEscape(v.Query)
+
+	route := "/v1/sql?q=" + url.QueryEscape(v.Query)
 	v.Result = firstRows(table)
-	v.CSV = rows + "&format=csv"
-	p.JSON = rows + "&format=json"
+	v.CSV = route + "&format=csv"
+	p.JSON = route + "&format=json"
+
 	// A command has one line, on which a comment would hide the rest of the query, and a leading one would be a flag.
 	if v.Query == humanize.Printable(v.Query) && v.Query[0] != '-' {
 		p.Command = command("sql", v.Query)

@@ -27,7 +27,7 @@ var staticFiles = sync.OnceValues(func() (content map[string][]byte, version str
 			return nil
 		}
 		if folder == "styles" {
-			rest = "hone.css"
+			rest = "hone.css" // the styles are concatenated in the order of their names
 		}
 
 		data, _ := files.ReadFile(name)
@@ -38,7 +38,7 @@ var staticFiles = sync.OnceValues(func() (content map[string][]byte, version str
 	return content, hex.EncodeToString(digest.Sum(nil)[:5])
 })
 
-// staticTypes does not rely on package mime, whose answers depend on the machine.
+// staticTypes does not rely on package mime, whose results depend on the machine.
 var staticTypes = map[string]string{
 	".css": "text/css; charset=utf-8",
 	".js":  "text/javascript; charset=utf-8",

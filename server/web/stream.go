@@ -45,16 +45,21 @@ func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	// The first event is not shared: the current tick may predate a change that the visitor has just made.
 	next := h.update(r, v, nil, false)
 	last := event{}
-	for t := h.ticks.current(); ; {
+	t := h.ticks.current()
+	for {
 		_ = controller.SetWriteDeadline(time.Now().Add(writeTimeout)) // unsupported in some tests
 		send := next
 		if next.kind == last.kind && bytes.Equal(next.data, last.data) {
 			send = event{kind: eventSame}
 		}
-		if writeEvent(w, send) != nil || controller.Flush() != nil ||
-			next.kind == eventReload || r.Method == http.MethodHead {
+		if writeEvent(w, send) != nil || controller.Flush() != nil {
 			return
 		}
+		if next.kind == eventReload || r.Method == http.MethodHead {
+			return
+		}
+
+		// Render the view again in the next tick.
 		if !wait.Sleep(r.Context(), time.Until(t.end)) {
 			return
 		}
@@ -74,7 +79,8 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 	// An update within a tick counts towards that tick's cost.
 	r.Live = true
 	if t != nil {
-		defer t.measure()()
+		done := t.measure()
+		defer done()
 	}
 
 	var content []byte

@@ -67,12 +67,15 @@ func (s *ticks) current() *tick {
 	}
 
 	if s.last != nil {
+		// Record the cost of the tick that has ended, and drop the oldest cost.
 		copy(s.costs[1:], s.costs[:])
 		s.last.mu.Lock()
 		s.costs[0] = s.last.busy
 		s.last.mu.Unlock()
 	}
-	s.last = &tick{end: now.Add(min(max(costFactor*slices.Min(s.costs[:]), minInterval), maxInterval))}
+
+	interval := costFactor * slices.Min(s.costs[:])
+	s.last = &tick{end: now.Add(min(max(interval, minInterval), maxInterval))}
 	return s.last
 }
 

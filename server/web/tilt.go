@@ -9,8 +9,12 @@ import (
 	"hone/internal/lists"
 )
 
-// tiltExtremes is the number of rising levels that are shown, and of falling ones. Each costs a query for its examples.
-const tiltExtremes, tiltExamples, tiltClasses = 3, 5, 12
+// Limits on what is shown of a tilt.
+const (
+	tiltExtremes = 3 // rising levels, and as many falling ones; each costs a query for its examples
+	tiltExamples = 5 // samples of each of those levels
+	tiltClasses  = 12
+)
 
 // tilt is how a round shifts the shares of levels according to sample scores, for the component "tilt".
 type tilt struct {
@@ -35,10 +39,8 @@ func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 		return nil
 	}
 
-	level := func(l api.TiltedLevel) *tiltedLevel {
-		where := slices.DeleteFunc([]string{l.Stratum, l.Factor + "=" + l.Level}, func(p string) bool {
-			return p == ""
-		})
+	withURLs := func(l api.TiltedLevel) *tiltedLevel {
+		where := nonEmpty(l.Stratum, l.Factor+"="+l.Level)
 		return &tiltedLevel{
 			TiltedLevel: l,
 			Where:       where,
@@ -47,28 +49,27 @@ func (f *campaignFrame) tilt(m *mixture, loader *deferredLoader) *tilt {
 		}
 	}
 
+	// Both lists begin with the largest change.
 	t := &tilt{Tilt: m.Tilt}
 	for _, l := range t.Extremes(tiltExtremes) {
 		if l.To-l.From >= minShift {
-			t.Rose = append(t.Rose, level(l))
+			t.Rose = append(t.Rose, withURLs(l))
 		} else if l.From-l.To >= minShift {
-			t.Fell = slices.Insert(t.Fell, 0, level(l))
+			t.Fell = slices.Insert(t.Fell, 0, withURLs(l))
 		}
 	}
 
 	for i, l := range slices.Concat(t.Rose, t.Fell) {
 		l.Examples.load(loader, func(ctx context.Context) (gallery, error) {
-			g, err := f.gallery(ctx, api.SampleFilter{
-				Selection: api.Selection{Where: l.Where},
-				Limit:     tiltExamples,
-			}, api.ThumbnailOptions{})
+			filter := api.SampleFilter{Selection: api.Selection{Where: l.Where}, Limit: tiltExamples}
+			g, err := f.gallery(ctx, filter, api.ThumbnailOptions{})
 			g.ID = "-" + strconv.Itoa(i)
 			return g, err
 		})
 	}
 
 	for _, l := range t.Within {
-		t.Classes = append(t.Classes, level(l))
+		t.Classes = append(t.Classes, withURLs(l))
 	}
 
 	if len(t.Classes) > tiltClasses {

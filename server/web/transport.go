@@ -57,11 +57,12 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 
-	recorded = (&response{header: http.Header{}, status: http.StatusOK})
+	recorded = &response{header: http.Header{}, status: http.StatusOK}
 	if strings.HasSuffix(r.URL.Path, "/rows") {
 		recorded.cancelWhenFull = cancel
 	}
 
+	// Turn the client's request into one as a server would receive it from the visitor.
 	r = r.Clone(ctx)
 	r.RequestURI = r.URL.RequestURI()
 	r.URL.Scheme = ""

@@ -26,6 +26,7 @@ document.addEventListener("input", ({ target: { form } }) => {
   }
 });
 
+// A copy button follows the command that it copies.
 document.addEventListener("click", async (event) => {
   const code = event.target.closest(".copy")?.previousElementSibling;
   if (!code) return;
@@ -39,6 +40,7 @@ document.addEventListener("click", async (event) => {
   }
 });
 
+// applyFilter puts a form's non-empty fields into the page's URL, and updates the page from that URL.
 function applyFilter(form) {
   clearTimeout(filterTimer);
   const url = new URL(location.href);
@@ -47,14 +49,17 @@ function applyFilter(form) {
   refresh();
 }
 
+// pending has the forms that wait for a response, so that a double click posts once.
 const pending = new WeakSet();
 
+// post submits a form. The response is the JSON of the type result in action.go.
 async function post(form, submitter) {
   if (pending.has(form)) return;
   pending.add(form);
   if (form.id === "logout") disconnect(); // the stream would reload the page, which cancels the way to the sign-in page
   form.setAttribute("aria-busy", "true");
   form.querySelector(".error")?.remove();
+
   try {
     const response = await fetch(submitter?.getAttribute("formaction") ?? form.getAttribute("action"), {
       method: "POST",

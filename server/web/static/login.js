@@ -3,7 +3,7 @@ import { showError } from "./forms.js";
 
 async function signIn() {
   const code = decodeURIComponent(location.hash.slice(1));
-  if (!code || code === "main") return;
+  if (!code || code === "main") return; // #main is the target of the skip link
   history.replaceState(null, "", location.pathname + location.search);
   const form = document.getElementById("login-form");
   try {

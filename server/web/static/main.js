@@ -14,6 +14,7 @@ loadScript();
 document.addEventListener("hone:update", loadScript);
 if ("live" in document.body.dataset) start();
 
+// The button switches between light and dark. A choice is stored only if it differs from the system's.
 const theme = document.getElementById("theme");
 theme.hidden = false;
 theme.addEventListener("click", () => {
@@ -29,6 +30,7 @@ theme.addEventListener("click", () => {
 
 const typed = "textarea, select, input:not([type=checkbox], [type=radio], [type=range])";
 
+// Unless the user is typing, a key activates the element with that data-key. An open dialog limits the search.
 document.addEventListener("keydown", (event) => {
   if (event.ctrlKey || event.metaKey || event.altKey || event.repeat || event.target.matches(typed)) return;
   const scope = document.querySelector(":popover-open") ?? document;

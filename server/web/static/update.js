@@ -1,9 +1,18 @@
 // Patches a new version of the page into the document, without disturbing what the user is reading or typing.
+//
+// Idiomorph does the patching. The rest of this file decides what must not change yet, and templates mark such places
+// with attributes (see doc.go):
+//
+// - An element is attended if the user has focused it, has selected text in it, or points at it. The first one keeps
+//   its position on the screen, and a data-list around one keeps its rows and their order.
+// - A data-seen element keeps the version that the user has seen, until the user accepts the new one.
+// - Edited fields, selected text, open dialogs and data-client elements stay as they are.
 
 const page = document.getElementById("page");
 // The pointer counts as reading for this many milliseconds after it last moved.
 const pointerTimeout = 10_000;
 
+// latest is the newest HTML from the server, and postponed the timer that applies it again.
 let latest = "";
 let pointer = { target: null, at: 0 };
 let postponed;
@@ -24,6 +33,7 @@ export function apply(html, scope) {
   const content = next.content;
   localiseTimes(content);
 
+  // Find what must not change or move.
   const anchors = scope ? [] : attended();
   const selection = scope || getSelection().isCollapsed ? null : getSelection().getRangeAt(0);
   const frozen = new Set([...outdated(content, scope), ...orphanedDialogs(content)]);
@@ -36,8 +46,8 @@ export function apply(html, scope) {
   Idiomorph.morph(page, content, {
     morphStyle: "innerHTML",
     callbacks: {
-      beforeNodeMorphed: (node) => !(frozen.has(node) || isClients(node) || isEdited(node) || isSelected(node, selection)),
-      beforeNodeRemoved: (node) => !isClients(node),
+      beforeNodeMorphed: (node) => !(frozen.has(node) || belongsToScript(node) || isEdited(node) || isSelected(node, selection)),
+      beforeNodeRemoved: (node) => !belongsToScript(node),
       beforeAttributeUpdated: (name, element) => !(name === "open" && element.matches("details")),
     },
   });
@@ -62,21 +72,18 @@ function attended() {
 }
 
 const counterpart = (content, element) => content.getElementById(element.id);
-const isClients = (node) => node.dataset?.client !== undefined;
+const belongsToScript = (node) => node.dataset?.client !== undefined;
 const isSelected = (node, range) => node.nodeType === Node.TEXT_NODE && range?.intersectsNode(node);
 
+// isEdited reports whether a node is a field that the user has changed, or is typing in.
 function isEdited(node) {
   if (!node.matches?.("textarea, select, input:not([type=hidden])")) return false;
   if (node.matches("[type=checkbox], [type=radio]")) return node.checked !== node.defaultChecked;
   if (node === document.activeElement) return true;
-  if (node.matches("select"))
-    return (
-      node.selectedIndex !==
-      Math.max(
-        0,
-        [...node.options].findIndex((o) => o.defaultSelected),
-      )
-    );
+  if (node.matches("select")) {
+    const defaultIndex = [...node.options].findIndex((option) => option.defaultSelected);
+    return node.selectedIndex !== Math.max(0, defaultIndex);
+  }
   return node.value !== node.defaultValue;
 }
 
@@ -84,7 +91,9 @@ function isEdited(node) {
 function outdated(content, scope) {
   return [...page.querySelectorAll("[data-seen]")].filter((region) => {
     const next = counterpart(content, region);
-    if (!next || next.dataset.seen === region.dataset.seen || scope?.contains(region) || region.contains(scope ?? null)) return false;
+    if (!next || next.dataset.seen === region.dataset.seen) return false;
+    if (scope?.contains(region) || region.contains(scope ?? null)) return false; // the user asked for the new version
+
     const notice = region.querySelector(".changed[hidden]");
     if (notice) {
       notice.hidden = false;
@@ -97,6 +106,7 @@ function outdated(content, scope) {
 // orphanedDialogs returns the parts of the page whose update would remove an open dialog.
 function orphanedDialogs(content) {
   return [...page.querySelectorAll(":popover-open")].flatMap((dialog) => {
+    // Find the nearest element, from the dialog upwards, that the new page still has.
     let kept = dialog;
     while (kept && !counterpart(content, kept)) kept = kept.parentElement.closest("[id]");
     return kept && kept !== dialog ? [kept] : [];
@@ -110,6 +120,8 @@ function holdLists(content, anchors) {
     const next = counterpart(content, list);
     const ids = (parent) => [...parent.children].map((row) => row.id).join();
     if (!next || ids(next) === ids(list) || !anchors.some((element) => list.contains(element))) continue;
+
+    // Each row gets its new content. A row that the server has dropped stays, marked as gone.
     const rows = [...list.childNodes].map((row) => {
       const current = row.id && counterpart(content, row);
       if (current) return current;
@@ -132,6 +144,7 @@ function keepInPlace(element, top) {
     page.style.removeProperty("--below");
     return;
   }
+
   const shift = () => element.getBoundingClientRect().top - top;
   if (Math.abs(shift()) < 1) return;
   scrollBy(0, shift());
