@@ -46,6 +46,7 @@ func (admit Admit) interceptors() []grpc.ServerOption {
 	return []grpc.ServerOption{grpc.UnaryInterceptor(unary), grpc.StreamInterceptor(streaming)}
 }
 
+// call admits the call that ctx belongs to, and converts a rejection to a gRPC status.
 func (admit Admit) call(ctx context.Context) (context.Context, func(), error) {
 	client := ""
 	if p, ok := peer.FromContext(ctx); ok {
@@ -57,7 +58,8 @@ func (admit Admit) call(ctx context.Context) (context.Context, func(), error) {
 		return ctx, done, nil
 	}
 
-	switch p := api.ProblemFrom(err); p.Status {
+	p := api.ProblemFrom(err)
+	switch p.Status {
 	case http.StatusUnauthorized:
 		return nil, nil, status.Error(codes.Unauthenticated,
 			p.Detail+"; send it as the password, or as the header authorization: Bearer TOKEN")
@@ -97,11 +99,12 @@ type passwordLogin struct{ flight.FlightServer }
 func (passwordLogin) Handshake(stream flight.FlightService_HandshakeServer) error {
 	scheme, token, _ := strings.Cut(authorization(stream.Context()), " ")
 	if strings.EqualFold(scheme, "Basic") {
-		pair, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(token, "=")) // then there is no token
+		// The credentials are USER:PASSWORD, with or without padding. Malformed ones yield no token.
+		pair, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(token, "="))
 		_, token, _ = strings.Cut(string(pair), ":")
 	}
 	if _, err := api.ParseToken(token); err != nil {
-		token = "anybody"
+		token = "anybody" // a placeholder, so that a password that is not a token is never sent back
 	}
 	return stream.SendHeader(metadata.Pairs("authorization", "Bearer "+strings.TrimSpace(token)))
 }

@@ -15,6 +15,7 @@ const maxBatch = 3 << 20
 // a slice of its own. The caller releases each.
 func split(batch arrow.RecordBatch, limit int64) iter.Seq[arrow.RecordBatch] {
 	return func(yield func(arrow.RecordBatch) bool) {
+		// cut halves the rows from..to-1 until each part fits, and reports whether to continue.
 		var cut func(from, to int64) bool
 		cut = func(from, to int64) bool {
 			slice := batch.NewSlice(from, to)

@@ -20,6 +20,10 @@ import (
 	"hone/internal/wait"
 )
 
+// This file serves Flight SQL's metadata calls, with which tools list catalogs, schemas, tables and keys. Each listing
+// takes two calls: GetFlightInfoX returns the result's schema and a ticket, and DoGetX streams the rows for that
+// ticket. The server is stateless, so the ticket is the request itself.
+
 var (
 	//go:embed *.sql
 	sqlFiles embed.FS
@@ -78,8 +82,9 @@ func (s *server) queryStrings(ctx context.Context, query string) (stringColumns,
 	for r.Next() {
 		for i, column := range r.RecordBatch().Columns() {
 			name := r.Schema().Field(i).Name
+			text, _ := column.(*array.String)
 			for row := range column.Len() {
-				text, _ := column.(*array.String)
+				// Value refers to the batch's memory, which the reader releases.
 				values[name] = append(values[name], strings.Clone(text.Value(row)))
 			}
 		}
@@ -168,15 +173,15 @@ func (s *server) schemas(ctx context.Context, tables stringColumns) ([]string, e
 	}
 
 	// The Arrow schemas lack the columns' SQL types and comments: look those up, and attach them as field metadata.
-	info, err := s.queryStrings(ctx, queries.Text("columns"))
+	listed, err := s.queryStrings(ctx, queries.Text("columns"))
 	if err != nil {
 		return nil, err
 	}
 	type column struct{ kind, comment string }
-	columnsByName := map[[4]string]column{}
-	for i, name := range info["column_name"] {
-		fullName := [4]string{info["database_name"][i], info["schema_name"][i], info["table_name"][i], name}
-		columnsByName[fullName] = column{kind: info["type"][i], comment: info["comment"][i]}
+	columnsByName := map[[4]string]column{} // by catalog, schema, table and column
+	for i, name := range listed["column_name"] {
+		fullName := [4]string{listed["database_name"][i], listed["schema_name"][i], listed["table_name"][i], name}
+		columnsByName[fullName] = column{kind: listed["type"][i], comment: listed["comment"][i]}
 	}
 
 	serialised := make([]string, len(names))

@@ -51,10 +51,15 @@ const maxMessage = 4 << 20
 
 // Serve serves requests until ctx ends, then gives calls in progress shutdownGrace to finish.
 func Serve(ctx context.Context, listener net.Listener, o Options) error {
-	server := grpc.NewServer(append(o.Admit.interceptors(),
-		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxHeaderListSize(64<<10),
-		grpc.MaxConcurrentStreams(64), grpc.ConnectionTimeout(10*time.Second))...)
+	options := append(o.Admit.interceptors(),
+		grpc.MaxRecvMsgSize(maxMessage),
+		grpc.MaxHeaderListSize(64<<10),
+		grpc.MaxConcurrentStreams(64),
+		grpc.ConnectionTimeout(10*time.Second))
+	server := grpc.NewServer(options...)
 	flight.RegisterFlightServiceServer(server, passwordLogin{flightsql.NewFlightServer(newServer(o))})
+
+	// When ctx ends, stop gracefully, and by force if that takes too long.
 	stopped := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
 		defer close(stopped)

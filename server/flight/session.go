@@ -26,10 +26,11 @@ func (s *server) SetSessionOptions(
 	rejected := map[string]*flight.SetSessionOptionsResultError{}
 	for name, value := range request.GetSessionOptions() {
 		current, known := s.options()[name].(string)
+		isReset := value.GetOptionValue() == nil
 		switch {
 		case !known:
 			rejected[name] = &flight.SetSessionOptionsResultError{Value: flight.SetSessionOptionsResultErrorInvalidName}
-		case value.GetOptionValue() != nil && !strings.EqualFold(value.GetStringValue(), current): // no value resets it
+		case !isReset && !strings.EqualFold(value.GetStringValue(), current):
 			rejected[name] = &flight.SetSessionOptionsResultError{
 				Value: flight.SetSessionOptionsResultErrorInvalidValue,
 			}

@@ -66,18 +66,26 @@ var sqlInfo = map[flightsql.SqlInfo]any{
 	flightsql.SqlInfoFlightSqlServerSubstraitMaxVersion:         "",
 	flightsql.SqlInfoProcedureTerm:                              "procedure",
 	flightsql.SqlInfoSupportsConvert:                            map[int32][]int32{}, // CAST, but no CONVERT
-	flightsql.SqlInfoSupportedGroupBy: bits(pb.SqlSupportedGroupBy_SQL_GROUP_BY_UNRELATED,
+
+	// Sets of features, as bitmasks, and the default isolation level.
+	flightsql.SqlInfoSupportedGroupBy: bits(
+		pb.SqlSupportedGroupBy_SQL_GROUP_BY_UNRELATED,
 		pb.SqlSupportedGroupBy_SQL_GROUP_BY_BEYOND_SELECT),
-	flightsql.SqlInfoSupportedGrammar: bits(pb.SupportedSqlGrammar_SQL_MINIMUM_GRAMMAR,
+	flightsql.SqlInfoSupportedGrammar: bits(
+		pb.SupportedSqlGrammar_SQL_MINIMUM_GRAMMAR,
 		pb.SupportedSqlGrammar_SQL_CORE_GRAMMAR),
 	flightsql.SqlInfoANSI92SupportedLevel: bits(
 		pb.SupportedAnsi92SqlGrammarLevel_ANSI92_ENTRY_SQL),
 	flightsql.SqlInfoOuterJoinsSupportLevel: bits(
-		pb.SqlOuterJoinsSupportLevel_SQL_LIMITED_OUTER_JOINS, pb.SqlOuterJoinsSupportLevel_SQL_FULL_OUTER_JOINS),
-	flightsql.SqlInfoSupportedSubqueries: bits(pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_COMPARISONS,
+		pb.SqlOuterJoinsSupportLevel_SQL_LIMITED_OUTER_JOINS,
+		pb.SqlOuterJoinsSupportLevel_SQL_FULL_OUTER_JOINS),
+	flightsql.SqlInfoSupportedSubqueries: bits(
+		pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_COMPARISONS,
 		pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_EXISTS,
-		pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_INS, pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_QUANTIFIEDS),
-	flightsql.SqlInfoSupportedUnions: bits(pb.SqlSupportedUnions_SQL_UNION,
+		pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_INS,
+		pb.SqlSupportedSubqueries_SQL_SUBQUERIES_IN_QUANTIFIEDS),
+	flightsql.SqlInfoSupportedUnions: bits(
+		pb.SqlSupportedUnions_SQL_UNION,
 		pb.SqlSupportedUnions_SQL_UNION_ALL),
 	flightsql.SqlInfoDefaultTransactionIsolation: int64(
 		pb.SqlTransactionIsolationLevel_SQL_TRANSACTION_NONE),

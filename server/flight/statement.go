@@ -20,26 +20,40 @@ import (
 	"hone/internal/wait"
 )
 
+// This file runs queries. In Flight SQL a query takes two calls: GetFlightInfoX returns the result's schema and a
+// ticket, and DoGetX streams the rows for that ticket. The server is stateless, so the ticket or the handle of a
+// prepared statement contains the query itself.
+
 // flightInfo returns a FlightInfo that tells the client to fetch the result from this server with the ticket.
 func flightInfo(ticket []byte, columns *arrow.Schema, request *flight.FlightDescriptor) *flight.FlightInfo {
-	i := &flight.FlightInfo{
+	info := &flight.FlightInfo{
 		FlightDescriptor: request,
-		TotalRecords:     -1,
+		TotalRecords:     -1, // unknown
 		TotalBytes:       -1,
 		Endpoint:         []*flight.FlightEndpoint{{Ticket: &flight.Ticket{Ticket: ticket}}},
 	}
 	if columns != nil {
-		i.Schema = flight.SerializeSchema(columns, memory.DefaultAllocator)
+		info.Schema = flight.SerializeSchema(columns, memory.DefaultAllocator)
 	}
-	return i
+	return info
 }
 
+// columns returns the schema of a query's result, without running the query.
 func (s *server) columns(ctx context.Context, query string) (*arrow.Schema, error) {
 	columns, _, err := s.o.Queries.Shapes(ctx, []string{query})
 	if err != nil {
 		return nil, s.grpcError(err)
 	}
 	return columns[0], nil
+}
+
+// resultSchema is like columns, in the form of a response.
+func (s *server) resultSchema(ctx context.Context, query string) (*flight.SchemaResult, error) {
+	schema, err := s.columns(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	return &flight.SchemaResult{Schema: flight.SerializeSchema(schema, memory.DefaultAllocator)}, nil
 }
 
 func (s *server) GetFlightInfoStatement(
@@ -59,11 +73,7 @@ func (s *server) GetFlightInfoStatement(
 func (s *server) GetSchemaStatement(
 	ctx context.Context, q flightsql.StatementQuery, _ *flight.FlightDescriptor,
 ) (*flight.SchemaResult, error) {
-	columns, err := s.columns(ctx, q.GetQuery())
-	if err != nil {
-		return nil, err
-	}
-	return &flight.SchemaResult{Schema: flight.SerializeSchema(columns, memory.DefaultAllocator)}, nil
+	return s.resultSchema(ctx, q.GetQuery())
 }
 
 func (s *server) DoGetStatement(
@@ -119,6 +129,7 @@ func (s *server) DoPutPreparedStatementQuery(
 		return nil, err
 	}
 
+	// Copy the values into an Arrow stream, which becomes part of the handle.
 	var values bytes.Buffer
 	writer := ipc.NewWriter(&values, ipc.WithSchema(reader.Schema()))
 	for reader.Next() && values.Len() < maxMessage {
@@ -131,6 +142,7 @@ func (s *server) DoPutPreparedStatementQuery(
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 
+	// The client sends the handle back in one message. Its base64 encoding makes 3 MB of values about 4 MB.
 	p.Parameters = values.Bytes()
 	if len(p.handle()) > maxMessage {
 		return nil, s.grpcError(invalid.Errorf("parameters", "the values exceed 3 MB").
@@ -155,11 +167,7 @@ func (s *server) GetSchemaPreparedStatement(
 	if err != nil {
 		return nil, err
 	}
-	columns, err := s.columns(ctx, p.Query)
-	if err != nil {
-		return nil, err
-	}
-	return &flight.SchemaResult{Schema: flight.SerializeSchema(columns, memory.DefaultAllocator)}, nil
+	return s.resultSchema(ctx, p.Query)
 }
 
 func (s *server) DoGetPreparedStatement(

@@ -44,9 +44,11 @@ func (s *server) GetFlightInfoXdbcTypeInfo(
 	return flightInfo(request.Cmd, schema_ref.XdbcTypeInfo, request), nil
 }
 
+// DoGetXdbcTypeInfo describes the SQL types, or only the requested one, to JDBC and ODBC drivers.
 func (s *server) DoGetXdbcTypeInfo(
 	ctx context.Context, request flightsql.GetXdbcTypeInfo,
 ) (*arrow.Schema, <-chan flight.StreamChunk, error) {
+	// The protocol's schema has many optional columns, so the rows are built as JSON, in which a missing one is null.
 	rows := []map[string]any{}
 	for _, t := range sqlTypes {
 		if only := request.GetDataType(); only != nil && *only != int32(t.code) {
