@@ -193,10 +193,14 @@ func QueryRows[T any](ctx context.Context, c *Client, query string, atLeast uint
 // DecodeLines yields the values of NDJSON. An error is yielded last.
 func DecodeLines[T any](r io.Reader) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		for lines := json.NewDecoder(r); ; {
+		lines := json.NewDecoder(r)
+		for {
 			var value T
 			err := lines.Decode(&value)
-			if errors.Is(err, io.EOF) || !yield(value, err) || err != nil {
+			if errors.Is(err, io.EOF) {
+				return
+			}
+			if !yield(value, err) || err != nil {
 				return
 			}
 		}

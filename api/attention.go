@@ -90,9 +90,8 @@ func (c *Client) PutWebhook(ctx context.Context, name string, w PutWebhook) (Web
 }
 
 // DeleteWebhook removes a webhook, and returns the remaining ones.
-func (c *Client) DeleteWebhook(ctx context.Context, name string) (out WebhookList, err error) {
-	err = c.call(ctx, request{method: http.MethodDelete, path: v1Path("webhooks", name)}, &out)
-	return out, err
+func (c *Client) DeleteWebhook(ctx context.Context, name string) (WebhookList, error) {
+	return do[WebhookList](ctx, c, request{method: http.MethodDelete, path: v1Path("webhooks", name)})
 }
 
 // TestWebhook sends a test message. The result's Problem is set if the endpoint did not acknowledge it.

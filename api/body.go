@@ -10,7 +10,8 @@ import (
 	"sync"
 )
 
-// reopen returns a function that opens body again for each attempt, and the body's length.
+// reopen returns a function that opens a request's body again for each attempt, and the body's length. A body that can
+// seek is rewound, and any other is read into memory.
 func reopen(body io.Reader) (open func() (io.ReadCloser, error), size int64, err error) {
 	if seeker, ok := body.(io.ReadSeeker); ok {
 		// A pipe has a Seek method too, which fails.
@@ -20,7 +21,7 @@ func reopen(body io.Reader) (open func() (io.ReadCloser, error), size int64, err
 				return nil, 0, fmt.Errorf("body: %w", err)
 			}
 			r := &rewindableBody{seeker: seeker, start: start}
-			return func() (io.ReadCloser, error) { return r.open() }, end - start, nil
+			return r.open, end - start, nil
 		}
 	}
 
@@ -28,10 +29,12 @@ func reopen(body io.Reader) (open func() (io.ReadCloser, error), size int64, err
 	if err != nil {
 		return nil, 0, fmt.Errorf("body: %w", err)
 	}
-	return func() (io.ReadCloser, error) {
-		return io.NopCloser(bytes.NewReader(buffered)),
-			nil
-	}, int64(len(buffered)), nil
+	return bytesOpener(buffered), int64(len(buffered)), nil
+}
+
+// bytesOpener returns a function that opens a new reader of body for each attempt.
+func bytesOpener(body []byte) func() (io.ReadCloser, error) {
+	return func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 }
 
 // rewindableBody rewinds a seeker for each attempt. The transport may still be reading for the previous attempt when

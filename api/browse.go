@@ -42,7 +42,7 @@ func withOptional(query url.Values, pairs ...any) url.Values {
 	for pair := range slices.Chunk(pairs, 2) {
 		value := pair[1]
 		if value != "" && value != 0 && value != uint64(0) {
-			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(pair[1]))
+			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(value))
 		}
 	}
 	return query

@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
+
+	"hone/internal/humanize"
 )
 
 // Micros is an amount of money in millionths of a currency, so that sums are exact.
@@ -13,12 +15,8 @@ type Micros uint64
 
 // In formats the amount as "2,000,000.00 USD". An amount below 1 keeps all its digits; a larger one is cut to cents.
 func (m Micros) In(currency string) string {
-	// Adding 1e6 and dropping the leading 1 pads the fraction with zeros to six digits.
-	whole := strconv.FormatUint(uint64(m/1e6), 10)
-	fraction := strconv.FormatUint(uint64(1e6+m%1e6), 10)[1:]
-	for at := len(whole) - 3; at > 0; at -= 3 {
-		whole = whole[:at] + "," + whole[at:]
-	}
+	whole := humanize.Thousands(uint64(m / 1e6))
+	fraction := fmt.Sprintf("%06d", m%1e6)
 	digits := 2
 	if m < 1e6 {
 		digits = max(2, len(strings.TrimRight(fraction, "0")))
@@ -120,13 +118,12 @@ func (c *Client) SetBudget(ctx context.Context, b SetBudget) (BudgetList, error)
 }
 
 // DeleteBudget removes an owner's budget, or the installation's if owner is empty, and returns the remaining budgets.
-func (c *Client) DeleteBudget(ctx context.Context, owner string) (out BudgetList, err error) {
-	err = c.call(ctx, request{
+func (c *Client) DeleteBudget(ctx context.Context, owner string) (BudgetList, error) {
+	return do[BudgetList](ctx, c, request{
 		method: http.MethodDelete,
 		path:   "/v1/budgets",
 		query:  url.Values{"owner": {owner}},
-	}, &out)
-	return out, err
+	})
 }
 
 // Costs returns a cost report.

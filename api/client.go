@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +18,14 @@ import (
 
 	"hone/internal/lists"
 )
+
+// A request passes through these layers, from the outside in:
+//
+//	call         decodes the JSON response, and repeats the request if the response is truncated
+//	retry        repeats passes over the servers, with backoff, within the retry budget
+//	tryServers   makes one pass: it tries each server once, and follows redirects to the leader
+//	sendWatched  abandons a silent server once another node leads
+//	sendOnce     makes one HTTP request to one server
 
 // DefaultServer is the URL of a server that listens on the default address.
 const DefaultServer = "http://127.0.0.1:7070"
@@ -133,6 +140,15 @@ func (c *Client) send(ctx context.Context, r request) (resp *http.Response, err 
 	return resp, err
 }
 
+// openBody is like send, and returns only the response's body, which the caller closes.
+func (c *Client) openBody(ctx context.Context, r request) (io.ReadCloser, error) {
+	resp, err := c.send(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
+
 // maxCountedAttempt is the longest attempt that counts against the retry budget. Nodes without a leader block a
 // request for seconds; a longer attempt was a long poll that was being served, or an upload.
 const maxCountedAttempt = 15 * time.Second
@@ -141,31 +157,33 @@ const maxCountedAttempt = 15 * time.Second
 // retry budget.
 func (c *Client) retry(ctx context.Context, try func() error) error {
 	var spent time.Duration
-	for pause, first := max(c.Pause, time.Millisecond), true; ; pause, first = 2*pause, false {
+	backoff := max(c.Pause, time.Millisecond)
+	for attempt := 1; ; attempt++ {
 		began := time.Now()
 		err := try()
-		p, ok := errors.AsType[*Problem](err)
-		if !ok || !(p.Unreached || retryable(p.Status)) || ctx.Err() != nil {
+		problem, ok := errors.AsType[*Problem](err)
+		isTransient := ok && (problem.Unreached || retryable(problem.Status))
+		if !isTransient || ctx.Err() != nil {
 			return err
 		}
 
 		// The budget is spent by backoffs and by short retries. The first attempt is free.
-		if elapsed := time.Since(began); !first && elapsed <= maxCountedAttempt {
+		if elapsed := time.Since(began); attempt > 1 && elapsed <= maxCountedAttempt {
 			spent += elapsed
 		}
 
 		// Wait between half of the backoff and all of it, or as long as the server asks if that is longer.
-		pause = min(pause, maxPause)
-		if !p.Unreached {
-			pause = min(pause, maxElectionPause)
+		backoff = min(backoff, maxPause)
+		if !problem.Unreached {
+			backoff = min(backoff, maxElectionPause)
 		}
-		wait := pause/2 + rand.N(pause/2+1)
-		if p.RetryAfter > wait {
-			wait = p.RetryAfter + rand.N(p.RetryAfter/8+1)
+		wait := backoff/2 + rand.N(backoff/2+1)
+		if problem.RetryAfter > wait {
+			wait = problem.RetryAfter + rand.N(problem.RetryAfter/8+1)
 		}
 
 		budget := c.Patience
-		if !p.Unreached {
+		if !problem.Unreached {
 			budget = max(budget, c.Election)
 		}
 		if spent+wait > budget {
@@ -179,6 +197,7 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		if err := sleep(ctx, wait); err != nil {
 			return err
 		}
+		backoff *= 2
 	}
 }
 
@@ -297,13 +316,16 @@ func combineFailures(failures []serverFailure) error {
 		return fmt.Errorf("%s: %w", failures[0].server, failures[0].err)
 	}
 
+	// Several failures become one 503. A single one keeps the server's own problem, if it sent one.
 	var p *Problem
-	if first := failures[0]; len(failures) > 1 {
+	first := failures[0]
+	if len(failures) > 1 {
 		messages := lists.Map(failures, func(f serverFailure) string { return f.server + ": " + f.err.Error() })
 		p = NewProblem(http.StatusServiceUnavailable, "no server is available: "+strings.Join(messages, "; "))
 		for _, f := range failures { // use the shortest Retry-After
 			problem, ok := errors.AsType[*Problem](f.err)
-			if ok && problem.RetryAfter > 0 && (p.RetryAfter == 0 || problem.RetryAfter < p.RetryAfter) {
+			hasRetryAfter := ok && problem.RetryAfter > 0
+			if hasRetryAfter && (p.RetryAfter == 0 || problem.RetryAfter < p.RetryAfter) {
 				p.RetryAfter = problem.RetryAfter
 			}
 		}
@@ -436,7 +458,8 @@ func (c *Client) call(ctx context.Context, r request, out any) error {
 		decoder := json.NewDecoder(source)
 		decoder.UseNumber()
 
-		switch err := decoder.Decode(out); {
+		err = decoder.Decode(out)
+		switch {
 		case err == nil:
 			return true, nil
 		case ctx.Err() != nil:
@@ -470,6 +493,7 @@ func do[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	err = c.call(ctx, r, &out)
 	return out, err
 }
+
 func get[T any](ctx context.Context, c *Client, path string, query url.Values) (T, error) {
 	return do[T](ctx, c, request{method: http.MethodGet, path: path, query: query})
 }
@@ -479,12 +503,21 @@ func post[T any](ctx context.Context, c *Client, path, contentType string, body 
 }
 
 func postJSON[T any](ctx context.Context, c *Client, path string, body any) (T, error) {
-	encoded, err := json.Marshal(body)
+	r, err := jsonRequest(path, body)
 	if err != nil {
 		var zero T
-		return zero, fmt.Errorf("POST %s: %w", path, err)
+		return zero, err
 	}
-	return post[T](ctx, c, path, "application/json", encoded)
+	return do[T](ctx, c, r)
+}
+
+// jsonRequest returns a request that posts body as JSON.
+func jsonRequest(path string, body any) (request, error) {
+	encoded, err := json.Marshal(body)
+	if err != nil {
+		return request{}, fmt.Errorf("POST %s: %w", path, err)
+	}
+	return postRequest(path, JSON, encoded), nil
 }
 
 func postRequest(path, contentType string, body []byte) request {
@@ -493,7 +526,7 @@ func postRequest(path, contentType string, body []byte) request {
 		path:   path,
 		header: http.Header{"Content-Type": {contentType}},
 		size:   int64(len(body)),
-		body:   func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil },
+		body:   bytesOpener(body),
 	}
 }
 

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -162,11 +161,10 @@ func (c *Client) Transfer(ctx context.Context, to string) (Cluster, error) {
 		return before, err
 	}
 
-	body, err := json.Marshal(Transfer{To: to})
+	req, err := jsonRequest("/v1/cluster/transfer", Transfer{To: to})
 	if err != nil {
 		return before, err
 	}
-	req := postRequest("/v1/cluster/transfer", "application/json", body)
 
 	// The request names the current leader, so that the server can recognise a retry.
 	req.query = url.Values{"from": {before.Leader}}
@@ -185,11 +183,7 @@ func (c *Client) Verify(ctx context.Context) (Verification, error) {
 
 // Snapshot opens a snapshot of the leader's state; it ends with its SHA-256.
 func (c *Client) Snapshot(ctx context.Context) (io.ReadCloser, error) {
-	resp, err := c.send(ctx, request{method: http.MethodGet, path: "/v1/cluster/snapshot"})
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	return c.openBody(ctx, request{method: http.MethodGet, path: "/v1/cluster/snapshot"})
 }
 
 // Snapshot describes a snapshot of a cluster's state.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"strconv"
 
 	"hone/loop"
 )
@@ -99,5 +98,5 @@ func (c *Client) DatasetImpactOn(
 	ctx context.Context, name string, version int, with, line, evalSet string,
 ) (DatasetImpact, error) {
 	query := Selection{}.query("with", with, "model", line, "eval_set", evalSet)
-	return get[DatasetImpact](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "impact"), query)
+	return get[DatasetImpact](ctx, c, v1Path("datasets", name, number(version), "impact"), query)
 }

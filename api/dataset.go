@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"net/url"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -238,10 +237,10 @@ func (c *Client) Withdraw(ctx context.Context, w Withdraw) (Withdrawn, error) {
 
 // RetireDataset marks a dataset version as deprecated. Its data is kept.
 func (c *Client) RetireDataset(ctx context.Context, name string, version int, why Steer) (Dataset, error) {
-	return postJSON[Dataset](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "retire"), why)
+	return postJSON[Dataset](ctx, c, v1Path("datasets", name, number(version), "retire"), why)
 }
 
 // DiffDatasets compares the scenario distributions of two dataset versions. with is NAME or NAME@VERSION.
 func (c *Client) DiffDatasets(ctx context.Context, name string, version int, with string) (DatasetDiff, error) {
-	return get[DatasetDiff](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "diff"), url.Values{"with": {with}})
+	return get[DatasetDiff](ctx, c, v1Path("datasets", name, number(version), "diff"), url.Values{"with": {with}})
 }

@@ -182,8 +182,8 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 	}
 
 	for f := range space.Factors {
-		if len(d.Factors) > 0 &&
-			!slices.ContainsFunc(d.Factors, func(observed loop.FactorDrift) bool { return observed.Factor == f }) {
+		isObserved := slices.ContainsFunc(d.Factors, func(other loop.FactorDrift) bool { return other.Factor == f })
+		if len(d.Factors) > 0 && !isObserved {
 			out.Unobserved = append(out.Unobserved, space.Factors[f].Name)
 		}
 	}

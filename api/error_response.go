@@ -25,8 +25,8 @@ func retryable(status int) bool {
 func ReadProblem(resp *http.Response) *Problem {
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	p := &Problem{}
-	if !strings.Contains(resp.Header.Get("Content-Type"), "json") ||
-		json.Unmarshal(text, p) != nil || (p.Detail == "" && p.Title == "") {
+	isJSON := strings.Contains(resp.Header.Get("Content-Type"), "json") && json.Unmarshal(text, p) == nil
+	if !isJSON || (p.Detail == "" && p.Title == "") {
 		p = NewProblem(resp.StatusCode, describeForeign(resp, string(text)))
 	}
 	p.Status = resp.StatusCode

@@ -71,12 +71,12 @@ type LabelsRecorded struct {
 
 // RequestLabels stores a request. If the space has one of that name, it returns that one unchanged.
 func (c *Client) RequestLabels(ctx context.Context, space string, r NewLabelRequest) (LabelRequest, error) {
-	return postJSON[LabelRequest](ctx, c, segments("v1", "spaces", space, "label-requests"), r)
+	return postJSON[LabelRequest](ctx, c, v1Path("spaces", space, "label-requests"), r)
 }
 
 // LabelRequest returns a request with its examples and their current labels.
 func (c *Client) LabelRequest(ctx context.Context, space, name string) (LabelRequest, error) {
-	return get[LabelRequest](ctx, c, segments("v1", "spaces", space, "label-requests", name, "examples"), nil)
+	return get[LabelRequest](ctx, c, v1Path("spaces", space, "label-requests", name, "examples"), nil)
 }
 
 // LabelRequests lists the requests of a space, or of all spaces if it is "", without their examples. With open, it
@@ -91,5 +91,5 @@ func (c *Client) LabelRequests(ctx context.Context, space string, open bool) ([]
 // loop.ErrConflict. The request is idempotent.
 func (c *Client) RecordLabels(ctx context.Context, space string, l Labels) (LabelsRecorded, error) {
 	l.ID = cmp.Or(l.ID, rand.Text())
-	return postJSON[LabelsRecorded](ctx, c, segments("v1", "spaces", space, "labels"), l)
+	return postJSON[LabelsRecorded](ctx, c, v1Path("spaces", space, "labels"), l)
 }

@@ -101,8 +101,8 @@ func (c *Client) OpenStaged(ctx context.Context, worker, unitID, name string) (i
 	resp, err := c.send(ctx, request{
 		method: http.MethodGet,
 		path:   v1Path("staging", worker, unitID, name, "content"),
-		header: http.Header{"Accept-Encoding": {"identity"}},
-	}) // so that a proxy keeps the length
+		header: http.Header{"Accept-Encoding": {"identity"}}, // so that a proxy keeps the length
+	})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -123,7 +123,8 @@ func (c *Client) otherLeader(ctx context.Context, watched string) string {
 		return ""
 	}
 	leader := c.leaderOf(ctx, others[c.probes.Add(1)%uint64(len(others))], probeTimeout)
-	if leader == "" || leader == watched || c.leaderOf(ctx, watched, selfTimeout) == watched {
+	reportsAnother := leader != "" && leader != watched
+	if !reportsAnother || c.leaderOf(ctx, watched, selfTimeout) == watched {
 		return ""
 	}
 	return leader

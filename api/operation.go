@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/url"
 	"time"
 
@@ -81,7 +80,7 @@ func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error
 }
 
 // postLong is postJSON for a route that runs as an operation. The server either responds with the result at once, or
-// with an operation to poll, from whose result field then selects the value.
+// with an operation to poll. In the second case, field selects the value from the operation's result.
 func postLong[T any](
 	ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T,
 ) (out T, err error) {
@@ -95,12 +94,12 @@ func postLong[T any](
 // operate posts a request that starts an operation, and waits for its end. If the route responds with the result and
 // not with an operation, operate decodes the result into syncResult.
 func (c *Client) operate(ctx context.Context, path string, body, syncResult any) (OperationResult, error) {
-	encoded, err := json.Marshal(body)
+	start, err := jsonRequest(path, body)
 	if err != nil {
-		return OperationResult{}, fmt.Errorf("POST %s: %w", path, err)
+		return OperationResult{}, err
 	}
 
-	start := postRequest(path, "application/json", encoded)
+	// POST /v1/operations always responds with an operation. The other routes must be allowed to.
 	if syncResult == nil {
 		start.query = url.Values{"wait": {pollInterval.String()}}
 	} else {

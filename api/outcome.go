@@ -118,8 +118,8 @@ type OutcomesOptions struct {
 // PostOutcomes posts outcome rows and returns once they are durable. A body that is an io.Seeker is rewound for
 // each attempt; any other body is buffered in memory.
 func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
-	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "task",
-		o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
+	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}},
+		"task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
 	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
 }
 

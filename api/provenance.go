@@ -32,7 +32,7 @@ type Provenance struct {
 // Provenance reports how the samples of a dataset version were generated. If shared is true it also checks for
 // leakage into the other split of the space, which reads the digests of all samples.
 func (c *Client) Provenance(ctx context.Context, name string, version int, shared bool) (Provenance, error) {
-	return get[Provenance](ctx, c, v1Path("datasets", name, strconv.Itoa(version), "provenance"),
+	return get[Provenance](ctx, c, v1Path("datasets", name, number(version), "provenance"),
 		url.Values{"shared": {strconv.FormatBool(shared)}})
 }
 

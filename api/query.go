@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -48,16 +47,10 @@ var unknownIdentifier = regexp.MustCompile(`does not exist|not found in FROM cla
 // SQLRows is like SQL, but streams all rows in the given format: Arrow, CSV, NDJSON or Parquet. The caller closes
 // the reader. A truncated response causes a read error.
 func (c *Client) SQLRows(ctx context.Context, query string, atLeast uint64, format string) (io.ReadCloser, error) {
-	body, err := json.Marshal(Query{Query: query, AtLeast: atLeast})
-	if err != nil {
-		return nil, fmt.Errorf("POST %s: %w", sqlPath, err)
-	}
-
-	r := postRequest(sqlPath, "application/json", body)
-	r.header.Set("Accept", format)
-	resp, err := c.send(ctx, r)
+	r, err := jsonRequest(sqlPath, Query{Query: query, AtLeast: atLeast})
 	if err != nil {
 		return nil, err
 	}
-	return resp.Body, nil
+	r.header.Set("Accept", format)
+	return c.openBody(ctx, r)
 }

@@ -140,13 +140,14 @@ func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewI
 	}
 	defer resp.Body.Close()
 
-	end := len(loop.AppendEnd(nil))
-	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(loop.MaxSampleBytes+end)))
+	// The response is a tar of one sample. ReadSample takes it without the blocks that end a tar.
+	trailerBytes := len(loop.AppendEnd(nil))
+	tar, err := io.ReadAll(io.LimitReader(resp.Body, int64(loop.MaxSampleBytes+trailerBytes)))
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}
 
-	_, members, digest, err := loop.ReadSample(tar[:max(0, len(tar)-end)], loop.MaxSampleBytes)
+	_, members, digest, err := loop.ReadSample(tar[:max(0, len(tar)-trailerBytes)], loop.MaxSampleBytes)
 	if err != nil {
 		return nil, fmt.Errorf("download %s: %w", item.Sample, err)
 	}

@@ -158,8 +158,9 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 			out.Name = ReplayName
 		} else if c.Over == loop.OverCurriculum && c.Reason != nil {
 			out.Name = "curriculum"
-		} else if out.Rows = len(c.Cover); out.Rows > 0 {
+		} else if len(c.Cover) > 0 {
 			out.Name = "coverage"
+			out.Rows = len(c.Cover)
 		}
 
 		if sampler != nil {
@@ -248,8 +249,7 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 		}
 
 		// A 404 means that the round is not decided yet, so keep waiting. Any other error is final.
-		p, ok := errors.AsType[*Problem](err)
-		if err != nil && !(ok && p.Status == http.StatusNotFound) {
+		if err != nil && !errors.Is(err, loop.ErrNotFound) {
 			return round, err
 		}
 	}

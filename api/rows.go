@@ -158,7 +158,7 @@ func (c *Client) Rows(
 				if err != nil {
 					break
 				}
-				next = next + 1
+				next++
 				progressed = true
 				if !yield(row, nil) {
 					err = errStopped

@@ -39,16 +39,18 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 			continue
 		}
 
-		if code, fraction, ok := ReadLevel(factor, value); ok {
+		code, fraction, isLevel := ReadLevel(factor, value)
+		switch {
+		case isLevel:
 			s.Codes[f] = code
 			s.Fractions[f] = fraction
-		} else if x, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil &&
-			!isString(value) && factor.Beyond(x) != "" {
-			continue // its bin is unknown, and its value is kept
-		} else if factor.Kind == loop.Numeric {
-			reject(f, fmt.Sprintf("a number from %v to %v, or null",
-				factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High), "%v lies in no bin", value)
-		} else {
+		case isBeyondEdges(factor, value):
+		// Its bin is unknown, and its value is kept.
+		case factor.Kind == loop.Numeric:
+			remedy := fmt.Sprintf("a number from %v to %v, or null",
+				factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
+			reject(f, remedy, "%v lies in no bin", value)
+		default:
 			reject(f, "a level's name, or null", "%v is not a level", quoted(value))
 		}
 	}
@@ -124,9 +126,11 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 	return loop.Unknown, 0, false
 }
 
-func isString(value any) bool {
-	_, ok := value.(string)
-	return ok
+// isBeyondEdges reports whether a value is a number below a factor's first bin or above its last.
+func isBeyondEdges(factor *loop.Factor, value any) bool {
+	_, isString := value.(string)
+	x, err := strconv.ParseFloat(fmt.Sprint(value), 64)
+	return err == nil && !isString && factor.Beyond(x) != ""
 }
 
 func quoted(value any) string {

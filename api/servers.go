@@ -50,13 +50,12 @@ func NewServers(list string) (*Servers, error) {
 		}
 
 		u, err := url.Parse(server)
-		if err != nil || u.Hostname() == "" || (u.Scheme != "http" && u.Scheme != "https") ||
-			u.RawQuery+u.Fragment != "" {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+		if !isHTTP || u.Hostname() == "" || u.RawQuery+u.Fragment != "" {
 			remedy := "e.g. " + DefaultServer + ", or a comma-separated list"
 			if strings.Contains(list, "@") { // the invalid entry may be part of a password
 				entry = redact(list)
-				remedy = remedy +
-					"; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
+				remedy += "; in a password write %2C for a comma, and percent-encode other reserved characters as %XX"
 			}
 
 			return nil, &loop.Error{
@@ -66,6 +65,7 @@ func NewServers(list string) (*Servers, error) {
 			}
 		}
 
+		// Keep the credentials apart from the URL.
 		user := u.User
 		u.User = nil
 		server = strings.TrimRight(u.String(), "/")
@@ -150,6 +150,8 @@ func (s *Servers) Failed(server string) {
 		return
 	}
 
+	// The discovered servers follow the configured ones. After a removal, first must keep pointing at the same server,
+	// or at the next if that is the one removed.
 	if i >= len(s.configured) {
 		s.known = slices.Delete(s.known, i, i+1)
 		if i < s.first {

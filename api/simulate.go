@@ -1,11 +1,10 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"math"
-	"slices"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -155,6 +154,8 @@ func NewSimulation(
 	out.Total = newSimulatedTotal(space, price,
 		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Current }),
 		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
+
+	// The coverage of pairs of levels is omitted if the space has too many.
 	to, from, ok, err := simulation.Pairs()
 	if err != nil {
 		return Simulation{}, err
@@ -168,9 +169,9 @@ func NewSimulation(
 		}
 	}
 
-	for _, k := range last.Components {
-		if k.Domain == loop.Train && k.Reason != nil && k.Reason.Sentence != "" {
-			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(k.Slice), Sentence: k.Reason.Sentence})
+	for _, c := range last.Components {
+		if c.Domain == loop.Train && c.Reason != nil && c.Reason.Sentence != "" {
+			out.Boosts = append(out.Boosts, SimulatedReason{Name: space.Describe(c.Slice), Sentence: c.Reason.Sentence})
 		}
 	}
 	return out, nil
@@ -257,9 +258,9 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 	}
 
 	// Generator time is known either for all entries or for none.
-	known := from.Seconds > 0 || to.Seconds > 0
+	isTimeKnown := from.Seconds > 0 || to.Seconds > 0
 	cost := func(from, to float64) (seconds, money *Move) {
-		if !known {
+		if !isTimeKnown {
 			return nil, nil
 		}
 		seconds = &Move{from, to}
@@ -285,9 +286,7 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		out.Slices = append(out.Slices, slice)
 	}
 
-	slices.SortStableFunc(out.Slices, func(a, b SimulatedSlice) int {
-		return cmp.Compare(math.Abs(b.Quota.To-b.Quota.From), math.Abs(a.Quota.To-a.Quota.From))
-	})
+	lists.SortByDescending(out.Slices, func(s SimulatedSlice) float64 { return math.Abs(s.Quota.To - s.Quota.From) })
 
 	for f := range min(len(to.Levels), len(space.Factors)) {
 		for l, n := range to.Levels[f] {

@@ -40,11 +40,7 @@ func manifestRequest(name string, version int) request {
 // OpenManifest opens the bytes of a version's manifest, whose SHA-256 is the
 // version's manifest_sha256. The caller closes it.
 func (c *Client) OpenManifest(ctx context.Context, name string, version int) (io.ReadCloser, error) {
-	resp, err := c.send(ctx, manifestRequest(name, version))
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	return c.openBody(ctx, manifestRequest(name, version))
 }
 
 // Manifest yields the rows of a version's manifest in order, and stops at the first error. A version never changes
@@ -71,7 +67,7 @@ func (c *Client) Manifest(ctx context.Context, name string, version int) iter.Se
 					continue
 				}
 
-				yielded = yielded + 1
+				yielded++
 				progressed = true
 				if !yield(r, nil) {
 					return true, errStopped
@@ -92,6 +88,11 @@ type truncatedError struct{ err error }
 func (e *truncatedError) Error() string { return e.err.Error() }
 func (e *truncatedError) Unwrap() error { return e.err }
 
+func isTruncated(err error) bool {
+	_, ok := errors.AsType[*truncatedError](err)
+	return ok
+}
+
 // errStopped ends a download because the consumer has stopped iterating.
 var errStopped = errors.New("enough")
 
@@ -102,14 +103,15 @@ func (c *Client) readResuming(ctx context.Context, readPart func() (progressed b
 	for {
 		err := c.retry(ctx, func() error {
 			progressed, err := readPart()
-			if _, truncated := errors.AsType[*truncatedError](err); truncated && !progressed {
+			// retry backs off only for a *Problem. A truncation after progress leaves retry, and so renews the budget.
+			if isTruncated(err) && !progressed {
 				p := NewProblem(http.StatusServiceUnavailable, err.Error())
 				p.Unreached = true
 				return p
 			}
 			return err
 		})
-		if _, truncated := errors.AsType[*truncatedError](err); !truncated || ctx.Err() != nil {
+		if !isTruncated(err) || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -174,8 +176,8 @@ func (c *Client) Samples(ctx context.Context, digests []loop.Digest) iter.Seq2[S
 func (c *Client) DatasetSamples(
 	ctx context.Context, dataset string, row int64, digests []loop.Digest,
 ) iter.Seq2[Sample, error] {
-	return c.DatasetRows(ctx, dataset, lists.Tabulate(len(digests), func(i int) int64 { return row + int64(i) }),
-		digests)
+	rows := lists.Tabulate(len(digests), func(i int) int64 { return row + int64(i) })
+	return c.DatasetRows(ctx, dataset, rows, digests)
 }
 
 // DatasetRows is like DatasetSamples for arbitrary rows of the manifest, in any order.
@@ -211,12 +213,12 @@ func (c *Client) samples(
 func (c *Client) fetch(
 	ctx context.Context, selection Wanted, digests []loop.Digest, yield func(Sample, error) bool,
 ) (n int, err error) {
-	body, err := json.Marshal(selection)
+	r, err := jsonRequest("/v1/samples", selection)
 	if err != nil {
 		return 0, err
 	}
 
-	resp, err := c.tryServers(ctx, postRequest("/v1/samples", "application/json", body))
+	resp, err := c.tryServers(ctx, r)
 	if err != nil {
 		return 0, err
 	}
@@ -291,9 +293,11 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 
 			// A new sample begins when the key changes. It also begins when the extensions stop ascending, because
 			// samples from two campaigns may have the same key and be adjacent.
-			if len(members) > 0 && (entryKey != key || ext <= members[len(members)-1].Ext) && !flush() {
+			beginsSample := len(members) > 0 && (entryKey != key || ext <= members[len(members)-1].Ext)
+			if beginsSample && !flush() {
 				return
 			}
+
 			content, err := readMember(entries, header.Size)
 			if err != nil {
 				yield(Sample{}, &truncatedError{fmt.Errorf("samples: %q: %w", header.Name, err)})
@@ -319,7 +323,8 @@ func nextHeader(r *bufio.Reader) (*tar.Header, error) {
 		size, sizeErr := strconv.ParseUint(string(b[124:135]), 8, 63)
 		checksum, checksumErr := strconv.ParseUint(string(b[148:154]), 8, 63)
 		sum := func(b []byte) uint64 { return lists.SumOf(b, func(c byte) uint64 { return uint64(c) }) }
-		if sizeErr == nil && checksumErr == nil && b[135] == 0 && checksum == sum(b)-sum(b[148:156])+8*' ' {
+		isWellFormed := sizeErr == nil && checksumErr == nil && b[135] == 0
+		if isWellFormed && checksum == sum(b)-sum(b[148:156])+8*' ' {
 			name, _, _ := bytes.Cut(b[:100], []byte{0})
 			header := &tar.Header{Typeflag: tar.TypeReg, Name: string(name), Size: int64(size)}
 			_, err = r.Discard(tarBlock)

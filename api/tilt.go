@@ -70,6 +70,7 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		return nil
 	}
 	out := &Tilt{Models: t.Models, Scores: t.Scores, Explained: t.Explained, Levels: []TiltedLevel{}}
+
 	within := ""
 	if t.By != nil {
 		out.By = space.Factors[*t.By].Name
@@ -85,12 +86,13 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
 	ranks := make([][]float64, len(space.Factors))
-	overall := make([][]float64, len(space.Factors))
+	baseShares := make([][]float64, len(space.Factors))
 	for _, f := range t.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
 	var distances []float64  // of each entry of Within from the whole base
 	entryOf := map[int]int{} // the index into Within of each stratum
+
 	// The entries for the whole base have a negative Stratum, and go to Levels. Of each stratum's entries, Within keeps
 	// the one whose share exceeds that in the whole base by most.
 	for _, l := range t.Levels(space, round.Base) {
@@ -104,12 +106,12 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		if l.Stratum < 0 {
 			level.Rank = ranks[l.Factor][l.Level]
 			out.Levels = append(out.Levels, level)
-			overall[l.Factor] = append(overall[l.Factor], l.To)
+			baseShares[l.Factor] = append(baseShares[l.Factor], l.To)
 			continue
 		}
 
 		level.Stratum = space.Describe(loop.Slice{{Factor: *t.By, Level: l.Stratum}})
-		distance := l.To - overall[l.Factor][l.Level]
+		distance := l.To - baseShares[l.Factor][l.Level]
 		if i, known := entryOf[l.Stratum]; !known {
 			entryOf[l.Stratum] = len(distances)
 			out.Within = append(out.Within, level)
@@ -120,6 +122,7 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		}
 	}
 	out.Within = lists.Head(out.Within, maxTiltedLevels)
+
 	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
 	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
 	out.Levels = lists.Head(out.Levels, maxTiltedLevels)

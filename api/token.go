@@ -73,13 +73,15 @@ func (t Token) Encode() string {
 	}
 
 	b = append(b, t.Secret[:]...)
-	b = append(append(b, byte(len(t.ID))), t.ID...)
+	b = append(b, byte(len(t.ID)))
+	b = append(b, t.ID...)
 	b = append(b, byte(len(t.Pins)))
 	for _, pin := range t.Pins {
 		b = append(b, pin[:]...)
 	}
 	b = append(b, strings.Join(t.Servers, ",")...)
-	return TokenPrefix + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+	b = binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
+	return TokenPrefix + base64.RawURLEncoding.EncodeToString(b)
 }
 
 // IsToken reports whether text claims to be a Hone token. Any other bearer token is meant for a proxy.
@@ -128,8 +130,8 @@ func decodeToken(b []byte) (t Token, ok bool) {
 	id, hasID := cutPrefixed(1)
 	pins, hasPins := cutPrefixed(len(CAPin{}))
 	t.ID = string(id)
-	for ; len(pins) > 0; pins = pins[len(CAPin{}):] {
-		t.Pins = append(t.Pins, CAPin(pins))
+	for pin := range slices.Chunk(pins, len(CAPin{})) {
+		t.Pins = append(t.Pins, CAPin(pin))
 	}
 
 	if len(rest) > 0 {
@@ -165,8 +167,8 @@ func EnvToken() (string, error) {
 // LoginPath returns the file in which hone login saves its token: hone/token in XDG_CONFIG_HOME or else in ~/.config.
 func LoginPath() string {
 	home, _ := os.UserHomeDir()
-	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(cmp.Or(home, "/"), ".config")),
-		"hone", "token")
+	defaultConfig := filepath.Join(cmp.Or(home, "/"), ".config")
+	return filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), defaultConfig), "hone", "token")
 }
 
 // LoginToken returns the token that hone login saved, or "" if there is none or it is not for all of the

@@ -159,7 +159,7 @@ func (c *Client) verify(s tls.ConnectionState) error {
 	}
 
 	for _, host := range c.public {
-		// It is "" for an IP address.
+		// Skip the hosts that this connection is not for. ServerName is "" for an IP address, which may be any of them.
 		if s.ServerName != "" && !strings.EqualFold(s.ServerName, strings.TrimSuffix(host, ".")) {
 			continue
 		}
@@ -210,8 +210,8 @@ func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err err
 	}
 	defer resp.Body.Close()
 	text, err = io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-	return text, len(c.pins) > 0 && resp.TLS != nil &&
-		VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil, err
+	direct = len(c.pins) > 0 && resp.TLS != nil && VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil
+	return text, direct, err
 }
 
 // GenerateToken returns a random token, which the cluster does not know yet, with the addresses of all nodes and the

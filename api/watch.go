@@ -26,7 +26,7 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 
 			for campaign, err := range decodeCampaigns(resp.Body) {
 				if err != nil {
-					if _, truncated := errors.AsType[*truncatedError](err); truncated && ctx.Err() == nil {
+					if isTruncated(err) && ctx.Err() == nil {
 						break // the server is gone: try the next one
 					}
 					resp.Body.Close()
@@ -34,9 +34,12 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 					return
 				}
 
-				// A new stream starts with the current status, which may have been yielded already, so yield only
-				// changes. Stop if the consumer does, or the campaign has ended.
-				if (!reflect.DeepEqual(campaign, last) && !yield(campaign, nil)) || campaign.Ended() {
+				// A new stream starts with the current status, which may have been yielded already.
+				wantsMore := true
+				if !reflect.DeepEqual(campaign, last) {
+					wantsMore = yield(campaign, nil)
+				}
+				if !wantsMore || campaign.Ended() {
 					resp.Body.Close()
 					return
 				}
