@@ -226,10 +226,9 @@ func (t *OutcomeTable) locate(problem *api.Problem, body *io.SectionReader, rowO
 // nextBatch returns the size in bytes and rows of the next batch, which has between 1 and maxRows rows.
 func (t *OutcomeTable) nextBatch(lines *bufio.Reader, maxRows int64) (size, rows int64, err error) {
 	for rows < maxRows && size < cmp.Or(t.batchBytes, batchBytes) {
-		line, err := lines.ReadSlice('\n')
+		line, err := lines.ReadBytes('\n')
 		size += int64(len(line))
 		switch {
-		case errors.Is(err, bufio.ErrBufferFull): // part of a line that is longer than the buffer
 		case err == nil:
 			rows++
 		case errors.Is(err, io.EOF) && len(bytes.TrimSpace(line)) == 0:

@@ -1,6 +1,7 @@
 package outcomes
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -117,5 +118,17 @@ func TestPostInPieces(t *testing.T) {
 	_, posted, err := push(t, api.OutcomesOptions{Key: "k"}, 4, 1<<20, 3)
 	if err == nil || posted.Accepted != 8 || !strings.Contains(err.Error(), "rows 1 to 8 of evals.csv were recorded") || !strings.Contains(err.Error(), "line 11 (e9), column image_ok: wrong") {
 		t.Errorf("the third fails: %+v, %v", posted, err)
+	}
+}
+
+// A batch ends with a whole row, even if that row is longer than the reader's buffer and crosses the batch's limit.
+func TestBatchesEndWithWholeRows(t *testing.T) {
+	long := strings.Repeat("x", 100)
+	for _, text := range []string{"a\n" + long + "\n", "a\n" + long} {
+		table := &OutcomeTable{batchBytes: 20}
+		size, rows, err := table.nextBatch(bufio.NewReaderSize(strings.NewReader(text), 16), 10)
+		if err != nil || size != int64(len(text)) || rows != 2 {
+			t.Errorf("got %d bytes in %d rows (%v), want %d bytes in 2 rows", size, rows, err, len(text))
+		}
 	}
 }
