@@ -84,7 +84,10 @@ func Scan[T any](rows *sql.Rows, err error) ([]T, error) {
 func fieldPaths[T any](columns []string) ([][]int, error) {
 	rowType := reflect.TypeFor[T]()
 	paths := make([][]int, len(columns))
-	if rowType.Kind() != reflect.Struct && len(columns) == 1 {
+	if rowType.Kind() != reflect.Struct {
+		if len(columns) != 1 {
+			return nil, fmt.Errorf("%v holds one column, but the result has %q", rowType, columns)
+		}
 		return paths, nil
 	}
 

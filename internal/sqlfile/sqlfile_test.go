@@ -130,3 +130,9 @@ func TestDecodeRejectsAColumnThatDoesNotFit(t *testing.T) {
 		}
 	}
 }
+
+func TestDecodeRejectsSeveralColumnsForOneValue(t *testing.T) {
+	if _, err := sqlfile.Decode[string]([]string{"a", "b"}, nil); err == nil {
+		t.Error("two columns were accepted for a string")
+	}
+}
