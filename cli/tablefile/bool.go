@@ -11,6 +11,10 @@ import (
 	"hone/spec"
 )
 
+// This file proposes candidates (see infer.go) for columns of words: booleans in their various spellings, and text in
+// which one word is spelled in several ways, such as "Day" and "day". A sample is a list of the column's distinct
+// strings with their row counts, most frequent first.
+
 // passWords and failWords are the verdicts that test reports and evaluation tools write, in lower case. They mean true
 // and false only in a column that is known to hold verdicts.
 var (
@@ -38,15 +42,14 @@ func verdictSQL(text string) string {
 // booleanCandidates returns the candidate that parses true and false, in any spelling, as booleans. A column with only
 // other words for yes and no keeps them as levels, which the user may refer to by another name.
 func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
+	trueFalseWords := []string{"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero"}
 	hasTrueFalse := col.declaration.kind == "yes-no"
 	for _, s := range sample {
 		word := strings.ToLower(s.Text)
-		if _, ok := spec.Truth(word); !ok && col.declaration.kind == "" {
+		if _, ok := spec.Truth(word); !ok && !col.isDeclared() {
 			return nil
 		}
-		hasTrueFalse = hasTrueFalse || slices.Contains([]string{
-			"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero",
-		}, word)
+		hasTrueFalse = hasTrueFalse || slices.Contains(trueFalseWords, word)
 	}
 
 	if len(sample) == 0 || !hasTrueFalse {
@@ -65,13 +68,14 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 
 	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
 	// meaning. Otherwise it is the folded string, except for strings whose case seems to matter.
-	key := spec.Fold
-	if !slices.ContainsFunc(sample, func(s valueCount) bool {
+	keyOf := spec.Fold
+	hasOtherWords := slices.ContainsFunc(sample, func(s valueCount) bool {
 		_, ok := spec.Truth(s.Text)
 		return !ok
-	}) {
+	})
+	if !hasOtherWords {
 		c.kind = KindYesNo
-		key = func(s string) string {
+		keyOf = func(s string) string {
 			yes, _ := spec.Truth(s)
 			return fmt.Sprint(yes)
 		}
@@ -81,7 +85,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	if c.kind == KindText && len(caseSensitive) > 0 {
 		c.note = fmt.Sprintf("%q and %q differ only by case and are kept apart",
 			truncate(caseSensitive[0]), truncate(caseSensitive[1]))
-		key = func(s string) string {
+		keyOf = func(s string) string {
 			if slices.Contains(caseSensitive, s) {
 				return "\x00" + s
 			}
@@ -96,9 +100,9 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	spellings := 0
 	rows := int64(0)
 	for _, s := range sample { // the most frequent first
-		canonical, ok := canonicalOf[key(s.Text)]
+		canonical, ok := canonicalOf[keyOf(s.Text)]
 		if !ok {
-			canonicalOf[key(s.Text)] = s.Text
+			canonicalOf[keyOf(s.Text)] = s.Text
 			continue
 		}
 

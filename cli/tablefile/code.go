@@ -19,6 +19,10 @@ import (
 	"hone/loop"
 )
 
+// This file encodes a loaded table for slice discovery. Each usable column becomes a factor with a few levels (see
+// profile.go), and each cell becomes a code: the position of the cell's level in the factor. For example, a column
+// light with the values day, night, day becomes a factor with the levels [day night] and the codes 0, 1, 0.
+
 // Selection chooses the columns of a table that become factors, and defines the error of a row.
 type Selection struct {
 	// Error is an SQL expression that yields a boolean, 0 or 1, or a non-negative loss. If it is empty, every
@@ -44,8 +48,8 @@ type Encoded struct {
 	LeftOut []LeftOut
 	// Unknown counts the rows that were dropped because their error is unknown.
 	Unknown int
-	// All are all rows, with the error 1 where the error is unknown or not finite, and 0
-	// elsewhere. It is nil unless there are such rows and the selection is for a search.
+	// All has every row, including the dropped ones, so that a search can find where errors are unknown. Its error is 1
+	// for a dropped row, and 0 for the others. All is nil unless rows were dropped and Selection.Search is set.
 	All *loop.Rows
 	// Baseline has the baseline's error for each row, after [LoadedTable.Pair].
 	Baseline []float64
@@ -61,12 +65,12 @@ type Encoded struct {
 
 // Encode turns columns into factors and encodes the rows. An expression or column name that does not fit the table
 // yields an error that names the flag.
-func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error) {
-	c := &Encoded{table: t}
+func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded, error) {
+	encoded := &Encoded{table: t}
 	var errorExpr expression
 	var err error
-	if s.Error != "" {
-		errorExpr, err = t.expression(ctx, "error", s.Error)
+	if selection.Error != "" {
+		errorExpr, err = t.expression(ctx, "error", selection.Error)
 		if err != nil {
 			return nil, err
 		}
@@ -75,26 +79,22 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 		}
 	}
 
-	s.Group, err = t.column("group", s.Group)
+	// Replace the column names that the user typed by their spellings in the table.
+	selection.Group, err = t.column("group", selection.Group)
 	if err != nil {
 		return nil, err
 	}
 
-	for _, flag := range []struct {
-		name  string
-		names []string
-	}{{"factors", s.Factors}, {"ignore", s.Ignore}} {
-		for i, name := range flag.names {
-			flag.names[i], err = t.column(flag.name, name)
-			if err != nil {
-				return nil, err
-			}
-		}
+	if err := t.resolveColumns("factors", selection.Factors); err != nil {
+		return nil, err
+	}
+	if err := t.resolveColumns("ignore", selection.Ignore); err != nil {
+		return nil, err
 	}
 
 	// Sort the columns into possible factors and those that the error is computed from. The latter must not be
-	// searched, but are encoded too, for Rows.Told. With a deployment file, the levels are chosen from the rows of both
-	// files.
+	// searched, but are encoded too, and end up in Rows.Told. With a deployment file, the levels are chosen from the
+	// rows of both files.
 	var columns, errorColumns []Column
 	relation := "evals"
 	all := t.Columns
@@ -110,15 +110,18 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 			return slices.Contains(names, column.Name) ||
 				(fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf))
 		}
+		isExcluded := listedIn(selection.Ignore) || (len(selection.Factors) > 0 && !listedIn(selection.Factors))
+		isTagList := fileColumn != nil && fileColumn.list != "" // its tag columns represent it
+
 		switch {
-		case len(s.Factors) > 0 && !listedIn(s.Factors), listedIn(s.Ignore), fileColumn != nil && fileColumn.list != "":
+		case isExcluded, isTagList: // neither needs an explanation
 		case listedIn(errorExpr.columns):
-			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--error uses it", true})
+			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--error uses it", true})
 			errorColumns = append(errorColumns, column)
 		case listedIn(t.compared):
-			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--compare uses it", true})
-		case column.Name == s.Group:
-			c.LeftOut = append(c.LeftOut, LeftOut{column.Name, "--group uses it", true})
+			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--compare uses it", true})
+		case column.Name == selection.Group:
+			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--group uses it", true})
 		default:
 			columns = append(columns, column)
 		}
@@ -129,7 +132,7 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 	if err != nil {
 		return nil, err
 	}
-	factors, leftOut, err := t.factors(ctx, relation, profiles[:len(columns)], s.Factors, 0)
+	factors, leftOut, err := t.factors(ctx, relation, profiles[:len(columns)], selection.Factors, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -139,39 +142,40 @@ func (t *LoadedTable) Encode(ctx context.Context, s Selection) (*Encoded, error)
 		return nil, err
 	}
 
-	c.factors = factors
-	c.LeftOut = append(c.LeftOut, leftOut...)
-	c.errorSQL = errorExpr.text
+	encoded.factors = factors
+	encoded.LeftOut = append(encoded.LeftOut, leftOut...)
+	encoded.errorSQL = errorExpr.text
 	profiles = profiles[:len(columns)]
 
 	// Infer what the user did not say: a column to group by, a column that names the rows, and missing values that
 	// matter.
-	if s.AutoGroup && s.Group == "" {
-		s.Group, err = c.groupByRepeats(ctx, profiles, s.Factors)
+	if selection.AutoGroup && selection.Group == "" {
+		selection.Group, err = encoded.groupByRepeats(ctx, profiles, selection.Factors)
 		if err != nil {
 			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
 
-	c.noteClasses()
+	encoded.noteClasses()
 	id, ok := lists.First(profiles, func(p profile) bool { return p.looksLikeID() && p.distinct == int64(t.Rows) })
 	if ok {
-		c.identifier = id.Name
+		encoded.identifier = id.Name
 	}
 
-	if s.Search {
-		if err := c.addMissingIndicators(ctx, profiles); err != nil {
+	if selection.Search {
+		if err := encoded.addMissingIndicators(ctx, profiles); err != nil {
 			return nil, errorExpr.evalError(ctx, err)
 		}
 	}
 
 	// Read the codes of all rows, with the error's columns after the factors, and then separate the two again.
-	if err := t.readCodes(ctx, "evals", c, slices.Concat(c.factors, errorFactors), &errorExpr, s.Group); err != nil {
+	allFactors := slices.Concat(encoded.factors, errorFactors)
+	if err := t.readCodes(ctx, "evals", encoded, allFactors, &errorExpr, selection.Group); err != nil {
 		return nil, err
 	}
-	c.dropUnknown(s.Search)
-	c.splitErrorColumns(len(c.factors))
-	return c, nil
+	encoded.dropUnknown(selection.Search)
+	encoded.splitErrorColumns(len(encoded.factors))
+	return encoded, nil
 }
 
 // noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
@@ -249,16 +253,27 @@ func (t *LoadedTable) column(flag, name string) (string, error) {
 	return "", noColumnError("--"+flag, name, known, QuoteNames(known))
 }
 
+// resolveColumns resolves the column names given to a flag, in place.
+func (t *LoadedTable) resolveColumns(flag string, names []string) (err error) {
+	for i, name := range names {
+		names[i], err = t.column(flag, name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
 const maxLoss = 1e100
 
 // checkError rejects an error expression that is neither boolean nor a non-negative number, and casts it to DOUBLE.
 func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
-	switch s := familyOf(e.kind); {
+	switch family := familyOf(e.kind); {
 	case e.kind == "BOOLEAN":
 		e.text = "(" + e.text + "\n)::BOOLEAN::INT::DOUBLE"
 		return nil
-	case s == integerFamily || s == floatFamily:
+	case family == integerFamily || family == floatFamily:
 		e.text = "(" + e.text + "\n)::DOUBLE"
 	default:
 		return e.invalid(fmt.Sprintf(
@@ -289,7 +304,7 @@ func (t *LoadedTable) factors(
 	var leftOut []LeftOut
 	for i := range profiles {
 		p := &profiles[i]
-		c, reason, err := t.factor(ctx, relation, p, slices.Contains(requested, p.Name))
+		coded, reason, err := t.factor(ctx, relation, p, slices.Contains(requested, p.Name))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -298,32 +313,29 @@ func (t *LoadedTable) factors(
 		}
 
 		if reason != "" {
-			// Constant columns and unique identifiers are Redundant.
-			leftOut = append(leftOut, LeftOut{
-				p.Name,
-				reason,
-				(p.family != unsupportedFamily && p.distinct <= 1) ||
-					(p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1),
-			})
+			isConstant := p.family != unsupportedFamily && p.distinct <= 1
+			isUniqueID := p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1
+			leftOut = append(leftOut, LeftOut{p.Name, reason, isConstant || isUniqueID})
 			continue
 		}
 
-		if c.enum != "" {
+		// DuckDB computes the codes by casting values to an ENUM of the levels, which must exist as a named type.
+		if coded.enum != "" {
 			name := fmt.Sprintf("_levels%d", existing+len(factors))
 			if _, err := t.conn.ExecContext(ctx, "DROP TYPE IF EXISTS "+name); err != nil {
 				return nil, nil, err
 			}
-			if _, err := t.conn.ExecContext(ctx, "CREATE TYPE "+name+" AS "+c.enum); err != nil {
+			if _, err := t.conn.ExecContext(ctx, "CREATE TYPE "+name+" AS "+coded.enum); err != nil {
 				return nil, nil, fmt.Errorf("levels of %s: %w", p.Name, err)
 			}
-			c.code = strings.Replace(c.code, "%s", name, 1)
+			coded.code = strings.Replace(coded.code, "%s", name, 1)
 		}
 
 		if fileColumn := t.File.Column(p.Name); fileColumn != nil && fileColumn.tagOf != "" {
-			c.yes = fileColumn.tagOf + " has " + fileColumn.tag
-			c.no = fileColumn.tagOf + " lacks " + fileColumn.tag
+			coded.yes = fileColumn.tagOf + " has " + fileColumn.tag
+			coded.no = fileColumn.tagOf + " lacks " + fileColumn.tag
 		}
-		factors = append(factors, c)
+		factors = append(factors, coded)
 	}
 
 	return factors, leftOut, nil
@@ -331,13 +343,13 @@ func (t *LoadedTable) factors(
 
 // readCodes loads the encoded rows into c. An unknown error is NaN.
 func (t *LoadedTable) readCodes(
-	ctx context.Context, relation string, c *Encoded, factors []codedColumn, e *expression, group string,
+	ctx context.Context, relation string, c *Encoded, factors []codedColumn, errorExpr *expression, group string,
 ) error {
 	c.Space = &loop.Space{Name: "rows"}
 	c.Codes = make([][]loop.Code, len(factors))
 
 	// The query's columns are the error, the group, the code of each factor and, if paired, the baseline's error.
-	columns := []string{cmp.Or(e.text, "0::DOUBLE"), "NULL::VARCHAR"}
+	columns := []string{cmp.Or(errorExpr.text, "0::DOUBLE"), "NULL::VARCHAR"}
 	if group != "" {
 		columns[1] = ident(group) + "::VARCHAR"
 		c.Group = []uint32{}
@@ -353,25 +365,26 @@ func (t *LoadedTable) readCodes(
 		columns = append(columns, baselineColumn)
 	}
 
+	// Groups are numbered in the order in which they first appear.
 	groups := make(map[string]uint32)
 	ungrouped := uint32(0)
-	err := duck.ReadArrow(ctx, t.conn, selectFrom(relation, columns...), nil, func(b arrow.RecordBatch) error {
-		errors, ok := b.Column(0).(*array.Float64)
-		names, ok2 := b.Column(1).(*array.String)
-		if !ok || !ok2 {
-			return fmt.Errorf("columns of %s and %s", b.Column(0).DataType(), b.Column(1).DataType())
+	err := duck.ReadArrow(ctx, t.conn, selectFrom(relation, columns...), nil, func(batch arrow.RecordBatch) error {
+		rowErrors, ok := batch.Column(0).(*array.Float64)
+		names, namesOK := batch.Column(1).(*array.String)
+		if !ok || !namesOK {
+			return fmt.Errorf("columns of %s and %s", batch.Column(0).DataType(), batch.Column(1).DataType())
 		}
-		if baseline, ok := b.Column(int(b.NumCols()) - 1).(*array.Float64); ok && t.paired {
+		if baseline, ok := batch.Column(int(batch.NumCols()) - 1).(*array.Float64); ok && t.paired {
 			c.Baseline = append(c.Baseline, baseline.Float64Values()...)
 		}
 
-		for i := range errors.Len() {
-			v := errors.Value(i)
-			if errors.IsNull(i) {
-				v = math.NaN()
+		for i := range rowErrors.Len() {
+			rowError := rowErrors.Value(i)
+			if rowErrors.IsNull(i) {
+				rowError = math.NaN()
 			}
 
-			c.Error = append(c.Error, v)
+			c.Error = append(c.Error, rowError)
 			if group == "" {
 				continue
 			}
@@ -384,18 +397,18 @@ func (t *LoadedTable) readCodes(
 				key = names.Value(i)
 			}
 
-			n, known := groups[key]
+			groupID, known := groups[key]
 			if !known {
-				n = uint32(len(groups))
-				groups[strings.Clone(key)] = n
+				groupID = uint32(len(groups))
+				groups[strings.Clone(key)] = groupID // key points into the batch's memory
 			}
-			c.Group = append(c.Group, n)
+			c.Group = append(c.Group, groupID)
 		}
 
 		for f := range factors {
-			codes, ok := b.Column(2 + f).(*array.Uint16)
+			codes, ok := batch.Column(2 + f).(*array.Uint16)
 			if !ok {
-				return fmt.Errorf("codes of %s", b.Column(2+f).DataType())
+				return fmt.Errorf("codes of %s", batch.Column(2+f).DataType())
 			}
 
 			column := c.Codes[f]
@@ -412,8 +425,8 @@ func (t *LoadedTable) readCodes(
 		return nil
 	})
 	if err != nil {
-		if e.text != "" {
-			return e.evalError(ctx, err)
+		if errorExpr.text != "" {
+			return errorExpr.evalError(ctx, err)
 		}
 		return fmt.Errorf("read: %w", err)
 	}

@@ -16,6 +16,9 @@ import (
 	"hone/loop"
 )
 
+// This file translates slices back for the user: into SQL conditions, into words, and into example rows. A slice is a
+// conjunction of predicates, and a predicate selects one level of a factor, or a range of consecutive levels.
+
 // quoteIfNeeded returns a column name as written in an expression, quoted only if necessary.
 func quoteIfNeeded(name string) string {
 	if duck.IsBareName(name) {
@@ -27,7 +30,7 @@ func quoteIfNeeded(name string) string {
 // levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
 func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
 	column := quoteIfNeeded(p.Name)
-	text := func(l int) string { return literal(values[l].Text) }
+	levelSQL := func(l int) string { return literal(values[l].Text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
 		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as
@@ -41,14 +44,14 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 			column = strings.ReplaceAll(column, valueOf(p.Column, timestampFamily), plain)
 		}
 	case p.Type == "BOOLEAN" || p.classIDs || p.family != textFamily:
-		text = func(l int) string { return levels[l].Name }
+		levelSQL = func(l int) string { return levels[l].Name }
 	}
 
-	return func(q loop.Predicate) string {
-		if q.Run == 0 {
-			return column + " = " + text(q.Level)
+	return func(predicate loop.Predicate) string {
+		if predicate.Run == 0 {
+			return column + " = " + levelSQL(predicate.Level)
 		}
-		return column + " BETWEEN " + text(q.Level) + " AND " + text(q.Last())
+		return column + " BETWEEN " + levelSQL(predicate.Level) + " AND " + levelSQL(predicate.Last())
 	}
 }
 
@@ -58,9 +61,9 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 	if p.Type == "FLOAT" { // otherwise the edges would be rounded to 32 bits
 		column += "::DOUBLE"
 	}
-	return func(q loop.Predicate) string {
+	return func(predicate loop.Predicate) string {
 		return fmt.Sprintf("%s >= %s AND %[1]s < %[3]s",
-			column, humanize.Edge(edges[q.Level]), humanize.Edge(edges[q.Last()+1]))
+			column, humanize.Edge(edges[predicate.Level]), humanize.Edge(edges[predicate.Last()+1]))
 	}
 }
 
@@ -110,11 +113,13 @@ type exampleRow struct {
 	Fields []byte
 }
 
-// Examples returns up to n rows that meet a condition and fail, the greatest errors first. After
+// Examples returns up to limit rows that meet a condition and fail, the greatest errors first. After
 // [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
 // The table must still be open.
-func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, n int) ([]Example, error) {
+func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, limit int) ([]Example, error) {
 	t := c.table
+
+	// Rows are ranked by excess: the error, less the baseline's error if there is one.
 	excess := c.errorSQL
 	if t.paired {
 		excess += " - " + baselineColumn
@@ -124,6 +129,8 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		failed = "isfinite(" + c.errorSQL + ") IS NOT TRUE"
 		excess = "NULL::DOUBLE"
 	}
+
+	// values alternates column names and expressions, as the arguments of a JSON object.
 	var values []string
 	for _, column := range t.Columns {
 		value := ident(column.Name)
@@ -137,13 +144,14 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		}
 		values = append(values, literal(column.Name), value)
 	}
+
 	name := "NULL"
 	position := cmp.Or(t.rowSQL, "NULL")
 	if c.identifier != "" {
 		name = ident(c.identifier) + "::VARCHAR"
 	}
 
-	query := queries.Text("examples", name, position, humanize.List(values), condition, failed, excess, n)
+	query := queries.Text("examples", name, position, humanize.List(values), condition, failed, excess, limit)
 	rows, err := sqlfile.Scan[exampleRow](t.conn.QueryContext(ctx, query))
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)

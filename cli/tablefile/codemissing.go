@@ -18,6 +18,7 @@ type missingCorrelations struct{ WithError, WithUnknown, Rows float64 }
 // for every column with missing values would cost statistical power.
 func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) error {
 	t := c.table
+	// In a comparison of two models, only the direction of the change counts: -1, 0 or 1.
 	errorSQL := "CASE WHEN isfinite(" + c.errorSQL + ") THEN " + c.errorSQL + " END"
 	if t.paired {
 		errorSQL = "sign(" + errorSQL + " - " + baselineColumn + ")"
@@ -26,6 +27,7 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 	for i := range profiles {
 		p := &profiles[i]
 		fileColumn := t.File.Column(p.Name)
+		// The indicator needs both levels, and enough rows without a value to be searched.
 		if p.nonNull == 0 || int64(t.Rows)-p.nonNull < rareLevel ||
 			fileColumn.tagOf != "" || len(c.factors) >= loop.MaxFactors {
 			continue

@@ -16,6 +16,9 @@ import (
 	"hone/spec"
 )
 
+// This file prepares the comparison of two models. It pairs each row of the evaluated model, in the table evals, with
+// the baseline model's error on the same example.
+
 // baselineColumn holds the baseline's error beside each row of a paired table.
 const baselineColumn = "_hone_baseline"
 
@@ -40,15 +43,15 @@ func (t *LoadedTable) Has(column string) bool {
 
 // Pair keeps the rows for which a baseline has a finite error, and stores that error with each.
 // It returns a note on how rows were matched, if they were.
-func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err error) {
+func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string, err error) {
 	source := t
-	if b.Table != nil {
-		source = b.Table
+	if baseline.Table != nil {
+		source = baseline.Table
 	}
 
-	e, err := source.expression(ctx, "compare", b.Error)
+	baselineError, err := source.expression(ctx, "compare", baseline.Error)
 	if err == nil {
-		err = source.checkError(ctx, &e)
+		err = source.checkError(ctx, &baselineError)
 	}
 	if err == nil {
 		err = t.numberRows(ctx)
@@ -60,17 +63,19 @@ func (t *LoadedTable) Pair(ctx context.Context, b Baseline) (note string, err er
 		return "", err
 	}
 
-	if b.Table == nil && b.Column == "" {
-		t.compared = e.columns
-		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+e.text)
+	// The baseline's error is either in the model's own row, or in another row that a join must find.
+	if baseline.Table == nil && baseline.Column == "" {
+		t.compared = baselineError.columns
+		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+baselineError.text)
 	} else {
-		note, err = t.joinBaseline(ctx, source, b, e.text)
+		note, err = t.joinBaseline(ctx, source, baseline, baselineError.text)
 	}
 
 	if err != nil {
 		return "", err
 	}
 
+	// Drop the rows without a partner. An empty restriction only recounts t.Rows.
 	before := t.Rows
 	if _, err := t.conn.ExecContext(ctx,
 		"DELETE FROM evals WHERE isfinite("+baselineColumn+") IS NOT TRUE"); err != nil {
@@ -172,7 +177,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 // exampleColumns are the columns that identify an example: those that the user names, or else
 // the first text or identifier that is unique on both sides. Rows are never paired by position.
 func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []string) ([]string, error) {
-	unique := func(columns ...string) (ok bool, err error) {
+	isUnique := func(columns ...string) (ok bool, err error) {
 		keys := lists.Map(columns, ident)
 		err = t.conn.QueryRowContext(ctx, queries.Text("isUniqueKey", humanize.List(keys))).Scan(&ok)
 		return ok, err
@@ -189,7 +194,7 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 			}
 		}
 
-		ok, err := unique(requested...)
+		ok, err := isUnique(requested...)
 		if err == nil && !ok {
 			err = &loop.Error{
 				Field:   "--example",
@@ -200,6 +205,7 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 		return requested, err
 	}
 
+	// Try the columns that are named like identifiers first, and then the other text columns.
 	var likely, others []string
 	for _, c := range t.Columns {
 		switch p := (profile{Column: c, family: familyOf(c.Type)}); {
@@ -212,7 +218,7 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 	}
 
 	for _, name := range slices.Concat(likely, others) {
-		if ok, err := unique(name); ok || err != nil {
+		if ok, err := isUnique(name); ok || err != nil {
 			return []string{name}, err
 		}
 	}

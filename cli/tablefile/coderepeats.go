@@ -14,13 +14,16 @@ import (
 	"hone/loop"
 )
 
+// This file detects rows that are not independent, such as the frames of one video. Slice discovery must count each
+// such group of rows as one observation, or else it overstates the significance of its findings.
+
 // exampleName matches the names of columns that identify or contain the evaluated example.
 var exampleName = regexp.MustCompile(
 	`(?i)(^|[_ .-])(example|sample|question|qid|doc|document|image|img|filename|prompt|input|query|problem|item|instance|key|utterance)$`)
 
 // looksLikeID reports whether the column's name and type suggest an identifier.
 func (p *profile) looksLikeID() bool {
-	return (p.family == textFamily || p.family == integerFamily) &&
+	return p.isDiscrete() &&
 		(idName.MatchString(p.Name) || groupName.MatchString(p.Name) || exampleName.MatchString(p.Name))
 }
 
@@ -42,25 +45,26 @@ type groupStats struct {
 // measureGroups runs a one-way analysis of variance of the errors by a column. If the F ratio of the mean squares is
 // about three standard deviations above 1, it sets the design effect to 1 + (m - 1) × ICC, where m is the size-weighted
 // mean group size and ICC the intraclass correlation.
-func (c *Encoded) measureGroups(ctx context.Context, p *profile) (r groupStats, err error) {
+func (c *Encoded) measureGroups(ctx context.Context, p *profile) (stats groupStats, err error) {
 	rows, err := sqlfile.Scan[groupStats](
 		c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.value, c.errorSQL)))
 	if len(rows) > 0 {
-		r = rows[0]
+		stats = rows[0]
 	}
-	r.column = p.Name
-	r.designEffect = 1
-	n := r.Rows
-	if err != nil || r.Groups < minGroups || n <= r.Groups {
-		return r, err
+	stats.column = p.Name
+	stats.designEffect = 1
+	n := stats.Rows
+	if err != nil || stats.Groups < minGroups || n <= stats.Groups {
+		return stats, err
 	}
 
-	msBetween := (r.GroupSquares - r.Sum*r.Sum/n) / (r.Groups - 1)
-	msWithin := max(0, r.Squares-r.GroupSquares) / (n - r.Groups)
-	if msBetween > msWithin*(1+3*math.Sqrt(2/(r.Groups-1)+2/(n-r.Groups))) {
-		r.designEffect += (r.SquaredSizes/n - 1) * (msBetween - msWithin) / (msBetween + (n/r.Groups-1)*msWithin)
+	msBetween := (stats.GroupSquares - stats.Sum*stats.Sum/n) / (stats.Groups - 1)
+	msWithin := max(0, stats.Squares-stats.GroupSquares) / (n - stats.Groups)
+	if msBetween > msWithin*(1+3*math.Sqrt(2/(stats.Groups-1)+2/(n-stats.Groups))) {
+		stats.designEffect += (stats.SquaredSizes/n - 1) * (msBetween - msWithin) /
+			(msBetween + (n/stats.Groups-1)*msWithin)
 	}
-	return r, nil
+	return stats, nil
 }
 
 // groupByRepeats looks for a column whose values repeat in rows with correlated errors, as a question does in a log
@@ -74,33 +78,34 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 	var best, suspect groupStats
 	for i := range profiles {
 		p := &profiles[i]
-		if (p.family != textFamily && p.family != integerFamily) || p.distinct < minGroups || p.distinct == p.nonNull {
+		if !p.isDiscrete() || p.distinct < minGroups || p.distinct == p.nonNull {
 			continue
 		}
 
-		r, err := c.measureGroups(ctx, p)
+		stats, err := c.measureGroups(ctx, p)
 		if err != nil {
 			return "", err
 		}
 
 		factorIndex := slices.IndexFunc(c.factors, func(f codedColumn) bool { return f.column.Name == p.Name })
+		// The column is searched if its values are levels of a factor (rather than binned), or the user asked for it.
 		searched := (factorIndex >= 0 && c.factors[factorIndex].factor.Kind != loop.Numeric) ||
 			slices.Contains(requested, p.Name)
-		balanced := r.Smallest == r.Largest
+		balanced := stats.Smallest == stats.Largest
 
-		// Skip a column if its groups barely matter, or one of them has over a tenth of the rows. Group by it if its
-		// values are not searched as levels and it is clearly an identifier: by its name, or because it is no factor
-		// and every value has the same number of rows. Any one of these signs is enough for a warning, given 100
-		// groups.
 		switch {
-		case r.designEffect < minEffect || r.Largest*10 > float64(p.nonNull):
+		case stats.designEffect < minEffect || stats.Largest*10 > float64(p.nonNull):
+		// The groups barely matter, or one group has over a tenth of the rows.
 		case !searched && (p.looksLikeID() || (balanced && factorIndex < 0)):
-			if r.designEffect > best.designEffect {
-				best = r
+			// The column is clearly an identifier: by its name, or because it is not a factor and all of its groups
+			// have the same size.
+			if stats.designEffect > best.designEffect {
+				best = stats
 			}
 		case (p.looksLikeID() || balanced || factorIndex < 0) &&
-			r.Groups >= 100 && r.designEffect > suspect.designEffect:
-			suspect = r
+			stats.Groups >= 100 && stats.designEffect > suspect.designEffect:
+			// Given many groups, any one of these signs is enough for a warning.
+			suspect = stats
 		}
 	}
 

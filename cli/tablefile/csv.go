@@ -40,7 +40,7 @@ func newTextLines(path string, r io.Reader) (*textLines, error) {
 	separator := rune(0)
 	declared, ok := bytes.CutPrefix(bytes.ToLower(bytes.Trim(first, `" `)), []byte("sep="))
 	if ok && len(declared) <= 1 {
-		separator = '\t'
+		separator = '\t' // the default for a bare "sep="
 		if len(declared) == 1 {
 			separator = rune(declared[0])
 		}
@@ -74,22 +74,23 @@ func sniffDelimiter(head []byte) rune {
 	best := ','
 	bestLines := 0
 	bestWidth := 1
-	for _, d := range delimiters {
-		c := newCSV(bytes.NewReader(head), d)
-		count := make(map[int]int)
+	for _, delimiter := range delimiters {
+		reader := newCSV(bytes.NewReader(head), delimiter)
+		linesByWidth := make(map[int]int)
 		for range headLines {
-			cells, err := c.Read()
+			cells, err := reader.Read()
 			if err != nil {
 				break
 			}
-			count[len(cells)]++
+			linesByWidth[len(cells)]++
 		}
 
-		for n, lines := range count {
-			if n > 1 && (lines > bestLines || (lines == bestLines && n > bestWidth)) {
-				best = d
+		for width, lines := range linesByWidth {
+			// A tie goes to the delimiter that yields more fields.
+			if width > 1 && (lines > bestLines || (lines == bestLines && width > bestWidth)) {
+				best = delimiter
 				bestLines = lines
-				bestWidth = n
+				bestWidth = width
 			}
 		}
 	}

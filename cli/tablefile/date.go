@@ -9,6 +9,10 @@ import (
 	"strings"
 )
 
+// This file proposes candidates (see infer.go) for dates and times that are written in digits. It derives strptime
+// formats from a sample of the column's strings: 31.12.2025 14:30 yields "%d.%m.%Y %H:%M". Dates with the names of
+// months are in month.go.
+
 var (
 	// digitsDate has the groups: number, separator, number, separator, number, separator before the time, time.
 	digitsDate = regexp.MustCompile(`^(\d{1,4})([-/.])(\d{1,2})([-/.])(\d{1,4})(?:([T ]|, ?)(.+))?$`)
@@ -24,20 +28,21 @@ func clockFormat(s string) string {
 		return ""
 	}
 
+	meridiem := m[3] // AM or PM, with any space before it
 	format := "%H:%M"
-	if m[3] != "" {
+	if meridiem != "" {
 		format = "%I:%M"
 	}
-	if m[1] != "" {
+	if m[1] != "" { // seconds
 		format += ":%S"
 	}
-	if m[2] != "" {
+	if m[2] != "" { // a fraction of a second
 		format += ".%f"
 	}
-	if strings.HasPrefix(m[3], " ") {
+	if strings.HasPrefix(meridiem, " ") {
 		format += " "
 	}
-	if m[3] != "" {
+	if meridiem != "" {
 		format += "%p"
 	}
 	return format
@@ -61,46 +66,53 @@ func (d *dateFormats) add(order, format string) {
 
 // observe records the formats that one string matches.
 func (d *dateFormats) observe(s string) {
-	if m := digitsDate.FindStringSubmatch(s); m != nil && m[2] == m[4] {
-		timeFormat := "" // the strptime format of the time of day, if there is one
-		if m[7] != "" {
-			d.hasTime = true
-			timeFormat = zone.ReplaceAllString(m[7], "")
-			d.hasZone = d.hasZone || timeFormat != m[7]
-			timeFormat = clockFormat(strings.TrimSpace(timeFormat))
-			if timeFormat == "" {
-				return
-			}
-			timeFormat = m[6] + timeFormat
-		}
+	m := digitsDate.FindStringSubmatch(s)
+	if m == nil || m[2] != m[4] { // both separators must be the same
+		return
+	}
 
-		sep := m[2]
-		switch {
-		case len(m[1]) == 4 && len(m[5]) <= 2:
-			d.iso = d.iso || sep == "-"
-			d.add("ymd", "%Y"+sep+"%m"+sep+"%d"+timeFormat)
-		case len(m[1]) <= 2 && (len(m[5]) == 4 || len(m[5]) == 2):
-			year := "%Y"
-			if len(m[5]) == 2 {
-				year = "%y"
-				if sep == "." && (len(m[1]) < 2 || len(m[3]) < 2) {
-					return // 12.4.10 is a version
-				}
-				d.maybeVersion = d.maybeVersion || sep == "."
-				if sep == "-" {
-					d.add("ymd", "%y-%m-%d"+timeFormat)
-				}
-			}
-
-			d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
-			if sep != "." {
-				d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
-			}
-		default:
+	timeFormat := "" // the strptime format of the time of day, if there is one
+	if timeText := m[7]; timeText != "" {
+		d.hasTime = true
+		withoutZone := zone.ReplaceAllString(timeText, "")
+		d.hasZone = d.hasZone || withoutZone != timeText
+		timeFormat = clockFormat(strings.TrimSpace(withoutZone))
+		if timeFormat == "" {
 			return
 		}
-		d.matched++
+		timeFormat = m[6] + timeFormat
 	}
+
+	// The lengths of the first and last numbers tell where the year may be. Day and month are not told apart here:
+	// both orders are recorded.
+	firstDigits := len(m[1])
+	lastDigits := len(m[5])
+	sep := m[2]
+	switch {
+	case firstDigits == 4 && lastDigits <= 2:
+		d.iso = d.iso || sep == "-"
+		d.add("ymd", "%Y"+sep+"%m"+sep+"%d"+timeFormat)
+	case firstDigits <= 2 && (lastDigits == 4 || lastDigits == 2):
+		year := "%Y"
+		if lastDigits == 2 {
+			year = "%y"
+			if sep == "." && (firstDigits < 2 || len(m[3]) < 2) {
+				return // 12.4.10 is a version
+			}
+			d.maybeVersion = d.maybeVersion || sep == "."
+			if sep == "-" {
+				d.add("ymd", "%y-%m-%d"+timeFormat)
+			}
+		}
+
+		d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
+		if sep != "." {
+			d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
+		}
+	default:
+		return
+	}
+	d.matched++
 }
 
 // dateCandidates returns the candidates that parse the sample as dates.
@@ -110,35 +122,37 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 		return serialDateCandidates(col)
 	}
 
-	d := dateFormats{orders: make(map[string][]string)}
+	seen := dateFormats{orders: make(map[string][]string)}
 	for _, s := range sample {
-		d.observe(s.Text)
+		seen.observe(s.Text)
 	}
 
-	if d.matched*2 <= len(sample) {
+	if seen.matched*2 <= len(sample) {
 		return namedMonthCandidates(rawSQL, sample)
 	}
-	if d.iso && d.orders["dmy"] == nil && (col.declaration.detail == "" || col.declaration.detail == "ymd") {
-		return []candidate{d.isoCandidate(rawSQL)}
+
+	allowsOrder := func(order string) bool { return col.declaration.detail == "" || col.declaration.detail == order }
+	if seen.iso && seen.orders["dmy"] == nil && allowsOrder("ymd") {
+		return []candidate{seen.isoCandidate(rawSQL)}
 	}
 
 	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows.
 	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
-		formats := d.orders[order]
-		if formats == nil || (col.declaration.detail != "" && col.declaration.detail != order) || d.hasZone {
+		formats := seen.orders[order]
+		if formats == nil || !allowsOrder(order) || seen.hasZone {
 			continue
 		}
 
 		c := candidate{kind: KindDate, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])"}
-		if !d.hasTime {
+		if !seen.hasTime {
 			c.sql += "::DATE"
 		}
 
-		if order != "ymd" && len(sample) > 0 && digitsDate.MatchString(sample[0].Text) {
+		if order != "ymd" && digitsDate.MatchString(sample[0].Text) {
 			first := map[string]string{"dmy": "day", "mdy": "month"}[order]
 			c.note = fmt.Sprintf("its dates begin with the %s (%q)", first, truncate(sample[0].Text))
-			if d.maybeVersion {
+			if seen.maybeVersion {
 				c.note += fmt.Sprintf("; if they are not dates, use --column %s=text", col.shellName())
 			}
 		}
@@ -173,12 +187,12 @@ func serialDateCandidates(col *columnScan) []candidate {
 	number := "TRY_CAST(" + col.raw + " AS DOUBLE)"
 	c := candidate{kind: KindDate}
 	switch {
-	case col.high < 1e5:
+	case col.high < 1e5: // days since the epoch of spreadsheets
 		c.sql = "(TIMESTAMP '1899-12-30' + to_seconds(round(" + number + " * 86400)))"
 		if col.integers == col.nonNull {
 			c.sql += "::DATE"
 		}
-	case col.high < 1e11:
+	case col.high < 1e11: // seconds; make_timestamp takes microseconds
 		c.sql = "make_timestamp((" + number + " * 1000000)::BIGINT)"
 	default:
 		c.sql = "make_timestamp((" + number + " * 1000)::BIGINT)"
@@ -199,7 +213,7 @@ func timeCandidates(rawSQL string, sample []valueCount) []candidate {
 		}
 	}
 
-	if matched*2 <= len(sample) || matched == 0 {
+	if matched*2 <= len(sample) {
 		return nil
 	}
 	return []candidate{{kind: KindTime, sql: "try_strptime(" + rawSQL + ", [" + quotedWords(formats) + "])::TIME"}}

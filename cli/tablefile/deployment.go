@@ -63,8 +63,10 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 
 		switch {
 		case evalColumn.Type == "BOOLEAN" && (c.Kind == KindYesNo || c.zeroOne):
+			// Read any spelling of yes and no as a boolean.
 			c.sql = verdictSQL(c.text)
 		case evalColumn.Type == "VARCHAR" && (c.Kind == KindYesNo || c.Kind == KindText || c.zeroOne):
+			// Map each value to the matching word of the evaluation table.
 			words, err := t.distinct(ctx, "evals", ident(evalColumn.Name), "count(*) DESC, 1")
 			if err != nil {
 				return err

@@ -13,6 +13,17 @@ import (
 	"hone/internal/lists"
 )
 
+// This file finds the table in a JSON document that is a single value. It recognises these layouts, at the top level
+// or nested in objects:
+//
+//	[{"a": 1, "b": 2}, ...]                    a list of rows
+//	{"columns": ["a", "b"], "data": [[1, 2]]}  names and rows (pandas' orient split)
+//	{"a": [1, 3], "b": [2, 4]}                 a list per column
+//	{"a": {"0": 1}, "b": {"0": 2}}             an object per column (orient columns)
+//	{"x": {"a": 1}, "y": {"a": 3}}             an object per row (orient index)
+//
+// A json.RawMessage here is valid JSON without leading space, so its first byte tells its type.
+
 // document is a table within a single JSON value, held either as names and rows or as JSON objects.
 type document struct {
 	names   []string
@@ -133,16 +144,17 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 		}
 	}
 
-	d := &document{}
+	table := &document{}
 	names := listOf(byName["columns"])
 	rows := listOf(byName["data"])
 	switch {
 	case names != nil && (rows != nil || string(byName["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
 		// pandas' orient split: {"columns": [names], "data": [rows]}. Rows are padded or cut to the number of names.
-		d.names = lists.Map(names, cellOf)
+		table.names = lists.Map(names, cellOf)
 		for _, r := range rows {
-			cells := lists.Map(listOf(r), cellOf)
-			d.rows = append(d.rows, append(cells, make([]string, max(0, len(names)-len(cells)))...)[:len(names)])
+			cells := make([]string, len(names))
+			copy(cells, lists.Map(listOf(r), cellOf))
+			table.rows = append(table.rows, cells)
 		}
 	case arrays == len(members):
 		// A list per column: {"a": [1, 2], "b": [3, 4]}.
@@ -154,39 +166,41 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 			if len(cells) == 0 || cells[0][0] != '{' {
 				scalarLists++
 			}
-			d.names = append(d.names, m.name)
+			table.names = append(table.names, m.name)
 			for r, cell := range lists.Map(cells, cellOf) {
-				d.set(r, i, cell, len(members))
+				table.set(r, i, cell, len(members))
 			}
 		}
 
 		// These are not columns: lists that all hold objects; lists of different lengths, unless they are all scalar
 		// and make up the whole document; and a single nested list.
-		if scalarLists == 0 || (len(lengths) > 1 && (scalarLists < arrays || !topLevel)) || (arrays == 1 && !topLevel) {
+		mayBeRagged := topLevel && scalarLists == arrays
+		if scalarLists == 0 || (len(lengths) > 1 && !mayBeRagged) || (arrays == 1 && !topLevel) {
 			return nestedTable{}
 		}
-	case objects == len(members) && ((objects > 1 && shareKeys(members)) ||
-		(objects == 1 && topLevel && hasNumericKeys(members[0].value) && !holdsObjects(members[0].value))):
-		// An object per row or per column: several objects with a key in common, or a document that is one column of
-		// scalars by row number.
+	case objects == len(members) && isKeyedTable(members, topLevel):
 		if outerKeysAreRows(members) {
 			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
 		}
-		d = keyedColumns(members)
+		table = keyedColumns(members)
 	default:
 		return nestedTable{}
 	}
 
-	return nestedTable{rows: len(d.rows), document: d}
+	return nestedTable{rows: len(table.rows), document: table}
 }
 
-// shareKeys reports whether the first two objects have a member of the same name.
-func shareKeys(objects []jsonMember) bool {
-	names := lists.Set(lists.Map(membersOf(objects[0].value), func(m jsonMember) string { return m.name }))
+// isKeyedTable reports whether some objects are the rows or the columns of a table. Several objects are if the first
+// two have a key in common. A single object must be the whole document, and a column of scalars by row number.
+func isKeyedTable(objects []jsonMember, topLevel bool) bool {
+	first := membersOf(objects[0].value)
+	if len(objects) == 1 {
+		return topLevel && hasNumericKeys(objects[0].value) && first[0].value[0] != '{'
+	}
+
+	names := lists.Set(lists.Map(first, func(m jsonMember) string { return m.name }))
 	return slices.ContainsFunc(membersOf(objects[1].value), func(m jsonMember) bool { return names[m.name] })
 }
-
-func holdsObjects(raw json.RawMessage) bool { return membersOf(raw)[0].value[0] == '{' }
 
 // outerKeysAreRows reports whether the outer keys of an object of objects name rows rather than columns. It uses three
 // heuristics: numeric keys name rows; the values of a column have one type; and a table has more rows than columns.
@@ -221,6 +235,7 @@ func keyedRows(members []jsonMember) json.RawMessage {
 	})
 	var rows bytes.Buffer
 	for _, m := range members {
+		// Copy the object, with the key inserted as its first field. rest is the text after the opening brace.
 		rest := bytes.TrimSpace(m.value[1:])
 		rows.WriteByte('{')
 		if named {
@@ -238,6 +253,7 @@ func keyedRows(members []jsonMember) json.RawMessage {
 	return rows.Bytes()
 }
 
+// set stores a cell, and adds rows of the given width as needed.
 func (d *document) set(row, column int, cell string, width int) {
 	for len(d.rows) <= row {
 		d.rows = append(d.rows, make([]string, width))

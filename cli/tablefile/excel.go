@@ -17,7 +17,8 @@ import (
 	"hone/internal/invalid"
 )
 
-// loadWorkbook loads one sheet of an Excel workbook into a table.
+// loadWorkbook loads one sheet of the Excel workbook at path into the table part. name is the file's display name, and
+// an empty sheet means the first.
 func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet string) (err error) {
 	// Formatted values are used only to detect dates, and this pattern is easy to detect.
 	book, err := excelize.OpenFile(path, excelize.Options{
@@ -42,23 +43,23 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 		if len(sheets) > 1 {
 			f.notef("Reading the sheet %q of %s; --sheet selects another: %s.", sheet, name, humanize.List(sheets[1:]))
 		}
-	} else if at, err := book.GetSheetIndex(sheet); err != nil || at < 0 {
+	} else if index, err := book.GetSheetIndex(sheet); err != nil || index < 0 {
 		return invalid.Errorf("--sheet", "there is no sheet %q", sheet).
 			WithRemedy("the sheets are %s", humanize.List(sheets))
 	}
 
-	b, err := newSheetLines(book, sheet)
+	lines, err := newSheetLines(book, sheet)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.rows.Close()) }()
+	defer func() { err = errors.Join(err, lines.rows.Close()) }()
 
-	b.merges, err = mergesOf(book, path, sheet)
+	lines.merges, err = mergesOf(book, path, sheet)
 	if err != nil {
 		return err
 	}
 	f.workbook = true
-	return f.loadLines(ctx, part, name, b, true)
+	return f.loadLines(ctx, part, name, lines, true)
 }
 
 // sheetLines reads the rows of a sheet. A workbook stores dates as numbers, and only the cell format identifies them.
@@ -117,6 +118,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 		}
 
 		for i := range min(len(raw), len(formatted)) {
+			// Dates and booleans are stored as numbers, which the cell format displays differently.
 			if raw[i] == formatted[i] {
 				continue
 			}

@@ -13,6 +13,9 @@ import (
 	"hone/spec"
 )
 
+// This file maps a table's columns to the output fields that [TableFile.Write] writes, for tables of scenarios and of
+// labelled examples. Tables of outcomes are mapped in outcomes.go.
+
 // setFactor sets m up to read the values of a factor.
 func (m *OutputField) setFactor(factor *loop.Factor) {
 	m.Name = factor.Name
@@ -33,19 +36,20 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			name = strings.TrimPrefix(name, prefix)
 		}
 
-		m := OutputField{Name: name, Column: c.Name}
+		field := OutputField{Name: name, Column: c.Name}
 		if factor := spec.FactorOf(space, name); factor != nil {
-			m.setFactor(factor)
-			if m.As == AsNumber {
-				m.As = AsText // the value names a bin or a range of bins
+			field.setFactor(factor)
+			if field.As == AsNumber {
+				field.As = AsText // the value names a bin or a range of bins
 			}
 		} else if spec.Alike(name, []string{count}) == 0 {
+			// A marker such as NA would be read as an empty cell, and so silently mean one sample.
 			if words := lists.SortedKeys(f.markerCounts[c.Name]); len(words) > 0 {
 				return nil, invalid.Errorf(f.Name+", column "+c.Name, "%q is not a number of samples", words[0]).
 					WithRemedy("write a whole number, or nothing for 1")
 			}
-			m.Name = count
-			m.As = AsNumber
+			field.Name = count
+			field.As = AsNumber
 		} else {
 			known := []string{count}
 			for i := range space.Factors {
@@ -56,14 +60,14 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 					spec.Suggest(c.Name, known), humanize.ShellQuote(c.Name+"=ignore"))
 		}
 
-		if slices.ContainsFunc(fields, func(other OutputField) bool { return other.Name == m.Name }) {
+		if slices.ContainsFunc(fields, func(other OutputField) bool { return other.Name == field.Name }) {
 			return nil, &loop.Error{
 				Field:   f.Name,
-				Problem: "two columns map to " + m.Name,
+				Problem: "two columns map to " + field.Name,
 				Remedy:  "leave one out: --column " + humanize.ShellQuote(c.Name+"=ignore"),
 			}
 		}
-		fields = append(fields, m)
+		fields = append(fields, field)
 	}
 
 	return fields, nil
@@ -78,15 +82,15 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 
 	var fields []OutputField
 	for _, c := range f.Columns {
-		m := OutputField{Name: c.Name, Column: c.Name, As: AsWritten}
+		field := OutputField{Name: c.Name, Column: c.Name, As: AsWritten}
 		if factor := spec.FactorOf(space, c.Name); factor != nil {
-			m.setFactor(factor)
+			field.setFactor(factor)
 		}
 		if strings.Contains(c.storedType, "BLOB") {
 			return nil, invalid.Errorf(f.Name, "column %q holds binary data, which must be given as files", c.Name).
 				WithRemedy("leave it out with --ignore %s", humanize.ShellQuote(c.Name))
 		}
-		fields = append(fields, m)
+		fields = append(fields, field)
 	}
 	return fields, nil
 }
@@ -95,9 +99,10 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 func (f *TableFile) NotesOf(fields []OutputField) []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {
-		if c.InferenceNote != "" && slices.ContainsFunc(fields, func(m OutputField) bool {
+		isParsed := slices.ContainsFunc(fields, func(m OutputField) bool {
 			return m.Column == c.Name && m.As != AsText && (m.As != AsWritten || c.storedType != "VARCHAR")
-		}) {
+		})
+		if isParsed && c.InferenceNote != "" {
 			notes = append(notes, c.Name+": "+c.InferenceNote)
 		}
 	}

@@ -114,12 +114,12 @@ type FileColumn struct {
 
 // OpenTableFile reads a file, or the files that match path as a glob if no file has that name. Several files are
 // combined by column name; a column that a file lacks is NULL in its rows. The caller must close the result.
-func OpenTableFile(ctx context.Context, path string, r ReadOptions) (*TableFile, error) {
+func OpenTableFile(ctx context.Context, path string, options ReadOptions) (*TableFile, error) {
 	store, err := newFileStore(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	f, err := store.read(ctx, "file", path, r)
+	f, err := store.read(ctx, "file", path, options)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
@@ -161,21 +161,22 @@ func (f *TableFile) notef(format string, args ...any) {
 }
 
 // read loads a file into the named relation and infers the types of its columns.
-func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptions) (*TableFile, error) {
+func (s *fileStore) read(ctx context.Context, relation, path string, options ReadOptions) (*TableFile, error) {
 	f := &TableFile{
-		Name:         r.Name,
+		Name:         cmp.Or(options.Name, path),
 		store:        s,
 		relation:     relation,
-		missing:      missingMarkers(r),
+		missing:      missingMarkers(options),
 		markerCounts: make(map[string]map[string]int),
-		noneIsLevel:  r.noneIsLevel && !slices.Contains(r.Keep, "None"),
+		noneIsLevel:  options.noneIsLevel && !slices.Contains(options.Keep, "None"),
 	}
-	f.Name = cmp.Or(f.Name, path)
+
 	files, err := tableFiles(ctx, s.conn, path)
 	if err != nil {
 		return nil, err
 	}
 
+	// Each file becomes a table or view of its own, called a part.
 	var parts []string
 	for i, file := range files {
 		part := fmt.Sprintf("%s_part%d", relation, i)
@@ -183,7 +184,7 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptio
 		if len(files) > 1 {
 			name = file
 		}
-		if err := f.load(ctx, part, file, name, r); err != nil {
+		if err := f.load(ctx, part, file, name, options); err != nil {
 			return nil, f.userError(ctx, name, err)
 		}
 		parts = append(parts, "FROM "+part)
@@ -192,15 +193,17 @@ func (s *fileStore) read(ctx context.Context, relation, path string, r ReadOptio
 	if len(files) > 1 {
 		f.lineNumbers = lineIndex{}
 	}
+
+	// Combine the parts by column name, flatten nested objects into the final relation, and infer its types.
 	_, err = s.conn.ExecContext(ctx, "CREATE VIEW "+relation+"_parts AS "+strings.Join(parts, " UNION ALL BY NAME "))
 	if err == nil {
-		err = f.flatten(ctx, relation+"_parts", r.RawRows)
+		err = f.flatten(ctx, relation+"_parts", options.RawRows)
 	}
 	if err == nil {
 		err = s.conn.QueryRowContext(ctx, queries.Text("countRows", relation)).Scan(&f.Rows)
 	}
 	if err == nil {
-		err = f.inferColumns(ctx, r)
+		err = f.inferColumns(ctx, options)
 	}
 	if err != nil {
 		return nil, f.userError(ctx, f.Name, err)

@@ -14,8 +14,8 @@ import (
 func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool) error {
 	conn := f.store.conn
 
-	// Each pass creates a view that unnests one more level. The pass that finds nothing to unnest creates f.relation,
-	// and also removes any missing-value markers.
+	// Each pass creates a view that unnests one more level, up to five. The pass that finds nothing to unnest creates
+	// f.relation, and also removes any missing-value markers.
 	for depth := 0; ; depth++ {
 		columns, err := describe(ctx, conn, from)
 		if err != nil {
@@ -26,8 +26,9 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 		var selects []string
 		flat := true
 		for _, c := range columns {
-			if !strings.HasPrefix(c.Type, "STRUCT(") || strings.HasSuffix(c.Type, "]") ||
-				depth == 5 || (scenarioOnly && !strings.EqualFold(c.Name, "scenario")) {
+			isObject := strings.HasPrefix(c.Type, "STRUCT(") && !strings.HasSuffix(c.Type, "]") // not a list of objects
+			isScenario := strings.EqualFold(c.Name, "scenario")
+			if !isObject || depth == 5 || (scenarioOnly && !isScenario) {
 				selects = append(selects, ident(c.Name))
 				continue
 			}
@@ -40,7 +41,7 @@ func (f *TableFile) flatten(ctx context.Context, from string, scenarioOnly bool)
 
 			for _, m := range members {
 				name := c.Name + "." + m.Name
-				if strings.EqualFold(c.Name, "scenario") && !taken[strings.ToLower(m.Name)] {
+				if isScenario && !taken[strings.ToLower(m.Name)] {
 					name = m.Name
 				}
 				for taken[strings.ToLower(name)] {

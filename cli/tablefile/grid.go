@@ -16,6 +16,16 @@ import (
 	"hone/internal/lists"
 )
 
+// Tables that are written for people often have extra lines around the data:
+//
+//	Evaluation of model 7     a title
+//	image, speed, correct     the header
+//	     , km/h,              units
+//	a.png, 50,    true        the rows
+//	Total,      , 1           a footer
+//
+// This file recognises the extra lines by heuristics, skips them, and tells the user so in a note.
+
 // line is a row of cells of a text file or sheet, with its line number.
 type line struct {
 	cells  []string
@@ -25,6 +35,10 @@ type line struct {
 // blank reports whether all cells are empty.
 func (l line) blank() bool { return l.filled() == 0 }
 
+// isCodeFence reports whether the line is a Markdown code fence, as around a table that was copied from a document.
+func (l line) isCodeFence() bool { return strings.HasPrefix(l.cells[0], "```") }
+
+// filled returns the number of cells that are not blank.
 func (l line) filled() int {
 	return lists.Count(l.cells, func(c string) bool { return strings.TrimSpace(c) != "" })
 }
@@ -105,10 +119,10 @@ func (g *grid) readHeader() error {
 		header.cells[i] = strings.TrimSpace(c)
 	}
 
-	// R writes row names without a header cell above them.
-	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, func(r line) bool {
-		return len(r.cells) == width && strings.TrimSpace(r.cells[width-1]) == ""
-	}) {
+	// R writes row names without a header cell above them. A trailing delimiter also makes rows longer than the header,
+	// but leaves their last cell blank.
+	endsBlank := func(r line) bool { return len(r.cells) == width && r.cell(width-1) == "" }
+	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, endsBlank) {
 		header.cells = append([]string{""}, header.cells...)
 	}
 
@@ -126,7 +140,7 @@ func (g *grid) readHeader() error {
 	return nil
 }
 
-// width returns the most common number of cells per line.
+// width returns the most common number of cells per line, and the larger number in a tie.
 func (g *grid) width() int {
 	count := make(map[int]int)
 	best := 0
@@ -151,10 +165,9 @@ func (g *grid) headerAt(width int) int {
 	}
 
 	for i, r := range lists.Head(g.head, titleLines) {
-		// Skip what cannot be a header: a line that is too short, a title in a single cell, and a Markdown code fence.
-		n := len(r.cells)
-		if (n < width-1 && !g.ragged) || (width > 1 && r.filled() < 2 && n < maxFilled) ||
-			strings.HasPrefix(r.cells[0], "```") {
+		isTooShort := len(r.cells) < width-1 && !g.ragged
+		isTitle := width > 1 && r.filled() < 2 && len(r.cells) < maxFilled
+		if isTooShort || isTitle || r.isCodeFence() {
 			continue
 		}
 		if r.filled() >= maxFilled-1 {
@@ -188,10 +201,7 @@ func looksLikeData(first line, rows []line) bool {
 		return false
 	}
 
-	for i, c := range first.cells {
-		if i >= len(rows[0].cells) {
-			continue
-		}
+	for i, c := range lists.Head(first.cells, len(rows[0].cells)) {
 		below := rows[0].cells[i]
 		if (decimalCell.MatchString(c) && decimalCell.MatchString(below)) ||
 			(booleanCell.MatchString(c) && booleanCell.MatchString(below)) {
@@ -211,6 +221,7 @@ func isUnitsLine(first line, rows []line) bool {
 			return false
 		}
 
+		// A column is numeric if at least 90% of its rows are numbers.
 		numbers := lists.Count(rows, func(r line) bool { return numberCell.MatchString(r.cell(i)) })
 		if numbers*10 < len(rows)*9 {
 			// In a text column, a word may be an ordinary value.
@@ -260,12 +271,13 @@ func (g *grid) next() (line, error) {
 			return line{}, err
 		}
 
+		// Drop blank cells beyond the last column.
 		n := len(r.cells)
-		for n > len(g.names) && strings.TrimSpace(r.cells[n-1]) == "" {
+		for n > len(g.names) && r.cell(n-1) == "" {
 			n--
 		}
-
 		r.cells = r.cells[:n]
+
 		switch {
 		case r.blank():
 			continue
@@ -323,24 +335,32 @@ func (g *grid) nextLine() (r line, err error) {
 // maybeFooter reports whether a line may be a footer: a total, or a single text in a table of several columns.
 func (g *grid) maybeFooter(r line) bool {
 	if len(g.names) == 1 {
-		return strings.HasPrefix(r.cells[0], "```")
+		return r.isCodeFence()
 	}
-	// A total must leave some cell empty. A remark is a lone first cell, in a table of at least three columns.
-	return (totalCell.MatchString(strings.TrimSpace(r.cells[0])) && r.filled() < len(g.names)) ||
-		(r.filled() == 1 && len(g.names) > 2 && len(r.cells[0]) > 0 && (len(r.cells) == 1 || g.ragged))
+
+	// A total must leave some cell empty.
+	if totalCell.MatchString(r.cell(0)) && r.filled() < len(g.names) {
+		return true
+	}
+
+	// A remark is a lone first cell, in a table of at least three columns.
+	return r.filled() == 1 && len(g.names) > 2 && r.cells[0] != "" && (len(r.cells) == 1 || g.ragged)
 }
 
 // noteSkipped adds notes about skipped footers and repeated headers.
 func (g *grid) noteSkipped() {
 	for _, r := range g.pendingFooter {
-		if !strings.HasPrefix(r.cells[0], "```") {
+		if !r.isCodeFence() {
 			g.notef("Line %d (%s) is a footer, and is skipped.",
 				r.number, truncate(strings.Trim(humanize.List(r.cells), ", ")))
 		}
 	}
 	if g.repeated > 0 {
-		g.notef("%s the header, and %s skipped.", plural(g.repeated, "line")+
-			map[bool]string{true: " repeats", false: " repeat"}[g.repeated == 1], isOrAre(g.repeated))
+		verb := "repeat"
+		if g.repeated == 1 {
+			verb = "repeats"
+		}
+		g.notef("%s %s the header, and %s skipped.", plural(g.repeated, "line"), verb, isOrAre(g.repeated))
 	}
 }
 

@@ -19,19 +19,19 @@ func (g *grid) joinHeaders() {
 	for start := 0; start < titleLines && start+2 < len(g.head); start++ {
 		upper := g.head[start]
 		lower := g.head[start+1]
-		if slices.ContainsFunc(lower.cells, isValue) {
+		if lower.hasValue() {
 			return
 		}
 
 		// A line with a value must follow soon after the header, or these are rows of text.
-		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(g.head[start+2:min(start+6, len(g.head))],
-			func(r line) bool { return slices.ContainsFunc(r.cells, isValue) }) {
+		following := g.head[start+2 : min(start+6, len(g.head))]
+		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(following, line.hasValue) {
 			continue
 		}
 
 		// The header runs from start to last: up to the line before the first value, and for at most four lines.
 		last := start + 1
-		for last < start+3 && last+2 < len(g.head) && !slices.ContainsFunc(g.head[last+1].cells, isValue) {
+		for last < start+3 && last+2 < len(g.head) && !g.head[last+1].hasValue() {
 			last++
 		}
 
@@ -66,16 +66,20 @@ func (l line) cell(i int) string {
 	return strings.TrimSpace(l.cells[i])
 }
 
-func isValue(cell string) bool {
-	cell = strings.TrimSpace(cell)
-	return numberCell.MatchString(cell) || booleanCell.MatchString(cell)
+// hasValue reports whether some cell is a number or a boolean, which a header would not have.
+func (l line) hasValue() bool {
+	return slices.ContainsFunc(l.cells, func(cell string) bool {
+		cell = strings.TrimSpace(cell)
+		return numberCell.MatchString(cell) || booleanCell.MatchString(cell)
+	})
 }
 
 // isGroupHeader reports whether the upper line repeats a name above different names of the lower one.
 func isGroupHeader(upper, lower line) bool {
 	for i := 1; i < len(upper.cells); i++ {
-		if upper.cell(i) != "" && upper.cell(i) == upper.cell(i-1) && lower.cell(i) != lower.cell(i-1) &&
-			lower.cell(i) != "" && lower.cell(i-1) != "" {
+		sameGroup := upper.cell(i) != "" && upper.cell(i) == upper.cell(i-1)
+		differentNames := lower.cell(i) != lower.cell(i-1) && lower.cell(i) != "" && lower.cell(i-1) != ""
+		if sameGroup && differentNames {
 			return true
 		}
 	}

@@ -15,6 +15,10 @@ import (
 	"hone/internal/sqlfile"
 )
 
+// This file infers the type of a column of strings; bestCandidate is the decision procedure. The candidates come from
+// bool.go, number.go, notation.go and date.go. Most of them carry a note that tells the user what was inferred, and
+// which flag overrides the inference.
+
 // candidate is one possible interpretation of a column's strings: as booleans, numbers, dates, times or text. Type
 // inference proposes candidates from a sample of distinct strings, counts the rows that each candidate parses, and
 // picks the first that parses all rows, apart from placeholders for missing values. If none does, the column stays
@@ -74,7 +78,7 @@ func placeholders(col *columnScan, sample []valueCount) []string {
 		}
 	}
 
-	if len(words) > maxWords || col.distinct <= 3*fewLevels {
+	if len(words) > maxWords || !col.hasManyValues() {
 		return numericPlaceholders
 	}
 	return slices.Concat(numericPlaceholders, words)
@@ -101,15 +105,16 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 
 	// A column of plain numbers needs no further candidates. Leading zeros suggest identifiers instead.
 	allNumbers := col.numbers == col.nonNull
-	if allNumbers && ((col.zeroPadded == 0 && col.declaration.kind == "") || col.declaration.kind == "number") {
+	if allNumbers && ((col.zeroPadded == 0 && !col.isDeclared()) || col.declaration.kind == "number") {
 		return f.plainNumberCandidate(ctx, col)
 	}
+
 	sample, complete, err := f.sample(ctx, col)
 	if err != nil {
 		return asText, err
 	}
 
-	if allNumbers && col.zeroPadded > 0 && col.declaration.kind == "" {
+	if allNumbers && !col.isDeclared() { // some numbers have leading zeros
 		if col.integers < col.numbers { // 007.5 is a zero-padded number
 			return col.plainCandidate(), nil
 		}
@@ -135,7 +140,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		candidates = append(candidates, c)
 	}
 
-	if col.declaration.kind != "" {
+	if col.isDeclared() {
 		candidates = slices.DeleteFunc(candidates, func(c candidate) bool {
 			return string(c.kind) != col.declaration.kind
 		})
@@ -145,7 +150,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	if err != nil {
 		return asText, err
 	}
-	if col.declaration.kind != "" {
+	if col.isDeclared() {
 		return f.asDeclared(ctx, col, candidates)
 	}
 
@@ -154,9 +159,9 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	var matching []candidate
 	runnerUp := candidate{}
 	for _, c := range candidates {
+		allowsPlaceholders := c.kind != KindYesNo && (c.matched > placeholderRows || col.hasManyValues())
 		switch {
-		case c.matched == col.nonNull, c.kind != KindYesNo &&
-			(c.matched > placeholderRows || col.distinct > 3*fewLevels) && c.matched+placeholderRows == col.nonNull:
+		case c.matched == col.nonNull, allowsPlaceholders && c.matched+placeholderRows == col.nonNull:
 			matching = append(matching, c)
 		case c.matched > runnerUp.matched:
 			runnerUp = c
@@ -171,26 +176,38 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		return asText, nil
 	}
 
-	if len(matching) > 0 && !matching[0].optIn {
-		if matching[0].matched < col.nonNull {
-			matching[0].note = appendNote(matching[0].note,
-				fmt.Sprintf("%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-					plural(int(placeholderRows), "value"), firstPlaceholder(sample,
-						col.placeholders), matching[0].kind, col.shellName()))
-		}
-		return matching[0], nil
-	}
-
 	if len(matching) > 0 {
-		asText.note = matching[0].note
-		return asText, nil
+		first := matching[0]
+		if first.optIn {
+			asText.note = first.note
+			return asText, nil
+		}
+
+		if first.matched < col.nonNull {
+			first.note = appendNote(first.note, fmt.Sprintf(
+				"%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
+				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders),
+				first.kind, col.shellName()))
+		}
+		return first, nil
 	}
 
-	// Nothing matches, so the column is text, unless runnerUp fails on only a few typos.
 	if complete {
 		asText = foldSpellings(col, sample)
 	}
-	if runnerUp.mixedUnits && (col.nonNull-runnerUp.matched)*100 > col.nonNull {
+	return f.textOrRunnerUp(ctx, col, asText, runnerUp)
+}
+
+// textOrRunnerUp decides a column that no candidate matches. The column is text, unless runnerUp, the candidate that
+// parses the most rows, is numeric and fails on only a few typos.
+func (f *TableFile) textOrRunnerUp(
+	ctx context.Context, col *columnScan, asText, runnerUp candidate,
+) (candidate, error) {
+
+	// The rows that runnerUp cannot parse count as typos if they are at most 1% of the column.
+	typos := col.nonNull - runnerUp.matched
+	hasFewTypos := typos*100 <= col.nonNull
+	if runnerUp.mixedUnits && !hasFewTypos {
 		asText.note = runnerUp.note
 		return asText, nil
 	}
@@ -203,8 +220,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		}
 
 		// With so many distinct numbers the column is numeric, and the few other values are typos.
-		typos := col.nonNull - runnerUp.matched
-		if runnerUp.kind == KindNumber && typos*100 <= col.nonNull && col.distinct > 3*fewLevels {
+		if runnerUp.kind == KindNumber && hasFewTypos && col.hasManyValues() {
 			runnerUp.note = fmt.Sprintf(
 				"%d of its %d values are numbers, and %s such as %q treated as missing; --column %s=text keeps all values as text",
 				runnerUp.matched, col.nonNull, plural(int(typos), "other"), truncate(example), col.shellName())
@@ -250,13 +266,13 @@ func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []value
 	omitNumbers := col.numbers < col.nonNull && col.numbers > 0
 	var maxRows *int
 	if col.distinct > 2*manyLevels {
-		maxRows = new(20000)
+		maxRows = new(20000) // grouping all rows of such a column would be slow
 	}
 
 	query := queries.Text("commonTexts", f.valuesSQL(col), omitNumbers, maxRows, 2*manyLevels+1)
 	sample, err = sqlfile.Scan[valueCount](f.store.conn.QueryContext(ctx, query))
-	return sample, col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels &&
-		(col.numbers == 0 || col.numbers == col.nonNull), err
+	complete = col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && !omitNumbers
+	return sample, complete, err
 }
 
 // valuesSQL returns a subquery of a column's text, in a column k.
@@ -322,6 +338,7 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 			WithRemedy("say %s=date:dmy or %[1]s=date:mdy", col.Name)
 	}
 
+	// The declaration settles every doubt that a note raises, except a number's separators and unit.
 	if best.optIn || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
 		best.note = ""
 	}

@@ -20,9 +20,11 @@ import (
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
 // and MLflow write it.
-func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, r ReadOptions) error {
-	keepRaw := r.RawRows
+func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, options ReadOptions) error {
+	keepRaw := options.RawRows
 	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
+
+	// Peek at the first byte that is not a space.
 	start := byte(' ')
 	for strings.IndexByte(" \t\n", start) >= 0 {
 		b, err := text.ReadByte()
@@ -39,7 +41,8 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		return f.loadObjects(ctx, part, name, text, keepRaw)
 	}
 
-	// Several objects are rows; a single object may contain a whole table.
+	// Several objects are rows; a single object may contain a whole table. consumed keeps the bytes that the decoder
+	// reads, so that they can be read again as rows.
 	var consumed bytes.Buffer
 	values := json.NewDecoder(&nonFiniteFilter{in: io.TeeReader(text, &consumed)})
 	var first json.RawMessage
@@ -47,29 +50,30 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
 	}
 
-	t, note, err := findTable(first, name, r.Sheet)
+	table, note, err := findTable(first, name, options.Sheet)
 	if err != nil {
 		return err
 	}
 	if note != "" {
 		f.notes = append(f.notes, note)
 	}
-	if t == nil {
+	if table == nil {
 		return f.loadObjects(ctx, part, name, &consumed, keepRaw)
 	}
-	if t.objects != nil {
-		return f.loadObjects(ctx, part, name, bytes.NewReader(t.objects), keepRaw)
+	if table.objects != nil {
+		return f.loadObjects(ctx, part, name, bytes.NewReader(table.objects), keepRaw)
 	}
 
+	// The table consists of names and cells, so load it like the lines of a CSV file.
 	g := grid{}
 	f.tables = append(f.tables, part)
 	row := 0
-	return f.textBatches(ctx, g.uniqueNames(t.names), func() (line, error) {
-		if row == len(t.rows) {
+	return f.textBatches(ctx, g.uniqueNames(table.names), func() (line, error) {
+		if row == len(table.rows) {
 			return line{}, io.EOF
 		}
 		row++
-		return line{t.rows[row-1], row}, nil
+		return line{table.rows[row-1], row}, nil
 	}).createTable(ctx, f.store.conn, part)
 }
 
@@ -89,8 +93,8 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	for i, c := range b[:n] {
 		switch {
-		// Inside a string, only look for its end. Outside, N or I starts one of the words: its first two letters become
-		// the quotes, and the others spaces.
+		// Inside a string, only look for the closing quote. Outside, N or I starts NaN or Infinity. The word's first two
+		// letters become quotes, and the other letters become spaces.
 		case p.quoted:
 			p.quoted = p.escaped || c != '"'
 			p.escaped = !p.escaped && c == '\\'
@@ -118,6 +122,7 @@ var internalErrorParts = regexp.MustCompile(`Invalid Input Error: | in file "[^"
 
 // loadObjects loads JSON objects with DuckDB, inferring their fields from all rows.
 func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Reader, keepRaw bool) error {
+	// DuckDB reads the objects twice, for their structure and for their values, so it needs them in a file.
 	copied := filepath.Join(f.store.dir, part+".json")
 	out, err := os.Create(copied)
 	if err != nil {

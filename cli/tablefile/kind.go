@@ -14,6 +14,10 @@ import (
 	"hone/internal/lists"
 )
 
+// This file determines the kind of each column, and the SQL that reads the column's typed values. One pass over all
+// rows collects statistics (columnScan). A column that the file stores with a type keeps that type, and a column of
+// strings is parsed (see infer.go). The user can override either by a declaration: --column NAME=KIND.
+
 // Kind is the inferred type of a column.
 type Kind string
 
@@ -66,7 +70,7 @@ var numericPlaceholders = []string{
 // decided for each column:
 //  1. missingMarkers does not count None as a marker, so it survives loading.
 //  2. inferColumns hides it from inference: columnScan.raw reads it as NULL, and columnScan.withNone keeps it.
-//  3. scanChunk counts it, in columnScan.nones.
+//  3. scanColumns counts it, in columnScan.nones.
 //  4. inferColumn restores it in a text column with few distinct values. In any other column it stays missing.
 func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 	columns, err := describe(ctx, f.store.conn, f.relation)
@@ -156,13 +160,13 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 	}
 
 	for _, text := range r.Columns {
-		at := strings.LastIndex(text, "=")
-		if at < 0 {
+		equals := strings.LastIndex(text, "=")
+		if equals < 0 {
 			return nil, invalid.Errorf("--column", "%q has no '='", text).
 				WithRemedy("write NAME=KIND; a kind is %s", ColumnKinds)
 		}
 
-		name, err := resolveColumn("--column", strings.TrimSpace(text[:at]), names)
+		name, err := resolveColumn("--column", strings.TrimSpace(text[:equals]), names)
 		if err != nil && r.AllowMissingColumns {
 			continue
 		}
@@ -171,7 +175,7 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		}
 
 		var decl declaration
-		kind, detail, _ := strings.Cut(strings.TrimSpace(text[at+1:]), ":")
+		kind, detail, _ := strings.Cut(strings.TrimSpace(text[equals+1:]), ":")
 		decl.kind = strings.ToLower(kind)
 		decl.detail = strings.ToLower(detail)
 		if decl.kind == "number" && dimensionOf(detail) != nil {
@@ -191,7 +195,7 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 		}
 		allowed, ok := detailsByKind[decl.kind]
 		if !ok || (decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ")) {
-			return nil, invalid.Errorf("--column", "%q is not a column kind", text[at+1:]).
+			return nil, invalid.Errorf("--column", "%q is not a column kind", text[equals+1:]).
 				WithRemedy("a kind is %s", ColumnKinds)
 		}
 		declared[name] = decl
@@ -218,41 +222,50 @@ type columnScan struct {
 	low, high                                                          float64
 }
 
+// isDeclared reports whether the user declared the column's kind.
+func (col *columnScan) isDeclared() bool { return col.declaration.kind != "" }
+
+// hasManyValues reports whether the column has too many distinct values to be a short list of categories.
+func (col *columnScan) hasManyValues() bool { return col.distinct > 3*fewLevels }
+
 // columnsPerScan is the number of columns scanned per pass. DuckDB's planning time is quadratic in it.
 const columnsPerScan = 10
 
-// scanChunk computes the statistics of some columns in one query. For column i, the inner query yields the raw value as
-// ki and its finite number as ni, and the outer query aggregates them. Both lists start with a constant, so that they
-// are never empty.
+// scanColumns computes the statistics of some columns in one query. For column i, the inner query yields the raw value
+// as ki and its finite number as ni, and the outer query aggregates them. Both lists start with a constant, so that
+// they are never empty.
 func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 	inner := []string{"0 AS nothing"}
 	outer := []string{"0"}
 	dest := []any{new(int)}
 	for i := range scans {
 		col := &scans[i]
-		k := fmt.Sprintf("k%d", i)
+		rawAlias := fmt.Sprintf("k%d", i)
+		numberAlias := fmt.Sprintf("n%d", i)
 
-		n := fmt.Sprintf("n%d", i)
+		// These SQL conditions select the rows to count. Only strings can meet them.
 		zeroPadded := "false"
 		withPoint := "false"
 		none := "false"
-		switch s := familyOf(col.Type); {
+		switch family := familyOf(col.Type); {
 		case col.isString:
-			zeroPadded = k + " >= '00' AND " + k + " < '0:'" // a zero and then a digit: ':' follows '9' in ASCII
-			withPoint = n + " IS NOT NULL AND contains(" + k + ", '.')"
-			inner = append(inner, col.raw+" AS "+k, finiteNumber(k)+" AS "+n)
+			// A zero and then a digit: ':' follows '9' in ASCII.
+			zeroPadded = rawAlias + " >= '00' AND " + rawAlias + " < '0:'"
+			withPoint = numberAlias + " IS NOT NULL AND contains(" + rawAlias + ", '.')"
+			inner = append(inner, col.raw+" AS "+rawAlias, finiteNumber(rawAlias)+" AS "+numberAlias)
 			if col.withNone != "" {
-				none = "none" + k
+				none = "none" + rawAlias
 				inner = append(inner, col.withNone+" = 'None' AS "+none)
 			}
-		case s == floatFamily, s == integerFamily:
-			inner = append(inner, col.raw+" AS "+k,
-				"CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+n)
+		case family == floatFamily, family == integerFamily:
+			inner = append(inner, col.raw+" AS "+rawAlias,
+				"CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+numberAlias)
 		default:
-			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+k, "NULL::DOUBLE AS "+n)
+			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+rawAlias,
+				"NULL::DOUBLE AS "+numberAlias)
 		}
 
-		outer = append(outer, queries.Text("columnStatistics", k, n, zeroPadded, withPoint, none))
+		outer = append(outer, queries.Text("columnStatistics", rawAlias, numberAlias, zeroPadded, withPoint, none))
 		dest = append(dest, &col.nonNull, &col.numbers, &col.integers, &col.zeroPadded,
 			&col.withPoint, &col.nones, &col.distinct, orZero{&col.low}, orZero{&col.high})
 	}
@@ -265,14 +278,15 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 // files the index is the first column; in Parquet pandas puts it last, under a reserved name.
 func (col *columnScan) rowIndexReason(position int, rows int64) string {
 	name := strings.ToLower(col.Name)
-	if col.declaration.kind != "" {
+	if col.isDeclared() {
 		return ""
 	}
 
 	// An unnamed first column is an index if it is complete and, by the estimate, at least 70% distinct. Its name is
 	// "column 1" if the header cell is blank, or "Unnamed: 0" if pandas has read such a file and written it back.
-	if strings.HasPrefix(name, "__index_level_") || (position == 0 && (name == "column 1" || name == "unnamed: 0") &&
-		col.nonNull == rows && col.distinct*10 >= rows*7) {
+	isUnnamedFirst := position == 0 && (name == "column 1" || name == "unnamed: 0")
+	isIndex := isUnnamedFirst && col.nonNull == rows && col.distinct*10 >= rows*7
+	if isIndex || strings.HasPrefix(name, "__index_level_") {
 		return "it numbers the rows, and has no name"
 	}
 	return ""
@@ -296,8 +310,8 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	}
 
 	c.quantity = col.declaration.kind == "number"
-	c.classIDs = c.Kind == KindNumber && col.declaration.kind == "" &&
-		col.integers == col.nonNull && className.MatchString(col.Name)
+	isInferredNumber := c.Kind == KindNumber && !col.isDeclared()
+	c.classIDs = isInferredNumber && col.integers == col.nonNull && className.MatchString(col.Name)
 
 	// The inference is debatable if the numbers would otherwise be binned. Note it only if they also repeat as
 	// categories do: more than 3 times each, on average.
@@ -307,8 +321,9 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 	}
 
 	// Each range runs from 1 January 2000 to 1 January 2050: in spreadsheet days, Unix seconds and Unix milliseconds.
-	if c.Kind == KindNumber && col.declaration.kind == "" && dateColumnName.MatchString(col.Name) &&
-		(inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) || inRange(col, 946684800e3, 2524608000e3)) {
+	mayBeDates := inRange(col, 36526, 54788) || inRange(col, 946684800, 2524608000) ||
+		inRange(col, 946684800e3, 2524608000e3)
+	if isInferredNumber && mayBeDates && dateColumnName.MatchString(col.Name) {
 		c.InferenceNote = fmt.Sprintf(
 			"its numbers may be spreadsheet dates or Unix times; --column %s=date reads them as dates", col.shellName())
 	}
@@ -328,6 +343,8 @@ func inRange(col *columnScan, low, high float64) bool {
 func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileColumn) error {
 	c.zeroOne = col.numbers == col.nonNull && col.integers == col.nonNull &&
 		col.nonNull > 0 && col.low >= 0 && col.high <= 1
+
+	// A column that the file stores with a type needs no parsing.
 	if !col.isString {
 		c.text = ident(col.Name) + "::VARCHAR"
 		c.sql = ident(col.Name)

@@ -13,8 +13,8 @@ import (
 	"hone/internal/invalid"
 )
 
-// load creates a table or view for one file.
-func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOptions) error {
+// load creates the table or view part from the file at path. name is the file's display name.
+func (f *TableFile) load(ctx context.Context, part, path, name string, options ReadOptions) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
@@ -24,8 +24,8 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 	}
 
 	var onProgress func(int64)
-	if r.Progress != nil {
-		onProgress = func(read int64) { r.Progress(read, info.Size()) }
+	if options.Progress != nil {
+		onProgress = func(read int64) { options.Progress(read, info.Size()) }
 	}
 	source, err := openDecompressed(path, onProgress)
 	if err != nil {
@@ -33,6 +33,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 	}
 	defer source.Close()
 
+	// The first bytes tell the format.
 	head := make([]byte, 1<<10)
 	n, err := io.ReadFull(source, head)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -45,7 +46,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		return err
 	}
 
-	all := io.MultiReader(strings.NewReader(string(head)), source)
+	contents := io.MultiReader(strings.NewReader(string(head)), source)
 	switch format {
 	case formatParquet:
 		f.hasRawMarkers = true
@@ -62,31 +63,33 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, r ReadOpt
 		if _, err := source.file.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		b, err := arrowBatches(ctx, source.file, format)
+		records, err := arrowBatches(ctx, source.file, format)
 		if err != nil {
 			return fmt.Errorf("not an Arrow IPC file: %w", err)
 		}
 		f.tables = append(f.tables, part)
 		f.hasRawMarkers = true
-		return b.createTable(ctx, f.store.conn, part)
+		return records.createTable(ctx, f.store.conn, part)
 	case formatJSON:
-		return f.loadJSON(ctx, part, name, all, r)
+		return f.loadJSON(ctx, part, name, contents, options)
 	case formatWorkbook:
-		return f.loadWorkbook(ctx, part, path, name, r.Sheet)
+		return f.loadWorkbook(ctx, part, path, name, options.Sheet)
 	}
 
-	text := newCleanText(all)
+	// Any other file is delimited text.
+	text := newCleanText(contents)
 	lines, err := newTextLines(name, text)
 	if err != nil {
 		return err
 	}
 
+	// Semicolons are the usual delimiter where the comma is the decimal sign.
 	f.decimalComma = f.decimalComma || lines.csv.Comma == ';'
 	if err := f.loadLines(ctx, part, name, lines, false); err != nil {
 		return err
 	}
 	if text.windows1252 {
-		f.notes = append(f.notes, name+" is not UTF-8; it is decoded as Windows-1252 (Latin-1).")
+		f.notef("%s is not UTF-8; it is decoded as Windows-1252 (Latin-1).", name)
 	}
 	return nil
 }

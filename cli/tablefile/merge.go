@@ -85,6 +85,7 @@ func hasMerges(path string) (bool, error) {
 	return false, nil
 }
 
+// streamContains reports whether word occurs in r, without holding all of r in memory.
 func streamContains(r io.Reader, word []byte) (bool, error) {
 	buffer := make([]byte, 256<<10)
 	kept := 0
@@ -112,7 +113,8 @@ func (m *merges) fill(row int, cells []string) []string {
 	alone := len(m.active) == 0 && line{cells: cells}.filled() == 1
 	for ; len(m.pending) > 0 && m.pending[0].top <= row; m.pending = m.pending[1:] {
 		r := m.pending[0]
-		if r.left < len(cells) && cells[r.left] != "" && (!alone || r.left > 0 || r.right == 0) {
+		isTitle := alone && r.left == 0 && r.right > 0
+		if !isTitle && r.left < len(cells) && cells[r.left] != "" {
 			r.value = cells[r.left]
 			m.active = append(m.active, r)
 		}

@@ -36,7 +36,7 @@ var months = func() map[string]int {
 		for name := range strings.FieldsSeq(names) {
 			for letters := []rune(name); len(letters) >= 3; letters = letters[:len(letters)-1] {
 				if month, ok := all[string(letters)]; ok && month != i+1 {
-					all[string(letters)] = 0
+					all[string(letters)] = 0 // ambiguous; deleted below
 				} else {
 					all[string(letters)] = i + 1
 				}
@@ -61,16 +61,16 @@ var dateLayouts = []struct {
 	pattern          *regexp.Regexp
 	year, month, day int
 }{
-	{
-		regexp.MustCompile(
-			weekdayPart + dayPart + `[ /-]*(?:de |of )?(\pL{3,})\.?,?[ /-]*(?:del? )?` + yearPart + timePart),
-		3,
-		2,
-		1,
-	},
+	// Monday, 3rd of March 2025
+	{regexp.MustCompile(
+		weekdayPart + dayPart + `[ /-]*(?:de |of )?(\pL{3,})\.?,?[ /-]*(?:del? )?` + yearPart + timePart), 3, 2, 1},
+	// March 3rd, 2025
 	{regexp.MustCompile(weekdayPart + `(\pL{3,})\.?[ /-]` + dayPart + `(?:, ?|[ /-])` + yearPart + timePart), 3, 1, 2},
+	// 2025-Mar-03
 	{regexp.MustCompile(`^(\d{4})[ /-](\pL{3,})\.?[ /-](\d{1,2})` + timePart), 1, 2, 3},
+	// 2025年3月3日
 	{regexp.MustCompile(`^(\d{4}) ?[年년] ?(\d{1,2}) ?[月월] ?(\d{1,2}) ?[日일]` + timePart), 1, 2, 3},
+	// 3. 3. 2025
 	{regexp.MustCompile(`^(\d{1,2})\. (\d{1,2})\. (\d{4})` + timePart), 3, 2, 1},
 }
 
@@ -79,7 +79,7 @@ var dateLayouts = []struct {
 func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 	for _, layout := range dateLayouts {
 		matched := 0
-		clocks := []string{""}
+		clocks := []string{""} // the strptime formats of the time of day; "" for dates without one
 		for _, s := range sample {
 			m := layout.pattern.FindStringSubmatch(strings.ToLower(s.Text))
 			// The month must be a known name or start with a digit.

@@ -94,7 +94,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if c, ok, err := f.pointAsThousands(ctx, col); ok || err != nil {
 		return c, err
 	}
-	if col.declaration.kind != "" || col.distinct > 5*fewLevels || col.numbers < col.nonNull {
+	if col.isDeclared() || col.distinct > 5*fewLevels || col.numbers < col.nonNull {
 		return c, nil
 	}
 
@@ -130,9 +130,8 @@ type pointUsage struct {
 // for any other column.
 func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
 	// Rule the column out cheaply first: 1.234 parses as a number below 1000, and the first rows must fit the pattern.
-	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, func(text string) bool {
-		return plainNumber.MatchString(text) && !pointGrouped.MatchString(text)
-	}) {
+	isDecimal := func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }
+	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, isDecimal) {
 		return c, false, nil
 	}
 
@@ -142,28 +141,21 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	if err != nil || !points.AllGrouped || example == "" {
 		return c, false, err
 	}
+
 	// No program writes the decimal 2.000 in the same column as 500: a fixed format writes 500.000, and the shortest
 	// format writes 2. A workbook stores numbers in the shortest format. So such a point separates thousands.
 	unformatted := points.TrailingZero && (col.withPoint < col.numbers || f.workbook)
-	readAs := example
-	alternative := "comma"
 	c = col.plainCandidate()
 	switch {
 	case col.declaration.detail == "comma" || f.decimalComma || unformatted:
 		style := numberStyle{comma: true, group: "."}
 		c.sql = "TRY_CAST(" + style.sql(col.raw) + " AS BIGINT)"
-		readAs = strings.ReplaceAll(example, ".", "")
-		alternative = "point"
-	case f.decimalPoint:
-		return c, true, nil
-	}
-	if col.declaration.detail == "" {
-		c.note = col.separatorNote(example, readAs, alternative)
-		if alternative == "comma" {
-			c.note = fmt.Sprintf(
-				"the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma",
-				example, col.shellName())
-		}
+		c.note = col.separatorNote(example, strings.ReplaceAll(example, ".", ""), "point")
+	case !f.decimalPoint && col.declaration.detail == "":
+		// Nothing says which reading is right.
+		c.note = fmt.Sprintf(
+			"the point in %q is read as a decimal point; if it separates thousands, say --column %s=number:comma",
+			example, col.shellName())
 	}
 	return c, true, nil
 }
@@ -171,11 +163,11 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 // versionAmong returns a value that would lose a significant zero as a number, as 3.10
 // does, if the column's name or its other values suggest versions.
 func versionAmong(column string, sample []valueCount) string {
-	// minors lists the numbers after the point for each number before it, and widths their digit counts. zeros holds
-	// the matches whose minor ends in a zero.
+	// minors lists the numbers after the point for each number before it, and widths their digit counts. endInZero
+	// holds the matches (whole text, major, minor) whose minor ends in a zero.
 	minors := map[string][]int{}
 	widths := map[int]bool{}
-	var zeros [][]string
+	var endInZero [][]string
 	for _, s := range sample {
 		m := majorMinor.FindStringSubmatch(s.Text)
 		if m == nil {
@@ -186,19 +178,20 @@ func versionAmong(column string, sample []valueCount) string {
 			minors[m[1]] = append(minors[m[1]], minor)
 			widths[len(m[2])] = true
 			if minor > 0 && minor%10 == 0 {
-				zeros = append(zeros, m)
+				endInZero = append(endInZero, m)
 			}
 		}
 	}
 
 	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
 	// 0.10, or among many values that all have the same number of decimals. A version-like column name suffices.
-	for _, m := range zeros {
+	for _, m := range endInZero {
 		minor, _ := strconv.Atoi(m[2])
 		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {
 			return (other != minor && max(other-minor, minor-other) <= 3) || (minor == 10 && other == 1)
 		})
-		if versionName.MatchString(column) || (adjacent && m[1] != "0" && (len(widths) > 1 || len(sample) <= 6)) {
+		isFixedPoint := len(widths) == 1 && len(sample) > 6
+		if versionName.MatchString(column) || (adjacent && m[1] != "0" && !isFixedPoint) {
 			return m[0]
 		}
 	}

@@ -11,6 +11,10 @@ import (
 	"hone/internal/lists"
 )
 
+// This file proposes a candidate (see infer.go) for formatted numbers, such as "€ 1.234,50", "(12)" or "5 km". It
+// splits each string of a sample into a prefix, a body and a suffix, derives one numberStyle for the column, and turns
+// the style into SQL that parses all rows.
+
 // numberStyle is a locale- or unit-specific number format.
 type numberStyle struct {
 	// comma is set if the decimal separator is a comma; group is the thousands separator.
@@ -33,13 +37,17 @@ var currencies = strings.Fields("€ $ £ ¥ EUR USD GBP CHF JPY US$")
 var numberText = regexp.MustCompile(
 	`^([^\d+\-.,()]{0,4}?)\s*([-+(]?[\d.,' ]*\d[.,]?(?:[eE][-+]?\d+)?[-)]?)\s*(\D{0,8})$`)
 
-// asciiSigns has typographic characters and, at the same positions, their ASCII equivalents.
-var asciiSigns = [2]string{"−–—０１２３４５６７８９．，＋’\u00a0\u202f\u2009", "---0123456789.,+'   "}
+// Each character of typographicSigns has its equivalent at the same position in asciiSigns.
+const (
+	typographicSigns = "−–—０１２３４５６７８９．，＋’\u00a0\u202f\u2009"
+	asciiSigns       = "---0123456789.,+'   "
+)
 
 var (
 	plainNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 	commaNumber = regexp.MustCompile(`^[-+]?(\d+,?\d*|,\d+)([eE][-+]?\d+)?$`)
-	grouped     = map[string]*regexp.Regexp{
+	// grouped has, for each thousands separator, the pattern of a number that may use it.
+	grouped = map[string]*regexp.Regexp{
 		",": regexp.MustCompile(`^[-+]?([1-9]\d{0,2}(,\d{3})+|\d+)(\.\d*)?$`),
 		".": regexp.MustCompile(`^[-+]?([1-9]\d{0,2}(\.\d{3})+|\d+)(,\d*)?$`),
 		" ": regexp.MustCompile(`^[-+]?([1-9]\d{0,2}( \d{3})+|\d+)([.,]\d*)?$`),
@@ -85,12 +93,8 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		suffix:           mostFrequent(suffixes),
 	}
 
-	unknownUnit := ""
 	if style.prefix != "" && !slices.Contains(currencies, style.prefix) {
 		return nil // names such as cam1 and cam2
-	}
-	if style.suffix != "" && !slices.Contains(numberUnits, style.suffix) && dimensionOf(style.suffix) == nil {
-		unknownUnit = style.suffix
 	}
 
 	// Bare numbers mixed with numbers that have units, such as 5 and 5 km.
@@ -110,34 +114,36 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 
 	// Convert between units if the sample has several, or the user named one.
 	if style.prefix == "" && style.suffix != "" {
-		if c, ok := unitConversionCandidate(col.raw, style, suffixes, col); ok &&
-			(len(suffixes) > 1 || col.declaration.unit != "") {
-			return []candidate{c}
-		} else if ok { // a fallback, in case other rows have a unit that the sample lacks
-			candidates = append(candidates, c)
+		converted, ok := unitConversionCandidate(col.raw, style, suffixes, col)
+		if ok && (len(suffixes) > 1 || col.declaration.unit != "") {
+			return []candidate{converted}
+		}
+		if ok { // a fallback, in case other rows have a unit that the sample lacks
+			candidates = append(candidates, converted)
 		}
 	}
 
 	// Choose the note. Numbers with incompatible units, or with an unknown unit, stay text unless the user opts in.
+	unitCount := max(len(prefixes), len(suffixes))
 	switch {
-	case (len(prefixes) > 1 || len(suffixes) > 1) && col.distinct > 3*fewLevels &&
-		col.declaration.kind == "" && max(len(prefixes), len(suffixes))*4 < len(bodies):
+	case unitCount > 1 && unitCount*4 < len(bodies) && col.hasManyValues() && !col.isDeclared():
 		c.optIn = true
 		c.mixedUnits = true
 		units := slices.Concat(lists.SortedKeys(prefixes), lists.SortedKeys(suffixes))
 		c.note = fmt.Sprintf(
 			"its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
-	case unknownUnit != "":
+	case style.suffix != "" && !slices.Contains(numberUnits, style.suffix) && dimensionOf(style.suffix) == nil:
 		c.optIn = true
 		c.note = fmt.Sprintf(
 			"each value is a number followed by %q, and is read as text; --column %s=number reads the numbers",
-			unknownUnit, col.shellName())
+			style.suffix, col.shellName())
 	case note != "":
 		c.note = note
 	case c.unit != "":
-		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(sample[0].Text), strings.TrimSpace(
-			strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(sample[0].Text), style.suffix), style.prefix)))
+		example := sample[0].Text
+		number := strings.TrimPrefix(strings.TrimSuffix(toASCIISigns(example), style.suffix), style.prefix)
+		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(example), strings.TrimSpace(number))
 	}
 
 	candidates[0] = c
@@ -146,8 +152,8 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 
 // toASCIISigns replaces typographic signs and digits with ASCII, and trims the string.
 func toASCIISigns(s string) string {
-	from := []rune(asciiSigns[0])
-	to := []rune(asciiSigns[1])
+	from := []rune(typographicSigns)
+	to := []rune(asciiSigns)
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if i := slices.Index(from, r); i >= 0 {
 			return to[i]
@@ -227,23 +233,25 @@ func (col *columnScan) separatorNote(text, readAs, alternative string) string {
 		text, readAs, col.shellName(), alternative)
 }
 
-// sql returns the expression that parses a string in this style, NULL if it does not parse.
+// sql returns the expression that parses a string in this style, NULL if it does not parse. Each step wraps the
+// expression so far, and removes one feature of the style: typographic signs, the prefix, the suffix, accountants'
+// negatives such as (12) and 12-, thousands separators, and the decimal comma.
 func (s *numberStyle) sql(rawSQL string) string {
-	x := rawSQL
+	expr := rawSQL
 	if s.needsNormalising {
-		x = "trim(translate(" + x + ", " + literal(asciiSigns[0]) + ", " + literal(asciiSigns[1]) + "))"
+		expr = "trim(translate(" + expr + ", " + literal(typographicSigns) + ", " + literal(asciiSigns) + "))"
 	}
 	if s.prefix != "" {
-		x = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END",
-			x, literal(s.prefix), len([]rune(s.prefix))+1)
+		expr = fmt.Sprintf("CASE WHEN starts_with(%s, %s) THEN ltrim(substr(%[1]s, %[3]d)) END",
+			expr, literal(s.prefix), len([]rune(s.prefix))+1)
 	}
 	if s.suffix != "" {
-		x = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END",
-			x, literal(s.suffix), len([]rune(s.suffix)))
+		expr = fmt.Sprintf("CASE WHEN ends_with(%s, %s) THEN rtrim(left(%[1]s, -%[3]d)) END",
+			expr, literal(s.suffix), len([]rune(s.suffix)))
 	}
 
 	if s.needsNormalising {
-		x = `regexp_replace(regexp_replace(` + x + `, '^\((.*)\)$', '-\1'), '^([^-].*)-$', '-\1')`
+		expr = `regexp_replace(regexp_replace(` + expr + `, '^\((.*)\)$', '-\1'), '^([^-].*)-$', '-\1')`
 	}
 
 	if s.group != "" {
@@ -251,12 +259,12 @@ func (s *numberStyle) sql(rawSQL string) string {
 		if s.comma {
 			point = ","
 		}
-		x = fmt.Sprintf("CASE WHEN regexp_full_match(%s, %s) THEN replace(%[1]s, %[3]s, '') END", x,
+		expr = fmt.Sprintf("CASE WHEN regexp_full_match(%s, %s) THEN replace(%[1]s, %[3]s, '') END", expr,
 			literal("[-+]?([0-9]{1,3}(["+s.group+"][0-9]{3})+|[0-9]+)("+point+"[0-9]*)?"), literal(s.group))
 	}
 
 	if s.comma {
-		x = "replace(CASE WHEN NOT contains(" + x + ", '.') THEN " + x + " END, ',', '.')"
+		expr = "replace(CASE WHEN NOT contains(" + expr + ", '.') THEN " + expr + " END, ',', '.')"
 	}
-	return "TRY_CAST(" + x + " AS DOUBLE)"
+	return "TRY_CAST(" + expr + " AS DOUBLE)"
 }

@@ -16,6 +16,11 @@ import (
 	"hone/spec"
 )
 
+// This file maps the columns of a user's table to the fields of the rows that the server accepts: outcomes,
+// observations or sample scores. A field is a built-in column such as example or correct, a factor of the space
+// (nested under scenario), or a metric. [OutcomeNames.Fields] does the mapping. Much of the other code builds errors
+// that suggest the flags with which the mapping would succeed.
+
 // OutcomeNames maps the columns of a table to the fields of outcomes. A column without an explicit mapping is matched
 // by name to one of [loop.OutcomeColumns], a factor or a metric.
 type OutcomeNames struct {
@@ -93,13 +98,13 @@ func conversionOf(c *loop.OutcomeColumn) Conversion {
 
 // mappedField returns the field for an outcome column that the user mapped explicitly.
 func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
-	m := OutputField{Name: c.Name, As: conversionOf(c)}
+	field := OutputField{Name: c.Name, As: conversionOf(c)}
 	flag := "--" + strings.ReplaceAll(c.Name, "_", "-")
 	if factor := spec.FactorOf(o.Space, c.Name); factor != nil && c.Name == labelField {
-		m.Parent = scenarioField
-		m.setFactor(factor)
+		field.Parent = scenarioField
+		field.setFactor(factor)
 	} else if o.Space.HasColumn(c.Name) && !o.Scored {
-		return m, invalid.Errorf(flag,
+		return field, invalid.Errorf(flag,
 			"%q is a factor or metric of space %q, so it cannot also be a column of its outcomes",
 			c.Name, o.Space.Name).
 			WithRemedy("leave the flag out")
@@ -109,10 +114,10 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 
 	// Unless a column has exactly this name, it may be LEFT=RIGHT for a boolean, or a list of columns for a text.
 	if f.Column(columns[0]) == nil {
-		if left, right, ok := strings.Cut(columns[0], "="); ok && m.As == AsBool {
-			m.As = AsEqual
+		if left, right, ok := strings.Cut(columns[0], "="); ok && field.As == AsBool {
+			field.As = AsEqual
 			columns = []string{left, right}
-		} else if m.As == AsText {
+		} else if field.As == AsText {
 			columns = strings.FieldsFunc(columns[0], func(r rune) bool { return r == ',' })
 		}
 	}
@@ -124,18 +129,18 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 			column = f.Column(name)
 		}
 		if column == nil {
-			return m, invalid.Errorf(flag, "%s has no column %q", f.Name, name).
+			return field, invalid.Errorf(flag, "%s has no column %q", f.Name, name).
 				WithRemedy("%s", spec.Suggest(name, f.names()))
 		}
 
 		if i == 0 {
-			m.Column = column.Name
+			field.Column = column.Name
 		} else {
-			m.Joined = append(m.Joined, column.Name)
+			field.Joined = append(field.Joined, column.Name)
 		}
 	}
 
-	return m, nil
+	return field, nil
 }
 
 // Fields maps a table's columns to the fields of an outcome. Unrecognised columns and missing required columns yield a
@@ -143,17 +148,17 @@ func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputF
 func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	// First the columns that the user mapped.
 	var fields []OutputField
-	named := map[string]bool{} // table columns that the user mapped
+	isMapped := map[string]bool{} // table columns that the user mapped
 	all := o.columns()
 	for i := range all {
 		if c := &all[i]; o.Named[c.Name] != "" {
-			m, err := o.mappedField(f, c)
+			field, err := o.mappedField(f, c)
 			if err != nil {
 				return nil, err
 			}
-			fields = append(fields, m)
-			for _, name := range append([]string{m.Column}, m.Joined...) {
-				named[name] = true
+			fields = append(fields, field)
+			for _, name := range append([]string{field.Column}, field.Joined...) {
+				isMapped[name] = true
 			}
 		}
 	}
@@ -163,49 +168,64 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	var ignored []string
 	for i := range f.Columns {
 		c := &f.Columns[i]
-		m, ok := o.matchByName(c)
-		if ok && o.isAnswer(m) {
-			ok = c.Kind != KindOther && !named[c.Name] && !o.ignoresAnswers(f)
+		field, matched := o.matchByName(c)
+		if matched && o.isAnswer(field) {
+			// A label, prediction or reward is not sent if it is not scalar, is mapped to another field, or is ignored.
+			matched = c.Kind != KindOther && !isMapped[c.Name] && !o.ignoresAnswers(f)
 		}
 
+		// A list of tags may provide the values of several boolean factors.
 		tags := f.tagFields(c, o.Space)
-		if len(tags) > 0 && !ok && !o.Scored {
+		if len(tags) > 0 && !matched && !o.Scored {
 			fields = append(fields, tags...)
 			continue
 		}
 
 		switch {
-		case !ok && c.Kind == KindOther && !named[c.Name]:
+		case !matched && c.Kind == KindOther && !isMapped[c.Name]:
 			if !o.IgnoreUnmatched && !o.Scored {
 				f.notef("%s: the column holds lists or objects and is left out.", c.Name)
 			}
-		case o.Scored && (!ok || m.Parent != ""):
-		case ok && (m.Parent == "" || m.Name == labelField) && o.Named[m.Name] != "": // the user mapped this field
-		case ok:
-			isSame := func(other OutputField) bool { return other.Name == m.Name && other.Parent == m.Parent }
+		case o.Scored && (!matched || field.Parent != ""):
+		// Sample scores have neither factors nor other columns.
+		case matched && (field.Parent == "" || field.Name == labelField) && o.Named[field.Name] != "":
+			// The user has mapped a column to this field already.
+		case matched:
+			isSame := func(other OutputField) bool { return other.Name == field.Name && other.Parent == field.Parent }
 			if other, found := lists.First(fields, isSame); found {
-				return nil, invalid.Errorf(f.Name, "columns %q and %q both map to %s", other.Column, m.Column, m.Name).
+				return nil, invalid.Errorf(f.Name, "columns %q and %q both map to %s",
+					other.Column, field.Column, field.Name).
 					WithRemedy("leave one out with --ignore")
 			}
-			fields = append(fields, m)
-		case !named[c.Name] && !o.IgnoreUnmatched:
+			fields = append(fields, field)
+		case !isMapped[c.Name] && !o.IgnoreUnmatched:
 			unknown = append(unknown, c)
-		case !named[c.Name]:
+		case !isMapped[c.Name]:
 			ignored = append(ignored, c.Name)
 		}
 	}
 
 	o.noteMisspelled(f, ignored, fields)
 	o.readPredictionAsLevel(fields)
+	return o.completeFields(f, fields, unknown)
+}
 
-	// Finally, report unknown columns, and check that the fields that this kind of row requires are there. A verdict
-	// comes from the field correct, from a metric with a failure threshold, or from the prediction.
+// completeFields reports unknown columns, and checks that the fields that this kind of row requires are there. It
+// returns the fields, with one added for the examples' names if necessary.
+func (o *OutcomeNames) completeFields(
+	f *TableFile, fields []OutputField, unknown []*FileColumn,
+) ([]OutputField, error) {
+	// has reports whether any of the names is a top-level field.
 	has := func(names ...string) bool {
-		return slices.ContainsFunc(fields, func(m OutputField) bool {
-			return m.Parent == "" && slices.Contains(names, m.Name)
+		return slices.ContainsFunc(fields, func(field OutputField) bool {
+			return field.Parent == "" && slices.Contains(names, field.Name)
 		})
 	}
+
+	// A verdict comes from the field correct, from a metric with a failure threshold, or from the prediction.
 	verdictFields := o.resultFields(has)
+
+	// Samples with a score but no verdict are probably sample scores, pushed without --score.
 	score := f.Column(scoreField)
 	if score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
@@ -234,7 +254,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 	}
 
 	if o.Observed {
-		if !slices.ContainsFunc(fields, func(m OutputField) bool { return m.Parent == scenarioField }) &&
+		if !slices.ContainsFunc(fields, func(field OutputField) bool { return field.Parent == scenarioField }) &&
 			!has(factorField) {
 			return nil, invalid.Errorf(f.Name, "no column is named after a factor of space %q", o.Space.Name).
 				WithRemedy("rename the columns, or have columns factor, level and count; the columns are %s",
@@ -249,6 +269,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 				joinNames(f.names()))
 	}
 
+	// Name the examples by their row numbers if no column names them, unless each row is about a whole evaluation set.
 	task := space.VerdictTask(o.Space)
 	isOfWholeSet := task != nil && task.Verdict.WholeSet && has(task.Verdict.Metric)
 	if !has(exampleField, sampleField) && !isOfWholeSet {
@@ -319,30 +340,30 @@ func (f *TableFile) names() []string {
 
 // matchByName matches a column to a field by its name.
 func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
-	m := OutputField{Name: c.Name, Column: c.Name, As: AsNumber}
+	field := OutputField{Name: c.Name, Column: c.Name, As: AsNumber}
 	name, inScenario := strings.CutPrefix(c.Name, scenarioField+".")
 	if factor := spec.FactorOf(o.Space, name); factor != nil {
-		m.Parent = scenarioField
-		m.setFactor(factor)
-		return m, true
+		field.Parent = scenarioField
+		field.setFactor(factor)
+		return field, true
 	}
 
 	if inScenario {
-		return m, false
+		return field, false
 	}
 
 	knownNames := o.knownNames()
 	postableColumns := o.postableColumns()
 	i := spec.Alike(c.Name, knownNames)
 	if i < 0 {
-		return m, false
+		return field, false
 	}
 
-	m.Name = knownNames[i]
+	field.Name = knownNames[i]
 	if i < len(postableColumns) {
-		m.As = conversionOf(&postableColumns[i])
+		field.As = conversionOf(&postableColumns[i])
 	}
-	return m, true
+	return field, true
 }
 
 // Common words in the names of label and prediction columns. Like loop.OutcomeColumn.Words, they are used only to
@@ -352,6 +373,7 @@ var (
 	predictionWords = []string{"predicted", "prediction", "pred", "output", "guess"}
 )
 
+// nameContains reports whether a column's name has one of the words, possibly followed by "ed" or "id".
 func nameContains(column string, words []string) bool {
 	parts := strings.FieldsFunc(strings.ToLower(column), func(r rune) bool { return r < 'a' || r > 'z' })
 	return slices.ContainsFunc(parts, func(p string) bool {
@@ -371,13 +393,14 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
 		return found
 	}
+
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.
 	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool {
 		return len(c.Words) == 0 || has(c.Name)
 	})
 	slices.Reverse(unmapped)
-	var quoted, flags, rest []string
+
 	// Suggest a label and a prediction only if that completes the pair.
 	var label, prediction *FileColumn
 	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
@@ -387,6 +410,8 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	if !has(predictionField) {
 		prediction = findByWords(predictionWords)
 	}
+
+	// A column such as pred_correct resembles a prediction, but holds a verdict.
 	isPair := (hasLabel || label != nil) && (has(predictionField) || prediction != nil) && label != prediction
 	isVerdict := prediction != nil && slices.ContainsFunc(unmapped, func(c loop.OutcomeColumn) bool {
 		return c.Name == correctField && nameContains(prediction.Name, c.Words)
@@ -394,6 +419,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	suggestsPair := isPair && !isVerdict && !o.Observed && !o.Space.HasColumn(predictionField)
 
 	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
+	var quoted, flags, toIgnore []string
 	for _, c := range columns {
 		text := fmt.Sprintf("%q", c.Name)
 		if near := humanize.Nearest(c.Name, knownNames); near != "" {
@@ -412,24 +438,26 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 
 		i := slices.IndexFunc(unmapped, func(l loop.OutcomeColumn) bool { return nameContains(c.Name, l.Words) })
 		if i < 0 {
-			rest = append(rest, c.Name)
+			toIgnore = append(toIgnore, c.Name)
 			continue
 		}
 		flags = append(flags, "--"+strings.ReplaceAll(unmapped[i].Name, "_", "-")+" "+humanize.ShellQuote(c.Name))
 		unmapped = slices.Delete(unmapped, i, i+1)
 	}
-	if len(rest) > 0 {
-		flags = append(flags, "--ignore "+humanize.ShellQuote(strings.Join(rest, ",")))
-	}
+
 	const maxShown = 12
-	if len(rest) > maxShown {
-		flags[len(flags)-1] = "--ignore '*'"
+	if len(toIgnore) > maxShown {
+		flags = append(flags, "--ignore '*'")
+	} else if len(toIgnore) > 0 {
+		flags = append(flags, "--ignore "+humanize.ShellQuote(strings.Join(toIgnore, ",")))
 	}
+
 	remedy := "say what they are, or leave them out: " + strings.Join(flags, " ")
-	if len(rest) > 0 &&
-		slices.ContainsFunc(o.Space.Factors, func(x loop.Factor) bool { return spec.Alike(x.Name, f.names()) < 0 }) {
-		remedy += "; if one is a factor: --rename " + humanize.ShellQuote(rest[0]+"=FACTOR")
+	lacksColumn := func(factor loop.Factor) bool { return spec.Alike(factor.Name, f.names()) < 0 }
+	if len(toIgnore) > 0 && slices.ContainsFunc(o.Space.Factors, lacksColumn) {
+		remedy += "; if one is a factor: --rename " + humanize.ShellQuote(toIgnore[0]+"=FACTOR")
 	}
+
 	subject := fmt.Sprintf("no member of a row, factor of space %q or metric", o.Space.Name)
 	if o.Observed {
 		subject = fmt.Sprintf("no factor of space %q, nor a column of observations,", o.Space.Name)

@@ -89,7 +89,7 @@ func formatOf(name string, head []byte) (string, error) {
 		return formatArrowFile, nil
 	case strings.HasPrefix(start, "\xff\xff\xff\xff"):
 		return formatArrowStream, nil
-	case strings.HasPrefix(start, "PK\x03\x04"):
+	case strings.HasPrefix(start, "PK\x03\x04"): // a ZIP archive, which is also the container of .xlsx
 		if extension == ".ods" || extension == ".zip" || extension == ".npz" {
 			return "", invalid.Errorf(name, "the file is a %s archive, which cannot be read as a table", extension).
 				WithRemedy("save the table as CSV UTF-8, or unpack it first")
@@ -112,6 +112,7 @@ func formatOf(name string, head []byte) (string, error) {
 		}
 	}
 
+	// The file is text, unless it has control characters. UTF-16 text contains zero bytes.
 	_, isUTF16 := detectUTF16(head)
 	switch {
 	case extension == ".csv" || extension == ".tsv" || extension == ".tab":

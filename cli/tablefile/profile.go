@@ -17,6 +17,9 @@ import (
 	"hone/loop"
 )
 
+// This file turns one column into a factor. A profile has the column's statistics, from which [LoadedTable.factor]
+// decides whether the column is useful, and what its levels are: single values, numeric bins or calendar periods.
+
 // LeftOut is a column that did not become a factor, with the reason.
 type LeftOut struct {
 	Column string
@@ -74,6 +77,9 @@ const (
 	rareLevel = 12
 )
 
+// isDiscrete reports whether the column holds text or integers, and so could be an identifier.
+func (p *profile) isDiscrete() bool { return p.family == textFamily || p.family == integerFamily }
+
 var decimalScale = regexp.MustCompile(`^DECIMAL\(\d+,(\d+)\)$`)
 
 func familyOf(kind string) typeFamily {
@@ -103,9 +109,9 @@ func familyOf(kind string) typeFamily {
 }
 
 // valueOf returns SQL for a column's value, with NULL for blank strings and non-finite numbers.
-func valueOf(c Column, s typeFamily) string {
+func valueOf(c Column, family typeFamily) string {
 	name := ident(c.Name)
-	switch s {
+	switch family {
 	case textFamily:
 		if c.Type == "BOOLEAN" {
 			return name + "::VARCHAR"
@@ -144,6 +150,7 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 			}
 		}
 
+		// numbers has the aggregates for low, high, length and spaces, with NULL for those that do not apply.
 		p.value = valueOf(c, p.family)
 		numbers := "NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE"
 		switch p.family {
@@ -174,9 +181,10 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 	for i := range all {
 		p := &all[i]
 		p.distinct = min(p.distinct, p.nonNull) // distinct is an estimate
-		if (p.family != textFamily && p.family != integerFamily) || (p.distinct*4 < p.nonNull && !p.looksLikeID()) {
+		if !p.isDiscrete() || (p.distinct*4 < p.nonNull && !p.looksLikeID()) {
 			continue
 		}
+
 		// Detecting an identifier column needs the exact count.
 		query := queries.Text("countDistinct", p.value, relation)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&p.distinct); err != nil {
@@ -217,6 +225,8 @@ func (t *LoadedTable) factor(
 	}
 
 	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
+
+	// Integers are serial numbers if nearly all differ, and they are named like an ID or fill half of their range.
 	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
 	isSerial := p.family == integerFamily && ratio > .9 &&
 		(idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull))
@@ -231,7 +241,7 @@ func (t *LoadedTable) factor(
 		return c, fmt.Sprintf("a factor has plain values, not %s", strings.ToLower(p.Type)), nil
 	case p.nonNull == 0:
 		return c, "no value of it is known", nil
-	case requested:
+	case requested: // the heuristics below do not apply
 	case isIdentifier:
 		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
 	case p.family == textFamily && (p.length > 60 || p.spaces >= 5):
@@ -242,8 +252,15 @@ func (t *LoadedTable) factor(
 			p.distinct, p.nonNull, p.Name), nil
 	}
 
-	// Choose the levels. Numbers get one per value if there are few, and bins otherwise. Times get one per calendar
-	// period or hour. Text gets one per value, unless there are too many or most are rare.
+	return t.chooseLevels(ctx, relation, c, p, requested)
+}
+
+// chooseLevels completes a factor with its levels, or returns the reason why it has no useful ones. Numbers get one
+// level per value if there are few, and bins otherwise. Times get one per calendar period or hour. Text gets one per
+// value, unless there are too many or most are rare.
+func (t *LoadedTable) chooseLevels(
+	ctx context.Context, relation string, c codedColumn, p *profile, requested bool,
+) (codedColumn, string, error) {
 	switch p.family {
 	case integerFamily, floatFamily:
 		if p.distinct <= 3*fewLevels {
@@ -252,8 +269,11 @@ func (t *LoadedTable) factor(
 				return c, "", err
 			}
 
-			if len(values) <= 1 || (p.family == integerFamily && len(values) <= fewLevels) ||
-				(p.family == floatFamily && len(values) <= 6) {
+			maxValues := fewLevels
+			if p.family == floatFamily {
+				maxValues = 6
+			}
+			if len(values) <= maxValues {
 				c.factor.Kind = loop.Ordinal
 				if p.isClassIDs(len(values)) {
 					c.factor.Kind = loop.Categorical
@@ -278,6 +298,7 @@ func (t *LoadedTable) factor(
 			return c, fmt.Sprintf("about %d different values", p.distinct), nil
 		}
 
+		// Levels are ordered by frequency, unless their type has an order of its own.
 		order := "count(*) DESC, " + p.value
 		if p.Type == "BOOLEAN" || strings.HasPrefix(p.Type, "ENUM") {
 			order = "min(" + ident(p.Name) + ")"
@@ -287,6 +308,7 @@ func (t *LoadedTable) factor(
 			return c, "", err
 		}
 
+		// Among many levels, those that are frequent enough to be searched must cover a quarter of the rows.
 		if !requested && len(values) > 100 {
 			common := int64(0)
 			for _, v := range values {
@@ -391,13 +413,13 @@ func (t *LoadedTable) levelsFromBins(
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(omitted *float64) ([]float64, error) {
 		query := queries.Text("quantiles", p.value, relation, humanize.List(probabilities), omitted)
-		q, err := sqlfile.Scan[float64](t.conn.QueryContext(ctx, query))
+		quantile, err := sqlfile.Scan[float64](t.conn.QueryContext(ctx, query))
 		if err != nil {
 			return nil, fmt.Errorf("quantiles of %s: %w", p.Name, err)
 		}
-		return q, nil
+		return quantile, nil
 	}
-	q, err := quantiles(nil)
+	quantile, err := quantiles(nil)
 	if err != nil {
 		return c, "", err
 	}
@@ -411,16 +433,16 @@ func (t *LoadedTable) levelsFromBins(
 	// Find the mode: a value at several consecutive quantiles is shared by many rows.
 	mode := 0.0
 	modeRun := 0
-	for i := 0; i < len(q); {
-		n := 1
-		for i+n < len(q) && q[i+n] == q[i] {
-			n++
+	for i := 0; i < len(quantile); {
+		run := 1
+		for i+run < len(quantile) && quantile[i+run] == quantile[i] {
+			run++
 		}
-		if n > modeRun {
-			mode = q[i]
-			modeRun = n
+		if run > modeRun {
+			mode = quantile[i]
+			modeRun = run
 		}
-		i += n
+		i += run
 	}
 
 	var edges []float64
@@ -442,7 +464,7 @@ func (t *LoadedTable) levelsFromBins(
 		for bins > 1 && float64(bins) > 8*(1-float64(modeRun)/points)+1 {
 			bins /= 2
 		}
-		q, err = quantiles(&mode)
+		quantile, err = quantiles(&mode)
 		if err != nil {
 			return c, "", err
 		}
@@ -451,11 +473,11 @@ func (t *LoadedTable) levelsFromBins(
 	// Put the inner edges at the quantiles, each rounded by up to a quarter of the distance to its nearer neighbour.
 	low := p.low
 	high := p.high
-	if len(q) == points+1 {
+	if len(quantile) == points+1 {
 		for i := 1; i < bins; i++ {
-			here := q[i*points/bins]
-			before := q[(i-1)*points/bins]
-			after := q[(i+1)*points/bins]
+			here := quantile[i*points/bins]
+			before := quantile[(i-1)*points/bins]
+			after := quantile[(i+1)*points/bins]
 			edges = append(edges, roundNear(here, min(positiveOrInf(here-before), positiveOrInf(after-here))/4))
 		}
 	}
@@ -467,15 +489,15 @@ func (t *LoadedTable) levelsFromBins(
 	}
 
 	// Add the outer edges, rounded outwards. Bins exclude their upper edge, so the last must be above the maximum.
-	edges = append(append([]float64{roundDown(low, min(edges[0]-low, high-low)/10)}, edges...), 0)
-	last := len(edges) - 1
-	edges[last] = roundAbove(high, (high-edges[0])/10)
+	lowest := roundDown(low, min(edges[0]-low, high-low)/10)
+	highest := roundAbove(high, (high-lowest)/10)
+	edges = slices.Concat([]float64{lowest}, edges, []float64{highest})
 	c.factor.Kind = loop.Numeric
 
 	// A value's code is the number of inner edges that it reaches.
 	var code strings.Builder
 	code.WriteString("CASE WHEN " + p.value + " IS NOT NULL THEN 0")
-	for i := range last {
+	for i := range len(edges) - 1 {
 		c.factor.Levels = append(c.factor.Levels, loop.Level{
 			Name: "[" + humanize.Edge(edges[i]) + "," + humanize.Edge(edges[i+1]) + ")",
 			Low:  edges[i],

@@ -43,8 +43,8 @@ func newFileStore(ctx context.Context, path string) (_ *fileStore, err error) {
 	// An empty name keeps the database in memory. Use the disk for a big file, for a compressed file that may unpack to
 	// a big one, and for a glob, whose size is unknown.
 	name := ""
-	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile ||
-		(uncompressedName(path) != strings.ToLower(path) && info.Size() >= bigFile/8) {
+	isCompressed := uncompressedName(path) != strings.ToLower(path)
+	if info, err := os.Stat(path); err != nil || info.Size() >= bigFile || (isCompressed && info.Size() >= bigFile/8) {
 		name = filepath.Join(s.dir, "rows.duckdb")
 	}
 

@@ -15,6 +15,9 @@ import (
 	"hone/spec"
 )
 
+// This file expands columns that hold lists of tags. A factor needs one value per row, so a column weather with values
+// such as ["rain", "fog"] yields the boolean columns weather.rain and weather.fog.
+
 const (
 	// maxTags is how many tags of a column become columns: the most frequent ones.
 	maxTags = 32
@@ -30,13 +33,17 @@ var listText = regexp.MustCompile(`^\[(\]$|['"])`)
 func tagListSQL(col *columnScan, c *FileColumn) string {
 	element, isList := strings.CutSuffix(col.Type, "[]")
 	isPrintedList := col.isString && len(col.head) > 0 && lists.Count(col.head, listText.MatchString) == len(col.head)
-	switch s := familyOf(element); {
-	case isList && ((s == textFamily && element != "BOOLEAN") ||
-		(s == integerFamily && (col.declaration.kind == "tags" || tagName.MatchString(col.Name)))):
+	isDeclaredTags := col.declaration.kind == "tags"
+	holdsWords := familyOf(element) == textFamily && element != "BOOLEAN"
+	holdsClasses := familyOf(element) == integerFamily && (isDeclaredTags || tagName.MatchString(col.Name))
+
+	switch {
+	case isList && (holdsWords || holdsClasses):
 		return ident(col.Name) + "::VARCHAR[]"
-	case isPrintedList && (col.declaration.kind == "" || col.declaration.kind == "tags"):
+	case isPrintedList && (!col.isDeclared() || isDeclaredTags):
+		// Extract the quoted strings, and strip their quotes. \x27 is the single quote.
 		return "list_transform(regexp_extract_all(" + c.text + `, '"[^"]*"|\x27[^\x27]*\x27'), lambda tag: tag[2:-2])`
-	case col.isString && col.declaration.kind == "tags":
+	case col.isString && isDeclaredTags:
 		return "regexp_split_to_array(coalesce(" + c.text + `, ''), '\s*[,;|]\s*')`
 	}
 	return ""
@@ -57,8 +64,9 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 	if err != nil || len(tags) == 0 {
 		return err
 	}
-	if col.declaration.kind == "" &&
-		(len(tags) > maxVocabulary || slices.ContainsFunc(tags, func(tag string) bool { return len(tag) > 60 })) {
+
+	isSentence := func(tag string) bool { return len(tag) > 60 }
+	if !col.isDeclared() && (len(tags) > maxVocabulary || slices.ContainsFunc(tags, isSentence)) {
 		return nil
 	}
 
@@ -116,6 +124,7 @@ func (f *TableFile) tagFields(list *FileColumn, space *loop.Space) (fields []Out
 			ok = true
 		}
 
+		// The factor must be boolean, and must not have a column of its own.
 		_, yesNo := spec.LevelOf("false", spec.LevelNames(factor))
 		if ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
 			m := OutputField{Parent: scenarioField, Column: f.addTag(list, tag).Name}

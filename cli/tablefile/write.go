@@ -71,30 +71,30 @@ func (f *TableFile) Write(ctx context.Context, path string, fields []OutputField
 
 	var selects []string
 	nested := make(map[string][]string)
-	for _, m := range fields {
-		if m.As == AsRow {
-			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(m.Name))
+	for _, field := range fields {
+		if field.As == AsRow {
+			selects = append(selects, literal(f.rowName(0))+" || row_number() OVER () AS "+ident(field.Name))
 			continue
 		}
 
-		c := f.Column(m.Column)
+		c := f.Column(field.Column)
 		if c == nil {
-			return 0, invalid.Errorf(f.Name, "there is no column %q", m.Column)
+			return 0, invalid.Errorf(f.Name, "there is no column %q", field.Column)
 		}
-		text, err := f.conversionSQL(ctx, c, m)
+		text, err := f.conversionSQL(ctx, c, field)
 		if err != nil {
 			return 0, f.userError(ctx, f.Name, err)
 		}
-		if m.Parent == "" {
-			selects = append(selects, text+" AS "+ident(m.Name))
+		if field.Parent == "" {
+			selects = append(selects, text+" AS "+ident(field.Name))
 			continue
 		}
 
 		// The parent's name holds its place in selects until all of its fields are known, and is replaced below.
-		if nested[m.Parent] == nil {
-			selects = append(selects, m.Parent)
+		if nested[field.Parent] == nil {
+			selects = append(selects, field.Parent)
 		}
-		nested[m.Parent] = append(nested[m.Parent], literal(m.Name), text)
+		nested[field.Parent] = append(nested[field.Parent], literal(field.Name), text)
 	}
 
 	for parent, fields := range nested {
@@ -149,6 +149,7 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		}
 		return text, nil
 	case AsNumber:
+		// The result is JSON, so that one column can hold both numbers and the strings that failed to parse.
 		number := c.sql
 		if c.Kind != KindNumber {
 			number = "TRY_CAST(" + c.text + " AS DOUBLE)"
@@ -221,15 +222,16 @@ func levelOf(text string, value *string, kind Kind, levels []string) (string, bo
 	parsed := *value
 	switch kind {
 	case KindTime:
-		parsed = parsed[:min(len(parsed), 2)] + ":00"
+		parsed = parsed[:min(len(parsed), 2)] + ":00" // levels of times are whole hours
 	case KindNumber:
 		parsed = strings.TrimSuffix(parsed, ".0")
 	default:
 	}
 
-	if found, ok := lists.First(levels, func(l string) bool {
+	equalsParsed := func(l string) bool {
 		return l == parsed || (kind == KindNumber && strings.TrimSuffix(l, ".0") == parsed)
-	}); ok {
+	}
+	if found, ok := lists.First(levels, equalsParsed); ok {
 		return found, true
 	}
 	return level, ok
