@@ -17,6 +17,13 @@ import (
 	"hone/internal/wait"
 )
 
+// This file runs the SQL of analysts (users). A query takes these steps:
+//
+//  1. withStatement parses the query, and waits until the view has applied the requested sequence.
+//  2. runAdmitted waits for a slot of the queryLimiter.
+//  3. runOnce acquires a replica, which is a frozen copy of the view. A stale replica is refreshed first.
+//  4. queryChild opens the replica in a sandboxed process, and returns the rows (see child.go).
+
 // Result holds the rows of an analyst's query.
 type Result struct {
 	Columns []Column
@@ -119,12 +126,12 @@ func (v *View) Query(ctx context.Context, query string, atLeast uint64, limit in
 	if limit <= 0 || limit > v.o.Queries.Rows {
 		limit = v.o.Queries.Rows
 	}
-	var answer Result
+	var result Result
 	err := v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) (err error) {
-		answer, err = v.query(ctx, s, atLeast, limit)
+		result, err = v.query(ctx, s, atLeast, limit)
 		return err
 	})
-	return answer, err
+	return result, err
 }
 
 // withStatement parses a query and passes it to run once the view has applied atLeast.
@@ -153,26 +160,26 @@ func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.
 	}
 	defer leave()
 
-	if err := do(ctx); err != nil && errors.Is(context.Cause(ctx), ErrClosed) {
+	err = do(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), ErrClosed) {
 		return ErrClosed
-	} else if err != nil {
-		return err
 	}
-	return nil
+	return err
 }
 
-func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (answer Result, err error) {
+// query runs a parsed statement in a child process, and collects at most limit rows.
+func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int) (result Result, err error) {
 	err = v.runAdmitted(ctx, s, atLeast, v.o.Queries.Time,
 		func(ctx context.Context, _ *ticket, q request, sequence uint64) error {
 			q.Limit = limit
-			answer, err = queryChild(ctx, q)
-			answer.Sequence = sequence
+			result, err = queryChild(ctx, q)
+			result.Sequence = sequence
 			return err
 		})
 	if err != nil {
 		return Result{}, err
 	}
-	return answer, nil
+	return result, nil
 }
 
 // attemptFunc runs a query's child process once, on a replica at the given sequence.
@@ -194,7 +201,7 @@ func (v *View) runAdmitted(
 		switch err := v.runOnce(ctx, ticket, s, atLeast, timeout, run); {
 		case err == nil:
 			return nil
-		case errors.Is(err, errPreempted):
+		case errors.Is(err, errPreempted): // wait for a slot again
 		case errors.Is(err, errDamaged) && !retried && ctx.Err() == nil:
 			retried = true
 		default:
@@ -211,6 +218,7 @@ func (v *View) runOnce(
 	var files queryFiles
 	defer files.release()
 
+	// Record the outcome for View.Failure, unless the caller gave up.
 	err := files.acquire(ctx, v, scope, atLeast, s.wantsComments())
 	if ctx.Err() == nil {
 		v.mu.Lock()
@@ -230,16 +238,17 @@ func (v *View) runOnce(
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	q := files.request
-	q.Text = s.text
-	q.First = s.first
-	q.Live = live
-	q.Comments = s.wantsComments()
-	q.Limits = v.o.Queries
+	req := files.request
+	req.Text = s.text
+	req.First = s.first
+	req.Live = live
+	req.Comments = s.wantsComments()
+	req.Limits = v.o.Queries
 
-	// An equal share for each slot of the limiter.
-	q.Limits.Disk = min(q.Limits.Disk, v.spareDisk()/int64(2*q.Limits.AtOnce))
-	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, q, files.sequence) })
+	// Each slot of the limiter gets an equal share of the disk.
+	req.Limits.Disk = min(req.Limits.Disk, v.spareDisk()/int64(2*req.Limits.AtOnce))
+
+	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, files.sequence) })
 	crash, crashed := errors.AsType[*crashError](err)
 	switch {
 	case ctx.Err() != nil:
@@ -273,8 +282,8 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 		analyst: a,
 		path:    filepath.Join(dir, Catalog+".duckdb"),
 		linked:  true,
-		cleanup: func() { _ = os.RemoveAll(dir) },
-	} // or else at the next start
+		cleanup: func() { _ = os.RemoveAll(dir) }, // if this fails, the next start removes the directory
+	}
 	if os.Link(path, ref.path) != nil {
 		ref.cleanup()
 		if _, err := os.Stat(path); err != nil {
@@ -283,7 +292,7 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
 
-		// No hard links here: two queries that spill at once may fail.
+		// The file system has no hard links, so use the file itself. Two queries that spill at once may then fail.
 		ref.path = path
 		ref.linked = false
 		ref.cleanup = func() {}
@@ -313,8 +322,10 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 		return nil, ctx.Err()
 	}
 
+	// During the wait for the lock, the scope may have changed, and another query may have refreshed the replica. Read
+	// both again: an outdated scope would rebuild the file.
 	for _, current := range a.v.scope(ctx).parts() {
-		if current.suffix() == scope.suffix() { // an outdated scope would rebuild the file
+		if current.suffix() == scope.suffix() {
 			scope = current
 		}
 	}
@@ -332,15 +343,17 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	// The replica is unusable if it was built for another scope, lacks requested comments, has not applied atLeast, or
-	// is both behind the view and older than the allowed lag.
 	r := a.current
+	if r == nil || !scope.equal(r.scope) || (comments && !r.commented) {
+		return nil, nil
+	}
+
 	lag := a.v.o.Queries.Lag
 	if scope != nil {
 		lag = max(lag, scope.lag)
 	}
-	if r == nil || !scope.equal(r.scope) || (comments && !r.commented) || r.sequence < atLeast ||
-		(r.sequence < latest && time.Since(r.createdAt) > lag) {
+	isStale := r.sequence < latest && time.Since(r.createdAt) > lag
+	if isStale || r.sequence < atLeast {
 		return nil, nil
 	}
 	return a.newRef(r)
@@ -383,29 +396,29 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0
-	if scope != nil {
+	if scope != nil { // a scoped analyst has only one file
 		a.retireCurrent()
 	} else if a.current != nil {
 		file = 1 - a.current.file
 	}
 
-	old := a.replicas[file]
-	f := a.followers[file]
+	retired := a.replicas[file]
+	standby := a.followers[file]
 	growth := fileSize(a.v.follower.path)
-	if old == nil || old.users == 0 { // otherwise the running queries keep the old file
-		growth -= fileSize(f.path)
+	if retired == nil || retired.users == 0 { // otherwise the running queries keep the old file
+		growth -= fileSize(standby.path)
 	}
 	a.mu.Unlock()
 
 	if spare := a.v.spareDisk(); growth > spare {
 		return nil, fmt.Errorf(
 			"the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data",
-			growth>>20+1, spare>>19)
+			growth>>20+1, spare>>19) // spare is half of the free space
 	}
 
 	// Take the file back from the retired replica.
-	if old != nil {
-		if err := a.reclaim(ctx, old, f); err != nil {
+	if retired != nil {
+		if err := a.reclaim(ctx, retired, standby); err != nil {
 			return nil, fmt.Errorf("update the view's copy: %w", err)
 		}
 		a.mu.Lock()
@@ -414,12 +427,12 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	}
 
 	// Only a copy of all spaces can start from a clone of the view's file. A scoped copy must apply the changes.
-	f.scope = scope
+	standby.scope = scope
 	if scope != nil {
 		sequence = max(sequence, scope.Sequence)
-	} else if err := a.v.cloneIfCheaper(ctx, f); err != nil && ctx.Err() == nil {
+	} else if err := a.v.cloneIfCheaper(ctx, standby); err != nil && ctx.Err() == nil {
 		a.v.o.Logger.Warn("cannot copy the view's file; applying its changes instead",
-			"file", filepath.Base(f.path), "reason", err)
+			"file", filepath.Base(standby.path), "reason", err)
 	}
 
 	// Catch up, and close the file so that query processes can open it. A file that was built for another scope is
@@ -428,21 +441,21 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	var spaces map[string]*layout
 	var err error
 	atLowPriority(func() { // posts and decisions have priority
-		reached, err = a.v.follow(ctx, f, sequence)
-		if err == nil && !scope.matches(f.store) {
-			err = f.rebuild(ctx, errScope)
+		reached, err = a.v.follow(ctx, standby, sequence)
+		if err == nil && !scope.matches(standby.store) {
+			err = standby.rebuild(ctx, errScope)
 			if err == nil {
-				reached, err = a.v.follow(ctx, f, sequence)
+				reached, err = a.v.follow(ctx, standby, sequence)
 			}
 		}
 
 		if err == nil && comments {
-			err = f.store.writeComments(ctx)
+			err = standby.store.writeComments(ctx)
 		}
 		if err == nil {
-			spaces = f.store.spaces
+			spaces = standby.store.spaces
 		}
-		err = errors.Join(err, f.close())
+		err = errors.Join(err, standby.close())
 	})
 
 	if err != nil {
@@ -518,7 +531,7 @@ func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64
 // sandbox, and ignores the reader's [Scope]: the caller must have checked that the reader may see the result. The
 // numbers in the rows keep their Go types. One query runs at a time, because it shares the view's memory with
 // decisions.
-func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (answer Result, err error) {
+func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (result Result, err error) {
 	select {
 	case v.ownQueryLock <- struct{}{}:
 		defer func() { <-v.ownQueryLock }()
@@ -526,19 +539,19 @@ func (v *View) TrustedQuery(ctx context.Context, query string, atLeast uint64) (
 		return Result{}, ctx.Err()
 	}
 
-	answer.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
+	result.Sequence, err = v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, _ map[string]*layout) error {
 		ctx, cancel := context.WithTimeout(ctx, v.o.Queries.Time)
 		defer cancel()
 		return (&statement{text: query}).rows(ctx, conn, query, func(columns []Column) error {
-			answer.Columns = columns
+			result.Columns = columns
 			return nil
 		}, func(row []any) error {
-			answer.Rows = append(answer.Rows, slices.Clone(row))
+			result.Rows = append(result.Rows, slices.Clone(row))
 			return nil
 		})
 	})
 	if err != nil {
 		return Result{}, fmt.Errorf("query: %w", err)
 	}
-	return answer, nil
+	return result, nil
 }

@@ -17,6 +17,10 @@ import (
 	"hone/loop"
 )
 
+// This file applies changes of the catalogue to a store's tables. store.apply opens one transaction for a run of
+// changes, and batch.applyChange dispatches on the kind of each. A change adds a space's version, a round, a part or
+// assets; or it voids rows, replaces parts by a merged part, or deletes data. doc.go defines these terms.
+
 // ErrBehind is returned by a Catalogue that no longer retains the requested changes. The view then rebuilds itself
 // from the first change.
 var ErrBehind = errors.New("behind the retained catalogue")
@@ -138,6 +142,7 @@ func (b *batch) layout(space string) (*layout, error) {
 	return l, nil
 }
 
+// applySpace adds a version of a space, and migrates the space's tables to it.
 func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 	document, err := json.Marshal(c.Space)
 	if err != nil {
@@ -178,19 +183,20 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			if old.gapsDDL() == next.gapsDDL() {
 				return nil
 			}
+
+			// Only the risk weights changed, which the view gaps contains.
 			if err := b.exec(ctx, "DROP VIEW "+old.table(gapsView.name)); err != nil {
 				return err
 			}
-			return b.exec(ctx, next.gapsDDL()) // only the risk weights changed
+			return b.exec(ctx, next.gapsDDL())
 		}
 
 		if err := b.exec(ctx, "DROP MACRO TABLE "+old.table("lineage_of")); err != nil {
 			return err
 		}
 
-		for _, view := range []string{
-			"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined",
-		} {
+		views := []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"}
+		for _, view := range views {
 			if err := b.exec(ctx, "DROP VIEW "+old.table(view)); err != nil {
 				return err
 			}
@@ -230,28 +236,29 @@ var roundTables = []string{"rounds", "components", "requested", "tilts", "eviden
 
 // applyRound stores a round in the roundTables, replacing any earlier rows of the same round.
 func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
-	r := &c.Round.Round
+	round := &c.Round.Round
 	l, err := b.layout(c.Round.Space)
 	if err != nil {
 		return err
 	}
 
-	space := l.versions[r.SpaceVersion]
+	space := l.versions[round.SpaceVersion]
 	if space == nil {
 		return fmt.Errorf("round %d of %q: version %d of space %q has not been added",
-			r.Number, r.Campaign, r.SpaceVersion, l.space)
+			round.Number, round.Campaign, round.SpaceVersion, l.space)
 	}
 
 	for _, table := range roundTables {
 		if err := b.exec(ctx,
-			"DELETE FROM "+table+" WHERE campaign = ? AND round = ?", r.Campaign, r.Number); err != nil {
+			"DELETE FROM "+table+" WHERE campaign = ? AND round = ?", round.Campaign, round.Number); err != nil {
 			return err
 		}
 	}
 
+	// The digest of the evidence is NULL for a round without any.
 	var evidence any
-	if !r.Evidence.IsZero() {
-		evidence = r.Evidence.String()
+	if !round.Evidence.IsZero() {
+		evidence = round.Evidence.String()
 	}
 	settings, err := json.Marshal(c.Round.Settings)
 	if err != nil {
@@ -264,37 +271,37 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	}
 
 	// The failure rate is NULL if the round had no evidence, or if its strategy does not learn from evidence.
-	var failureRate any = r.FailureRate
-	if r.EvidenceRows == 0 || r.Focus != nil ||
-		slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, r.Strategy) {
+	var failureRate any = round.FailureRate
+	if round.EvidenceRows == 0 || round.Focus != nil ||
+		slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, round.Strategy) {
 		failureRate = nil
 	}
 
 	err = b.exec(ctx, queries.Text("insert_round", settingsRulesType),
-		r.Campaign, r.Number, c.Round.Space, r.SpaceVersion, c.Round.Policy, r.PolicyVersion, r.Strategy,
-		string(settings), string(rules),
-		evidence, c.Round.EvidenceKey, c.Round.Sequence, r.EvidenceRows,
-		strconv.FormatUint(r.Seed, 10), r.Step, r.KL, failureRate, c.At)
+		round.Campaign, round.Number, c.Round.Space, round.SpaceVersion,
+		c.Round.Policy, round.PolicyVersion, round.Strategy, string(settings), string(rules),
+		evidence, c.Round.EvidenceKey, c.Round.Sequence, round.EvidenceRows,
+		strconv.FormatUint(round.Seed, 10), round.Step, round.KL, failureRate, c.At)
 	if err != nil {
 		return err
 	}
-	if err := b.insertComponents(ctx, r, space); err != nil {
+	if err := b.insertComponents(ctx, round, space); err != nil {
 		return fmt.Errorf("components: %w", err)
 	}
-	if err := b.insertRequested(ctx, r, space); err != nil {
-		return fmt.Errorf("requested samples of round %d of %q: %w", r.Number, r.Campaign, err)
+	if err := b.insertRequested(ctx, round, space); err != nil {
+		return fmt.Errorf("requested samples of round %d of %q: %w", round.Number, round.Campaign, err)
 	}
 
-	if err := b.insertTilts(ctx, r, space); err != nil {
-		return fmt.Errorf("the tilt of round %d of %q: %w", r.Number, r.Campaign, err)
+	if err := b.insertTilts(ctx, round, space); err != nil {
+		return fmt.Errorf("the tilt of round %d of %q: %w", round.Number, round.Campaign, err)
 	}
-	if err := b.storeLearnFrom(ctx, r.Campaign, space, c.Learn); err != nil {
-		return fmt.Errorf("learn_from of campaign %q: %w", r.Campaign, err)
+	if err := b.storeLearnFrom(ctx, round.Campaign, space, c.Learn); err != nil {
+		return fmt.Errorf("learn_from of campaign %q: %w", round.Campaign, err)
 	}
 
 	for _, m := range c.Round.Models {
 		if err := b.exec(ctx, `INSERT INTO evidence_models VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-			r.Campaign, r.Number, m.ModelLine, m.Version, m.Age, m.EvalSet, m.Task, m.Metric); err != nil {
+			round.Campaign, round.Number, m.ModelLine, m.Version, m.Age, m.EvalSet, m.Task, m.Metric); err != nil {
 			return err
 		}
 	}
@@ -333,7 +340,7 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			Split:     c.Domain.String(),
 			Component: c.Number,
 			Slice:     space.Describe(fixed),
-			Share:     float64(c.Share) / (1 << 32),
+			Share:     float64(c.Share) / (1 << 32), // from 32-bit fixed point
 			Quota:     c.Quota,
 			Source:    string(c.Source),
 			Factors:   make([]string, len(fixed)),
@@ -439,6 +446,7 @@ func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
 
 // applyDeletion removes the rows that a deletion has taken out of the catalogue, if they are present (C35).
 func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) {
+	// exec does nothing after the first error.
 	exec := func(statement string, args ...any) {
 		if err == nil {
 			err = b.exec(ctx, statement, args...)

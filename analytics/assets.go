@@ -17,6 +17,9 @@ import (
 	"hone/loop"
 )
 
+// This file has the tables and reads of the asset catalogue. An asset is a file that generators use, such as a 3D model
+// or a font. An import gives a name new content, and a withdrawal keeps an asset out of later versions of spaces.
+
 // assetColumns describe an asset, in asset_versions and in the view assets.
 var assetColumns = []sqlColumn{
 	varcharColumn("name", "The asset's name."),

@@ -82,7 +82,7 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 		}
 	case *array.String:
 		return func(to []byte, row int) []byte { return appendJSONString(to, c.Value(row)) }
-	case *array.Dictionary:
+	case *array.Dictionary: // an ENUM: encode each level once
 		levels := make([][]byte, c.Dictionary().Len())
 		valueAt := columnAccessor(c.Dictionary())
 		for i := range levels {
@@ -171,12 +171,12 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 		unit := c.DataType().(*arrow.Time64Type).Unit
 		return func(row int) any { return jsonTime(c.Value(row).ToTime(unit), duckdb.TYPE_TIME) }
 	case *array.Timestamp:
-		of := c.DataType().(*arrow.TimestampType)
+		dataType := c.DataType().(*arrow.TimestampType)
 		kind := duckdb.TYPE_TIMESTAMP
-		if of.TimeZone != "" {
+		if dataType.TimeZone != "" {
 			kind = duckdb.TYPE_TIMESTAMP_TZ
 		}
-		return func(row int) any { return jsonTime(c.Value(row).ToTime(of.Unit), kind) }
+		return func(row int) any { return jsonTime(c.Value(row).ToTime(dataType.Unit), kind) }
 	case *array.MonthDayNanoInterval:
 		return func(row int) any {
 			v := c.Value(row)
@@ -187,40 +187,41 @@ func nonNullAccessor(column arrow.Array) func(row int) any {
 			})
 		}
 	case *array.Dictionary:
-		of := columnAccessor(c.Dictionary())
-		return func(row int) any { return of(c.GetValueIndex(row)) }
+		levelAt := columnAccessor(c.Dictionary())
+		return func(row int) any { return levelAt(c.GetValueIndex(row)) }
 	case *array.Map:
 		return mapAccessor(c)
 	case array.ListLike:
-		of := columnAccessor(c.ListValues())
+		// The elements of all rows are in one array, of which each row has a range.
+		elementAt := columnAccessor(c.ListValues())
 		return func(row int) any {
 			from, to := c.ValueOffsets(row)
 			list := make([]any, 0, to-from)
 			for i := from; i < to; i++ {
-				list = append(list, of(int(i)))
+				list = append(list, elementAt(int(i)))
 			}
 			return list
 		}
 	case *array.Struct:
 		fields := c.DataType().(*arrow.StructType).Fields()
-		of := make([]func(int) any, len(fields))
+		children := make([]func(int) any, len(fields))
 		for i := range fields {
-			of[i] = columnAccessor(c.Field(i))
+			children[i] = columnAccessor(c.Field(i))
 		}
 
 		return func(row int) any {
 			object := make(map[string]any, len(fields))
 			for i, f := range fields {
-				object[f.Name] = of[i](row)
+				object[f.Name] = children[i](row)
 			}
 			return object
 		}
 	case *array.SparseUnion:
-		of := make([]func(int) any, c.NumFields())
-		for i := range of {
-			of[i] = columnAccessor(c.Field(i))
+		children := make([]func(int) any, c.NumFields())
+		for i := range children {
+			children[i] = columnAccessor(c.Field(i))
 		}
-		return func(row int) any { return of[c.ChildID(row)](row) }
+		return func(row int) any { return children[c.ChildID(row)](row) }
 	}
 
 	return func(row int) any { return column.ValueStr(row) }

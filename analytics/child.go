@@ -87,8 +87,8 @@ type response struct {
 func childMain(in io.Reader, out io.Writer) int {
 	debug.SetGCPercent(100)
 	decoder := json.NewDecoder(in)
-	var q request
-	if err := decoder.Decode(&q); err != nil {
+	var req request
+	if err := decoder.Decode(&req); err != nil {
 		fmt.Fprintln(os.Stderr, "analytics: a query process was started without a query:", err)
 		return 2
 	}
@@ -98,11 +98,12 @@ func childMain(in io.Reader, out io.Writer) int {
 		_, _ = io.Copy(io.Discard, in)
 		os.Exit(3)
 	}()
-	confine(q.Limits)
-	if q.Format != "" || len(q.Shapes) > 0 {
-		return q.serveStream(out)
+
+	confine(req.Limits)
+	if req.Format != "" || len(req.Shapes) > 0 {
+		return req.serveStream(out)
 	}
-	if err := json.NewEncoder(out).Encode(q.execute()); err != nil {
+	if err := json.NewEncoder(out).Encode(req.execute()); err != nil {
 		return 1
 	}
 	return 0
@@ -136,6 +137,8 @@ func deprioritize() {
 // support: the locked-down instance has its own limits.
 func confine(limits QueryLimits) {
 	deprioritize()
+
+	// The first field of statm is the address space that the process already has, in pages.
 	statm, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return
@@ -152,6 +155,7 @@ func confine(limits QueryLimits) {
 	_ = syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: total, Max: total})
 }
 
+// execute runs the query, and returns its rows or its error.
 func (q *request) execute() response { return q.withConn(context.Background(), q.readRows) }
 
 // withConn calls do with a connection to the locked-down file, and turns its error into a response.
@@ -177,11 +181,13 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 		return r
 	}
 
+	// An error from DuckDB or from validation is the query's fault. Any other error is internal.
 	duckErr, ok := errors.AsType[*duckdb.Error](err)
 	if ok && strings.Contains(duckErr.Msg, "limit was set by the 'max_temp_directory_size'") {
 		return response{Refusal: invalid.Errorf("query", "it needs more than its %d MiB of memory and %d MiB of disk",
 			q.Limits.Memory>>20, q.Limits.Disk>>20).WithRemedy(lessData)}
-	} else if ok {
+	}
+	if ok {
 		return response{Refusal: &loop.Error{Field: "query", Problem: explainLevelError(duckErr.Msg)}}
 	}
 
@@ -281,6 +287,7 @@ func (s *statement) rows(
 		}
 	}
 
+	// The driver scans each row into cells, through the pointers in dest. row has the converted values.
 	cells := make([]any, len(types))
 	dest := make([]any, len(types))
 	row := make([]any, len(types))
@@ -341,8 +348,8 @@ func (q *request) openSandboxed(ctx context.Context) (*sql.DB, error) {
 
 // queryChild runs a query in a child process and waits for the result. Cancelling the context kills the process. The
 // process has always exited when it returns.
-func queryChild(ctx context.Context, q request) (Result, error) {
-	text, err := json.Marshal(q)
+func queryChild(ctx context.Context, req request) (Result, error) {
+	encoded, err := json.Marshal(req)
 	if err != nil {
 		return Result{}, err
 	}
@@ -360,35 +367,32 @@ func queryChild(ctx context.Context, q request) (Result, error) {
 	if err := child.Start(); err != nil {
 		return Result{}, err
 	}
-	if _, err := stdin.Write(append(text, '\n')); err != nil && ctx.Err() == nil {
-		// The child exited before reading the request; its exit status has the cause.
-		text = nil // marks the request as undelivered, which counts as a crash below
-	}
 
+	// The write fails if the child exits before it has read the request. The exit status then has the cause.
+	_, writeErr := stdin.Write(append(encoded, '\n'))
 	err = child.Wait()
 	if ctx.Err() != nil {
 		return Result{}, ctx.Err()
 	}
 
-	var r response
-	decoder := json.NewDecoder(stdout)
-	decodeErr := decoder.Decode(&r)
-	if err != nil || decodeErr != nil || text == nil {
+	var reply response
+	decodeErr := json.NewDecoder(stdout).Decode(&reply)
+	if err != nil || decodeErr != nil || writeErr != nil {
 		return Result{}, &crashError{cause: errors.Join(err, decodeErr), stderr: string(stderr.kept)}
 	}
-	if err := r.err(); err != nil {
+	if err := reply.err(); err != nil {
 		return Result{}, err
 	}
 
-	answer := Result{Columns: r.Columns, Rows: make([][]any, len(r.Rows)), Truncated: r.Truncated}
-	for i, row := range r.Rows {
+	result := Result{Columns: reply.Columns, Rows: make([][]any, len(reply.Rows)), Truncated: reply.Truncated}
+	for i, row := range reply.Rows {
 		cells := json.NewDecoder(bytes.NewReader(row))
 		cells.UseNumber()
-		if err := cells.Decode(&answer.Rows[i]); err != nil {
+		if err := cells.Decode(&result.Rows[i]); err != nil {
 			return Result{}, err
 		}
 	}
-	return answer, nil
+	return result, nil
 }
 
 // newChildCommand prepares a query process without starting it. The process exits when its standard input is closed.

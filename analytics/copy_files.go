@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+// This file manages the files of the copies that analysts query (see analyst): it takes a file back from the queries
+// that still read it, deletes the copies after a purge, and clones the view's own file into a copy.
+
 // reclaimAfter is how long a refresh waits for the queries on the file that it needs before it copies the file. Most
 // queries finish sooner than a copy would.
 const reclaimAfter = 200 * time.Millisecond
@@ -89,6 +92,7 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 	}
 	defer func() { _ = os.Remove(tempPath) }() // unless it was renamed
 
+	// Copy in chunks, so that the copy can be abandoned between them.
 	for err == nil {
 		select {
 		case <-drained:
@@ -173,10 +177,12 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	// Keep an existing copy if inserting the rows and changes that it lacks costs less than copying the file.
 	var rows int64
 	err = s.db.QueryRowContext(ctx, queries.Text("rows_added_after"), copySequence).Scan(&rows)
-	if err != nil ||
-		(copySequence > 0 && rows+rowsPerChange*int64(latest-copySequence) < rowsPerClone+info.Size()/bytesPerRow) {
+	applyCost := rows + rowsPerChange*int64(latest-copySequence)
+	cloneCost := rowsPerClone + info.Size()/bytesPerRow
+	if err != nil || (copySequence > 0 && applyCost < cloneCost) {
 		return err
 	}
+
 	if err := errors.Join(f.close(), removeFile(f.path)); err != nil {
 		return err
 	}
@@ -196,8 +202,9 @@ func (s *store) copyTo(ctx context.Context, path string) (err error) {
 	s.checkpointing.Lock()
 	defer s.checkpointing.Unlock()
 
-	s.writing.Lock()
 	defer func() { err = errors.Join(err, limitWAL(autoCheckpointBytes)) }()
+
+	s.writing.Lock()
 
 	err = errors.Join(limitWAL(1<<50), s.checkpoint(ctx))
 	s.writing.Unlock()

@@ -18,7 +18,7 @@ import (
 )
 
 // cursor is a DuckDB connection that streams results. DuckDB's Go driver materializes the whole result before it
-// returns the first row.
+// returns the first row, so this file calls DuckDB's C API directly. Each C object must be destroyed explicitly.
 type cursor struct {
 	db   bindings.Database
 	conn bindings.Connection
@@ -259,13 +259,15 @@ func (q *prepared) schema(types []bindings.LogicalType, names []string) (*arrow.
 	if len(types) == 0 {
 		return arrow.NewSchema(nil, nil), nil
 	}
-	var o bindings.ArrowOptions
-	bindings.ConnectionGetArrowOptions(q.conn, &o)
-	defer bindings.DestroyArrowOptions(&o)
-	schema, data := bindings.NewArrowSchema(o, types, names)
-	defer bindings.DestroyErrorData(&data)
-	if bindings.ErrorDataHasError(data) {
-		return nil, duckError(bindings.ErrorDataMessage(data))
+
+	var options bindings.ArrowOptions
+	bindings.ConnectionGetArrowOptions(q.conn, &options)
+	defer bindings.DestroyArrowOptions(&options)
+
+	schema, errorData := bindings.NewArrowSchema(options, types, names)
+	defer bindings.DestroyErrorData(&errorData)
+	if bindings.ErrorDataHasError(errorData) {
+		return nil, duckError(bindings.ErrorDataMessage(errorData))
 	}
 	return schema, nil
 }
@@ -284,7 +286,8 @@ func (q *prepared) run() (*rows, error) {
 	types := make([]bindings.LogicalType, n)
 	names := make([]string, n)
 	for i := range n {
-		types[i], names[i] = bindings.ColumnLogicalType(&r.result, i), bindings.ColumnName(&r.result, i)
+		types[i] = bindings.ColumnLogicalType(&r.result, i)
+		names[i] = bindings.ColumnName(&r.result, i)
 		r.isJSON = append(r.isJSON, bindings.LogicalTypeGetAlias(types[i]) == "JSON")
 	}
 
@@ -325,11 +328,11 @@ func (r *rows) next() (arrow.RecordBatch, error) {
 		return nil, nil
 	}
 
-	batch, data := bindings.DataChunkToArrowArray(r.options, r.schema, chunk)
-	defer bindings.DestroyErrorData(&data)
+	batch, errorData := bindings.DataChunkToArrowArray(r.options, r.schema, chunk)
+	defer bindings.DestroyErrorData(&errorData)
 
-	if bindings.ErrorDataHasError(data) {
-		return nil, duckError(bindings.ErrorDataMessage(data))
+	if bindings.ErrorDataHasError(errorData) {
+		return nil, duckError(bindings.ErrorDataMessage(errorData))
 	}
 	return batch, nil
 }

@@ -50,7 +50,7 @@ var (
 
 // newEntry returns the entry for from, with its metric resolved. The caller adds the models and the statistics.
 func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
-	x := evidenceEntry{
+	e := evidenceEntry{
 		value: "loss",
 		learned: loop.Learned{
 			ModelLine:  from.ModelLine,
@@ -63,71 +63,75 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 
 	switch from.Metric {
 	case "":
-		return x, nil
+		return e, nil
 	case loop.MetricLoss:
-		x.metric = &loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
+		e.metric = &loop.Metric{Name: loop.MetricLoss, Better: loop.Lower}
 	default:
 		metrics := r.space.Metrics()
 		i := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == from.Metric })
 		if i < 0 {
-			return x, loop.NotFound("metric", "version %d of space %q has no metric %q",
+			return e, loop.NotFound("metric", "version %d of space %q has no metric %q",
 				r.space.Version, r.space.Name, from.Metric)
 		}
-		x.metric = &metrics[i]
-		x.value = ident(r.layout.metric(from.Metric).base)
+		e.metric = &metrics[i]
+		e.value = ident(r.layout.metric(from.Metric).base)
 	}
 
-	x.learned.Unit = x.metric.Unit
-	x.learned.Better = x.metric.Better
-	return x, nil
+	e.learned.Unit = e.metric.Unit
+	e.learned.Better = e.metric.Better
+	return e, nil
 }
 
 // outcomesQuery returns a query for the entry's outcomes. It has the given columns, _age, _drawn (the index in
 // evidenceSources), and _measured and _value if the entry has a metric.
-func (x *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string {
+func (e *evidenceEntry) outcomesQuery(r *evidenceReader, columns string) string {
 	judgedBy := "correct"
-	if x.metric != nil {
-		judgedBy = x.value
-		columns += ", " + queries.Text("measured_columns", x.value, loop.MaxMeasured)
+	if e.metric != nil {
+		judgedBy = e.value
+		columns += ", " + queries.Text("measured_columns", e.value, loop.MaxMeasured)
 	}
 
-	condition := "model_line IN " + x.distinctValues(func(m loop.EvidenceModel) string { return m.ModelLine })
-	if !x.isMajority {
+	condition := "model_line IN " + e.distinctValues(func(m loop.EvidenceModel) string { return m.ModelLine })
+	if !e.isMajority {
 		// DuckDB does not infer this filter from _age. It lets the scan skip rows of other versions.
-		condition += " AND model_version IN " + x.distinctValues(func(m loop.EvidenceModel) string { return m.Version })
+		condition += " AND model_version IN " + e.distinctValues(func(m loop.EvidenceModel) string { return m.Version })
 	}
 	condition += " AND " + judgedBy + " IS NOT NULL"
 
-	return queries.Text("entry_outcomes", columns, x.ageSQL(), indexMapSQL(evidenceSources), r.layout.schema, condition)
+	return queries.Text("entry_outcomes", columns, e.ageSQL(), indexMapSQL(evidenceSources), r.layout.schema, condition)
 }
 
 // distinctValues returns the distinct values of a field of the entry's models, as an SQL list.
-func (x *evidenceEntry) distinctValues(field func(loop.EvidenceModel) string) string {
-	values := lists.Set(lists.Map(x.models, field))
+func (e *evidenceEntry) distinctValues(field func(loop.EvidenceModel) string) string {
+	values := lists.Set(lists.Map(e.models, field))
 	return "(" + literals(lists.SortedKeys(values)) + ")"
 }
 
 // ageSQL returns SQL for the age of the first model that matches a row. It uses a map because DuckDB then looks up each
-// version once, instead of comparing it with every row.
-func (x *evidenceEntry) ageSQL() string {
+// version once, instead of comparing it with every row. In outline:
+//
+//	coalesce(
+//	  CASE WHEN model_line = 'a' THEN MAP {'v2': 0, 'v1': 1}[model_version] END,
+//	  CASE WHEN model_line = 'b' THEN MAP {'v7': 0}[model_version] END)
+func (e *evidenceEntry) ageSQL() string {
 	var all []string
-	for rest := x.models; len(rest) > 0; {
+	for rest := e.models; len(rest) > 0; {
 		// Take the next run of models that differ only in version and age: they share a map. A repeated version also
 		// ends the run, because a map's keys must be unique.
 		first := rest[0]
-		versions := []string(nil)
-		first.Version = ""
-		first.Age = 0
-		for seen := map[string]bool{}; len(rest) > 0 && !seen[rest[0].Version]; rest = rest[1:] {
-			m := rest[0]
-			m.Version = ""
-			m.Age = 0
-			if m != first {
+		var versions []string
+		seen := map[string]bool{}
+		for _, m := range rest {
+			expected := first
+			expected.Version = m.Version
+			expected.Age = m.Age
+			if m != expected || seen[m.Version] {
 				break
 			}
-			seen[rest[0].Version] = true
-			versions = append(versions, fmt.Sprintf("%s: %d::UTINYINT", literal(rest[0].Version), rest[0].Age))
+			seen[m.Version] = true
+			versions = append(versions, fmt.Sprintf("%s: %d::UTINYINT", literal(m.Version), m.Age))
 		}
+		rest = rest[len(versions):]
 
 		where := "model_line = " + literal(first.ModelLine)
 		if first.EvalSet != "" {
@@ -159,35 +163,36 @@ func indexMapSQL[T ~string](texts []T) string {
 }
 
 // findMetricRange finds the best value and the cap (the worst value) of a metric without a threshold: see loop.Learned.
-func (x *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) error {
-	if x.metric == nil || x.metric.Fail != nil || len(x.models) == 0 {
+func (e *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) error {
+	if e.metric == nil || e.metric.Fail != nil || len(e.models) == 0 {
 		return nil
 	}
+
 	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is
 	// better). The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore
 	// outliers.
 	best := "least(0, quantile_disc(_value, 0.01))"
 	worse := ">"
 	quantile := "0.99"
-	if x.metric.Better == loop.Higher {
+	if e.metric.Better == loop.Higher {
 		best = "quantile_disc(_value, 0.99)"
 		worse = "<"
 		quantile = "0.01"
 	}
 
 	var found struct{ Best, Cap sql.NullFloat64 }
-	query := queries.Text("metric_range", x.outcomesQuery(r, "1"), best, quantile, worse)
+	query := queries.Text("metric_range", e.outcomesQuery(r, "1"), best, quantile, worse)
 	err := sqlfile.ScanRow(ctx, r.conn, &found, query)
 
-	x.learned.Best = found.Best.Float64
-	x.learned.Cap = cmp.Or(found.Cap, found.Best).Float64
+	e.learned.Best = found.Best.Float64
+	e.learned.Cap = cmp.Or(found.Cap, found.Best).Float64
 	return err
 }
 
 // loadStats counts the entry's outcomes and fills in entryStats.
-func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error {
+func (e *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error {
 	var counts struct{ Rows, Losses, SpaceRows int }
-	query := queries.Text("entry_counts", r.layout.schema, x.outcomesQuery(r, "loss"))
+	query := queries.Text("entry_counts", r.layout.schema, e.outcomesQuery(r, "loss"))
 	if err := sqlfile.ScanRow(ctx, r.conn, &counts, query); err != nil {
 		return err
 	}
@@ -196,35 +201,37 @@ func (x *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error 
 	for _, factor := range r.space.Factors {
 		scenarios *= float64(len(factor.Levels))
 	}
-	x.rows = counts.Rows
-	x.isMajority = x.rows > counts.SpaceRows/2
-	x.noLoss = counts.Losses == 0 && x.metric == nil
-	x.preaggregate = float64(x.rows) > r.preaggregateRatio*scenarios
+	e.rows = counts.Rows
+	e.isMajority = e.rows > counts.SpaceRows/2
+	e.noLoss = counts.Losses == 0 && e.metric == nil
+	e.preaggregate = float64(e.rows) > r.preaggregateRatio*scenarios
 	return nil
 }
 
 // rowsQuery builds the query for the entry's evidence rows. Its columns are the packed codes, the group, the sums
 // (failures and, where needed, loss, severity, squared severity and row count), and age, source, origin and weight.
-func (x *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) {
+func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) {
 	columns := ""
 	for f := range r.space.Factors {
 		columns += r.layout.levelSQL(&r.space.Factors[f]) + " AS " + r.levelColumn(f) + ", "
 	}
 	columns += queries.Text("evidence_columns", indexMapSQL(evidenceOrigins), loop.MicroUnits)
 
+	// Decide what counts as a failure and as its loss: the columns correct and loss, or else the entry's metric.
 	failed := "_wrong"
 	loss := "loss"
-	if x.metric != nil {
+	if e.metric != nil {
 		loss = "_value"
-		if x.metric.Fail != nil {
-			failed = api.Fails(x.metric, "_measured")
+		if e.metric.Fail != nil {
+			failed = api.Fails(e.metric, "_measured")
 		}
 	}
-	severity, args := x.severitySQL()
-	outcomes := queries.Text("graded_outcomes", failed, severity, x.outcomesQuery(r, columns))
+	severity, args := e.severitySQL()
+	outcomes := queries.Text("graded_outcomes", failed, severity, e.outcomesQuery(r, columns))
 
+	// The summed values are integers, in micro-units, so that their sums do not depend on the order of rows.
 	values := []string{"coalesce(_failed, false)::BIGINT"}
-	if !x.noLoss {
+	if !e.noLoss {
 		values = append(values, fmt.Sprintf("coalesce(round(%s * %d), 0)::BIGINT", loss, loop.MicroUnits))
 	}
 	if r.graded {
@@ -232,7 +239,7 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 	}
 
 	codes := r.codes.selectWords(r.levelColumn)
-	if !x.preaggregate {
+	if !e.preaggregate {
 		return queries.Text("evidence_rows", codes, sqlList(values), outcomes), args
 	}
 
@@ -240,13 +247,13 @@ func (x *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 	sums := lists.Map(append(values, "1::BIGINT"), func(value string) string {
 		return "greatest(least(sum(" + value + "), 9e18::HUGEINT), -9e18::HUGEINT)::BIGINT"
 	})
-	return queries.Text("preaggregated_evidence_rows", x.groupsQuery(r), codes, sqlList(sums), outcomes), args
+	return queries.Text("preaggregated_evidence_rows", e.groupsQuery(r), codes, sqlList(sums), outcomes), args
 }
 
 // severitySQL returns SQL for a row's failure severity, in micro-units: see loop.Learned. A graded metric scales
 // linearly from 0 at Best to 1 at Cap. If the two are equal, any worse value has severity 1.
-func (x *evidenceEntry) severitySQL() (expression string, args []any) {
-	switch l := &x.learned; {
+func (e *evidenceEntry) severitySQL() (expression string, args []any) {
+	switch l := &e.learned; {
 	case !l.Graded():
 		return "if(_failed, ?, 0)", []any{loop.MicroUnits}
 	case l.Best == l.Cap && l.Better == loop.Higher:

@@ -18,6 +18,11 @@ import (
 	"hone/loop"
 )
 
+// This file reads evidence: the outcomes from which a campaign decides its next round, counted by scenario. A query has
+// one entry for each model line that the campaign learns from (see entry.go, which builds the SQL). For speed with
+// millions of outcomes, DuckDB packs each row's scenario into a few 64-bit words (packedCodes), the result is copied
+// column by column into loop.EvidenceRows, and Go does the aggregation.
+
 // Evidence aggregates the outcomes of the query's models, in canonical order. It also returns the sequence at which
 // they were read, which is at least q.AtLeast (C15). Codes are those of the space version that the query names. A query
 // without models returns no outcomes, but still the generation statistics of its rounds.
@@ -37,7 +42,9 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 				return loop.NotFound("space", "there is no version %d of space %q", q.SpaceVersion, q.Space)
 			}
 		}
-		defer v.follower.threads.useAll(ctx, v.follower.store.db)() // conn runs nothing more after an error
+
+		// Change the thread count through the pool, because conn can run no statement after an error.
+		defer v.follower.threads.useAll(ctx, v.follower.store.db)()
 
 		r := evidenceReader{
 			conn:              conn,
@@ -45,8 +52,9 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 			space:             space,
 			preaggregateRatio: v.preaggregateRatio,
 			executor:          lists.ParallelFor(v.o.Threads),
+			positions:         q.Accumulate || q.Objective != "",
 		}
-		r.positions = q.Accumulate || q.Objective != ""
+
 		read := r.read
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats
@@ -172,16 +180,22 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 		return err
 	}
 
-	var kinds [3][]uint8 // ages, sources and origins of a batch
+	// Most columns of the query go straight into r.rows. The last four are buffered for one batch, and then combined
+	// into each row's kind.
+	var ages, sources, origins []uint8
 	var weights []int64
 	var groupHashes []uint64 // the hashes of the groups' names
-	columns := append(r.appenders(entry, &groupHashes), columnAppender(&kinds[0], 0, (*array.Uint8).Uint8Values),
-		columnAppender(&kinds[1], 0, (*array.Uint8).Uint8Values),
-		columnAppender(&kinds[2], 0, (*array.Uint8).Uint8Values),
+	columns := append(r.appenders(entry, &groupHashes),
+		columnAppender(&ages, 0, (*array.Uint8).Uint8Values),
+		columnAppender(&sources, 0, (*array.Uint8).Uint8Values),
+		columnAppender(&origins, 0, (*array.Uint8).Uint8Values),
 		columnAppender(&weights, 0, (*array.Int64).Int64Values))
+
 	query, args := entry.rowsQuery(r)
 	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
-		kinds = [3][]uint8{kinds[0][:0], kinds[1][:0], kinds[2][:0]}
+		ages = ages[:0]
+		sources = sources[:0]
+		origins = origins[:0]
 		weights = weights[:0]
 		for i, appendColumn := range columns {
 			if !appendColumn(b.Column(i)) {
@@ -190,7 +204,7 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 		}
 
 		for i, weight := range weights {
-			r.rows.Kinds = append(r.rows.Kinds, loop.KindOf(from, kinds[0][i], kinds[1][i], kinds[2][i], weight))
+			r.rows.Kinds = append(r.rows.Kinds, loop.KindOf(from, ages[i], sources[i], origins[i], weight))
 		}
 		return nil
 	})
@@ -198,12 +212,13 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 		return err
 	}
 
+	// Preaggregated rows came with group numbers. These rows have only hashes so far.
 	groups, err := entry.groupNumbers(ctx, r, groupHashes)
 	if groups != nil {
-		out := &r.rows
 		// Earlier entries may have had no groups: pad their rows with 0.
-		out.Group = append(append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...),
-			groups...)
+		out := &r.rows
+		out.Group = append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...)
+		out.Group = append(out.Group, groups...)
 	}
 	return err
 }
@@ -352,16 +367,17 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 func (p *packedCodes) selectWords(name func(factor int) string) string {
 	var s strings.Builder
 	for word := range p.numWords {
-		var known, all []string
-		for f, at := range p.places {
-			if at.Word == word {
+		var withoutNulls, withNulls []string
+		for f, place := range p.places {
+			if place.Word == word {
 				code := "enum_code(" + name(f) + ")"
-				known = append(known, fmt.Sprintf("(%s::UBIGINT << %d)", code, at.Shift))
-				all = append(all, fmt.Sprintf("(coalesce(%s, %d)::UBIGINT << %d)", code, p.nulls[f], at.Shift))
+				withoutNulls = append(withoutNulls, fmt.Sprintf("(%s::UBIGINT << %d)", code, place.Shift))
+				withNulls = append(withNulls,
+					fmt.Sprintf("(coalesce(%s, %d)::UBIGINT << %d)", code, p.nulls[f], place.Shift))
 			}
 		}
 		// Any NULL makes the first expression NULL, so only rows with a NULL evaluate the slower second one.
-		s.WriteString("coalesce(" + strings.Join(known, " | ") + ", " + strings.Join(all, " | ") + "), ")
+		s.WriteString("coalesce(" + strings.Join(withoutNulls, " | ") + ", " + strings.Join(withNulls, " | ") + "), ")
 	}
 	return s.String()
 }
@@ -372,11 +388,12 @@ func (p *packedCodes) recode(words [][]uint64) {
 		if recoded == nil {
 			continue
 		}
-		at := p.places[f]
-		mask := uint64(1)<<at.Bits - 1
-		word := words[at.Word]
+		place := p.places[f]
+		mask := uint64(1)<<place.Bits - 1
+		word := words[place.Word]
 		for i, codes := range word {
-			word[i] = codes&^(mask<<at.Shift) | recoded[codes>>at.Shift&mask]<<at.Shift
+			// Clear the factor's bit field, and fill it with the translation of its old value.
+			word[i] = codes&^(mask<<place.Shift) | recoded[codes>>place.Shift&mask]<<place.Shift
 		}
 	}
 }

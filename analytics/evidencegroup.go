@@ -24,13 +24,13 @@ import (
 
 // groupNumbers returns the group number of each of the entry's rows, given the hashes of their group names, or nil if
 // every row is alone in its group. Among ten million names, the probability of a hash collision is 1 in 400,000.
-func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
+func (e *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
 	rows := partitionHashes(hashes, r.executor)
 	if !rows.hasDuplicate(r.executor) {
 		return nil, nil
 	}
 
-	groups := x.groupsQuery(r)
+	groups := e.groupsQuery(r)
 	var names struct{ First, Last string }
 	if err := sqlfile.ScanRow(ctx, r.conn, &names, queries.Text("group_name_range", groups)); err != nil {
 		return nil, err
@@ -52,8 +52,8 @@ func (x *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, has
 }
 
 // groupsQuery returns a query for the name and the hash of each outcome's group.
-func (x *evidenceEntry) groupsQuery(r *evidenceReader) string {
-	return x.outcomesQuery(r, `"group" AS _name, _group`)
+func (e *evidenceEntry) groupsQuery(r *evidenceReader) string {
+	return e.outcomesQuery(r, `"group" AS _name, _group`)
 }
 
 // commonPrefixLen returns the length of the common prefix of two strings, in runes.
@@ -85,46 +85,53 @@ const (
 // partitionHashes is one pass of a parallel radix sort: count per chunk, compute the offsets, then scatter.
 func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 	n := len(hashes)
-	d := &hashPartitions{hashes: make([]uint64, n), indices: make([]uint32, n)}
-	offsets := make([][numPartitions]uint32, min(16, n>>16+1)) // per input chunk; chunks run in parallel
-	executor(len(offsets), func(chunk int) {
-		for _, h := range hashes[n*chunk/len(offsets) : n*(chunk+1)/len(offsets)] {
+	p := &hashPartitions{hashes: make([]uint64, n), indices: make([]uint32, n)}
+	chunks := min(16, n>>16+1) // of the input, which are processed in parallel
+
+	// Count the hashes of each chunk by partition.
+	offsets := make([][numPartitions]uint32, chunks)
+	executor(chunks, func(chunk int) {
+		for _, h := range hashes[n*chunk/chunks : n*(chunk+1)/chunks] {
 			offsets[chunk][h>>partitionShift]++
 		}
 	})
 
+	// Replace each count by the position at which that chunk starts to write into that partition.
 	offset := uint32(0)
 	for partition := range numPartitions {
 		for chunk := range offsets {
-			offset, offsets[chunk][partition] = offset+offsets[chunk][partition], offset
+			count := offsets[chunk][partition]
+			offsets[chunk][partition] = offset
+			offset += count
 		}
-		d.ends[partition+1] = offset
+		p.ends[partition+1] = offset
 	}
 
-	executor(len(offsets), func(chunk int) {
+	// Scatter the hashes. The chunks write to disjoint ranges, so they need no lock.
+	executor(chunks, func(chunk int) {
 		next := &offsets[chunk]
-		for i := n * chunk / len(offsets); i < n*(chunk+1)/len(offsets); i++ {
+		for i := n * chunk / chunks; i < n*(chunk+1)/chunks; i++ {
 			h := hashes[i]
 			to := next[h>>partitionShift]
-			d.hashes[to] = h
-			d.indices[to] = uint32(i)
+			p.hashes[to] = h
+			p.indices[to] = uint32(i)
 			next[h>>partitionShift] = to + 1
 		}
 	})
-	return d
+	return p
 }
 
-func (d *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
-	from := d.ends[partition]
-	to := d.ends[partition+1]
-	return d.hashes[from:to], d.indices[from:to]
+func (p *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
+	from := p.ends[partition]
+	to := p.ends[partition+1]
+	return p.hashes[from:to], p.indices[from:to]
 }
 
 // hasDuplicate reports whether any hash occurs more than once.
-func (d *hashPartitions) hasDuplicate(executor loop.Executor) bool {
+func (p *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 	var found atomic.Bool
 	executor(numPartitions, func(partition int) {
-		hashes, _ := d.partition(partition)
+		hashes, _ := p.partition(partition)
 		table := newHashTable(len(hashes))
 		for i := 0; i < len(hashes) && !found.Load(); i++ {
 			if slot := table.find(hashes[i]); table.numbers[slot] == 0 {
@@ -139,8 +146,11 @@ func (d *hashPartitions) hasDuplicate(executor loop.Executor) bool {
 }
 
 // numbers returns, for each hash in the original order, its 1-based position in list, or 0 if it is not in list.
-func (d *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32 {
-	numbers, listed := make([]uint32, len(d.hashes)), partitionHashes(list, executor)
+func (p *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32 {
+	numbers := make([]uint32, len(p.hashes))
+	listed := partitionHashes(list, executor)
+
+	// For each partition, build a table of the listed hashes, and probe it with the rows' hashes.
 	executor(numPartitions, func(partition int) {
 		hashes, indices := listed.partition(partition)
 		table := newHashTable(len(hashes))
@@ -150,7 +160,7 @@ func (d *hashPartitions) numbers(list []uint64, executor loop.Executor) []uint32
 			table.numbers[slot] = indices[i] + 1
 		}
 
-		hashes, indices = d.partition(partition)
+		hashes, indices = p.partition(partition)
 		for i, h := range hashes {
 			numbers[indices[i]] = table.numbers[table.find(h)]
 		}

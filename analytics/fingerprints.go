@@ -19,6 +19,10 @@ import (
 	"hone/loop"
 )
 
+// This file reads what the gate "duplicates" needs to rebuild its index. A fingerprint is a short summary of a sample's
+// content, which is similar for near-duplicates. A campaign may have millions, so they are read in pages. A block is a
+// fixed range of positions in the order of samples, and a page is a run of consecutive blocks.
+
 // Fingerprints yields the fingerprints that a query selects, in its order. It reads them a page at a time, each from a
 // new snapshot, so a slow consumer holds no transaction open. An error is always the last item.
 func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
@@ -34,11 +38,14 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 			})
 			return err
 		}
+
 		var pages []string
 		err := read(func(ctx context.Context, conn *sql.Conn, selected string) (err error) {
 			pages, err = fingerprintPages(ctx, conn, selected, v.pageSize)
 			return err
 		})
+
+		// Buffer each page, and yield its samples after the snapshot has ended.
 		var samples []loop.Fingerprinted
 		for ; err == nil && len(pages) > 0; pages = pages[1:] {
 			err = read(func(ctx context.Context, conn *sql.Conn, selected string) error {
@@ -56,6 +63,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 				}
 			}
 		}
+
 		if err != nil {
 			yield(loop.Fingerprinted{}, fmt.Errorf("fingerprints: %w", err))
 		}
@@ -73,22 +81,23 @@ func fingerprintPages(ctx context.Context, conn *sql.Conn, selected string, size
 
 	var first block
 	count := size // as if a page were full, so that the first block opens one
-	for _, last := range blocks {
+	for _, current := range blocks {
 		// Open a new page if this block does not fit. Then extend the last page's condition to cover the block.
-		count += last.Samples
+		count += current.Samples
 		if count > size {
 			pages = append(pages, "")
-			first = last
-			count = last.Samples
+			first = current
+			count = current.Samples
 		}
 
 		// The condition on round lets DuckDB skip other row groups.
 		pages[len(pages)-1] = fmt.Sprintf("round BETWEEN %d AND %d AND _block BETWEEN %s AND %s",
-			first.FirstRound, last.LastRound, first.Number, last.Number)
+			first.FirstRound, current.LastRound, first.Number, current.Number)
 	}
 	return pages, err
 }
 
+// appendFingerprints decodes a batch of the query fingerprint_page.
 func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]loop.Fingerprinted, error) {
 	round, ok0 := b.Column(0).(*array.Int64)
 	split, ok1 := b.Column(1).(*array.String)
@@ -134,6 +143,7 @@ func appendFingerprints(samples []loop.Fingerprinted, b arrow.RecordBatch) ([]lo
 func (v *View) SamplesByName(
 	ctx context.Context, space, campaign string, names []loop.Name, atLeast uint64,
 ) (map[loop.Name]loop.KeptSample, error) {
+	// The query takes the names as one list per field, and their range of rounds, which limits the scan.
 	n := len(names)
 	rounds := make([]int64, n)
 	splits := make([]string, n)
@@ -141,22 +151,22 @@ func (v *View) SamplesByName(
 
 	indices := make([]uint64, n)
 	attempts := make([]int64, n)
-	first := math.MaxInt32
-	last := 0
+	firstRound := math.MaxInt32
+	lastRound := 0
 	for i, name := range names {
 		rounds[i] = int64(name.Round)
 		splits[i] = name.Domain.String()
 		components[i] = int64(name.Component)
 		indices[i] = name.Index
 		attempts[i] = int64(name.Attempt)
-		first = min(first, name.Round)
-		last = max(last, name.Round)
+		firstRound = min(firstRound, name.Round)
+		lastRound = max(lastRound, name.Round)
 	}
 
 	var samples []loop.KeptSample
 	_, err := v.readSpace(ctx, space, atLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		return appendKept(ctx, conn, &samples, queries.Text("samples_by_name", l.keptQuery()),
-			rounds, splits, components, indices, attempts, campaign, first, last)
+			rounds, splits, components, indices, attempts, campaign, firstRound, lastRound)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("find samples by name: %w", err)

@@ -132,6 +132,7 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 
 	changes, err := f.next(ctx, after, limit)
+
 	// A gap is acceptable only if the change after it says when the file will be complete again.
 	if err == nil && len(changes) > 0 && changes[0].Sequence != after+1 && changes[0].Whole == 0 {
 		err = fmt.Errorf("%w: change %d follows %d", ErrBehind, changes[0].Sequence, after)
@@ -239,6 +240,7 @@ func (f *follower) apply(ctx context.Context, changes []loop.Change) error {
 	}
 
 	for len(changes) > 0 {
+		// Apply the n changes before the next change of a space together.
 		n := 0
 		for n < len(changes) && changes[n].Space == nil {
 			n++

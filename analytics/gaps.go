@@ -65,29 +65,31 @@ func (l *layout) gapsDDL() string {
 	pairs := 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
-		of := l.column(f.Name).levels
-		if len(of) > maxGapLevels || len(factors) == maxGapFactors || pairs+totalLevels*len(of) > maxGapPairs {
+		factorLevels := l.column(f.Name).levels
+		newPairs := totalLevels * len(factorLevels)
+		if len(factorLevels) > maxGapLevels || len(factors) == maxGapFactors || pairs+newPairs > maxGapPairs {
 			continue
 		}
 
-		pairs += totalLevels * len(of)
-		totalLevels += len(of)
+		pairs += newPairs
+		totalLevels += len(factorLevels)
 		factors = append(factors, f.Name)
-		levels = append(levels, of)
-		code := fmt.Sprintf("f%d", len(factors))
+		levels = append(levels, factorLevels)
+
+		alias := fmt.Sprintf("f%d", len(factors))
 		level := l.levelSQL(f)
-		coded := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END",
+		levelCode := fmt.Sprintf("CASE WHEN %s = %s THEN %d ELSE enum_code(%[1]s) END",
 			level, literal(loop.AbsentName), gapAbsent)
 		if f.When != nil { // a conditional factor is present if its parent is known and it is not marked absent
-			coded = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)",
-				coded, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
+			levelCode = fmt.Sprintf("coalesce(%s, CASE WHEN %s IS NOT NULL THEN %d END)",
+				levelCode, l.levelSQL(&l.current.Factors[f.When.Factor]), gapUnreported)
 		}
 
-		columns = append(columns, fmt.Sprintf("(%d + %s)::BIGINT AS %s", len(factors)<<16, coded, code))
+		columns = append(columns, fmt.Sprintf("(%d + %s)::BIGINT AS %s", len(factors)<<16, levelCode, alias))
 		for before := 1; before < len(factors); before++ {
-			keys = append(keys, fmt.Sprintf("(f%d << 32) | %s", before, code))
+			keys = append(keys, fmt.Sprintf("(f%d << 32) | %s", before, alias))
 		}
-		keys = append(keys, code)
+		keys = append(keys, alias)
 	}
 
 	// The lists get a last element, so that they have a type even without an eligible factor.
@@ -105,7 +107,7 @@ func (l *layout) gapsDDL() string {
 		gapDenominator("totals.examples"),
 		gapDenominator("observed.things"),
 		queries.Text("decoded_level", factors, levels, "(key >> 32)"),
-		queries.Text("decoded_level", factors, levels, "(key & 4294967295)"),
+		queries.Text("decoded_level", factors, levels, "(key & 4294967295)"), // the lower 32 bits
 		targetPriorWeight)
 }
 

@@ -15,6 +15,18 @@ import (
 	"hone/loop"
 )
 
+// This file maps a space, across all its versions, to SQL columns. One table holds the rows of every version, so its
+// columns are the union of their factors, and a factor's ENUM type is the union of its levels. For example, a
+// categorical factor light and a numeric factor speed become
+//
+//	light         ENUM('day', 'night', 'absent')
+//	speed         DOUBLE
+//	speed__level  ENUM('slow', 'fast', 'absent')
+//
+// The level absent means that the scenario lacks the factor, and NULL that its level is unknown. The file has three
+// parts: merging versions and naming columns (withVersion), reading a stored level as one version defines it (levelSQL
+// and codes), and compiling derived labels to SQL (labelSQL).
+
 // levelSuffix marks the column with a numeric factor's bin. valueSuffix marks the column with the values of a
 // formerly numeric factor.
 const (
@@ -147,10 +159,9 @@ func (c *column) merge(old *column) {
 
 // storageColumn returns the column that stores a factor of any version, following renames.
 func (l *layout) storageColumn(factor string) *column {
+	isFactor := func(name string) bool { return strings.EqualFold(name, factor) }
 	for i := range l.columns {
-		if slices.ContainsFunc(l.columns[i].formerNames, func(was string) bool {
-			return strings.EqualFold(was, factor)
-		}) {
+		if slices.ContainsFunc(l.columns[i].formerNames, isFactor) {
 			return &l.columns[i]
 		}
 	}
@@ -167,8 +178,8 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 		for _, factor := range s.Factors {
 			for _, level := range factor.Levels {
 				if level.Was != "" && l.storageColumn(factor.Name) == c {
-					aliases[level.Was], aliases[level.Name] = append(aliases[level.Was],
-						level.Name), append(aliases[level.Name], level.Was)
+					aliases[level.Was] = append(aliases[level.Was], level.Name)
+					aliases[level.Name] = append(aliases[level.Name], level.Was)
 				}
 			}
 		}
@@ -249,11 +260,11 @@ func (n names) nameFactors(columns []column) {
 	for i := range columns {
 		c := &columns[i]
 		c.base = n.reserve(c.name, func(base string) []string {
-			as := column{base: base, numeric: c.numeric}
+			renamed := column{base: base, numeric: c.numeric}
 			if c.hasValues {
-				return []string{as.levelColumn(), as.valueColumn()}
+				return []string{renamed.levelColumn(), renamed.valueColumn()}
 			}
-			return []string{as.levelColumn()}
+			return []string{renamed.levelColumn()}
 		})
 	}
 }
@@ -268,38 +279,31 @@ func singleColumn(base string) []string { return []string{base} }
 
 // column finds a factor by name, ignoring case as SQL does.
 func (l *layout) column(name string) *column {
-	for i := range l.columns {
-		if strings.EqualFold(l.columns[i].name, name) {
-			return &l.columns[i]
-		}
-	}
-	return nil
+	return lists.Find(l.columns, func(c *column) bool { return strings.EqualFold(c.name, name) })
 }
 
 // metric finds a metric by name, ignoring case.
 func (l *layout) metric(name string) *metric {
-	for i := range l.metrics {
-		if strings.EqualFold(l.metrics[i].name, name) {
-			return &l.metrics[i]
-		}
-	}
-	return nil
+	return lists.Find(l.metrics, func(m *metric) bool { return strings.EqualFold(m.name, name) })
 }
 
 // sameShape reports whether both layouts have the same tables.
-func (l *layout) sameShape(m *layout) bool {
-	return slices.EqualFunc(l.columns, m.columns, func(a, b column) bool {
+func (l *layout) sameShape(other *layout) bool {
+	sameColumn := func(a, b column) bool {
 		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.hasValues == b.hasValues &&
 			slices.Equal(a.levels, b.levels) && slices.Equal(a.formerNames, b.formerNames)
-	}) && slices.Equal(l.metrics, m.metrics) && slices.Equal(l.derived, m.derived) &&
-		maps.Equal(l.builtinNames, m.builtinNames)
+	}
+	return slices.EqualFunc(l.columns, other.columns, sameColumn) &&
+		slices.Equal(l.metrics, other.metrics) &&
+		slices.Equal(l.derived, other.derived) &&
+		maps.Equal(l.builtinNames, other.builtinNames)
 }
 
 // levelSQL returns SQL for a factor's level as one version of the space defines it. If versions have different bins,
 // the level is recomputed from the row's value, not taken from the stored bin.
 func (l *layout) levelSQL(f *loop.Factor) string {
 	c := l.storageColumn(f.Name)
-	label := ident(c.levelColumn())
+	level := ident(c.levelColumn())
 	sameBins := func(s *loop.Space) bool {
 		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool {
 			return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric
@@ -311,28 +315,30 @@ func (l *layout) levelSQL(f *loop.Factor) string {
 
 	// Translate the names that other versions use for the levels.
 	if renamed := l.levelRenames(f); len(renamed) > 0 {
-		label = renameSQL(label+"::VARCHAR", renamed) + "::" + c.enumType()
+		level = renameSQL(level+"::VARCHAR", renamed) + "::" + c.enumType()
 	}
 
+	// The stored level is right unless some version has other bins than f.
 	rebinned := false
 	for _, s := range l.versions {
 		rebinned = rebinned || !sameBins(s)
 	}
 
 	if f.Kind != loop.Numeric || !c.hasValues || !rebinned {
-		return label
+		return level
 	}
 
 	// Bin the value by f's bounds. A row without a value keeps its stored level.
 	value := ident(c.valueColumn())
 	number := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) + "::DOUBLE" }
 	if f.Scale == loop.Circular { // as loop.Factor.Wrap
-		low, period := number(f.Levels[0].Low), number(f.Levels[len(f.Levels)-1].High-f.Levels[0].Low)
+		low := number(f.Levels[0].Low)
+		period := number(f.Levels[len(f.Levels)-1].High - f.Levels[0].Low)
 		value = "(" + value + " - " + period + " * floor((" + value + " - " + low + ") / " + period + "))"
 	}
 
 	var s strings.Builder
-	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + label + "::VARCHAR")
+	s.WriteString("(CASE WHEN " + value + " IS NULL THEN " + level + "::VARCHAR")
 	for i, bin := range f.Levels {
 		upperOp := " < "
 		if i == len(f.Levels)-1 { // as loop.Factor.Code
@@ -445,7 +451,7 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 	}
 
 	otherwise := literal(d.Levels[d.Otherwise])
-	list := func(of []string, last string) string { return "[" + sqlList(append(of, last)) + "]" }
+	list := func(items []string, last string) string { return "[" + sqlList(append(items, last)) + "]" }
 	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"
 	return fmt.Sprintf("coalesce(CASE%s ELSE %s END, array_to_string(list_distinct(list_where(%s%s, %s%s)), chr(10)))",
 		firstMatch.String(), otherwise, list(levels, otherwise), upTo, list(mayMatch, "true"), upTo)
@@ -464,6 +470,8 @@ func (l *layout) inSetSQL(set loop.LevelSet) string {
 
 	code := "enum_code(" + ident(c.levelColumn()) + ")"
 	condition := fmt.Sprintf("get_bit('%s'::BIT, %s) = 1", bits, code)
+
+	// The codes from n up to absent are levels of earlier versions only.
 	if n := len(f.Levels); n < len(c.levels) {
 		return fmt.Sprintf("CASE WHEN %s NOT BETWEEN %d AND %d THEN %s END", code, n, len(c.levels)-1, condition)
 	}

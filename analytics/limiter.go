@@ -38,8 +38,11 @@ type queryLimiter struct {
 // ticket tracks one query from arrival to completion. It is guarded by the limiter's mu.
 type ticket struct {
 	limiter *queryLimiter
-	// admitted: the query has a slot. protected: it cannot be preempted. preempted: it was told to release its slot.
-	// sending: it has rows to send and waits for protection.
+	// The query's state:
+	//   - admitted: the query has a slot.
+	//   - protected: the query cannot be preempted.
+	//   - preempted: the query was told to release its slot.
+	//   - sending: the query has rows to send, and waits for protection.
 	admitted, protected, preempted, sending bool
 	// changed is signalled when the query is admitted or protected.
 	changed chan struct{}
@@ -51,39 +54,39 @@ type ticket struct {
 }
 
 // enqueue adds a query to the queue. The caller must call release on the ticket.
-func (t *queryLimiter) enqueue() *ticket {
-	k := &ticket{limiter: t, changed: make(chan struct{}, 1)}
-	t.update(func() { t.tickets = append(t.tickets, k) })
-	return k
+func (l *queryLimiter) enqueue() *ticket {
+	t := &ticket{limiter: l, changed: make(chan struct{}, 1)}
+	l.update(func() { l.tickets = append(l.tickets, t) })
+	return t
 }
 
-func (k *ticket) release() {
-	t := k.limiter
-	t.update(func() { t.tickets = slices.DeleteFunc(t.tickets, func(o *ticket) bool { return o == k }) })
+func (t *ticket) release() {
+	l := t.limiter
+	l.update(func() { l.tickets = slices.DeleteFunc(l.tickets, func(other *ticket) bool { return other == t }) })
 }
 
 // wait blocks until the query has a slot.
-func (k *ticket) wait(ctx context.Context) error { return k.await(ctx, &k.admitted) }
+func (t *ticket) wait(ctx context.Context) error { return t.await(ctx, &t.admitted) }
 
 // protect blocks until the query can no longer be preempted. ctx is the context that run passed to the process.
-func (k *ticket) protect(ctx context.Context) error {
-	k.limiter.update(func() { k.sending = true })
-	return k.await(ctx, &k.protected)
+func (t *ticket) protect(ctx context.Context) error {
+	t.limiter.update(func() { t.sending = true })
+	return t.await(ctx, &t.protected)
 }
 
 // await blocks until state, a field of the ticket, is true.
-func (k *ticket) await(ctx context.Context, state *bool) error {
+func (t *ticket) await(ctx context.Context, state *bool) error {
 	for {
-		k.limiter.mu.Lock()
+		t.limiter.mu.Lock()
 		reached := *state
-		k.limiter.mu.Unlock()
+		t.limiter.mu.Unlock()
 
 		if reached {
 			return nil
 		}
 
 		select {
-		case <-k.changed:
+		case <-t.changed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -91,78 +94,78 @@ func (k *ticket) await(ctx context.Context, state *bool) error {
 }
 
 // run runs the process of an admitted query. After errPreempted the query has lost its slot and must wait again.
-func (k *ticket) run(ctx context.Context, process func(context.Context) error) error {
+func (t *ticket) run(ctx context.Context, process func(context.Context) error) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 
-	k.limiter.update(func() {
-		k.startedAt = time.Now()
-		k.stop = stop
+	t.limiter.update(func() {
+		t.startedAt = time.Now()
+		t.stop = stop
 	})
 	err := process(ctx)
-	k.limiter.update(func() {
-		if k.preempted && err != nil {
+	t.limiter.update(func() {
+		if t.preempted && err != nil {
 			err = errPreempted
-			k.admitted = false
-			k.preempted = false
+			t.admitted = false
+			t.preempted = false
 		}
-		k.longestRun = k.runTime(time.Now())
-		k.startedAt = time.Time{}
-		k.stop = nil
-		k.sending = false
+		t.longestRun = t.runTime(time.Now())
+		t.startedAt = time.Time{}
+		t.stop = nil
+		t.sending = false
 	})
 
 	return err
 }
 
 // runTime returns a lower bound on the query's running time.
-func (k *ticket) runTime(now time.Time) time.Duration {
-	if k.startedAt.IsZero() {
-		return k.longestRun
+func (t *ticket) runTime(now time.Time) time.Duration {
+	if t.startedAt.IsZero() {
+		return t.longestRun
 	}
-	return max(k.longestRun, now.Sub(k.startedAt))
+	return max(t.longestRun, now.Sub(t.startedAt))
 }
 
 // preemptThreshold returns how long another query must have run before this one may preempt it. It grows with each run,
 // so that two slow queries preempt each other only a few times.
-func (k *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*k.longestRun) }
+func (t *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*t.longestRun) }
 
 // grant gives the query a slot, with or without protection, and wakes it.
-func (k *ticket) grant(protected bool) {
-	k.admitted = true
-	k.protected = protected
+func (t *ticket) grant(protected bool) {
+	t.admitted = true
+	t.protected = protected
 	select {
-	case k.changed <- struct{}{}:
+	case t.changed <- struct{}{}:
 	default:
 	}
 }
 
 // update calls change under the lock, and then reassigns the slots.
-func (t *queryLimiter) update(change func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (l *queryLimiter) update(change func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 
 	change()
-	if t.timer != nil {
-		t.timer.Stop()
+	if l.timer != nil {
+		l.timer.Stop()
 	}
 
 	now := time.Now()
-	t.protectSlow(now)
-	if waiting := t.admit(); len(waiting) > 0 {
-		t.preempt(waiting, now)
+	l.protectSlow(now)
+	if waiting := l.admit(); len(waiting) > 0 {
+		l.preempt(waiting, now)
 		// Running queries become slow as time passes, so check again while any query waits.
-		t.timer = time.AfterFunc(slowAfter/5, func() { t.update(func() {}) })
+		l.timer = time.AfterFunc(slowAfter/5, func() { l.update(func() {}) })
 	}
 }
 
 // count returns the numbers of admitted and of protected queries.
-func (t *queryLimiter) count() (admitted, protected int) {
-	for _, k := range t.tickets {
-		if k.admitted {
+func (l *queryLimiter) count() (admitted, protected int) {
+	for _, t := range l.tickets {
+		if t.admitted {
 			admitted++
 		}
-		if k.protected {
+		if t.protected {
 			protected++
 		}
 	}
@@ -170,61 +173,62 @@ func (t *queryLimiter) count() (admitted, protected int) {
 }
 
 // protectSlow protects the oldest queries that are slow or have rows to send.
-func (t *queryLimiter) protectSlow(now time.Time) {
-	admitted, protected := t.count()
-	for _, k := range t.tickets {
+func (l *queryLimiter) protectSlow(now time.Time) {
+	admitted, protected := l.count()
+	for _, t := range l.tickets {
 		// Skip a query that is protected already, is giving up its slot, or needs a slot when none is free.
-		if k.protected || k.preempted || (!k.admitted && admitted == 2*t.concurrency) {
+		if t.protected || t.preempted || (!t.admitted && admitted == 2*l.concurrency) {
 			continue
 		}
 
 		// Queries with rows to send may take all slots but one; merely slow ones only half of them.
-		if (k.sending && protected < 2*t.concurrency-1) || (k.runTime(now) >= slowAfter && protected < t.concurrency) {
+		isSlow := t.runTime(now) >= slowAfter
+		if (t.sending && protected < 2*l.concurrency-1) || (isSlow && protected < l.concurrency) {
 			protected++
-			if !k.admitted {
+			if !t.admitted {
 				admitted++
 			}
-			k.grant(true)
+			t.grant(true)
 		}
 	}
 }
 
 // admit assigns the free slots, and returns the queries that still wait, shortest first.
-func (t *queryLimiter) admit() (waiting []*ticket) {
-	for _, k := range t.tickets {
-		if !k.admitted {
-			waiting = append(waiting, k)
+func (l *queryLimiter) admit() (waiting []*ticket) {
+	for _, t := range l.tickets {
+		if !t.admitted {
+			waiting = append(waiting, t)
 		}
 	}
 
 	lists.SortBy(waiting, (*ticket).preemptThreshold)
-	admitted, protected := t.count()
+	admitted, protected := l.count()
 
 	// Two limits apply: the total number of slots, and the number of unprotected queries.
-	free := max(0, min(len(waiting), 2*t.concurrency-admitted, t.concurrency-(admitted-protected)))
-	for _, k := range waiting[:free] {
-		k.grant(false)
+	free := max(0, min(len(waiting), 2*l.concurrency-admitted, l.concurrency-(admitted-protected)))
+	for _, t := range waiting[:free] {
+		t.grant(false)
 	}
 	return waiting[free:]
 }
 
 // preempt frees a slot for each waiting query that may be shorter than a running one.
-func (t *queryLimiter) preempt(waiting []*ticket, now time.Time) {
+func (l *queryLimiter) preempt(waiting []*ticket, now time.Time) {
 	var running []*ticket
-	for _, k := range t.tickets {
-		if k.preempted && len(waiting) > 0 {
+	for _, t := range l.tickets {
+		if t.preempted && len(waiting) > 0 {
 			waiting = waiting[1:] // this slot is about to be free
-		} else if k.stop != nil && !k.protected && !k.preempted {
-			running = append(running, k)
+		} else if t.stop != nil && !t.protected && !t.preempted {
+			running = append(running, t)
 		}
 	}
 
 	// Pair the longest running query with the shortest waiting one, and so on.
 	lists.SortByDescending(running, func(t *ticket) time.Duration { return t.runTime(now) })
-	for i, k := range lists.Head(running, len(waiting)) {
-		if k.runTime(now) >= waiting[i].preemptThreshold() {
-			k.preempted = true
-			k.stop(errPreempted)
+	for i, t := range lists.Head(running, len(waiting)) {
+		if t.runTime(now) >= waiting[i].preemptThreshold() {
+			t.preempted = true
+			t.stop(errPreempted)
 		}
 	}
 }

@@ -11,10 +11,15 @@ import (
 	"hone/loop"
 )
 
+// This file builds the view lineage, which explains why each sample was made. The view joins a sample with the round
+// that requested it, with its component (the slice of the round's mixture), and with the outcomes in that slice that
+// the round's evidence counted. The query is in lineage.sql.
+
 // lineageColumns returns the columns of the view lineage. Each source refers to a table of the query
 // lineage.
 func (l *layout) lineageColumns() []sqlColumn {
 	var columns []sqlColumn
+	// addColumns adds the named columns of a table, which has the given alias in the query.
 	addColumns := func(alias string, from []sqlColumn, names ...string) {
 		for _, name := range names {
 			c := from[slices.IndexFunc(from, func(c sqlColumn) bool { return c.name == name })]
@@ -26,18 +31,22 @@ func (l *layout) lineageColumns() []sqlColumn {
 	sharedColumns := func(name string) []sqlColumn {
 		return sharedTables[slices.IndexFunc(sharedTables, func(t sqlTable) bool { return t.name == name })].columns
 	}
+
 	addColumns("samples", samplesTable.columns,
 		"digest", "campaign", "round", "split", "component", "index", "attempt", "committed_at")
 	addColumns("rounds", sharedColumns("rounds"),
 		"space_version", "policy", "policy_version", "strategy", "settings",
 		"evidence", "evidence_key", "evidence_sequence", "decided_at")
+
+	// A sample's settings are those of its round, overridden by the rules for its split and slice.
 	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
 	settings.source = queries.Text("sample_settings", l.inSliceSQL("_rule", "samples"))
 	settings.comment = "The sample's generator settings: settings['fidelity']."
+
 	addColumns("components", sharedColumns("components"), "slice", "share", "sentence")
 
 	for _, c := range outcomesTable.columns {
-		// The first two would be mistaken for the sample's own columns.
+		// Skip internal columns, and two that would be mistaken for the sample's own.
 		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") {
 			continue
 		}
@@ -55,6 +64,7 @@ func (l *layout) lineageQuery(samples string) string {
 	columns := lists.Map(l.lineageColumns(), func(c sqlColumn) string { return c.source + " AS " + ident(c.name) })
 	onWantedSet := api.OnEvalSet("outcomes.eval_set", "_entry.eval_set")
 
+	// An outcome counts only if it has a value of the metric that the round's evidence used, if any.
 	hasWantedMetric := "_entry.metric = ''"
 	hasWantedMetric += " OR _entry.metric = " + literal(loop.MetricLoss) + " AND outcomes.loss IS NOT NULL"
 	for _, m := range l.metrics {
@@ -65,7 +75,8 @@ func (l *layout) lineageQuery(samples string) string {
 		countedSources, onWantedSet, hasWantedMetric, l.inSliceSQL("components", "outcomes"))
 }
 
-// inSliceSQL returns conditions, each after an AND, that a row of table lies in a slice, which has a field levels.
+// inSliceSQL returns the conditions, each preceded by AND, under which a row of table lies in a slice. slice is the SQL
+// name of a row whose field levels lists the allowed levels by factor.
 func (l *layout) inSliceSQL(slice, table string) (conditions string) {
 	for _, c := range l.columns {
 		conditions += " AND " + queries.Text("allows_level", slice, c.name, table, c.levelColumn())

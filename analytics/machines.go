@@ -124,11 +124,14 @@ type liveRows map[string]json.RawMessage
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	text := strings.ToLower(s.text)
+
 	// A query that inspects the schema may see any table without naming it.
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
 	mentions := func(tables ...*sqlTable) bool {
 		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return strings.Contains(text, t.name) })
 	}
+
+	// addTable collects its errors in err.
 	rows := liveRows{}
 	var err error
 	addTable := func(t *sqlTable, value any) {
@@ -139,6 +142,8 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 		rows[t.name] = text
 		err = errors.Join(err, marshalErr)
 	}
+
+	// The tables of the replicated state (records.go). A scope has its own, filtered records.
 	records := func() loop.Records { return loop.Records{} }
 	if scope != nil {
 		records = scope.Records
@@ -147,6 +152,7 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	}
 	addRecordTables(records, mentions, addTable)
 
+	// The tables about workers and deadlines.
 	var holds []loop.Hold
 	var readings []loop.Reading
 	var promises []loop.Promise
@@ -164,7 +170,7 @@ func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	}
 	if mentions(&promisesTable) {
 		if v.o.Machines != nil {
-			promises = append(promises, v.o.Machines.Promises()...)
+			promises = slices.Clone(v.o.Machines.Promises())
 		}
 
 		// A scoped reader sees only the campaigns of its records.

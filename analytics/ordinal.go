@@ -35,12 +35,9 @@ func tokenize(query string) (tokens sqlTokens) {
 	for i := 0; i < len(query); {
 		n, blank := duck.Token(query[i:])
 		last := len(tokens) - 1
-		switch c := query[i]; {
+		switch {
 		case blank:
-		case last >= 0 && tokens[last].end == i && (c == '\'' || c == '"') &&
-			tokens[last].text[0] == c, // a doubled quote
-			last >= 0 && tokens[last].end == i && strings.IndexByte(operatorChars, c) >= 0 &&
-				strings.IndexByte(operatorChars, tokens[last].text[0]) >= 0:
+		case last >= 0 && tokens[last].end == i && continuesToken(tokens[last].text[0], query[i]):
 			tokens[last].text = query[tokens[last].start : i+n]
 			tokens[last].end = i + n
 		default:
@@ -52,7 +49,13 @@ func tokenize(query string) (tokens sqlTokens) {
 	return tokens
 }
 
-const operatorChars = "<>=!:|-+*/~@^%&"
+// continuesToken reports whether two adjacent tokens, given by their first bytes, are pieces of one.
+func continuesToken(previous, next byte) bool {
+	isDoubledQuote := previous == next && (next == '\'' || next == '"')
+	return isDoubledQuote || (isOperatorChar(previous) && isOperatorChar(next))
+}
+
+func isOperatorChar(c byte) bool { return strings.IndexByte("<>=!:|-+*/~@^%&", c) >= 0 }
 
 // at returns token i in lower case, or "" if i is out of range.
 func (t sqlTokens) at(i int) string {
@@ -71,7 +74,7 @@ func (t sqlTokens) isName(i int) bool {
 // extendsOperand reports whether token i is an operator that makes the adjacent token part of a larger expression.
 func (t sqlTokens) extendsOperand(i int) bool {
 	text := t.at(i)
-	return text == "[" || text == "collate" || (text != "" && strings.IndexByte(operatorChars, text[0]) >= 0)
+	return text == "[" || text == "collate" || (text != "" && isOperatorChar(text[0]))
 }
 
 func (t sqlTokens) isString(i int) bool { return strings.HasPrefix(t.at(i), "'") }
@@ -87,12 +90,17 @@ func (t sqlTokens) operandEnd(adjacent, step int) int {
 		end += 2 * step
 	}
 
+	// To the right, a name before a parenthesis starts a function call.
 	if step > 0 && t.isName(end) && t.at(end+1) == "(" {
 		end++
 	}
 
 	// At a parenthesis, find the matching one. To the left, a function's name may precede it.
-	if opening := map[int]string{1: "(", -1: ")"}[step]; t.at(end) == opening {
+	opening := "(" // in the direction of the scan
+	if step < 0 {
+		opening = ")"
+	}
+	if t.at(end) == opening {
 		for depth := 1; depth > 0; {
 			end += step
 			switch t.at(end) {
@@ -105,6 +113,7 @@ func (t sqlTokens) operandEnd(adjacent, step int) int {
 			}
 		}
 
+		// After these keywords, the parentheses are only the last part of the operand.
 		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(end-1)) {
 			return -1
 		}
@@ -173,6 +182,8 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 	if err := sqlfile.ScanRow(ctx, conn, &enums, queries.Text("enums")); err != nil {
 		return "", err
 	}
+
+	// Copy the query, with a cast around each literal that qualifies. copied is the number of bytes consumed so far.
 	var out strings.Builder
 	copied := 0
 	for _, c := range found {

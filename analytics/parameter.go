@@ -38,6 +38,7 @@ func (q *prepared) bind(stream []byte) error {
 	}
 	defer reader.Release()
 
+	// The stream may have empty batches around its one row.
 	bound := false
 	for reader.Next() {
 		row := reader.RecordBatch()
@@ -58,16 +59,17 @@ func (q *prepared) bind(stream []byte) error {
 		}
 	}
 
-	if !bound && wanted > 0 && reader.Err() == nil {
-		return invalid("the query has %d, and none was sent", wanted)
-	}
 	if err := reader.Err(); err != nil {
 		return invalid("not an Arrow stream: %v", err)
+	}
+	if !bound && wanted > 0 {
+		return invalid("the query has %d, and none was sent", wanted)
 	}
 	return nil
 }
 
-// bindValue binds one value. It returns StateError for an unsupported type.
+// bindValue binds a column's value in one row to parameter i, counted from 1.
+// It returns StateError for an unsupported type.
 func (q *prepared) bindValue(i bindings.IdxT, column arrow.Array, row int) bindings.State {
 	if _, untyped := column.(*array.Null); untyped || column.IsNull(row) { // IsNull is false for an array of type Null
 		return bindings.BindNull(q.statement, i)

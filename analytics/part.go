@@ -42,6 +42,7 @@ var errPart = errors.New("the part does not match its reference")
 
 // addPart fetches a part and checks it against the catalogue; flush inserts its rows.
 func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
+	// An injected bug, which only tests enable, to check that they detect it.
 	if fault.Planted("skip the void bitmap") {
 		unvoided := *part
 		part = &unvoided
@@ -111,10 +112,10 @@ type insertGroup struct {
 }
 
 // accepts reports whether a part can be inserted together with the others.
-func (s *insertGroup) accepts(p *pendingPart) bool {
-	first := &s.parts[0]
+func (group *insertGroup) accepts(p *pendingPart) bool {
+	first := &group.parts[0]
 	return !p.hidesVirtualColumns() && first.part.Kind == p.part.Kind && first.part.Space == p.part.Space &&
-		s.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
+		group.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
 }
 
 // maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).
@@ -132,29 +133,29 @@ func (b *batch) flush(ctx context.Context) error {
 	}
 
 	// Put each part into the first group that accepts it, or into a new one.
-	var inserts []*insertGroup
+	var groups []*insertGroup
 	rows := make([]string, len(b.pending))
 	for i, pending := range b.pending {
-		n := slices.IndexFunc(inserts, func(s *insertGroup) bool { return s.accepts(&pending) })
+		n := slices.IndexFunc(groups, func(group *insertGroup) bool { return group.accepts(&pending) })
 		if n < 0 {
-			n = len(inserts)
-			inserts = append(inserts, &insertGroup{})
+			n = len(groups)
+			groups = append(groups, &insertGroup{})
 		}
-		inserts[n].parts = append(inserts[n].parts, pending)
-		inserts[n].rows += pending.part.Object.Rows
+		groups[n].parts = append(groups[n].parts, pending)
+		groups[n].rows += pending.part.Object.Rows
 		rows[i] = partsRow(pending.change, pending.part, pending.first)
 	}
 
 	first := b.pending[0].change.Sequence
 	b.pending = nil
 
-	partByTable := map[[2]string]*loop.Part{} // one part for each table that received rows
-	for _, s := range inserts {
-		if err := b.insert(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", describeParts(s.parts), err)
+	partByTable := map[string]*loop.Part{} // one part for each table that received rows
+	for _, group := range groups {
+		if err := b.insert(ctx, group); err != nil {
+			return fmt.Errorf("%s: %w", describeParts(group.parts), err)
 		}
-		part := s.parts[0].part
-		partByTable[[2]string{part.Space, string(part.Kind)}] = part
+		part := group.parts[0].part
+		partByTable[part.Space+"."+string(part.Kind)] = part
 	}
 
 	// Update the summaries of those tables with the new rows, which have a reference from first onwards.
@@ -191,15 +192,15 @@ func describeParts(parts []pendingPart) string {
 }
 
 // insert inserts the rows of an insertGroup, except for voided rows.
-func (b *batch) insert(ctx context.Context, s *insertGroup) error {
-	statement, err := s.insertSQL(b.spaces[s.parts[0].part.Space])
+func (b *batch) insert(ctx context.Context, group *insertGroup) error {
+	statement, err := group.insertSQL(b.spaces[group.parts[0].part.Space])
 	if err != nil {
 		return err
 	}
 
 	// Identify each voided row by one number: its file's index in the upper 32 bits, and its row in the lower.
 	var void []uint64
-	for i, pending := range s.parts {
+	for i, pending := range group.parts {
 		for _, row := range pending.part.Void {
 			void = append(void, uint64(i)<<32|uint64(row))
 		}
@@ -213,7 +214,7 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 
 	// DuckDB reads each file as a separate chunk, however small, and a table with derived labels rebinds their
 	// expressions for each chunk. Sorting coalesces many small chunks into a few large ones.
-	if n := int64(len(s.parts)); n > 1 && s.rows < n*chunkRows {
+	if n := int64(len(group.parts)); n > 1 && group.rows < n*chunkRows {
 		statement += " ORDER BY p._file, p._position"
 	}
 	result, err := b.conn.ExecContext(ctx, statement, args...)
@@ -223,21 +224,23 @@ func (b *batch) insert(ctx context.Context, s *insertGroup) error {
 
 	// Each file's row count matches the catalogue, and only voided rows are filtered out. So if the total is right, the
 	// count of every part is right.
-	if n, err := result.RowsAffected(); err != nil || n != s.rows-int64(len(void)) {
-		return fmt.Errorf("%d rows, expected %d minus %d voided: %w", n, s.rows, len(void), errors.Join(errPart, err))
+	if n, err := result.RowsAffected(); err != nil || n != group.rows-int64(len(void)) {
+		return fmt.Errorf("%d rows, expected %d minus %d voided: %w",
+			n, group.rows, len(void), errors.Join(errPart, err))
 	}
 	return nil
 }
 
 // insertSQL returns the INSERT statement for the group, up to and including its FROM clause.
-func (s *insertGroup) insertSQL(l *layout) (string, error) {
-	kind := s.parts[0].part.Kind
-	columnTypes := s.parts[0].columns
-	// Per-part values, as lists indexed by _file.
+func (group *insertGroup) insertSQL(l *layout) (string, error) {
+	kind := group.parts[0].part.Kind
+	columnTypes := group.parts[0].columns
+
+	// Values that differ by part are written as SQL lists, which a row indexes by its file's number, _file.
 	var paths []string
 	var references []uint64
 	var times []int64
-	for _, pending := range s.parts {
+	for _, pending := range group.parts {
 		paths = append(paths, pending.path)
 		references = append(references, pending.change.Sequence)
 		times = append(times, pending.change.At)
@@ -246,6 +249,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		return fmt.Sprintf("(%s::%s[])[p._file::BIGINT + 1]", sqlfile.Literal(values), sqlType)
 	}
 	reference := perFile(references, "UBIGINT")
+
 	// A merged part stores the sequence and time of each row. Other parts take them from their change.
 	columnOr := func(column, fallback string) string {
 		if columnTypes[column] != "" {
@@ -253,30 +257,13 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		}
 		return fallback
 	}
+
 	// Map the part's columns to the table's: first the factors, then the metrics, then the built-in columns.
 	var m columnMapping
 	for i := range l.columns {
-		// A part written under another version of the space may lack a factor, or store it as another kind.
-		column := &l.columns[i]
-		for _, factorName := range slices.Concat([]string{column.name}, column.formerNames) {
-			name := strings.ToLower(loop.PartColumn(factorName))
-			labels := name + levelSuffix
-
-			// A numeric factor has two columns in a part, its values and its bins. Any other has one, of strings.
-			if columnTypes[labels] != "" {
-				m.add(column.levelColumn(), "p."+ident(labels))
-				if column.hasValues {
-					m.add(column.valueColumn(), "p."+ident(name))
-				}
-				break
-			}
-
-			if columnTypes[name] == "BYTE_ARRAY" {
-				m.add(column.levelColumn(), "p."+ident(name))
-				break
-			}
-		}
+		m.addFactor(&l.columns[i], columnTypes)
 	}
+
 	if kind == loop.OutcomeParts {
 		for _, metric := range l.metrics {
 			// The name may have belonged to a factor when the part was written.
@@ -286,6 +273,7 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 			}
 		}
 	}
+
 	for _, c := range partTables[kind].columns {
 		if c.source == changeTime {
 			m.add(l.builtinName(c.name),
@@ -302,13 +290,36 @@ func (s *insertGroup) insertSQL(l *layout) (string, error) {
 		}
 		m.add(l.builtinName(c.name), cmp.Or(c.source, "p."+ident(c.name)))
 	}
+
 	m.add("_reference", reference)
 	m.add("_row", "p._position")
 	m.add(sequenceColumn, columnOr(sequenceColumn, reference))
 
 	position := "file_index AS _file, file_row_number AS _position"
-	if s.parts[0].hidesVirtualColumns() {
+	if group.parts[0].hidesVirtualColumns() {
 		position = "0 AS _file, row_number() OVER () - 1 AS _position"
 	}
 	return m.insertSQL(l.table(string(kind)), queries.Text("part_rows", position, paths)), nil
+}
+
+// addFactor maps a factor's columns in a part to those in the table. A part that was written under another version of
+// the space may lack the factor, have it under a former name, or store it as another kind.
+func (m *columnMapping) addFactor(factor *column, columnTypes map[string]string) {
+	for _, factorName := range slices.Concat([]string{factor.name}, factor.formerNames) {
+		name := strings.ToLower(loop.PartColumn(factorName))
+		binColumn := name + levelSuffix
+
+		// A numeric factor has two columns in a part, its values and its bins. Any other has one, of strings.
+		if columnTypes[binColumn] != "" {
+			m.add(factor.levelColumn(), "p."+ident(binColumn))
+			if factor.hasValues {
+				m.add(factor.valueColumn(), "p."+ident(name))
+			}
+			return
+		}
+		if columnTypes[name] == "BYTE_ARRAY" {
+			m.add(factor.levelColumn(), "p."+ident(name))
+			return
+		}
+	}
 }

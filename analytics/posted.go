@@ -16,6 +16,9 @@ import (
 	"hone/loop"
 )
 
+// This file counts the outcomes that clients have posted for a model version. A client that retries may post an outcome
+// twice. The latest row then counts, and CountPosted returns voids for the earlier rows.
+
 // CountPosted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the
 // same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
 func (v *View) CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
@@ -94,6 +97,7 @@ func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version s
 	for _, column := range l.keyColumns()[1:] {
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
 	}
+
 	// known is true for a row that has a level or a value of any factor.
 	known := "false"
 	for i := range l.columns {
@@ -161,6 +165,8 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 			n, err = l.countUnscored(ctx, conn, post)
 			return err
 		}
+
+		// Pass each key column of the post as a list, and join the lists with the stored outcomes.
 		var postedColumns, storedColumns, joinColumns []string
 		var args []any
 		for i := range loop.OutcomeColumns {

@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"slices"
 	"strings"
 
 	"hone/loop"
@@ -199,7 +200,7 @@ var recordTables = []*sqlTable{&campaignsTable, &datasetsTable,
 	&labelRequestsTable, &labelsTable, &auditTable, &spendingView, &gatesView}
 
 // liveTables lists the tables and views that are created per query instead of being stored, in dependency order.
-var liveTables = append(append([]*sqlTable{}, machineTables...), recordTables...)
+var liveTables = slices.Concat(machineTables, recordTables)
 
 // liveView is the definition of a view of a live table.
 type liveView struct {

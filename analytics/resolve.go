@@ -16,6 +16,10 @@ import (
 	"hone/loop"
 )
 
+// This file finds the scenarios of committed samples. A client may post an outcome with only a sample's digest or an
+// example's name; the server then "resolves" it here to get the levels of its factors. A sample's place is its round,
+// component and index in its campaign.
+
 // Resolve looks up committed samples of a space by digest, thousands at a time. Unknown digests are
 // omitted from the result.
 //
@@ -32,9 +36,7 @@ func (v *View) Resolve(
 	set, version, _ := strings.Cut(evalSet, "@")
 	campaign := loop.EvaluatedCampaign(evalSet)
 
-	// lookup resolves the remaining digests among the samples that match an SQL condition. Samples arrive
-	// in order of preference, so the first with a digest wins. A later one makes it ambiguous only if it is of the same
-	// campaign, is on the same side of the train/evaluation divide and, if imported, is of the same version.
+	// lookup resolves the remaining digests among the samples that match an SQL condition.
 	lookup := func(condition string, args ...any) error {
 		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
 			_, ok := resolved[d]
@@ -46,23 +48,32 @@ func (v *View) Resolve(
 
 		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
 		var campaignOf map[loop.Digest]string
+		reset := func() {
+			clear(found)
+			campaignOf = make(map[loop.Digest]string, len(unresolved))
+		}
+
+		// Samples arrive in order of preference, so the first with a digest wins. A later sample makes the result
+		// ambiguous only if it is equally preferable.
+		onSample := func(sample *loop.Resolved, campaign string) {
+			first, ok := found[sample.Digest]
+			if !ok {
+				found[sample.Digest] = *sample
+				campaignOf[sample.Digest] = campaign
+				return
+			}
+
+			sameSplit := (sample.Domain == loop.Train) == (first.Domain == loop.Train)
+			sameVersion := sample.Example == "" || sample.Place.Round == first.Place.Round // matters for imports only
+			if campaign == campaignOf[sample.Digest] && sameSplit && sameVersion {
+				found[sample.Digest] = mergeAmbiguous(first, sample)
+			}
+		}
+
 		samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
 		args = append(args, digestPrefixes(unresolved), digestStrings(unresolved))
 		args = append(args, preferSetArgs(evalSet)...)
-		err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args,
-			func(sample *loop.Resolved, campaign string) {
-				if first, ok := found[sample.Digest]; !ok {
-					found[sample.Digest] = *sample
-					campaignOf[sample.Digest] = campaign
-				} else if campaign == campaignOf[sample.Digest] &&
-					(sample.Domain == loop.Train) == (first.Domain == loop.Train) &&
-					(sample.Example == "" || sample.Place.Round == first.Place.Round) {
-					found[sample.Digest] = mergeAmbiguous(first, sample)
-				}
-			}, func() {
-				clear(found)
-				campaignOf = make(map[loop.Digest]string, len(unresolved))
-			})
+		err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args, onSample, reset)
 		maps.Copy(resolved, found)
 		return err
 	}
@@ -120,13 +131,14 @@ func (v *View) ResolvePlaced(
 	}
 
 	placed := func(schema string) string { return queries.Text("samples_at_places", schema, api.PlaceOf("samples")) }
-	err := v.resolve(ctx, space, placed, queries.Text("prefer_set"),
-		append([]any{digests, places, first, last}, preferSetArgs(evalSet)...), func(sample *loop.Resolved, _ string) {
-			key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
-			if _, ok := found[key]; !ok {
-				found[key] = *sample
-			}
-		}, func() { clear(found) })
+	args := append([]any{digests, places, first, last}, preferSetArgs(evalSet)...)
+	keepFirst := func(sample *loop.Resolved, _ string) {
+		key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
+		if _, ok := found[key]; !ok {
+			found[key] = *sample
+		}
+	}
+	err := v.resolve(ctx, space, placed, queries.Text("prefer_set"), args, keepFirst, func() { clear(found) })
 	if err != nil {
 		return nil, fmt.Errorf("resolve by place: %w", err)
 	}
@@ -173,10 +185,10 @@ func (v *View) resolve(
 
 // resolver decodes sample rows into scenarios.
 type resolver struct {
-	// codes maps each factor's ENUM indices to the codes of the current version. dest, levels and values are scan's
-	// buffers, which it reuses for every row.
-	l      *layout
-	codes  [][]loop.Code
+	layout *layout
+	// codes maps each factor's ENUM indices to the codes of the current version.
+	codes [][]loop.Code
+	// dest, levels and values are scan's buffers, which it reuses for every row.
 	dest   []any
 	levels []sql.NullInt64
 	values []sql.NullFloat64
@@ -187,7 +199,7 @@ type resolver struct {
 func newResolver(l *layout) *resolver {
 	n := len(l.current.Factors)
 	r := &resolver{
-		l:      l,
+		layout: l,
 		codes:  make([][]loop.Code, n),
 		levels: make([]sql.NullInt64, n),
 		values: make([]sql.NullFloat64, n),
@@ -202,8 +214,8 @@ func newResolver(l *layout) *resolver {
 // query returns the query whose rows scan decodes, for a query of samples.
 func (r *resolver) query(samples, order string) string {
 	columns := ""
-	for f := range r.l.current.Factors {
-		c := r.l.column(r.l.current.Factors[f].Name)
+	for f := range r.layout.current.Factors {
+		c := r.layout.column(r.layout.current.Factors[f].Name)
 		columns += ", enum_code(samples." + ident(c.levelColumn()) + ")::BIGINT"
 		if c.numeric {
 			columns += ", samples." + ident(c.valueColumn())
@@ -220,9 +232,9 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 
 	dest := append(r.dest[:0], &digest, &split, &r.campaign, &place.Round, &place.Component,
 		&place.Index, &r.content, &weight, &example, &origin, &source)
-	for f := range r.l.current.Factors {
+	for f := range r.layout.current.Factors {
 		dest = append(dest, &r.levels[f])
-		if r.l.column(r.l.current.Factors[f].Name).numeric {
+		if r.layout.column(r.layout.current.Factors[f].Name).numeric {
 			dest = append(dest, &r.values[f])
 		}
 	}
@@ -242,7 +254,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 	}
 
 	sample := loop.Resolved{
-		SpaceVersion: r.l.current.Version,
+		SpaceVersion: r.layout.current.Version,
 		Domain:       domain,
 		Source:       loop.Source(source),
 		Weight:       weight,
@@ -264,7 +276,7 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 			sample.Scenario.Codes[f] = r.codes[f][r.levels[f].Int64]
 		}
 
-		if factor := &r.l.current.Factors[f]; r.values[f].Valid {
+		if factor := &r.layout.current.Factors[f]; r.values[f].Valid {
 			if code, ok := factor.Code(r.values[f].Float64); ok { // the bin edges may have changed
 				sample.Scenario.Fractions[f] = factor.Fraction(code, factor.Wrap(r.values[f].Float64))
 				sample.Scenario.Codes[f] = code

@@ -47,9 +47,14 @@ var reviewsTable = sqlTable{
 
 // ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score
 // of each flag must be GATE.review or GATE.suspected_label.
+//
+// The review queue lists the samples that a person should look at. Its rows come from three queries: the samples that
+// q.Places names, the samples that gates flagged by giving them such a score, and the rejected attempts whose bytes
+// were kept. q.Only asks about the named samples alone, and so lets the last two queries read less.
 func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop.ReviewRow, err error) {
 	_, err = v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
-		found = nil
+		found = nil // the read may be retried
+
 		// read appends a query's rows to found. flag is the index in q.Flags that selected them, or -1 for none.
 		read := func(flag int, query string, args ...any) error {
 			rows, err := sqlfile.Scan[reviewRow](conn.QueryContext(ctx, query, args...))
@@ -85,6 +90,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			}
 		}
+
 		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or,
 		// with q.Only, if no named sample has the flag.
 		requestedRows := found
@@ -94,6 +100,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			}
 		}
+
 		for i, f := range q.Flags {
 			hasFlag := func(r loop.ReviewRow) bool {
 				return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1})
@@ -101,25 +108,25 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			if !flagged || (q.Only && !slices.ContainsFunc(requestedRows, hasFlag)) {
 				continue
 			}
-			strata := []string{"true"}
-			for _, factor := range f.By {
-				c := l.storageColumn(factor)
-				if c == nil {
-					return loop.NotFound("by", "%q is not a factor of space %q", factor, q.Space)
-				}
-				strata = append(strata, ident(c.levelColumn()))
+
+			// A stratum is a combination of levels of the factors in f.By. The query limits the samples per stratum.
+			strata, err := l.strataSQL(f.By)
+			if err != nil {
+				return err
 			}
+
 			name, err := json.Marshal(f.Score)
 			if err != nil {
 				return err
 			}
 
 			query := queries.Text("flagged_samples",
-				columns, l.schema, sqlList(strata), rankFilter, gates, f.PerStratum, f.Total)
+				columns, l.schema, strata, rankFilter, gates, f.PerStratum, f.Total)
 			if err := read(i, query, q.Campaign, string(name), f.Gate); err != nil {
 				return err
 			}
 		}
+
 		// Third, the rejected attempts whose bytes were kept.
 		if !q.Rejected {
 			return nil
@@ -134,6 +141,19 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		return nil, fmt.Errorf("read the review queue: %w", err)
 	}
 	return found, nil
+}
+
+// strataSQL returns the list of expressions that partitions samples by their levels of some factors.
+func (l *layout) strataSQL(factors []string) (string, error) {
+	columns := []string{"true"} // without factors, all samples are one stratum
+	for _, factor := range factors {
+		c := l.storageColumn(factor)
+		if c == nil {
+			return "", loop.NotFound("by", "%q is not a factor of space %q", factor, l.space)
+		}
+		columns = append(columns, ident(c.levelColumn()))
+	}
+	return sqlList(columns), nil
 }
 
 // MayBeFlagged returns the names of the campaigns, of all spaces, whose gates may have flagged samples for review.

@@ -29,25 +29,25 @@ func (v *View) replaceTainted(ctx context.Context) error {
 	next := filepath.Join(v.o.Dir, nextFile)
 	tainted := f.store != nil && f.store.tainted.Load()
 
-	// r is nil if no rewrite has begun, and r.ended.Err() is nil while one runs. The last three cases handle its end.
-	switch r := v.rewrite; {
-	case r == nil && tainted:
+	job := v.rewrite
+	if job == nil && tainted {
 		return v.beginRewrite(ctx)
-	case r == nil || r.ended.Err() == nil:
+	}
+	if job == nil || job.ended.Err() == nil { // there is nothing to do, or the rewrite is still running
 		return nil
+	}
+
+	v.rewrite = nil
+	switch {
 	case !tainted: // the view was rebuilt meanwhile
-	case r.err != nil: // as when the disk has no room for two files
-		v.rewrite = nil
-		return errors.Join(removeFile(next), f.rebuild(ctx, errors.Join(errPurged, r.err)))
+		return removeFile(next)
+	case job.err != nil: // as when the disk has no room for two files
+		return errors.Join(removeFile(next), f.rebuild(ctx, errors.Join(errPurged, job.err)))
 	default:
-		v.rewrite = nil
 		f.lockExclusive(ctx)
 		defer f.mu.Unlock()
 		return f.reopen(ctx, func() error { return os.Rename(next, f.path) })
 	}
-
-	v.rewrite = nil
-	return removeFile(next)
 }
 
 // beginRewrite starts to build nextFile. The job registers as a read, so that closing the view cancels and awaits it.
@@ -58,19 +58,19 @@ func (v *View) beginRewrite(ctx context.Context) error {
 	}
 
 	ended, end := context.WithCancel(context.Background())
-	r := &rewriteJob{ended: ended}
+	job := &rewriteJob{ended: ended}
 	f := v.newFollower(nextFile, v.o.Memory/2, v.o.Threads)
-	v.rewrite = r
+	v.rewrite = job
 	v.o.Logger.Info("rewriting the view in the background", "reason", errPurged)
 	go func() {
 		defer leave()
 		defer end()
 		atLowPriority(func() {
 			// The second pass applies what has arrived during the first, so that readers hardly wait after the switch.
-			for pass := 0; pass < 2 && r.err == nil; pass++ {
-				_, r.err = v.follow(ctx, f, v.highestSequence())
+			for pass := 0; pass < 2 && job.err == nil; pass++ {
+				_, job.err = v.follow(ctx, f, v.highestSequence())
 			}
-			r.err = errors.Join(r.err, f.close())
+			job.err = errors.Join(job.err, f.close())
 		})
 	}()
 

@@ -24,6 +24,9 @@ import (
 	"hone/loop"
 )
 
+// This file reads the rows of committed samples, for manifests, downloads and audits. A selection is a campaign's
+// samples of one split in a range of rounds. DuckDB materializes each result, so Committed reads a selection in pages.
+
 // Committed yields the committed samples of a selection in manifest order (round, component, index), from one snapshot
 // that has applied s.AtLeast. A duplicate name ends the iteration with an error (I2). An error is always the last item.
 // The loop body must not read from the view. If indices are given, only the samples with those indices are read.
@@ -37,6 +40,7 @@ func (v *View) Committed(
 				return err
 			}
 
+			// The samples are sorted, so a duplicate name directly follows its first occurrence.
 			last := loop.Name{Round: -1}
 			for _, page := range pages {
 				query := queries.Text("committed_page", l.schema, page)
@@ -79,7 +83,8 @@ func committedPages(
 		}, nil
 	}
 
-	// A page is a run of consecutive blocks.
+	// A block holds the samples of one component whose indices are in [Number*size, (Number+1)*size). A page is a run
+	// of consecutive blocks.
 	type block struct{ Round, Component, Number, Samples int }
 	selected, args := selectionQuery(l, s)
 	query := queries.Text("committed_blocks", selected)
@@ -100,6 +105,7 @@ func committedPages(
 		}
 		pages = append(pages, page)
 	}
+
 	for _, b := range blocks {
 		if count > 0 && count+b.Samples > size {
 			end := fmt.Sprintf(
@@ -141,7 +147,7 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 		}
 
 		// Clone strings: the next batch reuses Arrow's memory.
-		if err := each(loop.CommittedSample{
+		sample := loop.CommittedSample{
 			Row: loop.ManifestRow{
 				Digest: d,
 				Weight: weight.Value(i),
@@ -155,7 +161,8 @@ func eachCommitted(b arrow.RecordBatch, domain loop.Domain, each func(loop.Commi
 				},
 			},
 			Address: loop.Address{Key: strings.Clone(pack.Value(i)), Offset: offset.Value(i), Length: length.Value(i)},
-		}); err != nil {
+		}
+		if err := each(sample); err != nil {
 			return err
 		}
 	}
@@ -214,7 +221,8 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 		for _, l := range sortedLayouts(spaces) {
 			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
 			args := []any{digestStrings(digests)}
-			// As for each thumbnail of a page: planning the join would take longer than the lookup.
+
+			// For a single digest, as for each thumbnail of a page, planning the join would take longer than the lookup.
 			if len(digests) == 1 {
 				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
 				args = nil

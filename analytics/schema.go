@@ -3,6 +3,7 @@
 package analytics
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -85,6 +86,9 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 	for i := range l.columns {
 		c := &l.columns[i]
 		levels := c.enumType()
+
+		// A numeric factor has two columns, for its value and its bin. Any other factor has one for its level, and
+		// keeps a column of values if it used to be numeric.
 		if c.numeric {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
@@ -133,10 +137,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 
 // builtinName returns the name of a built-in column in this space.
 func (l *layout) builtinName(column string) string {
-	if other, ok := l.builtinNames[column]; ok {
-		return other
-	}
-	return column
+	return cmp.Or(l.builtinNames[column], column)
 }
 
 // createSQL returns the CREATE TABLE statement for one kind of part.
@@ -183,6 +184,8 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 	var m columnMapping
 	for i := range next.columns {
 		c := &next.columns[i]
+
+		// Find the factor's old column, under its current name or a former one.
 		old := l.column(c.name)
 		for _, was := range c.formerNames {
 			if old == nil {

@@ -3,7 +3,6 @@
 package analytics
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -23,14 +22,18 @@ import (
 	"hone/loop/evidence"
 )
 
+// This file reads sample scores into evidence. A score says how useful one training sample is; it comes from a model
+// version or from a gate. A decision uses scores to tilt its base distribution, that is, to shift the shares of levels
+// towards those of useful samples. See evidence.go for evidenceReader.
+
 // readLatestScores adds, for each model line of the query, the sample scores of its newest version that has
 // any.
 func (r *evidenceReader) readLatestScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	models := slices.Clone(q.Models)
 	slices.SortStableFunc(models, func(a, b loop.EvidenceModel) int { return int(a.Age) - int(b.Age) })
 
-	found := map[string]bool{}
-	tried := map[string]bool{}
+	found := map[string]bool{} // by model line
+	tried := map[string]bool{} // by LINE@VERSION, since several entries may list a version
 	for _, m := range models {
 		s := loop.SampleScores{Model: m.ModelLine + "@" + m.Version, Age: m.Age}
 		if found[m.ModelLine] || tried[s.Model] {
@@ -67,15 +70,15 @@ func (r *evidenceReader) readScores(
 	ctx context.Context, q *loop.EvidenceQuery, s *loop.SampleScores, scores string, args ...any,
 ) error {
 	schema := r.layout.schema
-	own := queries.Text("training_samples", schema, q.Campaign, q.LastRound)
-	query := queries.Text("count_unmatched", own, scores, schema)
+	trainingSamples := queries.Text("training_samples", schema, q.Campaign, q.LastRound)
+	query := queries.Text("count_unmatched", trainingSamples, scores, schema)
 	if err := sqlfile.ScanRow(ctx, r.conn, s, query, args...); err != nil {
 		return err
 	}
 
 	limit, maxDigest := r.subsample(s.Scored)
 	score := r.layout.builtinName("score")
-	query = queries.Text("latest_scores", score, r.levelCodes(), scores, maxDigest, own, schema, limit)
+	query = queries.Text("latest_scores", score, r.levelCodes(), scores, maxDigest, trainingSamples, schema, limit)
 	return r.scanScores(ctx, s, query, args...)
 }
 
@@ -90,19 +93,23 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 	}
 
 	value := fmt.Sprintf("%s(%s->>%s)::DOUBLE", sign, scores, literal(`$."`+name+`"`))
-	own := queries.Text("training_samples", r.layout.schema, q.Campaign, q.LastRound)
-	if err := sqlfile.ScanRow(ctx, r.conn, &s, queries.Text("count_gate_scores", value, own)); err != nil {
+	trainingSamples := queries.Text("training_samples", r.layout.schema, q.Campaign, q.LastRound)
+	if err := sqlfile.ScanRow(ctx, r.conn, &s, queries.Text("count_gate_scores", value, trainingSamples)); err != nil {
 		return err
 	}
 
 	if s.Scored == 0 && s.Unscored > 0 { // generating the remaining rounds untilted would hide a mistyped name
 		var known string
-		err := r.conn.QueryRowContext(ctx, queries.Text("gate_score_names", scores, own)).Scan(&known)
-		return cmp.Or(err, error(invalid.Errorf("tilt_by", "no sample has the score %s (their scores: %s)", name,
-			known).WithRemedy("close the campaign, and create one with another tilt_by")))
+		err := r.conn.QueryRowContext(ctx, queries.Text("gate_score_names", scores, trainingSamples)).Scan(&known)
+		if err != nil {
+			return err
+		}
+		return invalid.Errorf("tilt_by", "no sample has the score %s (their scores: %s)", name, known).
+			WithRemedy("close the campaign, and create one with another tilt_by")
 	}
+
 	limit, maxDigest := r.subsample(s.Scored)
-	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.levelCodes(), own, maxDigest, limit))
+	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.levelCodes(), trainingSamples, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
@@ -188,7 +195,7 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 	if len(positioned) > 0 {
 		r.setPositions(s, values)
 	}
-	if s.View != evidence.Measured { // their columns must keep one order
+	if s.View != evidence.Measured { // readMeasured reads several lists, whose rows must stay aligned
 		s.Sort()
 	}
 	return nil
@@ -257,6 +264,7 @@ func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Spac
 
 // readMeasured adds an entry's rewards or losses, as [evidence.Measured] describes.
 func (r *evidenceReader) readMeasured(ctx context.Context, objective string, entry evidenceEntry) error {
+	// Choose the SQL for the value. It is negated if the entry's metric improves in the other direction.
 	value := "loss"
 	better := loop.Lower
 	spread := "NULL"
@@ -282,6 +290,8 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	entry.metric = &loop.Metric{}
 	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"
 	outcomes := entry.outcomesQuery(r, columns+r.levelCodes())
+
+	// Each statistic of the examples is passed on as a list of scores of its own.
 	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {
 		s := loop.SampleScores{Model: objective, View: evidence.Measured}
 		err := r.scanScores(ctx, &s, queries.Text("measured_examples", outcomes, column))

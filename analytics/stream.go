@@ -73,6 +73,7 @@ func (v *View) Schemas(
 		}, &streams)
 	})
 
+	// The child has written two streams per query: the schema of its result, and that of its parameters.
 	for range queries {
 		for _, schemas := range []*[]*arrow.Schema{&columns, &parameters} {
 			if err == nil {
@@ -132,29 +133,29 @@ type deferredWriter struct {
 	buffered []byte
 }
 
-func (h *deferredWriter) Write(p []byte) (int, error) {
-	if h.protect != nil {
-		if len(h.buffered)+len(p) <= pipeBufferSize {
-			h.buffered = append(h.buffered, p...)
+func (d *deferredWriter) Write(p []byte) (int, error) {
+	if d.protect != nil {
+		if len(d.buffered)+len(p) <= pipeBufferSize {
+			d.buffered = append(d.buffered, p...)
 			return len(p), nil
 		}
-		if err := h.protect(); err != nil {
+		if err := d.protect(); err != nil {
 			return 0, err
 		}
 
-		h.protect = nil
-		if err := h.flush(); err != nil {
+		d.protect = nil
+		if err := d.flush(); err != nil {
 			return 0, err
 		}
 	}
 
-	return h.w.Write(p)
+	return d.w.Write(p)
 }
 
-func (h *deferredWriter) flush() (err error) {
-	if len(h.buffered) > 0 {
-		_, err = h.w.Write(h.buffered)
-		h.buffered = nil
+func (d *deferredWriter) flush() (err error) {
+	if len(d.buffered) > 0 {
+		_, err = d.w.Write(d.buffered)
+		d.buffered = nil
 	}
 	return err
 }
@@ -185,15 +186,17 @@ func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 
 	_, writeErr := stdin.Write(append(encoded, '\n'))
 	growPipe(stdout)
+
+	// Read the first line. The rows follow it unless it reports an error.
 	reader := bufio.NewReaderSize(stdout, pipeBufferSize)
-	var r response
+	var reply response
 	header, err := reader.ReadBytes('\n')
 	err = errors.Join(writeErr, err)
 	if err == nil {
-		err = json.Unmarshal(header, &r)
+		err = json.Unmarshal(header, &reply)
 	}
 
-	if err == nil && r.err() == nil {
+	if err == nil && reply.err() == nil {
 		// The wrappers hide ReadFrom and WriteTo, which would copy only 32 KiB at a time.
 		_, copyErr := io.CopyBuffer(struct{ io.Writer }{w}, struct{ io.Reader }{reader}, make([]byte, pipeBufferSize))
 		if copyErr != nil {
@@ -206,7 +209,7 @@ func streamFromChild(ctx context.Context, q request, w io.Writer) error {
 	if waitErr := child.Wait(); err != nil || waitErr != nil {
 		return &crashError{cause: errors.Join(err, waitErr), stderr: string(stderr.kept)}
 	}
-	return r.err()
+	return reply.err()
 }
 
 // pipeBufferSize is the size of each transfer between the two processes. With 64 KiB, context switches make a row a
@@ -228,13 +231,15 @@ func growPipe(pipe io.Reader) {
 // serveStream runs in the child process. It writes an empty response followed by all rows or schemas, or else a
 // response with the error. It returns the exit status of the process: 1 if the output is incomplete.
 func (q *request) serveStream(out io.Writer) int {
+	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
+
 	w := bufio.NewWriterSize(out, pipeBufferSize)
 	headerSent := false
-	debug.SetGCPercent(1000) // little memory stays live between batches, so collect rarely
 	sendHeader := func() error {
 		headerSent = true
 		return json.NewEncoder(w).Encode(response{})
 	}
+
 	r := q.withConn(context.Background(), func(ctx context.Context, conn *sql.Conn) (response, error) {
 		c, err := openCursor(q.Path, q.Limits)
 		if err != nil {
@@ -250,6 +255,8 @@ func (q *request) serveStream(out io.Writer) int {
 		}
 		return response{}, q.sendRows(ctx, c, conn, sendHeader, w)
 	})
+
+	// Before the header, an error can be sent as the response. After it, only the exit status can report an error.
 	err := r.err()
 	if !headerSent {
 		err = json.NewEncoder(w).Encode(r)
@@ -375,8 +382,8 @@ var rowWriters = map[string]func(*rows, io.Writer) (write func(arrow.RecordBatch
 // writeParquet writes a Parquet file, buffering one row group in memory.
 func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	out, err := pqarrow.NewFileWriter(r.schema, w,
-		parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd),
-			parquet.WithMaxRowGroupLength(1<<17)), pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
+		parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd), parquet.WithMaxRowGroupLength(1<<17)),
+		pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema()))
 	if err != nil {
 		return func(arrow.RecordBatch) error { return err }, func() error { return err }
 	}
@@ -388,7 +395,7 @@ func writeParquet(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() e
 func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
 	csvWriter := csv.NewWriter(w)
 	fields := make([]string, r.schema.NumFields())
-	line := []byte{}
+	encoded := []byte{}
 	for i, f := range r.schema.Fields() {
 		fields[i] = spreadsheet.Escape(f.Name)
 	}
@@ -399,8 +406,9 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 		values := r.accessors(b)
 		for row := range int(b.NumRows()) {
 			for i, column := range b.Columns() {
-				text, err := encoders[i](line[:0], row)
-				line = text
+				// A value is written as its JSON, except for a string, which is written without JSON's quotes.
+				text, err := encoders[i](encoded[:0], row)
+				encoded = text // reuse the buffer
 				if err != nil {
 					return err
 				}
@@ -437,6 +445,7 @@ func writeCSV(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error
 
 // writeNDJSON writes a JSON object for each row.
 func writeNDJSON(r *rows, w io.Writer) (func(arrow.RecordBatch) error, func() error) {
+	// keys has the text before each value: {"a": for the first column, and ,"b": for the others.
 	var keys [][]byte
 	for i, f := range r.schema.Fields() { // DuckDB makes the names unique
 		key, _ := json.Marshal(f.Name)

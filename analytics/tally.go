@@ -27,8 +27,13 @@ var talliesTable = sqlTable{
 
 // tally adds the rows of a table that match a condition to the tallies, or subtracts them if sign is -1.
 func (b *batch) tally(ctx context.Context, l *layout, kind loop.PartKind, sign int, where string, args ...any) error {
-	timeColumn := map[loop.PartKind]string{loop.SampleParts: "committed_at", loop.VerdictParts: "judged_at"}[kind]
-	if timeColumn == "" {
+	var timeColumn string
+	switch kind {
+	case loop.SampleParts:
+		timeColumn = "committed_at"
+	case loop.VerdictParts:
+		timeColumn = "judged_at"
+	default: // other tables have no tallies
 		return nil
 	}
 

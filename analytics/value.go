@@ -60,8 +60,7 @@ func jsonValue(value any, kind duckdb.TypeInfo) any {
 	case duckdb.Union:
 		return jsonValue(x.Value, childType(kind, x.Tag))
 	case []any:
-		list := lists.Map(x, func(item any) any { return jsonValue(item, childType(kind, "")) })
-		return list
+		return lists.Map(x, func(item any) any { return jsonValue(item, childType(kind, "")) })
 	case map[string]any:
 		object := make(map[string]any, len(x))
 		for key, field := range x {
@@ -170,7 +169,9 @@ func jsonMap(m duckdb.OrderedMap, kind duckdb.TypeInfo) any {
 		}
 	}
 
-	keys, values := m.Keys(), m.Values()
+	// Build both forms. The object is complete only if every key is a string.
+	keys := m.Keys()
+	values := m.Values()
 	object := make(map[string]any, len(keys))
 	var list []any
 	for i, key := range keys {

@@ -15,7 +15,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -160,6 +159,7 @@ func New(o Options) (*View, error) {
 	q.AtOnce = cmp.Or(q.AtOnce, 2)
 	q.Lag = cmp.Or(q.Lag, time.Second)
 	q.Hold = cmp.Or(q.Hold, 5*time.Second)
+
 	v := &View{
 		o:                 o,
 		opened:            make(chan struct{}),
@@ -168,13 +168,13 @@ func New(o Options) (*View, error) {
 		pageSize:          1 << 19,
 		preaggregateRatio: 4,
 		hungAfter:         time.Minute,
+		waiterAdded:       make(chan struct{}, 1),
+		ownQueryLock:      make(chan struct{}, 1),
+		analysts:          map[string]*analyst{},
 	}
-	v.waiterAdded = make(chan struct{}, 1)
-	v.ownQueryLock = make(chan struct{}, 1)
 	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
 	v.queries.concurrency = q.AtOnce
-	v.analysts = map[string]*analyst{}
 	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
@@ -221,17 +221,19 @@ func (v *View) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("analytics: %w", err)
 	}
-	defer func() { err = errors.Join(err, v.close(), lock.Close()) }()
-	// Left by queries that were killed with their server.
-	leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, queryDir+"*"))
-	next, _ := filepath.Glob(filepath.Join(v.o.Dir, nextFile+"*"))
-	// Earlier releases kept two whole copies for each audience.
-	unused, _ := filepath.Glob(filepath.Join(v.o.Dir, "_copy?-*"))
-	for _, dir := range slices.Concat(leftovers, next, unused) {
-		if err := os.RemoveAll(dir); err != nil {
-			return fmt.Errorf("analytics: %w", err)
+	defer func() { err = errors.Join(err, v.close(), lock.Close()) }() // close the files before the unlock
+
+	// Remove the files of queries and of a rewrite that were killed with their server, and the two whole copies that
+	// earlier releases kept for each audience.
+	for _, pattern := range []string{queryDir + "*", nextFile + "*", "_copy?-*"} {
+		leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, pattern))
+		for _, path := range leftovers {
+			if err := os.RemoveAll(path); err != nil {
+				return fmt.Errorf("analytics: %w", err)
+			}
 		}
 	}
+
 	if err := v.follower.open(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -290,15 +292,15 @@ func (v *View) Run(ctx context.Context) (err error) {
 func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
 	maxDelay := 10 * o.BatchDelay
 
-	// fillTime is how long a row group, plus a quarter, takes to arrive at the current rate.
-	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(
-		since) // would overflow a Duration after a long idle time
+	// fillTime is how long a row group, plus a quarter, takes to arrive at the current rate. It is a float, because it
+	// would overflow a Duration after a long idle time.
+	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since)
 	switch {
 	case n >= uint64(o.Batch):
 		return 0 // the view is far behind: a full batch is ready
 	case fillTime <= float64(3*maxDelay):
 		return max(time.Duration(fillTime)-max(since-last, 0), 0) // more changes arrive while these are applied
-	case since < 2*maxDelay:
+	case since < 2*maxDelay: // changes keep arriving
 		return min(max(2*last, o.BatchDelay), maxDelay)
 	default:
 		return o.BatchDelay
@@ -317,7 +319,7 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 		return err
 	}
 
-	step, cancel := context.WithCancelCause(ctx)
+	stepCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
 	if v.rewrite != nil {
@@ -329,14 +331,15 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	v.mu.Unlock()
 
 	if delay > 0 {
-		v.sleepForBatch(step, delay)
+		v.sleepForBatch(stepCtx, delay)
 	}
 
-	err := v.follower.advance(step)
-	if ctx.Err() == nil && errors.Is(context.Cause(step), errReadFatal) && v.follower.store != nil {
+	err := v.follower.advance(stepCtx)
+	if ctx.Err() == nil && errors.Is(context.Cause(stepCtx), errReadFatal) && v.follower.store != nil {
 		v.publish(0, errReadFatal)
 		return v.follower.rebuild(ctx, errReadFatal)
-	} else if errors.Is(context.Cause(step), errPurged) {
+	}
+	if errors.Is(context.Cause(stepCtx), errPurged) { // the rewrite has ended; the next step installs its file
 		return nil
 	}
 	return err
@@ -371,7 +374,7 @@ func (v *View) publish(sequence uint64, lastErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	// A rebuild has not helped until it gets this far.
+	// The view has recovered only once it is back at its high-water mark: a rebuild may fail at the same change again.
 	if sequence > v.highest || (sequence == v.highest && lastErr == nil) {
 		v.failingSince = time.Time{}
 	}
@@ -435,7 +438,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	registered := false
 	for {
 		v.mu.Lock()
-		at := v.sequence
+		reached := v.sequence
 		want := max(sequence, v.highest)
 		advanced := v.advanced
 		closed := v.closed
@@ -447,8 +450,8 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		switch {
 		case closed:
 			return 0, ErrClosed
-		case at >= want:
-			return at, nil
+		case reached >= want:
+			return reached, nil
 		case lastErr == nil:
 			timeout = v.hungAfter
 		case timeout <= 0:
@@ -474,7 +477,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 			}
 			v.mu.Unlock()
 		case <-ctx.Done():
-			err := fmt.Errorf("analytics: at sequence %d, waiting for %d: %w", at, want, ctx.Err())
+			err := fmt.Errorf("analytics: at sequence %d, waiting for %d: %w", reached, want, ctx.Err())
 			if lastErr != nil {
 				err = fmt.Errorf("%w; the view is stalled by: %w", err, lastErr)
 			}

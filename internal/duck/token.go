@@ -23,6 +23,7 @@ func IsBareName(name string) bool {
 // Token returns the length of the first token of s: white space or a comment (both blank), a quoted string, a word, or
 // one other character.
 func Token(s string) (n int, blank bool) {
+	// endOf returns the position after the next occurrence of end. An unterminated token runs to the end of s.
 	endOf := func(start int, end string) int {
 		if i := strings.Index(s[start:], end); i >= 0 {
 			return start + i + len(end)
@@ -61,6 +62,7 @@ func Token(s string) (n int, blank bool) {
 	}
 }
 
+// isWord reports whether a byte can be part of a bare word. Every byte of a non-ASCII character can.
 func isWord(c byte) bool {
 	return c == '_' || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c >= 0x80
 }
@@ -106,6 +108,8 @@ func dollarTag(s string) (string, bool) {
 		if s[i] == '$' {
 			return s[:i+1], true
 		}
+
+		// A tag cannot begin with a digit: $1 is a parameter.
 		if !isWord(s[i]) || (i == 1 && s[i] >= '0' && s[i] <= '9') {
 			return "", false
 		}
