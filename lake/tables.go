@@ -26,6 +26,7 @@ var queries = sqlfile.MustParse(sqlFiles)
 
 // WriteTables rewrites tables.sql as of a sequence, with one view per space and kind of part.
 func (l *Lake) WriteTables(ctx context.Context, sequence uint64, parts []loop.Added) error {
+	// Paths in the script are relative to a local lake, and full URLs for a bucket.
 	b, inBucket := l.store.(*bucket)
 	prefix := ""
 	usage := "in this folder: duckdb -init " + tablesPath
@@ -64,6 +65,7 @@ func tables(prefix string, parts []loop.Added) string {
 		byTable[table] = append(byTable[table], p)
 	}
 
+	// A view reads its parts with one SELECT, and with further ones only for objects that were added repeatedly.
 	var s strings.Builder
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
 		t := &byTable[table][0]
@@ -105,6 +107,7 @@ var columnAliases = map[loop.PartKind]string{
 
 // selectParts returns a SELECT of the rows of the parts, without their void rows.
 func selectParts(prefix string, kind loop.PartKind, parts []loop.Part) string {
+	// files lists the parts' paths. void has a condition for each part that has void (retracted) rows.
 	var files, void strings.Builder
 	for i := range parts {
 		p := &parts[i]

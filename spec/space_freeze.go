@@ -24,6 +24,12 @@ const MaxAssetLevels = 256
 //
 // A slot is a position in the list of these assets. A factor's assets must agree with some other factors, its matched
 // factors. A cell is a range of slots: the assets for one combination of the factor's level and the matched factors'.
+// For example, if the factor bottle matches the factor material, the list may be:
+//
+//	slots 0 to 2   the bottles whose material is glass
+//	slots 3 to 4   the bottles whose material is plastic
+//
+// A sample with material=plastic then draws slot 3 or 4.
 type FrozenSpace struct {
 	// Space is valid, and Space.Assets describes List. It has no key yet.
 	Space loop.Space

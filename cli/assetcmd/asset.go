@@ -3,7 +3,6 @@ package assetcmd
 import (
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -50,21 +49,20 @@ func listCommand() *cli.Command {
 			}
 
 			where := "true"
-			limit := int(min(c.Uint("limit"), 1<<30))
 			if c.IsSet("where") {
 				where = c.String("where")
 			}
 
-			assets := []api.CatalogueAsset{}
-
 			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means
 			// all.
+			limit := int(min(c.Uint("limit"), 1<<30))
+			assets := []api.CatalogueAsset{}
 			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
 				if err != nil {
 					return err
 				}
 				if len(assets) == limit && limit > 0 {
-					defer cmdutil.Notef(c, "There are more; --limit 0 lists all.")
+					defer cmdutil.Notef(c, "There are more; --limit 0 lists all.") // printed after the table
 					break
 				}
 				a.Fingerprint = nil
@@ -116,7 +114,7 @@ Examples:
 			flags.Bool("dry-run", "only name the samples"),
 		),
 		Action: func(c *cli.Context) error {
-			if c.IsSet("where") == (c.NArg() > 0) {
+			if c.IsSet("where") == (c.NArg() > 0) { // both or neither
 				return cmdutil.Misusef(c, "needs either names or --where")
 			}
 
@@ -149,10 +147,8 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 		return nil, err
 	}
 
-	missing := map[string]bool{}
-	for _, arg := range c.Args().Slice() {
-		missing[arg] = true
-	}
+	// missing has the arguments that no asset has matched so far.
+	missing := lists.Set(c.Args().Slice())
 	where := c.String("where")
 	if len(missing) > 0 {
 		where = queries.Text("isNamed", c.Args().Slice())
@@ -167,10 +163,11 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 		digests = append(digests, a.Digest)
 	}
 	digests = slices.Compact(digests)
+
 	switch {
 	case len(missing) > 0:
 		return nil, loop.NotFound("asset", "there is no asset %q; hone asset list shows them",
-			slices.Min(slices.Collect(maps.Keys(missing))))
+			lists.SortedKeys(missing)[0])
 	case len(digests) == 0:
 		return nil, loop.NotFound("--where", "no asset matches")
 	case len(digests) > loop.MaxWithdrawnAssets:

@@ -71,6 +71,7 @@ Examples:
 	}
 }
 
+// importOptions validates the flags, and converts them to the importer's options.
 func importOptions(c *cli.Context) (*importer.Options, error) {
 	o := &importer.Options{
 		Client:      cmdutil.RetryingClient(c),
@@ -97,15 +98,18 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	}
 
 	low, high, _ := strings.Cut(c.String("extent"), "..")
-	var errs [2]error
-	o.MinExtent, errs[0] = strconv.ParseFloat(low, 64)
-	o.MaxExtent, errs[1] = strconv.ParseFloat(high, 64)
-	switch size := c.Float64("max-size"); {
-	case errors.Join(errs[:]...) != nil || !(o.MinExtent <= o.MaxExtent):
+	var lowErr, highErr error
+	o.MinExtent, lowErr = strconv.ParseFloat(low, 64)
+	o.MaxExtent, highErr = strconv.ParseFloat(high, 64)
+	maxGiB := c.Float64("max-size")
+
+	// The comparisons of floats are negated so that they also reject NaN.
+	switch {
+	case lowErr != nil || highErr != nil || !(o.MinExtent <= o.MaxExtent):
 		return nil, usage.Errorf("--extent is LOW..HIGH in metres, such as 0.01..5, not %q", c.String("extent"))
 	case c.IsSet("kind") && !slices.Contains(loop.AssetKinds, o.Defaults.Kind):
 		return nil, usage.Errorf("--kind is one of %s, not %q", humanize.List(loop.AssetKinds), o.Defaults.Kind)
-	case !(size > 0 && size <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
+	case !(maxGiB > 0 && maxGiB <= loop.MaxAssetBytes>>30) || c.Duration("timeout") <= 0:
 		return nil, usage.Errorf("--max-size is above 0 and at most %d, and --timeout more than 0s",
 			loop.MaxAssetBytes>>30)
 	}
@@ -124,7 +128,7 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	o.Downloader = &source.Downloader{
 		Client:   http.DefaultClient,
 		Dir:      filepath.Join(cacheDir, "hone", "downloads"),
-		MaxBytes: int64(c.Float64("max-size") * (1 << 30)),
+		MaxBytes: int64(maxGiB * (1 << 30)),
 		Timeout:  c.Duration("timeout"),
 		Stall:    30 * time.Second,
 		Backoff:  time.Second,
@@ -157,8 +161,10 @@ func runImport(c *cli.Context, path string) error {
 	var received atomic.Int64
 	o.Progress = func(n int) { bar.Set(int64(n)) }
 	o.Downloader.Received = func(n int64) {
+		// Print a note whenever the total passes a multiple of 256 MiB.
 		const every = 256 << 20
-		if total := received.Add(n); total/every > (total-n)/every {
+		total := received.Add(n)
+		if total/every > (total-n)/every {
 			bar.Note("%s downloaded", humanize.Size(total))
 		}
 	}
@@ -183,9 +189,8 @@ func runImport(c *cli.Context, path string) error {
 		return err
 	}
 
-	if slices.ContainsFunc(result.Rejected, func(r importer.Rejection) bool {
-		return r.Gate != importer.GateDuplicate
-	}) {
+	isFailure := func(r importer.Rejection) bool { return r.Gate != importer.GateDuplicate }
+	if slices.ContainsFunc(result.Rejected, isFailure) {
 		return cmdutil.SilentExit(1)
 	}
 	return nil
@@ -200,7 +205,7 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 		return []source.Item{source.Row("", 1, map[string]string{"url": path})}, nil, nil
 	case err != nil:
 		return nil, nil, err
-	case info.IsDir():
+	case info.IsDir(): // listed below, like an unpacked archive
 	case source.IsArchive(path):
 		if err := source.Unpack(c.Context, path, scratch); err != nil {
 			return nil, nil, err
@@ -211,8 +216,8 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 		items, err = readTable(c, path, scratch)
 		return items, nil, err
 	default:
-		return []source.Item{source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})},
-			nil, nil
+		item := source.Row(filepath.Dir(path), 1, map[string]string{"path": filepath.Base(path)})
+		return []source.Item{item}, nil, nil
 	}
 
 	return source.Folder(path, os.DirFS(path), c.IsSet("kind"))
@@ -233,10 +238,10 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 
 	// Convert the table to NDJSON and read that, so that every format yields its cells as text.
 	var names []string
-	var members []tablefile.OutputField
+	var fields []tablefile.OutputField
 	for _, column := range table.Columns {
 		names = append(names, column.Name)
-		members = append(members, tablefile.OutputField{
+		fields = append(fields, tablefile.OutputField{
 			Name:   column.Name,
 			Column: column.Name,
 			As:     tablefile.AsWritten,
@@ -249,7 +254,7 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 	}
 
 	converted := filepath.Join(scratch, "rows.ndjson")
-	if _, err := table.Write(c.Context, converted, members); err != nil {
+	if _, err := table.Write(c.Context, converted, fields); err != nil {
 		return nil, err
 	}
 	rows, err := os.Open(converted)

@@ -16,6 +16,11 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file implements `hone asset rank`. For each asset, SQL compares the samples that contain the asset with all
+// samples of the campaign (an Effect). Each effect gets a one-sided p-value, and the Benjamini-Hochberg procedure
+// selects the significant ones. This is done twice: for the failures of evaluation samples, and for the scores of
+// training samples.
+
 // Ranking is the output of `asset rank --output json`.
 type Ranking struct {
 	// Evaluated and Scored count the assets with outcomes and with scores.
@@ -65,6 +70,7 @@ Example:
 	}
 }
 
+// rank tests every asset of the named campaign.
 func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	campaign, err := client.Campaign(c.Context, name)
 	if err != nil {
@@ -74,6 +80,7 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	spaceName, version, err := usage.ParseVersioned(campaign.Space)
 	if err != nil {
 		return nil, err
@@ -85,15 +92,19 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	if !space.DrawsAssets() {
 		return nil, usage.Errorf("the space of campaign %s draws no assets", name)
 	}
+
 	schema, err := api.Schema(c.Context, client.SQL, spaceName, status.Sequence)
 	if err != nil {
 		return nil, err
 	}
 
+	// The built-in column score is renamed if a factor or metric of the space has its name.
 	score := "score"
 	if space.HasColumn(score) {
 		score += "_2"
 	}
+
+	// effects averages the values of samples by asset. Both arguments are SQL.
 	effects := func(campaigns, values string) (all []Effect, err error) {
 		query := queries.Text("effects", schema, campaigns, values)
 		for e, err := range api.QueryRows[Effect](c.Context, client, query, status.Sequence) {

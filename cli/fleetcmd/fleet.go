@@ -44,7 +44,8 @@ campaign.
 Example:
    hone fleet draft > fleet.yaml`,
 		Action: cmdutil.NoArgs(func(c *cli.Context) error {
-			s, err := cmdutil.NewClient(c).Status(c.Context)
+			client := cmdutil.NewClient(c)
+			s, err := client.Status(c.Context)
 			if err != nil {
 				return err
 			}
@@ -52,7 +53,8 @@ Example:
 				return fmt.Errorf("no worker is connected: %w", loop.ErrNotFound)
 			}
 
-			list, err := cmdutil.NewClient(c).Campaigns(c.Context)
+			// The list has only summaries, so fetch each running campaign.
+			list, err := client.Campaigns(c.Context)
 			if err != nil {
 				return err
 			}
@@ -62,14 +64,14 @@ Example:
 				if list[i].State != api.CampaignRunning {
 					continue
 				}
-				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, list[i].Name)
+				campaign, err := client.Campaign(c.Context, list[i].Name)
 				if err != nil {
 					return err
 				}
 				running = append(running, campaign)
 			}
 
-			gates, err := cmdutil.NewClient(c).GateList(c.Context)
+			gates, err := client.GateList(c.Context)
 			if err != nil {
 				return err
 			}
@@ -195,9 +197,9 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 		generating := 0.0
 		for j := range result.Pools {
 			p := &result.Pools[j]
-			available = available + lists.Sum(p.Online)
-			loading = loading + lists.Sum(p.Loading)
-			generating = generating + lists.Sum(p.Generating)
+			available += lists.Sum(p.Online)
+			loading += lists.Sum(p.Loading)
+			generating += lists.Sum(p.Generating)
 		}
 
 		missed := ""
@@ -214,7 +216,7 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 			}
 		}
 
-		for j, cell := range []string{
+		column := []string{
 			roughDuration(result.Seconds),
 			missed,
 			cost,
@@ -222,16 +224,19 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 			humanize.Percent(generating / available),
 			humanize.Percent(loading / available),
 			humanize.Percent(max(0, 1-(generating+loading)/available)),
-		} {
+		}
+		for j, cell := range column {
 			summary[j] = append(summary[j], cell)
 		}
 	}
 
 	// Drop the rows that are empty for every fleet.
-	summary = slices.DeleteFunc(summary, func(row []string) bool { return row[1] == "" && slices.Max(row[1:]) == "" })
+	summary = slices.DeleteFunc(summary, func(row []string) bool { return slices.Max(row[1:]) == "" })
 	cmdutil.WriteTable(w, header, summary)
 	writeGateCPU(w, results)
 	writeCompletionTimes(w, results)
+
+	// All charts have the time axis of the slowest fleet. A fleet's name appears only beside its first pool.
 	fmt.Fprintf(w, "\nShare of each pool's GPUs that are generating, over %s:\n\n", roughDuration(longest))
 
 	var rows [][]string
@@ -271,7 +276,7 @@ func writeGateCPU(w io.Writer, results []fleet.Result) {
 func writeCompletionTimes(w io.Writer, results []fleet.Result) {
 	const maxShown = 20
 	campaigns := results[0].Campaigns
-	var order, undated []int // campaigns with a deadline come first
+	var order, undated []int // indices of campaigns, which are the same in every result
 	for i := range campaigns {
 		if campaigns[i].Deadline > 0 {
 			order = append(order, i)

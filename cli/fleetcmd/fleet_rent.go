@@ -37,6 +37,7 @@ Example:
    hone fleet rent fleet.yaml --within 2h
    hone fleet rent fleet.yaml --output json`,
 		Action: cmdutil.OneArg("FILE", func(c *cli.Context, path string) error {
+			// A deadline is either a time or a duration. Only a duration sets Within.
 			within, err := loop.ParseDeadline(c.String("within"))
 			if err != nil || within.Within == 0 {
 				return usage.Errorf("--within %q is not a duration: for example 1h, 30m or 2d", c.String("within"))
@@ -64,10 +65,11 @@ Example:
 			})
 
 			if c.Bool("url") {
-				_, err := fmt.Fprintln(c.App.Writer,
-					api.MachinesURL(cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0]), rentable, timeLimit))
+				server := cmp.Or(worker.Servers(c), worker.Client(c).Servers.Turn()[0])
+				_, err := fmt.Fprintln(c.App.Writer, api.MachinesURL(server, rentable, timeLimit))
 				return err
 			}
+
 			m, err := cmdutil.NewClient(c).Machines(c.Context, rentable, timeLimit)
 			return cmdutil.ShowResult(c, m, err, func(w io.Writer, m *api.Machines) { writeMachines(w, rentable, m) })
 		}),

@@ -45,6 +45,7 @@ Example:
 				return err
 			}
 
+			// Choose how to show each refresh: as JSON or YAML, as lines of a log, or redrawn on the terminal.
 			show := watchScreen(c.App.Writer, os.Getenv("NO_COLOR") == "")
 			switch {
 			case c.String("output") != cmdutil.OutputTable:
@@ -110,16 +111,15 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 	}
 
 	// List the active campaigns before the ended ones, so that the limit drops the latter first.
-	names := make([]string, 0, len(status.Campaigns))
-	for _, ended := range []bool{false, true} {
-		for _, c := range status.Campaigns {
-			if (c.State != api.CampaignRunning && c.State != api.CampaignPaused) == ended {
-				names = append(names, c.Name)
-			}
+	var active, ended []string
+	for _, c := range status.Campaigns {
+		if c.State == api.CampaignRunning || c.State == api.CampaignPaused {
+			active = append(active, c.Name)
+		} else {
+			ended = append(ended, c.Name)
 		}
 	}
-
-	names = lists.Head(names, watchedCampaigns)
+	names := lists.Head(append(active, ended...), watchedCampaigns)
 	slices.Sort(names)
 
 	campaigns := make([]api.Campaign, 0, len(names))
@@ -129,7 +129,7 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			return err
 		}
 
-		campaign.Document = ""
+		campaign.Document = "" // keeps the JSON output short
 		campaigns = append(campaigns, campaign)
 		if n := campaign.Round; n > 0 && v.latest[name].Round != n {
 			round, err := v.client.Round(ctx, name, n, 0)
@@ -138,11 +138,11 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 			}
 			v.latest[name] = round
 		}
-		v.window(v.campaigns, name).record(now, campaign.Committed)
+		windowOf(v.campaigns, name).record(now, campaign.Committed)
 	}
 
 	for _, w := range status.Workers {
-		v.window(v.workers, w.Name).record(now, w.Committed)
+		windowOf(v.workers, w.Name).record(now, w.Committed)
 	}
 
 	v.At = now
@@ -152,7 +152,8 @@ func (v *liveView) refresh(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-func (v *liveView) window(windows map[string]*rateWindow, name string) *rateWindow {
+// windowOf returns the named window, and creates it if necessary.
+func windowOf(windows map[string]*rateWindow, name string) *rateWindow {
 	if windows[name] == nil {
 		windows[name] = &rateWindow{}
 	}

@@ -3,7 +3,6 @@ package fleetcmd
 import (
 	"bytes"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -151,7 +150,7 @@ func timeLeft(c *api.Campaign, rate float64) string {
 	case d > 100*24*time.Hour:
 		return "> 100 days"
 	case d > 24*time.Hour:
-		return strconv.Itoa(int(d.Hours()/24)) + "d" + strconv.Itoa(int(d.Hours())%24) + "h"
+		return fmt.Sprintf("%dd%dh", int(d.Hours()/24), int(d.Hours())%24)
 	case d > time.Hour:
 		return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 	}
@@ -206,15 +205,15 @@ func render(f *frame, width, height int, colour bool) string {
 	return home + strings.Join(lines, eraseLine+"\n") + eraseLine + eraseBelow
 }
 
-// colourLine colours line j of part i: an error in red, a part's header in bold and, in part 1 (the campaigns), the
-// state in its own colour.
-func colourLine(line string, i, j int) string {
+// colourLine colours one row of a frame's part: an error in red, a part's header in bold and, in part 1 (the
+// campaigns), the state in its own colour.
+func colourLine(line string, part, row int) string {
 	switch {
 	case strings.HasPrefix(line, "OLD: "):
 		return red + line + normal
-	case j == 0:
+	case row == 0:
 		return bold + line + normal
-	case i == 1:
+	case part == 1:
 		// The state is the second word.
 		fields := strings.Fields(line)
 		if len(fields) > 1 && stateColours[fields[1]] != "" {

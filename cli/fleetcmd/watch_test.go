@@ -29,10 +29,10 @@ func sight(t *testing.T) *liveView {
 		{Name: "paused", State: api.CampaignPaused, Round: 1, Rounds: 2, Counts: api.Counts{Requested: 100, Pending: 100}, Waiting: "somebody to\nresume it"},
 		{Name: "old", State: api.CampaignDone, Round: 1, Rounds: 1, Counts: api.Counts{Requested: 10, Committed: 10}},
 	}
-	v.window(v.campaigns, "loop").record(at.Add(-10*time.Second), 500)
-	v.window(v.campaigns, "loop").record(at, 1000)
-	v.window(v.workers, "gpu-1").record(at.Add(-10*time.Second), 400)
-	v.window(v.workers, "gpu-1").record(at, 900)
+	windowOf(v.campaigns, "loop").record(at.Add(-10*time.Second), 500)
+	windowOf(v.campaigns, "loop").record(at, 1000)
+	windowOf(v.workers, "gpu-1").record(at.Add(-10*time.Second), 400)
+	windowOf(v.workers, "gpu-1").record(at, 900)
 	boost := func(name string, share float64) api.Component {
 		return api.Component{Domain: loop.Train.String(), Name: name, Share: share, Reason: &loop.Reason{Sentence: "It fails more often: " + strings.Repeat("much ", 40)}}
 	}

@@ -45,20 +45,7 @@ automatic decision. hone work starts a worker.`,
 				Description: "Example:\n   hone worker show gpu-7",
 				Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
 					shown, err := findWorker(c.Context, cmdutil.NewClient(c), name)
-					return cmdutil.ShowResult(c, shown, err, func(w io.Writer, shown *shownWorker) {
-						if len(shown.Generators) > 0 {
-							writeWorkers(w, []api.Worker{shown.Worker})
-							if shown.Idle != "" {
-								fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(shown.Idle))
-							}
-						} else {
-							fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(shown.Name))
-						}
-
-						writePool(w, shown.Pool)
-						writeGPUs(w, shown.Cards)
-						writeHolds(w, *shown)
-					})
+					return cmdutil.ShowResult(c, shown, err, writeWorker)
 				}),
 			},
 			steerWorkerCommand("hold",
@@ -73,6 +60,23 @@ automatic decision. hone work starts a worker.`,
 	}
 }
 
+// writeWorker prints the details of one worker.
+func writeWorker(w io.Writer, shown *shownWorker) {
+	if len(shown.Generators) > 0 { // only a connected worker has generators
+		writeWorkers(w, []api.Worker{shown.Worker})
+		if shown.Idle != "" {
+			fmt.Fprintf(w, "\nIt is not fully utilized: %s.\n", humanize.Printable(shown.Idle))
+		}
+	} else {
+		fmt.Fprintf(w, "worker %s is not connected\n", humanize.Printable(shown.Name))
+	}
+
+	writePool(w, shown.Pool)
+	writeGPUs(w, shown.Cards)
+	writeHolds(w, *shown)
+}
+
+// steerWorkerCommand returns a command that changes one worker's status by calling the client method steer.
 func steerWorkerCommand(
 	verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Worker, error),
 ) *cli.Command {

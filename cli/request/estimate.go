@@ -62,8 +62,11 @@ func Measure(
 		return e, err
 	}
 	e.Slots = slotsOf(&status, generator)
+
+	// A failed query only means that there is no estimate. It is an error only if the caller's context has ended.
 	queryCtx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
+
 	schema, err := api.Schema(queryCtx, server.SQL, space, status.Sequence)
 	if err != nil {
 		e.Unknown = err.Error()
@@ -83,6 +86,7 @@ func Measure(
 	if latest.Samples == 0 || latest.Millis <= 0 {
 		return e, nil
 	}
+
 	e.Measured = int64(latest.Samples)
 	e.Rejected = latest.Rejected / (latest.Samples + latest.Rejected)
 	// Millis is the time for one sample, whether or not the gates accept it.
@@ -128,11 +132,12 @@ func measureLatest(
 
 // slotsOf counts the connected slots that have a generator, of any version.
 func slotsOf(s *api.Status, generator string) (n int) {
+	isGenerator := func(versioned string) bool {
+		name, _, _ := strings.Cut(versioned, "@")
+		return name == generator
+	}
 	for _, w := range s.Workers {
-		if slices.ContainsFunc(w.Generators, func(g string) bool {
-			name, _, _ := strings.Cut(g, "@")
-			return name == generator
-		}) {
+		if slices.ContainsFunc(w.Generators, isGenerator) {
 			n += w.Slots
 		}
 	}

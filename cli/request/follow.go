@@ -54,7 +54,8 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 		}
 
 		f.Progress(int64(c.Committed))
-		if message := f.blocker(ctx, &c); message != reported && !f.alreadyReported(message) {
+		message := f.blocker(ctx, &c)
+		if message != reported && !f.alreadyReported(message) {
 			reported = message
 			if message != "" {
 				f.Note(message)
@@ -80,11 +81,14 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 	}
 }
 
-// Halted reports whether the server has paused a campaign, for a cause that only a person can remove.
+// Halted reports whether the server has paused a campaign, for a cause that only a person can remove. Steered describes
+// the pause. It is the server's if it is marked as a halt, or if its author is "hone".
 func Halted(c *api.Campaign) bool {
 	return c.State == api.CampaignPaused && c.Steered != nil && (c.Steered.Halt || c.Steered.Author == "hone")
 }
 
+// ended reports whether the campaign will generate nothing more. A campaign that is done has ended only once its last
+// round is published.
 func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
 	if c.State != api.CampaignDone && c.State != api.CampaignDoneShort {
 		return c.State == api.CampaignClosed || Halted(c), nil

@@ -15,6 +15,10 @@ import (
 	"hone/spec"
 )
 
+// This file turns a request for samples into a campaign document. A plain request lists its slices and counts under
+// the key "make", and takes one round. A tilted request has one slice, and takes several rounds: the scores of each
+// round's samples shift (tilt) the distribution of the next round towards the levels that score well.
+
 // Request is a campaign that generates the requested samples without a training job: in one round, or in several that a
 // gate's scores tilt.
 type Request struct {
@@ -101,7 +105,7 @@ const (
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
 // server would reject.
 func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
-	d := document{
+	doc := document{
 		Name:            o.Name,
 		Space:           space.Name,
 		Generator:       o.Generator,
@@ -114,52 +118,55 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 
 	for _, name := range o.Gates {
 		if setup, ok := o.GateSetups[name]; ok {
-			d.Gates = append(d.Gates, map[string]json.RawMessage{name: setup.Parameters})
+			doc.Gates = append(doc.Gates, map[string]json.RawMessage{name: setup.Parameters})
 		} else {
-			d.Gates = append(d.Gates, name)
+			doc.Gates = append(doc.Gates, name)
 		}
 	}
 
-	d.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
+	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
+
+	// A tilted request holds its one slice fixed, instead of listing it.
 	if o.TiltBy != "" {
-		d.TiltBy = o.TiltBy
-		d.Hold = d.Make[0].Where
-		d.Samples = d.Make[0].Count
-		d.Make = nil
-		d.FirstSamples = max(minFirstSamples, d.Samples/20)
-		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
+		doc.TiltBy = o.TiltBy
+		doc.Hold = doc.Make[0].Where
+		doc.Samples = doc.Make[0].Count
+		doc.Make = nil
+		doc.FirstSamples = max(minFirstSamples, doc.Samples/20)
+		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
 	}
 
 	if o.Search > 0 {
-		d.Search.Samples = o.Search
-		d.FirstSamples = 0
-		d.Rounds = max(1, min(d.Rounds, roundsAfterSearch))
+		doc.Search.Samples = o.Search
+		doc.FirstSamples = 0
+		doc.Rounds = max(1, min(doc.Rounds, roundsAfterSearch))
 	}
 
 	if o.Encoder != "" {
-		if err := d.learnFromEncoder(o.Encoder, space); err != nil {
+		if err := doc.learnFromEncoder(o.Encoder, space); err != nil {
 			return nil, err
 		}
 	}
 
 	var err error
-	if d.Name == "" {
-		d.Name, err = deriveName(&d, space)
+	if doc.Name == "" {
+		doc.Name, err = deriveName(&doc, space)
 		if err != nil {
 			return nil, err
 		}
 	}
 
-	// This follows the name, which must stay the same for a request that an earlier release began.
-	if d.FirstSamples == minFirstSamples && d.TiltBy == loop.LikenessGate {
-		d.FirstSamples = min(minFirstSamples, max(minComparedSamples, d.Samples/10))
-		d.Rounds = int(min(tiltedRounds, d.Samples/d.FirstSamples))
+	// Shrink the first round of a small request for likeness. This comes after the name is derived, so that a request
+	// that an earlier release began keeps its name.
+	if doc.FirstSamples == minFirstSamples && doc.TiltBy == loop.LikenessGate {
+		doc.FirstSamples = min(minFirstSamples, max(minComparedSamples, doc.Samples/10))
+		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
 	}
 
-	d.Priority = o.Priority
-	d.Deadline = o.Deadline
+	doc.Priority = o.Priority
+	doc.Deadline = o.Deadline
 	r := &Request{Space: space}
-	r.Document, err = json.Marshal(&d)
+	r.Document, err = json.Marshal(&doc)
 	if err != nil {
 		return nil, err
 	}

@@ -114,20 +114,20 @@ func nonEmptyRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 // locate rewrites the locations of validation errors in terms of the user's table.
 func (t *ScenarioTable) locate(problems spec.Errors, rows []int) error {
 	var located []error
-	for _, m := range problems {
-		invalid := *m.Refusal
-		_, field, _ := strings.Cut(invalid.Field, "].")
-		invalid.Field = t.Name
-		if m.Line <= len(rows) {
-			invalid.Field += ", " + t.Position(int64(rows[m.Line-1]))
+	for _, problem := range problems {
+		fieldErr := *problem.Refusal
+		_, field, _ := strings.Cut(fieldErr.Field, "].") // the name after the entry's index
+		fieldErr.Field = t.Name
+		if problem.Line <= len(rows) {
+			fieldErr.Field += ", " + t.Position(int64(rows[problem.Line-1]))
 		}
 		if column := t.Columns[field]; column != "" {
-			invalid.Field += ", column " + column
+			fieldErr.Field += ", column " + column
 		}
-		if field == countField && invalid.Remedy == "" {
-			invalid.Remedy = "use digits only, such as 1200"
+		if field == countField && fieldErr.Remedy == "" {
+			fieldErr.Remedy = "use digits only, such as 1200"
 		}
-		located = append(located, &invalid)
+		located = append(located, &fieldErr)
 	}
 
 	return errors.Join(located...)

@@ -40,7 +40,7 @@ Tab completes names, the arrows bring back what was typed. Ctrl-C drops a query,
 // run reads and executes input until it ends. Query errors are printed and do not stop the shell.
 func (s *sqlShell) run() error {
 	fmt.Fprintln(s.out, `Ask in SQL, with a semicolon at the end. \d lists the tables, \h helps, \q leaves.`)
-	pending := ""
+	pending := "" // the lines of a query whose semicolon has not been typed yet
 	for {
 		prompt := sqlPrompt
 		if pending != "" {
@@ -96,9 +96,9 @@ func (s *sqlShell) command(text string) {
 
 // columns lists a table's columns. The space may be omitted if only one space has a table of that name.
 func (s *sqlShell) columns(table string) {
-	t, err := s.query(sqlconsole.ColumnsQuery(table))
-	if err != nil || len(t.Rows) > 0 {
-		s.print(t, err)
+	result, err := s.query(sqlconsole.ColumnsQuery(table))
+	if err != nil || len(result.Rows) > 0 {
+		s.print(result, err)
 		return
 	}
 

@@ -62,6 +62,7 @@ Example:
 				query = string(text)
 			}
 
+			// The server encodes the streamed formats, so only copy its response.
 			if format := StreamFormats[c.String("output")]; format != "" {
 				rows, err := cmdutil.NewClient(c).SQLRows(c.Context, query, minSequence(c.Context, c), format)
 				if err != nil {
@@ -119,10 +120,8 @@ func writeResult(w io.Writer, t *api.Table) {
 	rows := make([][]string, len(t.Rows))
 	for i, r := range t.Rows {
 		rows[i] = make([]string, len(t.Columns))
-		for j := range rows[i] {
-			if j < len(r) {
-				rows[i][j] = sqlconsole.Format(r[j])
-			}
+		for j := range min(len(r), len(t.Columns)) {
+			rows[i][j] = sqlconsole.Format(r[j])
 		}
 	}
 	cmdutil.WriteTable(w, t.Columns, rows)
@@ -131,6 +130,7 @@ func writeResult(w io.Writer, t *api.Table) {
 // writeObjects writes a JSON array of objects, keeping the column order. Duplicate column names get a numeric
 // suffix.
 func writeObjects(w io.Writer, t *api.Table) error {
+	// The objects are written by hand, because encoding/json would sort the keys of a map.
 	keys := make([][]byte, len(t.Columns))
 	seen := map[string]int{}
 	for i, name := range t.Columns {

@@ -32,6 +32,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	defer history.close()
 
 	screen.History = history
+
 	runQuery := func(query string) (api.Table, error) {
 		// Ctrl-C cancels the query, not the program.
 		signal.Reset(os.Interrupt)
@@ -44,10 +45,12 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 		return t, err
 	}
 	screen.AutoCompleteCallback = completer(func() []string { return sqlNames(runQuery) })
+
 	shell := &sqlShell{
 		out:   c.App.Writer,
 		query: runQuery,
 		readLine: func(prompt string) (string, error) {
+			// The terminal is raw only while a line is edited, so that Ctrl-C raises a signal while a query runs.
 			oldState, err := term.MakeRaw(int(in.Fd()))
 			if err != nil {
 				return "", err
@@ -190,10 +193,13 @@ func completer(names func() []string) func(line string, pos int, key rune) (stri
 		begin := len(strings.TrimRightFunc(line[:pos], inName))
 
 		word := line[begin:pos]
+
+		// Narrow common down to the prefix that all names which start with word share.
 		common := ""
 		for _, name := range known {
 			switch {
 			case len(name) < len(word) || !strings.EqualFold(name[:len(word)], word):
+				continue
 			case common == "":
 				common = name
 			default:
