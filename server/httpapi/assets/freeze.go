@@ -15,6 +15,9 @@ import (
 	"hone/spec"
 )
 
+// A space may draw assets with SQL queries on the catalogue. Freezing runs those queries once, when a version of the
+// space is stored, and keeps the results as a list in the lake. Later imports therefore never change its samples.
+
 // Frozen is a space with the results of its asset queries.
 type Frozen struct {
 	Space loop.Space

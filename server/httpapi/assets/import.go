@@ -26,7 +26,12 @@ const (
 	maxBatchBytes = loop.MaxAssetBytes + 1<<30
 )
 
-// batch is a tar of assets. Its body is streamed.
+// batch is the body of an import, which is streamed. It is a tar with these entries:
+//
+//	assets.json  the list of the assets, with their digests and sizes
+//	0            the content of the first asset
+//	0.jpg        its thumbnail, which is optional
+//	1, ...       and so on
 type batch struct{ body io.Reader }
 
 // Resolve keeps the body for importAssets.
@@ -41,10 +46,10 @@ type errorTrackingReader struct {
 	readErr error
 }
 
-func (u *errorTrackingReader) Read(p []byte) (int, error) {
-	n, err := u.Reader.Read(p)
+func (r *errorTrackingReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		u.readErr = err
+		r.readErr = err
 	}
 	return n, err
 }
@@ -119,9 +124,10 @@ func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAss
 		return nil, malformed("%s is not a list", api.AssetBatchList)
 	}
 
+	// Decode one asset at a time, so that the size limit applies before a huge list is in memory.
 	var assets []loop.StoredAsset
 	names := map[string]bool{}
-	licences := map[string]string{}
+	licences := map[string]string{} // the normalised form of each licence, by the form in the list
 	for list.More() && len(assets) < api.MaxAssetBatch {
 		var a loop.Asset
 		if err := list.Decode(&a); err != nil {
@@ -178,23 +184,24 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 	counted := &countingWriter{Writer: w}
 	out := tar.NewWriter(counted)
 
-	// h is the batch's current entry. copyEntry copies it into the pack under a new name, and moves on to the next.
-	h, nextErr := in.Next()
+	// header is the batch's current entry. copyEntry copies that entry into the pack under a new name, and reads the
+	// next header.
+	header, nextErr := in.Next()
 	copyEntry := func(name string) (address loop.Address, digest loop.Digest, err error) {
-		if err := out.WriteHeader(&tar.Header{Name: name, Size: h.Size, Mode: 0o644}); err != nil {
+		if err := out.WriteHeader(&tar.Header{Name: name, Size: header.Size, Mode: 0o644}); err != nil {
 			return address, digest, err
 		}
 
-		address = loop.Address{Offset: counted.n, Length: h.Size}
+		address = loop.Address{Offset: counted.n, Length: header.Size}
 		sum := sha256.New()
-		if _, err := io.CopyN(io.MultiWriter(out, sum), in, h.Size); err != nil {
+		if _, err := io.CopyN(io.MultiWriter(out, sum), in, header.Size); err != nil {
 			if counted.err == nil {
-				err = malformed("entry %s is cut short", h.Name)
+				err = malformed("entry %s is cut short", header.Name)
 			}
 			return address, digest, err
 		}
 
-		h, nextErr = in.Next()
+		header, nextErr = in.Next()
 		return address, loop.Digest(sum.Sum(nil)), nil
 	}
 
@@ -202,7 +209,7 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 	for i := range assets {
 		a := &assets[i]
 		name := strconv.Itoa(i)
-		if nextErr != nil || h.Name != name || h.Size != a.Bytes {
+		if nextErr != nil || header.Name != name || header.Size != a.Bytes {
 			return malformed("entry %s, with the %d bytes of asset %q, is missing", name, a.Bytes, a.Name)
 		}
 
@@ -216,11 +223,11 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 			return invalid.Errorf(fmt.Sprintf("assets[%d].digest", i),
 				"the content of asset %q has the digest %s, not %s", a.Name, digest, a.Digest)
 		}
-		if nextErr != nil || h.Name != name+api.ThumbnailSuffix {
+		if nextErr != nil || header.Name != name+api.ThumbnailSuffix {
 			continue
 		}
 
-		if h.Size > loop.MaxAssetThumbnail {
+		if header.Size > loop.MaxAssetThumbnail {
 			return malformed("the thumbnail of asset %q has more than %d KiB", a.Name, loop.MaxAssetThumbnail>>10)
 		}
 		a.Thumbnail, _, err = copyEntry(fmt.Sprintf("%x%s", a.Digest[:], api.ThumbnailSuffix))

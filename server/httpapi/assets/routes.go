@@ -23,30 +23,47 @@ const tag = "Assets"
 // Register adds the routes of assets.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	o := route.Post("/v1/assets", "import-assets", "Add a batch of assets to the catalogue", tag, api.RoleTuner)
+
+	o := route.Post("/v1/assets", "import-assets",
+		"Add a batch of assets to the catalogue", tag, api.RoleTuner)
 	o.RequestBody = &huma.RequestBody{Required: true, Content: map[string]*huma.MediaType{"application/x-tar": {}}}
 	o.MaxBodyBytes = maxBatchBytes
 	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.importAssets, o,
-		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes, kind, file, files and license, "+
-			"and optionally format, tags, attributes, source and attribution. For each asset follow its content, named 0, 1 and so on, and optionally its "+
-			"thumbnail, such as 0.jpg. An asset replaces an earlier one of its name.")
-	route.Add(to, c, c.list, route.Get("/v1/assets", "list-assets", "List assets", tag, api.RoleViewer),
+		"The body is a tar. Its first entry, assets.json, lists up to 1,000 assets, each with name, digest, bytes,",
+		"kind, file, files and license, and optionally format, tags, attributes, source and attribution. For each",
+		"asset follow its content, named 0, 1 and so on, and optionally its thumbnail, such as 0.jpg. An asset",
+		"replaces an earlier one of its name.")
+
+	route.Add(to, c, c.list,
+		route.Get("/v1/assets", "list-assets",
+			"List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
-	o = route.Post("/v1/assets/withdraw", "withdraw-assets",
-		"Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator)
-	o.Description = "New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A withdrawal is final."
-	route.RegisterLong(to, s, o, func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }, c.withdraw)
-	route.Add(to, c, c.withdrawals, route.Get("/v1/assets/withdrawals", "list-asset-withdrawals",
-		"List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
-	route.AddStream(to, c, c.content, route.Get("/v1/assets/{digest}/content",
-		"asset-content", "Download an asset", tag, api.RoleViewer, api.RoleWorker),
+
+	result := func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }
+	route.RegisterLong(to, s, c.withdraw, result,
+		route.Post("/v1/assets/withdraw", "withdraw-assets",
+			"Withdraw assets, and name or withdraw their samples", tag, api.RoleOperator),
+		"New versions of spaces leave the assets out, and running campaigns draw others with the same levels. A",
+		"withdrawal is final.")
+
+	route.Add(to, c, c.withdrawals,
+		route.Get("/v1/assets/withdrawals", "list-asset-withdrawals",
+			"List the withdrawals of assets", tag, api.RoleViewer, api.RoleWorker))
+
+	route.AddStream(to, c, c.content,
+		route.Get("/v1/assets/{digest}/content", "asset-content",
+			"Download an asset", tag, api.RoleViewer, api.RoleWorker),
 		"application/octet-stream", "The asset's file or, if it has several, a tar of them")
+
 	route.AddStream(to, c, c.thumbnail,
-		route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail", "Get an asset's thumbnail", tag, api.RoleViewer),
+		route.Get("/v1/assets/{digest}/thumbnail", "asset-thumbnail",
+			"Get an asset's thumbnail", tag, api.RoleViewer),
 		"image/jpeg", "The thumbnail")
-	route.AddStream(to, c, c.spaceAssets, route.Get("/v1/spaces/{name}/{version}/assets", "space-assets",
-		"Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
+
+	route.AddStream(to, c, c.spaceAssets,
+		route.Get("/v1/spaces/{name}/{version}/assets", "space-assets",
+			"Download the assets that a space's version draws from", tag, api.RoleViewer, api.RoleWorker),
 		api.NDJSON, "One line per asset and factor")
 }
 
@@ -145,6 +162,7 @@ func (c *routes) send(
 		return b, err
 	}
 
+	// Read the first chunk now, while an error can still set the status.
 	length := address.Length - from
 	b, err := nextChunk()
 	if err != nil {
@@ -158,7 +176,8 @@ func (c *routes) send(
 		response.SetHeader("Cache-Control", "private, max-age=86400")
 
 		// After an error the client notices the short body, and asks for the rest.
-		for _, err = response.BodyWriter().Write(b); err == nil && from < address.Length; {
+		_, err = response.BodyWriter().Write(b)
+		for err == nil && from < address.Length {
 			b, err = nextChunk()
 			if err == nil {
 				_, err = response.BodyWriter().Write(b)

@@ -47,14 +47,12 @@ func (c *routes) withdraw(
 			return out, invalid.Errorf("reason", "a deletion needs a reason").
 				WithRemedy("say why, without naming a person: the reason is kept")
 		}
-		if _, err := c.Node.Propose(ctx,
-			state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}}); err != nil {
-			return out, err
-		}
-	}
 
-	if in.Body.Delete && !in.Body.DryRun {
-		if err := c.delete(ctx, withdrawal); err != nil {
+		_, err := c.Node.Propose(ctx, state.Command{ChangeAssets: &loop.AssetChange{Withdrawal: withdrawal}})
+		if err == nil && in.Body.Delete {
+			err = c.delete(ctx, withdrawal)
+		}
+		if err != nil {
 			return out, err
 		}
 	}
@@ -102,10 +100,9 @@ func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) e
 		Reason: withdrawal.Reason,
 	}
 
-	wanted := map[loop.Digest]bool{}
-	var lists []string
+	var listKeys []string
 	c.View(ctx, func(s *state.State) {
-		lists = s.AssetLists()
+		listKeys = s.AssetLists()
 		command.Assets = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
 			return s.AssetDeletion(d) != nil
 		})
@@ -115,12 +112,9 @@ func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) e
 		return nil
 	}
 
-	for _, digest := range command.Assets {
-		wanted[digest] = true
-	}
-
-	for _, list := range lists {
-		_, err := readLines(ctx, c.Objects, list, func(a *loop.StoredAsset) {
+	wanted := lists.Set(command.Assets)
+	for _, key := range listKeys {
+		_, err := readLines(ctx, c.Objects, key, func(a *loop.StoredAsset) {
 			for _, address := range []loop.Address{a.Content, a.Thumbnail} {
 				if wanted[a.Digest] && address.Length > 0 {
 					command.Bytes += uint64(address.Length)

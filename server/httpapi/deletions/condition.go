@@ -14,6 +14,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// An erasure may select its samples by a SQL condition. A sample that was withdrawn has no row for the condition to
+// match, but its bytes may still exist. So the search builds a row for it from its name, with the columns that follow
+// from the name, and evaluates the condition on that.
+
 // lostColumns matches the columns whose values are gone with the row of a withdrawn sample.
 var lostColumns = regexp.MustCompile(
 	`(?i)\b(seed|importance_weight|worker|generator|committed_at|pack|offset|length|millis|scores|gates|judge)\b`)
@@ -51,6 +55,7 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	if err == nil {
 		err = s.matchWithdrawn(ctx, attempts, published)
 	}
+
 	// Unused samples are those in packs that nothing refers to. The purge after any erasure removes all of them anyway,
 	// so they matter only if nothing else matches.
 	if err == nil && len(s.wanted) == 0 {
@@ -93,36 +98,38 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 	// Build a row for each sample of the space, with the columns that follow from its name.
 	rows := map[string]map[string]any{}
 	samplers := map[component]*loop.Sampler{}
-	for _, o := range all {
-		var d loop.Definition
-		s.Node.View(func(current *state.State) { d, _ = current.Definition(o.campaign, o.name.Round) })
-		if d.Space.Name != s.request.Space {
+	for _, sample := range all {
+		var definition loop.Definition
+		s.Node.View(func(current *state.State) {
+			definition, _ = current.Definition(sample.campaign, sample.name.Round)
+		})
+		if definition.Space.Name != s.request.Space {
 			continue
 		}
 
-		round := component{o.campaign, loop.Name{Round: o.name.Round}}
-		err := error(nil)
+		round := component{sample.campaign, loop.Name{Round: sample.name.Round}}
 		if samplers[round] == nil {
-			samplers[round], err = loop.NewSampler(&d.Space, &d.Round)
+			var err error
+			samplers[round], err = loop.NewSampler(&definition.Space, &definition.Round)
 			if err != nil {
 				return err
 			}
 		}
 
-		scenario, err := samplers[round].Scenario(o.name.Domain, o.name.Component, o.name.Index)
+		scenario, err := samplers[round].Scenario(sample.name.Domain, sample.name.Component, sample.name.Index)
 		if err != nil {
 			return err
 		}
 
-		described := api.Describe(&d.Space, scenario)
+		described := api.Describe(&definition.Space, scenario)
 		row := map[string]any{
-			"digest":    o.digest,
-			"campaign":  o.campaign,
-			"round":     o.name.Round,
-			"split":     o.name.Domain.String(),
-			"component": o.name.Component,
-			"index":     o.name.Index,
-			"attempt":   o.name.Attempt,
+			"digest":    sample.digest,
+			"campaign":  sample.campaign,
+			"round":     sample.name.Round,
+			"split":     sample.name.Domain.String(),
+			"component": sample.name.Component,
+			"index":     sample.name.Index,
+			"attempt":   sample.name.Attempt,
 		}
 		maps.Copy(row, described.Scenario)
 		for name, level := range described.Levels {
@@ -132,7 +139,7 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 		for name, level := range described.Labels {
 			row[name] = level
 		}
-		rows[o.campaign+o.name.Key()+o.digest.String()] = row
+		rows[sample.campaign+sample.name.Key()+sample.digest.String()] = row
 	}
 
 	if len(rows) == 0 {

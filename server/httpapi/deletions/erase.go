@@ -23,25 +23,28 @@ type eraseRequest struct {
 
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
 	request := &in.Body
-	if byCondition := request.Where != "" || request.Space != ""; byCondition == (len(request.Digests) > 0) {
+	byCondition := request.Where != "" || request.Space != ""
+	byDigest := len(request.Digests) > 0
+	if byCondition == byDigest {
 		return api.Deletion{}, invalid.Errorf("digests", "samples are selected either by digest or by a condition").
 			WithRemedy("give digests, or space and where")
 	}
 
-	// Before the search, so that a sample that is committed meanwhile is counted or examined.
+	// Describe the unexamined samples before the search, so that a sample that is committed meanwhile is either counted
+	// or examined.
 	unexamined := c.unexamined(request.Space)
 	d, err := c.deleteTracked(ctx, &request.Delete, state.DeleteSamples, "", func(command *state.Delete) (err error) {
 		s := &traceSearch{
 			routes:    c,
 			command:   command,
 			request:   request,
+			digests:   request.Digests,
 			wanted:    map[loop.Digest]bool{},
 			present:   map[loop.Digest]bool{},
 			erased:    map[loop.Digest]bool{},
 			addresses: map[loop.Address]bool{},
 		}
-		s.digests = request.Digests
-		if len(s.digests) == 0 {
+		if byCondition {
 			s.digests, err = s.matchingDigests(ctx)
 			if err != nil {
 				return err
@@ -142,28 +145,30 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 
 	if len(s.digests) == 0 && len(command.Rows) == 0 {
 		return loop.NotFound("where", "no samples of space %q match the condition; nothing was erased", s.request.Space)
-	} else if len(s.digests) == 0 { // only rejections whose bytes were not kept
+	}
+	if len(s.digests) == 0 { // only rejections whose bytes were not kept
 		return nil
 	}
 
-	// Withdraw the committed samples. live collects their indices by component, to find them in dataset versions.
+	// Withdraw the committed samples. Collect their indices by component, to find them in dataset versions.
 	committed, err := s.Samples.SamplesByDigest(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
 	}
 
-	live := map[component][]uint64{}
+	committedIndices := map[component][]uint64{}
 	importedRows := map[uint64][]uint64{}
-	for _, k := range committed {
-		key := component{k.Campaign, loop.Name{Domain: k.Name.Domain, Round: k.Name.Round, Component: k.Name.Component}}
-		live[key] = append(live[key], k.Name.Index)
-		if !k.Imported {
+	for _, sample := range committed {
+		name := sample.Name
+		key := component{sample.Campaign, loop.Name{Domain: name.Domain, Round: name.Round, Component: name.Component}}
+		committedIndices[key] = append(committedIndices[key], name.Index)
+		if !sample.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples,
-				state.NewRevokedSample(&k, s.Node.EncodingVersion()))
+				state.NewRevokedSample(&sample, s.Node.EncodingVersion()))
 		} else {
-			importedRows[k.Reference] = append(importedRows[k.Reference], uint64(k.Row))
+			importedRows[sample.Reference] = append(importedRows[sample.Reference], uint64(sample.Row))
 			command.Withdraw.Imported = append(command.Withdraw.Imported,
-				state.ImportedSample{Dataset: k.Campaign, Name: k.Name})
+				state.ImportedSample{Dataset: sample.Campaign, Name: sample.Name})
 		}
 	}
 
@@ -174,13 +179,13 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		})
 	}
 
-	for _, indices := range live {
+	for _, indices := range committedIndices {
 		slices.Sort(indices)
 	}
 
 	// Then the rows of dataset versions, and at last the expensive places, for digests that have no trace yet.
 	for _, v := range s.versions() {
-		if err := s.addVersionTraces(ctx, &v, live); err != nil {
+		if err := s.addVersionTraces(ctx, &v, committedIndices); err != nil {
 			return err
 		}
 	}
@@ -248,6 +253,7 @@ func (s *traceSearch) findMissing(ctx context.Context) error {
 // namesSampleCondition returns the SQL condition that a table's row names one of the samples. Where the table has the
 // column _digest, that is compared first, so that the other rows' digests are not read.
 func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
+	// NULL matches nothing, and keeps the lists valid SQL if there are no digests.
 	texts := []string{"NULL"}
 	prefixes := []string{"NULL"}
 	for _, d := range s.digests {
@@ -316,6 +322,8 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	if len(quoting) > 0 && err == nil {
 		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)
 	}
+
+	// Then the outcomes and scores that name the samples.
 	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
 		if err == nil {
 			err = s.addRows(ctx, command, space, table, s.namesSampleCondition(table))
@@ -324,14 +332,16 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	if err != nil {
 		return err
 	}
+
+	// At last, the examples of label requests.
 	namesExample := queries.Text("namedBy", s.namesSampleCondition(loop.SampleParts))
 	return s.addExamples(ctx, command, space, namesExample)
 }
 
-// addVersionTraces adds the traces in a dataset version. live are the indices of the wanted samples that are committed.
-// It reads only those rows of the manifest that the view does not know.
+// addVersionTraces adds the traces in a dataset version. committedIndices has the indices of the wanted samples that
+// are committed. It reads only those rows of the manifest that the view does not know.
 func (s *traceSearch) addVersionTraces(
-	ctx context.Context, v *state.DatasetVersion, live map[component][]uint64,
+	ctx context.Context, v *state.DatasetVersion, committedIndices map[component][]uint64,
 ) (err error) {
 	var rows []uint64
 	var found []occurrence
@@ -340,7 +350,7 @@ func (s *traceSearch) addVersionTraces(
 	} else {
 		found, err = s.withdrawnFrom(ctx, v)
 		// A withdrawn row holds an earlier attempt than the committed one.
-		rows = slices.DeleteFunc(rowsAt(v, live), func(row uint64) bool {
+		rows = slices.DeleteFunc(rowsAt(v, committedIndices), func(row uint64) bool {
 			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int {
 				return cmp.Compare(o.row, row)
 			})

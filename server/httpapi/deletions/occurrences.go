@@ -40,20 +40,21 @@ func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uin
 	}
 
 	for _, source := range sources {
-		for _, x := range source.Selection {
+		for _, selected := range source.Selection {
 			// Each selection's rows follow those of the previous one. row advances by the selected indices that lie
 			// between one wanted index and the next.
 			row := end
 			last := uint64(0)
-			end += x.Indices.Count()
+			end += selected.Indices.Count()
 
-			for _, index := range indices[component{
-				cmp.Or(source.Campaign, source.Dataset),
-				loop.Name{Domain: x.Domain, Round: x.Round, Component: x.Component},
-			}] {
-				row = row + x.Indices.Between(last, index)
+			key := component{
+				origin: cmp.Or(source.Campaign, source.Dataset),
+				name:   loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component},
+			}
+			for _, index := range indices[key] {
+				row += selected.Indices.Between(last, index)
 				last = index
-				if x.Indices.Contains(index) {
+				if selected.Indices.Contains(index) {
 					rows = append(rows, row)
 				}
 			}
@@ -125,7 +126,8 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []
 			return err
 		}
 		if n == pending[0].row {
-			pending[0].address, pending = a, pending[1:]
+			pending[0].address = a
+			pending = pending[1:]
 			if len(pending) == 0 {
 				return nil
 			}
@@ -145,6 +147,7 @@ func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error
 				return nil, err
 			}
 
+			// A range is a piece of a tar, whose entries are named KEY.EXT. The entries with one key are one sample.
 			samples := map[string][]loop.Member{}
 			archive := tar.NewReader(bytes.NewReader(entries))
 			for h, err := archive.Next(); err == nil; h, err = archive.Next() {

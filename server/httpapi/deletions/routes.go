@@ -23,32 +23,41 @@ type routes struct{ *route.Server }
 // Register adds the routes for deletions.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
-	post := func(path, id, summary string, role api.Role, description string) huma.Operation {
-		o := route.Post(path, id, summary, "Deletions", role)
-		o.Description = description
-		return o
-	}
-
+	const tag = "Deletions"
 	result := func(r *api.OperationResult) **api.Deletion { return &r.Deleted }
-	route.RegisterLong(to, s,
-		post("/v1/datasets/{name}/delete", "delete-dataset", "Delete a dataset or one of its versions", api.RoleTuner,
-			"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and requests for it get 410."),
-		result, c.deleteDataset)
-	route.RegisterLong(to, s,
-		post("/v1/campaigns/{name}/delete", "delete-campaign", "Delete a finished campaign", api.RoleTuner,
-			"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name is never used again."),
-		result, c.deleteCampaign)
-	route.RegisterLong(to, s, post("/v1/outcomes/delete", "delete-outcomes",
-		"Delete outcomes, scores, observations or labels", api.RoleOperator,
-		"Also deletes the evidence of the rounds that learned from the affected model versions."), result, c.deleteRows)
-	route.RegisterLong(to, s, post("/v1/samples/erase", "erase-samples", "Erase samples", api.RoleOperator,
-		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their manifests, and record which rows are erased."),
-		result, c.erase)
+
+	route.RegisterLong(to, s, c.deleteDataset, result,
+		route.Post("/v1/datasets/{name}/delete", "delete-dataset",
+			"Delete a dataset or one of its versions", tag, api.RoleTuner),
+		"Refused while an unfinished campaign or a mixture uses the version. Its number is never used again, and",
+		"requests for it get 410.")
+
+	route.RegisterLong(to, s, c.deleteCampaign, result,
+		route.Post("/v1/campaigns/{name}/delete", "delete-campaign",
+			"Delete a finished campaign", tag, api.RoleTuner),
+		"Deletes its rounds, samples, verdicts and datasets. Outcomes and scores stay, and so does its cost. The name",
+		"is never used again.")
+
+	route.RegisterLong(to, s, c.deleteRows, result,
+		route.Post("/v1/outcomes/delete", "delete-outcomes",
+			"Delete outcomes, scores, observations or labels", tag, api.RoleOperator),
+		"Also deletes the evidence of the rounds that learned from the affected model versions.")
+
+	route.RegisterLong(to, s, c.erase, result,
+		route.Post("/v1/samples/erase", "erase-samples",
+			"Erase samples", tag, api.RoleOperator),
+		"Erases their bytes and rows, and the outcomes, scores and labels that name them. Dataset versions keep their",
+		"manifests, and record which rows are erased.")
+
 	route.Add(to, c, c.unseal,
-		post("/v1/models/{line}/{version}/unseal", "unseal-model", "Take back a model version's seal", api.RoleTrainer,
-			"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be approved."))
+		route.Post("/v1/models/{line}/{version}/unseal", "unseal-model",
+			"Take back a model version's seal", tag, api.RoleTrainer),
+		"Refused once a round has been decided from the version. A pending proposal that uses it can no longer be",
+		"approved.")
+
 	route.Add(to, c, c.list,
-		route.Get("/v1/deletions", "list-deletions", "List deletions", "Deletions", api.RoleViewer))
+		route.Get("/v1/deletions", "list-deletions",
+			"List deletions", tag, api.RoleViewer))
 }
 
 // deleteTracked is delete for personal data: the request is listed as unfinished until it has succeeded or is refused.
@@ -58,7 +67,7 @@ func (c *routes) deleteTracked(
 	if request.DryRun {
 		return c.delete(ctx, request, kind, name, find)
 	}
-	failed, err := c.Coordinator.TrackDeletion(state.TrackDeletion{
+	finish, err := c.Coordinator.TrackDeletion(state.TrackDeletion{
 		Kind:   kind,
 		Name:   name,
 		Author: request.Author,
@@ -68,11 +77,12 @@ func (c *routes) deleteTracked(
 		return api.Deletion{}, err
 	}
 
+	// A new deletion ends the tracking itself. Any other outcome must end it here.
 	d, err := c.delete(ctx, request, kind, name, find)
 	if d.Repeated || errors.Is(err, errErased) {
-		failed(nil)
+		finish(nil)
 	} else if err != nil {
-		failed(err)
+		finish(err)
 	}
 	return d, err
 }
@@ -87,7 +97,8 @@ func (c *routes) delete(
 		reason = cmp.Or(reason, "dry run")
 	}
 
-	if kind != state.DeleteSeal && kind != state.DeleteRejected {
+	affectsView := kind != state.DeleteSeal && kind != state.DeleteRejected
+	if affectsView {
 		// Let the view catch up before compaction pauses.
 		if _, err := c.Queries.Query(ctx, queries.Text("awaitView"), c.Node.Sequence()); err != nil {
 			return api.Deletion{}, err
@@ -115,8 +126,12 @@ func (c *routes) delete(
 					err = *refusal
 				}
 				repeated, err = checkRetry(s, command, &earlier, &planned, err)
-			} else if count := Describe(&planned, 0).Count; err == nil && refusal == nil &&
-				request.Expect != nil && count != *request.Expect {
+				return
+			}
+
+			allowed := err == nil && refusal == nil
+			count := Describe(&planned, 0).Count
+			if allowed && request.Expect != nil && count != *request.Expect {
 				err = loop.Conflict("expect",
 					"the data has changed since the dry run, which counted %d: the count is %d now; nothing was deleted",
 					*request.Expect, count)
@@ -128,11 +143,12 @@ func (c *routes) delete(
 
 	if repeated != nil {
 		return *repeated, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return api.Deletion{}, err
 	}
 
-	if !request.DryRun && kind != state.DeleteSeal && kind != state.DeleteRejected {
+	if affectsView && !request.DryRun {
 		// Queries may lag the view. Once the view has the deletion, none shows the deleted rows. The deletion stands
 		// even if this fails.
 		_, _ = c.TrustedQueries.Query(ctx, queries.Text("awaitView"), d.Sequence)
@@ -160,9 +176,9 @@ func checkRetry(
 	}
 
 	// Each kind of deletion shows differently that nothing is left. An internal failure is returned as it is.
-	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) ||
-		(request.Kind == state.DeleteSeal && failure != nil) ||
-		(request.Kind == state.DeleteRejected && planned.Samples == 0)
+	noSeal := request.Kind == state.DeleteSeal && failure != nil
+	noRejections := request.Kind == state.DeleteRejected && planned.Samples == 0
+	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || noSeal || noRejections
 	_, invalid := errors.AsType[*loop.Error](failure)
 	if failure != nil && !invalid && !nothingLeft {
 		return nil, failure
@@ -256,9 +272,11 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 		command.Version = in.Body.Version
 		var versions []state.DatasetVersion
 		c.View(ctx, func(s *state.State) { versions = s.DatasetVersions(in.Name) })
-		// Count the samples and bytes of the imported versions. rounds lists their numbers, each after ", ": in the
-		// table of samples, an import's campaign is the dataset's name and its round the version.
-		var space, rounds string
+
+		// Count the samples and bytes of the imported versions. rounds lists their numbers: in the table of samples, an
+		// import's campaign is the dataset's name and its round the version.
+		var space string
+		var rounds []string
 		for _, v := range versions {
 			// The samples of any other version belong to a campaign or to its sources.
 			if v.Import == nil || (command.Version != 0 && v.Version != command.Version) {
@@ -266,7 +284,7 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 			}
 
 			space = v.Import.Space
-			rounds = fmt.Sprintf("%s, %d", rounds, v.Version)
+			rounds = append(rounds, fmt.Sprint(v.Version))
 			command.Samples += v.Samples - v.Erased()
 
 			row := uint64(0)
@@ -284,7 +302,7 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 			return nil
 		}
 
-		deleted := fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), rounds[2:])
+		deleted := fmt.Sprintf("campaign = %s AND round IN (%s)", api.SQLText(in.Name), humanize.List(rounds))
 		if err := c.addRows(ctx, command, space, loop.SampleParts, deleted); err != nil {
 			return err
 		}

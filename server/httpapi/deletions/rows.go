@@ -113,6 +113,7 @@ func (c *routes) addRows(
 func (b bitmap) indices() state.Indices {
 	var rows []uint64
 	for _, word := range b {
+		// Visit the set bits from the lowest; remaining &= remaining - 1 clears that bit.
 		for remaining := word[1]; remaining != 0; remaining &= remaining - 1 {
 			rows = append(rows, word[0]*wordRows+uint64(bits.TrailingZeros64(remaining)))
 		}

@@ -12,22 +12,22 @@ import (
 
 // setAuthor overwrites the authors that a request states with the name of its token (C33): the field Author of the
 // input, of its Body, of what they embed, and of pins and bans. An Author elsewhere describes data, not the change.
-func setAuthor(v reflect.Value, name string) {
-	if v.Kind() == reflect.Pointer && v.Type().Elem().Kind() == reflect.Struct {
-		if v.IsNil() { // an optional body
-			if _, ok := v.Type().Elem().FieldByName("Author"); !ok {
+func setAuthor(input reflect.Value, name string) {
+	if input.Kind() == reflect.Pointer && input.Type().Elem().Kind() == reflect.Struct {
+		if input.IsNil() { // an optional body
+			if _, ok := input.Type().Elem().FieldByName("Author"); !ok {
 				return
 			}
-			v.Set(reflect.New(v.Type().Elem()))
+			input.Set(reflect.New(input.Type().Elem()))
 		}
-		v = v.Elem()
+		input = input.Elem()
 	}
 
-	if v.Kind() != reflect.Struct {
+	if input.Kind() != reflect.Struct {
 		return
 	}
 
-	for field, value := range v.Fields() {
+	for field, value := range input.Fields() {
 		switch {
 		case field.Name == "Author" && value.Kind() == reflect.String:
 			value.SetString(name)

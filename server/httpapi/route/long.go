@@ -38,8 +38,11 @@ func (c *Server) Begin(
 	description.ID = hex.EncodeToString(sum[:8])
 	return registry.Start(description, audience,
 		func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			ctx = WithRequestID(WithAccess(replica.WithRequestOf(ctx, requestCtx), AccessOf(requestCtx)),
-				RequestID(requestCtx))
+			// The operation outlives the request, so copy the request's values into the operation's own context.
+			ctx = replica.WithRequestOf(ctx, requestCtx)
+			ctx = WithAccess(ctx, AccessOf(requestCtx))
+			ctx = WithRequestID(ctx, RequestID(requestCtx))
+
 			result, err := work(ctx, progress)
 			if err != nil {
 				return api.OperationResult{}, c.Problem(ctx, err)
@@ -69,16 +72,20 @@ func (c acceptedPassthrough) Problem(ctx context.Context, err error) error {
 	return c.Server.Problem(ctx, err)
 }
 
-// RegisterLong adds a route whose handler f runs as an operation, and so continues if the client disconnects. field is
-// where the operation keeps the result. Only the caller and operators see the operation: its result and its errors may
-// name any space, or quote a condition (C35, C39).
+// RegisterLong adds a route whose handler f runs as a long-running operation, and so continues if the client
+// disconnects. resultField returns the address of the field of an [api.OperationResult] that holds f's result.
+//
+// Only the caller and operators see the operation: its result and its errors may name any space, or quote a condition
+// (C35, C39).
 func RegisterLong[I, O any](
 	to huma.API,
 	c *Server,
-	o huma.Operation,
-	field func(*api.OperationResult) **O,
 	f func(context.Context, *I) (O, error),
+	resultField func(*api.OperationResult) **O,
+	o huma.Operation,
+	description ...string,
 ) {
+	o.Description = strings.Join(description, " ")
 	o.Responses = map[string]*huma.Response{"202": {
 		Description: "Only with the header Prefer: respond-async. The operation is still running",
 		Content: map[string]*huma.MediaType{
@@ -91,8 +98,11 @@ func RegisterLong[I, O any](
 	o.Middlewares = append(o.Middlewares, func(h huma.Context, next func(huma.Context)) {
 		next(huma.WithValue(h, asyncKey{}, strings.Contains(h.Header("Prefer"), "respond-async")))
 	})
+
 	huma.Register(to, o, Handler(acceptedPassthrough{c}, func(ctx context.Context, in *I) (out O, err error) {
 		caller := Caller(ctx)
+
+		// Requests with equal keys share one operation, so that a retry joins the operation that it has started.
 		key := []any{o.OperationID, caller.Name, in}
 
 		// A deletion without an ID is not a retry, so it must not join an earlier one: it must also find the rows that
@@ -106,23 +116,25 @@ func RegisterLong[I, O any](
 			operations.Audience{Private: true, Caller: caller.Name}, key,
 			func(ctx context.Context, _ operations.ProgressFunc) (result api.OperationResult, _ error) {
 				out, err := f(ctx, in)
-				*field(&result) = &out
+				*resultField(&result) = &out
 				return result, err
 			})
 		if err != nil {
 			return out, err
 		}
 
+		// Wait for the result. A client that prefers an asynchronous response gets 202 if that takes too long.
 		waitCtx := ctx
-		cancel := context.CancelFunc(func() {})
 		if async, _ := ctx.Value(asyncKey{}).(bool); async {
+			var cancel context.CancelFunc
 			waitCtx, cancel = context.WithTimeout(ctx, asyncAfter)
+			defer cancel()
 		}
-		defer cancel()
 
-		switch result, err := running.Wait(waitCtx); {
+		result, err := running.Wait(waitCtx)
+		switch {
 		case err == nil:
-			return **field(&result), nil
+			return **resultField(&result), nil
 		case waitCtx.Err() != nil && ctx.Err() == nil:
 			return out, &accepted{running.Status()}
 		default:

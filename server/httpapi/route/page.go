@@ -25,7 +25,8 @@ type Page[T any] struct {
 	// Total counts the entries that were added.
 	Total int
 
-	search      string
+	search string
+	// The page consists of the entries [offset, end) of the sorted list.
 	offset, end int
 	compare     func(a, b T) int
 	// kept includes the first end entries. If full is set, kept[:end] is sorted.
@@ -43,7 +44,8 @@ func NewPage[T any](q api.ListQuery, defaultSort string, orders SortKeys[T]) (*P
 			WithRemedy("use one of %s", humanize.List(lists.SortedKeys(orders)))
 	}
 
-	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + cmp.Or(q.Limit, math.MaxInt32/2)}
+	limit := cmp.Or(q.Limit, math.MaxInt32/2) // 0 means no limit
+	p := &Page[T]{search: strings.ToLower(q.Search), offset: q.Offset, end: q.Offset + limit}
 	p.compare = func(a, b T) int {
 		switch c := order(a, b); {
 		case c == 0:
