@@ -11,18 +11,21 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
 // amendRound recomputes a proposed round from the same evidence with a user's pins and bans, and proposes the
 // result in its place.
 func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
-	pins, bans := withDefaultAuthor(&in.Body, in.Body.Pins), withDefaultAuthor(&in.Body, in.Body.Bans)
+	pins := withDefaultAuthor(&in.Body, in.Body.Pins)
+	bans := withDefaultAuthor(&in.Body, in.Body.Bans)
 	if len(pins)+len(bans) == 0 {
 		return api.Proposal{}, invalid.Errorf("pins", "the amendment is empty").
 			WithRemedy("name a slice and its share under pins, or a slice under bans")
 	}
 
+	// Find the proposal that the user has reviewed, and the inputs from which it was decided.
 	var proposal state.Proposal
 	var inputs decisionInputs
 	var unitSize, retriedSerial int
@@ -39,10 +42,11 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 			// Recognise a retry of the same amendment after a lost response (C10): the next proposal is then its
 			// result. Serials count from 1, so all[proposal.Serial] is that next one.
 			all := s.Proposals(in.Name)
-			if proposal.Ruling.To == state.ProposalAmended && proposal.Serial < len(all) &&
-				all[proposal.Serial].Open != nil &&
-				proposal.Ruling.Author == in.Body.Author && proposal.Ruling.Reason == in.Body.Reason &&
-				startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
+			ruling := proposal.Ruling
+			amendedAlike := ruling.To == state.ProposalAmended &&
+				ruling.Author == in.Body.Author && ruling.Reason == in.Body.Reason
+			nextWaits := proposal.Serial < len(all) && all[proposal.Serial].Open != nil
+			if amendedAlike && nextWaits && startsWithOverrides(all[proposal.Serial].Open.Budget, pins, bans) {
 				retriedSerial = proposal.Serial + 1
 				err = nil
 			}
@@ -118,9 +122,8 @@ func withDefaultAuthor(amendment *api.Amend, all []loop.Override) (out []loop.Ov
 func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
 	out := slices.Clone(added)
 	for _, o := range earlier {
-		if !slices.ContainsFunc(slices.Concat(added, opposite), func(n loop.Override) bool {
-			return reflect.DeepEqual(n.Slice, o.Slice)
-		}) {
+		sameSlice := func(other loop.Override) bool { return reflect.DeepEqual(other.Slice, o.Slice) }
+		if !slices.ContainsFunc(slices.Concat(added, opposite), sameSlice) {
 			out = append(out, o)
 		}
 	}
@@ -129,7 +132,8 @@ func mergeOverrides(added, opposite, earlier []loop.Override) []loop.Override {
 
 // startsWithOverrides reports whether a budget begins with these pins and bans.
 func startsWithOverrides(b *loop.Budget, pins, bans []loop.Override) bool {
-	return b != nil && len(b.Pins) >= len(pins) && len(b.Bans) >= len(bans) &&
-		(len(pins) == 0 || reflect.DeepEqual(b.Pins[:len(pins)], pins)) &&
-		(len(bans) == 0 || reflect.DeepEqual(b.Bans[:len(bans)], bans))
+	hasPrefix := func(all, prefix []loop.Override) bool {
+		return len(prefix) == 0 || reflect.DeepEqual(lists.Head(all, len(prefix)), prefix)
+	}
+	return b != nil && hasPrefix(b.Pins, pins) && hasPrefix(b.Bans, bans)
 }

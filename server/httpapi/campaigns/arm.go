@@ -21,16 +21,17 @@ type armTotals struct {
 }
 
 func (t *armTotals) add(other *armTotals) {
-	t.samples = t.samples + other.samples
-	t.accepted = t.accepted + other.accepted
-	t.rejected = t.rejected + other.rejected
-	t.measured = t.measured + other.measured
-	t.millis = t.millis + other.millis
-	t.evaluated = t.evaluated + other.evaluated
-	t.failed = t.failed + other.failed
+	t.samples += other.samples
+	t.accepted += other.accepted
+	t.rejected += other.rejected
+	t.measured += other.measured
+	t.millis += other.millis
+	t.evaluated += other.evaluated
+	t.failed += other.failed
 	t.effective += other.effective
 }
 
+// yield converts the totals to rates, and to the cost of one accepted sample. A rate without data is nil.
 func (t *armTotals) yield(price *loop.Price) api.CanaryYield {
 	out := api.CanaryYield{
 		Samples:   t.samples,

@@ -39,12 +39,19 @@ learn_from: [{model_line: detector}]
 
 func (c *routes) registerCampaigns(to huma.API) {
 	route.Add(to, c, c.createCampaign,
-		route.Post("/v1/campaigns", "create-campaign", "Create a campaign", "Campaigns", api.RoleTuner))
+		route.Post("/v1/campaigns", "create-campaign",
+			"Create a campaign", "Campaigns", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/campaigns", "campaign", campaignExample)
+
 	route.Add(to, c, c.listCampaigns,
-		route.Get("/v1/campaigns", "list-campaigns", "List campaigns", "Campaigns", api.RoleViewer), listDescription)
-	route.Add(to, c, c.showCampaign, route.Get("/v1/campaigns/{name}", "show-campaign",
-		"Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+		route.Get("/v1/campaigns", "list-campaigns",
+			"List campaigns", "Campaigns", api.RoleViewer),
+		listDescription)
+
+	route.Add(to, c, c.showCampaign,
+		route.Get("/v1/campaigns/{name}", "show-campaign",
+			"Get a campaign and its sample counts", "Campaigns", api.RoleViewer))
+
 	c.registerSteering(to)
 }
 
@@ -84,7 +91,6 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err == nil {
 		err = c.checkLearnFrom(ctx, &campaign)
 	}
-
 	if err == nil {
 		err = authoriseCampaign(ctx, &campaign, in.Force)
 	}
@@ -133,7 +139,6 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	if err == nil {
 		err = c.checkGeneratorFits(ctx, &campaign)
 	}
-
 	if err != nil {
 		return api.Put{}, spec.Locate(in.RawBody, err)
 	}
@@ -203,15 +208,15 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 
 	// Training samples count only while they are unseen, but evaluation samples accumulate.
 	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
-	most := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
+	maxOutcomes := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
 	ownSamples := len(c.LearnFrom) > 0 &&
 		!slices.ContainsFunc(c.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet != "" })
-	if !ownSamples || c.FirstSamples > 0 || most >= uint64(policy.MinimumRows) {
+	if !ownSamples || c.FirstSamples > 0 || maxOutcomes >= uint64(policy.MinimumRows) {
 		return ""
 	}
 	return fmt.Sprintf(
 		"Its samples give a model at most %d outcomes, but minimum_rows is %d: only scores or other examples can steer it. "+
-			"Lower that key, or use the policy tail or reward.", most, policy.MinimumRows)
+			"Lower that key, or use the policy tail or reward.", maxOutcomes, policy.MinimumRows)
 }
 
 // withinBudgets makes a change if the budgets admit it. Such changes are serialised, so two cannot reserve the same
@@ -262,10 +267,13 @@ func (c *routes) campaignExists(ctx context.Context, name string) (exists bool) 
 // checkEndDate rejects a campaign whose end date has passed. If the campaign exists, the request is a retry and is
 // accepted on any date.
 func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) error {
-	campaignExists := c.campaignExists(ctx, campaign.Name)
+	if c.campaignExists(ctx, campaign.Name) {
+		return nil
+	}
+
 	now := time.Now().UTC()
-	for i := range campaign.Until {
-		if u := &campaign.Until[i]; !campaignExists && u.Over(leader.Day(time.Now())) {
+	for i, u := range campaign.Until {
+		if u.Over(leader.Day(now)) {
 			return invalid.Errorf(fmt.Sprintf("until[%d].date", i),
 				"%s is in the past: the server's date is %s (UTC)", u.Date, now.Format(time.DateOnly)).
 				WithRemedy("the last day on which a round is to be decided")
@@ -292,12 +300,12 @@ func countedDomain(c *loop.Campaign) loop.Domain {
 }
 
 // describeInSpace fills in the fields of a campaign that name factors and levels of its space.
-func describeInSpace(out *api.Campaign, terms *loop.Campaign, space *loop.Space) {
-	out.SettingsFor = terms.SettingsFor.Describe(space)
-	if len(terms.Hold) > 0 {
-		out.Hold = space.Describe(terms.Hold)
+func describeInSpace(out *api.Campaign, definition *loop.Campaign, space *loop.Space) {
+	out.SettingsFor = definition.SettingsFor.Describe(space)
+	if len(definition.Hold) > 0 {
+		out.Hold = space.Describe(definition.Hold)
 	}
-	if by := space.Factor(terms.QuotaBy); by >= 0 {
+	if by := space.Factor(definition.QuotaBy); by >= 0 {
 		out.Classes = lists.Map(space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
 	}
 }
@@ -310,41 +318,41 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			return
 		}
 
-		terms := campaign.Campaign
+		definition := campaign.Campaign
 		out = api.Campaign{
 			Name:             in.Name,
 			State:            coordinator.StateOf(s, &campaign),
 			Round:            campaign.Round,
-			Rounds:           terms.Rounds,
-			FirstSamples:     terms.FirstSamples,
-			SearchSamples:    terms.SearchSamples,
-			SearchRounds:     terms.SearchRounds,
-			Space:            humanize.Versioned(terms.Space, campaign.SpaceVersion),
-			Generator:        terms.Generator,
-			GeneratorVersion: terms.GeneratorVersion,
-			Settings:         terms.Settings,
-			Gates:            terms.Gates,
-			Owner:            terms.Owner,
-			Seed:             terms.Seed,
+			Rounds:           definition.Rounds,
+			FirstSamples:     definition.FirstSamples,
+			SearchSamples:    definition.SearchSamples,
+			SearchRounds:     definition.SearchRounds,
+			Space:            humanize.Versioned(definition.Space, campaign.SpaceVersion),
+			Generator:        definition.Generator,
+			GeneratorVersion: definition.GeneratorVersion,
+			Settings:         definition.Settings,
+			Gates:            definition.Gates,
+			Owner:            definition.Owner,
+			Seed:             definition.Seed,
 			Document:         campaign.Document,
 			Sequence:         s.Sequence(),
 			Version:          campaign.Version,
-			Samples:          terms.Samples,
-			Money:            terms.Money,
+			Samples:          definition.Samples,
+			Money:            definition.Money,
 			Spent:            float64(campaign.Spent.Millis) / 1000,
 			Loading:          float64(campaign.Spent.Loading) / 1000,
 			Usage:            usageOf(&campaign),
-			Priority:         terms.Priority.String(),
+			Priority:         definition.Priority.String(),
 			Deadline:         formatDeadline(campaign.Deadline),
 			Completion:       completion(l.Completion(s, &campaign)),
 		}
 
-		for _, entry := range terms.LearnFrom {
+		for _, entry := range definition.LearnFrom {
 			out.ModelLines = append(out.ModelLines, entry.ModelLine)
 		}
 
-		if space, ok := s.Space(terms.Space, campaign.SpaceVersion); ok {
-			describeInSpace(&out, terms, space.Space)
+		if space, ok := s.Space(definition.Space, campaign.SpaceVersion); ok {
+			describeInSpace(&out, definition, space.Space)
 		}
 
 		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
@@ -352,13 +360,13 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Completion = cmp.Or(out.Completion, new(api.Completion))
 			out.Completion.Endangers = strings.Join(names, ",")
 		}
-		e := out.Completion
-		if e != nil && campaign.State != state.Done &&
-			(e.Deadline == api.DeadlineAtRisk || e.Deadline == api.DeadlineMissed) {
-			e.Possible = route.ToSecond(l.EarliestDeadline(terms, time.UnixMicro(campaign.Deadline)))
+		eta := out.Completion
+		mayBeLate := eta != nil && (eta.Deadline == api.DeadlineAtRisk || eta.Deadline == api.DeadlineMissed)
+		if mayBeLate && campaign.State != state.Done {
+			eta.Possible = route.ToSecond(l.EarliestDeadline(definition, time.UnixMicro(campaign.Deadline)))
 		}
 
-		// What users have changed. The campaign as created is version 1, so the first amendment makes version 2.
+		// What users have changed.
 		if steered := campaign.Steered; steered.To != "" {
 			out.Steered = &api.Steered{
 				To:       string(steered.To),
@@ -371,36 +379,12 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		}
 
 		for i, a := range campaign.Amendments {
-			amendment := api.Amendment{
-				Version: 2 + i,
-				Samples: a.Samples,
-				Rounds:  a.Rounds,
-				Money:   a.Money,
-				At:      route.RFC3339(a.At),
-				Author:  a.Author,
-				Reason:  a.Reason,
-			}
-			if a.Policy != "" {
-				amendment.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
-			}
-
-			if a.SpaceVersion > 0 {
-				amendment.Space = humanize.Versioned(terms.Space, a.SpaceVersion)
-			}
-			if a.Priority != nil {
-				amendment.Priority = a.Priority.String()
-			}
-			if a.Deadline != nil {
-				amendment.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
-			}
-			if a.Gated {
-				amendment.Gates = amendedGates(&a)
-			}
-			out.Amendments = append(out.Amendments, amendment)
+			// The campaign as created is version 1, so the first amendment makes version 2.
+			out.Amendments = append(out.Amendments, amendmentResponse(&a, 2+i, definition.Space))
 		}
 
 		if campaign.PolicyVersion > 0 {
-			out.Policy = humanize.Versioned(terms.Policy, campaign.PolicyVersion)
+			out.Policy = humanize.Versioned(definition.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
 				out.Canary = &api.Canary{
 					Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version),
@@ -411,14 +395,14 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 
 		out.Proposal = latestProposal(s, in.Name)
 		out.Verdicts = len(s.Reviews(in.Name))
-		out.Partial = describePartialEvaluation(s, terms, c.Coordinator.KnownModels(terms.Name))
+		out.Partial = describePartialEvaluation(s, definition, c.Coordinator.KnownModels(definition.Name))
 		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
-			out.Cost = new(metered(terms, spent))
+			out.Cost = new(metered(definition, spent))
 		}
 
 		// What it waits for, and its sample counts. inFlight is indexed by domain.
 		var inFlight [3]uint64
-		obstacles := l.Obstacles(s, terms)
+		obstacles := l.Obstacles(s, definition)
 		out.Halt = l.Stalled(s, &campaign)
 
 		if obstacles != nil {
@@ -430,7 +414,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
 
-		domain := countedDomain(terms)
+		domain := countedDomain(definition)
 		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
 		out.GivenUp = campaign.GivenUp[domain]
 		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
@@ -452,6 +436,36 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 		c.addGateStatus(ctx, &out)
 	}
 	return out, err
+}
+
+// amendmentResponse converts an amendment to its API form. version is the campaign's version after the amendment.
+func amendmentResponse(a *state.Amendment, version int, space string) api.Amendment {
+	out := api.Amendment{
+		Version: version,
+		Samples: a.Samples,
+		Rounds:  a.Rounds,
+		Money:   a.Money,
+		At:      route.RFC3339(a.At),
+		Author:  a.Author,
+		Reason:  a.Reason,
+	}
+
+	if a.Policy != "" {
+		out.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
+	}
+	if a.SpaceVersion > 0 {
+		out.Space = humanize.Versioned(space, a.SpaceVersion)
+	}
+	if a.Priority != nil {
+		out.Priority = a.Priority.String()
+	}
+	if a.Deadline != nil {
+		out.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
+	}
+	if a.Gated {
+		out.Gates = amendedGates(a)
+	}
+	return out
 }
 
 // accounting upholds I3: requested = committed + abandoned + in flight + pending. Samples of future rounds count as

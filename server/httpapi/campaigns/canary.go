@@ -19,46 +19,51 @@ import (
 
 // registerCanaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) registerCanaries(to huma.API) {
-	route.Add(to, c, c.policyCanary, route.Get("/v1/policies/{name}/canary", "policy-canary",
-		"Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
+	route.Add(to, c, c.policyCanary,
+		route.Get("/v1/policies/{name}/canary", "policy-canary",
+			"Compare a policy's canary with its stable version", "Policies", api.RoleViewer),
 		"Reports on the latest canary of each campaign: samples per arm, gate rejections, cost per sample, slices",
 		"that only one arm boosts, and the models' failure rate on each arm's evaluation samples. It cannot show",
 		"which arm improved a model, because one model is trained on both. Use an experiment for that.")
 
-	for _, action := range []struct {
-		verb, id, summary, description string
-		nextVersion                    func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion
-	}{
-		{
-			"promote",
-			"promote-policy",
-			"Promote a policy's canary",
-			"The canary's content becomes the next stable version. Campaigns keep their version until they are switched.",
-			func(_ *state.State, canary *state.PolicyVersion) state.PolicyVersion { return *canary },
-		},
-		{"withdraw", "withdraw-policy", "Withdraw a policy's canary",
-			"The stable version's content becomes the next version. Rounds already decided do not change.",
-			func(s *state.State, canary *state.PolicyVersion) state.PolicyVersion {
-				versions := s.PolicyVersions(canary.Policy.Name)[:canary.Policy.Version]
-				for versions[len(versions)-1].Canary > 0 { // the first version is never a canary
-					versions = versions[:len(versions)-1]
-				}
-				return versions[len(versions)-1]
-			}},
-	} {
-		o := route.Post("/v1/policies/{name}/"+action.verb, action.id, action.summary, "Policies", api.RoleTuner)
-		route.Add(to, c, func(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
-			return c.editPolicy(ctx, in.Name, in.Body,
-				func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
-					if latest.Canary == 0 {
-						return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary",
-							in.Name, latest.Policy.Version)
-					}
-					v := action.nextVersion(s, latest)
-					return &state.PutPolicy{Policy: *v.Policy, Document: v.Document}, nil
-				})
-		}, o, action.description)
+	route.Add(to, c, c.promoteCanary,
+		route.Post("/v1/policies/{name}/promote", "promote-policy",
+			"Promote a policy's canary", "Policies", api.RoleTuner),
+		"The canary's content becomes the next stable version. Campaigns keep their version until they are switched.")
+
+	route.Add(to, c, c.withdrawCanary,
+		route.Post("/v1/policies/{name}/withdraw", "withdraw-policy",
+			"Withdraw a policy's canary", "Policies", api.RoleTuner),
+		"The stable version's content becomes the next version. Rounds already decided do not change.")
+}
+
+func (c *routes) promoteCanary(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+	return c.endCanary(ctx, in, true)
+}
+
+func (c *routes) withdrawCanary(ctx context.Context, in *policyRequest[api.Because]) (api.PolicyEdited, error) {
+	return c.endCanary(ctx, in, false)
+}
+
+// endCanary stores a new stable version, with the content of the canary if promote is set, and otherwise with that of
+// the last stable version before the canary.
+func (c *routes) endCanary(
+	ctx context.Context, in *policyRequest[api.Because], promote bool,
+) (api.PolicyEdited, error) {
+	edit := func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+		if latest.Canary == 0 {
+			return nil, loop.Conflict("policy", "%s@%d, the latest version, is not a canary",
+				in.Name, latest.Policy.Version)
+		}
+
+		versions := s.PolicyVersions(in.Name)
+		i := latest.Policy.Version - 1
+		for !promote && versions[i].Canary > 0 { // the first version is never a canary
+			i--
+		}
+		return &state.PutPolicy{Policy: *versions[i].Policy, Document: versions[i].Document}, nil
 	}
+	return c.editPolicy(ctx, in.Name, in.Body, edit)
 }
 
 // fromMillionths converts a share from millionths.

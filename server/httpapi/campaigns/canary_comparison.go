@@ -14,6 +14,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// A canary is a policy version that decides a share of each round, beside the stable version. The two parts of such a
+// round are its arms. This file compares the arms: their sample counts come from the state, and their generation times
+// and the models' failures from the analytics view.
+
 // canaryRounds is how many of a canary's most recent rounds are compared.
 const canaryRounds = 64
 
@@ -26,10 +30,10 @@ type canaryRequest struct {
 // canaryTrial is a campaign that ran a canary, with the rounds that had two arms.
 type canaryTrial struct {
 	forecastInputs
-	trial  api.CanaryTrial
-	price  loop.Price
-	rounds []state.Round
-	spaces []*loop.Space // one per round
+	response api.CanaryTrial
+	price    loop.Price
+	rounds   []state.Round
+	spaces   []*loop.Space // one per round
 }
 
 func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.CanaryComparison, error) {
@@ -50,8 +54,8 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 			if in.Campaign != "" && in.Campaign != campaign.Campaign.Name {
 				continue
 			}
-			if k := findCanaryTrial(s, &campaign, in); k != nil {
-				found = append(found, k)
+			if trial := findCanaryTrial(s, &campaign, in); trial != nil {
+				found = append(found, trial)
 			}
 		}
 	})
@@ -60,15 +64,15 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 		return out, err
 	}
 
-	for _, k := range found {
-		k.forecastInputs, err = c.readForecastInputs(ctx, k.trial.Campaign)
+	for _, trial := range found {
+		trial.forecastInputs, err = c.readForecastInputs(ctx, trial.response.Campaign)
 		if err != nil {
 			return out, err
 		}
-		if err := c.fillArmResults(ctx, k); err != nil {
-			return out, fmt.Errorf("compare the arms of %s: %w", k.trial.Campaign, err)
+		if err := c.fillArmResults(ctx, trial); err != nil {
+			return out, fmt.Errorf("compare the arms of %s: %w", trial.response.Campaign, err)
 		}
-		out.Campaigns = append(out.Campaigns, k.trial)
+		out.Campaigns = append(out.Campaigns, trial.response)
 	}
 	return out, nil
 }
@@ -83,73 +87,73 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 		version = campaign.Canary
 	}
 
-	k := &canaryTrial{price: campaign.Price(), trial: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}}}
+	trial := &canaryTrial{
+		price:    campaign.Price(),
+		response: api.CanaryTrial{Campaign: name, Rounds: []api.CanaryRound{}},
+	}
 
 	// Go back from the newest round. If version is still 0, the first round with a canary of the policy sets it.
 	for _, r := range slices.Backward(s.Rounds(name)) {
 		decided := &r.Decided.Round
-		if decided.Canary == nil || r.Decided.Policy != in.Name ||
-			(version != 0 && decided.Canary.PolicyVersion != version) {
+		hasCanary := decided.Canary != nil && r.Decided.Policy == in.Name
+		if !hasCanary || (version != 0 && decided.Canary.PolicyVersion != version) {
 			continue
 		}
 
 		version = decided.Canary.PolicyVersion
-		if k.trial.Stable == 0 {
-			k.trial.Stable = decided.PolicyVersion
+		if trial.response.Stable == 0 {
+			trial.response.Stable = decided.PolicyVersion
 		}
 		space, ok := s.Space(r.Decided.Space, decided.SpaceVersion)
-		if !ok || len(k.rounds) == canaryRounds {
+		if !ok || len(trial.rounds) == canaryRounds {
 			break
 		}
 
-		k.rounds = append(k.rounds, r)
-		k.spaces = append(k.spaces, space.Space)
+		trial.rounds = append(trial.rounds, r)
+		trial.spaces = append(trial.spaces, space.Space)
 	}
 
-	slices.Reverse(k.rounds)
-	slices.Reverse(k.spaces)
-	k.trial.Canary = version
-	k.trial.Running = usesPolicy && version != 0 && version == campaign.Canary &&
-		campaign.Round < campaign.Campaign.Rounds &&
-		(campaign.State == state.Running || campaign.State == state.Paused)
-	if k.trial.Running && k.trial.Stable == 0 {
-		k.trial.Stable = campaign.PolicyVersion
+	slices.Reverse(trial.rounds)
+	slices.Reverse(trial.spaces)
+	trial.response.Canary = version
+	trial.response.Running = usesPolicy && version != 0 && version == campaign.Canary && hasRoundsToDecide(campaign)
+	if trial.response.Running && trial.response.Stable == 0 {
+		trial.response.Stable = campaign.PolicyVersion
 	}
 	if v, ok := s.Policy(in.Name, version); ok {
-		k.trial.Share = fromMillionths(v.Canary)
+		trial.response.Share = fromMillionths(v.Canary)
 	}
-	if len(k.rounds) == 0 && !k.trial.Running {
+	if len(trial.rounds) == 0 && !trial.response.Running {
 		return nil
 	}
-	return k
+	return trial
 }
 
 // fillArmResults computes each arm's sample counts and failure rates, per round and in total.
-func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
-	// In totals and roundTotals, 0 is the stable arm and 1 the canary.
-	var totals [2]armTotals
-	if len(k.rounds) > 0 {
-		schema, err := c.schema(ctx, &k.forecastInputs)
+func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
+	var totals [2]armTotals // 0 is the stable arm and 1 the canary, as in roundTotals
+	if len(trial.rounds) > 0 {
+		schema, err := c.schema(ctx, &trial.forecastInputs)
 		if err != nil {
 			return err
 		}
 
-		timesQuery := queries.Text("generationTimes", schema, k.splitCondition("train"))
-		times, err := c.queryByComponent(ctx, timesQuery, k.sequence)
+		timesQuery := queries.Text("generationTimes", schema, trial.splitCondition("train"))
+		times, err := c.queryByComponent(ctx, timesQuery, trial.sequence)
 		if err != nil {
 			return err
 		}
 
 		var failures map[componentKey]componentSum
-		if query := k.failuresQuery(schema); query != "" {
-			failures, err = c.queryByComponent(ctx, query, k.sequence)
+		if query := trial.failuresQuery(schema); query != "" {
+			failures, err = c.queryByComponent(ctx, query, trial.sequence)
 			if err != nil {
 				return err
 			}
 		}
 
-		for i := range k.rounds {
-			r := &k.rounds[i]
+		for i := range trial.rounds {
+			r := &trial.rounds[i]
 			decided := &r.Decided.Round
 			var roundTotals [2]armTotals
 			for j := range decided.Components {
@@ -177,8 +181,9 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 				}
 			}
 
+			// Add each arm's effective sample size: its number of samples, discounted for their unequal weights.
 			for arm, canary := range []bool{false, true} {
-				sampler, err := loop.NewSampler(k.spaces[i], decided.Arm(canary))
+				sampler, err := loop.NewSampler(trial.spaces[i], decided.Arm(canary))
 				if err != nil {
 					return err
 				}
@@ -190,17 +195,16 @@ func (c *routes) fillArmResults(ctx context.Context, k *canaryTrial) error {
 				totals[arm].add(&roundTotals[arm])
 			}
 
-			out := api.CanaryRound{
+			trial.response.Rounds = append(trial.response.Rounds, api.CanaryRound{
 				Round:      decided.Number,
-				CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &k.price),
-			}
-			out.OnlyStable = boostedOnlyBy(k.spaces[i], decided, false)
-			out.OnlyCanary = boostedOnlyBy(k.spaces[i], decided, true)
-			k.trial.Rounds = append(k.trial.Rounds, out)
+				CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &trial.price),
+				OnlyStable: boostedOnlyBy(trial.spaces[i], decided, false),
+				OnlyCanary: boostedOnlyBy(trial.spaces[i], decided, true),
+			})
 		}
 	}
 
-	k.trial.Together = compareTotals(&totals[0], &totals[1], &k.price)
+	trial.response.Together = compareTotals(&totals[0], &totals[1], &trial.price)
 	return nil
 }
 
@@ -256,16 +260,16 @@ func (c *routes) queryByComponent(
 }
 
 // splitCondition returns the SQL condition for the campaign's samples of a split in the compared rounds.
-func (k *canaryTrial) splitCondition(split string) string {
-	numbers := lists.Map(k.rounds, func(r state.Round) int { return r.Decided.Round.Number })
-	return queries.Text("inRounds", k.campaign.Name, split, numbers)
+func (trial *canaryTrial) splitCondition(split string) string {
+	numbers := lists.Map(trial.rounds, func(r state.Round) int { return r.Decided.Round.Number })
+	return queries.Text("inRounds", trial.campaign.Name, split, numbers)
 }
 
 // failuresQuery returns the query componentFailures, or "" if there is no sealed version.
-func (k *canaryTrial) failuresQuery(schema string) string {
+func (trial *canaryTrial) failuresQuery(schema string) string {
 	var versions []string
-	for _, line := range k.modelLines() {
-		for i, version := range slices.Backward(k.sealed[line]) {
+	for _, line := range trial.modelLines() {
+		for i, version := range slices.Backward(trial.sealed[line]) {
 			versions = append(versions, fmt.Sprintf("(%s, %s, %d)", api.SQLText(line), api.SQLText(version), i))
 		}
 	}
@@ -273,7 +277,7 @@ func (k *canaryTrial) failuresQuery(schema string) string {
 		return ""
 	}
 
-	samples := api.SamplesByPlace(schema, k.splitCondition("evaluation"))
-	return queries.Text("componentFailures", schema, k.campaign.Name,
+	samples := api.SamplesByPlace(schema, trial.splitCondition("evaluation"))
+	return queries.Text("componentFailures", schema, trial.campaign.Name,
 		humanize.List(versions), samples, api.OfSample("o", "s"))
 }

@@ -108,8 +108,8 @@ func (c *learningCurves) loadSampleCounts(ctx context.Context, view route.Querie
 
 	// The query counts a sample only for the first version that could learn from it, so accumulate the counts.
 	for _, points := range c.points[:len(c.slices)] {
-		for i := range points[min(1, len(points)):] {
-			points[i+1].Samples += points[i].Samples
+		for i := 1; i < len(points); i++ {
+			points[i].Samples += points[i-1].Samples
 		}
 	}
 	return nil
@@ -154,12 +154,15 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		}
 		out.Samples = max(out.Samples, point.Samples)
 	}
+
+	// The overall curve (i == 0) has exact counts, and gets all additional samples. A slice's part is rounded.
 	out.Estimated = i > 0 && c.sampling != Sampling{}
 	if total := uint64(c.latestRoundSamples[0]); i == 0 {
 		out.More = c.extraSamples
 	} else if total > 0 {
 		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
 	}
+
 	extrapolation := loop.Extrapolate(points, out.More)
 	out.Outlook = extrapolation.Outlook
 	out.Sentence = extrapolation.Sentence(out.Name)

@@ -25,12 +25,13 @@ type experimentRequest struct {
 }
 
 func (c *routes) registerExperiments(to huma.API) {
-	route.Add(to, c, c.showExperiment, route.Get("/v1/experiments/{name}", "show-experiment",
-		"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.showExperiment,
+		route.Get("/v1/experiments/{name}", "show-experiment",
+			"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
 func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {
-	e := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
+	out := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
 	var names []string
 	c.View(ctx, func(s *state.State) {
 		for _, campaign := range s.Campaigns() {
@@ -42,7 +43,7 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 
 	i := slices.Index(names, controlArm)
 	if i < 0 {
-		return e, loop.NotFound("experiment",
+		return out, loop.NotFound("experiment",
 			"there is no experiment %q: no campaign is called %s.%s (hone campaign list)", in.Name, in.Name, controlArm)
 	}
 
@@ -50,16 +51,16 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 	for _, name := range append([]string{controlArm}, slices.Delete(names, i, i+1)...) {
 		arm, err := c.arm(ctx, in.Name, name)
 		if err != nil {
-			return e, fmt.Errorf("arm %s: %w", name, err)
+			return out, fmt.Errorf("arm %s: %w", name, err)
 		}
-		e.Arms = append(e.Arms, arm)
+		out.Arms = append(out.Arms, arm)
 	}
 
 	source := comparison.Source{Query: c.Queries.Query}
 	entries := 0
 	c.View(ctx, func(s *state.State) {
-		describeArms(s, &e)
-		if control, ok := s.CampaignSpec(e.Arms[0].Campaign); ok {
+		describeArms(s, &out)
+		if control, ok := s.CampaignSpec(out.Arms[0].Campaign); ok {
 			space, _ := s.Space(control.Space, 0)
 			source.Space = space.Space
 			source.Sequence = s.Sequence()
@@ -67,17 +68,17 @@ func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api
 		}
 	})
 
-	compareArms(&e)
+	compareArms(&out)
 
 	// Compare the arms' models, for each learn_from entry of the control.
 	var err error
 	for entry := 0; entry < entries && err == nil; entry++ {
 		source.Schema, err = api.Schema(ctx, source.Query, source.Space.Name, source.Sequence)
 		if err == nil {
-			err = addModels(ctx, &e, source, entry, in.EvalSet)
+			err = addModels(ctx, &out, source, entry, in.EvalSet)
 		}
 	}
-	return e, err
+	return out, err
 }
 
 // compareArms lists the differences between each arm and the control, which is the first, that confound a comparison.
@@ -96,13 +97,14 @@ func compareArms(e *api.Experiment) {
 	}
 }
 
+// arm describes one arm of an experiment, with its cost, but without its models.
 func (c *routes) arm(ctx context.Context, experiment, name string) (api.ExperimentArm, error) {
 	campaign, err := c.showCampaign(ctx, &route.Named{Name: experiment + "." + name})
 	if err != nil {
 		return api.ExperimentArm{}, err
 	}
 
-	a := api.ExperimentArm{
+	out := api.ExperimentArm{
 		Arm:       name,
 		Campaign:  campaign.Name,
 		Policy:    campaign.Policy,
@@ -125,15 +127,15 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 			return
 		}
 
-		for _, k := range round.Decision.Components {
-			if k.Domain == loop.Train.String() && len(k.Slice) > 0 {
-				a.Boosted += k.Share
+		for _, component := range round.Decision.Components {
+			if component.Domain == loop.Train.String() && len(component.Slice) > 0 {
+				out.Boosted += component.Share
 			}
 		}
 	})
 
 	if err == nil {
-		a.Cost, a.Training, err = c.armCost(ctx, campaign.Name)
+		out.Cost, out.Training, err = c.armCost(ctx, campaign.Name)
 	}
-	return a, err
+	return out, err
 }

@@ -15,34 +15,36 @@ import (
 // describeArms lists the settings and held factors in which each arm differs from the control, and notes an arm whose
 // evaluation samples have other settings.
 func describeArms(s *state.State, e *api.Experiment) {
-	var control []string
-	var evaluation loop.SettingsRules
+	var controlTraits []string
+	var controlEvaluationRules loop.SettingsRules
 	for i := range e.Arms {
-		a := &e.Arms[i]
-		c, ok := s.Campaign(a.Campaign)
+		arm := &e.Arms[i]
+		campaign, ok := s.Campaign(arm.Campaign)
 		if !ok {
 			continue
 		}
 
-		space := s.CampaignSpace(&c)
-		rules := append(loop.SettingsRules{{Settings: c.Campaign.Settings}}, c.Campaign.SettingsFor...)
+		// A trait describes a rule for the generator's settings, or a factor that is held at one level.
+		space := s.CampaignSpace(&campaign)
+		rules := append(loop.SettingsRules{{Settings: campaign.Campaign.Settings}}, campaign.Campaign.SettingsFor...)
 		traits := rules.Describe(space.Space)
-		for _, p := range c.Campaign.Hold {
+		for _, p := range campaign.Campaign.Hold {
 			traits = append(traits, "holds "+space.Space.Describe(loop.Slice{p}))
 		}
 
+		// Keep the rules that apply to evaluation samples. The first arm is the control.
 		rules = slices.DeleteFunc(rules, func(r loop.SettingsRule) bool { return r.Split == loop.Train.String() })
 		if i == 0 {
-			control = traits
-			evaluation = rules
+			controlTraits = traits
+			controlEvaluationRules = rules
 			continue
 		}
 
-		a.Differs = slices.DeleteFunc(traits, func(trait string) bool {
-			return trait == "" || slices.Contains(control, trait)
+		arm.Differs = slices.DeleteFunc(traits, func(trait string) bool {
+			return trait == "" || slices.Contains(controlTraits, trait)
 		})
-		if c.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, evaluation) {
-			e.Uneven = append(e.Uneven, a.Arm+" generates its evaluation samples with other settings than the control")
+		if campaign.Requested[loop.Evaluation] > 0 && !reflect.DeepEqual(rules, controlEvaluationRules) {
+			e.Uneven = append(e.Uneven, arm.Arm+" generates its evaluation samples with other settings than the control")
 		}
 	}
 }

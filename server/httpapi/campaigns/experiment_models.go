@@ -60,25 +60,26 @@ func addModels(ctx context.Context, e *api.Experiment, source comparison.Source,
 
 // addTask adds the models' results on one task. All are measured on one evaluation set, if they share one. It fails if
 // they do not share the set that the request names.
-func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, models []armModel) error {
-	r.UseCriterion()
+func addTask(ctx context.Context, e *api.Experiment, request comparison.Request, models []armModel) error {
+	request.UseCriterion()
 
 	// Choose a set for all models: the first is one side of the comparison, and all others are the second.
-	for i, m := range models {
-		r.Sides[min(i, 1)] = append(r.Sides[min(i, 1)], m.Model)
-		r.Involved = append(r.Involved, m.Campaign)
+	for i, model := range models {
+		request.Sides[min(i, 1)] = append(request.Sides[min(i, 1)], model.Model)
+		request.Involved = append(request.Involved, model.Campaign)
 	}
-	shared, err := r.Choose(ctx)
+	shared, err := request.Choose(ctx)
 	_, fatal := comparison.Obstacle(err)
-	if fatal != nil || (err != nil && r.EvalSet != "") {
+	if fatal != nil || (err != nil && request.EvalSet != "") {
 		return err
 	}
-	for i, m := range models {
-		pairwise := r
-		pairwise.Sides = [2][]comparison.Model{nil, {m.Model}}
+
+	for i, model := range models {
+		pairwise := request
+		pairwise.Sides = [2][]comparison.Model{nil, {model.Model}}
 		pairwise.BySeed = true
-		pairwise.EvalSet = shared.Of(m.Model)
-		out := api.ExperimentModel{Model: m.String(), Task: *r.Task, Metric: m.Metric}
+		pairwise.EvalSet = shared.Of(model.Model)
+		out := api.ExperimentModel{Model: model.String(), Task: *request.Task, Metric: model.Metric}
 		set := shared
 
 		// Compare each later model with the control's, if the control has one.
@@ -94,17 +95,16 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			if obstacle == "" {
 				set = result.Set
 				notes = append([]string{result.Scope()}, result.Warnings...)
-				out.Verdict = result.Sentence(m.arm.Arm, controlArm)
+				out.Verdict = result.Sentence(model.arm.Arm, controlArm)
 				if sums := result.Overall; sums != nil {
-					lower, expected, upper := sums.Interval(.05)
+					lower, expected, upper := sums.Interval(.05) // 95% confidence
 					out.Difference = &loop.Interval{Lower: lower, Expected: expected, Upper: upper}
 					out.Paired = int64(sums.N[1])
 				}
 			}
 
-			e.Notes = append(e.Notes, slices.DeleteFunc(notes, func(note string) bool {
-				return slices.Contains(e.Notes, note)
-			})...)
+			newNotes := slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(e.Notes, note) })
+			e.Notes = append(e.Notes, newNotes...)
 		}
 
 		// Without a shared set, measure the model on one of its own.
@@ -116,12 +116,12 @@ func addTask(ctx context.Context, e *api.Experiment, r comparison.Request, model
 			}
 		}
 
-		out.EvalSet = set.Of(m.Model)
+		out.EvalSet = set.Of(model.Model)
 		out.HeldOut = set.Used == ""
-		if err := addRates(ctx, &r.Source, r.Outcomes(m.Model, r.Task), &out); err != nil {
+		if err := addRates(ctx, &request.Source, request.Outcomes(model.Model, request.Task), &out); err != nil {
 			return err
 		}
-		m.arm.Models = append(m.arm.Models, out)
+		model.arm.Models = append(model.arm.Models, out)
 	}
 	return nil
 }

@@ -17,7 +17,9 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// A forecast is read-only, and is computed from the tables that POST /v1/sql exposes.
+// A forecast predicts how a model's failure rate on each slice would change with more training samples, by
+// extrapolating the slice's learning curve (see [learningCurves]). It is read-only, and is computed from the tables
+// that POST /v1/sql exposes.
 const (
 	// forecastSamples is the default number of additional samples.
 	forecastSamples = 1000
@@ -29,8 +31,9 @@ const (
 )
 
 func (c *routes) registerForecasts(to huma.API) {
-	route.Add(to, c, c.forecast, route.Get("/v1/campaigns/{name}/forecast", "forecast-campaign",
-		"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
+	route.Add(to, c, c.forecast,
+		route.Get("/v1/campaigns/{name}/forecast", "forecast-campaign",
+			"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
 }
 
 // forecastInputs is the part of the state that a forecast needs.
@@ -71,15 +74,15 @@ func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs fo
 		}
 
 		rounds := s.Rounds(name)
-		largest := uint64(0)
+		largestQuota := uint64(0)
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
 
 		for _, round := range rounds {
-			for k := range round.Decided.Round.Components {
-				largest = max(largest, round.Decided.Round.Components[k].Quota)
+			for _, component := range round.Decided.Round.Components {
+				largestQuota = max(largestQuota, component.Quota)
 			}
 		}
-		inputs.sampling = NewSampling(campaign.Total.Committed, largest)
+		inputs.sampling = NewSampling(campaign.Total.Committed, largestQuota)
 	})
 
 	return inputs, err
@@ -106,17 +109,17 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	for n := range rounds {
 		decided := &rounds[n].Decided.Round
 		latest := n == len(rounds)-1
-		for _, k := range decided.Components {
-			if k.Domain == loop.Train && len(k.Slice) > 0 {
-				f := findOrAdd(k.Slice)
-				f.samples += k.Quota
-				f.prioritised = f.prioritised || latest
+		for _, component := range decided.Components {
+			if component.Domain == loop.Train && len(component.Slice) > 0 {
+				usage := findOrAdd(component.Slice)
+				usage.samples += component.Quota
+				usage.prioritised = usage.prioritised || latest
 			}
 		}
 
-		for _, m := range decided.Memory.Slices {
-			if latest && m.Quarantined {
-				findOrAdd(m.Slice).prioritised = true
+		for _, remembered := range decided.Memory.Slices {
+			if latest && remembered.Quarantined {
+				findOrAdd(remembered.Slice).prioritised = true
 			}
 		}
 	}
@@ -124,7 +127,7 @@ func Boosted(rounds []state.Round) []loop.Slice {
 	slices.SortStableFunc(found, func(a, b sliceUsage) int {
 		return cmp.Or(trueFirst(a.prioritised, b.prioritised), cmp.Compare(b.samples, a.samples))
 	})
-	return lists.Map(lists.Head(found, forecastSlices), func(f sliceUsage) loop.Slice { return f.slice })
+	return lists.Map(lists.Head(found, forecastSlices), func(usage sliceUsage) loop.Slice { return usage.slice })
 }
 
 // trueFirst is a comparison that sorts true before false.
@@ -209,9 +212,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 	// versions and may still fall, so do not claim that more samples pay.
 	for i := range out.Slices {
 		f := &out.Slices[i]
-		if f.Outlook == loop.Pays && slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool {
-			return flat.Name == inputs.space.Describe(forecastedSlices[i])
-		}) {
+		isFlat := slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool { return flat.Name == f.Name })
+		if f.Outlook == loop.Pays && isFlat {
 			f.Outlook = loop.Unclear
 			f.Sentence = strings.TrimSuffix(f.Sentence, " More of it pays.") +
 				" But its own samples have shown no significant progress so far, so whether more would pay is open."

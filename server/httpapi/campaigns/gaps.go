@@ -16,12 +16,19 @@ import (
 	"hone/server/httpapi/spaces"
 )
 
+// A campaign has three kinds of data gap, each a list of slices:
+//
+//   - under-represented: deployment has a larger share of the slice than the samples or the evaluation examples have
+//   - breaking: the model fails unusually often on the slice
+//   - costly: the slice is rare, but its failures are expensive
+
 // maxGaps is the maximum number of slices in each list.
 const maxGaps = 10
 
 func (c *routes) registerGaps(to huma.API) {
-	route.Add(to, c, c.findGaps, route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps",
-		"Find a campaign's data gaps", "Campaigns", api.RoleViewer),
+	route.Add(to, c, c.findGaps,
+		route.Get("/v1/campaigns/{name}/gaps", "campaign-gaps",
+			"Find a campaign's data gaps", "Campaigns", api.RoleViewer),
 		"Lists under-represented scenarios, combinations on which the model fails, and rare but costly slices. The",
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
@@ -32,6 +39,7 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 		return out, err
 	}
 
+	// Only the newest sealed version of each model line counts as evidence, hence the window of 1.
 	var space *loop.Space
 	var query loop.EvidenceQuery
 	var sequence uint64
@@ -72,11 +80,11 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 		return out, err
 	}
 
-	g := gapQueries{view: c.Queries, space: space, schema: schema, atLeast: sequence}
-	if err := g.addUnderrepresented(ctx, &out, unboosted); err != nil {
+	finder := gapQueries{view: c.Queries, space: space, schema: schema, atLeast: sequence}
+	if err := finder.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
 	}
-	err = g.addFailing(ctx, &out, &evidence)
+	err = finder.addFailing(ctx, &out, &evidence)
 	return out, err
 }
 
@@ -85,11 +93,11 @@ func unboostedPart(rounds []state.Round) float64 {
 	all := uint64(0)
 	boosted := uint64(0)
 	for _, round := range rounds {
-		for _, k := range round.Decided.Round.Components {
-			if k.Domain == loop.Train {
-				all += k.Quota
-				if k.Reason != nil {
-					boosted += k.Quota
+		for _, component := range round.Decided.Round.Components {
+			if component.Domain == loop.Train {
+				all += component.Quota
+				if component.Reason != nil {
+					boosted += component.Quota
 				}
 			}
 		}
@@ -108,7 +116,8 @@ type gapQueries struct {
 // gapRow is a row of the query gaps.
 type gapRow struct {
 	// Fixed maps the factors of the slice to their levels.
-	Fixed                 map[string]string
+	Fixed map[string]string
+	// Each pair has the count in the slice and the total: of observed items, samples and evaluation examples.
 	Things, AllThings     float64
 	Samples, AllSamples   float64
 	Examples, AllExamples float64
@@ -141,23 +150,24 @@ func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unb
 		out.Samples = max(out.Samples, int64(row.AllSamples))
 	}
 
+	// Compare the shares, and describe the largest gaps.
 	underrepresented, err := g.space.Underrepresented(counts, unboosted)
 	if err != nil {
 		return err
 	}
-	for _, m := range lists.Head(underrepresented, maxGaps) {
-		u := api.Underrepresented{
-			Name:       g.space.Describe(m.Slice),
-			Slice:      g.space.Names(m.Slice),
-			Deployment: m.Deployment,
+	for _, gap := range lists.Head(underrepresented, maxGaps) {
+		described := api.Underrepresented{
+			Name:       g.space.Describe(gap.Slice),
+			Slice:      g.space.Names(gap.Slice),
+			Deployment: gap.Deployment,
 		}
-		if m.Made.Of > 0 {
-			u.Made = new(m.Made.Share())
+		if gap.Made.Of > 0 {
+			described.Made = new(gap.Made.Share())
 		}
-		if m.Evaluated.Of > 0 {
-			u.Evaluated = new(m.Evaluated.Share())
+		if gap.Evaluated.Of > 0 {
+			described.Evaluated = new(gap.Evaluated.Share())
 		}
-		out.Underrepresented = append(out.Underrepresented, u)
+		out.Underrepresented = append(out.Underrepresented, described)
 	}
 	return nil
 }
@@ -175,14 +185,14 @@ func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) 
 }
 
 // addFailing finds the failing slices and the rare but costly ones.
-func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evidence) error {
-	for entry := range max(1, len(e.Learned)) {
+func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *loop.Evidence) error {
+	for entry := range max(1, len(evidence.Learned)) {
 		entryName := ""
-		if len(e.Learned) > 1 {
-			entryName = e.Learned[entry].Describe()
+		if len(evidence.Learned) > 1 {
+			entryName = evidence.Learned[entry].Describe()
 		}
 
-		survey, err := e.Breaking(g.space, uint8(entry))
+		survey, err := evidence.Breaking(g.space, uint8(entry))
 		if err != nil {
 			return err
 		}
@@ -191,20 +201,20 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 
 		// The candidates for a high cost are the failing slices, and those that the space declares as risks.
 		var candidates []loop.Slice
-		for i, f := range slices.Concat(survey.Findings, survey.Uncertain) {
-			candidates = append(candidates, f.Slice)
+		for i, finding := range slices.Concat(survey.Findings, survey.Uncertain) {
+			candidates = append(candidates, finding.Slice)
 			if i < maxGaps {
 				out.Breaking = append(out.Breaking, api.BreakingSlice{
-					Name:      g.space.Describe(f.Slice),
-					Slice:     g.space.Names(f.Slice),
-					Rows:      f.Rows,
-					Failures:  f.Failures,
-					Lower:     f.Lower,
-					Upper:     f.Upper,
-					Lift:      f.Lift,
+					Name:      g.space.Describe(finding.Slice),
+					Slice:     g.space.Names(finding.Slice),
+					Rows:      finding.Rows,
+					Failures:  finding.Failures,
+					Lower:     finding.Lower,
+					Upper:     finding.Upper,
+					Lift:      finding.Lift,
 					Uncertain: i >= len(survey.Findings),
 					Of:        entryName,
-					Sentence:  f.Sentence,
+					Sentence:  finding.Sentence,
 				})
 			}
 		}
@@ -219,20 +229,20 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, e *loop.Evid
 		if err != nil {
 			return err
 		}
-		bySlice, overall := e.Costs(g.space, uint8(entry), candidates, shares)
+		bySlice, overall := evidence.Costs(g.space, uint8(entry), candidates, shares)
 		if overall.PerThousand > out.PerThousand {
 			out.Rate = overall.Rate
 			out.PerThousand = overall.PerThousand
 		}
 
-		for _, c := range loop.Costly(bySlice, &overall) {
+		for _, cost := range loop.Costly(bySlice, &overall) {
 			out.Costly = append(out.Costly, api.CostlySlice{
-				Name:        g.space.Describe(c.Slice),
-				Slice:       g.space.Names(c.Slice),
-				Deployment:  c.Deployment,
-				Rate:        c.Rate,
-				Risk:        c.Risk,
-				PerThousand: c.PerThousand,
+				Name:        g.space.Describe(cost.Slice),
+				Slice:       g.space.Names(cost.Slice),
+				Deployment:  cost.Deployment,
+				Rate:        cost.Rate,
+				Risk:        cost.Risk,
+				PerThousand: cost.PerThousand,
 				Of:          entryName,
 			})
 		}

@@ -16,6 +16,9 @@ import (
 	"hone/spec"
 )
 
+// A gate's setup consists of its parameters and its references: the datasets that the parameters name, such as real
+// images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
+
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
 // without a version gets the version in keep, if it is there, and otherwise its latest.
 func (c *routes) pinGates(
@@ -53,14 +56,17 @@ func (c *routes) pinGates(
 
 // findReference finds a dataset version that a campaign's gates may use.
 func findReference(s *state.State, campaign *loop.Campaign, name string, version int) (loop.Reference, error) {
-	d, ok := s.Dataset(name, version)
-	if latest, exists := s.Dataset(name, 0); !exists {
+	latest, exists := s.Dataset(name, 0)
+	if !exists {
 		remedy := "hone import creates one"
 		if suggestion := spec.Suggest(name, s.Datasets()); suggestion != "" {
 			remedy = suggestion
 		}
 		return loop.Reference{}, &loop.Error{Problem: fmt.Sprintf("there is no dataset %q", name), Remedy: remedy}
-	} else if !ok {
+	}
+
+	d, ok := s.Dataset(name, version)
+	if !ok {
 		return loop.Reference{}, invalid.Errorf("", "dataset %q has no version %d", name, version).
 			WithRemedy("its latest is %d", latest.Version)
 	}
@@ -72,6 +78,8 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 		Samples:   d.Samples,
 		Protected: d.Protected(),
 	}
+
+	// A campaign may keep a retired reference that it already has, but not get a new one.
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
@@ -83,9 +91,7 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 }
 
 func retiredMessage(d *state.DatasetVersion) string {
-	text := fmt.Sprintf("%s@%d is retired", d.Name, d.Version)
-	text += humanize.Optional(": %s", d.Retired.Reason)
-	return text
+	return fmt.Sprintf("%s@%d is retired", d.Name, d.Version) + humanize.Optional(": %s", d.Retired.Reason)
 }
 
 // referencesOf lists the references of all gates, in a fixed order.
@@ -162,7 +168,5 @@ func amendedGates(a *state.Amendment) string {
 			gates[i] += " " + string(p)
 		}
 	}
-	text := cmp.Or(humanize.List(gates), "none")
-	text += humanize.Optional(", with false_rejections %g", a.FalseRejections)
-	return text
+	return cmp.Or(humanize.List(gates), "none") + humanize.Optional(", with false_rejections %g", a.FalseRejections)
 }

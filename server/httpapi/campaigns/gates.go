@@ -13,12 +13,15 @@ import (
 )
 
 func (c *routes) registerGates(to huma.API) {
-	route.Add(to, c, c.changeGates, route.Post("/v1/campaigns/{name}/gates", "change-gates",
-		"Replace a campaign's gates", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.changeGates,
+		route.Post("/v1/campaigns/{name}/gates", "change-gates",
+			"Replace a campaign's gates", "Campaigns", api.RoleTuner),
 		"The new gates apply to all uncommitted samples, including those being checked. Samples that earlier gates",
 		"rejected keep their verdict.")
-	route.Add(to, c, c.listGates, route.Get("/v1/gates", "list-gates",
-		"List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
+
+	route.Add(to, c, c.listGates,
+		route.Get("/v1/gates", "list-gates",
+			"List gates, their requirements and the gate machines", "Campaigns", api.RoleViewer),
 		"A gate rejects every sample that lacks one of its required members. A campaign is rejected if its generator",
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }
@@ -59,6 +62,7 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 		}
 	})
 
+	// Check the new gates on a copy of the campaign: their parameters, and that the generator produces what they need.
 	if current != nil { // otherwise the state machine reports the unknown campaign
 		next := *current
 		next.Gates = in.Body.Gates
@@ -66,9 +70,11 @@ func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.Change
 		next.FalseRejections = in.Body.FalseRejections
 
 		for name, values := range in.Body.Parameters {
-			if parameters, err := loop.CanonicalParameters(values); err != nil {
+			parameters, err := loop.CanonicalParameters(values)
+			if err != nil {
 				return api.Campaign{}, err
-			} else if parameters != nil {
+			}
+			if parameters != nil {
 				next.GateSetups[name] = loop.GateSetup{Parameters: parameters}
 			}
 		}

@@ -84,13 +84,25 @@ func (c *routes) listCampaigns(ctx context.Context, in *listQuery) (api.Campaign
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		all := s.Campaigns()
 		for i := range all {
-			e, definition := newListEntry(s, l, &all[i]), all[i].Campaign
-			group, order := e.group()
-			*[...]*int{&totals.Running, &totals.Paused, &totals.Ended}[order]++
-			totals.Committed = totals.Committed + e.committed
-			totals.Rejected = totals.Rejected + e.rejected
-			totals.Rate = totals.Rate + e.rate
-			if (in.Name == "" || in.Name == definition.Name) && (in.State == "" || in.State == group) &&
+			// The totals cover all campaigns. The page has only those that match the filters and the search.
+			e := newListEntry(s, l, &all[i])
+			group, _ := e.group()
+			switch group {
+			case api.CampaignRunning:
+				totals.Running++
+			case api.CampaignPaused:
+				totals.Paused++
+			default:
+				totals.Ended++
+			}
+			totals.Committed += e.committed
+			totals.Rejected += e.rejected
+			totals.Rate += e.rate
+
+			definition := all[i].Campaign
+			nameMatches := in.Name == "" || in.Name == definition.Name
+			stateMatches := in.State == "" || in.State == group
+			if nameMatches && stateMatches &&
 				page.Matches(definition.Name, definition.Space, definition.Generator, definition.Owner) {
 				page.Add(e)
 			}

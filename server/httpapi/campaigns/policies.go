@@ -45,36 +45,64 @@ type policyRequest[T any] struct {
 
 // registerPolicies adds the routes that manage policies.
 func (c *routes) registerPolicies(to huma.API) {
-	post := func(path, id, summary string) huma.Operation {
-		return route.Post(path, id, summary, "Policies", api.RoleTuner)
-	}
-	route.Add(to, c, c.putPolicy, post("/v1/policies", "put-policy", "Create or update a policy"),
-		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this version, until any newer version is stored.")
+	route.Add(to, c, c.putPolicy,
+		route.Post("/v1/policies", "put-policy",
+			"Create or update a policy", "Policies", api.RoleTuner),
+		"Campaigns keep their current version. With canary, each of them gives that share of its next rounds to this",
+		"version, until any newer version is stored.")
 	route.DescribeDocumentBody(to, "/v1/policies", "policy", policyExample)
+
 	route.Add(to, c, c.listPolicies,
-		route.Get("/v1/policies", "list-policies", "List policies", "Policies", api.RoleViewer))
+		route.Get("/v1/policies", "list-policies",
+			"List policies", "Policies", api.RoleViewer))
+
 	route.Add(to, c, c.showPolicy,
-		route.Get("/v1/policies/{name}", "show-policy", "Get a policy's document", "Policies", api.RoleViewer))
-	route.Add(to, c, c.policyHistory, route.Get("/v1/policies/{name}/history", "policy-history",
-		"List a policy's versions", "Policies", api.RoleViewer))
-	route.Add(to, c, c.diffPolicy, route.Get("/v1/policies/{name}/diff", "diff-policy",
-		"Compare two versions of a policy", "Policies", api.RoleViewer))
+		route.Get("/v1/policies/{name}", "show-policy",
+			"Get a policy's document", "Policies", api.RoleViewer))
+
+	route.Add(to, c, c.policyHistory,
+		route.Get("/v1/policies/{name}/history", "policy-history",
+			"List a policy's versions", "Policies", api.RoleViewer))
+
+	route.Add(to, c, c.diffPolicy,
+		route.Get("/v1/policies/{name}/diff", "diff-policy",
+			"Compare two versions of a policy", "Policies", api.RoleViewer))
+
 	route.Add(to, c, c.rollbackPolicy,
-		post("/v1/policies/{name}/rollback", "rollback-policy", "Roll a policy back to an older version"),
+		route.Post("/v1/policies/{name}/rollback", "rollback-policy",
+			"Roll a policy back to an older version", "Policies", api.RoleTuner),
 		"The older version's document and settings become the next version. No version is ever deleted.")
+
 	const editNote = "The edit creates the next version of the policy's document, preserving comments and order. Campaigns keep their version until they are switched."
-	route.Add(to, c, c.pinSlice, post("/v1/policies/{name}/pin", "pin-slice", "Pin a slice"),
-		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it again changes the share.",
+
+	route.Add(to, c, c.pinSlice,
+		route.Post("/v1/policies/{name}/pin", "pin-slice",
+			"Pin a slice", "Policies", api.RoleTuner),
+		"A pinned slice gets exactly its share of every training mixture, regardless of the evidence. Pinning it",
+		"again changes the share.",
 		editNote)
-	route.Add(to, c, c.unpinSlice, post("/v1/policies/{name}/unpin", "unpin-slice", "Unpin a slice"), editNote)
-	route.Add(to, c, c.banSlice, post("/v1/policies/{name}/ban", "ban-slice", "Ban a slice"),
-		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.", editNote)
-	route.Add(to, c, c.unbanSlice, post("/v1/policies/{name}/unban", "unban-slice", "Unban a slice"), editNote)
+
+	route.Add(to, c, c.unpinSlice,
+		route.Post("/v1/policies/{name}/unpin", "unpin-slice",
+			"Unpin a slice", "Policies", api.RoleTuner),
+		editNote)
+
+	route.Add(to, c, c.banSlice,
+		route.Post("/v1/policies/{name}/ban", "ban-slice",
+			"Ban a slice", "Policies", api.RoleTuner),
+		"A banned slice and its sub-slices are never boosted or probed. Its rows still count as evidence.",
+		editNote)
+
+	route.Add(to, c, c.unbanSlice,
+		route.Post("/v1/policies/{name}/unban", "unban-slice",
+			"Unban a slice", "Policies", api.RoleTuner),
+		editNote)
 
 	c.registerCanaries(to)
 
-	route.Add(to, c, c.adoptPolicy, route.Post("/v1/campaigns/{name}/policy", "adopt-policy",
-		"Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptPolicy,
+		route.Post("/v1/campaigns/{name}/policy", "adopt-policy",
+			"Switch a campaign to a policy version", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 
@@ -157,10 +185,11 @@ func (c *routes) newPolicy(
 			current, _ := s.Policy(put.Name, user.Version)
 			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
 		})
+		if v.Canary > 0 {
+			return // canaryShare has already checked the canary against these campaigns
+		}
+
 		for _, user := range lists.Head(out.Campaigns, maxDryRuns) {
-			if v.Canary > 0 {
-				break // canaryShare has already checked it against these campaigns
-			}
 			campaign, _ := s.Campaign(user.Campaign)
 			dryRuns = append(dryRuns,
 				dryRun(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
@@ -181,12 +210,16 @@ func (c *routes) newPolicy(
 // campaignsBehind returns the campaigns that use an older version of a policy and still have rounds to decide.
 func campaignsBehind(s *state.State, name string, version int) (users []api.PolicyUser) {
 	for _, c := range s.Campaigns() {
-		if (c.State == state.Running || c.State == state.Paused) && c.Campaign.Policy == name &&
-			c.PolicyVersion < version && c.Round < c.Campaign.Rounds {
+		if c.Campaign.Policy == name && c.PolicyVersion < version && hasRoundsToDecide(&c) {
 			users = append(users, api.PolicyUser{Campaign: c.Campaign.Name, Version: c.PolicyVersion})
 		}
 	}
 	return users
+}
+
+// hasRoundsToDecide reports whether a campaign has not ended, and has not decided its last round yet.
+func hasRoundsToDecide(c *state.Campaign) bool {
+	return (c.State == state.Running || c.State == state.Paused) && c.Round < c.Campaign.Rounds
 }
 
 func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.PolicyHistory, err error) {
@@ -215,20 +248,20 @@ func (c *routes) policyHistory(ctx context.Context, in *route.Named) (out api.Po
 
 func (c *routes) diffPolicy(ctx context.Context, in *diffRequest) (out api.PolicyDiff, err error) {
 	c.View(ctx, func(s *state.State) {
-		b, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
+		newer, ok := s.Policy(in.Name, cmp.Or(in.To, len(s.PolicyVersions(in.Name))))
 		if !ok {
 			err = missingPolicy(in.Name, in.To)
 			return
 		}
 
 		// The first version has no predecessor.
-		from := cmp.Or(in.From, max(1, b.Policy.Version-1))
-		a, ok := s.Policy(in.Name, from)
+		from := cmp.Or(in.From, max(1, newer.Policy.Version-1))
+		older, ok := s.Policy(in.Name, from)
 		if !ok {
 			err = missingPolicy(in.Name, from)
 			return
 		}
-		out = policyDiff(&a, &b)
+		out = policyDiff(&older, &newer)
 	})
 
 	return out, err

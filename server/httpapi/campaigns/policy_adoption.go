@@ -60,6 +60,7 @@ func dryRun(s *state.State, campaign *state.Campaign, arms loop.Arms, action str
 		last = &round.Decided.Round
 	}
 
+	// A budget of two samples is enough to find out whether the round can be decided.
 	next := loop.Budget{
 		Campaign:   c.Name,
 		Number:     campaign.Round + 1,

@@ -71,8 +71,9 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		}
 	}
 
-	out.Digest, out.Sequence, out.Decision = open.Round.Digest(), open.Sequence, api.NewDecision(space.Space,
-		&open.Round)
+	out.Digest = open.Round.Digest()
+	out.Sequence = open.Sequence
+	out.Decision = api.NewDecision(space.Space, &open.Round)
 	addEdits(out.Decision, space.Document)
 
 	// Compare it with the previous round. For the first round that is the zero round, which has no samples.
@@ -118,6 +119,7 @@ func checkPreviewable(campaign *state.Campaign, number int) error {
 	return nil
 }
 
+// sliceChanges compares the slice shares of two rounds, and adds each slice's number of samples in the next round.
 func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange {
 	shift := before.Shift(next)
 	out := append([]api.ShareChange{}, shareChanges(space, shift)...)
@@ -175,9 +177,14 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 
 	change := 0.0
 	for _, c := range next.Components {
+		if c.Domain != loop.Train {
+			continue
+		}
+
+		// Draw from each component in proportion to its share.
 		share := float64(c.Quota) / float64(next.Quota(loop.Train))
 		n := uint64(math.Ceil(share * changeSamples))
-		for index := uint64(0); c.Domain == loop.Train && index < n; index++ {
+		for index := range n {
 			scenario, err := to.Scenario(loop.Train, c.Number, index)
 			if err != nil || to.Density(scenario.Codes) == 0 {
 				return nil, err
@@ -213,6 +220,7 @@ func (c *routes) price(ctx context.Context, name string, r *loop.Round) api.Pric
 	return p
 }
 
+// guards returns the limits that kept a round's mixture close to the target and to the previous round.
 func guards(space *loop.Space, policy *loop.Policy, r *loop.Round) *api.Guards {
 	g := &api.Guards{
 		Floor:       policy.Floor,

@@ -16,6 +16,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// A campaign that needs approval does not open its rounds itself. Each decided round becomes a proposal, which a user
+// approves, rejects or amends. That is the proposal's ruling. A campaign's proposals have serial numbers, from 1.
+
+// roundRequest is a request with a body about the round that the path names.
 type roundRequest[T any] struct {
 	CampaignPath
 	Number int `path:"number" minimum:"1" doc:"The round, from 1"`
@@ -23,34 +27,37 @@ type roundRequest[T any] struct {
 }
 
 func (c *routes) registerProposals(to huma.API) {
-	route.Add(to, c, c.listProposals, route.Get("/v1/campaigns/{name}/proposals", "list-proposals",
-		"List a campaign's proposals and their states", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.proposeRound, route.Post("/v1/campaigns/{name}/propose", "propose-round",
-		"Request a new proposal for the next round", "Rounds", api.RoleTuner),
+	route.Add(to, c, c.listProposals,
+		route.Get("/v1/campaigns/{name}/proposals", "list-proposals",
+			"List a campaign's proposals and their states", "Rounds", api.RoleViewer))
+
+	route.Add(to, c, c.proposeRound,
+		route.Post("/v1/campaigns/{name}/propose", "propose-round",
+			"Request a new proposal for the next round", "Rounds", api.RoleTuner),
 		"Recomputes the round without earlier amendments, and replaces any waiting proposal.")
+
 	o := route.Get("/v1/campaigns/{name}/rounds/{number}/preview", "preview-round",
 		"Preview the next round and its changes", "Rounds", api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusConflict)
 	route.Add(to, c, c.previewRound, o,
 		"Returns the waiting proposal or, if there is none, a dry run that is not stored.")
-	o = route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round",
-		"Approve and open a proposed round", "Rounds", api.RoleTuner)
-	o.Description = "Opens exactly the round with the given digest. The request is idempotent."
-	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
-		return c.ruleProposal(ctx, in, true)
-	}, o)
-	o = route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round",
-		"Reject a proposed round", "Rounds", api.RoleTuner)
-	o.Description = "The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is " +
-		"idempotent."
-	route.Add(to, c, func(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
-		return c.ruleProposal(ctx, in, false)
-	}, o)
-	route.Add(to, c, c.amendRound, route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round",
-		"Change the shares of a proposed round", "Rounds", api.RoleTuner),
-		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments.",
-		"They apply to this round only. The result replaces the proposal and needs approval. The request is",
+
+	route.Add(to, c, c.approveRound,
+		route.Post("/v1/campaigns/{name}/rounds/{number}/approve", "approve-round",
+			"Approve and open a proposed round", "Rounds", api.RoleTuner),
+		"Opens exactly the round with the given digest. The request is idempotent.")
+
+	route.Add(to, c, c.rejectRound,
+		route.Post("/v1/campaigns/{name}/rounds/{number}/reject", "reject-round",
+			"Reject a proposed round", "Rounds", api.RoleTuner),
+		"The campaign then waits for new evidence, another policy, or a request for a new proposal. The request is",
 		"idempotent.")
+
+	route.Add(to, c, c.amendRound,
+		route.Post("/v1/campaigns/{name}/rounds/{number}/amend", "amend-round",
+			"Change the shares of a proposed round", "Rounds", api.RoleTuner),
+		"Recomputes the round from the same evidence, adding these pins and bans to those of earlier amendments. They",
+		"apply to this round only. The result replaces the proposal and needs approval. The request is idempotent.")
 }
 
 // proposalResponse converts a proposal to its API form. It needs the space to name the slices.
@@ -76,20 +83,20 @@ func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api
 
 func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.ShareChange) {
 	const fixedPointOne = 1 << 32
-	for _, x := range changes {
-		name := space.Describe(x.Slice)
-		if x.Over == loop.OverCurriculum {
+	for _, change := range changes {
+		name := space.Describe(change.Slice)
+		if change.Over == loop.OverCurriculum {
 			name = "the curriculum"
 		}
-		if x.Replay {
+		if change.Replay {
 			name = api.ReplayName
 		}
 
 		out = append(out, api.ShareChange{
 			Name:  name,
-			Slice: space.Names(x.Slice),
-			From:  float64(x.From) / fixedPointOne,
-			To:    float64(x.To) / fixedPointOne,
+			Slice: space.Names(change.Slice),
+			From:  float64(change.From) / fixedPointOne,
+			To:    float64(change.To) / fixedPointOne,
 		})
 	}
 
@@ -104,8 +111,7 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	}
 	campaign, _ := s.Campaign(name)
 	space := s.CampaignSpace(&campaign)
-	response := proposalResponse(name, space.Space, &p)
-	return &response
+	return new(proposalResponse(name, space.Space, &p))
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
@@ -139,6 +145,15 @@ func reviewedProposal(s *state.State, name string, number int, digest loop.Diges
 		digest, number, all[len(all)-1].Digest)
 }
 
+func (c *routes) approveRound(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	return c.ruleProposal(ctx, in, true)
+}
+
+func (c *routes) rejectRound(ctx context.Context, in *roundRequest[api.Rule]) (api.Proposal, error) {
+	return c.ruleProposal(ctx, in, false)
+}
+
+// ruleProposal records a user's ruling on a proposal: its approval, which opens the round, or its rejection.
 func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], approve bool) (api.Proposal, error) {
 	var p state.Proposal
 	var err error
@@ -216,6 +231,12 @@ func checkRoundDue(
 	return campaign, &round, nil
 }
 
+// isAmended reports whether a proposal's budget has pins or bans from a user. The leader adds bans of its own for
+// sign-off.
+func isAmended(b *loop.Budget) bool {
+	return b != nil && (len(b.Pins) > 0 || lists.Count(b.Bans, leader.IsSignOffBan) < len(b.Bans))
+}
+
 // proposeRound recomputes the next round at a user's request, and proposes it.
 func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Proposal, error) {
 	next := leader.Proposal{Author: state.SystemAuthor, Reason: "a user requested a new proposal"}
@@ -243,12 +264,8 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 			// A retry after a lost response must not create another proposal (C10). The request is one if the last
 			// proposal is current, still waits, has the same author and reason, and has no pins or bans from a user.
 			last, exists, changed := leader.Proposed(s, &campaign, &models)
-			isRetry = exists && changed == "" && last.Ruling == nil &&
-				last.Author == next.Author && last.Reason == next.Reason &&
-				(last.Open.Budget == nil || (len(last.Open.Budget.Pins) == 0 &&
-					!slices.ContainsFunc(last.Open.Budget.Bans, func(ban loop.Override) bool {
-						return !leader.IsSignOffBan(ban)
-					})))
+			waits := exists && changed == "" && last.Ruling == nil
+			isRetry = waits && last.Author == next.Author && last.Reason == next.Reason && !isAmended(last.Open.Budget)
 		}
 	})
 

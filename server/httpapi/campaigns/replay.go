@@ -22,10 +22,11 @@ import (
 const maxDifferences = 20
 
 func (c *routes) registerReplays(to huma.API) {
-	route.Add(to, c, c.replayRound, route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round",
-		"Recompute a past round and compare the result", "Rounds", api.RoleViewer),
-		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same",
-		"build on the same architecture must produce the same bytes. No state is changed.")
+	route.Add(to, c, c.replayRound,
+		route.Post("/v1/campaigns/{name}/rounds/{number}/replay", "replay-round",
+			"Recompute a past round and compare the result", "Rounds", api.RoleViewer),
+		"Uses the round's evidence object, space and policy versions, previous round, budget and seed. The same build",
+		"on the same architecture must produce the same bytes. No state is changed.")
 }
 
 // decisionInputs are the inputs of a round's decision, except for its evidence.
@@ -76,9 +77,9 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 	return inputs, nil
 }
 
-// decide decides the round again; e is nil if it had no evidence.
-func (a *decisionInputs) decide(e *loop.Evidence) (loop.Round, error) {
-	return a.arms.Decide(a.space, a.previous, e, a.budget, a.seed)
+// decide decides the round again; evidence is nil if it had no evidence.
+func (inputs *decisionInputs) decide(evidence *loop.Evidence) (loop.Round, error) {
+	return inputs.arms.Decide(inputs.space, inputs.previous, evidence, inputs.budget, inputs.seed)
 }
 
 // errAltered means that an evidence object does not match the digest in its round.
@@ -122,6 +123,7 @@ func (c *routes) evidence(ctx context.Context, decided *loop.DecidedRound) (*loo
 	return &e, nil
 }
 
+// replayRound decides a past round again from its stored inputs, and compares the result with the stored round (I4).
 func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, error) {
 	var inputs decisionInputs
 	var err error
@@ -155,6 +157,7 @@ func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, er
 		out.Evidence = api.EvidenceIntact
 	}
 
+	// Evidence that cannot be read is a finding of the replay, not a failure of the request.
 	evidence, err := c.evidence(ctx, decided)
 	switch {
 	case errors.Is(err, errAltered):

@@ -23,14 +23,18 @@ type showRoundRequest struct {
 
 func (c *routes) registerRounds(to huma.API) {
 	route.Add(to, c, c.listRounds,
-		route.Get("/v1/campaigns/{name}/rounds", "list-rounds", "List a campaign's rounds", "Rounds", api.RoleViewer))
-	route.Add(to, c, c.showRound, route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round",
-		"Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
-	huma.Register(to, route.Streams(route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round",
-		"Download a round's canonical bytes", "Rounds", api.RoleViewer),
-		"application/json",
-		"The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes"),
-		c.canonicalRound)
+		route.Get("/v1/campaigns/{name}/rounds", "list-rounds",
+			"List a campaign's rounds", "Rounds", api.RoleViewer))
+
+	route.Add(to, c, c.showRound,
+		route.Get("/v1/campaigns/{name}/rounds/{number}", "show-round",
+			"Get a round, optionally waiting until it is published", "Rounds", api.RoleViewer))
+
+	o := route.Get("/v1/campaigns/{name}/rounds/{number}/canonical", "canonical-round",
+		"Download a round's canonical bytes", "Rounds", api.RoleViewer)
+	o = route.Streams(o, "application/json",
+		"The exact bytes of the decision. The same evidence, policy, space and seed give the same bytes")
+	huma.Register(to, o, c.canonicalRound)
 }
 
 func (c *routes) listRounds(ctx context.Context, in *route.Named) (out api.RoundList, err error) {
@@ -52,7 +56,9 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 
-	for timedOut := wait == 0; ; {
+	// Read the round again after every change of the state. After the timeout, return it as it is.
+	timedOut := wait == 0
+	for {
 		changed := c.Node.Changed()
 		var out api.Round
 		var space state.SpaceVersion

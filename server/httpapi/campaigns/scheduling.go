@@ -15,32 +15,17 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// registerTerms adds the routes that set a campaign's priority and deadline.
+// registerTerms adds the routes that set a campaign's terms: its priority and its deadline.
 func (c *routes) registerTerms(to huma.API) {
-	o := route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign",
-		"Set a campaign's priority", "Campaigns", api.RoleTuner)
-	o.Description = "Applies to leases from now on; units in flight finish. It does not change which samples the campaign " +
-		"generates."
-	route.Add(to, c, func(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
-		priority, err := loop.ParsePriority(in.Body.Priority)
-		if err == nil {
-			err = authoriseTerms(ctx, priority, false)
-		}
-		if err != nil {
-			return api.Campaign{}, err
-		}
+	route.Add(to, c, c.setPriority,
+		route.Post("/v1/campaigns/{name}/priority", "prioritise-campaign",
+			"Set a campaign's priority", "Campaigns", api.RoleTuner),
+		"Applies to leases from now on; units in flight finish. It does not change which samples the campaign",
+		"generates.")
 
-		return c.changeTerms(ctx, &state.ChangeTerms{
-			Campaign: in.Name,
-			Version:  in.Body.Version,
-			Priority: &priority,
-			Author:   in.Body.Author,
-			Reason:   in.Body.Reason,
-		})
-	}, o)
-
-	route.Add(to, c, c.setDeadline, route.Post("/v1/campaigns/{name}/deadline", "set-deadline",
-		"Set a campaign's deadline", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.setDeadline,
+		route.Post("/v1/campaigns/{name}/deadline", "set-deadline",
+			"Set a campaign's deadline", "Campaigns", api.RoleTuner),
 		"Unless forced, a deadline that cannot be met is rejected, and the error names the earliest feasible one. A",
 		"campaign that misses its deadline keeps running.")
 }
@@ -54,6 +39,24 @@ func authoriseTerms(ctx context.Context, priority loop.Priority, force bool) err
 		"set the priority high or force a deadline, which takes workers from other campaigns")
 }
 
+func (c *routes) setPriority(ctx context.Context, in *campaignRequest[api.Prioritise]) (api.Campaign, error) {
+	priority, err := loop.ParsePriority(in.Body.Priority)
+	if err == nil {
+		err = authoriseTerms(ctx, priority, false)
+	}
+	if err != nil {
+		return api.Campaign{}, err
+	}
+
+	return c.changeTerms(ctx, &state.ChangeTerms{
+		Campaign: in.Name,
+		Version:  in.Body.Version,
+		Priority: &priority,
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+	})
+}
+
 func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDeadline]) (api.Campaign, error) {
 	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
 		return api.Campaign{}, err
@@ -62,7 +65,7 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 	command := &state.ChangeTerms{
 		Campaign: in.Name,
 		Version:  in.Body.Version,
-		Deadline: new(int64),
+		Deadline: new(int64), // 0 removes the deadline
 		Author:   in.Body.Author,
 		Reason:   in.Body.Reason,
 	}
@@ -137,6 +140,7 @@ func completion(c leader.Completion) *api.Completion {
 		return nil
 	}
 
+	// The two lists are indexed by the leader's enumerations, whose zero values have no name.
 	return &api.Completion{
 		Expected: route.ToSecond(c.Expected),
 		Earliest: route.ToSecond(c.Earliest),

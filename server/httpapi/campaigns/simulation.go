@@ -34,8 +34,8 @@ func (c *routes) registerSimulations(to huma.API) {
 		"Simulate what another policy would decide", "Campaigns", api.RoleViewer)
 	o.Metadata = map[string]any{route.EmbedsYAML: true}
 	route.Add(to, c, c.simulate, o,
-		"Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the "+
-			"campaign's own policy. No state is changed. Only one simulation runs at a time.")
+		"Decides future or past rounds with a candidate policy, which need not be stored, and compares them with the",
+		"campaign's own policy. No state is changed. Only one simulation runs at a time.")
 }
 
 // simulationInputs holds the inputs of a simulation.
@@ -124,8 +124,9 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 	for i := max(0, len(sim.rounds)-maxPastRounds); i < len(sim.rounds); i++ {
 		// Skip rounds of another space version, whose densities differ. Rows drawn from them are counted
 		// separately.
-		if sampler, err := loop.NewSampler(sim.space, &sim.rounds[i].Decided.Round); err == nil &&
-			sim.rounds[i].Decided.Round.SpaceVersion == sim.space.Version {
+		round := &sim.rounds[i].Decided.Round
+		sampler, err := loop.NewSampler(sim.space, round)
+		if err == nil && round.SpaceVersion == sim.space.Version {
 			sim.past = append(sim.past, sampler)
 		}
 	}
@@ -155,6 +156,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 		return api.Simulation{}, err
 	}
 
+	// Both policies continue from the campaign's latest round.
 	candidate := sim.chain(sim.candidate)
 	current := sim.chain(sim.current)
 	if n := len(sim.rounds); n > 0 {
@@ -164,6 +166,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	}
 
 	result := loop.NewSimulation(sim.space)
+	// Each round is decided once for each view of the evidence: all rows, and then all but one fold at a time.
 	views := evidence.Views()
 	quota := sim.campaign.Domains[loop.Train].Quota
 	for i := range rounds {
@@ -192,6 +195,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	out.Evidence = evidence.Digest()
 	out.Rows = evidence.TotalRows()
 
+	// List the caveats: what the simulation cannot predict.
 	out.Unpredicted = result.Unpredicted(false)
 	if sim.campaign.Canary > 0 {
 		out.Unpredicted = append(out.Unpredicted,
@@ -267,13 +271,16 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			return api.Simulation{}, fmt.Errorf("evidence of round %d: %w", number, err)
 		}
 
+		// Only the latest rounds are reported. An earlier one only feeds the later ones.
+		reported := i >= len(sim.rounds)-rounds
+
 		// A round is decided once for each view of its evidence: all rows, and then all but one fold at a time.
 		views := []*loop.Evidence{nil}
 		var outcomes *loop.OffPolicy
 		if evidence != nil {
 			views = evidence.Views()
-			if i < len(sim.rounds)-rounds {
-				views = views[:1] // this round is not reported, and only feeds the later ones
+			if !reported {
+				views = views[:1]
 			}
 			outcomes, err = loop.NewOffPolicy(sim.space, evidence, sim.past)
 			if err != nil {
@@ -288,7 +295,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 
 		// Keep only the round decided from the full evidence: the next round's views split different rows.
 		candidate.Last = candidateRounds[:1]
-		if i < len(sim.rounds)-rounds {
+		if !reported {
 			continue
 		}
 

@@ -14,8 +14,9 @@ import (
 )
 
 func (c *routes) registerSpaceAdoption(to huma.API) {
-	route.Add(to, c, c.adoptSpace, route.Post("/v1/campaigns/{name}/space", "adopt-space",
-		"Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.adoptSpace,
+		route.Post("/v1/campaigns/{name}/space", "adopt-space",
+			"Switch a campaign to another version of its space", "Campaigns", api.RoleTuner),
 		"Takes effect from the next round. The version may differ from the current one only in its target. Rounds",
 		"already decided keep their version. The request is idempotent.")
 }
@@ -24,7 +25,7 @@ func (c *routes) registerSpaceAdoption(to huma.API) {
 // that version.
 func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSpace]) (api.Campaign, error) {
 	return c.amend(ctx, in.Name, in.Body.Expected,
-		func(s *state.State, campaign *state.Campaign, campaignVersion int) (_ state.Command, decide func() error, _ error) {
+		func(s *state.State, campaign *state.Campaign, campaignVersion int) (state.Command, func() error, error) {
 			space, ok := s.Space(campaign.Campaign.Space, in.Body.Version)
 			if !ok {
 				return state.Command{}, nil, route.MissingVersion("space", &route.NamedVersion{
@@ -33,11 +34,13 @@ func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSp
 				})
 			}
 
+			// Dry-run the next round only if the switch is possible. Otherwise the state machine decides about it.
+			var check func() error
 			version := space.Space.Version
 			current, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			if len(campaign.Campaign.Make) == 0 && s.Adoptable(current.Space, space.Space) {
 				campaign.SpaceVersion = version
-				decide = dryRun(s, campaign, leader.ArmsOf(s, campaign),
+				check = dryRun(s, campaign, leader.ArmsOf(s, campaign),
 					fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
 			}
 
@@ -47,11 +50,11 @@ func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSp
 				SpaceVersion: version,
 				Author:       in.Body.Author,
 				Reason:       in.Body.Reason,
-			}}, decide, nil
+			}}, check, nil
 		})
 }
 
-// targetMoves returns the target shares that changed since the previous round.
+// targetMoves returns the target shares that changed by more than half a percentage point since the previous round.
 func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 	decided := round.Decided
 	last, ok := s.Round(decided.Round.Campaign, decided.Round.Number-1)
@@ -59,9 +62,9 @@ func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 		return nil
 	}
 
-	before, ok1 := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
-	current, ok2 := s.Space(decided.Space, decided.Round.SpaceVersion)
-	if !ok1 || !ok2 || !before.Space.SameButDependence(current.Space) {
+	before, hasBefore := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
+	current, hasCurrent := s.Space(decided.Space, decided.Round.SpaceVersion)
+	if !hasBefore || !hasCurrent || !before.Space.SameButDependence(current.Space) {
 		return nil
 	}
 
@@ -74,14 +77,14 @@ func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 		return nil
 	}
 
-	for f := range to {
-		for l := range to[f] {
-			if math.Abs(to[f][l]-from[f][l]) > .005 {
+	for factor := range to {
+		for level := range to[factor] {
+			if math.Abs(to[factor][level]-from[factor][level]) > .005 {
 				all = append(all, api.TargetMove{
-					Factor: current.Space.Factors[f].Name,
-					Level:  current.Space.Factors[f].Levels[l].Name,
-					From:   from[f][l],
-					To:     to[f][l],
+					Factor: current.Space.Factors[factor].Name,
+					Level:  current.Space.Factors[factor].Levels[level].Name,
+					From:   from[factor][level],
+					To:     to[factor][level],
 				})
 			}
 		}

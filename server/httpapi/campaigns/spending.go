@@ -36,30 +36,34 @@ type tally struct {
 
 // readSpending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
-	p := &spending{}
+	spent := &spending{}
 	sequence := uint64(0)
 	c.View(ctx, func(s *state.State) {
-		p.campaign, _ = s.Campaign(name)
-		p.rounds = s.Rounds(name)
+		spent.campaign, _ = s.Campaign(name)
+		spent.rounds = s.Rounds(name)
 		sequence = s.Sequence()
 	})
-	if p.campaign.Total.Committed == 0 {
-		return p, nil
+	if spent.campaign.Total.Committed == 0 {
+		return spent, nil
 	}
 
 	rows, err := route.Select[tally](ctx, c.TrustedQueries, queries.Text("tallies", name), sequence)
 	if err != nil {
 		return nil, fmt.Errorf("cost of campaign %s: %w", name, err)
 	}
+
+	// The rows count by component. Only a training component with a slice is attributed to that slice.
 	sliceByComponent := map[componentKey]loop.Slice{}
-	for i := range p.rounds {
-		round := &p.rounds[i].Decided.Round
-		for _, k := range round.Components {
-			if k.Domain == loop.Train && len(k.Slice) > 0 {
-				sliceByComponent[componentKey{round.Number, k.Number}] = k.Slice
+	for i := range spent.rounds {
+		round := &spent.rounds[i].Decided.Round
+		for _, component := range round.Components {
+			if component.Domain == loop.Train && len(component.Slice) > 0 {
+				sliceByComponent[componentKey{round.Number, component.Number}] = component.Slice
 			}
 		}
 	}
+
+	// Sum the rows by slice and by generator. The evidence only serves to merge the rows of a slice.
 	var evidence loop.Evidence
 	byGenerator := map[string]int64{}
 	for _, row := range rows {
@@ -74,16 +78,21 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 	for i := range evidence.Made {
 		evidence.Made[i].Millis = (evidence.Made[i].Millis + 500) / 1000 // the tallies have microseconds
 	}
+
 	for _, generator := range lists.SortedKeys(byGenerator) {
 		if n := byGenerator[generator]; n > 0 {
-			p.generators = append(p.generators, api.MadeCount{MadeBy: api.MadeBy{Generator: generator}, Samples: n})
+			spent.generators = append(spent.generators, api.MadeCount{
+				MadeBy:  api.MadeBy{Generator: generator},
+				Samples: n,
+			})
 		}
 	}
-	lists.SortByDescending(p.generators, func(c api.MadeCount) int64 { return c.Samples })
-	p.generationTimes = evidence.Made
-	p.progress = leader.ProgressOf(&p.campaign, leader.Day(time.Now()))
-	leader.SetSpending(&p.progress, p.campaign.Campaign, p.generationTimes, p.campaign.Spent)
-	return p, nil
+	lists.SortByDescending(spent.generators, func(c api.MadeCount) int64 { return c.Samples })
+
+	spent.generationTimes = evidence.Made
+	spent.progress = leader.ProgressOf(&spent.campaign, leader.Day(time.Now()))
+	leader.SetSpending(&spent.progress, spent.campaign.Campaign, spent.generationTimes, spent.campaign.Spent)
+	return spent, nil
 }
 
 // cost converts generator time to a cost at the campaign's price.
@@ -145,6 +154,7 @@ func (p *spending) total() *api.Spent {
 		Most:       definition.Money,
 	}
 
+	// With a spending limit, report how many more samples the money buys, and which limit ends the campaign first.
 	if affordable, ok := definition.Pays(&p.progress); ok {
 		left := definition.Samples - min(definition.Samples, p.progress.Samples)
 		out.Pays = &affordable
@@ -179,36 +189,39 @@ func (p *spending) flatSlices(
 	}
 
 	out := []api.FlatSlice{}
+
+	// add lists a slice once, with the history of its quota: the first round, the largest quota, and the latest.
 	add := func(slice loop.Slice, why string) {
-		f := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
-		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == f.Name }) {
+		flat := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
+		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == flat.Name }) {
 			return
 		}
 
 		for i := range p.rounds {
 			round := &p.rounds[i].Decided.Round
 			quota := uint64(0)
-			for _, k := range round.Components {
-				if k.Domain == loop.Train && k.Slice.Equal(slice) {
-					quota += k.Quota
+			for _, component := range round.Components {
+				if component.Domain == loop.Train && component.Slice.Equal(slice) {
+					quota += component.Quota
 				}
 			}
 
-			f.Samples += quota
-			f.Latest = quota
-			if quota > 0 && f.Since == 0 {
-				f.Since = round.Number
+			flat.Samples += quota
+			flat.Latest = quota
+			if quota > 0 && flat.Since == 0 {
+				flat.Since = round.Number
 			}
-			if quota > f.Most {
-				f.Most = quota
-				f.MostRound = round.Number
+			if quota > flat.Most {
+				flat.Most = quota
+				flat.MostRound = round.Number
 			}
 		}
 
+		// The saving per round is the cost of the samples by which the quota has shrunk from its largest.
 		millis, perSample := p.sliceTime(slice)
-		f.Cost = p.cost(millis)
-		f.Saved = p.cost(perSample * float64(f.Most-f.Latest))
-		out = append(out, f)
+		flat.Cost = p.cost(millis)
+		flat.Saved = p.cost(perSample * float64(flat.Most-flat.Latest))
+		out = append(out, flat)
 	}
 
 	for _, r := range damped(memory) {
@@ -219,9 +232,10 @@ func (p *spending) flatSlices(
 		add(r.Slice, why)
 	}
 
-	for i, f := range forecasts {
-		if len(forecastedSlices[i]) > 0 && (f.Outlook == loop.NoLongerPays || f.Outlook == loop.Unlearnable) {
-			add(forecastedSlices[i], string(f.Outlook))
+	for i, forecast := range forecasts {
+		noGain := forecast.Outlook == loop.NoLongerPays || forecast.Outlook == loop.Unlearnable
+		if noGain && len(forecastedSlices[i]) > 0 {
+			add(forecastedSlices[i], string(forecast.Outlook))
 		}
 	}
 	return out

@@ -27,45 +27,27 @@ type extendRequest struct {
 
 // registerSteering adds the routes that control a campaign. Each is idempotent and returns the updated campaign.
 func (c *routes) registerSteering(to huma.API) {
-	for _, r := range []struct {
-		verb, summary, description string
-		to                         state.CampaignState
-	}{
-		{"pause", "Pause a campaign", "No round is decided and no unit is leased until the campaign is resumed. " +
-			"Units in flight finish and are committed, and a round that they complete is published.", state.Paused},
-		{"resume", "Resume a paused campaign", "Has no effect on a campaign that is not paused.", state.Running},
-		{"close", "Close a campaign permanently",
-			"No further round is decided and no unit is leased. Units in flight may still be committed; " +
-				"the remaining samples are cancelled. The last round is published with its committed samples, and published versions are kept.",
-			state.Closed},
-	} {
-		o := route.Post("/v1/campaigns/{name}/"+r.verb, r.verb+"-campaign", r.summary, "Campaigns", api.RoleTuner)
-		route.Add(to, c, func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
-			command := state.SteerCampaign{Campaign: in.Name, To: r.to}
-			if in.Body != nil {
-				command.Author = in.Body.Author
-				command.Reason = in.Body.Reason
-			}
+	route.Add(to, c, c.steerTo(state.Paused),
+		route.Post("/v1/campaigns/{name}/pause", "pause-campaign",
+			"Pause a campaign", "Campaigns", api.RoleTuner),
+		"No round is decided and no unit is leased until the campaign is resumed. Units in flight finish and are",
+		"committed, and a round that they complete is published.")
 
-			steer := func() error {
-				_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
-					current, _ := s.Steered(in.Name)
-					next := command
-					next.Version = current.Version()
-					return state.Command{SteerCampaign: &next}, nil
-				})
-				return err
-			}
+	route.Add(to, c, c.steerTo(state.Running),
+		route.Post("/v1/campaigns/{name}/resume", "resume-campaign",
+			"Resume a paused campaign", "Campaigns", api.RoleTuner),
+		"Has no effect on a campaign that is not paused.")
 
-			if r.to == state.Running {
-				return c.steered(ctx, in.Name,
-					c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer))
-			}
-			return c.steered(ctx, in.Name, steer())
-		}, o, r.description)
-	}
-	route.Add(to, c, c.extendCampaign, route.Post("/v1/campaigns/{name}/extend", "extend-campaign",
-		"Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
+	route.Add(to, c, c.steerTo(state.Closed),
+		route.Post("/v1/campaigns/{name}/close", "close-campaign",
+			"Close a campaign permanently", "Campaigns", api.RoleTuner),
+		"No further round is decided and no unit is leased. Units in flight may still be committed; the remaining",
+		"samples are cancelled. The last round is published with its committed samples, and published versions are",
+		"kept.")
+
+	route.Add(to, c, c.extendCampaign,
+		route.Post("/v1/campaigns/{name}/extend", "extend-campaign",
+			"Change a campaign's total samples, rounds or spending limit", "Campaigns", api.RoleTuner),
 		"The values are totals: later rounds share the remaining samples. A finished campaign starts running again.")
 
 	c.registerGates(to)
@@ -84,6 +66,37 @@ func (c *routes) registerSteering(to huma.API) {
 			}},
 	}}
 	huma.Register(to, watch, c.watchCampaign)
+}
+
+// steerTo returns the handler that pauses, resumes or closes a campaign.
+func (c *routes) steerTo(
+	target state.CampaignState,
+) func(context.Context, *campaignRequest[*api.Steer]) (api.Campaign, error) {
+	return func(ctx context.Context, in *campaignRequest[*api.Steer]) (api.Campaign, error) {
+		command := state.SteerCampaign{Campaign: in.Name, To: target}
+		if in.Body != nil {
+			command.Author = in.Body.Author
+			command.Reason = in.Body.Reason
+		}
+
+		steer := func() error {
+			_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
+				current, _ := s.Steered(in.Name)
+				next := command
+				next.Version = current.Version()
+				return state.Command{SteerCampaign: &next}, nil
+			})
+			return err
+		}
+
+		if target != state.Running {
+			return c.steered(ctx, in.Name, steer())
+		}
+
+		// A campaign that resumes spends money again, so the budgets must admit it.
+		err := c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer)
+		return c.steered(ctx, in.Name, err)
+	}
 }
 
 // steered returns the campaign after a change. It notifies the leader first, so that every lease granted after the
@@ -152,8 +165,8 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		}
 	}
 
-	if in.Body.Money != nil && money != campaign.Campaign.Money && next.Rounds == campaign.Round &&
-		next.Samples == campaign.Domains[loop.Train].Quota {
+	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota
+	if allDecided && in.Body.Money != nil && money != campaign.Campaign.Money {
 		return state.Command{}, loop.Conflict("rounds",
 			"all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
 	}
@@ -203,7 +216,8 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 		defer throttle.Stop()
 
 		var lastSent api.Campaign
-		for sendCounts := true; ; {
+		sendCounts := true
+		for {
 			changed := c.Node.Changed()
 			current, err := c.showCampaign(ctx, in)
 			if err != nil {
@@ -214,8 +228,8 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 			current.Sequence = 0
 
 			// Send any change after the counts' tick, and otherwise only a change of more than the counts.
-			if (sendCounts && !reflect.DeepEqual(current, lastSent)) ||
-				!reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
+			countsDue := sendCounts && !reflect.DeepEqual(current, lastSent)
+			if countsDue || !reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
 				if lines.Encode(current) != nil {
 					return // the client has disconnected
 				}

@@ -26,14 +26,16 @@ type suspectsRequest struct {
 }
 
 func (c *routes) registerSuspects(to huma.API) {
-	route.Add(to, c, c.suspects, route.Get("/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
-		"List failures that may be mislabelled", "Rounds", api.RoleViewer),
+	route.Add(to, c, c.suspects,
+		route.Get("/v1/campaigns/{name}/rounds/{number}/suspects", "round-suspects",
+			"List failures that may be mislabelled", "Rounds", api.RoleViewer),
 		"Covers the slices that the round quarantines or damps because more samples have not helped, and those",
 		"forecast to be unlearnable. For each it lists failures of the newest sealed model version, one per group,",
 		"highest loss first, with the references needed to inspect them.")
 }
 
-// suspects is read-only and, like a forecast, is computed from the analytics tables.
+// suspects lists a model's failures in the slices where more samples have not helped, which suggests wrong labels. It
+// is read-only and, like a forecast, is computed from the analytics tables.
 func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspects, error) {
 	inputs, err := c.readForecastInputs(ctx, in.Name)
 	if err != nil {
@@ -85,9 +87,8 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 
 		for _, s := range unlearnable {
-			if !slices.ContainsFunc(found, func(f suspectEntry) bool {
-				return f.entry == s.entry && f.Name == s.Name
-			}) {
+			same := func(other suspectEntry) bool { return other.entry == s.entry && other.Name == s.Name }
+			if !slices.ContainsFunc(found, same) {
 				found = append(found, s)
 			}
 		}

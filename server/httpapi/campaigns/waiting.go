@@ -11,16 +11,20 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
-// waiting describes what a campaign is waiting for, or returns "" if it is not waiting.
+// waiting describes what a campaign is waiting for, or returns "" if it is not waiting. The text completes the sentence
+// "the campaign waits for". If there are several causes, the first in this function is reported.
 func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
 	pending := campaign.Total.Pending
 	name := campaign.Campaign.Name
 	number := campaign.Round
 	inFlight := obstacles.InFlight != [3]uint64{}
+
+	// First the causes that stop the whole campaign.
 	switch {
 	case campaign.Steered.Halt:
 		return "a user to fix and resume it: " + campaign.Steered.Reason
@@ -53,13 +57,14 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		}
 	}
 
+	// Then the stages of the current round: generation, the check for duplicates, and publication.
 	round, ok := s.Round(name, number)
 	switch {
 	case !ok:
 		return "its first round"
 	case pending > 0 && obstacles.Retrying:
 		return fmt.Sprintf("%s%s, since this failed: %s", api.WaitsForAnother, obstacles.Failed.ID(), obstacles.Problem)
-	case obstacles.Staging.Full() && pending > obstacles.InFlight[0]+obstacles.InFlight[1]+obstacles.InFlight[2]:
+	case obstacles.Staging.Full() && pending > lists.Sum(obstacles.InFlight[:]):
 		return "staging space: its samples in flight fill the server's --staging-limit of " +
 			humanize.Size(obstacles.Staging.Limit)
 	case pending > 0 && (inFlight || obstacles.HasWorker):
@@ -74,6 +79,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 		return ""
 	}
 
+	// The round is published. The next one needs a model version that has learned from it, and any sign-off.
 	signOff := leader.AwaitedSignOff(s, campaign)
 	if lines := leader.Unsealed(s, campaign, &round, models); len(lines) > 0 {
 		relation := "trained on " + name
@@ -100,13 +106,7 @@ func waitingForApproval(s *state.State, name string) string {
 	case p.Ruling.To == state.ProposalRejected:
 		text := fmt.Sprintf("new evidence, or a request for another proposal of round %d: the last was rejected",
 			p.Number)
-		if p.Ruling.Author != "" {
-			text += " by " + p.Ruling.Author
-		}
-		if p.Ruling.Reason != "" {
-			text += " (" + p.Ruling.Reason + ")"
-		}
-		return text
+		return text + humanize.Optional(" by %s", p.Ruling.Author) + humanize.Optional(" (%s)", p.Ruling.Reason)
 	}
 
 	return ""
