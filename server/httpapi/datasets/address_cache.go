@@ -12,6 +12,7 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/internal/invalid"
+	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
@@ -52,6 +53,7 @@ type addressEntry struct {
 	rows    []rowAddress
 }
 
+// rowAddress is a compact [loop.Address]. pack is an index into addressEntry.packs.
 type rowAddress struct {
 	offset       int64
 	length, pack uint32
@@ -72,9 +74,7 @@ func (a *addressCache) lookup(ctx context.Context, d *state.DatasetVersion, rows
 	}
 
 	entry := a.touch(d)
-	select {
-	case entry.loading <- struct{}{}:
-	case <-ctx.Done():
+	if !wait.Send(ctx, entry.loading, struct{}{}) {
 		return nil, ctx.Err()
 	}
 
@@ -111,15 +111,18 @@ func (a *addressCache) touch(d *state.DatasetVersion) *addressEntry {
 	copy(a.entries[1:], a.entries[:index])
 	a.entries[0] = entry
 
-	// rows is the size of the entries so far, from the most recent. The first, which is in use, always stays.
-	for rows, i := uint64(0), 0; i < len(a.entries); i++ {
-		rows += a.entries[i].size
-		if i > 0 && (rows > 4*maxCachedAddresses ||
-			(rows > maxCachedAddresses && time.Since(a.entries[i].lastUsed) > crowdedTTL)) {
-			a.entries[i].idle.Stop()
-			rows -= a.entries[i].size
+	// Visit the other entries from the most recent. keptRows is the size of those that stay, and of the one in use.
+	keptRows := entry.size
+	for i := 1; i < len(a.entries); {
+		other := a.entries[i]
+		rows := keptRows + other.size
+		crowdedOut := rows > maxCachedAddresses && time.Since(other.lastUsed) > crowdedTTL
+		if crowdedOut || rows > 4*maxCachedAddresses {
+			other.idle.Stop()
 			a.entries = slices.Delete(a.entries, i, i+1)
-			i--
+		} else {
+			keptRows = rows
+			i++
 		}
 	}
 	return entry

@@ -69,11 +69,11 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 
 	uses := map[assetID]*assetUse{}
 	for row, err := range api.DecodeManifest(manifest) {
-		source := x
-		sourceRow := row
-		if err == nil && x.origins != nil {
-			source, sourceRow, err = x.origins.sourceOf(&row)
+		if err != nil {
+			return nil, err
 		}
+
+		source, sourceRow, err := x.sourceOf(row)
 		if err != nil {
 			return nil, err
 		}
@@ -81,6 +81,7 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 			continue
 		}
 
+		// No row lists its assets, so recompute them from the sample's name.
 		name, err := nameOf(&sourceRow)
 		if err != nil {
 			return nil, err
@@ -135,6 +136,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		return out, err
 	}
 
+	// Look the assets up in the catalogue, for their licences. Several assets may have one digest.
 	var digests []loop.Digest
 	for id := range uses {
 		digests = append(digests, id.digest)

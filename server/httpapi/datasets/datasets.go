@@ -25,40 +25,65 @@ type DatasetPath struct {
 }
 
 func (c *routes) registerDatasets(to huma.API) {
-	route.Add(to, c, c.listDatasets, withListDescription(route.Get("/v1/datasets", "list-datasets",
-		"List the latest version of each dataset", "Datasets", api.RoleViewer)))
-	route.Add(to, c, c.publishDataset, route.Post("/v1/datasets", "publish-dataset",
-		"Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
-	route.Add(to, c, c.importDataset, route.Post("/v1/datasets/{name}/import", "import-dataset",
-		"Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
-		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are "+
-			"verified. Errors are reported by example and column, and any error aborts the whole import.")
-	route.Add(to, c, c.listVersions, withListDescription(route.Get("/v1/datasets/{name}",
-		"list-dataset-versions", "List a dataset's versions", "Datasets", api.RoleViewer)))
-	route.Add(to, c, c.showDataset,
-		route.Get("/v1/datasets/{name}/{version}", "show-dataset", "Get a dataset version", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.retireDataset, route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset",
-		"Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
-	route.Add(to, c, c.difference, route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets",
-		"Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.usedAssets, route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets",
-		"List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
-	route.Add(to, c, c.impact, route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact",
-		"Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
-		"Uses the sealed models that are known to be trained on exactly one of the two versions. If all were "+
-			"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one "+
-			"model was trained on each version.")
+	route.Add(to, c, c.listDatasets,
+		route.Get("/v1/datasets", "list-datasets",
+			"List the latest version of each dataset", "Datasets", api.RoleViewer),
+		listDescription)
 
-	route.Add(to, c, c.provenance, route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
-		"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
-	route.AddStream(to, c, c.manifest, route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
-		"Download a dataset version's manifest", "Datasets", api.RoleViewer), api.NDJSON,
-		"A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
-	route.AddStream(to, c, c.rows, route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
-		"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer), api.NDJSON,
-		"A header line, then a line per sample")
+	route.Add(to, c, c.publishDataset,
+		route.Post("/v1/datasets", "publish-dataset",
+			"Publish a subset or a mix of dataset versions", "Datasets", api.RoleTuner))
+
+	route.Add(to, c, c.importDataset,
+		route.Post("/v1/datasets/{name}/import", "import-dataset",
+			"Import staged samples as a dataset's next version", "Datasets", api.RoleTuner),
+		"Outcomes posted with this version as their evaluation set need only name its examples. All digests are",
+		"verified. Errors are reported by example and column, and any error aborts the whole import.")
+
+	route.Add(to, c, c.listVersions,
+		route.Get("/v1/datasets/{name}", "list-dataset-versions",
+			"List a dataset's versions", "Datasets", api.RoleViewer),
+		listDescription)
+
+	route.Add(to, c, c.showDataset,
+		route.Get("/v1/datasets/{name}/{version}", "show-dataset",
+			"Get a dataset version", "Datasets", api.RoleViewer))
+
+	route.Add(to, c, c.retireDataset,
+		route.Post("/v1/datasets/{name}/{version}/retire", "retire-dataset",
+			"Retire (deprecate) a dataset version", "Datasets", api.RoleTuner))
+
+	route.Add(to, c, c.difference,
+		route.Get("/v1/datasets/{name}/{version}/diff", "diff-datasets",
+			"Compare the scenarios and provenance of two dataset versions", "Datasets", api.RoleViewer))
+
+	route.Add(to, c, c.usedAssets,
+		route.Get("/v1/datasets/{name}/{version}/assets", "dataset-assets",
+			"List the assets in a dataset version, with their licences", "Datasets", api.RoleViewer))
+
+	route.Add(to, c, c.impact,
+		route.Get("/v1/datasets/{name}/{version}/impact", "dataset-impact",
+			"Compare the models trained on two dataset versions", "Datasets", api.RoleViewer),
+		"Uses the sealed models that are known to be trained on exactly one of the two versions. If all were",
+		"evaluated on the same examples, the comparison is paired. The notes list caveats, for example that only one",
+		"model was trained on each version.")
+
+	route.Add(to, c, c.provenance,
+		route.Get("/v1/datasets/{name}/{version}/provenance", "dataset-provenance",
+			"Get a dataset version's provenance and its overlap with the other split", "Datasets", api.RoleViewer))
+
+	route.AddStream(to, c, c.manifest,
+		route.Get("/v1/datasets/{name}/{version}/manifest", "dataset-manifest",
+			"Download a dataset version's manifest", "Datasets", api.RoleViewer),
+		api.NDJSON, "A header line, then a line per sample; the bytes hash to the version's manifest_sha256")
+
+	route.AddStream(to, c, c.rows,
+		route.Get("/v1/datasets/{name}/{version}/rows", "dataset-rows",
+			"List a dataset version's samples with their scenarios", "Datasets", api.RoleViewer),
+		api.NDJSON, "A header line, then a line per sample")
 }
 
+// datasetResponse converts a dataset version to its API form.
 func datasetResponse(d *state.DatasetVersion) api.Dataset {
 	out := api.Dataset{
 		Name:      d.Name,
@@ -70,6 +95,10 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		Split:     d.Split,
 		Protected: d.Protected(),
 		Audit:     d.Audit,
+		Owner:     d.Owner,
+		Reason:    d.Reason,
+		Retired:   d.Retired != nil,
+		Advisory:  advisory(d),
 	}
 	if d.Import != nil {
 		out.Origin = string(d.Import.Origin)
@@ -90,9 +119,6 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		})
 	}
 
-	out.Owner = d.Owner
-	out.Reason = d.Reason
-	out.Retired = d.Retired != nil
 	if len(d.Erasures) > 0 {
 		out.Erased = &api.Erased{}
 	}
@@ -105,7 +131,7 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
 
-	out.Advisory = advisory(d)
+	// Point to the revised version, in which other samples replace the withdrawn ones.
 	if d.Revised != 0 && !d.Revise {
 		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
@@ -135,14 +161,7 @@ func advisory(d *state.DatasetVersion) string {
 	}
 
 	if r := d.Retired; r != nil {
-		text := "it is retired"
-		if r.Author != "" {
-			text += " by " + r.Author
-		}
-		if r.Reason != "" {
-			text += ": " + r.Reason
-		}
-		all = append(all, text)
+		all = append(all, "it is retired"+humanize.Optional(" by %s", r.Author)+humanize.Optional(": %s", r.Reason))
 	}
 	return strings.Join(all, "; ")
 }
@@ -197,11 +216,11 @@ func (c *routes) publish(
 			WithRemedy("import the subset under another name")
 	}
 
-	x, err := c.newExpansion(ctx, from)
+	expanded, err := c.newExpansion(ctx, from)
 	if err != nil {
 		return api.Published{}, err
 	}
-	where, err := spec.PredicatesOf(x.space, "where", request.Where)
+	where, err := spec.PredicatesOf(expanded.space, "where", request.Where)
 	if err != nil {
 		return api.Published{}, err
 	}
@@ -211,13 +230,14 @@ func (c *routes) publish(
 		Owner:  request.Owner,
 		Reason: request.Reason,
 		From:   from,
-		Space:  x.space.Name,
-		Slice:  x.space.Describe(where),
+		Space:  expanded.space.Name,
+		Slice:  expanded.space.Describe(where),
 	}
 
+	// Scenarios are not stored, so the filter recomputes each sample's scenario from its name.
 	if len(where) > 0 {
 		subset.Contains = func(name loop.Name) (bool, error) {
-			scenario, err := x.scenario(ctx, name)
+			scenario, err := expanded.scenario(ctx, name)
 			return err == nil && where.Matches(scenario.Codes), err
 		}
 	}

@@ -55,18 +55,21 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 
 	a := both[0]
 	b := both[1]
-	out = api.DatasetDiff{A: a.dataset, B: b.dataset, Samples: [2]int64{a.samples, b.samples}, GateSetups: setups}
-	out.Factors = differences(a.levels, b.levels, 0)
-	out.Slices = differences(a.slices, b.slices, minDifference)
-	out.Slices = lists.Head(out.Slices, maxDiffSlices)
-	out.Generators = differences(a.generators, b.generators, 0)
-	out.Versions = differences(a.versions, b.versions, 0)
-	out.Settings = differences(a.settings, b.settings, 0)
-	out.Gates = differences(a.gates, b.gates, 0)
-	out.Shared = b.sharedWith(a)
-	out.Splits = [2]string{a.split, b.split}
-	out.Policies = differences(a.policies, b.policies, 0)
-	return out, nil
+	return api.DatasetDiff{
+		A:          a.dataset,
+		B:          b.dataset,
+		Samples:    [2]int64{a.samples, b.samples},
+		Splits:     [2]string{a.split, b.split},
+		Shared:     b.sharedWith(a),
+		Factors:    differences(a.levels, b.levels, 0),
+		Slices:     lists.Head(differences(a.slices, b.slices, minDifference), maxDiffSlices),
+		Generators: differences(a.generators, b.generators, 0),
+		Versions:   differences(a.versions, b.versions, 0),
+		Settings:   differences(a.settings, b.settings, 0),
+		Gates:      differences(a.gates, b.gates, 0),
+		GateSetups: setups,
+		Policies:   differences(a.policies, b.policies, 0),
+	}, nil
 }
 
 // valueCounts counts samples by attribute value, such as light=low, among the samples whose attribute is known.
@@ -87,6 +90,12 @@ func (c *valueCounts) add(key, attribute string, n int64) {
 	c.attributeOf[key] = attribute
 }
 
+// addKnown counts n samples under a value of an attribute that every sample has, such as its generator.
+func (c *valueCounts) addKnown(key string, n int64) {
+	c.add(key, "", n)
+	c.known[""] += n
+}
+
 func (c *valueCounts) share(key, attribute string) float64 {
 	return float64(c.byValue[key]) / float64(max(c.known[attribute], 1))
 }
@@ -98,7 +107,7 @@ func differences(a, b valueCounts, minDiff float64) []api.ShareDiff {
 
 	out := []api.ShareDiff{}
 	for key, attribute := range attributeOf {
-		d := (api.ShareDiff{Name: key, A: a.share(key, attribute), B: b.share(key, attribute)})
+		d := api.ShareDiff{Name: key, A: a.share(key, attribute), B: b.share(key, attribute)}
 		if math.Abs(d.A-d.B) >= minDiff {
 			out = append(out, d)
 		}
@@ -128,8 +137,8 @@ type tally struct {
 func (t *tally) addDigests(digest, content loop.Digest) {
 	// contents is parallel to digests, so pad it with zeros for the earlier samples that had no content digest.
 	if !content.IsZero() {
-		t.contents = append(append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...),
-			binary.BigEndian.Uint64(content[:]))
+		t.contents = append(t.contents, make([]uint64, len(t.digests)-len(t.contents))...)
+		t.contents = append(t.contents, binary.BigEndian.Uint64(content[:]))
 	}
 	t.digests = append(t.digests, binary.BigEndian.Uint64(digest[:]))
 }
@@ -182,35 +191,26 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 	}
 
 	for _, m := range made {
-		for counter, key := range map[*valueCounts]string{
-			&t.versions: m.Generator,
-			&t.settings: cmp.Or(m.Settings, "defaults"),
-			&t.gates:    cmp.Or(m.Gates, "none recorded"),
-		} {
-			counter.add(key, "", m.Samples)
-			counter.known[""] += m.Samples
-		}
+		t.versions.addKnown(m.Generator, m.Samples)
+		t.settings.addKnown(cmp.Or(m.Settings, "defaults"), m.Samples)
+		t.gates.addKnown(cmp.Or(m.Gates, "none recorded"), m.Samples)
 	}
 
 	// Count the scenarios of the samples that are not erased, separately for each source of a mixed version.
 	counted := map[*expansion]*codeCounts{}
-	n := uint64(0)
+	rowsRead := uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
 		if err != nil {
 			return nil, err
 		}
 
-		source := x
-		sourceRow := row
-		if x.origins != nil {
-			source, sourceRow, err = x.origins.sourceOf(&row)
-			if err != nil {
-				return nil, err
-			}
+		source, sourceRow, err := x.sourceOf(row)
+		if err != nil {
+			return nil, err
 		}
 
-		n++
-		if d.ErasureOf(n-1) != nil {
+		rowsRead++
+		if d.ErasureOf(rowsRead-1) != nil {
 			continue
 		}
 		scenario, err := source.scenarioOfRow(ctx, &sourceRow)
@@ -218,7 +218,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 			return nil, err
 		}
 		if counted[source] == nil {
-			counted[source] = &codeCounts{byCodes: map[[4]int]int64{}, rounds: map[int]int64{}}
+			counted[source] = &codeCounts{byCodes: map[codePair]int64{}, rounds: map[int]int64{}}
 		}
 
 		counted[source].add(sourceRow.Round, scenario.Codes)
@@ -241,13 +241,18 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 
 // codeCounts counts by level code. Codes are cheap to compare, but are meaningful only within one space.
 type codeCounts struct {
-	// The keys of byCodes are two (factor, level) pairs. A key with known in place of the levels counts the
-	// samples in which the factors are known. For a single factor, the second pair is noFactor.
-	byCodes map[[4]int]int64
+	byCodes map[codePair]int64
 	rounds  map[int]int64
 }
 
-const noFactor, known = -1, -2
+// codePair is a pair of levels of two factors or, if otherFactor is noFactor, a single level. With anyLevel in place of
+// the levels, it stands for the samples in which the factors are known: the denominator of the levels' shares.
+type codePair struct{ factor, level, otherFactor, otherLevel int }
+
+const (
+	noFactor = -1
+	anyLevel = -2
+)
 
 func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 	n.rounds[round]++
@@ -256,18 +261,18 @@ func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 			continue
 		}
 
-		n.byCodes[[4]int{f, known, noFactor, noFactor}]++
+		n.byCodes[codePair{f, anyLevel, noFactor, noFactor}]++
 		if code != loop.Absent {
-			n.byCodes[[4]int{f, int(code), noFactor, noFactor}]++
+			n.byCodes[codePair{f, int(code), noFactor, noFactor}]++
 		}
 
 		for g, other := range codesByFactor[:f] {
 			if other == loop.Unknown {
 				continue
 			}
-			n.byCodes[[4]int{g, known, f, known}]++
+			n.byCodes[codePair{g, anyLevel, f, anyLevel}]++
 			if code != loop.Absent && other != loop.Absent {
-				n.byCodes[[4]int{g, int(other), f, int(code)}]++
+				n.byCodes[codePair{g, int(other), f, int(code)}]++
 			}
 		}
 	}
@@ -278,20 +283,17 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 	factor := func(f int) string { return source.space.Factors[f].Name }
 	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
 	for key, n := range counted.byCodes {
-		// A key is a level or a pair of levels, or else the denominator of one of those: see [codeCounts].
-		f := key[0]
-		code := key[1]
-		g := key[2]
-		other := key[3]
+		f := key.factor
+		g := key.otherFactor
 		switch {
-		case g == noFactor && code == known:
+		case g == noFactor && key.level == anyLevel:
 			t.levels.known[factor(f)] += n
 		case g == noFactor:
-			t.levels.add(level(f, code), factor(f), n)
-		case code == known:
+			t.levels.add(level(f, key.level), factor(f), n)
+		case key.level == anyLevel:
 			t.slices.known[factor(f)+factor(g)] += n
 		default:
-			t.slices.add(level(f, code)+" ∧ "+level(g, other), factor(f)+factor(g), n)
+			t.slices.add(level(f, key.level)+" ∧ "+level(g, key.otherLevel), factor(f)+factor(g), n)
 		}
 	}
 
@@ -308,9 +310,7 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 			}
 		})
 
-		t.generators.add(generator, "", n)
-		t.policies.add(policy, "", n)
-		t.generators.known[""] += n
-		t.policies.known[""] += n
+		t.generators.addKnown(generator, n)
+		t.policies.addKnown(policy, n)
 	}
 }

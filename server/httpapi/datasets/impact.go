@@ -45,61 +45,67 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 		}
 	}
 
-	x := &modelComparison{}
-	c.View(ctx, func(s *state.State) { err = x.load(s, &both, in.Line) })
+	compared := &modelComparison{}
+	c.View(ctx, func(s *state.State) { err = compared.load(s, &both, in.Line) })
 	if err != nil {
 		return out, err
 	}
 
-	schema, err := api.Schema(ctx, c.Queries.Query, x.space.Name, x.sequence)
+	schema, err := api.Schema(ctx, c.Queries.Query, compared.space.Name, compared.sequence)
 	if err != nil {
 		return out, err
 	}
 
-	r := comparison.Request{
-		Source:    comparison.Source{Query: c.Queries.Query, Space: x.space, Schema: schema, Sequence: x.sequence},
+	request := comparison.Request{
+		Source: comparison.Source{
+			Query:    c.Queries.Query,
+			Space:    compared.space,
+			Schema:   schema,
+			Sequence: compared.sequence,
+		},
 		EvalSet:   in.EvalSet,
-		Involved:  x.campaigns,
-		Slices:    x.slices,
+		Involved:  compared.campaigns,
+		Slices:    compared.slices,
 		MinGroups: comparison.MinGroups,
 	}
 
-	for side := range x.models {
-		for _, m := range x.models[side] {
-			r.Sides[side] = append(r.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
+	for side := range compared.models {
+		for _, m := range compared.models[side] {
+			request.Sides[side] = append(request.Sides[side], comparison.Model{Line: m.line, Version: m.Version})
 		}
 	}
 
 	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
-	result, err := r.Compare(ctx)
+	result, err := request.Compare(ctx)
 	if _, fatal := comparison.Obstacle(err); err != nil && fatal == nil {
-		r.Unpaired = true
-		result, err = r.Compare(ctx)
+		request.Unpaired = true
+		result, err = request.Compare(ctx)
 	}
 	if err != nil {
 		return out, err
 	}
 
 	out = api.DatasetImpact{
-		A:       x.datasets[0].String(),
-		B:       x.datasets[1].String(),
+		A:       compared.datasets[0].String(),
+		B:       compared.datasets[1].String(),
 		EvalSet: result.EvalSet,
 		HeldOut: result.HeldOut,
-		Paired:  !r.Unpaired,
+		Paired:  !request.Unpaired,
 	}
 	if out.Paired {
 		out.Verdict = result.Figures(out.B, out.A)
 	}
 
-	out.Everything, out.Slices = r.BySlice(&result)
-	for side := range x.models {
-		out.Models[side] = x.names(side)
+	out.Everything, out.Slices = request.BySlice(&result)
+	for side := range compared.models {
+		out.Models[side] = compared.names(side)
 	}
-	out.Notes = append(x.notes(out.Paired), result.Warnings...)
+	out.Notes = append(compared.notes(out.Paired), result.Warnings...)
 	return out, nil
 }
 
 // modelComparison holds the models that represent each of two dataset versions, and the slices to compare them on.
+// Its arrays are indexed by side: 0 is the version in the request's path (A), and 1 the other (B).
 type modelComparison struct {
 	datasets [2]state.DatasetName
 	models   [2][]trainedModel
@@ -148,15 +154,13 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 			var trainedOnSide [2]bool
 			guessed := len(v.TrainedOn) == 0
 			for side, d := range x.datasets {
-				trainedOnSide[side] = slices.Contains(v.TrainedOn, d) ||
-					(guessed && strings.Replace(v.Version, ".", "@", 1) == d.String())
+				namedAfter := guessed && strings.Replace(v.Version, ".", "@", 1) == d.String()
+				trainedOnSide[side] = slices.Contains(v.TrainedOn, d) || namedAfter
 			}
 
-			if trainedOnSide[0] != trainedOnSide[1] && v.Rows > 0 && (line == "" || line == l.Line) {
-				side := 0
-				if trainedOnSide[1] {
-					side = 1
-				}
+			inLine := line == "" || line == l.Line
+			if inLine && v.Rows > 0 && trainedOnSide[0] != trainedOnSide[1] {
+				side := slices.Index(trainedOnSide[:], true)
 				x.models[side] = append(x.models[side], trainedModel{l.Line, v, guessed})
 			}
 		}
@@ -260,16 +264,18 @@ func (x *modelComparison) names(side int) (all []string) {
 // notes returns the caveats of the comparison.
 func (x *modelComparison) notes(paired bool) []string {
 	notes := []string{}
-	a := len(x.models[0])
-	b := len(x.models[1])
+	modelsA := len(x.models[0])
+	modelsB := len(x.models[1])
+
+	// The first note says what the intervals can show, given the number of training runs.
 	switch {
-	case a == 1 && b == 1:
+	case modelsA == 1 && modelsB == 1:
 		notes = append(notes,
 			"One model was trained on each version. That shows how these two models differ, not whether the data caused it: "+
 				"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
-	case a+b < 6:
+	case modelsA+modelsB < 6:
 		notes = append(notes,
-			fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", a+b))
+			fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", modelsA+modelsB))
 	default:
 		notes = append(notes,
 			"The intervals estimate the effect of the data: they include the variance between training runs.")
@@ -280,12 +286,12 @@ func (x *modelComparison) notes(paired bool) []string {
 			"The comparison is not paired: the models were evaluated on different examples drawn from the target, so a small difference is no trend. Evaluate them on the same examples to detect smaller differences.")
 	}
 
-	la := x.models[0][0].line
-	lb := x.models[1][0].line
-	if la != lb {
+	lineA := x.models[0][0].line
+	lineB := x.models[1][0].line
+	if lineA != lineB {
 		notes = append(notes,
 			fmt.Sprintf("The models are of different lines, %s and %s: any other difference between the lines confounds the comparison.",
-				la, lb))
+				lineA, lineB))
 	}
 
 	othersA := x.otherDatasets(0)

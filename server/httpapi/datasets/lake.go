@@ -15,11 +15,12 @@ type collectRequest struct {
 
 func (c *routes) registerCollection(to huma.API) {
 	route.Add(to, c, c.collect,
-		route.Post("/v1/lake/collect", "collect-lake", "Garbage-collect the lake", "Lake", api.RoleOperator),
-		"Closes the lake's epoch and deletes unreferenced objects from it and from earlier epochs. Also deletes "+
-			"staged files of settled or unknown units, such as those left by lost workers, and of imports that were "+
-			"abandoned a day ago. Concurrent writes are repeated under the open epoch, so committed data is never lost. "+
-			"It is safe to run at any time and any number of times.")
+		route.Post("/v1/lake/collect", "collect-lake",
+			"Garbage-collect the lake", "Lake", api.RoleOperator),
+		"Closes the lake's epoch and deletes unreferenced objects from it and from earlier epochs. Also deletes",
+		"staged files of settled or unknown units, such as those left by lost workers, and of imports that were",
+		"abandoned a day ago. Concurrent writes are repeated under the open epoch, so committed data is never lost.",
+		"It is safe to run at any time and any number of times.")
 }
 
 func (c *routes) collect(ctx context.Context, in *collectRequest) (api.Collected, error) {

@@ -1,6 +1,7 @@
 package datasets
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -81,9 +82,8 @@ func (c *routes) withReviewed(
 				}
 
 				reviews[sampleName(campaign, reviewed.Name)] = &all[i]
-				if !slices.ContainsFunc(samples, func(k loop.KeptSample) bool {
-					return k.Campaign == campaign && k.Name == reviewed.Name
-				}) {
+				isReviewed := func(k loop.KeptSample) bool { return k.Campaign == campaign && k.Name == reviewed.Name }
+				if !slices.ContainsFunc(samples, isReviewed) {
 					samples = append(samples, loop.KeptSample{
 						Digest:    digest,
 						Campaign:  campaign,
@@ -104,9 +104,8 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 	var space *loop.Space
 	c.View(ctx, func(s *state.State) {
 		scored := func(v state.ModelVersion) bool { return v.Scores > 0 }
-		if !slices.ContainsFunc(s.ModelLines(), func(l state.ModelLine) bool {
-			return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored)
-		}) {
+		hasScores := func(l state.ModelLine) bool { return slices.ContainsFunc(slices.Concat(l.Sealed, l.Open), scored) }
+		if !slices.ContainsFunc(s.ModelLines(), hasScores) {
 			return // skip the query, which would dominate the request's latency
 		}
 
@@ -122,12 +121,14 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 	if space == nil {
 		return nil, nil
 	}
+
 	sequence := c.Node.Sequence()
-	column := "score"
 	schema, err := api.Schema(ctx, c.Queries.Query, space.Name, sequence)
 	if err != nil {
 		return nil, err
 	}
+
+	column := "score"
 	for n := 2; space.HasColumn(column); n++ { // the column is renamed if a factor or metric has its name
 		column = fmt.Sprintf("score_%d", n)
 	}
@@ -145,15 +146,15 @@ func notCommitted(field string, digest loop.Digest) error {
 // describeLineage returns one sample's lineage: the datasets and models that have it and, if it was generated, its
 // scenario and the decision that asked for it. In the api.Made, Shows is the scenario as factor=level terms, Sentence
 // says why the round requested the sample, Rows counts the outcomes that the round was decided from, and Withdrawn is
-// prose for the user. For an imported sample, Campaign and Round hold its dataset's name and version, as they do in k.
-func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out api.Made, err error) {
-	out = api.Made{Campaign: k.Campaign, Round: k.Name.Round, Sample: sampleName(k.Campaign, k.Name)}
+// prose for the user. For an imported sample, Campaign and Round hold its dataset's name and version, as in sample.
+func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (out api.Made, err error) {
+	out = api.Made{Campaign: sample.Campaign, Round: sample.Name.Round, Sample: sampleName(sample.Campaign, sample.Name)}
 	c.View(ctx, func(s *state.State) {
-		out.Datasets = versionsContaining(s, k)
+		out.Datasets = versionsContaining(s, sample)
 		out.Models, out.NamedAfter = trainedOn(s, out.Datasets)
 		// An imported sample was withdrawn if its dataset version's advisory lists it.
-		d, ok := s.Dataset(k.Campaign, k.Name.Round)
-		if ok && k.Imported && contains(d.Advisory, k.Name) {
+		d, ok := s.Dataset(sample.Campaign, sample.Name.Round)
+		if ok && sample.Imported && contains(d.Advisory, sample.Name) {
 			out.Withdrawn = "yes"
 			if len(d.Withdrawn) > 0 {
 				out.Withdrawn = "for this reason: " + strings.Join(d.Withdrawn, "; or: ")
@@ -161,20 +162,20 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 		}
 	})
 
-	if k.Imported {
-		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", k.Campaign, k.Name.Round)
+	if sample.Imported {
+		out.AskedFor = fmt.Sprintf("no campaign: it was imported into %s@%d", sample.Campaign, sample.Name.Round)
 		return out, nil
 	}
 
 	// Recompute the scenario and the assets from the sample's name. newExpansion takes a dataset version, but
 	// needs only its campaign for this, so a stub is enough.
-	stub := state.DatasetVersion{Name: k.Campaign, Campaign: k.Campaign}
+	stub := state.DatasetVersion{Name: sample.Campaign, Campaign: sample.Campaign}
 	expanded, err := c.newExpansion(ctx, &stub)
 	if err != nil {
 		return out, err
 	}
 
-	scenario, err := expanded.scenario(ctx, k.Name)
+	scenario, err := expanded.scenario(ctx, sample.Name)
 	if err != nil {
 		return out, err
 	}
@@ -187,7 +188,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 	}
 
 	out.Shows = strings.Join(terms, " ∧ ")
-	drawn, err := expanded.assetsOf(ctx, scenario, k.Name)
+	drawn, err := expanded.assetsOf(ctx, scenario, sample.Name)
 	if err != nil {
 		return out, err
 	}
@@ -200,20 +201,20 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 
 	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
-		round, ok := s.Round(k.Campaign, k.Name.Round)
+		round, ok := s.Round(sample.Campaign, sample.Name.Round)
 		if !ok {
 			return
 		}
 
-		campaign, _ := s.Campaign(k.Campaign)
+		campaign, _ := s.Campaign(sample.Campaign)
 		decided := round.Decided
 		out.Generator = campaign.Campaign.Generator
-		out.Settings = decided.SettingsFor.Of(decided.Settings, k.Name.Domain, scenario.Codes).String()
-		_, out.GeneratorVersion, _ = strings.Cut(k.Generator, "@")
-		out.Gates = k.Gates
-		out.GateSetups = addSetups(nil, s, k.Campaign, k.Gates)
+		out.Settings = decided.SettingsFor.Of(decided.Settings, sample.Name.Domain, scenario.Codes).String()
+		_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
+		out.Gates = sample.Gates
+		out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
 		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
-		out.AskedFor = fmt.Sprintf("round %d of %s", k.Name.Round, k.Campaign)
+		out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
 		out.Rows = decided.Round.EvidenceRows
 
 		for _, m := range decided.Models {
@@ -224,7 +225,7 @@ func (c *routes) describeLineage(ctx context.Context, k *loop.KeptSample) (out a
 
 		for i := range decided.Round.Components {
 			component := &decided.Round.Components[i]
-			if component.Domain != k.Name.Domain || component.Number != k.Name.Component {
+			if component.Domain != sample.Name.Domain || component.Number != sample.Name.Component {
 				continue
 			}
 
@@ -258,13 +259,15 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 
 			// A selection does not say whose samples it lists, so the origin must match too: the version comes from the
 			// sample's campaign, or is an import into the sample's dataset, whose name is then in k.Campaign.
-			has := holds(v.Selection, v.Advisory) &&
-				(v.Campaign == k.Campaign || (v.Import != nil && v.Name == k.Campaign))
+			sameOrigin := v.Campaign == k.Campaign || (v.Import != nil && v.Name == k.Campaign)
+			has := sameOrigin && holds(v.Selection, v.Advisory)
 
 			// A mixed version may have the sample through a source. One without a campaign is matched by dataset name.
 			for _, source := range v.Sources {
-				has = has || (holds(source.Selection, source.Advisory) &&
-					(source.Campaign == k.Campaign || (source.Campaign == "" && source.Dataset == k.Campaign)))
+				origin := cmp.Or(source.Campaign, source.Dataset)
+				if origin == k.Campaign && holds(source.Selection, source.Advisory) {
+					has = true
+				}
 			}
 			if has {
 				all = append(all, humanize.Versioned(v.Name, v.Version))
@@ -278,12 +281,12 @@ func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 // trainedOn returns the model versions that are recorded as trained on one of the datasets, and those without a
 // record whose name suggests it: detector@loop.3 was probably trained on loop@3.
 func trainedOn(s *state.State, datasets []string) (recorded, namedAfter []string) {
+	isListed := func(d state.DatasetName) bool { return slices.Contains(datasets, d.String()) }
 	for _, line := range s.ModelLines() {
 		for _, v := range slices.Concat(line.Sealed, line.Open) {
-			switch name := line.Line + "@" + v.Version; {
-			case slices.ContainsFunc(v.TrainedOn, func(d state.DatasetName) bool {
-				return slices.Contains(datasets, d.String())
-			}):
+			name := line.Line + "@" + v.Version
+			switch {
+			case slices.ContainsFunc(v.TrainedOn, isListed):
 				recorded = append(recorded, name)
 			case len(v.TrainedOn) == 0 && slices.Contains(datasets, strings.Replace(v.Version, ".", "@", 1)):
 				namedAfter = append(namedAfter, name)

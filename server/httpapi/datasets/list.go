@@ -4,18 +4,13 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/server/httpapi/route"
 )
 
-// withListDescription describes the query of a route that lists dataset versions.
-func withListDescription(o huma.Operation) huma.Operation {
-	o.Description = "q searches names, campaigns, splits and owners. The sort keys are name (and then version), samples and published."
-	return o
-}
+// listDescription describes the query of a route that lists dataset versions.
+const listDescription = "q searches names, campaigns, splits and owners. The sort keys are name (and then version), samples and published."
 
 var datasetOrders = route.SortKeys[*state.DatasetVersion]{
 	"name": func(a, b *state.DatasetVersion) int {

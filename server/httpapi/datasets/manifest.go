@@ -59,20 +59,21 @@ func (c *routes) manifest(ctx context.Context, in *manifestRequest) (*huma.Strea
 // scenarios. Otherwise it returns the zero version: after a withdrawal, an erasure or a deletion, or if the campaign
 // has adopted another version of its space, which may describe the same samples differently.
 func (c *routes) prefixOf(
-	ctx context.Context, d *state.DatasetVersion, has func(*state.DatasetVersion) bool,
+	ctx context.Context, d *state.DatasetVersion, readerHas func(*state.DatasetVersion) bool,
 ) (prefix state.DatasetVersion) {
 	c.View(ctx, func(s *state.State) {
 		campaign, generated := s.Campaign(d.Campaign)
-		for _, v := range slices.Backward(s.DatasetVersions(d.Name)) {
-			if !generated || v.Version >= d.Version || v.Samples == 0 || !has(&v) {
+		for _, earlier := range slices.Backward(s.DatasetVersions(d.Name)) {
+			if !generated || earlier.Version >= d.Version || earlier.Samples == 0 || !readerHas(&earlier) {
 				continue
 			}
 
-			copies, _ := v.Difference(d.Selection)
-			last, _ := s.Definition(d.Campaign, v.Selection[len(v.Selection)-1].Round)
+			// Consider only the latest such version. It is a prefix if d copies all its rows, in one range, to row 0.
+			copies, _ := earlier.Difference(d.Selection)
+			last, _ := s.Definition(d.Campaign, earlier.Selection[len(earlier.Selection)-1].Round)
 			sameSpace := last.Round.SpaceVersion == campaign.SpaceVersion
-			if sameSpace && slices.Contains(copies, state.Copied{Count: int64(v.Samples)}) {
-				prefix = v
+			if sameSpace && slices.Contains(copies, state.Copied{Count: int64(earlier.Samples)}) {
+				prefix = earlier
 			}
 			return
 		}

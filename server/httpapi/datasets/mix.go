@@ -51,13 +51,13 @@ func (c *routes) mix(
 		command := state.Publish{Name: request.Name, Owner: request.Owner, Reason: request.Reason, Sequence: sequence}
 		revoked := uint64(0)
 		for i := range all {
-			x := &all[i]
-			revoked += x.from.Revoked()
+			source := &all[i]
+			revoked += source.from.Revoked()
 			command.Sources = append(command.Sources, state.Source{
-				Dataset:   x.from.Name,
-				Version:   x.from.Version,
-				Campaign:  x.from.Campaign,
-				Selection: x.selection(),
+				Dataset:   source.from.Name,
+				Version:   source.from.Version,
+				Campaign:  source.from.Campaign,
+				Selection: source.selection(),
 			})
 		}
 
@@ -71,7 +71,8 @@ func (c *routes) mix(
 	}
 }
 
-// mixSources returns the current state of the source versions, and its sequence.
+// mixSources returns the current state of the source versions, and its sequence. It rejects sources that cannot be
+// mixed.
 func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mixSource, sequence uint64, err error) {
 	for i, text := range request.Sources {
 		name, version, err := route.SplitVersion(invalid.Index("sources", i), text)
@@ -84,9 +85,9 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 			return nil, 0, err
 		}
 
-		x := mixSource{from: from, origin: loop.Synthetic, available: from.Samples - from.Revoked()}
+		source := mixSource{from: from, origin: loop.Synthetic, available: from.Samples - from.Revoked()}
 		if from.Import != nil {
-			x.origin = from.Import.Origin
+			source.origin = from.Import.Origin
 		}
 		if from.Protected() {
 			return nil, 0, invalid.Errorf("from", "%s@%d is protected", from.Name, from.Version).
@@ -97,16 +98,17 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 				WithRemedy("mix its sources instead")
 		}
 
-		if x.available == 0 {
+		if source.available == 0 {
 			return nil, 0, invalid.Errorf("from", "%s@%d has no samples", from.Name, from.Version)
 		}
 
-		c.View(ctx, func(s *state.State) { x.space = s.SpaceOf(&from) })
+		// All sources must have one space and one split, and no two may overlap.
+		c.View(ctx, func(s *state.State) { source.space = s.SpaceOf(&from) })
 		for _, other := range all {
 			switch o := &other.from; {
-			case other.space != x.space:
+			case other.space != source.space:
 				return nil, 0, invalid.Errorf("from", "%s@%d belongs to space %q, but %s@%d to %q", o.Name, o.Version,
-					other.space, from.Name, from.Version, x.space).WithRemedy("mix samples of one space")
+					other.space, from.Name, from.Version, source.space).WithRemedy("mix samples of one space")
 			case o.Split != from.Split:
 				return nil, 0, invalid.Errorf("from", "%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version,
 					o.Split, from.Name, from.Version, from.Split).WithRemedy("mix only versions of the same split")
@@ -116,7 +118,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 					WithRemedy("take one of them: a campaign's latest version has all of its rounds")
 			}
 		}
-		all = append(all, x)
+		all = append(all, source)
 	}
 
 	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
@@ -165,8 +167,9 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
 		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
+			names := lists.Map(all, func(x mixSource) string { return x.from.Name })
 			return invalid.Errorf("mix."+key, "no source has the name or origin %q", key).
-				WithRemedy("say %s, real or synthetic", humanize.List(sourceNames(all)))
+				WithRemedy("say %s, real or synthetic", humanize.List(names))
 		}
 		rest = slices.DeleteFunc(rest, matches)
 		add(share, matched)
@@ -205,13 +208,6 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 			WithRemedy("take more of it, or leave it out")
 	}
 	return nil
-}
-
-func sourceNames(all []mixSource) (out []string) {
-	for i := range all {
-		out = append(out, all[i].from.Name)
-	}
-	return out
 }
 
 // selection picks the samples by systematic sampling, so that rounds and components keep their shares and the
@@ -280,6 +276,7 @@ func (c *routes) mixedSamples(
 	}
 }
 
+// contains reports whether a selection, which is sorted by round, domain and component, has a sample's index.
 func contains(selection []state.Selected, name loop.Name) bool {
 	i, ok := slices.BinarySearchFunc(selection, name, func(x state.Selected, name loop.Name) int {
 		return cmp.Or(cmp.Compare(x.Round, name.Round), cmp.Compare(x.Domain, name.Domain),
@@ -298,25 +295,25 @@ func (c *routes) readPlaced(ctx context.Context, d *state.DatasetVersion) iter.S
 		}
 		defer manifest.Close()
 
-		address, stop := iter.Pull2(c.Objects.Addresses(ctx, d.Addresses.Key))
+		nextAddress, stop := iter.Pull2(c.Objects.Addresses(ctx, d.Addresses.Key))
 		defer stop()
 
 		for row, err := range api.DecodeManifest(manifest) {
-			var x coordinator.MixtureSample
+			var sample coordinator.MixtureSample
 			if err == nil {
-				x.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
-				x.Row.Name, err = nameOf(&row)
+				sample.Row = loop.ManifestRow{Digest: row.Digest, Weight: row.Weight, Split: row.Split}
+				sample.Row.Name, err = nameOf(&row)
 			}
 
 			if err == nil {
 				var available bool
-				x.Address, err, available = address()
+				sample.Address, err, available = nextAddress()
 				if !available {
 					err = fmt.Errorf("%s@%d has fewer addresses than samples", d.Name, d.Version)
 				}
 			}
 
-			if !yield(x, err) || err != nil {
+			if !yield(sample, err) || err != nil {
 				return
 			}
 		}

@@ -21,7 +21,7 @@ type mixedSources struct {
 
 // openSources opens the sources of a mixed version. All are described by the space of the first.
 func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mixedSources, error) {
-	o := &mixedSources{}
+	mixed := &mixedSources{}
 	for i := range d.Sources {
 		source := &d.Sources[i].Source
 		from, err := c.DatasetVersion(ctx, source.Dataset, source.Version)
@@ -29,22 +29,22 @@ func (c *routes) openSources(ctx context.Context, d *state.DatasetVersion) (*mix
 			return nil, err
 		}
 
-		x, err := c.newExpansion(ctx, &from)
+		expanded, err := c.newExpansion(ctx, &from)
 		if err != nil {
 			return nil, err
 		}
-		if i > 0 && x.space.Name != o.sources[0].space.Name {
+		if i > 0 && expanded.space.Name != mixed.sources[0].space.Name {
 			return nil, invalid.Errorf("from", "%s@%d belongs to space %q, but %s@%d to %q", d.Sources[0].Dataset,
-				d.Sources[0].Version, o.sources[0].space.Name, from.Name, from.Version, x.space.Name)
+				d.Sources[0].Version, mixed.sources[0].space.Name, from.Name, from.Version, expanded.space.Name)
 		}
 
-		o.sources = append(o.sources, x)
+		mixed.sources = append(mixed.sources, expanded)
 		next, stop := iter.Pull(samplesOf(source.Selection))
-		o.names = append(o.names, next)
-		o.stop = append(o.stop, stop)
+		mixed.names = append(mixed.names, next)
+		mixed.stop = append(mixed.stop, stop)
 	}
 
-	return o, nil
+	return mixed, nil
 }
 
 func (o *mixedSources) close() {
@@ -66,21 +66,27 @@ func samplesOf(selection []state.Selected) iter.Seq[loop.Name] {
 	}
 }
 
-// sourceOf returns a row's source and the corresponding row there. It must be called for every row, in order.
-func (o *mixedSources) sourceOf(row *api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
+// sourceOf returns a row's source and the corresponding row there. A version that is not mixed is its own source.
+// sourceOf must be called for every row, in order.
+func (x *expansion) sourceOf(row api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
+	mixed := x.origins
+	if mixed == nil {
+		return x, row, nil
+	}
+
 	// In the manifest of a mixed version, a row's round is the number of its source, from 1.
-	if row.Round < 1 || row.Round > len(o.sources) {
+	if row.Round < 1 || row.Round > len(mixed.sources) {
 		return nil, sourceRow, fmt.Errorf("manifest: there is no source %d", row.Round)
 	}
 
-	name, ok := o.names[row.Round-1]()
+	name, ok := mixed.names[row.Round-1]()
 	if !ok {
 		return nil, sourceRow, fmt.Errorf("manifest: source %d has fewer samples", row.Round)
 	}
 
-	sourceRow = *row
+	sourceRow = row
 	sourceRow.Round = name.Round
 	sourceRow.Component = name.Component
 	sourceRow.Index = name.Index
-	return o.sources[row.Round-1], sourceRow, nil
+	return mixed.sources[row.Round-1], sourceRow, nil
 }

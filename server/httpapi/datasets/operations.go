@@ -27,14 +27,19 @@ type operationRequest struct {
 }
 
 func (c *routes) registerOperations(to huma.API) {
-	route.Add(to, c, c.startOperation, route.Post("/v1/operations", "operate",
-		"Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
-		"An identical request joins the running operation. Operations are atomic: if the leader fails, the operation "+
-			"has either fully happened or not at all. Repeat the request to restart it on the new leader.")
-	route.Add(to, c, c.listOperations, route.Get("/v1/operations", "list-operations",
-		"List running and recently finished operations", "Operations", api.RoleViewer))
+	route.Add(to, c, c.startOperation,
+		route.Post("/v1/operations", "operate",
+			"Start a long-running publish, import or garbage collection", "Operations", api.RoleTuner),
+		"An identical request joins the running operation. Operations are atomic: if the leader fails, the operation",
+		"has either fully happened or not at all. Repeat the request to restart it on the new leader.")
+
+	route.Add(to, c, c.listOperations,
+		route.Get("/v1/operations", "list-operations",
+			"List running and recently finished operations", "Operations", api.RoleViewer))
+
 	route.Add(to, c, c.showOperation,
-		route.Get("/v1/operations/{id}", "show-operation", "Get an operation's progress", "Operations", api.RoleViewer))
+		route.Get("/v1/operations/{id}", "show-operation",
+			"Get an operation's progress", "Operations", api.RoleViewer))
 }
 
 func (c *routes) startOperation(ctx context.Context, in *operateRequest) (api.Operation, error) {
@@ -91,8 +96,8 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 	caller := route.Caller(ctx)
 	c.View(ctx, func(s *state.State) {
 		all = slices.DeleteFunc(all, func(o *operations.Operation) bool {
-			return s.Hides(route.Space, o.Space) ||
-				(o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator)
+			privateToAnother := o.Private && o.Caller != caller.Name && caller.Role != api.RoleOperator
+			return privateToAnother || s.Hides(route.Space, o.Space)
 		})
 	})
 	return all, nil
@@ -188,10 +193,12 @@ func (c *routes) operationFor(
 	requestCtx context.Context, spec *api.Operate,
 ) (description api.Operation, work operations.Work, err error) {
 	publish := spec.Publish
-	imp := spec.Import
+	importInto := spec.Import
 	collect := spec.Collect
+
+	// Exactly one of the three must be set. A publication is a mix of several sources, or a subset of one version.
 	switch {
-	case publish != nil && imp == nil && collect == nil:
+	case publish != nil && importInto == nil && collect == nil:
 		if len(publish.Sources) > 0 {
 			if publish.From != "" {
 				return description, nil, invalid.Errorf("from", "from and sources are mutually exclusive").
@@ -224,17 +231,18 @@ func (c *routes) operationFor(
 				published, err := c.publish(ctx, publish, &from, progress)
 				return api.OperationResult{Published: &published}, err
 			}, nil
-	case publish == nil && imp != nil && collect == nil:
-		return api.Operation{Kind: "import", Dataset: imp.Name},
+	case publish == nil && importInto != nil && collect == nil:
+		return api.Operation{Kind: "import", Dataset: importInto.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				v, created, err := c.Coordinator.Import(ctx, imp.Name, &imp.Import, progress)
+				v, created, err := c.Coordinator.Import(ctx, importInto.Name, &importInto.Import, progress)
 				return api.OperationResult{Imported: &api.Imported{Dataset: datasetResponse(&v), Created: created}}, err
 			}, nil
-	case publish == nil && imp == nil && collect != nil:
-		return api.Operation{Kind: "collect"}, func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-			collected, err := c.Coordinator.CollectGarbage(ctx, *collect, progress)
-			return api.OperationResult{Collected: &collected}, err
-		}, nil
+	case publish == nil && importInto == nil && collect != nil:
+		return api.Operation{Kind: "collect"},
+			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
+				collected, err := c.Coordinator.CollectGarbage(ctx, *collect, progress)
+				return api.OperationResult{Collected: &collected}, err
+			}, nil
 	}
 
 	return description, nil, &loop.Error{

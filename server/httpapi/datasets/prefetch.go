@@ -42,6 +42,7 @@ type pendingRead struct {
 // read yields the bytes of the samples in order. No read outlives the iteration.
 func (p *prefetcher) read(ctx context.Context, samples []loop.Address) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
+		// queue has the reads that have begun, from samples[i] on. reserved is their part of the budget.
 		var queue []*pendingRead
 		var reserved int64
 		ctx, cancel := context.WithCancel(ctx)
@@ -56,9 +57,12 @@ func (p *prefetcher) read(ctx context.Context, samples []loop.Address) iter.Seq2
 		}()
 
 		for i := range samples {
+			// The sample that is needed now costs nothing, so a request makes progress without any budget.
 			if len(queue) == 0 {
 				queue = append(queue, p.begin(ctx, samples[i], 0))
 			}
+
+			// Read ahead as far as this request's share of the budget allows.
 			share := min(requestPrefetch, serverPrefetch/p.requests.Load())
 			for _, address := range samples[i+len(queue):] {
 				cost := max(address.Length, minReadCost)

@@ -13,6 +13,9 @@ import (
 	"hone/loop"
 )
 
+// A sample's provenance says what produced it: the generator's version, its settings, and the gates' versions.
+// Consecutive samples usually share all three, so the view reports ranges of samples, which are called runs.
+
 // Provenances is an optional extension of [Samples] that reports how samples were generated and where their content
 // is duplicated.
 type Provenances interface {
@@ -31,6 +34,8 @@ type versionPart struct {
 	campaign *loop.Campaign
 }
 
+// partsOf returns one part for each source of a mixed version, and a single part for any other version.
+// It omits empty parts.
 func (c *routes) partsOf(ctx context.Context, d *state.DatasetVersion) (all []versionPart) {
 	sources := d.Sources
 	if len(sources) == 0 {
@@ -105,7 +110,6 @@ func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].
 // lookup returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
 // another attempt has its index.
 func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
-	i := 0
 	settings := m.settings
 	if m.scenarios != nil {
 		scenario, err := m.scenarios.scenario(ctx, name)
@@ -121,20 +125,35 @@ func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeB
 		}
 	}
 
-	// Find the sample's run. If there is none, or the sample was withdrawn, only the campaign's generator is known.
-	if !m.uniform() {
-		i = sort.Search(len(m.runs), func(i int) bool {
-			r := &m.runs[i]
-			return cmp.Or(cmp.Compare(r.Round, name.Round), cmp.Compare(r.Component, name.Component),
-				cmp.Compare(r.Last, name.Index)) >= 0
-		})
-	}
-
-	if i == len(m.runs) || contains(m.advisory, name) || (!m.uniform() &&
-		(m.runs[i].Round != name.Round || m.runs[i].Component != name.Component || m.runs[i].First > name.Index)) {
+	// If the sample has no run, or was withdrawn, only the campaign's generator is known.
+	run := m.runOf(name)
+	if run == nil || contains(m.advisory, name) {
 		return api.MadeBy{Generator: m.campaign.Generator, Settings: settings}, nil
 	}
-	return api.MadeBy{Generator: m.runs[i].Generator, Settings: settings, Gates: m.runs[i].Gates}, nil
+	return api.MadeBy{Generator: run.Generator, Settings: settings, Gates: run.Gates}, nil
+}
+
+// runOf returns the run that contains a sample, or nil.
+func (m *provenanceIndex) runOf(name loop.Name) *loop.MadeRun {
+	if m.uniform() {
+		return &m.runs[0]
+	}
+
+	// Only the first run that does not end before the sample can contain it.
+	i := sort.Search(len(m.runs), func(i int) bool {
+		r := &m.runs[i]
+		return cmp.Or(cmp.Compare(r.Round, name.Round), cmp.Compare(r.Component, name.Component),
+			cmp.Compare(r.Last, name.Index)) >= 0
+	})
+	if i == len(m.runs) {
+		return nil
+	}
+
+	run := &m.runs[i]
+	if run.Round != name.Round || run.Component != name.Component || run.First > name.Index {
+		return nil
+	}
+	return run
 }
 
 // count adds the samples to counts.
@@ -242,6 +261,8 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 		return out, nil
 	}
 
+	// Count the samples whose content is also in the other split, by where it is there. The view returns a superset of
+	// a part's samples, and clears the counts if it retries the read.
 	shared := make(map[string]int64)
 	for _, p := range c.partsOf(ctx, &d) {
 		inPart := make(map[string]int64)
@@ -261,13 +282,13 @@ func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api
 			return out, err
 		}
 
-		for with, n := range inPart {
-			shared[with] += n
+		for other, n := range inPart {
+			shared[other] += n
 		}
 	}
 
-	for _, with := range lists.SortedKeys(shared) {
-		out.Shared = append(out.Shared, api.Source{Dataset: with, Samples: shared[with]})
+	for _, other := range lists.SortedKeys(shared) {
+		out.Shared = append(out.Shared, api.Source{Dataset: other, Samples: shared[other]})
 	}
 	return out, nil
 }

@@ -59,6 +59,7 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		x.close()
 		return nil, fmt.Errorf("open manifest: %w", err)
 	}
+
 	return &huma.StreamResponse{Body: func(response huma.Context) {
 		defer object.Close()
 		defer x.close()
@@ -102,14 +103,17 @@ type expansion struct {
 	assets  []assetID
 }
 
+// sources returns the sources of a mixed version. Any other version is its own source.
+func (x *expansion) sources() []*expansion {
+	if x.origins != nil {
+		return x.origins.sources
+	}
+	return []*expansion{x}
+}
+
 // addProvenance adds provenance to the rows of an expansion.
 func (c *routes) addProvenance(ctx context.Context, x *expansion) (err error) {
-	sources := []*expansion{x}
-	if x.origins != nil {
-		sources = x.origins.sources
-	}
-
-	for _, source := range sources {
+	for _, source := range x.sources() {
 		if parts := c.partsOf(ctx, source.version); len(parts) == 1 && parts[0].campaign != nil {
 			source.provenanceIndex, err = c.newProvenanceIndex(ctx, parts[0])
 			if err != nil {
@@ -233,17 +237,16 @@ func (x *expansion) imported(ctx context.Context, row *api.ManifestRow) (*loop.I
 func (x *expansion) header() api.RowsHeader {
 	d := x.version
 	h := api.RowsHeader{
-		Hone:     api.RowsFormat,
-		Dataset:  humanize.Versioned(d.Name, d.Version),
-		Manifest: d.Manifest.Digest,
-		Samples:  int64(d.Samples),
-		Campaign: d.Campaign,
-		Space:    humanize.Versioned(x.space.Name, x.space.Version),
-		Levels:   make(map[string][]string, len(x.space.Factors)),
+		Hone:       api.RowsFormat,
+		Dataset:    humanize.Versioned(d.Name, d.Version),
+		Manifest:   d.Manifest.Digest,
+		Samples:    int64(d.Samples),
+		Campaign:   d.Campaign,
+		Space:      humanize.Versioned(x.space.Name, x.space.Version),
+		Levels:     make(map[string][]string, len(x.space.Factors)),
+		Assets:     x.drawsAssets(),
+		Provenance: slices.ContainsFunc(x.sources(), func(s *expansion) bool { return s.provenanceIndex != nil }),
 	}
-	h.Assets = x.drawsAssets()
-	h.Provenance = x.provenanceIndex != nil || (x.origins != nil &&
-		slices.ContainsFunc(x.origins.sources, func(source *expansion) bool { return source.provenanceIndex != nil }))
 
 	for i := range x.space.Factors {
 		f := &x.space.Factors[i]
@@ -273,14 +276,10 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 			return err
 		}
 
-		// Skipped rows must also go through origins, which matches rows to sources by position.
-		source := x
-		sourceRow := row
-		if x.origins != nil {
-			source, sourceRow, err = x.origins.sourceOf(&row)
-			if err != nil {
-				return err
-			}
+		// Skipped rows must also go through sourceOf, which matches rows to sources by position.
+		source, sourceRow, err := x.sourceOf(row)
+		if err != nil {
+			return err
 		}
 
 		n++
@@ -288,6 +287,7 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 			continue
 		}
 
+		// An erased sample keeps its row, so that row numbers stay valid, but has no scenario.
 		if x.version.ErasureOf(uint64(n-1)) != nil {
 			name, err := nameOf(&row)
 			if err == nil {

@@ -21,17 +21,24 @@ const tarType = "application/x-tar"
 
 func (c *routes) registerSamples(to huma.API) {
 	route.AddStream(to, c, c.sample,
-		route.Get("/v1/samples/{digest}", "sample", "Download a sample", "Samples", api.RoleViewer), tarType,
-		"A tar of the sample's members, named KEY.EXT")
+		route.Get("/v1/samples/{digest}", "sample",
+			"Download a sample", "Samples", api.RoleViewer),
+		tarType, "A tar of the sample's members, named KEY.EXT")
+
 	route.AddStream(to, c, c.manySamples,
-		route.Post("/v1/samples", "samples", "Download a batch of samples", "Samples", api.RoleViewer), tarType,
-		"A tar in WebDataset layout: samples in request order, with the members of each adjacent")
+		route.Post("/v1/samples", "samples",
+			"Download a batch of samples", "Samples", api.RoleViewer),
+		tarType, "A tar in WebDataset layout: samples in request order, with the members of each adjacent")
+
 	route.Add(to, c, c.why,
-		route.Get("/v1/samples/{digest}/why", "sample-why", "Get a sample's lineage", "Samples", api.RoleViewer))
+		route.Get("/v1/samples/{digest}/why", "sample-why",
+			"Get a sample's lineage", "Samples", api.RoleViewer))
+
 	route.Add(to, c, c.withdraw,
-		route.Post("/v1/samples/withdraw", "withdraw-samples", "Withdraw bad samples", "Samples", api.RoleTuner),
-		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an "+
-			"advisory.")
+		route.Post("/v1/samples/withdraw", "withdraw-samples",
+			"Withdraw bad samples", "Samples", api.RoleTuner),
+		"Their campaigns generate replacements with new seeds. Published versions keep their bytes, and carry an",
+		"advisory.")
 }
 
 func (c *routes) sample(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {

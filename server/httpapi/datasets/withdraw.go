@@ -47,7 +47,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 			for _, x := range revoked.Imported {
 				out.Names = append(out.Names, sampleName(x.Dataset, x.Name))
 			}
-			out.Names = lists.Head(out.Names, 20)
+			out.Names = lists.Head(out.Names, 20) // a few are enough to show what was withdrawn
 			for _, v := range revoked.Advisories {
 				out.Versions = append(out.Versions, humanize.Versioned(v.Name, v.Version))
 			}
@@ -73,6 +73,7 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 		}
 	}
 
+	// Several samples may have one digest. Each entry of request.Only selects among them, by campaign or by name.
 	matches := func(k loop.KeptSample, only string) bool {
 		return only == k.Campaign || only == sampleName(k.Campaign, k.Name)
 	}
