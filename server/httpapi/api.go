@@ -55,6 +55,7 @@ func NewAPIWithBudget(
 	config.Security = []map[string][]string{{"token": {}}, {}} // a server may have no tokens
 	config.OnAddOperation = append(config.OnAddOperation, requireRole)
 	describeProblems()
+
 	routes := humago.New(mux, config)
 	routes.UseMiddleware(first...)
 	routes.UseMiddleware(withIdleTimeout, newBodyLimiter(memory).limit)

@@ -144,6 +144,7 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 		return spec.Memory(content)
 	}
 
+	// Count the objects and values by their punctuation, without parsing. Punctuation inside strings does not count.
 	need := jsonPerByte*int64(len(content)) + jsonPerValue
 	quoted := false
 	for i := 0; i < len(content); i++ {
@@ -151,7 +152,7 @@ func decodingMemory(op *huma.Operation, content []byte) int64 {
 		case c == '"':
 			quoted = !quoted
 		case quoted && c == '\\':
-			i++
+			i++ // skip the escaped character
 		case quoted:
 		case c == '{':
 			need += jsonPerObject

@@ -63,8 +63,8 @@ type leaderRouter struct {
 func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
 	// (C24).
-	if isNodeLocal(r.URL.Path) ||
-		(r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && router.node.Leading()) {
+	confirmsClock := r.Method == http.MethodPost && r.URL.Path == "/v1/cluster/clock" && router.node.Leading()
+	if confirmsClock || isNodeLocal(r.URL.Path) {
 		router.next.ServeHTTP(w, r)
 		return
 	}
@@ -101,15 +101,19 @@ func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 
 // isNodeLocal reports whether a path is about the node itself, or the same on every node.
 func isNodeLocal(path string) bool {
-	return path == "/v1/node" || path == "/v1/whoami" || path == "/healthz" ||
-		path == "/readyz" || path == "/metrics" ||
-		path == "/openapi.json" || path == "/openapi.yaml" || path == "/docs" || strings.HasPrefix(path, "/docs/")
+	switch path {
+	case "/v1/node", "/v1/whoami", "/healthz", "/readyz", "/metrics", "/openapi.json", "/openapi.yaml", "/docs":
+		return true
+	}
+	return strings.HasPrefix(path, "/docs/")
 }
 
 // isRead reports whether a request is read-only. A worker's websocket upgrade is a GET too, but is not read-only.
 func isRead(r *http.Request) bool {
-	return ((r.Method == http.MethodGet || r.Method == http.MethodHead) && r.Header.Get("Upgrade") == "") ||
-		(r.Method == http.MethodPost && r.URL.Path == "/v1/sql")
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		return r.Header.Get("Upgrade") == ""
+	}
+	return r.Method == http.MethodPost && r.URL.Path == "/v1/sql"
 }
 
 // serveOrForward serves the request if this node leads, or else sends it to the leader. It waits until either is
@@ -134,10 +138,11 @@ func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Reques
 			}
 		} else if leader, ok := router.coordinator.RemoteLeader(); ok &&
 			!router.node.LeaderSilent() && r.Header.Get(relayedBy) == "" {
-			if !followsRedirects(r) {
-				router.proxy.serve(w, r, leader)
-			} else {
+			// Another node leads and responds, and no follower has forwarded this request already.
+			if followsRedirects(r) {
 				redirect(w, r, leader)
+			} else {
+				router.proxy.serve(w, r, leader)
 			}
 			return
 		}

@@ -62,10 +62,11 @@ func (g *OriginGuard) Wrap(next http.Handler) http.Handler {
 // follows a link, is harmless. That of a frame is not, because a page can repeat it unnoticed.
 func forOriginCheck(r *http.Request) *http.Request {
 	dest := r.Header.Get("Sec-Fetch-Dest")
-	if r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate" &&
-		(dest == "" || dest == "document") {
+	navigates := r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Mode") == "navigate"
+	if navigates && (dest == "" || dest == "document") {
 		return r
 	}
+
 	asPost := *r
 	asPost.Method = http.MethodPost
 	return &asPost
@@ -85,8 +86,9 @@ func (g *OriginGuard) allowsHost(host string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	return name == "localhost" || strings.HasSuffix(name, ".localhost") ||
-		g.hosts[name] || (!g.loopbackOnly && !strings.Contains(name, "."))
+
+	onLocalNetwork := !g.loopbackOnly && !strings.Contains(name, ".")
+	return name == "localhost" || strings.HasSuffix(name, ".localhost") || g.hosts[name] || onLocalNetwork
 }
 
 // hostName returns the normalised host of a Host header, without the port.
@@ -96,6 +98,8 @@ func hostName(host string) (name string, ok bool) {
 	} else if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
 		host = host[1 : len(host)-1]
 	}
+
+	// Only an IPv6 address may contain colons.
 	name = strings.TrimSuffix(strings.ToLower(host), ".")
 	_, err := netip.ParseAddr(name)
 	return name, name != "" && (err == nil || !strings.ContainsAny(name, ":[]"))

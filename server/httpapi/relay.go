@@ -63,10 +63,13 @@ func throughProxy(r *http.Request) bool {
 // cluster only Hone's own clients can, because browsers, curl and HTTP libraries drop credentials when the host
 // changes.
 func followsRedirects(r *http.Request) bool {
-	agent := r.UserAgent()
 	// A client that signs on may have no pin yet, and trust only this node's public certificate.
-	return !throughProxy(r) && r.URL.Path != "/v1/sso" &&
-		(r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != "")
+	if throughProxy(r) || r.URL.Path == "/v1/sso" {
+		return false
+	}
+
+	agent := r.UserAgent()
+	return r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != ""
 }
 
 // serve forwards a request to the leader. It cancels the request if the leader changes, because the old leader may
@@ -99,7 +102,7 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 		}
 	}()
 
-	(&httputil.ReverseProxy{
+	proxy := &httputil.ReverseProxy{
 		Transport:     cmp.Or(p.secureTransport, plainTransport),
 		FlushInterval: -1, // a campaign watch needs each line immediately
 		ErrorLog:      log.New(io.Discard, "", 0),
@@ -119,7 +122,8 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 			}
 			p.writeRetry(w, leader, err)
 		},
-	}).ServeHTTP(w, r.WithContext(ctx))
+	}
+	proxy.ServeHTTP(w, r.WithContext(ctx))
 }
 
 var errLeaderMoved = errors.New("the leader has changed")

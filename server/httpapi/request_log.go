@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"io"
@@ -91,9 +90,9 @@ type recordedResponse struct {
 // replaces the leader's copy of the ID in a forwarded response.
 func (r *recordedResponse) recordStatus(status int) {
 	if r.status == 0 {
+		r.status = status
 		r.Header().Set(RequestIDHeader, r.id)
 	}
-	r.status = cmp.Or(r.status, status)
 }
 
 func (r *recordedResponse) WriteHeader(status int) {

@@ -17,6 +17,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// The audit file has one line of JSON for each change, and for reads of protected or private data. Changes are copied
+// from the audit log in the replicated state. Reads are local to the node: the first of a kind is written at once, and
+// its repeats are written as a count once a minute.
+
 // auditLine is a line of the audit file. Its keys are stable: docs/security.md documents them for log shippers.
 type auditLine struct {
 	Time   time.Time `json:"time"`
@@ -40,7 +44,7 @@ func (r *request) auditRead(kind route.Kind, name string) {
 		Kind:      kind,
 		Name:      name,
 	}
-	read := (auditLine{Event: "read", Request: entry, Client: host})
+	read := auditLine{Event: "read", Request: entry, Client: host}
 	if r.guard.options.AuditLog != "" && r.guard.reads.isFirst(read) {
 		r.guard.writeRead(read, 1)
 	}
@@ -122,6 +126,7 @@ func (g *Guard) resumeAudit() (*auditLine, error) {
 	}
 	defer file.Close()
 
+	// Read the last MiB of the file.
 	_, _ = file.Seek(-1<<20, io.SeekEnd) // fails if the file is shorter
 	tail, err := io.ReadAll(file)
 	if err == nil && len(tail) > 0 && tail[len(tail)-1] != '\n' {

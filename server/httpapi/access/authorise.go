@@ -28,9 +28,11 @@ type request struct {
 	// authFailure is why the caller is not authenticated, or "". sentToken is set if such a caller sent a token.
 	authFailure reason
 	sentToken   bool
-	client      string
-	operation   string
-	logOnly     bool
+	// client is the remote address, and operation the route's ID.
+	client    string
+	operation string
+	// logOnly is set if a rejection is only logged, and the request is served.
+	logOnly bool
 	// onWorkerRoute is set for a worker on one of its own routes. It gets the units and assets of private spaces too.
 	onWorkerRoute bool
 	// kind and name identify the first resource that the request changes, for the audit log. Only the handler's
@@ -38,9 +40,15 @@ type request struct {
 	kind, name string
 	// claim assigns a name to the caller's owner, together with the request's commands. It is set like kind.
 	claim *state.AssignOwner
-	// reads has the kind and name of each resource that the response may contain. It is set before the handler runs.
-	reads [][2]string
+	// reads has the resources that the response may contain. It is set before the handler runs.
+	reads []resource
 }
+
+// resource identifies something that can have an owner, such as a campaign.
+type resource struct{ kind, name string }
+
+// postKey identifies the posts of rows that share one entry in the audit log.
+type postKey struct{ tokenID, operation, name, space string }
 
 // Authorise is the first middleware of every route (C33).
 func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
@@ -72,6 +80,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 		}
 	}
 
+	// Register the request, so that it ends if the caller loses the right to see what it reads.
 	if len(r.reads) > 0 {
 		var done func()
 		_, httpRequest, done = g.connections.addRequest(credential{reader: r}, w, httpRequest)
@@ -105,9 +114,9 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 			Kind:      r.kind,
 			Name:      clip(r.name),
 			Claim:     r.claim,
+			Space:     space,
+			Version:   version,
 		}
-		entry.Space = space
-		entry.Version = version
 		if r.caller.Name != "" {
 			entry.Role = string(r.caller.Role)
 		}
@@ -122,8 +131,8 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	next(huma.WithContext(c, ctx))
 
 	// Posts of rows are too many to audit one by one: record the first of each token, route and target in an hour.
-	if slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK &&
-		g.posts.isFirst([4]string{r.caller.TokenID, r.operation, r.name, space}) {
+	postedRows := slices.Contains(postPaths, op.Path) && r.caller.Name != "" && c.Status() == http.StatusOK
+	if postedRows && g.posts.isFirst(postKey{r.caller.TokenID, r.operation, r.name, space}) {
 		route.RecordAudit(ctx, g.node, g.options.Logger)
 	}
 }
@@ -164,12 +173,12 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 		return r.refuse(authFailure, tokenName, unauthenticated(authFailure))
 	}
 
+	isRecoveryToken := r.caller.derived && r.caller.Role == api.RoleOperator
 	switch {
 	case !slices.ContainsFunc(roles, r.caller.Has):
 		return r.refuse(wrongRole, r.caller.Name,
 			route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
-	case r.caller.derived && r.caller.Role == api.RoleOperator && r.operation != createTokens &&
-		r.operation != "cluster": // tokens list the nodes
+	case isRecoveryToken && r.operation != createTokens && r.operation != "cluster": // a new token lists the nodes
 		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.caller.Role != api.RoleOperator && !r.caller.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
@@ -184,7 +193,7 @@ func stillStartingProblem() *api.Problem {
 
 func (g *Guard) started() bool { return wait.Closed(g.options.Coordinator.Ready()) }
 
-// refuse records a refusal, and returns p unless refusals are only logged.
+// refuse records that the request is rejected, and returns p. In log-only mode it returns nil, and the request goes on.
 func (r *request) refuse(cause reason, token string, p *api.Problem) *api.Problem {
 	r.guard.refusals.add(refusal{
 		reason:    cause,

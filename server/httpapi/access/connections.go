@@ -100,12 +100,12 @@ type hijackTracker struct {
 }
 
 // Hijack implements [http.Hijacker].
-func (u *hijackTracker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	conn, buffered, err := http.NewResponseController(u.ResponseWriter).Hijack()
+func (t *hijackTracker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	conn, buffered, err := http.NewResponseController(t.ResponseWriter).Hijack()
 	if err != nil {
 		return nil, nil, err
 	}
-	remove := u.connections.add(u.credential, sync.OnceFunc(func() { go closeQuietly(conn) })) // closing TLS may block
+	remove := t.connections.add(t.credential, sync.OnceFunc(func() { go closeQuietly(conn) })) // closing TLS may block
 	return trackedConn{conn, remove}, buffered, nil
 }
 

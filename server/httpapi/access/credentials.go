@@ -44,6 +44,7 @@ func (p *principal) credential() credential {
 	return credential{id: p.TokenID, sessionExpiry: p.sessionExpiry}
 }
 
+// derivedToken is a token that every node computes from the CA's key, so it is not stored in the state.
 type derivedToken struct {
 	role               api.Role
 	hash, readOnlyHash [32]byte
@@ -141,7 +142,7 @@ func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 
 	caller.Role = api.Role(t.Role)
 	caller.Owners = t.Owners
-	caller.runsGates = api.Role(t.Role) == api.RoleGate
+	caller.runsGates = caller.Role == api.RoleGate
 	if readOnly {
 		caller.Role = api.RoleViewer
 	}
@@ -159,9 +160,12 @@ func (g *Guard) hasEnded(c credential) bool {
 
 	now := time.Now()
 	t, known := g.token(c.id)
-	// Either the token has ended or, if the credential is a cookie, its session has.
-	return (known && !t.Active(now.UnixMicro())) ||
-		(!c.sessionExpiry.IsZero() && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro())))
+	if known && !t.Active(now.UnixMicro()) {
+		return true
+	}
+
+	isCookie := !c.sessionExpiry.IsZero()
+	return isCookie && (now.After(c.sessionExpiry) || t.HasSignedOut(c.sessionExpiry.UnixMicro()))
 }
 
 // unauthenticated returns the response to a failed authentication. Only the holder of a secret learns that its token

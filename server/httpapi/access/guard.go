@@ -46,9 +46,9 @@ type Guard struct {
 	derived    map[string]derivedToken
 	cookieName string
 	cookieKey  [32]byte
-	// operations returns all routes, and publicRoutes is true for the method and path of those that need no token.
+	// operations returns all routes, and publicRoutes is true for "METHOD PATH" of those that need no token.
 	operations   func() []*huma.Operation
-	publicRoutes func() map[[2]string]bool
+	publicRoutes func() map[string]bool
 	// leaderSeenAt is when this node last knew of a leader.
 	leaderSeenAt atomic.Pointer[time.Time]
 
@@ -56,8 +56,8 @@ type Guard struct {
 	reads       repeatCounter[auditLine]
 	connections connections
 	codes       codeStore
-	// posts has the token, route, resource and space of the posts that the audit log has had in this hour.
-	posts repeatCounter[[4]string]
+	// posts has the posts of rows that the audit log has recorded in this hour.
+	posts repeatCounter[postKey]
 	// lastAudited is the latest change in the audit file, or nil if it has to be looked up. Only Run uses it.
 	lastAudited *auditLine
 }
@@ -91,10 +91,10 @@ type routes struct {
 // Register adds the routes for tokens, owners and sessions.
 func (g *Guard) Register(humaAPI huma.API) {
 	g.operations = sync.OnceValue(func() []*huma.Operation { return Operations(humaAPI.OpenAPI()) })
-	g.publicRoutes = sync.OnceValue(func() map[[2]string]bool {
-		public := map[[2]string]bool{}
+	g.publicRoutes = sync.OnceValue(func() map[string]bool {
+		public := map[string]bool{}
 		for _, o := range g.operations() {
-			public[[2]string{o.Method, o.Path}] = allows(api.RoleAnyone, o)
+			public[o.Method+" "+o.Path] = allows(api.RoleAnyone, o)
 		}
 		return public
 	})
@@ -151,7 +151,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			g.connections.sweep(g.hasEnded)
 			auditErr = g.writeChanges()
 		case <-hour:
-			g.posts.flush(func([4]string, uint64) {})
+			g.posts.flush(func(postKey, uint64) {})
 		case <-flush:
 			g.refusals.flush()
 			g.reads.flush(g.writeRead)
@@ -182,17 +182,19 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 		}
 
 		caller, authFailure := g.authenticate(r)
+		enforced := !g.options.LogOnly
 
 		// Reject a failed authentication, unless a follower does not know the token: it may not have applied it yet.
-		if authFailure != "" && !g.options.LogOnly && g.needsToken(r) && (authFailure != unknownToken || g.leads()) {
+		failed := authFailure != "" && (authFailure != unknownToken || g.leads())
+		if enforced && failed && g.needsToken(r) {
 			g.refusals.add(refusal{reason: authFailure, client: r.RemoteAddr, token: caller.Name})
 			writeRefusal(w, unauthenticated(authFailure))
 			return
 		}
 
 		// Register the request, so that it ends when its credential does.
-		if caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken) &&
-			!g.options.LogOnly && !slices.Contains(sessionPaths, r.URL.Path) {
+		mayBeValid := caller.TokenID != "" && (authFailure == "" || authFailure == unknownToken)
+		if enforced && mayBeValid && !slices.Contains(sessionPaths, r.URL.Path) {
 			var done func()
 			w, r, done = g.connections.addRequest(caller.credential(), w, r)
 			defer done()
@@ -205,8 +207,8 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
 
 func (g *Guard) needsToken(r *http.Request) bool {
-	return (strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics") &&
-		!g.publicRoutes()[[2]string{r.Method, r.URL.Path}]
+	inAPI := strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics"
+	return inAPI && !g.publicRoutes()[r.Method+" "+r.URL.Path]
 }
 
 func (g *Guard) leads() bool {

@@ -23,7 +23,8 @@ import (
 // ownership is what the state says about a resource's owner.
 type ownership struct {
 	exists bool
-	// declared is the owner that the latest version names, and assigned the one that a claim or an operator gave it.
+	// declared is the owner that the latest version names. assigned is the owner that an operator has set, or that a
+	// claim has: a token that has owners claims each name that it creates.
 	declared, assigned string
 	// learnerOwner is the owner of the campaign that learns from a model line without versions.
 	learnerOwner string
@@ -84,28 +85,35 @@ var kindByPathPrefix = map[string]route.Kind{
 	"/v1/models/{line}":    route.Model,
 }
 
+// resourceInPath returns the resource that the first parameter of a request's path names, if it names one.
+func resourceInPath(c huma.Context) (resource, bool) {
+	prefix, _, _ := strings.Cut(c.Operation().Path, "}")
+	kind, ok := kindByPathPrefix[prefix+"}"]
+	if !ok {
+		return resource{}, false
+	}
+
+	_, parameter, _ := strings.Cut(prefix, "{")
+	return resource{kind, c.Param(parameter)}, true
+}
+
 // checkURLOwners checks that the caller may change the resources that the request's URL names.
 func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	op := c.Operation()
 
 	// The path's first parameter may name the resource, as in /v1/campaigns/{name}/....
-	if prefix, _, ok := strings.Cut(op.Path, "}"); ok {
-		kind := kindByPathPrefix[prefix+"}"]
-		if kind == "" {
-			return nil
-		}
-
-		r.kind = kind
-		r.name = c.Param(prefix[strings.IndexByte(prefix, '{')+1:])
+	if named, ok := resourceInPath(c); ok {
+		r.kind = named.kind
+		r.name = named.name
 		if allows(api.RoleViewer, op) {
 			return nil
 		}
-		if kind != route.Model {
-			return r.checkOwner(ctx, kind, r.name, "", false)
+		if r.kind != route.Model {
+			return r.checkOwner(ctx, r.kind, r.name, "", false)
 		}
 
 		// A model line exists from its first mention.
-		return cmp.Or(r.RequireOwner(ctx, kind, r.name, ""), r.checkVersionVisible(r.name, c.Param("version")))
+		return cmp.Or(r.RequireOwner(ctx, r.kind, r.name, ""), r.checkVersionVisible(r.name, c.Param("version")))
 	}
 
 	// Otherwise only posts of rows name resources, in their query.
@@ -114,8 +122,8 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	}
 
 	// Observations move a space's target, also when they are posted as outcomes.
-	isObservations := op.Path == "/v1/observations"
-	if line, _, _ := strings.Cut(c.Query("model"), "@"); !isObservations {
+	if op.Path != "/v1/observations" {
+		line, _, _ := strings.Cut(c.Query("model"), "@")
 		if err := r.RequireOwner(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
 			return err
 		}
@@ -233,9 +241,12 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 
 func (c *routes) registerOwners(to huma.API) {
 	route.Add(to, c, c.listOwners,
-		route.Get("/v1/owners", "list-owners", "List the owners of resources", tag, api.RoleViewer))
+		route.Get("/v1/owners", "list-owners",
+			"List the owners of resources", tag, api.RoleViewer))
+
 	route.Add(to, c, c.setOwner,
-		route.Post("/v1/owners", "set-owner", "Assign a resource to an owner", tag, api.RoleOperator),
+		route.Post("/v1/owners", "set-owner",
+			"Assign a resource to an owner", tag, api.RoleOperator),
 		"An owner that the resource's own document names takes precedence, and cannot be changed here.")
 }
 
@@ -246,8 +257,8 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 		add := func(kind route.Kind, name string) {
 			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
 			owner := ownershipOf(s, kind, name).owner()
-			if owner != "" &&
-				(visible.Has(kind, name) || (!s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner))) {
+			isVisibleClaim := !s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner)
+			if owner != "" && (visible.Has(kind, name) || isVisibleClaim) {
 				found[api.Ownership{Kind: kind, Name: name, Owner: owner}] = true
 			}
 		}
@@ -255,15 +266,12 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 		for _, a := range s.Assignments() {
 			add(a.Kind, a.Name)
 		}
-
 		for _, v := range s.Campaigns() {
 			add(route.Campaign, v.Campaign.Name)
 		}
-
 		for _, v := range s.Spaces() {
 			add(route.Space, v.Space.Name)
 		}
-
 		for _, v := range s.Policies() {
 			add(route.Policy, v.Policy.Name)
 		}

@@ -17,8 +17,9 @@ import (
 // routes, and everyone in log-only mode. A token without owners may change every owner's resources, but sees no private
 // ones. An owner of "" means that the resource is not private.
 func (r *request) CanSee(owner string) bool {
-	return owner == "" || r.logOnly || r.caller.Has(api.RoleOperator) || (r.caller.runsGates &&
-		r.caller.sessionExpiry.IsZero()) || r.onWorkerRoute || slices.Contains(r.caller.Owners, owner)
+	isGate := r.caller.runsGates && r.caller.sessionExpiry.IsZero()
+	seesAll := r.logOnly || r.caller.Has(api.RoleOperator) || isGate || r.onWorkerRoute
+	return owner == "" || seesAll || slices.Contains(r.caller.Owners, owner)
 }
 
 // kindByQueryParam maps the query parameters that name a resource, possibly as NAME@VERSION, to its kind.
@@ -40,20 +41,17 @@ var searchTags = []string{"Queries", "Samples"}
 func (r *request) checkURLVisibility(c huma.Context) error {
 	op := c.Operation()
 
-	// Collect the kind and name of each resource in the path and the query.
-	var resources [][2]string
-	if prefix, _, ok := strings.Cut(op.Path, "}"); ok && kindByPathPrefix[prefix+"}"] != "" {
-		resources = append(resources, [2]string{
-			kindByPathPrefix[prefix+"}"],
-			c.Param(prefix[strings.IndexByte(prefix, '{')+1:]),
-		})
+	// Collect the resources that the path and the query name.
+	var resources []resource
+	if named, ok := resourceInPath(c); ok {
+		resources = append(resources, named)
 	}
 
 	for _, p := range op.Parameters {
 		kind := kindByQueryParam[p.Name]
 		if kind != "" && p.In == "query" && c.Query(p.Name) != "" {
 			name, _, _ := strings.Cut(c.Query(p.Name), "@")
-			resources = append(resources, [2]string{kind, name})
+			resources = append(resources, resource{kind, name})
 		}
 	}
 
@@ -62,13 +60,13 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		r.reads = resources
 	}
 
-	for _, resource := range resources {
-		private, err := r.checkVisible(resource[0], resource[1])
+	for _, named := range resources {
+		private, err := r.checkVisible(named.kind, named.name)
 		if err != nil {
 			return err
 		}
 		if private && isRead {
-			r.auditRead(resource[0], resource[1])
+			r.auditRead(named.kind, named.name)
 		}
 	}
 
@@ -113,7 +111,7 @@ func (r *request) beginSearch() {
 			if !r.CanSee(owner) {
 				continue
 			}
-			r.reads = append(r.reads, [2]string{route.Space, v.Space.Name})
+			r.reads = append(r.reads, resource{route.Space, v.Space.Name})
 			if owner != "" {
 				private = append(private, v.Space.Name)
 			}
@@ -128,8 +126,8 @@ func (r *request) beginSearch() {
 // lostAccess reports whether something that the request reads has become hidden from the caller.
 func (r *request) lostAccess() (lost bool) {
 	r.guard.node.View(func(s *state.State) {
-		lost = slices.ContainsFunc(r.reads, func(read [2]string) bool {
-			return !r.CanSee(s.PrivateTo(read[0], read[1]))
+		lost = slices.ContainsFunc(r.reads, func(read resource) bool {
+			return !r.CanSee(s.PrivateTo(read.kind, read.name))
 		})
 	})
 	return lost

@@ -24,6 +24,8 @@ import (
 )
 
 const (
+	// sessionLifetime limits a browser's session, which is a signed cookie. A browser gets the cookie in exchange for a
+	// token, or for a sign-in code: a one-time secret that a token's holder requests, and that lasts for codeLifetime.
 	sessionLifetime = 12 * time.Hour
 	codeLifetime    = time.Minute
 	// maxCodes bounds a token's unused sign-in codes.
@@ -74,6 +76,7 @@ func (g *Guard) newCookie(caller *principal) http.Cookie {
 }
 
 func (g *Guard) verifyCookie(value string) (principal, reason) {
+	// The parts are TOKEN_ID, READ_ONLY, EXPIRY and SIGNATURE; see newCookie.
 	parts := strings.SplitN(value, ".", 4)
 	if len(parts) != 4 || !hmac.Equal([]byte(value), []byte(g.sign(strings.Join(parts[:3], ".")))) {
 		return principal{}, expiredSession // for example after a change of the CA
@@ -150,21 +153,29 @@ type sessionResponse struct {
 }
 
 func (c *routes) registerSessions(to huma.API) {
-	o := route.Get("/v1/whoami", "whoami", "Get the caller, and what its role allows", tag, api.RoleAnyone)
+	o := route.Get("/v1/whoami", "whoami",
+		"Get the caller, and what its role allows", tag, api.RoleAnyone)
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	route.Add(to, c, c.whoami, o,
 		"A caller without a token or a valid session has the role anyone. A token that is not valid gets 401.")
-	o = route.Post(codePath, "create-sign-in-code", "Create a code with which a browser signs in", tag, api.RoleViewer)
+
+	o = route.Post(codePath, "create-sign-in-code",
+		"Create a code with which a browser signs in", tag, api.RoleViewer)
 	o.Errors = append(o.Errors, http.StatusTooManyRequests)
 	route.Add(to, c, c.createCode, o,
 		"The code works once, within a minute. The browser gets the rights of the caller's token.")
-	o = route.Post("/v1/session", "sign-in", "Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
+
+	o = route.Post("/v1/session", "sign-in",
+		"Exchange a sign-in code or a token for a cookie", tag, api.RoleAnyone)
 	o.Description = "The cookie lasts 12 hours, or until its token ends. Every node accepts it."
 	o.MaxBodyBytes = maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized)
 	huma.Register(to, o, c.signIn)
-	huma.Register(to, route.Operation(http.MethodDelete, "/v1/session", "sign-out",
-		"End a session, or a token from single sign-on", tag, api.RoleAnyone), c.signOut)
+
+	o = route.Operation(http.MethodDelete, "/v1/session", "sign-out",
+		"End a session, or a token from single sign-on", tag, api.RoleAnyone)
+	huma.Register(to, o, c.signOut)
+
 	o = route.Post(signOnPath, "sign-on",
 		"Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
 	o.MaxBodyBytes = maxSignIn
@@ -237,9 +248,9 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 	} else {
 		return nil, r.refuse(invalidToken, "",
 			api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
-		// A session needs a stored token that is still usable, so a derived or a used one is rejected.
 	}
 
+	// A session needs a stored token that is still usable, so a derived or a used one is rejected.
 	if authFailure == "" && (caller.derived || caller.used) {
 		authFailure = invalidToken
 	}
@@ -259,12 +270,13 @@ func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, 
 	r.name = r.caller.Name
 	if !r.caller.sessionExpiry.IsZero() {
 		command.Session = r.caller.sessionExpiry.UnixMicro()
-		// Without a known token there is nothing to end, unless this node's copy of the tokens may be out of date.
 	}
 
-	if command.Session != 0 || (strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly) {
+	isSignOnToken := strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly
+	if command.Session != 0 || isSignOnToken {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
 	} else if _, known := c.Node.Leader(); r.authFailure == unknownToken && !(known && c.guard.started()) {
+		// Without a known token there is nothing to end, but this node's copy of the tokens may be out of date.
 		err = errors.New("this node may not know the token yet")
 	}
 

@@ -48,7 +48,7 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 		}
 	})
 
-	t := state.Token{
+	stored := state.Token{
 		ID:           token.ID,
 		Name:         name,
 		Subject:      person.Subject,
@@ -59,16 +59,17 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 		ReadOnlyHash: token.ReadOnly().Hash(),
 	}
 
-	// For the audit log.
-	r.caller = principal{Caller: api.Caller{Name: t.Name, Role: person.Role}}
+	// The request had no token, so name the person as its author in the audit log.
+	r.caller = principal{Caller: api.Caller{Name: stored.Name, Role: person.Role}}
 	r.kind = "token"
-	r.name = t.Name
+	r.name = stored.Name
 	if person.Role == "" {
 		return next, c.refusePerson(ctx, person)
 	}
-	r.caller.TokenID = t.ID
+
+	r.caller.TokenID = stored.ID
 	token.Pins = c.guard.options.Authority.Pins()
-	_, err = c.Node.Propose(ctx, state.Command{CreateTokens: &state.CreateTokens{Person: &t}})
+	_, err = c.Node.Propose(ctx, state.Command{CreateTokens: &state.CreateTokens{Person: &stored}})
 	return api.SignOnStep{Token: token.Encode()}, err
 }
 
@@ -76,9 +77,10 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 func (c *routes) refusePerson(ctx context.Context, p *sso.Person) error {
 	r := requestOf(ctx)
 	command := &state.EndTokens{Reason: "the person is no longer in a group that has a role"}
-	for _, t := range c.tokensWhere(func(t *state.Token) bool {
+	active := c.tokensWhere(func(t *state.Token) bool {
 		return t.Subject == p.Subject && t.Active(time.Now().UnixMicro())
-	}).Tokens {
+	})
+	for _, t := range active.Tokens {
 		command.IDs = append(command.IDs, t.ID)
 	}
 

@@ -29,12 +29,19 @@ type revokeRequest struct {
 
 func (c *routes) registerTokens(to huma.API) {
 	route.Add(to, c, c.createTokens,
-		route.Post("/v1/tokens", createTokens, "Register tokens by their hashes", tag, api.RoleOperator),
+		route.Post("/v1/tokens", createTokens,
+			"Register tokens by their hashes", tag, api.RoleOperator),
 		"All are registered, or none. A token that is registered already stays as it is, even if it was revoked.")
-	route.Add(to, c, c.listTokens, route.Get("/v1/tokens", "list-tokens", "List tokens", tag, api.RoleOperator))
+
+	route.Add(to, c, c.listTokens,
+		route.Get("/v1/tokens", "list-tokens",
+			"List tokens", tag, api.RoleOperator))
+
 	route.Add(to, c, c.revokeToken,
-		route.Post("/v1/tokens/{token}/revoke", "revoke-token", "Revoke a token", tag, api.RoleOperator),
-		"Its read-only form and its browser sessions end with it, and its connections are closed within about a second.")
+		route.Post("/v1/tokens/{token}/revoke", "revoke-token",
+			"Revoke a token", tag, api.RoleOperator),
+		"Its read-only form and its browser sessions end with it, and its connections are closed within about a",
+		"second.")
 }
 
 var errNoTokens = loop.Conflict("", "this server has no authentication, and so no tokens: start it with --secure")
@@ -72,32 +79,32 @@ var validID = regexp.MustCompile(`^[0-9a-f]{16,64}$`)
 // rolesWithOwners are the roles that can have owners.
 var rolesWithOwners = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
 
-func parseToken(n *api.NewToken) (state.Token, error) {
-	t := state.Token{ID: n.ID, Name: n.Name, Role: string(n.Role), Owners: n.Owners}
-	invalid := func(field, problem, remedy string) (state.Token, error) {
-		return t, &loop.Error{Field: field, Problem: fmt.Sprintf("token %s: %s", n.Name, problem), Remedy: remedy}
+func parseToken(requested *api.NewToken) (state.Token, error) {
+	t := state.Token{ID: requested.ID, Name: requested.Name, Role: string(requested.Role), Owners: requested.Owners}
+	reject := func(field, problem, remedy string) (state.Token, error) {
+		return t, &loop.Error{Field: field, Problem: fmt.Sprintf("token %s: %s", t.Name, problem), Remedy: remedy}
 	}
 
 	// The schema has checked the hashes' form.
-	_, _ = hex.Decode(t.Hash[:], []byte(n.Hash))
-	_, _ = hex.Decode(t.ReadOnlyHash[:], []byte(n.ReadOnlyHash))
+	_, _ = hex.Decode(t.Hash[:], []byte(requested.Hash))
+	_, _ = hex.Decode(t.ReadOnlyHash[:], []byte(requested.ReadOnlyHash))
 	switch {
-	case !validID.MatchString(n.ID):
-		return invalid("id", "the ID is not 16 to 64 hexadecimal digits", "")
+	case !validID.MatchString(requested.ID):
+		return reject("id", "the ID is not 16 to 64 hexadecimal digits", "")
 	case t.Hash == t.ReadOnlyHash:
-		return invalid("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
-	case len(n.Owners) > 0 && !slices.Contains(rolesWithOwners, n.Role):
-		return invalid("owners", "owners cannot limit the role "+t.Role,
+		return reject("read_only_hash", "both hashes are equal, so the read-only form would have all rights", "")
+	case len(requested.Owners) > 0 && !slices.Contains(rolesWithOwners, requested.Role):
+		return reject("owners", "owners cannot limit the role "+t.Role,
 			"only a viewer, reviewer, trainer, tuner or worker has owners")
-	case n.Expires == "" && n.Role == api.RoleNode:
-		return invalid("expires", "a node's token must expire", "")
-	case n.Expires == "":
+	case requested.Expires == "" && requested.Role == api.RoleNode:
+		return reject("expires", "a node's token must expire", "")
+	case requested.Expires == "":
 		return t, nil
 	}
 
-	expires, err := time.Parse(time.RFC3339, n.Expires)
+	expires, err := time.Parse(time.RFC3339, requested.Expires)
 	if err != nil || expires.Unix() <= 0 {
-		return invalid("expires", fmt.Sprintf("%q is not a time", n.Expires), "for example 2030-01-31T12:00:00Z")
+		return reject("expires", fmt.Sprintf("%q is not a time", requested.Expires), "for example 2030-01-31T12:00:00Z")
 	}
 	t.Expires = expires.UnixMicro()
 	return t, nil

@@ -107,6 +107,7 @@ type docsField struct {
 	Type                          typeDescription
 }
 
+// page returns the data of the template docs.html.
 func (d *docs) page() docsPage {
 	page := docsPage{
 		Title:       d.api.Info.Title,
@@ -115,6 +116,7 @@ func (d *docs) page() docsPage {
 		Server:      d.server,
 	}
 
+	// Group the routes by their first tag. The declared tags come first, in their order.
 	groupIndex := map[string]int{}
 	for _, tag := range d.api.Tags {
 		groupIndex[tag.Name] = len(page.Groups)
@@ -146,6 +148,7 @@ func (d *docs) page() docsPage {
 		}
 	}
 
+	// Drop the empty groups, and sort what came from maps, so that the page is deterministic.
 	page.Groups = slices.DeleteFunc(page.Groups, func(g docsGroup) bool { return len(g.Routes) == 0 })
 	for _, group := range page.Groups {
 		slices.SortFunc(group.Routes, func(a, b docsRoute) int {
@@ -160,6 +163,7 @@ func (d *docs) page() docsPage {
 	return page
 }
 
+// route describes one operation: its parameters, request bodies and responses, and an example request.
 func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 	r := docsRoute{
 		ID:          o.OperationID,
@@ -170,15 +174,14 @@ func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 	}
 
 	for _, p := range o.Parameters {
-		f := docsField{
+		r.Parameters = append(r.Parameters, docsField{
 			Name:        p.Name,
 			In:          p.In,
 			Description: cmp.Or(p.Description, p.Schema.Description),
 			Required:    p.Required,
 			Type:        d.describeType(p.Schema),
 			Limits:      limits(p.Schema),
-		}
-		r.Parameters = append(r.Parameters, f)
+		})
 	}
 
 	if o.RequestBody != nil {
@@ -188,6 +191,7 @@ func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 		}
 	}
 
+	// An error response is listed without its body, which is always a problem document.
 	for _, status := range lists.SortedKeys(o.Responses) {
 		response := o.Responses[status]
 		if status >= "400" {

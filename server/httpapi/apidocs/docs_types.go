@@ -43,6 +43,7 @@ func (d *docs) describeType(s *huma.Schema) typeDescription {
 	return typeDescription{Words: s.Type}
 }
 
+// limits describes a schema's constraints in words, such as "at least 1; at most 1000".
 func limits(s *huma.Schema) string {
 	var all []string
 	add := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
@@ -58,7 +59,6 @@ func limits(s *huma.Schema) string {
 	if s.MinItems != nil {
 		add("at least %d", *s.MinItems)
 	}
-
 	if s.MaxItems != nil {
 		add("at most %d", *s.MaxItems)
 	}

@@ -137,10 +137,10 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	}
 
 	if c.State == state.Paused {
-		add(api.AttentionPaused, "campaign show", "is paused"+authorAndReason(c.Steered.Author, c.Steered.Reason),
-			c.Steered.At).Since = route.RFC3339(c.Steered.At)
-	}
-	if c.State != state.Paused && c.Stalled != "" {
+		summary := "is paused" + authorAndReason(c.Steered.Author, c.Steered.Reason)
+		item := add(api.AttentionPaused, "campaign show", summary, c.Steered.At)
+		item.Since = route.RFC3339(c.Steered.At)
+	} else if c.Stalled != "" {
 		add(api.AttentionStalled, "campaign show", "is stalled: "+c.Stalled)
 	}
 
@@ -160,15 +160,15 @@ func (c *Campaign) items(now time.Time) (items []api.Attention) {
 	}
 
 	if c.SignOff > 0 && c.State == state.Running {
-		add(api.AttentionReview, "review --queue slice",
-			fmt.Sprintf("waits for the sign-off of new slices (samples to review: %d)",
-				c.SignOff), "slice", c.Round).Round = c.Round
+		summary := fmt.Sprintf("waits for the sign-off of new slices (samples to review: %d)", c.SignOff)
+		item := add(api.AttentionReview, "review --queue slice", summary, "slice", c.Round)
+		item.Round = c.Round
 	}
 
 	if c.Flagged > 0 {
-		add(api.AttentionReview, "review",
-			fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)",
-				c.Flagged), "gates", c.Round).Round = c.Round
+		summary := fmt.Sprintf("has samples that its gates could not decide (samples to review: %d)", c.Flagged)
+		item := add(api.AttentionReview, "review", summary, "gates", c.Round)
+		item.Round = c.Round
 	}
 	return items
 }
@@ -180,11 +180,12 @@ func (c *Campaign) lateness(now time.Time) string {
 		return ""
 	case now.UnixMicro() > c.Deadline:
 		return "has missed"
+	case c.Completion.Deadline == leader.DeadlineAtRisk:
+		return "may miss"
+	case c.Completion.Deadline == leader.DeadlineMissed:
+		return "is expected to miss"
 	}
-	return map[leader.DeadlineState]string{
-		leader.DeadlineAtRisk: "may miss",
-		leader.DeadlineMissed: "is expected to miss",
-	}[c.Completion.Deadline]
+	return ""
 }
 
 func itemID(parts ...any) string {
@@ -197,10 +198,7 @@ func authorAndReason(author, reason string) (text string) {
 	if author != "" && author != state.SystemAuthor {
 		text = " by " + author
 	}
-	if reason != "" {
-		text += ": " + reason
-	}
-	return text
+	return text + humanize.Optional(": %s", reason)
 }
 
 func formatMinute(at time.Time) string { return at.UTC().Format("2006-01-02 15:04 UTC") }

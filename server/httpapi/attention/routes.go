@@ -11,12 +11,16 @@ import (
 	"hone/api"
 	"hone/coordinator/state"
 	"hone/coordinator/webhook"
+	"hone/internal/lists"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
 // routes is the receiver of the package's handlers.
-type routes struct{ *route.Server }
+type routes struct {
+	*route.Server
+	source *Source
+}
 
 type listQuery struct {
 	Offset int `query:"offset" minimum:"0" doc:"The number of items to skip"`
@@ -25,24 +29,37 @@ type listQuery struct {
 
 // Register adds the routes for what needs a person, and for webhooks.
 func Register(to huma.API, s *route.Server) {
-	c := &routes{s}
-	source := NewSource(s)
-	const hook = "/v1/webhooks/{name}"
+	c := &routes{s, NewSource(s)}
 	const tag = "Attention"
-	huma.Register(to, route.Get("/v1/attention", "list-attention", "List what needs a person", tag, api.RoleViewer),
-		route.Handler(c, func(ctx context.Context, in *listQuery) (api.AttentionList, error) {
-			all := source.List(ctx)
-			rest := all[min(in.Offset, len(all)):]
-			return api.AttentionList{Items: rest[:min(cmp.Or(in.Limit, len(rest)), len(rest))], Total: len(all)}, nil
-		}))
 
-	route.Add(to, c, c.list, route.Get("/v1/webhooks", "list-webhooks",
-		"List the webhooks, without their URLs and secrets", tag, api.RoleOperator))
-	route.Add(to, c, c.put, route.Post(hook, "put-webhook", "Create or replace a webhook", tag, api.RoleOperator))
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, hook, "delete-webhook",
-		"Remove a webhook, if it exists", tag, api.RoleOperator))
-	route.Add(to, c, c.test, route.Post(hook+"/test", "test-webhook",
-		"Send a test message, and report whether it was acknowledged", tag, api.RoleOperator))
+	route.Add(to, c, c.listItems,
+		route.Get("/v1/attention", "list-attention",
+			"List what needs a person", tag, api.RoleViewer))
+
+	route.Add(to, c, c.list,
+		route.Get("/v1/webhooks", "list-webhooks",
+			"List the webhooks, without their URLs and secrets", tag, api.RoleOperator))
+
+	route.Add(to, c, c.put,
+		route.Post("/v1/webhooks/{name}", "put-webhook",
+			"Create or replace a webhook", tag, api.RoleOperator))
+
+	route.Add(to, c, c.remove,
+		route.Operation(http.MethodDelete, "/v1/webhooks/{name}", "delete-webhook",
+			"Remove a webhook, if it exists", tag, api.RoleOperator))
+
+	route.Add(to, c, c.test,
+		route.Post("/v1/webhooks/{name}/test", "test-webhook",
+			"Send a test message, and report whether it was acknowledged", tag, api.RoleOperator))
+}
+
+func (c *routes) listItems(ctx context.Context, in *listQuery) (api.AttentionList, error) {
+	all := c.source.List(ctx)
+	page := all[min(in.Offset, len(all)):]
+	if in.Limit > 0 {
+		page = lists.Head(page, in.Limit)
+	}
+	return api.AttentionList{Items: page, Total: len(all)}, nil
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error) {

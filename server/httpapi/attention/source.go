@@ -37,24 +37,25 @@ const (
 // List returns what needs a person now, as far as the caller may see it.
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
-	f := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}
+	facts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}
 	verdicts := map[string]int{}
-	f.Budgets = o.server.Budgets(ctx)
+	facts.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
-		f.Held = heldWorkers(s, l, now)
-		f.Labels = awaitedLabels(s, now)
+		facts.Held = heldWorkers(s, l, now)
+		facts.Labels = awaitedLabels(s, now)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
 			latestVersion, _ := s.Dataset(name, 0)
 
 			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past
 			// retention.
-			if c.State != state.Running && c.State != state.Paused && (c.State == state.Closed ||
-				now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention) && l.Stalled(s, &c) == "" {
+			ended := c.State != state.Running && c.State != state.Paused
+			expired := c.State == state.Closed || now.Sub(time.UnixMicro(latestVersion.At)) > reviewRetention
+			if ended && expired && l.Stalled(s, &c) == "" {
 				o.flagCounts.Delete(name)
 				continue
 			}
-			f.Campaigns = append(f.Campaigns, readCampaign(s, l, &c))
+			facts.Campaigns = append(facts.Campaigns, readCampaign(s, l, &c))
 			verdicts[name] = len(s.Reviews(name))
 		}
 	})
@@ -64,12 +65,12 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	defer cancel()
 
 	count := reviews.Flagged(ctx, o.server)
-	for i := range f.Campaigns {
-		if c := &f.Campaigns[i].Campaign; len(c.Campaign.Gates) > 0 && c.Total.Committed > 0 {
-			f.Campaigns[i].Flagged = o.countFlagged(ctx, c, verdicts[c.Campaign.Name], count)
+	for i := range facts.Campaigns {
+		if c := &facts.Campaigns[i].Campaign; len(c.Campaign.Gates) > 0 && c.Total.Committed > 0 {
+			facts.Campaigns[i].Flagged = o.countFlagged(ctx, c, verdicts[c.Campaign.Name], count)
 		}
 	}
-	return List(&f)
+	return List(&facts)
 }
 
 func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
@@ -104,37 +105,37 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 // awaitedLabels returns an item for each request that has open examples. A request is listed while its campaign runs or
 // is paused, and never once that is closed. Any other request is listed for reviewRetention.
 func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
-	for _, l := range s.Labellings() {
-		space, _ := s.Space(l.Space, 0)
-		for _, r := range l.Requests {
-			open, _ := l.Count(&r)
+	for _, labelling := range s.Labellings() {
+		space, _ := s.Space(labelling.Space, 0)
+		for _, request := range labelling.Requests {
+			open, _ := labelling.Count(&request)
 			if open == 0 {
 				continue
 			}
 
-			c, exists := s.Campaign(r.Campaign)
+			c, exists := s.Campaign(request.Campaign)
 			active := c.State == state.Running || c.State == state.Paused
-			cancelled := (r.Campaign != "" && !exists) || c.State == state.Closed
-			if cancelled || (!active && now.Sub(time.UnixMicro(r.At)) > reviewRetention) {
+			cancelled := (request.Campaign != "" && !exists) || c.State == state.Closed
+			if cancelled || (!active && now.Sub(time.UnixMicro(request.At)) > reviewRetention) {
 				continue
 			}
 
-			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, l.Space))
+			owner := cmp.Or(space.Space.Owner, s.AssignedOwner(route.Space, labelling.Space))
 			if exists {
 				owner = c.Campaign.Owner
 			}
 			items = append(items, api.Attention{
 				Kind: api.AttentionReview, // released clients know no kind for labels
-				ID:   itemID(api.AttentionReview, "", l.Space, r.Name),
+				ID:   itemID(api.AttentionReview, "", labelling.Space, request.Name),
 				Summary: fmt.Sprintf("Request %s of space %s waits for labels (examples to label: %d)",
-					r.Name, l.Space, open),
+					request.Name, labelling.Space, open),
 				Command:  "hone label list",
-				Campaign: r.Campaign,
-				Round:    r.Round,
-				Space:    l.Space,
-				Request:  r.Name,
+				Campaign: request.Campaign,
+				Round:    request.Round,
+				Space:    labelling.Space,
+				Request:  request.Name,
 				Owner:    owner,
-				Since:    route.RFC3339(r.At),
+				Since:    route.RFC3339(request.At),
 			})
 		}
 	}
@@ -176,10 +177,12 @@ func (o *Source) countFlagged(
 
 	// Reuse the count if there is no new verdict or campaign version, and either no sample was committed since, or
 	// samples are still arriving and the count is recent.
-	if (known && last.verdicts == verdicts && last.version == c.Version &&
-		(last.committed == c.Total.Committed || arriving)) || ctx.Err() != nil {
+	unchanged := known && last.verdicts == verdicts && last.version == c.Version
+	reusable := unchanged && (last.committed == c.Total.Committed || arriving)
+	if reusable || ctx.Err() != nil {
 		return last.n
 	}
+
 	n, err := count(name)
 	if err != nil {
 		o.server.Logger.Debug("cannot count a review queue", "campaign", name, "error", err)

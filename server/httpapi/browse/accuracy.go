@@ -22,12 +22,15 @@ type accuracyRequest struct {
 	api.AccuracyOptions
 }
 
+// accuracy returns the accuracy curves of a campaign's models. A control is another campaign of the same space, whose
+// models serve as the baseline. An exam is the evaluation set on which the models of both are compared.
 func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accuracy, error) {
 	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.Accuracy{}, err
 	}
 
+	// Find the control: the requested one, or else the default. api.None turns the comparison off.
 	var control *campaign
 	var seeds string
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: subject.Sequence}
@@ -50,6 +53,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		return api.Accuracy{}, err
 	}
 
+	// A cached result is out of date once the outcomes of either campaign, or of the experiment's other seeds, change.
 	revision := subject.outcomes
 	if control != nil {
 		if control.Space.Name != subject.Space.Name {

@@ -29,7 +29,8 @@ func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverag
 		if name == "" {
 			continue
 		}
-		pair[side], err = subject.factor([]string{"rows", "columns"}[side], name)
+		field := []string{"rows", "columns"}[side]
+		pair[side], err = subject.factor(field, name)
 		if err != nil {
 			return api.Coverage{}, err
 		}
@@ -69,23 +70,24 @@ func (c *routes) missing(ctx context.Context, campaign string) (all []report.Mis
 	var indices []state.Uncommitted
 	c.View(ctx, func(s *state.State) { indices = s.Uncommitted(campaign, report.CoverageDraws) })
 
+	// The indices are ordered by round, so each round needs one sampler.
 	var sampler *loop.Sampler
-	for i, u := range indices {
-		if i == 0 || u.Name.Round != indices[i-1].Name.Round {
-			var d loop.Definition
-			// If it is deleted, Scenario fails.
-			c.View(ctx, func(s *state.State) { d, _ = s.Definition(campaign, u.Name.Round) })
-			sampler, err = loop.NewSampler(&d.Space, &d.Round)
+	for i, sample := range indices {
+		if i == 0 || sample.Name.Round != indices[i-1].Name.Round {
+			var definition loop.Definition
+			// If the campaign was deleted meanwhile, the definition is empty, and the request fails below.
+			c.View(ctx, func(s *state.State) { definition, _ = s.Definition(campaign, sample.Name.Round) })
+			sampler, err = loop.NewSampler(&definition.Space, &definition.Round)
 			if err != nil {
 				return nil, err
 			}
 		}
 
-		scenario, err := sampler.Scenario(loop.Train, u.Name.Component, u.Name.Index)
+		scenario, err := sampler.Scenario(loop.Train, sample.Name.Component, sample.Name.Index)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, report.Missing{Codes: scenario.Codes, Samples: u.Weight, Abandoned: u.Abandoned})
+		all = append(all, report.Missing{Codes: scenario.Codes, Samples: sample.Weight, Abandoned: sample.Abandoned})
 	}
 
 	return all, nil

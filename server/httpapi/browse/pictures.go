@@ -37,6 +37,7 @@ const (
 // renderCache caches thumbnails and previews in two generations. When the young one is full it replaces the old one, so
 // an entry stays if it is used once per generation.
 type renderCache struct {
+	// decoding is a semaphore with maxDecoding slots.
 	decoding chan struct{}
 
 	mu         sync.Mutex
@@ -90,7 +91,7 @@ func (p *renderCache) put(key renderKey, value *picture) {
 		p.youngBytes = 0
 	}
 	p.young[key] = value
-	p.youngBytes = p.youngBytes + size
+	p.youngBytes += size
 }
 
 // locate returns the address of a committed sample, or of a rejected attempt that a campaign kept.
@@ -115,10 +116,12 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		}
 
 		for _, row := range rows {
-			kept := row.Digest == digest
-			if kept { // unless it was deleted (C35)
-				c.View(ctx, func(s *state.State) { kept = s.References(row.Address.Key) })
+			if row.Digest != digest {
+				continue
 			}
+
+			var kept bool // false if the pack of rejected attempts was deleted (C35)
+			c.View(ctx, func(s *state.State) { kept = s.References(row.Address.Key) })
 			if kept {
 				return row.Address, nil
 			}
@@ -145,6 +148,7 @@ func (c *routes) renderCached(
 	if found := c.pictures.get(key); found != nil {
 		return found, nil
 	}
+
 	if !wait.Send(ctx, c.pictures.decoding, struct{}{}) {
 		return nil, fmt.Errorf("other samples are being drawn: %w", loop.ErrUnavailable)
 	}

@@ -14,6 +14,7 @@ import (
 )
 
 const (
+	// A chart of rates has at most maxSeries levels, and about maxSteps time steps.
 	maxSeries = 10
 	maxSteps  = 90
 	maxWindow = 365 * 24 * time.Hour
@@ -62,9 +63,10 @@ func (k *campaign) classFactor() string {
 			return name
 		}
 	}
-	return k.Space.Factors[max(0, slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool {
-		return f.Kind == loop.Categorical
-	}))].Name
+
+	// Otherwise take the first categorical factor, or else the first of all.
+	index := slices.IndexFunc(k.Space.Factors, func(f loop.Factor) bool { return f.Kind == loop.Categorical })
+	return k.Space.Factors[max(0, index)].Name
 }
 
 // rateRow counts the attempts of one series in one time step.

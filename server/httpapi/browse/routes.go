@@ -32,23 +32,34 @@ type routes struct {
 // Register adds the routes for dashboards.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s, pictures: newRenderCache()}
-	get := func(path, id, summary, tag string) huma.Operation {
-		return route.Get(path, id, summary, tag, api.RoleViewer)
-	}
-	route.Add(to, c, c.rates, get("/v1/campaigns/{name}/rates", "campaign-rates",
-		"Get a campaign's throughput over time, by class", "Campaigns"))
-	route.Add(to, c, c.passRates, get("/v1/campaigns/{name}/pass-rates",
-		"campaign-pass-rates", "Get a campaign's pass rates by gate", "Campaigns"))
-	route.Add(to, c, c.coverage, get("/v1/campaigns/{name}/coverage", "campaign-coverage",
-		"Compare a campaign's samples with its target, by two factors", "Campaigns"))
-	route.Add(to, c, c.accuracy, get("/v1/campaigns/{name}/accuracy", "campaign-accuracy",
-		"Get the accuracy of a campaign's models, by version and slice", "Campaigns"))
+
+	route.Add(to, c, c.rates,
+		route.Get("/v1/campaigns/{name}/rates", "campaign-rates",
+			"Get a campaign's throughput over time, by class", "Campaigns", api.RoleViewer))
+
+	route.Add(to, c, c.passRates,
+		route.Get("/v1/campaigns/{name}/pass-rates", "campaign-pass-rates",
+			"Get a campaign's pass rates by gate", "Campaigns", api.RoleViewer))
+
+	route.Add(to, c, c.coverage,
+		route.Get("/v1/campaigns/{name}/coverage", "campaign-coverage",
+			"Compare a campaign's samples with its target, by two factors", "Campaigns", api.RoleViewer))
+
+	route.Add(to, c, c.accuracy,
+		route.Get("/v1/campaigns/{name}/accuracy", "campaign-accuracy",
+			"Get the accuracy of a campaign's models, by version and slice", "Campaigns", api.RoleViewer))
+
 	route.Add(to, c, c.list,
-		get("/v1/campaigns/{name}/samples", "list-samples", "List a campaign's samples, newest first", "Samples"))
+		route.Get("/v1/campaigns/{name}/samples", "list-samples",
+			"List a campaign's samples, newest first", "Samples", api.RoleViewer))
+
 	route.Add(to, c, c.preview,
-		get("/v1/samples/{digest}/preview", "sample-preview", "Describe a sample's image, labels and text", "Samples"))
-	o := route.Streams(get("/v1/samples/{digest}/thumbnail", "sample-thumbnail",
-		"Draw a sample's image with its labels", "Samples"), pngType,
+		route.Get("/v1/samples/{digest}/preview", "sample-preview",
+			"Describe a sample's image, labels and text", "Samples", api.RoleViewer))
+
+	o := route.Get("/v1/samples/{digest}/thumbnail", "sample-thumbnail",
+		"Draw a sample's image with its labels", "Samples", api.RoleViewer)
+	o = route.Streams(o, pngType,
 		"A PNG, or a JPEG if the image is opaque and fills a thumbnail of at most 512 pixels")
 	o.Responses["200"].Content[jpegType] = o.Responses["200"].Content[pngType]
 	huma.Register(to, o, c.thumbnail)
@@ -63,7 +74,8 @@ type campaign struct {
 	epoch uint64
 	// latest is the latest round, or nil.
 	latest *loop.Round
-	// samples and outcomes change whenever the rows of the campaign's samples and verdicts, or of its outcomes, do.
+	// samples and outcomes are the revisions by which cached results expire. The first changes with the campaign's
+	// samples and verdicts, and the second with its outcomes.
 	samples, outcomes resultcache.Revision
 }
 
@@ -75,7 +87,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 	}
 
 	space := s.CampaignSpace(&found)
-	k := &campaign{
+	subject := &campaign{
 		created: found.At,
 		epoch:   s.Epoch(),
 		Source: report.Source{
@@ -86,34 +98,37 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 		},
 	}
 	if round, ok := s.Round(name, found.Round); ok {
-		k.latest = &round.Decided.Round
+		subject.latest = &round.Decided.Round
 	}
 
-	k.samples = resultcache.Revision{
+	subject.samples = resultcache.Revision{
 		Inputs:   fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total),
-		Sequence: k.Sequence,
+		Sequence: subject.Sequence,
 	}
 
-	k.outcomes = resultcache.Revision{Inputs: fmt.Sprint(found.SpaceVersion, found.Round), Sequence: k.Sequence}
+	subject.outcomes = resultcache.Revision{
+		Inputs:   fmt.Sprint(found.SpaceVersion, found.Round),
+		Sequence: subject.Sequence,
+	}
 	if learnFrom := found.Campaign.LearnFrom; len(learnFrom) > 0 {
 		line, _ := s.ModelLine(learnFrom[0].ModelLine)
 		rows := lists.SumOf(slices.Concat(line.Sealed, line.Open), func(v state.ModelVersion) uint64 { return v.Rows })
-		k.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
+		subject.outcomes.Inputs += fmt.Sprint(" ", len(line.Sealed), rows)
 	}
-	return k, nil
+	return subject, nil
 }
 
 // selected returns a campaign, and the slice that a request selects in it.
 func (c *routes) selected(
 	ctx context.Context, name string, selection api.Selection,
-) (k *campaign, slice loop.Slice, err error) {
-	c.View(ctx, func(s *state.State) { k, err = c.find(s, name) })
+) (subject *campaign, slice loop.Slice, err error) {
+	c.View(ctx, func(s *state.State) { subject, err = c.find(s, name) })
 	if err != nil {
 		return nil, nil, err
 	}
-	if selection.AtLeast > k.Sequence {
+	if selection.AtLeast > subject.Sequence {
 		return nil, nil, invalid.Errorf("at_least", "there is no sequence %d yet; the newest is %d",
-			selection.AtLeast, k.Sequence).WithRemedy("give one that a post or a commit has returned")
+			selection.AtLeast, subject.Sequence).WithRemedy("give one that a post or a commit has returned")
 	}
 
 	for _, predicate := range selection.Where {
@@ -123,7 +138,7 @@ func (c *routes) selected(
 				WithRemedy("for example light=low")
 		}
 
-		f, err := k.factor("where", factor)
+		f, err := subject.factor("where", factor)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -131,7 +146,7 @@ func (c *routes) selected(
 			return nil, nil, invalid.Errorf("where", "factor %q is named twice", factor).WithRemedy("name it once")
 		}
 
-		p, err := k.Space.Predicate("where", f, level)
+		p, err := subject.Space.Predicate("where", f, level)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -139,7 +154,7 @@ func (c *routes) selected(
 	}
 
 	slices.SortFunc(slice, func(a, b loop.Predicate) int { return a.Factor - b.Factor })
-	return k, slice, nil
+	return subject, slice, nil
 }
 
 // factor returns the index of the factor that a request's field names.
@@ -153,28 +168,29 @@ func (k *campaign) factor(field, name string) (int, error) {
 }
 
 // cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
-// results of its type. compute may use k.Schema.
+// results of its type. compute may use subject.Schema.
 func cachedResult[T any](
 	ctx context.Context,
 	c *routes,
-	k *campaign,
+	subject *campaign,
 	revision resultcache.Revision,
 	atLeast uint64,
 	parameters []any,
 	compute func(context.Context) (T, error),
 ) (T, error) {
 	var zero T
-	key := fmt.Sprintf("%T %q %d %d %d %#v", zero, k.Campaign.Name, k.created, k.epoch, k.Space.Version, parameters)
+	key := fmt.Sprintf("%T %q %d %d %d %#v",
+		zero, subject.Campaign.Name, subject.created, subject.epoch, subject.Space.Version, parameters)
 	return resultcache.Get(ctx, &c.results, key, revision, atLeast, func(ctx context.Context) (T, error) {
-		schema, known := c.schemas.Load(k.Space.Name)
+		schema, known := c.schemas.Load(subject.Space.Name)
 		if !known {
-			name, err := api.Schema(ctx, k.Query, k.Space.Name, k.Sequence)
+			name, err := api.Schema(ctx, subject.Query, subject.Space.Name, subject.Sequence)
 			if err != nil {
 				return zero, err
 			}
-			schema, _ = c.schemas.LoadOrStore(k.Space.Name, name)
+			schema, _ = c.schemas.LoadOrStore(subject.Space.Name, name)
 		}
-		k.Schema, _ = schema.(string)
+		subject.Schema, _ = schema.(string)
 		return compute(ctx)
 	})
 }
@@ -185,13 +201,13 @@ type passRatesRequest struct {
 }
 
 func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassRates, error) {
-	k, slice, err := c.selected(ctx, in.Name, in.Selection)
+	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.PassRates{}, err
 	}
-	return cachedResult(ctx, c, k, k.samples.Slowly(), in.AtLeast,
+	return cachedResult(ctx, c, subject, subject.samples.Slowly(), in.AtLeast,
 		[]any{slice}, func(ctx context.Context) (api.PassRates, error) {
-			gates, err := k.PassRates(ctx, slice)
-			return api.PassRates{Gates: gates, Sequence: k.Sequence}, err
+			gates, err := subject.PassRates(ctx, slice)
+			return api.PassRates{Gates: gates, Sequence: subject.Sequence}, err
 		})
 }

@@ -25,6 +25,7 @@ func parsePeriod(text string) (period, error) {
 		return period{12, 12*9999 - 1}, nil
 	}
 
+	// A period is one month, or a year of twelve. No text matches both layouts.
 	for layout, months := range map[string]state.Month{"2006-01": 1, "2006": 12} {
 		start, err := time.Parse(layout, text)
 		if err == nil && start.Year() > 0 && start.Year() < 9999 {
@@ -115,7 +116,9 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 	accounts := map[state.ChargeKey]account{}
 	for _, charge := range s.Charges(months.first, months.last) {
 		key := charge.ChargeKey
-		if (q.Owner != "" && key.Owner != q.Owner) || (q.Campaign != "" && key.Campaign != q.Campaign) {
+		otherOwner := q.Owner != "" && key.Owner != q.Owner
+		otherCampaign := q.Campaign != "" && key.Campaign != q.Campaign
+		if otherOwner || otherCampaign {
 			continue
 		}
 

@@ -18,16 +18,24 @@ type routes struct{ *route.Server }
 // Register adds the routes for budgets and costs.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const path = "/v1/budgets"
 	const tag = "Budgets"
-	route.Add(to, c, c.list, route.Get(path, "list-budgets",
-		"List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
-	route.Add(to, c, c.set, route.Post(path, "set-budget", "Create or replace a budget", tag, api.RoleOperator),
+
+	route.Add(to, c, c.list,
+		route.Get("/v1/budgets", "list-budgets",
+			"List the budgets, with what is spent, reserved and forecast", tag, api.RoleViewer))
+
+	route.Add(to, c, c.set,
+		route.Post("/v1/budgets", "set-budget",
+			"Create or replace a budget", tag, api.RoleOperator),
 		"What was spent earlier in the period counts. Running campaigns that no longer fit are paused within seconds.")
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, path, "delete-budget",
-		"Remove a budget, if it exists", tag, api.RoleOperator))
+
+	route.Add(to, c, c.remove,
+		route.Operation(http.MethodDelete, "/v1/budgets", "delete-budget",
+			"Remove a budget, if it exists", tag, api.RoleOperator))
+
 	route.Add(to, c, c.costs,
-		route.Get("/v1/costs", "report-costs", "Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
+		route.Get("/v1/costs", "report-costs",
+			"Report cost by owner, campaign, slice and cause", tag, api.RoleViewer))
 }
 
 func (c *routes) list(ctx context.Context, _ *struct{}) (api.BudgetList, error) {

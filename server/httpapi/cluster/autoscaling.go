@@ -25,10 +25,11 @@ type machinesRequest struct {
 
 func (c *routes) registerAutoscaling(to huma.API) {
 	route.Add(to, c, c.machines,
-		route.Get("/v1/machines", "machines", "Get the desired size of each machine pool", "Workers", api.RoleViewer),
-		"Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can "+
-			"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count "+
-			"as fixed capacity.")
+		route.Get("/v1/machines", "machines",
+			"Get the desired size of each machine pool", "Workers", api.RoleViewer),
+		"Returns the smallest and cheapest set of machines that finishes the open rounds in time. An autoscaler can",
+		"poll this every minute. Workers belong to the pool that they name with --pool. Workers without a pool count",
+		"as fixed capacity.")
 }
 
 func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Machines, err error) {
@@ -46,15 +47,15 @@ func (c *routes) machines(ctx context.Context, in *machinesRequest) (out api.Mac
 		pools[i] = schedule.Pool{Pool: p.Pool, Type: p.Type, Max: p.Count, Slots: 1}
 	}
 
-	var rental *schedule.AutoscaleProblem
+	var problem *schedule.AutoscaleProblem
 	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
-		rental = l.AutoscaleProblem(pools, time.Duration(timeLimit.Within)*time.Microsecond)
+		problem = l.AutoscaleProblem(pools, time.Duration(timeLimit.Within)*time.Microsecond)
 	})
-	if rental == nil {
+	if problem == nil {
 		return out, fmt.Errorf("this node is no longer the leader: %w", loop.ErrUnavailable)
 	}
 
-	wanted := rental.Solve()
+	wanted := problem.Solve()
 	out = api.Machines{Wanted: make(map[string]int), There: make(map[string]int)}
 	for i, p := range pools {
 		out.Wanted[p.Name] = wanted[i]

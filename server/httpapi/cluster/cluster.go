@@ -31,25 +31,45 @@ type removeRequest struct {
 
 // registerCluster adds the routes by which nodes and operators manage the cluster.
 func (c *routes) registerCluster(to huma.API) {
-	route.Add(to, c, c.showNode, route.Get("/v1/node", "node", "Get this node's status", "Cluster", api.RoleViewer))
+	route.Add(to, c, c.showNode,
+		route.Get("/v1/node", "node",
+			"Get this node's status", "Cluster", api.RoleViewer))
+
 	route.Add(to, c, c.showCluster,
-		route.Get("/v1/cluster", "cluster", "List cluster members", "Cluster", api.RoleViewer))
+		route.Get("/v1/cluster", "cluster",
+			"List cluster members", "Cluster", api.RoleViewer))
+
 	route.Add(to, c, c.join,
-		route.Post("/v1/cluster/members", "join", "Add a node to the cluster", "Cluster", api.RoleNode))
-	route.Add(to, c, c.redeem, route.Post(api.RedeemPath, "redeem",
-		"Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode))
-	route.Add(to, c, c.promote, route.Post("/v1/cluster/members/{name}/vote", "promote",
-		"Promote a joining node to voter", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.remove, route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove",
-		"Remove a node permanently", "Cluster", api.RoleOperator))
+		route.Post("/v1/cluster/members", "join",
+			"Add a node to the cluster", "Cluster", api.RoleNode))
+
+	route.Add(to, c, c.redeem,
+		route.Post(api.RedeemPath, "redeem",
+			"Exchange a one-time node token for the cluster's CA", "Cluster", api.RoleNode))
+
+	route.Add(to, c, c.promote,
+		route.Post("/v1/cluster/members/{name}/vote", "promote",
+			"Promote a joining node to voter", "Cluster", api.RoleOperator))
+
+	route.Add(to, c, c.remove,
+		route.Operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove",
+			"Remove a node permanently", "Cluster", api.RoleOperator))
+
 	route.Add(to, c, c.transfer,
-		route.Post("/v1/cluster/transfer", "transfer", "Transfer leadership", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.verify, route.Post("/v1/cluster/verify", "verify",
-		"Compare the state digests of all nodes", "Cluster", api.RoleOperator))
-	route.Add(to, c, c.confirmClock, route.Post("/v1/cluster/clock", "confirm-clock",
-		"Confirm that the leader's clock is correct", "Cluster", api.RoleOperator))
+		route.Post("/v1/cluster/transfer", "transfer",
+			"Transfer leadership", "Cluster", api.RoleOperator))
+
+	route.Add(to, c, c.verify,
+		route.Post("/v1/cluster/verify", "verify",
+			"Compare the state digests of all nodes", "Cluster", api.RoleOperator))
+
+	route.Add(to, c, c.confirmClock,
+		route.Post("/v1/cluster/clock", "confirm-clock",
+			"Confirm that the leader's clock is correct", "Cluster", api.RoleOperator))
+
 	route.AddStream(to, c, c.snapshot,
-		route.Get("/v1/cluster/snapshot", "snapshot", "Download a snapshot of the state", "Cluster", api.RoleOperator),
+		route.Get("/v1/cluster/snapshot", "snapshot",
+			"Download a snapshot of the state", "Cluster", api.RoleOperator),
 		"application/octet-stream", "The snapshot, followed by its SHA-256")
 }
 

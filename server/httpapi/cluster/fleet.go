@@ -22,11 +22,15 @@ type fleetQuery struct {
 
 func (c *routes) registerFleet(to huma.API) {
 	route.Add(to, c, c.listWorkers,
-		route.Get("/v1/fleet", "list-workers", "List the connected workers, worst first", "Status", api.RoleViewer),
-		"q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and temperature. "+
-			"By health, held workers come first; then those with a GPU problem, on trial, doubted and draining; then those with many rejections.")
-	route.Add(to, c, c.showWorker, route.Get("/v1/workers/{name}", "show-worker",
-		"Get a worker that is connected or held", "Status", api.RoleViewer))
+		route.Get("/v1/fleet", "list-workers",
+			"List the connected workers, worst first", "Status", api.RoleViewer),
+		"q searches names, hardware types, pools and generators. The sort keys are health, name, rate, rejected and",
+		"temperature. By health, held workers come first; then those with a GPU problem, on trial, doubted and",
+		"draining; then those with many rejections.")
+
+	route.Add(to, c, c.showWorker,
+		route.Get("/v1/workers/{name}", "show-worker",
+			"Get a worker that is connected or held", "Status", api.RoleViewer))
 }
 
 // workerKeys are the sort keys of a worker.
@@ -93,29 +97,30 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		// The totals cover all workers. The page has only those that match the filter and the search.
 		var utilisation, reporting int
 		for w := range l.EachWorker() {
-			k := keysOf(w, now)
-			t := &out.Totals
-			unhealthy := k.severity >= severityDraining
+			keys := keysOf(w, now)
+			totals := &out.Totals
+			unhealthy := keys.severity >= severityDraining
 			idle := w.LeasedUnits == 0
-			t.Workers = t.Workers + 1
-			t.Unhealthy = t.Unhealthy + oneIf(unhealthy)
-			t.Idle = t.Idle + oneIf(idle)
-			t.Rate = t.Rate + k.rate
-			t.Slots = t.Slots + w.Slots
 
-			t.Busy = t.Busy + min(w.LeasedUnits, w.Slots)
-			t.GPUs = t.GPUs + len(w.GPUs)
-			for _, card := range w.GPUs {
-				if busy := card.Busy; busy >= 0 {
-					utilisation = utilisation + busy
-					reporting = reporting + 1
+			totals.Workers++
+			totals.Unhealthy += oneIf(unhealthy)
+			totals.Idle += oneIf(idle)
+			totals.Rate += keys.rate
+			totals.Slots += w.Slots
+			totals.Busy += min(w.LeasedUnits, w.Slots)
+			totals.GPUs += len(w.GPUs)
+			for _, gpu := range w.GPUs {
+				if gpu.Busy >= 0 { // a negative value means unknown
+					utilisation += gpu.Busy
+					reporting++
 				}
 			}
 
-			if (unhealthy || in.Only != api.WorkersUnhealthy) && (idle || in.Only != api.WorkersIdle) &&
-				(page.Matches(w.Name, w.Type, w.Pool.Name) ||
-					slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })) {
-				page.Add(k)
+			passesFilter := (unhealthy || in.Only != api.WorkersUnhealthy) && (idle || in.Only != api.WorkersIdle)
+			matchesSearch := page.Matches(w.Name, w.Type, w.Pool.Name) ||
+				slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })
+			if passesFilter && matchesSearch {
+				page.Add(keys)
 			}
 		}
 
@@ -125,8 +130,8 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 
 		out.Total = page.Total
 		reasons := lazyIdleReasons(s, l)
-		for _, k := range page.Entries() {
-			w, _ := l.Worker(k.name)
+		for _, keys := range page.Entries() {
+			w, _ := l.Worker(keys.name)
 			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
 	"hone/internal/humanize"
+	"hone/internal/lists"
 )
 
 // idleReason is the reason why a campaign has no work for workers. why is empty if it has work or is about to.
@@ -25,9 +26,11 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 			continue
 		}
 
-		obstacles, stalled := l.Obstacles(s, c.Campaign), l.Stalled(s, &c)
+		obstacles := l.Obstacles(s, c.Campaign)
+		stalled := l.Stalled(s, &c)
+		inFlight := lists.Sum(obstacles.InFlight[:])
 		r := idleReason{generator: c.Campaign.Generator, campaign: c.Campaign.Name}
-		switch inFlight := obstacles.InFlight[0] + obstacles.InFlight[1] + obstacles.InFlight[2]; {
+		switch {
 		case campaignState == api.CampaignPaused:
 			r.why = "is paused"
 		case stalled != "":

@@ -24,9 +24,12 @@ func (c *routes) registerMetrics(to huma.API) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	huma.Register(to, route.Streams(route.Get("/metrics", "metrics",
-		"Get Prometheus metrics", "Status", api.RoleViewer), "text/plain", "The Prometheus text format"),
+
+	o := route.Get("/metrics", "metrics",
+		"Get Prometheus metrics", "Status", api.RoleViewer)
+	huma.Register(to, route.Streams(o, "text/plain", "The Prometheus text format"),
 		func(ctx context.Context, _ *struct{}) (*huma.StreamResponse, error) {
+			// Each scrape has a collector of its own, because the labels depend on the caller.
 			scrapeRegistry := prometheus.NewRegistry()
 			scrapeRegistry.MustRegister(collector{c, ctx})
 			return &huma.StreamResponse{Body: func(response huma.Context) {
@@ -54,7 +57,8 @@ func (g collector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector].
 func (g collector) Collect(out chan<- prometheus.Metric) {
 	_, leads := g.Coordinator.LeadsSince()
-	// What every node reports. A map from true to 1 converts a boolean to a gauge.
+
+	// What every node reports.
 	nodeInfoMetric.emit(out, 1, g.Node.Name(), g.Version)
 	leadingMetric.emit(out, float64(oneIf(leads)))
 	sequenceMetric.emit(out, float64(g.Node.Sequence()))
@@ -73,9 +77,12 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			refusalsMetric.emit(out, float64(count), reason)
 		}
 	}
+
+	// Only the leader reports the rest.
 	if !leads {
 		return
 	}
+
 	for job, failing := range g.Coordinator.FailingJobs() {
 		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
 	}
@@ -97,8 +104,8 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
 			states[coordinator.StateOf(s, &campaign)]++
-			committed = committed + float64(campaign.Total.Committed)
-			rejected = rejected + float64(campaign.Total.Rejected)
+			committed += float64(campaign.Total.Committed)
+			rejected += float64(campaign.Total.Rejected)
 			if campaign.State == state.Running {
 				backlog[campaign.Campaign.Generator] += float64(campaign.Total.Pending)
 			}
@@ -108,12 +115,14 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			if cause != "" {
 				halted++
 			}
-			if kind != "" && !view.Hides(route.Campaign, campaign.Campaign.Name) {
+
+			visible := !view.Hides(route.Campaign, campaign.Campaign.Name)
+			if kind != "" && visible {
 				stallKinds[campaign.Campaign.Name] = kind
 			}
 
 			if obstacles != nil && campaign.State == state.Running {
-				if !view.Hides(route.Campaign, campaign.Campaign.Name) {
+				if visible {
 					staged[campaign.Campaign.Name] = float64(obstacles.Staging.Staged)
 				}
 				if obstacles.Staging.Full() {
@@ -122,6 +131,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			}
 		}
 	})
+
 	campaignsMetric.emitEach(out, states)
 	campaignsHaltedMetric.emit(out, halted)
 	for name, kind := range stallKinds {
@@ -140,8 +150,8 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	var slots, busy float64
 	for _, w := range g.connectedWorkers(g.ctx) {
 		byStatus[cmp.Or(w.Standing, healthyLabel)]++
-		slots = slots + float64(w.Slots)
-		busy = busy + float64(w.Busy)
+		slots += float64(w.Slots)
+		busy += float64(w.Busy)
 	}
 	workersMetric.emitEach(out, byStatus)
 	slotsMetric.emit(out, slots)

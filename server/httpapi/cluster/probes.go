@@ -35,19 +35,25 @@ type demandRequest struct {
 
 // registerProbes adds the routes for orchestrators and autoscalers, such as Kubernetes.
 func (c *routes) registerProbes(to huma.API) {
-	huma.Register(to, route.Streams(route.Get("/healthz", "healthy", "Liveness probe", "Status", api.RoleAnyone),
-		"text/plain", "The process is responding, although it may still be starting"),
-		func(context.Context, *struct{}) (*huma.StreamResponse, error) {
-			return &huma.StreamResponse{Body: func(to huma.Context) {
-				to.SetHeader("Content-Type", "text/plain")
-				_, _ = io.WriteString(to.BodyWriter(), Healthy)
-			}}, nil
-		})
+	route.AddStream(to, c, healthy,
+		route.Get("/healthz", "healthy",
+			"Liveness probe", "Status", api.RoleAnyone),
+		"text/plain", "The process is responding, although it may still be starting")
 
-	route.Add(to, c, c.ready, route.Get("/readyz", "ready",
-		"Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone))
+	route.Add(to, c, c.ready,
+		route.Get("/readyz", "ready",
+			"Readiness probe: this node leads, or votes and has caught up with the leader", "Status", api.RoleAnyone))
+
 	route.Add(to, c, c.demand,
-		route.Get("/v1/demand", "demand", "Get the backlog for a generator's workers", "Workers", api.RoleViewer))
+		route.Get("/v1/demand", "demand",
+			"Get the backlog for a generator's workers", "Workers", api.RoleViewer))
+}
+
+func healthy(context.Context, *struct{}) (*huma.StreamResponse, error) {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		response.SetHeader("Content-Type", "text/plain")
+		_, _ = io.WriteString(response.BodyWriter(), Healthy)
+	}}, nil
 }
 
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {

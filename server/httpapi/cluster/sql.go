@@ -32,6 +32,15 @@ const jsonType = "application/json"
 // formats are the result formats other than JSON.
 var formats = []string{api.Arrow, api.CSV, api.NDJSON, api.Parquet}
 
+// formatByName maps the values of the parameter format to media types.
+var formatByName = map[string]string{
+	"arrow":   api.Arrow,
+	"csv":     api.CSV,
+	"ndjson":  api.NDJSON,
+	"parquet": api.Parquet,
+	"json":    jsonType,
+}
+
 type sqlRowsRequest struct {
 	Query   string `query:"q" minLength:"1" required:"true" example:"select * from shapes.outcomes"`
 	AtLeast uint64 `query:"at_least" doc:"Wait until the result reflects this sequence"`
@@ -39,35 +48,23 @@ type sqlRowsRequest struct {
 }
 
 func (c *routes) registerSQL(to huma.API) {
-	post := route.Post("/v1/sql", "sql", "Run a read-only SQL query", "Queries", api.RoleViewer)
+	post := route.Post("/v1/sql", "sql",
+		"Run a read-only SQL query", "Queries", api.RoleViewer)
 	post.Middlewares = huma.Middlewares{c.streamIfAccepted}
 	route.Add(to, c, c.query, post)
-	get := route.Get("/v1/sql", "sql-rows", "Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
+
+	get := route.Get("/v1/sql", "sql-rows",
+		"Run a read-only SQL query and stream all rows", "Queries", api.RoleViewer)
 	get.Responses = map[string]*huma.Response{"200": {
 		Description: "All rows, streamed",
 		Content:     map[string]*huma.MediaType{},
 	}}
-	huma.Register(to, get, func(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
-		return &huma.StreamResponse{Body: func(response huma.Context) {
-			format := cmp.Or(preferredFormat(response.Header("Accept")), api.CSV)
-
-			// The parameter overrides the Accept header. These names are in the order of formats, followed by JSON.
-			if i := slices.Index([]string{"arrow", "csv", "ndjson", "parquet", "json"}, in.Format); i >= 0 {
-				format = append(formats, jsonType)[i]
-			}
-
-			q := api.Query{Query: in.Query, AtLeast: in.AtLeast}
-			if format == jsonType {
-				c.writeTable(response, &q)
-				return
-			}
-			c.stream(response, &q, format)
-		}}, nil
-	})
+	huma.Register(to, get, c.queryRows)
 
 	// Document the result formats of both routes.
-	get.Responses["200"].Content[jsonType] = to.OpenAPI().Paths["/v1/sql"].Post.Responses["200"].Content[jsonType]
-	for _, o := range []*huma.Operation{to.OpenAPI().Paths["/v1/sql"].Post, to.OpenAPI().Paths["/v1/sql"].Get} {
+	path := to.OpenAPI().Paths["/v1/sql"]
+	get.Responses["200"].Content[jsonType] = path.Post.Responses["200"].Content[jsonType]
+	for _, o := range []*huma.Operation{path.Post, path.Get} {
 		for _, format := range formats {
 			o.Responses["200"].Content[format] = &huma.MediaType{Schema: &huma.Schema{
 				Type:   huma.TypeString,
@@ -75,6 +72,19 @@ func (c *routes) registerSQL(to huma.API) {
 			}}
 		}
 	}
+}
+
+// queryRows sends all rows of a query's result. The parameter format overrides the Accept header.
+func (c *routes) queryRows(_ context.Context, in *sqlRowsRequest) (*huma.StreamResponse, error) {
+	return &huma.StreamResponse{Body: func(response huma.Context) {
+		format := cmp.Or(formatByName[in.Format], preferredFormat(response.Header("Accept")), api.CSV)
+		q := api.Query{Query: in.Query, AtLeast: in.AtLeast}
+		if format == jsonType {
+			c.writeTable(response, &q)
+			return
+		}
+		c.stream(response, &q, format)
+	}}, nil
 }
 
 // preferredFormat returns the supported format that an Accept header prefers, or "" if it lists none.

@@ -59,12 +59,17 @@ func (c *routes) registerStaging(to huma.API) {
 	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.stage, o,
 		"The file may be up to 1 GiB. The unit must belong to an existing round or to an import.")
-	route.Add(to, c, c.showStaged, route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged",
-		"Get a staged file's size and digest, to avoid uploading it again", "Workers", api.RoleWorker, api.RoleTuner))
+
+	route.Add(to, c, c.showStaged,
+		route.Get("/v1/staging/{worker}/{unit}/{name}", "show-staged",
+			"Get a staged file's size and digest, to avoid uploading it again",
+			"Workers", api.RoleWorker, api.RoleTuner))
+
 	o = route.Get("/v1/staging/{worker}/{unit}/{name}/content", "download-staged",
 		"Download a staged file", "Workers", api.RoleGate)
 	o.Description = "Gate machines use this for files that are on the leader's disk, and not in the shared lake."
-	route.AddStream(to, c, c.downloadStaged, o, "application/octet-stream", "The file")
+	route.AddStream(to, c, c.downloadStaged, o,
+		"application/octet-stream", "The file")
 }
 
 func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.StreamResponse, error) {
@@ -131,16 +136,17 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 		}
 	}
 
-	uploadBody := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
-	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, uploadBody)
-	uploadBody.heartbeat() // the delivery follows
+	body := &uploadBody{in: in.body, heartbeat: func() { c.Coordinator.Brings(in.Worker) }}
+	n, err := c.Staging.Stage(ctx, in.Worker, in.Unit, in.Name, body)
+	body.heartbeat() // the worker still has to report the delivery
 
-	if uploadBody.readErr != nil {
+	if body.readErr != nil {
 		// The sender or the network failed, and nothing was kept.
 		return stagedBytes{}, api.NewProblem(http.StatusServiceUnavailable,
-			"the upload was interrupted: "+uploadBody.readErr.Error()+"; retry it")
+			"the upload was interrupted: "+body.readErr.Error()+"; retry it")
 	}
 
+	// Tell the leader about a failure of the storage, but not about an invalid or cancelled request.
 	_, invalid := errors.AsType[*loop.Error](err)
 	if err != nil && !invalid && ctx.Err() == nil {
 		c.Coordinator.Unstaged(in.Worker, unit, err)

@@ -23,10 +23,14 @@ type query struct {
 
 func (c *routes) registerStatus(to huma.API) {
 	route.Add(to, c, c.showStatus,
-		route.Get("/v1/status", "status", "Get the status of the node and its workers", "Status", api.RoleViewer))
-	disk := route.Get("/v1/disk", "show-disk", "Get the disk usage of the lake and the node", "Status", api.RoleViewer)
+		route.Get("/v1/status", "status",
+			"Get the status of the node and its workers", "Status", api.RoleViewer))
+
+	disk := route.Get("/v1/disk", "show-disk",
+		"Get the disk usage of the lake and the node", "Status", api.RoleViewer)
 	disk.Errors = append(disk.Errors, http.StatusNotFound)
 	route.Add(to, c, c.showDisk, disk)
+
 	c.registerSQL(to)
 }
 
@@ -79,8 +83,8 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 		UptimeSeconds: time.Since(c.Started).Seconds(),
 		ViewSequence:  c.Queries.Sequence(),
 		Campaigns:     summaries,
+		Sequence:      c.Node.Sequence(),
 	}
-	out.Sequence = c.Node.Sequence()
 	if c.Disk != nil {
 		out.Disk = c.Disk()
 	}
@@ -130,13 +134,13 @@ func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Work
 		Why:       worker.HealthReason,
 		Idle:      explainIdle(worker, reasons),
 		Cards:     worker.GPUs,
+		Since:     route.ToSecond(worker.HealthSince),
+		Until:     route.ToSecond(worker.Until),
 	}
 	if worker.Pool != (loop.Pool{}) {
 		w.Pool = &worker.Pool
 	}
 
-	w.Since = route.ToSecond(worker.HealthSince)
-	w.Until = route.ToSecond(worker.Until)
 	if seconds := time.Since(worker.Since).Seconds(); seconds > 0 {
 		w.Rate = float64(worker.Committed) / seconds
 	}

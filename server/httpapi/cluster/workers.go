@@ -26,30 +26,27 @@ type workerRequest struct {
 // registerWorkers adds the routes that cordon, drain and uncordon workers. Each is idempotent and returns the updated
 // worker.
 func (c *routes) registerWorkers(to huma.API) {
-	for _, r := range []struct {
-		verb, summary, description string
-		to                         state.WorkerState
-	}{
-		{
-			"hold",
-			"Hold (cordon) a worker",
-			"The worker finishes its units, which are committed, and gets no new ones. It stays held until it is released, even across restarts.",
-			state.WorkerHeld,
-		},
-		{"drain", "Drain a worker before stopping it",
-			"Like hold, but a restart releases the worker. The worker must be connected.", state.WorkerDraining},
-		{
-			"release",
-			"Release (uncordon) a worker",
-			"Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.",
-			state.WorkerFree,
-		},
-	} {
-		o := route.Post("/v1/workers/{name}/"+r.verb, r.verb+"-worker", r.summary, "Status", api.RoleOperator)
-		route.Add(to, c, func(ctx context.Context, in *workerRequest) (api.Worker, error) {
-			return c.steerWorker(ctx, in, r.to)
-		}, o, r.description)
+	steerTo := func(target state.WorkerState) func(context.Context, *workerRequest) (api.Worker, error) {
+		return func(ctx context.Context, in *workerRequest) (api.Worker, error) {
+			return c.steerWorker(ctx, in, target)
+		}
 	}
+
+	route.Add(to, c, steerTo(state.WorkerHeld),
+		route.Post("/v1/workers/{name}/hold", "hold-worker",
+			"Hold (cordon) a worker", "Status", api.RoleOperator),
+		"The worker finishes its units, which are committed, and gets no new ones. It stays held until it is",
+		"released, even across restarts.")
+
+	route.Add(to, c, steerTo(state.WorkerDraining),
+		route.Post("/v1/workers/{name}/drain", "drain-worker",
+			"Drain a worker before stopping it", "Status", api.RoleOperator),
+		"Like hold, but a restart releases the worker. The worker must be connected.")
+
+	route.Add(to, c, steerTo(state.WorkerFree),
+		route.Post("/v1/workers/{name}/release", "release-worker",
+			"Release (uncordon) a worker", "Status", api.RoleOperator),
+		"Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.")
 }
 
 func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {

@@ -24,21 +24,26 @@ const maxAnnotationBytes = 1 << 20
 // Register adds the routes for labelling.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const requests = "/v1/spaces/{name}/label-requests"
-	const tag = "Labels"
-	route.Add(to, c, c.create, route.Post(requests,
-		"request-labels", "Ask for labels", tag, api.RoleTrainer))
-	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
-	route.Add(to, c, c.show, route.Get(requests+"/{request}/examples",
-		"label-request", "Get a label request", tag, api.RoleViewer))
 
-	list := route.Get("/v1/label-requests",
-		"list-label-requests", "List label requests", tag, api.RoleViewer)
+	const tag = "Labels"
+
+	route.Add(to, c, c.create,
+		route.Post("/v1/spaces/{name}/label-requests", "request-labels",
+			"Ask for labels", tag, api.RoleTrainer))
+
+	// Without its last segment, the path would conflict with /v1/spaces/{name}/{version}/assets.
+	route.Add(to, c, c.show,
+		route.Get("/v1/spaces/{name}/label-requests/{request}/examples", "label-request",
+			"Get a label request", tag, api.RoleViewer))
+
+	list := route.Get("/v1/label-requests", "list-label-requests",
+		"List label requests", tag, api.RoleViewer)
 	list.Errors = append(list.Errors, http.StatusNotFound)
 	route.Add(to, c, c.list, list)
 
-	route.Add(to, c, c.record, route.Post("/v1/spaces/{name}/labels",
-		"record-labels", "Record labels atomically", tag, api.RoleReviewer))
+	route.Add(to, c, c.record,
+		route.Post("/v1/spaces/{name}/labels", "record-labels",
+			"Record labels atomically", tag, api.RoleReviewer))
 }
 
 type createRequest struct {
@@ -81,16 +86,16 @@ type showRequest struct {
 }
 
 func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, error) {
-	var l state.Labelling
-	c.View(ctx, func(s *state.State) { l = s.Labelling(in.Name) })
-	request := l.Request(in.Request)
+	var labelling state.Labelling
+	c.View(ctx, func(s *state.State) { labelling = s.Labelling(in.Name) })
+	request := labelling.Request(in.Request)
 	if request == nil {
 		return api.LabelRequest{}, loop.NotFound("request", "space %q has no label request %q", in.Name, in.Request)
 	}
 
-	out := summary(&l, request)
+	out := summary(&labelling, request)
 	for _, position := range request.Examples {
-		example := &l.Examples[position]
+		example := &labelling.Examples[position]
 		item := api.LabelledItem{Label: api.Label{Example: example.Name}}
 		if label := example.Current(); label != nil {
 			item.Class = label.Class
@@ -100,6 +105,7 @@ func (c *routes) show(ctx context.Context, in *showRequest) (api.LabelRequest, e
 			item.At = route.RFC3339(label.At)
 		}
 
+		// An erased example has no name.
 		if example.Name != "" {
 			out.Examples = append(out.Examples, item)
 		}

@@ -3,6 +3,7 @@ package models
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -23,19 +24,23 @@ type versionRequest[T any] struct {
 
 func (c *routes) registerModels(to huma.API) {
 	route.Add(to, c, c.sealModel,
-		route.Post("/v1/models/{line}/{version}/seal", "seal-model", "Seal a model version", "Models", api.RoleTrainer),
+		route.Post("/v1/models/{line}/{version}/seal", "seal-model",
+			"Seal a model version", "Models", api.RoleTrainer),
 		"Closes the version to further outcomes and advances the campaigns that learn from its line. rows is the",
 		"total over all posts. If examples were posted again, for example by a restarted job, rows may be the number",
 		"of distinct examples; the last row of each then counts. In a distributed evaluation each process sends its",
 		"rank and the number of ranks, and the last one seals the version. A version with outcomes for only part of a",
 		"published evaluation set is still sealed, and is marked by the field partial.")
 
-	route.Add(to, c, c.noteTraining, route.Post("/v1/models/{line}/{version}/trained-on", "note-training",
-		"Record a model version's training datasets", "Models", api.RoleTrainer),
+	route.Add(to, c, c.noteTraining,
+		route.Post("/v1/models/{line}/{version}/trained-on", "note-training",
+			"Record a model version's training datasets", "Models", api.RoleTrainer),
 		"Links samples to the models trained on them, and enables comparing the models of two dataset versions. It",
 		"can be called at any time, including after sealing, and by several processes.")
+
 	route.Add(to, c, c.listModels,
-		route.Get("/v1/models", "list-models", "List model versions", "Models", api.RoleViewer))
+		route.Get("/v1/models", "list-models",
+			"List model versions", "Models", api.RoleViewer))
 }
 
 func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (api.Model, error) {
@@ -77,10 +82,8 @@ func (c *routes) listModels(ctx context.Context, _ *struct{}) (out api.ModelList
 	out.Models = []api.Model{}
 	c.View(ctx, func(s *state.State) {
 		for _, line := range s.ModelLines() {
-			for _, versions := range [][]state.ModelVersion{line.Sealed, line.Open} {
-				for _, v := range versions {
-					out.Models = append(out.Models, modelResponse(line.Line, &v))
-				}
+			for _, v := range slices.Concat(line.Sealed, line.Open) {
+				out.Models = append(out.Models, modelResponse(line.Line, &v))
 			}
 		}
 	})

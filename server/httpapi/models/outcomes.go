@@ -25,8 +25,9 @@ type outcomesRequest struct {
 }
 
 func (c *routes) registerOutcomes(to huma.API) {
-	route.Add(to, c, c.summariseOutcomes, route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes",
-		"Summarise a model version's outcomes", "Models", api.RoleViewer))
+	route.Add(to, c, c.summariseOutcomes,
+		route.Get("/v1/models/{line}/{version}/outcomes", "summarise-outcomes",
+			"Summarise a model version's outcomes", "Models", api.RoleViewer))
 }
 
 func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (out api.OutcomeSummary, err error) {
@@ -61,27 +62,21 @@ func (c *routes) summariseOutcomes(ctx context.Context, in *outcomesRequest) (ou
 }
 
 // describeFilters describes the selection's filters, if any.
-func (s *outcomesRequest) describeFilters() (text string) {
-	if s.Task != "" {
-		text += " for task " + s.Task
-	}
-	if s.EvalSet != "" {
-		text += " on " + s.EvalSet
-	}
-	return text
+func (in *outcomesRequest) describeFilters() string {
+	return humanize.Optional(" for task %s", in.Task) + humanize.Optional(" on %s", in.EvalSet)
 }
 
 // summarise counts the selected outcomes, as of sequence atLeast or later.
 func summarise(
-	ctx context.Context, view route.Queries, space *loop.Space, s *outcomesRequest, atLeast uint64,
+	ctx context.Context, view route.Queries, space *loop.Space, in *outcomesRequest, atLeast uint64,
 ) (api.OutcomeSummary, error) {
 	schema, err := api.Schema(ctx, view.Query, space.Name, atLeast)
 	if err != nil {
 		return api.OutcomeSummary{}, err
 	}
 
-	onEvalSet := api.OnEvalSet("eval_set", api.SQLText(s.EvalSet))
-	selected := queries.Text("selected", schema, s.Line, s.Version, s.Task, s.EvalSet, onEvalSet)
+	onEvalSet := api.OnEvalSet("eval_set", api.SQLText(in.EvalSet))
+	selected := queries.Text("selected", schema, in.Line, in.Version, in.Task, in.EvalSet, onEvalSet)
 	factors := lists.Map(space.Factors, factorSummary)
 	metrics := lists.Map(space.Metrics(), metricSummary)
 	query := queries.Text("summary", selected, humanize.List(factors), humanize.List(metrics))
@@ -95,11 +90,11 @@ func summarise(
 	}
 
 	out := rows[0]
-	out.Model = s.Line + "@" + s.Version
+	out.Model = in.Line + "@" + in.Version
 	out.Sequence = table.Sequence
 	if out.Rows == 0 {
 		return out, loop.NotFound("model", "%s has no outcomes in space %q%s",
-			out.Model, space.Name, s.describeFilters())
+			out.Model, space.Name, in.describeFilters())
 	}
 
 	out.Sets, err = route.Select[api.SetSummary](ctx, view, queries.Text("sets", selected), atLeast)

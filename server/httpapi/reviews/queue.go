@@ -43,7 +43,13 @@ const (
 )
 
 // queue holds all of a campaign's samples for review at one moment. Users see them in named queues, one for each
-// reason, such as [api.QueueRejected].
+// reason:
+//
+//   - [api.QueueRejected]: a gate rejected the sample, and the campaign kept it
+//   - [api.QueueSuspectedLabel]: a gate suspects that its label is wrong
+//   - [api.QueueUncalibrated]: a gate has no threshold for its stratum yet, and needs accepted samples to calibrate one
+//   - [api.QueueSlice]: it belongs to a newly boosted slice, which a person may have to sign off
+//   - [api.QueueTilt]: its round was tilted, which means shifted towards the scenarios of high-scoring samples
 type queue struct {
 	routes   *routes
 	campaign string
@@ -171,8 +177,11 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 			score := query.Flags[row.Flag].Score
 			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
-			} else if err := q.addUncalibrated(ctx, e,
-				strings.TrimSuffix(score, uncalibratedScore), strata); err != nil {
+				continue
+			}
+
+			gate := strings.TrimSuffix(score, uncalibratedScore)
+			if err := q.addUncalibrated(ctx, e, gate, strata); err != nil {
 				return nil, err
 			}
 		case sliceAt[place] != nil:
@@ -381,8 +390,8 @@ func (c *routes) countFlagged(ctx context.Context, campaign string) (n int, err 
 	}
 
 	for _, e := range q.entries {
-		if e.review == nil &&
-			(slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)) {
+		flagged := slices.Contains(e.queues, api.QueueUncalibrated) || slices.Contains(e.queues, api.QueueSuspectedLabel)
+		if flagged && e.review == nil {
 			n++
 		}
 	}

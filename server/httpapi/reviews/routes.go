@@ -39,17 +39,27 @@ var memberTypes = map[string]string{
 // Register adds the routes for review.
 func Register(to huma.API, s *route.Server) {
 	c := &routes{s}
-	const queue = "/v1/campaigns/{name}/review"
+
 	const tag = "Review"
-	route.Add(to, c, c.list, route.Get(queue, "review-queue", "List a campaign's review queue", tag, api.RoleViewer))
+
+	route.Add(to, c, c.list,
+		route.Get("/v1/campaigns/{name}/review", "review-queue",
+			"List a campaign's review queue", tag, api.RoleViewer))
+
 	route.Add(to, c, c.record,
-		route.Post(queue, "record-verdicts", "Record a verdict on samples", tag, api.RoleReviewer),
-		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing.",
-		"If a sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample and the other reviewer.")
+		route.Post("/v1/campaigns/{name}/review", "record-verdicts",
+			"Record a verdict on samples", tag, api.RoleReviewer),
+		"All verdicts and withdrawals take effect together, or none does. Repeating a verdict changes nothing. If a",
+		"sample has another verdict, or was withdrawn meanwhile, the status is 409, and the problem names the sample",
+		"and the other reviewer.")
+
 	route.Add(to, c, c.show,
-		route.Get(queue+"/{sample}", "review-item", "Get a sample for review", tag, api.RoleViewer))
-	files := route.Streams(route.Get(queue+"/{sample}/files", "review-files",
-		"Download a committed or kept sample", tag, api.RoleViewer), tarType,
+		route.Get("/v1/campaigns/{name}/review/{sample}", "review-item",
+			"Get a sample for review", tag, api.RoleViewer))
+
+	files := route.Get("/v1/campaigns/{name}/review/{sample}/files", "review-files",
+		"Download a committed or kept sample", tag, api.RoleViewer)
+	files = route.Streams(files, tarType,
 		"A tar of the sample's members, named KEY.EXT; or, with member, that member's bytes")
 	content := files.Responses["200"].Content
 	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
@@ -111,7 +121,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 				continue
 			}
 		default:
-			out.Pending = out.Pending + 1
+			out.Pending++
 			status = api.ReviewPending
 			for _, queue := range e.queues {
 				out.Queues[queue]++
@@ -119,8 +129,9 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 		}
 
 		// List those that match the filter, from the cursor up to the limit.
-		if (in.Status != api.ReviewAll && in.Status != status) ||
-			(in.Queue != "" && !slices.Contains(e.queuedFor(), in.Queue)) {
+		statusMatches := in.Status == api.ReviewAll || in.Status == status
+		queueMatches := in.Queue == "" || slices.Contains(e.queuedFor(), in.Queue)
+		if !statusMatches || !queueMatches {
 			continue
 		}
 
@@ -319,10 +330,10 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 	}
 
 	for i, name := range names {
-		x := state.ReviewedSample{Name: name}
+		sample := state.ReviewedSample{Name: name}
 		switch e := q.entries[name]; {
 		case e != nil && e.row != nil:
-			x = state.ReviewedSample{
+			sample = state.ReviewedSample{
 				Name:       name,
 				Digest:     e.row.Digest,
 				RejectedBy: e.row.RejectedBy,
@@ -330,11 +341,11 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 				Row:        e.row.Row,
 				Queues:     e.queuedFor(),
 			}
-			if command.Verdict != loop.ReviewAccept && x.RejectedBy == "" {
-				x.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
+			if command.Verdict != loop.ReviewAccept && sample.RejectedBy == "" {
+				sample.Provenance = state.NewProvenance(e.row.Generator, e.row.Gates, c.Node.EncodingVersion())
 			}
 
-			x.Calibration, err = q.calibration(ctx, e)
+			sample.Calibration, err = q.calibration(ctx, e)
 			if err != nil {
 				return nil, err
 			}
@@ -343,7 +354,7 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 				return nil, err
 			}
 		}
-		command.Samples = append(command.Samples, x)
+		command.Samples = append(command.Samples, sample)
 	}
 
 	return command, nil
@@ -356,7 +367,7 @@ func (c *routes) explainMissing(ctx context.Context, field, campaign string, nam
 		nextAttempt := name
 		nextAttempt.Attempt++
 		switch {
-		case state.LatestReviews(s.Reviews(campaign))[name] != nil:
+		case state.LatestReviews(s.Reviews(campaign))[name] != nil: // a concurrent verdict
 		case s.Classify(campaign, nextAttempt) == state.JudgedFresh ||
 			s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
 			err = loop.Conflict(field,

@@ -16,6 +16,9 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// Drift is a significant difference between a space's target distribution and the observations from deployment. This
+// file measures it for single factors, and drift_together.go for pairs of factors and for slices.
+
 // driftRequest selects observations of a space.
 type driftRequest struct {
 	Name    string `path:"name" doc:"The space" example:"shapes"`
@@ -25,11 +28,12 @@ type driftRequest struct {
 }
 
 func (c *routes) registerDrift(to huma.API) {
-	route.Add(to, c, c.drift, route.Get("/v1/spaces/{name}/drift", "space-drift",
-		"Compare deployment observations with the target", "Spaces", api.RoleViewer),
-		"A factor has drifted if its observed shares differ significantly from the target. The test is",
-		"anytime-valid: if the target is correct, the probability of ever reporting drift is at most 5%, however",
-		"often it is run. The rows of a group count as one item.")
+	route.Add(to, c, c.drift,
+		route.Get("/v1/spaces/{name}/drift", "space-drift",
+			"Compare deployment observations with the target", "Spaces", api.RoleViewer),
+		"A factor has drifted if its observed shares differ significantly from the target. The test is anytime-valid:",
+		"if the target is correct, the probability of ever reporting drift is at most 5%, however often it is run.",
+		"The rows of a group count as one item.")
 }
 
 func (c *routes) drift(ctx context.Context, in *driftRequest) (api.Drift, error) {
@@ -89,20 +93,19 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 	}
 
 	if err != nil {
-		var span time.Duration
-		span, err = loop.ParseSpan(in.Since)
-		if err == nil && span >= 0 {
-			since = now.Add(-span)
-		} else {
+		span, err := loop.ParseSpan(in.Since)
+		if err != nil || span < 0 {
 			return "", invalid.Errorf("since", "%q is not a date, timestamp or duration", in.Since).
 				WithRemedy("for example 2026-12-01, 30d or 12h")
 		}
+		since = now.Add(-span)
 	}
 	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
 }
 
 // beyondEdges returns an SQL expression for an observed value that collapses all numbers beyond an edge into one.
 func beyondEdges(space *loop.Space) string {
+	// The first case keeps the expression valid if the space has no numeric factor.
 	cases := "CASE WHEN false THEN ''"
 	for i := range space.Factors {
 		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
@@ -117,7 +120,8 @@ func beyondEdges(space *loop.Space) string {
 
 // observedValue is a row of the query observedValues.
 type observedValue struct {
-	Factor, Value    string
+	Factor, Value string
+	// Things is the weighted number of observed items with the value. The rows of a group count as one item.
 	Things           *float64
 	Sources          []string
 	Earliest, Latest int64

@@ -75,6 +75,7 @@ func (c *routes) sliceUses(
 // requestedShares returns each slice's share of the training samples that all rounds requested, or nil entries if there
 // are no such samples.
 func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted []loop.Slice) []*float64 {
+	// Collect the rounds of all campaigns of the space, each with the space version that it was decided for.
 	type decided struct {
 		round *loop.Round
 		space *loop.Space
@@ -98,19 +99,21 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 		}
 	})
 
+	// Sum each slice's expected number of samples over the rounds. A round whose space version lacks a slice's levels
+	// adds only to the total.
 	samples := make([]float64, len(wanted))
 	total := 0.0
-	for _, d := range rounds {
+	for _, past := range rounds {
 		var translated []loop.Slice // in the round's space version
 		var positions []int
 		for i, slice := range wanted {
-			if roundSlice, ok := d.space.Translate(space, slice); ok {
+			if roundSlice, ok := past.space.Translate(space, slice); ok {
 				translated = append(translated, roundSlice)
 				positions = append(positions, i)
 			}
 		}
 
-		sampler, err := loop.NewSampler(d.space, d.round)
+		sampler, err := loop.NewSampler(past.space, past.round)
 		if err != nil {
 			continue
 		}

@@ -12,7 +12,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
-// sliceCounts is a row of the query presences.
+// A slice's presence is its weighted count among some rows, with the total that the count is a share of. Rows may lack
+// the levels of some factors, so the total is not simply the weight of all rows: see [loop.PresenceAmong].
+
+// sliceCounts is a row of the query presences. countsOf defines the conditions that it counts.
 type sliceCounts struct {
 	InSlice, Recorded, Expected, Known float64
 }

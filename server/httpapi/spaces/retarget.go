@@ -17,8 +17,9 @@ import (
 )
 
 func (c *routes) registerRetarget(to huma.API) {
-	route.Add(to, c, c.retarget, route.Post("/v1/spaces/{name}/retarget", "retarget-space",
-		"Update the target to the observed distribution", "Spaces", api.RoleTuner),
+	route.Add(to, c, c.retarget,
+		route.Post("/v1/spaces/{name}/retarget", "retarget-space",
+			"Update the target to the observed distribution", "Spaces", api.RoleTuner),
 		"Creates the next version of the space, in which drifted factors have their observed shares, shrunk towards",
 		"the old ones if observations are few. If the dependence of two factors has drifted, the later factor is",
 		"conditioned on the earlier one. The rest of the document is unchanged. Campaigns that follow the target use",
@@ -26,6 +27,7 @@ func (c *routes) registerRetarget(to huma.API) {
 		"approves the change.")
 }
 
+// retarget stores the next version of a space, whose target distribution follows the observations.
 func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (out api.Retargeted, err error) {
 	space, sequence, err := c.latestSpace(ctx, in.Name, 0)
 	if err != nil {
@@ -64,12 +66,12 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 	}
 
 	// Edit the space's document, and store it unless the change waits for approval.
-	var old string
+	var oldDocument string
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Space(in.Name, space.Version)
-		old = v.Document
+		oldDocument = v.Document
 	})
-	document, err := spec.SetTarget([]byte(old), next)
+	document, err := spec.SetTarget([]byte(oldDocument), next)
 	if err != nil {
 		return out, err
 	}
@@ -78,7 +80,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		Put:      api.Put{Name: in.Name, Version: space.Version},
 		Document: string(document),
 		Diff: spec.Unified(humanize.Versioned(in.Name, space.Version),
-			humanize.Versioned(in.Name, space.Version+1), old, string(document)),
+			humanize.Versioned(in.Name, space.Version+1), oldDocument, string(document)),
 	}
 	if len(space.Constraints) > 0 {
 		out.Note = "The document's shares apply before the constraints. They are fitted so that the shares after the constraints, which hone space drift shows, are the observed ones."

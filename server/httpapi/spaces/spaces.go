@@ -25,13 +25,21 @@ factors:
 // registerSpaces adds the routes that manage spaces.
 func (c *routes) registerSpaces(to huma.API) {
 	route.Add(to, c, c.putSpace,
-		route.Post("/v1/spaces", "put-space", "Create or update a space", "Spaces", api.RoleTuner))
+		route.Post("/v1/spaces", "put-space",
+			"Create or update a space", "Spaces", api.RoleTuner))
 	route.DescribeDocumentBody(to, "/v1/spaces", "space", spaceExample)
-	route.Add(to, c, c.listSpaces, route.Get("/v1/spaces", "list-spaces", "List spaces", "Spaces", api.RoleViewer))
+
+	route.Add(to, c, c.listSpaces,
+		route.Get("/v1/spaces", "list-spaces",
+			"List spaces", "Spaces", api.RoleViewer))
+
 	route.Add(to, c, c.showSpace,
-		route.Get("/v1/spaces/{name}", "show-space", "Get a space's document", "Spaces", api.RoleViewer))
-	route.Add(to, c, c.registerClasses, route.Post("/v1/spaces/{name}/classes", "register-classes",
-		"Assign numbers to object classes", "Spaces", api.RoleViewer),
+		route.Get("/v1/spaces/{name}", "show-space",
+			"Get a space's document", "Spaces", api.RoleViewer))
+
+	route.Add(to, c, c.registerClasses,
+		route.Post("/v1/spaces/{name}/classes", "register-classes",
+			"Assign numbers to object classes", "Spaces", api.RoleViewer),
 		"Appends the classes and keypoints that are new to the space. Numbers never change, so all COCO and YOLO",
 		"exports of a space agree. Send an empty list to read the classes.")
 }
