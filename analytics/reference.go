@@ -330,7 +330,7 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 			// Dividing here, then multiplying and rounding for evidence, restores the same integers: the columns'
 			// bounds are well within the precision of a DOUBLE.
 			c.kind = "DOUBLE"
-			c.source = c.source + "::DOUBLE / 1000000"
+			c.source += "::DOUBLE / 1000000"
 		case loop.OutcomeWhole:
 			c.kind = "BIGINT"
 		case loop.OutcomeTime:

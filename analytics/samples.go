@@ -222,7 +222,8 @@ func (v *View) Locate(ctx context.Context, digests []loop.Digest) (map[loop.Dige
 			query := queries.Text("addresses", l.schema, digestPrefixes(digests))
 			args := []any{digestStrings(digests)}
 
-			// For a single digest, as for each thumbnail of a page, planning the join would take longer than the lookup.
+			// For a single digest, as for each thumbnail of a page, planning the join would take longer than the
+			// lookup.
 			if len(digests) == 1 {
 				query = queries.Text("address", l.schema, digestPrefixes(digests), digests[0].String())
 				args = nil

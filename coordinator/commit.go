@@ -155,8 +155,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		}
 	}
 
-	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and each
-	// call may drop deliveries from the batch.
+	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and
+	// each call may drop deliveries from the batch.
 	var readings []state.Meter
 	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)

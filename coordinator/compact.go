@@ -48,8 +48,8 @@ func (t *term) compact(ctx context.Context) error {
 
 	c := &compaction{t: t, unmergeable: make(map[uint64]bool), damaged: make(map[uint64]bool)}
 	for wait.For(ctx, ticker.C) {
-		// Merge until nothing is left, and pause after each merge for as long as it took. That leaves CPU time for posts
-		// and deliveries.
+		// Merge until nothing is left, and pause after each merge for as long as it took. That leaves CPU time for
+		// posts and deliveries.
 		for {
 			began := time.Now()
 			merged, err := c.step(ctx)

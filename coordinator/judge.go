@@ -135,7 +135,8 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 		return
 	}
 
-	// A part has the columns of one version of a space, so group the deliveries by that version, in order of appearance.
+	// A part has the columns of one version of a space, so group the deliveries by that version, in order of
+	// appearance.
 	var order []string
 	bySpace := make(map[string][]*delivery)
 	campaign := ""

@@ -43,7 +43,7 @@ func (l *Lake) Erase(ctx context.Context, epoch uint64, pack string, samples []l
 			// already.
 			overlap := max(0, position-sample.Offset)
 			sample.Offset += overlap
-			sample.Length = sample.Length - overlap
+			sample.Length -= overlap
 			if sample.Length <= 0 {
 				continue
 			}

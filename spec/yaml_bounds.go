@@ -126,8 +126,8 @@ func checkTokens(tokens token.Tokens) error {
 	// longest is the length of the longest key so far at each depth.
 	var longest [maxDepth + 1]int
 
-	// flowDepth counts the open brackets, and dashes the list entries inside them. line and previousLen are the line and
-	// the length of the last token.
+	// flowDepth counts the open brackets, and dashes the list entries inside them. line and previousLen are the line
+	// and the length of the last token.
 	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
 		switch t.Type {

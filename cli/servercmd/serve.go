@@ -252,7 +252,8 @@ func tlsOptions(c *cli.Context) (o server.TLSOptions, err error) {
 		}
 	}
 
-	// A joining node needs the token only to obtain the CA. At a restart the node has the CA, and the token may be gone.
+	// A joining node needs the token only to obtain the CA. At a restart the node has the CA, and the token may be
+	// gone.
 	_, statErr := os.Stat(ca.Path(c.String("data")))
 	if statErr != nil && o.CA == "" && c.IsSet("join") {
 		o.JoinToken, err = api.EnvToken()

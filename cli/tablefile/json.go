@@ -93,8 +93,8 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 	n, err := p.in.Read(b)
 	for i, c := range b[:n] {
 		switch {
-		// Inside a string, only look for the closing quote. Outside, N or I starts NaN or Infinity. The word's first two
-		// letters become quotes, and the other letters become spaces.
+		// Inside a string, only look for the closing quote. Outside, N or I starts NaN or Infinity. The word's first
+		// two letters become quotes, and the other letters become spaces.
 		case p.quoted:
 			p.quoted = p.escaped || c != '"'
 			p.escaped = !p.escaped && c == '\\'

@@ -32,7 +32,8 @@ type candidate struct {
 	item  source.Item
 	asset loop.Asset
 
-	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's root.
+	// files lists the asset's files, and references the files that a model refers to, by their paths in the item's
+	// root.
 	files, references []string
 	// base is the deepest directory that contains all files. The stored asset names its files relative to base.
 	base string
