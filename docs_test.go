@@ -32,15 +32,18 @@ func TestLinks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, found := range link.FindAllStringSubmatch(prose(text), -1) {
 			target := found[1]
 			if strings.Contains(target, "://") {
 				continue
 			}
+
 			file, anchor, _ := strings.Cut(target, "#")
 			if file = path.Join(path.Dir(page), file); strings.HasPrefix(target, "#") {
 				file = page
 			}
+
 			there, err := os.ReadFile(file)
 			if _, ok := os.Stat(file); ok != nil {
 				t.Errorf("%s links to %s, which is not there", page, target)
@@ -75,15 +78,18 @@ func TestPictures(t *testing.T) {
 		}
 		return text
 	}
+
 	const script = "server/web/browser/screenshots.js"
 	written := map[string]bool{}
 	for _, found := range screenshot.FindAllSubmatch(read(script), -1) {
 		written[string(found[1])] = true
 	}
+
 	// A benchmark's page has the command that writes its plot.
 	for plot, flag := range map[string]string{"bench/REAL.svg": "--plot bench/REAL.svg", "bench/RESULTS.svg": "--to bench/RESULTS.md"} {
 		written[plot] = bytes.Contains(read(strings.TrimSuffix(plot, ".svg")+".md"), []byte(flag))
 	}
+
 	written["bench/STEERING.svg"] = bytes.Contains(read("bench/REAL.md"), []byte("--steering-plot bench/STEERING.svg"))
 	pages, _ := filepath.Glob("docs/*.md")
 	for _, page := range append(pages, "README.md") {

@@ -19,6 +19,7 @@ func readLayers(t *testing.T) layers {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows := layers{}
 	for _, m := range regexp.MustCompile("(?m)^\\| (\\d+) \\| `([a-z/]+)/` \\|").FindAllStringSubmatch(string(page), -1) {
 		rows[m[2]], _ = strconv.Atoi(m[1])
@@ -46,6 +47,7 @@ func TestImportsPointToLowerRows(t *testing.T) {
 			t.Errorf("%s is in no row of the table in docs/architecture.md", folder)
 			continue
 		}
+
 		used[from] = true
 		for _, s := range files {
 			for _, imported := range s.imports() {
@@ -57,6 +59,7 @@ func TestImportsPointToLowerRows(t *testing.T) {
 			}
 		}
 	}
+
 	for folder := range rows {
 		if !used[folder] {
 			t.Errorf("docs/architecture.md lists %s, which has no Go files", folder)
@@ -116,6 +119,7 @@ func importChain(all map[string][]source, folder string, targets []string, seen 
 		if s.test {
 			continue
 		}
+
 		for _, imported := range s.imports() {
 			if under(imported, targets...) {
 				return []string{folder, imported}
@@ -127,5 +131,6 @@ func importChain(all map[string][]source, folder string, targets []string, seen 
 			}
 		}
 	}
+
 	return nil
 }

@@ -89,6 +89,7 @@ func TestHandlersReadTheCallersViewC39(t *testing.T) {
 			if s.test || !under(folder, "server", "ingest") {
 				continue
 			}
+
 			for _, declaration := range s.file.Decls {
 				places := []string{folder, s.path}
 				if f, ok := declaration.(*ast.FuncDecl); ok {

@@ -31,11 +31,13 @@ func TestPurePackagesAreDeterministic(t *testing.T) {
 			if s.test || !pure(folder) {
 				continue
 			}
+
 			for _, imported := range s.imports() {
 				if under(imported, impure...) && imported != "math/rand/v2" {
 					t.Errorf("%s imports %s: the package is pure, and takes its inputs as values", s.path, imported)
 				}
 			}
+
 			ast.Inspect(s.file, func(n ast.Node) bool {
 				switch n := n.(type) {
 				case *ast.GoStmt:
@@ -50,6 +52,7 @@ func TestPurePackagesAreDeterministic(t *testing.T) {
 				}
 				return true
 			})
+
 			for _, of := range []string{"time", "math/rand/v2"} {
 				if s.called(of) == "." {
 					t.Errorf("%s imports all names of %s, so that nobody sees which it uses", s.path, of)

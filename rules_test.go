@@ -41,12 +41,14 @@ func declarations(t *testing.T) (of map[string]declared, texts map[string]string
 		if err != nil {
 			return err
 		}
+
 		if entry.IsDir() {
 			if base := entry.Name(); name != "." && (strings.HasPrefix(base, ".") || base == "testdata" || base == "node_modules") {
 				return filepath.SkipDir
 			}
 			return nil
 		}
+
 		if !slices.Contains(citing, filepath.Ext(name)) || name == "rules_test.go" {
 			return nil
 		}
@@ -54,20 +56,24 @@ func declarations(t *testing.T) (of map[string]declared, texts map[string]string
 		if err != nil {
 			return err
 		}
+
 		name = filepath.ToSlash(name)
 		texts[name] = string(text)
 		if !strings.HasSuffix(name, ".go") {
 			return nil
 		}
+
 		set := token.NewFileSet()
 		file, err := parser.ParseFile(set, name, text, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
+
 		folder := path.Dir(name)
 		if of[folder] == nil {
 			of[folder] = make(declared)
 		}
+
 		for _, d := range file.Decls {
 			of[folder].add(d, func(from, to token.Pos) string {
 				return string(text[set.Position(from).Offset:set.Position(to).Offset])
@@ -165,10 +171,12 @@ func TestRulebook(t *testing.T) {
 		if !tested[rule] {
 			t.Errorf("no test cites %s: write one that fails when the rule is broken, and say in its comment that it is of %s", rule, rule)
 		}
+
 		_, guards, ok := strings.Cut(rules[rule], "**Tests:**")
 		if !ok {
 			t.Errorf("%s does not say which tests guard %s: add a line \"- **Tests:** `PACKAGE.TestNAME`\"", rulebook, rule)
 		}
+
 		for _, name := range named.FindAllStringSubmatch(guards, -1) {
 			folder, _ := folderOf(name[1], of)
 			if text := of[folder][name[2]]; text != "" && strings.HasPrefix(name[2], "Test") && !cites(text, rule) {
@@ -182,6 +190,7 @@ func TestRulebook(t *testing.T) {
 		if of[folder][name[2]] != "" {
 			continue
 		}
+
 		var elsewhere []string
 		for _, other := range slices.Sorted(maps.Keys(of)) {
 			if of[other][name[2]] != "" {

@@ -72,6 +72,7 @@ var parsed = sync.OnceValues(func() (map[string][]source, error) {
 		if err != nil {
 			return err
 		}
+
 		if entry.IsDir() {
 			base := entry.Name()
 			// Skip the same folders as the go command. A folder with its own go.mod (bench/peers) is another module.
@@ -81,6 +82,7 @@ var parsed = sync.OnceValues(func() (map[string][]source, error) {
 			}
 			return nil
 		}
+
 		if !strings.HasSuffix(name, ".go") {
 			return nil
 		}
@@ -88,6 +90,7 @@ var parsed = sync.OnceValues(func() (map[string][]source, error) {
 		if err != nil {
 			return err
 		}
+
 		name = filepath.ToSlash(name)
 		folder := path.Dir(name)
 		if folder == "." {

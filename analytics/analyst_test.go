@@ -47,11 +47,13 @@ func TestLockDown(t *testing.T) {
 	if err := os.WriteFile(secret, []byte("a,b\n1,2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	out := filepath.Join(t.TempDir(), "out")
 	part := filepath.Join(w.dir, object.Key)
 	if _, err := v.Query(t.Context(), "SELECT 1", 0, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, query := range []string{
 		// Reading what is not a table.
 		"SELECT * FROM read_csv('" + secret + "')", "SELECT * FROM '" + secret + "'", "FROM read_text('" + secret + "')", "SELECT * FROM glob('/*')",
@@ -85,9 +87,11 @@ func TestLockDown(t *testing.T) {
 	} {
 		refused(t, v, query)
 	}
+
 	if _, err := os.Stat(out); err == nil {
 		t.Error("something was written")
 	}
+
 	for _, setting := range []string{"enable_external_access|false", "lock_configuration|true", "autoload_known_extensions|false", "autoinstall_known_extensions|false", "threads|1", "access_mode|read_only"} {
 		name, want, _ := strings.Cut(setting, "|")
 		a, err := v.Query(t.Context(), "SELECT current_setting('"+name+"')::VARCHAR", 0, 0)
@@ -95,6 +99,7 @@ func TestLockDown(t *testing.T) {
 			t.Errorf("%s is %v: %v", name, a.Rows, err)
 		}
 	}
+
 	// And after all that it still answers.
 	if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples;", 0, 0); err != nil || fmt.Sprint(a.Rows) != "[[1]]" {
 		t.Errorf("%v: %v", a.Rows, err)
@@ -108,6 +113,7 @@ func TestForms(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 1, 0, 0, loop.Absent)))
+
 	v := w.run(t.TempDir()).latest(w)
 	for query, want := range map[string]string{
 		`SELECT "select", glove_colour FROM shapes.samples`:          "[[🙂 absent]]",
@@ -133,6 +139,7 @@ func TestForms(t *testing.T) {
 			t.Errorf("%s: %v, want %s: %v", query, a.Rows, want, err)
 		}
 	}
+
 	for _, query := range []string{"DESCRIBE shapes.samples", "SHOW TABLES", "SHOW ALL TABLES", "SUMMARIZE shapes.samples", "EXPLAIN SELECT 1", "EXPLAIN ANALYZE SELECT 1"} {
 		a, err := v.Query(t.Context(), query, 0, 0)
 		if err != nil || len(a.Rows) == 0 || len(a.Columns) != len(a.Rows[0]) {
@@ -146,6 +153,7 @@ func TestMistakes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
+
 	v := w.run(t.TempDir()).latest(w)
 	for query, want := range map[string]string{
 		"SELECT * FROM shapes.sampels":                "samples",
@@ -162,6 +170,7 @@ func TestMistakes(t *testing.T) {
 			t.Errorf("%s: %+v", query, got)
 		}
 	}
+
 	if _, err := v.Query(t.Context(), "SELECT 1", 0, 0); err != nil {
 		t.Errorf("after all mistakes: %v", err)
 	}
@@ -172,6 +181,7 @@ func TestMistakes(t *testing.T) {
 func TestRunaway(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
+
 	v := w.run(t.TempDir(), func(o *Options) {
 		o.Queries.Time, o.Queries.Memory, o.Queries.Disk = 400*time.Millisecond, 64<<20, 16<<20
 	}).latest(w)
@@ -187,11 +197,14 @@ func TestRunaway(t *testing.T) {
 			t.Errorf("%s: %+v", query, got)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
+
 	if _, err := v.Query(ctx, endless, 0, 0); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%v", err)
 	}
+
 	// DuckDB's settings do not bound the size of one value: this one has 8 GB.
 	refused(t, v, "SELECT list_sum(range(1000000000))")
 	refused(t, v, "SELECT DISTINCT hash(a.i, b.i) FROM range(100000) a(i), range(100000) b(i) ORDER BY ALL")
@@ -209,10 +222,12 @@ func TestOrphan(t *testing.T) {
 	if _, err := v.Query(t.Context(), "SELECT 1", 1, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	program, err := executablePath()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	child := exec.Command(program)
 	child.Env = []string{childEnv + "=1"}
 	stdin, err := child.StdinPipe()
@@ -222,6 +237,7 @@ func TestOrphan(t *testing.T) {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	endless := request{Path: v.analyst(nil).followers[0].path, Text: "SELECT count(*) FROM range(1000000000000) a, range(1000) b", First: "select", Limit: 1, Limits: v.o.Queries}
 	if err := json.NewEncoder(stdin).Encode(endless); err != nil {
 		t.Fatal(err)
@@ -254,6 +270,7 @@ func TestCopiesFollow(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
+
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.AtOnce = 4; o.Queries.Lag = time.Hour })
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
@@ -262,12 +279,14 @@ func TestCopiesFollow(t *testing.T) {
 			t.Fatalf("at %d: %+v: %v", at, a, err)
 		}
 	}
+
 	// Without a sequence a copy within the lag will do.
 	w.add(loop.Change{Void: &loop.Void{Reference: 2, Rows: []uint32{0}}})
 	v.latest(w)
 	if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", 0, 0); err != nil || a.Sequence != 7 || fmt.Sprint(a.Rows) != "[[6]]" {
 		t.Errorf("%+v: %v", a, err)
 	}
+
 	var all sync.WaitGroup
 	for range 4 {
 		all.Go(func() {
@@ -280,6 +299,7 @@ func TestCopiesFollow(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	err := v.inVain(func(ctx context.Context) error {
 		_, err := v.Query(ctx, "SELECT 1", 1_000_000, 0)
@@ -296,6 +316,7 @@ func TestAtLeastIsAMinimum(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
+
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Lag = -1 }).latest(w)
 	for i := range uint64(3) {
 		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
@@ -316,6 +337,7 @@ func TestHeldViewSaysWhy(t *testing.T) {
 	w.mu.Lock()
 	w.away = object.Key
 	w.mu.Unlock()
+
 	at := w.addPart(loop.SampleParts, s.Name, object)
 	_, err := v.Query(t.Context(), "SELECT 1", at, 0)
 	if held, ok := errors.AsType[*StalledError](err); !ok || !errors.Is(held, loop.ErrUnavailable) || !strings.Contains(err.Error(), object.Key) {
@@ -330,6 +352,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	s := shapes()
 	w.addSpace(s)
 	dir := t.TempDir()
+
 	v := w.run(dir, func(o *Options) { o.Queries.AtOnce = 4 }).latest(w)
 	var slow []*replicaRef
 	for i := range uint64(6) {
@@ -341,10 +364,12 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 			}
 			slow = append(slow, l)
 		}
+
 		if a, err := v.Query(t.Context(), "SELECT count(*) FROM shapes.samples", at, 0); err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("beside %d slow queries: %+v: %v", len(slow), a, err)
 		}
 	}
+
 	for i, l := range slow {
 		a, err := queryChild(t.Context(), request{Path: l.path, Text: "SELECT count(*) FROM shapes.samples", First: "select", Limit: 1, Limits: v.o.Queries})
 		if err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
@@ -352,6 +377,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 		}
 		v.analyst(nil).release(l)
 	}
+
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
@@ -371,14 +397,17 @@ func TestCopiesAreRebuilt(t *testing.T) {
 			t.Errorf("%+v: %v", a, err)
 		}
 	}
+
 	v := w.run(dir).latest(w)
 	ask(v, 2)
 	v.stop()
+
 	for _, name := range []string{"_copy0.duckdb", "_copy1.duckdb"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("rubbish"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	v = w.run(dir).latest(w)
 	ask(v, 2)
 	ask(v, w.add(loop.Change{Space: s}))
@@ -386,6 +415,7 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v.analyst(nil).markDamaged(r.replica)
 	ask(v, 3) // on the other file, while the first is still in use
 	v.analyst(nil).release(r)
@@ -398,6 +428,7 @@ func TestValues(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
+
 	v := w.run(t.TempDir()).latest(w)
 	for _, c := range []struct{ sql, kind, want string }{
 		{"NULL", "", `null`},
@@ -447,6 +478,7 @@ func TestValues(t *testing.T) {
 			t.Errorf("%s: %v", c.sql, err)
 			continue
 		}
+
 		got, err := json.Marshal(a.Rows[0][0])
 		if err != nil || string(got) != c.want {
 			t.Errorf("%s: %s (%T), want %s: %v", c.sql, got, a.Rows[0][0], c.want, err)
@@ -462,6 +494,7 @@ func TestLimit(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
+
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Rows = 100 }).latest(w)
 	for _, c := range []struct {
 		query       string
@@ -486,21 +519,25 @@ func FuzzStatement(f *testing.F) {
 		"from x", "SELECT 1); SELECT (1", "select 'a''b;c'", "(select 1)", "select 1 /*", "select $1", "select a$b$c;d$b$", "U&'\\0041'", "select 'a' 'b;'", "\u00a0select 1", "select x'41;'", "{}", "select $é$;$é$"} {
 		f.Add(seed)
 	}
+
 	db, err := duck.Open("", "enable_external_access=false&lock_configuration=true&memory_limit=100MiB&threads=1")
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Cleanup(func() { _ = db.Close() })
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := parseStatement(text)
 		if err != nil {
 			return
 		}
+
 		for _, sql := range []string{s.text, s.withLimit(1)} {
 			conn, err := db.Conn(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			err = conn.Raw(func(raw any) error {
 				// Prepare refuses several statements without running any.
 				prepared, err := raw.(interface {
@@ -526,6 +563,7 @@ func TestSpillingQueries(t *testing.T) {
 	w := newWorld(t)
 	w.addSpace(shapes())
 	dir := t.TempDir()
+
 	v := w.run(dir, func(o *Options) { o.Queries.Memory = 64 << 20 }).latest(w)
 	var asking sync.WaitGroup
 	for i := range 2 {
@@ -537,6 +575,7 @@ func TestSpillingQueries(t *testing.T) {
 			}
 		})
 	}
+
 	asking.Wait()
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
 		t.Errorf("left: %v", left)
@@ -553,11 +592,13 @@ func TestOpeningCutShort(t *testing.T) {
 	if err := s.close(); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, end := context.WithCancel(t.Context())
 	end()
 	if _, _, err := openStore(ctx, path, "threads=1", "test"); err == nil {
 		t.Fatal("opened")
 	}
+
 	s, fresh, err := openStore(t.Context(), path, "threads=1", "test")
 	if err != nil || fresh != nil {
 		t.Fatalf("made anew, as %v; %v", fresh, err)

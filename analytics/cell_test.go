@@ -29,25 +29,30 @@ func TestStreamedValues(t *testing.T) {
 		"{'a': 1, 'b': {'c': TIMESTAMPTZ '2026-01-02 03:04:05+00'}}", "MAP {'x': 1.5, 'y': NULL}", "MAP {1: 'a'}", "MAP {}::MAP(VARCHAR, INTEGER)",
 		"union_value(n := 1)", "'{\"a\": [1, 2.5]}'::JSON", "NULL", "NULL::DATE", "NULL::INTEGER[]",
 	}
+
 	var query strings.Builder
 	for i, value := range values {
 		fmt.Fprintf(&query, ", %s AS v%d", value, i)
 	}
+
 	text := "SELECT " + query.String()[2:]
 	answer, err := v.Query(t.Context(), text, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var line bytes.Buffer
 	if err := v.Stream(t.Context(), text, 0, api.NDJSON, &line); err != nil {
 		t.Fatal(err)
 	}
+
 	var row map[string]any
 	d := json.NewDecoder(&line)
 	d.UseNumber()
 	if err := d.Decode(&row); err != nil {
 		t.Fatal(err)
 	}
+
 	for i, value := range values {
 		if said, streamed := answer.Rows[0][i], row[fmt.Sprintf("v%d", i)]; !reflect.DeepEqual(said, streamed) {
 			t.Errorf("%s: an answer says %#v, a stream %#v", value, said, streamed)

@@ -28,18 +28,21 @@ func TestEverythingHasAComment(t *testing.T) {
 		}
 		return fmt.Sprint(a.Rows)
 	}
+
 	const bare = `SELECT table_name, column_name FROM duckdb_columns() WHERE NOT internal AND comment IS NULL
 		UNION ALL SELECT table_name, '' FROM duckdb_tables() WHERE comment IS NULL
 		UNION ALL SELECT view_name, '' FROM duckdb_views() WHERE NOT internal AND comment IS NULL`
 	if got := ask(bare); got != "[]" {
 		t.Errorf("without a comment: %s", got)
 	}
+
 	of := func(table, column string) string {
 		return fmt.Sprintf("SELECT comment FROM duckdb_columns() WHERE schema_name = 'odd' AND table_name = '%s' AND column_name = '%s'", table, column)
 	}
 	if got, want := ask(of("judged", "age_1")), "[[The factor age: its value, NULL where it is not known.]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+
 	next := shapes()
 	next.Name, next.Version = "odd", 2
 	next.Factors = append(next.Factors, loop.Factor{Name: "late", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}})

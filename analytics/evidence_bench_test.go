@@ -28,6 +28,7 @@ func BenchmarkEvidence(b *testing.B) {
 	for len(all) < *evidenceFactors {
 		all = append(all, 5)
 	}
+
 	for f, levels := range all {
 		factor := loop.Factor{Name: fmt.Sprint("f", f), Kind: loop.Categorical}
 		for l := range levels {
@@ -35,6 +36,7 @@ func BenchmarkEvidence(b *testing.B) {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	for name, group := range map[string]string{
 		"single": "example", "clips": "'clip' || (i // 40)", "frozen": "'sha256:' || sha256((i // 3)::VARCHAR)",
 	} {
@@ -45,6 +47,7 @@ func BenchmarkEvidence(b *testing.B) {
 			for f := range s.Factors {
 				factors += fmt.Sprintf(", 'l' || (hash(i * 10 + %d) %% %d) AS f%d", f, len(s.Factors[f].Levels), f)
 			}
+
 			const part = 1_000_000
 			for first := 0; first < *evidenceRows; first += part {
 				rows := min(part, *evidenceRows-first)
@@ -56,16 +59,19 @@ func BenchmarkEvidence(b *testing.B) {
 					group, factors, first, first+rows, literal(filepath.Join(w.dir, key)))))
 				w.addPart(loop.OutcomeParts, s.Name, loop.Object{Key: key, Digest: sha256.Sum256([]byte(key)), Rows: int64(rows)})
 			}
+
 			v := w.run(b.TempDir())
 			if err := v.Wait(context.Background(), uint64(len(w.changes))); err != nil {
 				b.Fatal(err)
 			}
+
 			for _, metric := range []string{"", "error"} {
 				b.Run("by_"+metric, func(b *testing.B) {
 					q := loop.EvidenceQuery{Space: s.Name, Learn: []loop.LearnFrom{{ModelLine: "m", Metric: metric}}}
 					for age := range 3 {
 						q.Models = append(q.Models, loop.EvidenceModel{ModelLine: "m", Version: fmt.Sprint(age), Age: uint8(age), Metric: metric})
 					}
+
 					before := processors(b)
 					for b.Loop() {
 						e, _, err := v.Evidence(context.Background(), q)

@@ -44,6 +44,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 	if len(learn) == 0 {
 		learn = []loop.LearnFrom{{}}
 	}
+
 	metrics := s.Metrics()
 	var learned []loop.Learned
 	var rows [][]naiveRow
@@ -55,21 +56,25 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 		} else if l.Metric != "" {
 			l.Better = loop.Lower
 		}
+
 		var all []naiveRow
 		for _, p := range posts {
 			for _, r := range p.Rows {
 				if r.Source != loop.SourceTarget && r.Source != loop.SourceMixture && r.Source != loop.SourceProbe {
 					continue
 				}
+
 				value := math.NaN()
 				if at >= 0 {
 					value = r.Metrics[at]
 				} else if r.HasLoss {
 					value = float64(r.Loss) / loop.MicroUnits
 				}
+
 				if l.Metric != "" && math.IsNaN(value) {
 					continue
 				}
+
 				measured := value
 				value = max(-loop.MaxMeasured, min(loop.MaxMeasured, value))
 				for _, m := range q.Models {
@@ -81,27 +86,32 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 				}
 			}
 		}
+
 		if l.Metric != "" && (at < 0 || metrics[at].Fail == nil) && len(all) > 0 {
 			newest := uint8(255)
 			for _, r := range all {
 				newest = min(newest, r.age)
 			}
+
 			var values, worse []float64
 			for _, r := range all {
 				if r.age == newest {
 					values = append(values, r.value)
 				}
 			}
+
 			slices.Sort(values)
 			quantile := func(of []float64, q float64) float64 { return of[max(1, int(math.Ceil(q*float64(len(of)))))-1] }
 			if l.Best = quantile(values, .99); l.Better == loop.Lower {
 				l.Best = min(0, quantile(values, .01))
 			}
+
 			for _, v := range values {
 				if l.Better == loop.Higher && v < l.Best || l.Better == loop.Lower && v > l.Best {
 					worse = append(worse, v)
 				}
 			}
+
 			if l.Cap = l.Best; len(worse) > 0 && l.Better == loop.Higher {
 				l.Cap = quantile(worse, .01)
 			} else if len(worse) > 0 {
@@ -110,28 +120,33 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 		}
 		learned, rows = append(learned, l), append(rows, all)
 	}
+
 	e := loop.Evidence{}
 	for i := range learned {
 		if learned[i].Graded() {
 			e.Severity, e.Squares = []int64{}, []int64{}
 		}
 	}
+
 	for from, all := range rows {
 		l := &learned[from]
 		count, number := map[string]int{}, map[string]uint32{}
 		for _, r := range all {
 			count[r.Group]++
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(count)) {
 			if count[name] > 1 {
 				number[name] = uint32(len(number) + 1)
 			}
 		}
+
 		for _, r := range all {
 			line := loop.Line{Codes: r.Scenario, From: uint8(from), Age: r.age, Source: r.Source, Origin: r.Origin, Group: number[r.Group], Rows: 1}
 			if r.Source != loop.SourceTarget && r.Weight > 0 {
 				line.Weight = int64(max(1, min(1e12, math.Round(r.Weight*loop.MicroUnits))))
 			}
+
 			failed := !r.Correct
 			if at := slices.IndexFunc(metrics, func(m loop.Metric) bool { return m.Name == l.Metric }); at >= 0 && metrics[at].Fail != nil {
 				failed = metrics[at].Fails(r.measured)
@@ -142,6 +157,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 			if !math.IsNaN(r.value) {
 				line.Loss = int64(math.Round(r.value * loop.MicroUnits))
 			}
+
 			severity := float64(line.Failures)
 			if l.Graded() {
 				severity = l.Severity(r.value)
@@ -151,6 +167,7 @@ func naive(s *loop.Space, q loop.EvidenceQuery, posts []loop.PostRows) loop.Evid
 			e.Append(line)
 		}
 	}
+
 	e.Sort()
 	if len(q.Learn) > 0 {
 		e.Learned = learned
@@ -176,9 +193,11 @@ func randomPosts(s *loop.Space, r *rand.Rand) (posts []loop.PostRows, void [][]u
 			if r.IntN(4) > 0 {
 				o.Weight = [...]float64{.5, 1.25, 3, 1e-9, 1e9, r.Float64()}[r.IntN(6)]
 			}
+
 			for f := range s.Factors {
 				o.Scenario = append(o.Scenario, [...]loop.Code{0, 1, loop.Absent, loop.Unknown, loop.Code(r.IntN(len(s.Factors[f].Levels)))}[r.IntN(5)])
 			}
+
 			for _, m := range s.Metrics() {
 				value := math.NaN()
 				switch own := s.Task(post.Post.Task).Metrics; {
@@ -198,6 +217,7 @@ func randomPosts(s *loop.Space, r *rand.Rand) (posts []loop.PostRows, void [][]u
 				}
 				o.Metrics = append(o.Metrics, value)
 			}
+
 			post.Rows = append(post.Rows, o)
 			if r.IntN(10) == 0 {
 				void[p] = append(void[p], uint32(i))
@@ -205,6 +225,7 @@ func randomPosts(s *loop.Space, r *rand.Rand) (posts []loop.PostRows, void [][]u
 		}
 		posts = append(posts, post)
 	}
+
 	return posts, void
 }
 
@@ -233,6 +254,7 @@ func TestEvidenceIsExact(t *testing.T) {
 	w, mixed := newWorld(t), newWorld(t)
 	w.addSpace(s)
 	mixed.addSpace(s)
+
 	for p := range posts {
 		w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, posts[p].Post, posts[p].Rows...), void[p]...)
 		q := len(posts) - 1 - p
@@ -244,6 +266,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		added := mixed.addPart(loop.OutcomeParts, s.Name, mixed.outcomes(s, posts[q].Post, rows...))
 		mixed.add(loop.Change{Void: &loop.Void{Reference: added, Rows: gone}})
 	}
+
 	dir := t.TempDir()
 	v, other := w.run(dir), mixed.run(t.TempDir())
 	other.preaggregateRatio = math.Inf(1) // Sort groups outcomes there, and DuckDB in the first one
@@ -257,6 +280,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		}
 		return of, models
 	}
+
 	queries := map[string]loop.EvidenceQuery{
 		"one":         {Models: first[:1]},
 		"three":       {Models: first},
@@ -266,6 +290,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		"none":        {Models: []loop.EvidenceModel{{ModelLine: "m", Version: "4"}}},
 		"no model":    {},
 	}
+
 	for name, of := range map[string][]loop.LearnFrom{
 		"thresholds":     {{ModelLine: "m", Task: "detect", Metric: "iou", Importance: 2}, {ModelLine: "m", Task: "pose", Metric: "angle", Importance: 1}},
 		"large ones":     {{ModelLine: "m", Task: "pose", Metric: "latency", Importance: 1}},
@@ -279,6 +304,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		l, models := learn(of...)
 		queries[name] = loop.EvidenceQuery{Learn: l, Models: models, SpaceVersion: 1}
 	}
+
 	read := func(v *running, q loop.EvidenceQuery) loop.Evidence {
 		t.Helper()
 		got, sequence, err := v.Evidence(t.Context(), q)
@@ -287,6 +313,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		}
 		return got
 	}
+
 	check := func(name string, q loop.EvidenceQuery) {
 		t.Helper()
 		q.Space, q.AtLeast = s.Name, uint64(len(w.changes))
@@ -297,6 +324,7 @@ func TestEvidenceIsExact(t *testing.T) {
 		if len(q.Models) == 0 {
 			want = loop.Evidence{}
 		}
+
 		if got.Len() > 0 && !bytes.Equal(got.Encode(), want.Encode()) || got.Len() != want.Len() || !reflect.DeepEqual(got.Learned, want.Learned) {
 			t.Errorf("%s: %d lines of %d rows, want %d of %d; learned %+v, want %+v", name, got.Len(), got.TotalRows(), want.Len(), want.TotalRows(), got.Learned, want.Learned)
 			for i := range min(got.Len(), want.Len()) {
@@ -305,6 +333,7 @@ func TestEvidenceIsExact(t *testing.T) {
 				}
 			}
 		}
+
 		if name != "no model" && name != "none" && got.Len() < 10 {
 			t.Errorf("%s: only %d lines: the test tests nothing", name, got.Len())
 		}
@@ -313,13 +342,16 @@ func TestEvidenceIsExact(t *testing.T) {
 			t.Errorf("%s: the order of the rows changes the evidence", name)
 		}
 	}
+
 	for name, q := range queries {
 		check(name, q)
 	}
+
 	v.stop()
 	v = w.run(dir)
 	check("thresholds, after a restart", queries["thresholds"])
 	check("graded, after a restart", queries["graded"])
+
 	for what, q := range map[string]loop.EvidenceQuery{
 		"no space":   {Space: "nowhere"},
 		"no version": {Space: s.Name, SpaceVersion: 2},
@@ -365,6 +397,7 @@ func TestEvidenceOfNewVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := e.Validate(two); err != nil {
 		t.Error(err)
 	}
@@ -389,10 +422,12 @@ func TestEvidenceOfOtherBins(t *testing.T) {
 		outcome := func(code loop.Code) loop.Outcome {
 			return loop.Outcome{Example: "e", Group: "g", Scenario: []loop.Code{code}, Origin: loop.Real, Source: loop.SourceTarget}
 		}
+
 		// Their values are the lower edges.
 		w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(0), outcome(1), outcome(1), outcome(loop.Unknown)))
 		w.addSpace(two)
 		w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(1)))
+
 		v := w.run(t.TempDir())
 		for version, want := range map[int]map[loop.Code]int64{
 			1: {0: 1, 1: 3, loop.Unknown: 1},
@@ -402,6 +437,7 @@ func TestEvidenceOfOtherBins(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			got := map[loop.Code]int64{}
 			for i, code := range e.Codes[0] {
 				got[code] += e.Rows[i]
@@ -427,6 +463,7 @@ func TestEvidenceFails(t *testing.T) {
 	if _, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "shapes", Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}}); err == nil {
 		t.Error("evidence of what cannot be read")
 	}
+
 	var threads int
 	if err := db.QueryRow("SELECT current_setting('threads')").Scan(&threads); err != nil || threads != 1 {
 		t.Errorf("%d threads, %v", threads, err)

@@ -16,19 +16,23 @@ func TestHashes(t *testing.T) {
 		for len(hashes) < n {
 			hashes = append(hashes, rng.Uint64()|2)
 		}
+
 		if partitionHashes(hashes, each).hasDuplicate(each) {
 			t.Errorf("%d different hashes: one is there twice", n)
 		}
+
 		for range min(n, 20) {
 			if again := append(hashes[:n:n], hashes[rng.IntN(n)]); !partitionHashes(again, each).hasDuplicate(each) {
 				t.Errorf("%d hashes: the one that is there twice was not found", n+1)
 			}
 		}
+
 		known := rng.Perm(n)[:n/2]
 		list, want := make([]uint64, len(known)), make([]uint32, n)
 		for i, at := range known {
 			list[i], want[at] = hashes[at], uint32(i+1)
 		}
+
 		for i, number := range partitionHashes(hashes, each).numbers(list, each) {
 			if number != want[i] {
 				t.Fatalf("%d hashes: number %d has %d, want %d", n, i, number, want[i])

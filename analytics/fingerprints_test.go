@@ -29,6 +29,7 @@ func (w *world) fingerprinted(s *loop.Space, campaign string, names []loop.Name)
 func TestFingerprintsC28(t *testing.T) {
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
+
 	var ordered []loop.Name
 	for round := 1; round <= 2; round++ {
 		for _, domain := range []loop.Domain{loop.Evaluation, loop.Train} {
@@ -37,12 +38,14 @@ func TestFingerprintsC28(t *testing.T) {
 			}
 		}
 	}
+
 	shuffled := slices.Clone(ordered)
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
 	first := w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "c", shuffled[:30]), 0)
 	second := w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "c", shuffled[30:]))
 	w.addPart(loop.SampleParts, s.Name, w.fingerprinted(s, "other", shuffled))
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: 99}, 0, 0, 0, loop.Absent)))
+
 	merged := w.compact(first, second)
 	v := w.run(t.TempDir()).latest(w)
 	for _, page := range []int{4, 1000} {
@@ -57,6 +60,7 @@ func TestFingerprintsC28(t *testing.T) {
 					want = append(want, loop.Fingerprinted{Name: n, Fingerprint: []byte(n.Key()), Digest: sample("c", n).Digest})
 				}
 			}
+
 			for f, err := range v.Fingerprints(t.Context(), loop.FingerprintQuery{Space: s.Name, Campaign: "c", After: c.after, Through: c.through}) {
 				if err != nil {
 					t.Fatal(err)
@@ -68,6 +72,7 @@ func TestFingerprintsC28(t *testing.T) {
 			}
 		}
 	}
+
 	rows, err := v.SamplesByName(t.Context(), s.Name, "c", []loop.Name{shuffled[0], shuffled[31]}, merged)
 	if row := rows[shuffled[31]]; err != nil || len(rows) != 1 || row.Reference != merged || row.Row != 30 || row.Worker != "ann" || row.Millis != 2.5 {
 		t.Errorf("%+v, %v", rows, err)

@@ -19,6 +19,7 @@ func BenchmarkFollow(b *testing.B) {
 	w := newWorld(b)
 	s := shapes()
 	w.addSpace(s)
+
 	for p := range uint64(parts) {
 		samples := make([]loop.SampleRow, rows)
 		for i := range samples {
@@ -26,6 +27,7 @@ func BenchmarkFollow(b *testing.B) {
 		}
 		w.addPart(loop.SampleParts, s.Name, w.samples(s, samples...))
 	}
+
 	for _, together := range []int{1, 2, 15} {
 		b.Run(fmt.Sprint("together=", together), func(b *testing.B) {
 			var spent time.Duration
@@ -37,6 +39,7 @@ func BenchmarkFollow(b *testing.B) {
 				if err := st.apply(b.Context(), w, nil, w.changes[:1]); err != nil {
 					b.Fatal(err)
 				}
+
 				before := processors(b)
 				for first := 1; first < len(w.changes); first += together {
 					if err := st.apply(b.Context(), w, nil, w.changes[first:min(first+together, len(w.changes))]); err != nil {

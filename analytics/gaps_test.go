@@ -17,6 +17,7 @@ func TestGaps(t *testing.T) {
 	for i := range 8 { // two in the dark on plain ground, and the others by day
 		rows = append(rows, sample("parts-first", loop.Name{Round: 1, Index: uint64(i)}, loop.Code(min(1, i/2)), loop.Code(i/2%2*min(1, i/2))))
 	}
+
 	w.addPart(loop.SampleParts, "parts", w.samples(w.spaces["parts"], rows...))
 	v := w.run(t.TempDir()).latest(w)
 	ask := func(query string, want ...string) {
@@ -31,6 +32,7 @@ func TestGaps(t *testing.T) {
 	w.mu.Lock()
 	space := *w.changes[0].Space
 	w.mu.Unlock()
+
 	space.Version, space.Risks = 2, []loop.Risk{{Slice: loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, Weight: 3}}
 	w.addSpace(&space)
 	v.latest(w)

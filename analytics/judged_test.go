@@ -100,6 +100,7 @@ func TestJudgedVersions(t *testing.T) {
 	w.evaluated(s, "net", "5", "night.eval@2", 10, 5)
 	w.evaluated(s, "net", "5", "rain.eval@1", 10, 5)
 	w.evaluated(s, "net", "5", "", 10, 5)
+
 	v := w.run(t.TempDir())
 	sealed := map[string][]string{"net": {"1", "2", "3", "4", "5", "6", "snow.1", "rain.2"}}
 	for name, want := range map[string]string{

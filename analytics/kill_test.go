@@ -25,6 +25,7 @@ func TestChild(t *testing.T) {
 	if root == "" {
 		t.Skip("only as a child of TestKilled")
 	}
+
 	w := newWorld(t)
 	w.dir = root
 	text, err := os.ReadFile(filepath.Join(root, "changes.json"))
@@ -34,6 +35,7 @@ func TestChild(t *testing.T) {
 	if err := json.Unmarshal(text, &w.changes); err != nil {
 		t.Fatal(err)
 	}
+
 	v := w.run(filepath.Join(root, "view"), func(o *Options) { o.Batch = 2 })
 	for n := uint64(1); ; n++ {
 		if err := v.Wait(context.Background(), n); err != nil {
@@ -49,6 +51,7 @@ func TestKilled(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
+
 	const parts, rows = 40, 50
 	for p := range uint64(parts) {
 		var samples []loop.SampleRow
@@ -58,6 +61,7 @@ func TestKilled(t *testing.T) {
 		reference := w.addPart(loop.SampleParts, s.Name, w.samples(s, samples...))
 		w.add(loop.Change{Void: &loop.Void{Reference: reference, Rows: []uint32{7}}})
 	}
+
 	text, err := json.Marshal(w.changes)
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +69,7 @@ func TestKilled(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(w.dir, "changes.json"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, until := range []string{"at 1", "at 9", "at 10", "at 33", "at 60"} {
 		child := exec.Command(os.Args[0], "-test.run=^TestChild$", "-test.v")
 		child.Env = append(os.Environ(), killedEnv+"="+w.dir)
@@ -97,6 +102,7 @@ func TestKilled(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	v := w.run(filepath.Join(w.dir, "view")).latest(w)
 	equalLines(t, "at the end", v.table(`SELECT count(*), count(DISTINCT "index") FROM shapes.samples`), []string{fmt.Sprintf("%d|%[1]d", parts*(rows-1))})
 }

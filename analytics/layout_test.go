@@ -101,6 +101,7 @@ func TestHostileSpace(t *testing.T) {
 			set = append(set, l)
 		}
 	}
+
 	half := .5
 	space := &loop.Space{Name: "select", Version: 1,
 		Factors: []loop.Factor{
@@ -112,9 +113,11 @@ func TestHostileSpace(t *testing.T) {
 		Derived: []loop.Derived{{Name: "group_by", Levels: []string{`it's "yes"`, "🙂; --"}, Otherwise: 1, Rules: []loop.DerivedRule{
 			{When: []loop.LevelSet{{Factor: 0, Levels: set}, {Factor: 1, Levels: []int{0}}}}}}},
 	}
+
 	w := newWorld(t)
 	w.addSpace(space)
 	v := w.run(t.TempDir())
+
 	var rows []loop.Outcome
 	for l := range loop.Code(len(many)) {
 		where := loop.Absent
@@ -123,6 +126,7 @@ func TestHostileSpace(t *testing.T) {
 		}
 		rows = append(rows, outcome(fmt.Sprint(l), l%2 == 0, []float64{float64(l), math.NaN()}, l, 0, where))
 	}
+
 	w.addPart(loop.OutcomeParts, space.Name, w.outcomes(space, loop.Post{ModelLine: "m", Version: "1"}, rows...))
 	w.addPart(loop.SampleParts, space.Name, w.samples(space, sample("c", loop.Name{Round: 1}, 9999, 0, 0)))
 	next := *space
@@ -138,14 +142,17 @@ func TestHostileSpace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if evidence.Len() != len(rows) || evidence.Validate(&next) != nil {
 		t.Fatalf("%d lines of evidence for %d rows (%v)", evidence.Len(), len(rows), evidence.Validate(&next))
 	}
+
 	for i := range evidence.Len() {
 		if want := (len(rows) - 1 - int(evidence.Codes[0][i])) % 2; evidence.Failures[i] != int64(want) {
 			t.Fatalf("level %d has %d failures", evidence.Codes[0][i], evidence.Failures[i])
 		}
 	}
+
 	resolved, err := v.Resolve(t.Context(), "select", "", []loop.Digest{digestOf(1 << 48)})
 	if err != nil || len(resolved) != 1 || resolved[digestOf(1<<48)].Scenario.Codes[0] != 0 {
 		t.Errorf("resolved %+v (%v)", resolved, err)
@@ -164,10 +171,12 @@ func TestLabelTooLong(t *testing.T) {
 	for l := range loop.MaxLevels {
 		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: fmt.Sprint(l), Target: 1. / loop.MaxLevels})
 	}
+
 	long := loop.Derived{Name: "long", Levels: []string{"a", "b"}}
 	for range loop.MaxRules {
 		long.Rules = append(long.Rules, loop.DerivedRule{When: []loop.LevelSet{{Factor: 0, Levels: []int{7}}}})
 	}
+
 	short := space.Derived[0]
 	space.Derived = []loop.Derived{short, long}
 	w := newWorld(t)
@@ -194,11 +203,13 @@ func TestDerivedProperty(t *testing.T) {
 					}
 					factor.Levels = append(factor.Levels, level)
 				}
+
 				if f > 0 && rapid.Bool().Draw(rt, "conditional") {
 					factor.When = &loop.LevelSet{Factor: f - 1, Levels: []int{0}}
 				}
 				s.Factors = append(s.Factors, factor)
 			}
+
 			for d := range draw("derived", 1, 3) {
 				label := loop.Derived{Name: fmt.Sprint("d", d), Levels: []string{"a'", "🙂", "c"}, Otherwise: draw("otherwise", 0, 2)}
 				for range draw("rules", 1, 4) {
@@ -218,6 +229,7 @@ func TestDerivedProperty(t *testing.T) {
 		if rapid.Bool().Draw(rt, "a new version") {
 			l = l.withVersion(version(2))
 		}
+
 		current := l.current
 		var rows []string
 		for range draw("rows", 1, 20) {
@@ -231,20 +243,24 @@ func TestDerivedProperty(t *testing.T) {
 			}
 			rows = append(rows, "("+strings.Join(values, ", ")+")")
 		}
+
 		var filled columnMapping
 		for i := range l.columns {
 			filled.add(l.columns[i].levelColumn(), "")
 		}
+
 		for _, statement := range []string{"DROP SCHEMA IF EXISTS s CASCADE", "CREATE SCHEMA s", l.createSQL(loop.SampleParts, "samples"),
 			"INSERT INTO s.samples(" + sqlList(filled.into) + ") VALUES " + strings.Join(rows, ", ")} {
 			if _, err := db.Exec(statement); err != nil {
 				rt.Fatalf("%s: %v", statement, err)
 			}
 		}
+
 		query := "SELECT "
 		for f := range current.Factors {
 			query += ident(l.column(current.Factors[f].Name).levelColumn()) + "::VARCHAR, "
 		}
+
 		for d := range current.Derived {
 			query += ident(current.Derived[d].Name) + "::VARCHAR, "
 		}
@@ -253,6 +269,7 @@ func TestDerivedProperty(t *testing.T) {
 			rt.Fatal(err)
 		}
 		defer read.Close()
+
 		n := 0
 		for ; read.Next(); n++ {
 			cells := make([]string, len(current.Factors)+len(current.Derived))
@@ -260,14 +277,17 @@ func TestDerivedProperty(t *testing.T) {
 			for i := range cells {
 				into[i] = &sql.NullString{}
 			}
+
 			if err := read.Scan(into...); err != nil {
 				rt.Fatal(err)
 			}
+
 			for i := range cells {
 				if cells[i] = "NULL"; into[i].(*sql.NullString).Valid {
 					cells[i] = into[i].(*sql.NullString).String
 				}
 			}
+
 			codes := make([]loop.Code, len(current.Factors))
 			for f := range codes {
 				codes[f] = loop.Unknown
@@ -277,6 +297,7 @@ func TestDerivedProperty(t *testing.T) {
 					codes[f] = loop.Absent
 				}
 			}
+
 			for d, code := range current.Derive(codes) {
 				want := "NULL"
 				if code != loop.Unknown {
@@ -287,6 +308,7 @@ func TestDerivedProperty(t *testing.T) {
 				}
 			}
 		}
+
 		if n != len(rows) || read.Err() != nil {
 			rt.Fatalf("%d of %d rows (%v)", n, len(rows), read.Err())
 		}

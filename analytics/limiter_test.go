@@ -32,6 +32,7 @@ func (l *load) query(computes, sends time.Duration) time.Duration {
 	arrived := time.Now()
 	k := l.turns.enqueue()
 	defer k.release()
+
 	pass := func(ctx context.Context, d time.Duration) error {
 		select {
 		case <-time.After(d):
@@ -40,16 +41,19 @@ func (l *load) query(computes, sends time.Duration) time.Duration {
 			return ctx.Err()
 		}
 	}
+
 	for err := errPreempted; errors.Is(err, errPreempted); {
 		if err = k.wait(l.t.Context()); err != nil {
 			l.t.Error(err)
 			break
 		}
+
 		err = k.run(l.t.Context(), func(ctx context.Context) error {
 			if n := l.running.Add(1); int(n) > 2*l.turns.concurrency {
 				l.t.Errorf("%d queries run at once", n)
 			}
 			defer l.running.Add(-1)
+
 			if err := pass(ctx, computes); err != nil || sends == 0 {
 				return err
 			}
@@ -62,6 +66,7 @@ func (l *load) query(computes, sends time.Duration) time.Duration {
 			return nil
 		})
 	}
+
 	return time.Since(arrived) - computes - sends
 }
 
@@ -110,6 +115,7 @@ func TestNoQueryStarves(t *testing.T) {
 					}
 				})
 			}
+
 			serial := time.Duration(0)
 			for range 12 {
 				computes, sends := time.Duration(random.IntN(8000))*time.Millisecond, time.Duration(random.IntN(2))*3*time.Second
@@ -122,6 +128,7 @@ func TestNoQueryStarves(t *testing.T) {
 				})
 				<-time.After(time.Duration(1+random.IntN(1000)) * time.Millisecond)
 			}
+
 			mix.Wait()
 			over.Store(true)
 			short.Wait()
@@ -153,6 +160,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 	var slow sync.WaitGroup
 	defer slow.Wait()
 	defer stop()
+
 	const rows = 200_000
 	read := make(chan struct{})
 	var streams sync.WaitGroup
@@ -169,17 +177,21 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 			}
 		})
 	}
+
 	for v.queries.queued() < 2 {
 		runtime.Gosched()
 	}
+
 	slow.Go(func() {
 		if _, err := v.Query(ctx, `SELECT count(*) FROM range(100000000000) a, range(1000) b`, 0, 0); !errors.Is(err, context.Canceled) {
 			t.Errorf("the endless query: %v", err)
 		}
 	})
+
 	for v.queries.queued() < 3 {
 		runtime.Gosched()
 	}
+
 	// On a busy machine even these are slow. They then get a longer turn, and still end.
 	if answer, err := v.Query(ctx, "SELECT 1", 0, 0); err != nil || len(answer.Rows) != 1 {
 		t.Errorf("query: %v, %v", answer, err)
@@ -194,6 +206,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 	if _, _, err := v.Evidence(ctx, loop.EvidenceQuery{Space: "shapes"}); err != nil {
 		t.Errorf("evidence: %v", err)
 	}
+
 	close(read)
 	streams.Wait()
 }

@@ -19,6 +19,7 @@ func asked(t *testing.T, v *running, query string) (lines []string) {
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}
+
 	for _, row := range answer.Rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
@@ -47,12 +48,14 @@ func TestWorkersInSQL(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
+
 	var rows []loop.SampleRow
 	for i, worker := range []string{"bad", "good", "bad"} {
 		row := sample("c", loop.Name{Round: 1, Index: uint64(i)}, 0, 0, 0, loop.Absent)
 		row.Worker = worker
 		rows = append(rows, row)
 	}
+
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, rows...))
 	committed := time.UnixMicro(w.changes[len(w.changes)-1].At)
 	before, after := committed.Add(-time.Minute), committed.Add(time.Minute)
@@ -66,6 +69,7 @@ func TestWorkersInSQL(t *testing.T) {
 		readings: []loop.Reading{{Worker: "bad", At: before, Card: loop.Card{ID: "GPU-a", Name: "NVIDIA L4", Memory: 23034, Busy: 97, Used: -1, Celsius: 91, Watts: 70, Slowed: "heat", Errors: 2}}},
 		promises: []loop.Promise{{Campaign: "c", Priority: "high", Deadline: &after, Expected: &after, Earliest: &before, Latest: &after, Keeps: "at risk"}, {Campaign: "d", Priority: "normal"}},
 	}
+
 	v := w.run(t.TempDir(), func(o *Options) { o.Machines = f }).latest(w)
 	for query, want := range map[string][]string{
 		"SELECT worker, generator, author, reason, clean_at < held_at, until IS NULL FROM holds ORDER BY ALL": {

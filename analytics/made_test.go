@@ -26,6 +26,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 		// round 3.
 		Sliced: []loop.Sliced{{Round: 2, Component: 1, Slice: slice}, {Round: 2, Domain: loop.Evaluation, Component: 1, Slice: slice},
 			{Round: 3, Component: 1, Slice: slice}, {Round: 3, Component: 2, Slice: slice}}}
+
 	r := rand.New(rand.NewPCG(9, 10))
 	var samples []loop.SampleRow
 	var verdicts []loop.VerdictRow
@@ -40,6 +41,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 						if component == 1 && !(domain == loop.Evaluation && round == 3) || component == 2 && domain == loop.Train && round == 3 {
 							key = "slice"
 						}
+
 						attempts := r.IntN(4)
 						for attempt := range attempts {
 							verdicts = append(verdicts, loop.VerdictRow{Campaign: campaign, Gate: "blank", Reason: "blank", Scenario: scenario(0, 0, 0, loop.Absent),
@@ -50,11 +52,13 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 								made[key].Rejected++
 							}
 						}
+
 						sent := false // back, by a verdict that is not void
 						for i := range attempts {
 							last := uint32(len(verdicts) - 1 - i)
 							sent = sent || !slices.Contains(voidVerdicts, last)
 						}
+
 						accepted := attempts < 3
 						if accepted {
 							row := sample(campaign, loop.Name{Domain: domain, Round: round, Component: component, Index: index, Attempt: attempts}, 0, 0, 0, loop.Absent)
@@ -68,6 +72,7 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 								micros[key] += int64(row.Millis*1000 + .5)
 							}
 						}
+
 						if sent && !accepted && counts {
 							made[key].Abandoned++
 						}
@@ -76,10 +81,12 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 			}
 		}
 	}
+
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, samples...), voidSamples...)
 	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s, verdicts...), voidVerdicts...)
 	v := w.run(t.TempDir())
 	q.AtLeast = uint64(len(w.changes))
+
 	for _, timed := range []bool{false, true} {
 		q.Timed = timed
 		e, _, err := v.Evidence(t.Context(), q)
@@ -89,11 +96,13 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 		if err := e.Validate(s); err != nil {
 			t.Error(err)
 		}
+
 		if timed {
 			for key := range made {
 				made[key].Millis = (micros[key] + 500) / 1000
 			}
 		}
+
 		want := []loop.Made{*made[""], *made["slice"]}
 		if !reflect.DeepEqual(e.Made, want) {
 			t.Errorf("timed %v: %+v, want %+v", timed, e.Made, want)
@@ -102,12 +111,14 @@ func TestEvidenceOfWhatWasMade(t *testing.T) {
 			t.Errorf("%+v: the test tests nothing", want)
 		}
 	}
+
 	// Of no model it is asked what samples took, and nothing else.
 	models := q.Models
 	q.Models = nil
 	if e, _, err := v.Evidence(t.Context(), q); err != nil || e.Len() != 0 || !reflect.DeepEqual(e.Made, []loop.Made{*made[""], *made["slice"]}) {
 		t.Errorf("of no model: %+v, %v", e, err)
 	}
+
 	q.Models = models
 	q.Campaign = ""
 	if e, _, err := v.Evidence(t.Context(), q); err != nil || e.Made != nil {
@@ -143,6 +154,7 @@ func TestEvidenceOfOldVersion(t *testing.T) {
 	w.addPart(loop.OutcomeParts, one.Name, w.outcomes(one, post, outcome(one, .4, 2, 0, 0, loop.Absent)))
 	w.addSpace(two)
 	w.addPart(loop.OutcomeParts, two.Name, w.outcomes(two, post, outcome(two, .3, 1, 0, 0, loop.Absent, 0), outcome(two, .2, 0, 0, 0, loop.Absent, 0)))
+
 	v := w.run(t.TempDir())
 	for _, x := range []struct {
 		version  int
@@ -165,6 +177,7 @@ func TestEvidenceOfOldVersion(t *testing.T) {
 		if err := e.Validate(x.space); err != nil {
 			t.Errorf("version %d: %v", x.version, err)
 		}
+
 		failures := int64(0)
 		for _, k := range e.Failures {
 			failures += k

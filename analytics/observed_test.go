@@ -34,33 +34,39 @@ func TestObserved(t *testing.T) {
 		row("survey", nil, 99, 10, nil, 0), // void
 		row("survey", nil, 0, 10, nil, 0),
 	}), 5)
+
 	v := w.run(t.TempDir()).latest(w)
 	if got, want := asked(t, v, `SELECT factor, value, source, things, counted FROM parts.observed ORDER BY ALL`), []string{
 		"distance|1.5|survey|20|2", "light|day|cam|0.75|0.75", "light|day|survey|10|1", "light|fog|survey|20|2", "light|low|cam|5.25|5.25",
 	}; !slices.Equal(got, want) {
 		t.Errorf("observed:\n%q, want\n%q", got, want)
 	}
+
 	// A round's requested shares are shown too, regardless of the samples that were generated.
 	half, all := loop.Marginal{1 << 31, 1 << 32}, loop.Marginal{1 << 32, 1 << 32}
 	w.add(loop.Change{Round: &loop.DecidedRound{Space: space.Name, Policy: "p", Round: loop.Round{Campaign: "c", Number: 1, SpaceVersion: 1, PolicyVersion: 1,
 		Base: []loop.Marginal{half, all}, Target: []loop.Marginal{half, all}, Components: []loop.Component{
 			{Domain: loop.Train, Over: loop.OverBase, Share: 1 << 31, Quota: 1000}, {Domain: loop.Train, Number: 1, Over: loop.OverBase, Slice: loop.Slice{{Level: 1}}, Share: 1 << 31, Quota: 3000}}}}})
 	v.latest(w)
+
 	if got, want := asked(t, v, `SELECT level, requested, made FROM parts.drift ORDER BY ALL`), []string{
 		"1.5|0|<nil>", "day|0.875|<nil>", "far|0|<nil>", "fog|0|<nil>", "low|0.125|<nil>", "near|1|<nil>",
 	}; !slices.Equal(got, want) {
 		t.Errorf("requested:\n%q, want\n%q", got, want)
 	}
+
 	later := *space
 	later.Version, later.Factors = 2, slices.Clone(space.Factors)
 	later.Factors[0].Levels = []loop.Level{{Name: "low", Target: .2}, {Name: "day", Target: .7}, {Name: "fog", Target: .1}}
 	w.addSpace(&later)
 	v.latest(w)
+
 	if got, want := asked(t, v, `SELECT level, target, round(observed, 2), things FROM parts.drift WHERE factor = 'light'`), []string{
 		"low|0.2|0.15|5.25", "day|0.7|0.3|10.75", "fog|0.1|0.56|20",
 	}; !slices.Equal(got, want) {
 		t.Errorf("drift:\n%q, want\n%q", got, want)
 	}
+
 	// The round requested a renamed factor under its old name.
 	renamed := later
 	renamed.Version, renamed.Factors = 3, slices.Clone(later.Factors)
@@ -86,6 +92,7 @@ func TestGapsWhereLittleIsTold(t *testing.T) {
 	for i, codes := range [][]loop.Code{{0, loop.Absent}, {0, loop.Absent}, {1, 0}, {1, 1}} {
 		made = append(made, sample("c", loop.Name{Round: 1, Index: uint64(i)}, codes...))
 	}
+
 	w.addPart(loop.SampleParts, space.Name, w.samples(space, made...))
 	row := func(count int64, codes ...loop.Code) []driver.Value {
 		return append([]driver.Value{"cam", nil, nil, count, 1.0, int64(1e15), int64(2e15), nil}, factorValues(space, loop.Scenario{Codes: codes, Fractions: []uint32{0, 0}})...)

@@ -97,6 +97,7 @@ func BenchmarkPosted(b *testing.B) {
 	if err := v.Wait(b.Context(), uint64(len(w.changes))); err != nil {
 		b.Fatal(err)
 	}
+
 	for b.Loop() {
 		got, err := v.CountPosted(b.Context(), "m", "1", 0)
 		if err != nil || got.Sets[0].Examples != int64(*postedRows) {

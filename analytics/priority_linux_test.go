@@ -25,6 +25,7 @@ func TestQueriesHaveLowPriority(t *testing.T) {
 		_, _ = v.Query(ctx, "SELECT count(*) FROM range(1000000000) a, range(1000000000) b WHERE a.range + b.range = 7", 0, 0)
 	}()
 	defer func() { cancel(); <-ended }()
+
 	for wanted := niceness; ; {
 		if threads := threadsOfChild(t); len(threads) > 1 && !slices.ContainsFunc(threads, func(nice int) bool { return nice != wanted }) {
 			if wanted == laterNiceness {
@@ -32,6 +33,7 @@ func TestQueriesHaveLowPriority(t *testing.T) {
 			}
 			wanted = laterNiceness
 		}
+
 		select {
 		case <-ended:
 			t.Fatal("the query ended")
@@ -47,10 +49,12 @@ func threadsOfChild(t *testing.T) (nice []int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, path := range all {
 		if f := statOf(path); len(f) < 17 || f[1] != strconv.Itoa(os.Getpid()) {
 			continue
 		}
+
 		threads, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "task/*/stat"))
 		for _, thread := range threads {
 			if f := statOf(thread); len(f) > 16 {

@@ -18,12 +18,14 @@ func TestRecordsInSQL(t *testing.T) {
 	t.Parallel()
 	w, _ := firstParts(t)
 	s := w.spaces["parts"]
+
 	var rows []loop.SampleRow
 	for i := range 4 { // three of the slice take as long as the one of the base
 		row := sample("parts-first", loop.Name{Round: 2, Component: min(i, 1), Index: uint64(i)}, 0, 1)
 		row.Millis = []float64{3000, 1000, 1000, 1000}[i]
 		rows = append(rows, row)
 	}
+
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, rows...))
 	w.addPart(loop.VerdictParts, s.Name, w.verdicts(s, loop.VerdictRow{Campaign: "parts-first", Name: loop.Name{Round: 2, Component: 1, Index: 9}, Generator: rows[0].Generator, Gate: "blank", Reason: "it is blank", Scenario: rows[0].Scenario, Millis: 5000}))
 	r := &records{
@@ -33,6 +35,7 @@ func TestRecordsInSQL(t *testing.T) {
 		Models:    []loop.ModelRecord{{Line: "net", Version: "7", Outcomes: 160, Sealed: true}},
 		Policies:  []loop.PolicyRecord{{Policy: "careful", Version: 3, Author: "ann", Document: "name: careful"}},
 	}
+
 	v := w.run(t.TempDir(), func(o *Options) { o.Records = r }).latest(w)
 	for query, want := range map[string][]string{
 		"SELECT campaign, state, owner, budget, spent, currency, gates FROM campaigns":               {"parts-first|running|ann|50|12|EUR|[blank sharp]"},

@@ -37,10 +37,12 @@ func TestSQLPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var want bytes.Buffer
 	if err := text.Execute(&want, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	if *update {
 		if err := os.WriteFile(page, want.Bytes(), 0o644); err != nil {
 			t.Fatal(err)
@@ -62,6 +64,7 @@ func shown(answer *Result) string {
 			}
 			cells = append(cells, fmt.Sprint(row[c]))
 		}
+
 		for _, cell := range cells {
 			width = max(width, utf8.RuneCountInString(cell))
 		}
@@ -69,6 +72,7 @@ func shown(answer *Result) string {
 			lines[i] += fmt.Sprintf("%"+side+"*s  ", width, cell)
 		}
 	}
+
 	for i := range lines {
 		lines[i] = strings.TrimRight(lines[i], " ") + "\n"
 	}
@@ -97,6 +101,7 @@ func tablesOfPage(types map[string]string) string {
 		}
 		out.WriteString("\n")
 	}
+
 	const own, all = " After the space's own columns, it has:", " Before all columns of outcomes, it has:"
 	lineage := lineageView
 	lineage.columns = (&layout{}).lineageColumns()
@@ -113,15 +118,18 @@ func tablesOfPage(types map[string]string) string {
 	list(&lineage, "")
 	list(&sampleAssetsView, "")
 	out.WriteString("## Tables of all spaces\n\n")
+
 	for _, t := range slices.Concat(sharedTables, []sqlTable{assetsView, campaignModelsView}) {
 		if t.name != talliesTable.name {
 			list(&t, "")
 		}
 	}
+
 	out.WriteString("## Campaigns, datasets, models, policies\n\n")
 	for _, t := range recordTables {
 		list(t, "")
 	}
+
 	out.WriteString("## Workers and promises\n\n")
 	for _, t := range machineTables {
 		switch t {
@@ -156,6 +164,7 @@ func firstParts(t *testing.T) (*world, loop.SampleRow) {
 		}
 		w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "parts-classifier", Version: "parts-first." + version, EvalSet: "parts-first.eval@" + version}, rows...))
 	}
+
 	slice := loop.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}
 	decide := func(number int, components ...loop.Component) {
 		learn := []loop.LearnFrom{{ModelLine: "parts-classifier"}}
@@ -166,6 +175,7 @@ func firstParts(t *testing.T) (*world, loop.SampleRow) {
 		}
 		w.add(loop.Change{Learn: &learn, Round: round})
 	}
+
 	base := loop.Component{Domain: loop.Train, Share: 1 << 32, Quota: 1000}
 	decide(1, base)
 	evaluate("1", 8, 32, 2, 4)

@@ -32,11 +32,13 @@ func TestRenamed(t *testing.T) {
 		t.Helper()
 		equalLines(t, how, v.latest(w).table(`SELECT example, lighting, light FROM parts.outcomes ORDER BY _reference, example`),
 			[]string{"a|low|low", "b|day|day", "c|dark|<nil>", "a|low|low", "b|day|day"})
+
 		for version, space := range map[int]*loop.Space{1: one, 2: two} {
 			e, _, err := v.Evidence(t.Context(), loop.EvidenceQuery{Space: "parts", SpaceVersion: version, Models: []loop.EvidenceModel{{ModelLine: "m", Version: "1"}}})
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			rows := map[loop.Code]int64{}
 			for i, code := range e.Codes[0] {
 				rows[code] += e.Rows[i]
@@ -45,6 +47,7 @@ func TestRenamed(t *testing.T) {
 				t.Errorf("%s: by the levels of %s, %v", how, space.Factors[0].Name, rows)
 			}
 		}
+
 		if got := asked(t, v, `SELECT level, evaluated FROM parts.drift ORDER BY level`); !slices.Equal(got, []string{"dark|0.6", "day|0.4"}) {
 			t.Errorf("%s: %q", how, got)
 		}

@@ -94,6 +94,7 @@ func TestReplaceBehind(t *testing.T) {
 			early.stop()
 			w.changes = all
 			sequence := w.compact(parts[0], parts[1])
+
 			// A change in between is delayed, and so is the view.
 			held := "part-3.parquet"
 			w.lose(held, true)
@@ -102,6 +103,7 @@ func TestReplaceBehind(t *testing.T) {
 			if err := late.inVain(func(ctx context.Context) error { return late.Wait(ctx, parts[1]+1) }); !errors.Is(err, context.Canceled) {
 				t.Errorf("at %d it was taken for whole: %v", late.Sequence(), err)
 			}
+
 			w.lose(held, false)
 			late.latest(w)
 			equalLines(t, "late", late.table(dump), w.run(t.TempDir()).latest(w).table(dump))
@@ -133,6 +135,7 @@ func TestReplacedBeforeRead(t *testing.T) {
 	equalLines(t, "rows", v.table(`SELECT count(*) FROM shapes.samples`), []string{"3"})
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if n := w.asked[kept.Key]; n != 1 {
 		t.Errorf("a part that is as it was was read %d times", n)
 	}
@@ -149,6 +152,7 @@ func TestFactorsNamedLikeVirtualColumns(t *testing.T) {
 		for index := range uint64(3) {
 			parts = append(parts, w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent, 0))))
 		}
+
 		v := w.run(t.TempDir()).latest(w)
 		w.lose("part-3.parquet", true) // the running view renumbers its rows, and so does not read the merged part
 		merged := w.compact(parts...)

@@ -101,6 +101,7 @@ func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
 		if found := filesWithSecret(t, dir); !slices.Contains(found, "_view.duckdb") {
 			t.Fatalf("before the purge, only %v have the value", found)
 		}
+
 		before := w.reads(staying)
 		slow.armed.Store(true)
 		w.purge(notice)
@@ -111,6 +112,7 @@ func TestPurgeRewritesInTheBackgroundC35(t *testing.T) {
 			v.stop()
 			v = w.run(dir)
 		}
+
 		close(slow.release)
 		wantCount(t, v, last, 3)
 		wantCount(t, v, w.add(loop.Change{Deleted: &loop.Deleted{}}), 3) // on the second copy

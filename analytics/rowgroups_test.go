@@ -23,6 +23,7 @@ func TestRowGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = st.close() }()
+
 	groups := func(parts, rows int) (n int) {
 		t.Helper()
 		for range parts {
@@ -38,6 +39,7 @@ func TestRowGroups(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if err := st.db.QueryRow("SELECT count(DISTINCT row_group_id) FROM pragma_storage_info('groups.outcomes')").Scan(&n); err != nil {
 			t.Fatal(err)
 		}

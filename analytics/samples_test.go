@@ -90,12 +90,14 @@ func TestLineageOfRuns(t *testing.T) {
 	for code, example := range []string{"rest", "walk", "trot", "run"} {
 		outcomes = append(outcomes, loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{loop.Code(code)}, Origin: loop.Real, Source: loop.SourceTarget})
 	}
+
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1", EvalSet: "e@1"}, outcomes...))
 	round := decided("c", 1)
 	round.Space, round.Round.Components = s.Name, nil
 	for i, slice := range []loop.Slice{nil, {{Factor: 0, Level: 1, Run: 1}}, {{Factor: 0, Level: 1}}, {{Factor: 0, Level: 1, Run: 2}}} {
 		round.Round.Components = append(round.Round.Components, loop.Component{Domain: loop.Train, Number: i, Share: 1 << 30, Quota: 10, Slice: slice})
 	}
+
 	w.add(loop.Change{Round: round})
 	boosted := sample("c", loop.Name{Round: 1, Component: 1}, 2)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, boosted))
@@ -121,6 +123,7 @@ func TestLineageByMetric(t *testing.T) {
 			HasLoss: example == "loss", Metrics: []float64{iou, nan, nan, nan, nan, nan, nan}}
 	}
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, outcome("scored", .3), outcome("not", nan), outcome("loss", nan)))
+
 	for number, metric := range []string{"", "iou", "loss", "angle"} {
 		round := decided("c", number+1)
 		round.Space, round.Round.Components = s.Name, round.Round.Components[:1]
@@ -128,6 +131,7 @@ func TestLineageByMetric(t *testing.T) {
 		w.add(loop.Change{Round: round})
 		w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: number + 1}, 0, 0, 0, loop.Absent)))
 	}
+
 	equalLines(t, "by metric", w.run(t.TempDir()).latest(w).table(`SELECT round, string_agg(example, ' ' ORDER BY example) FROM measured.lineage GROUP BY ALL ORDER BY ALL`),
 		[]string{"1|loss not scored", "2|scored", "3|loss", "4|<nil>"})
 }
@@ -341,6 +345,7 @@ func TestManyAtOnce(t *testing.T) {
 		w.must(w.db.Exec("COPY (" + query + ") TO " + literal(w.dir+"/"+object.Key) + " (FORMAT parquet, ROW_GROUP_SIZE 122880)"))
 		return object
 	}
+
 	factors := `CASE WHEN i % 3 = 0 THEN 'it''s "low"' ELSE '🙂' END AS "select", (i % 100) / 10.0 AS size, CASE WHEN i % 100 < 15 THEN 'small' ELSE 'large' END AS size__level,
 		CASE WHEN i % 7 = 0 THEN 'no' ELSE 'yes' END AS glove, CASE WHEN i % 7 = 0 THEN 'absent' WHEN i % 2 = 0 THEN 'red' END AS glove_colour`
 	samples := write("samples.parquet", `SELECT 'sha256:' || sha256(i::VARCHAR) AS digest, 'c' AS campaign, 1 AS round, 0 AS component, 'train' AS domain, i AS index, 0 AS attempt,
@@ -362,6 +367,7 @@ func TestManyAtOnce(t *testing.T) {
 			t.Errorf("%d rows: %v", e.TotalRows(), err)
 		}
 	})
+
 	var digests []loop.Digest
 	for _, line := range v.table(`SELECT digest FROM shapes.samples USING SAMPLE reservoir(5000 ROWS) REPEATABLE (1)`) {
 		d, err := loop.ParseDigest(line)
@@ -370,16 +376,19 @@ func TestManyAtOnce(t *testing.T) {
 		}
 		digests = append(digests, d)
 	}
+
 	measure("resolve 5000", len(digests), func() {
 		if got, err := v.Resolve(t.Context(), "shapes", "", digests); err != nil || len(got) != 5000 {
 			t.Errorf("%d resolved: %v", len(got), err)
 		}
 	})
+
 	measure("locate 512", 512, func() {
 		if got, err := v.Locate(t.Context(), digests[:512]); err != nil || len(got) != 512 {
 			t.Errorf("%d located: %v", len(got), err)
 		}
 	})
+
 	measure("committed", n, func() {
 		count := 0
 		for _, err := range v.Committed(t.Context(), loop.Selection{Space: "shapes", Campaign: "c", FirstRound: 1, LastRound: 1}) {
@@ -392,6 +401,7 @@ func TestManyAtOnce(t *testing.T) {
 			t.Errorf("%d committed", count)
 		}
 	})
+
 	measure("40 small parts applied", 40, func() {
 		small := w.samples(s, sample("d", loop.Name{Round: 1}, 0, 0, 0, loop.Absent))
 		for range 40 {
@@ -399,6 +409,7 @@ func TestManyAtOnce(t *testing.T) {
 		}
 		v.latest(w)
 	})
+
 	for _, what := range []string{"first copy", "second copy"} {
 		measure(what, n, func() {
 			at := w.add(loop.Change{Space: s})
@@ -421,6 +432,7 @@ func TestLargestRound(t *testing.T) {
 		large.Round.Components = append(large.Round.Components, loop.Component{Domain: loop.Train, Number: i, Over: loop.OverTarget, Share: 1 << 32 / loop.MaxRequests, Quota: 1,
 			Slice: loop.Slice{{Factor: 0, Level: 1}, {Factor: 1, Level: 1}, {Factor: 2, Level: i % 2}}})
 	}
+
 	w.add(loop.Change{Round: large})
 	v := w.run(t.TempDir()).latest(w)
 	equalLines(t, "components", v.table(`SELECT count(*), sum(quota)::BIGINT, count(*) FILTER (fixed['size'] = 'large'), max(component) FROM main.components`),

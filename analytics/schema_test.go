@@ -92,10 +92,12 @@ func TestSchemaNames(t *testing.T) {
 		}
 		w.addPart(loop.SampleParts, name, w.samples(s, rows...))
 	}
+
 	v := w.run(t.TempDir()).latest(w)
 	equalLines(t, "schemas", v.table(`SELECT space, schema FROM spaces ORDER BY sequence`), []string{
 		"main|main_2", "Shapes|Shapes", "shapes|shapes_2", "shapes_2|shapes_2_2", "temp|temp_2", "pg_catalog|pg_catalog_2", "a.b-c|a.b-c",
 		"select|select", "information_schema|information_schema_2"})
+
 	for i, name := range names {
 		n := 0
 		for range v.Committed(t.Context(), loop.Selection{Space: name, Campaign: "c", FirstRound: 1, LastRound: 1}) {

@@ -61,6 +61,7 @@ func BenchmarkTeams(b *testing.B) {
 				b.ReportMetric(took, "s/public-copy")
 			}
 		}
+
 		query := func() error {
 			_, err := teamQuery(b.Context(), v.View, name, public, last, "SELECT light, avg(correct::INT) FROM open.outcomes GROUP BY ALL")
 			return err

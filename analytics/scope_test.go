@@ -29,6 +29,7 @@ func TestScopeC39(t *testing.T) {
 		part := w.addPart(loop.SampleParts, name, w.samples(s, sample(name+"-run", loop.Name{Round: 1}, 0, 0, 0, loop.Absent), sample(name+"-run", loop.Name{Round: 1, Index: 1}, 0, 0, 0, loop.Absent)))
 		last = w.add(loop.Change{Void: &loop.Void{Reference: part, Rows: []uint32{0}}})
 	}
+
 	v := w.run(dir, withScopes).latest(w)
 	sees := func(spaces ...string) {
 		t.Helper()
@@ -43,9 +44,11 @@ func TestScopeC39(t *testing.T) {
 	if len(files) != 1 {
 		t.Fatalf("the audience's files: %v", files)
 	}
+
 	if content, _ := os.ReadFile(files[0]); strings.Contains(string(content), "closed") || !strings.Contains(string(content), "open-run") {
 		t.Error("the file should have only the open space")
 	}
+
 	for range 2 { // both copies have seen each scope
 		sees("closed", "open")
 		sees("open")
@@ -61,6 +64,7 @@ func TestStorageIsUnreadableC35(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	w.addSpace(shapes())
+
 	v := w.run(t.TempDir()).latest(w)
 	const own = "list_filter(current_setting('allowed_paths'), lambda p: p LIKE '%.duckdb')"
 	for _, query := range []string{"FROM read_blob(" + own + ")", "FROM read_csv(" + own + ", ignore_errors = true, encoding = 'latin-1', auto_detect = false, strict_mode = false, columns = {a: 'VARCHAR'})",
@@ -70,6 +74,7 @@ func TestStorageIsUnreadableC35(t *testing.T) {
 			t.Errorf("%s: %s", query, problem)
 		}
 	}
+
 	for _, query := range []string{"SELECT 'stats(' AS query", "SELECT 1 AS stats WHERE 'query' IN ('query')", "SELECT count(*) FROM query_table('spaces')"} {
 		if _, err := v.Query(t.Context(), query, 0, 0); err != nil {
 			t.Errorf("%s: %v", query, err)
@@ -82,6 +87,7 @@ func TestNoCopyLagsBehindADeletionC35(t *testing.T) {
 	t.Parallel()
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
+
 	part := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
 	v := w.run(t.TempDir(), func(o *Options) { o.Queries.Lag = time.Hour }).latest(w)
 	for _, want := range []string{"[[1]]", "[[0]]"} {

@@ -42,6 +42,7 @@ func TestStalledViewFailsReads(t *testing.T) {
 			defer w.mu.Unlock()
 			w.away = key
 		}
+
 		repair := func() { close(parts.resume) }
 		if cause == "unavailable" {
 			close(parts.resume)
@@ -50,14 +51,17 @@ func TestStalledViewFailsReads(t *testing.T) {
 		} else {
 			v.hungAfter = time.Millisecond
 		}
+
 		at := w.addPart(loop.SampleParts, s.Name, object)
 		_, err := v.SamplesByDigest(t.Context(), []loop.Digest{{1}}, at)
 		if p := api.ProblemFrom(err); p.Status != http.StatusServiceUnavailable || !strings.Contains(p.Detail, cause) || !strings.Contains(v.Failure(), cause) {
 			t.Errorf("%s: the read gets %d %v, and the view reports %q", cause, p.Status, p, v.Failure())
 		}
+
 		v.mu.Lock()
 		advanced := v.advanced
 		v.mu.Unlock()
+
 		for repair(); v.Sequence() < at; {
 			<-advanced
 			v.mu.Lock()
@@ -83,6 +87,7 @@ func TestQueriesLeaveDiskSpace(t *testing.T) {
 	if _, held := errors.AsType[*StalledError](err); !held || !strings.Contains(v.Failure(), "SQL queries fail: the view's copy needs") {
 		t.Errorf("on a full disk: %v, and the view reports %q", err, v.Failure())
 	}
+
 	const spills = "WITH t AS MATERIALIZED (SELECT hash(i) AS h FROM range(8000000) r(i)) SELECT bit_xor(h) FROM t" // 61 MiB
 	free.Store(64 << 20)
 	if got := refused(t, v, spills); !strings.Contains(got.Problem, "8 MiB of disk") || v.Failure() != "" {

@@ -52,6 +52,7 @@ func TestStreamsHaveAllRows(t *testing.T) {
 		strings.Join(lines[1], "|") != "24999|a,24999||[24999,2]" || strings.Join(lines[24_999], "|") != "1|a,1|'=1+1|[1,2]" {
 		t.Errorf("%d lines, %v: %q ... %q", len(lines), err, lines[:min(2, len(lines))], lines[max(0, len(lines)-2):])
 	}
+
 	objects := strings.Split(strings.TrimSuffix(ask(api.NDJSON), "\n"), "\n")
 	if len(objects) != 25_000 || objects[24_998] != `{"i":1,"i_1":"a,1","text":"=1+1","list":[1,2]}` {
 		t.Errorf("%d objects, the last %s", len(objects), objects[len(objects)-1])
@@ -61,6 +62,7 @@ func TestStreamsHaveAllRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer batches.Release()
+
 	rows := int64(0)
 	for batches.Next() {
 		rows += batches.RecordBatch().NumRows()
@@ -75,6 +77,7 @@ func TestStreamOfParquet(t *testing.T) {
 	if testing.Short() {
 		t.Skip("under the race detector, shadow memory exceeds the query process's limit on address space")
 	}
+
 	t.Parallel()
 	w := newWorld(t)
 	v := w.run(t.TempDir()).latest(w)
@@ -83,16 +86,19 @@ func TestStreamOfParquet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	err = v.Stream(t.Context(), `SELECT i, ['x', NULL] AS list, {'a': i} AS struct, MAP {'k': i} AS map, (i % 2 = 0)::VARCHAR::ENUM('true', 'false') AS even,
 		INTERVAL 3 DAY AS long, union_value(n := i) AS either, now() AS seen, sum(i) OVER () AS s FROM range(200000) r(i)`, 0, api.Parquet, f)
 	if err := errors.Join(err, f.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	db, err := sql.Open("duckdb", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	var got string
 	err = db.QueryRowContext(t.Context(), `SELECT concat_ws(' ', count(*), sum(i), max(list), max(struct.a), max(map['k']), count(*) FILTER (WHERE even = 'true'),
 		max(long), max(either), max(s), typeof(any_value(seen))) FROM '`+path+`'`).Scan(&got)
@@ -105,6 +111,7 @@ func TestStreamOfParquet(t *testing.T) {
 func TestStreamsSayWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+
 	v := w.run(t.TempDir()).latest(w)
 	for _, format := range []string{api.Arrow, api.CSV, api.NDJSON, api.Parquet} {
 		for _, query := range []string{"selec 1", "select * from nowhere", "copy (select 1) to 'x'", "select 1; select 2", "with x as (select 1) insert into y select 1"} {
@@ -114,6 +121,7 @@ func TestStreamsSayWhatIsWrong(t *testing.T) {
 				t.Errorf("%s, %s: %v after %d bytes", format, query, err, out.Len())
 			}
 		}
+
 		var out bytes.Buffer
 		if err := v.Stream(t.Context(), "select case when i < 1000000 then i else error('stop')::int end as i from range(1000001) r(i)", 0, format, &out); err == nil {
 			t.Errorf("%s: %d bytes are taken for a whole answer", format, out.Len())
@@ -140,6 +148,7 @@ func TestLevelsWithinLists(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, f := range columns[0].Fields() {
 		got = append(got, f.Type.String())
@@ -158,11 +167,13 @@ func TestIntervalsAreTexts(t *testing.T) {
 	if err := v.Stream(t.Context(), "SELECT TIMESTAMP '2026-01-02 03:00:00' - TIMESTAMP '2026-01-01' AS took", 0, api.Arrow, &out); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := ipc.NewReader(&out)
 	if err != nil || !r.Next() {
 		t.Fatal(err)
 	}
 	defer r.Release()
+
 	if got := r.RecordBatch().Column(0).ValueStr(0); got != "1 day 03:00:00" {
 		t.Error(got)
 	}
@@ -182,9 +193,11 @@ func TestParameters(t *testing.T) {
 	if got := fmt.Sprint(columns[0].Field(0).Type, columns[0].Field(1).Type, parameters[0].Field(0).Type, parameters[0].Field(1).Type, parameters[0].Field(2).Type); got != "int64 utf8 utf8 int64 decimal(2, 1)" {
 		t.Error(got)
 	}
+
 	if !columns[1].HasField("document") || parameters[1].NumFields() != 0 {
 		t.Errorf("%v, %v", columns[1], parameters[1])
 	}
+
 	values := func(row string) []byte {
 		r, _, err := array.RecordFromJSON(memory.DefaultAllocator, arrow.NewSchema([]arrow.Field{{Name: "a", Type: arrow.BinaryTypes.String, Nullable: true}, {Name: "b", Type: arrow.PrimitiveTypes.Int32}, {Name: "c", Type: arrow.PrimitiveTypes.Float64}}, nil), strings.NewReader(row))
 		if err != nil {
@@ -197,6 +210,7 @@ func TestParameters(t *testing.T) {
 		}
 		return out.Bytes()
 	}
+
 	var nothing, answer bytes.Buffer
 	row, to := array.NewRecordBatch(untyped, []arrow.Array{array.NewNull(1)}, 1), ipc.NewWriter(&nothing, ipc.WithSchema(untyped))
 	if err := errors.Join(to.Write(row), to.Close(), v.Records(t.Context(), "SELECT 1 WHERE ? IS NULL", nothing.Bytes(), 0, &answer)); err != nil {
@@ -204,9 +218,11 @@ func TestParameters(t *testing.T) {
 	} else if r, err := ipc.NewReader(&answer); err != nil || !r.Next() || r.RecordBatch().NumRows() != 1 {
 		t.Errorf("NULL of no type: no row, %v", err)
 	}
+
 	if columns, _, err := v.Schemas(t.Context(), []string{"SELECT ?"}, 0); err != nil || columns[0].Field(0).Type.ID() != arrow.STRING {
 		t.Errorf("a column that is a parameter: %v, %v", columns, err)
 	}
+
 	for _, c := range []struct {
 		parameters []byte
 		rows       int64
@@ -227,6 +243,7 @@ func TestParameters(t *testing.T) {
 			}
 			continue
 		}
+
 		r, failed := ipc.NewReader(&out)
 		if err := errors.Join(err, failed); err != nil {
 			t.Error(err)

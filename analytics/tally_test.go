@@ -23,6 +23,7 @@ func TestTalliesFollowTheRows(t *testing.T) {
 		equalLines(t, what, v.latest(w).table(`SELECT campaign, round, component, committed_at, sum(n), sum(micros) FROM _tallies WHERE kind = 'samples' GROUP BY ALL HAVING sum(n) <> 0 ORDER BY ALL`),
 			v.table(`SELECT campaign, round, component, committed_at, count(*), 2500 * count(*) FROM shapes.samples GROUP BY ALL ORDER BY ALL`))
 	}
+
 	a, b, dir := add("c", 1), add("c", 2), t.TempDir()
 	w.run(dir).latest(w).stop()
 	v := w.run(t.TempDir())
@@ -31,6 +32,7 @@ func TestTalliesFollowTheRows(t *testing.T) {
 		w.add(loop.Change{Void: &loop.Void{Reference: a, Rows: []uint32{1, 2}}})
 		check("a void", v)
 	}
+
 	merged := w.compact(a, b)
 	check("a compaction", v)
 	w.add(loop.Change{Void: &loop.Void{Reference: merged, Rows: []uint32{1}}})
@@ -46,12 +48,14 @@ func TestReviewOfOneSampleReadsLittle(t *testing.T) {
 	t.Parallel()
 	w, s := newWorld(t), shapes()
 	w.addSpace(s)
+
 	var rows []loop.SampleRow
 	for _, campaign := range []string{"flagged", "clean"} {
 		for index := range uint64(50) {
 			rows = append(rows, sample(campaign, loop.Name{Round: 1, Index: index}, 0, 0, 0, loop.Absent))
 		}
 	}
+
 	object := w.samples(s, rows...)
 	path := literal(w.dir + "/" + object.Key)
 	w.must(w.db.Exec(`CREATE TABLE scored AS SELECT * REPLACE (if(campaign = 'flagged' AND "index" % 2 = 0, '{"g.review":1}', '{"g.review":0}') AS scores) FROM ` + path + `; COPY scored TO ` + path))
@@ -60,6 +64,7 @@ func TestReviewOfOneSampleReadsLittle(t *testing.T) {
 	if got, err := v.MayBeFlagged(t.Context(), last); err != nil || !slices.Equal(got, []string{"flagged"}) {
 		t.Errorf("flagged are %v: %v", got, err)
 	}
+
 	for _, c := range []struct {
 		index uint64
 		only  bool

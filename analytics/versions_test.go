@@ -35,10 +35,12 @@ func TestVersionsProperty(t *testing.T) {
 				if rapid.Bool().Draw(rt, "upper") {
 					name = strings.ToUpper(name)
 				}
+
 				what := draw("what", 0, 4)
 				if len(s.Factors) == 0 {
 					what = draw("kind", 0, 1)
 				}
+
 				switch what {
 				case 0, 1: // a factor, categorical or numeric
 					f := loop.Factor{Name: name, Kind: []loop.Kind{loop.Categorical, loop.Numeric}[what]}
@@ -58,6 +60,7 @@ func TestVersionsProperty(t *testing.T) {
 						Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Factor: 0, Levels: []int{1}}}}}})
 				}
 			}
+
 			return s
 		}
 		first := len(w.changes)
@@ -77,6 +80,7 @@ func TestVersionsProperty(t *testing.T) {
 					one.values[name] = v
 				}
 			}
+
 			for _, m := range s.Metrics() {
 				v := math.NaN()
 				if rapid.Bool().Draw(rt, "measured") {
@@ -85,6 +89,7 @@ func TestVersionsProperty(t *testing.T) {
 				}
 				o.Metrics = append(o.Metrics, v)
 			}
+
 			rows[example] = one
 			return w.outcomes(s, loop.Post{ModelLine: "m", Version: "1"}, o)
 		}
@@ -146,6 +151,7 @@ func read(t *rapid.T, db *sql.DB, l *layout, example string) posted {
 			}
 		}
 	}
+
 	for i := range l.columns {
 		c := &l.columns[i]
 		columns = append(columns, ident(c.levelColumn())+"::VARCHAR")
@@ -158,17 +164,21 @@ func read(t *rapid.T, db *sql.DB, l *layout, example string) posted {
 			columns, take = append(columns, ident(c.valueColumn())+"::VARCHAR"), append(take, number(got.values, c.name))
 		}
 	}
+
 	for _, m := range l.metrics {
 		columns, take = append(columns, ident(m.base)+"::VARCHAR"), append(take, number(got.scores, m.name))
 	}
+
 	cells, into := make([]sql.NullString, len(columns)), make([]any, len(columns))
 	for i := range cells {
 		into[i] = &cells[i]
 	}
+
 	// Derived labels are read, too: none may fail.
 	for _, d := range l.derived {
 		columns, into = append(columns, ident(d.base)), append(into, new(any))
 	}
+
 	if err := db.QueryRow("SELECT "+strings.Join(columns, ", ")+" FROM s.outcomes WHERE example = ?", example).Scan(into...); err != nil {
 		t.Fatal(err)
 	}

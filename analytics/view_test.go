@@ -62,11 +62,13 @@ func TestPartsWithoutColumns(t *testing.T) {
 		return loop.Outcome{Example: example, Group: example, Scenario: []loop.Code{0, 0, 0, loop.Absent}, Origin: loop.Real, Source: loop.SourceTarget, URI: uri}
 	}
 	post := loop.Post{ModelLine: "m", Version: "1"}
+
 	for i := range loop.OutcomeColumns {
 		if c := &loop.OutcomeColumns[i]; c.Optional {
 			w.without = append(w.without, c.Name)
 		}
 	}
+
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, post, row("before", "")))
 	w.without = nil
 	w.addPart(loop.OutcomeParts, s.Name, w.outcomes(s, post, row("since", "/since.png"), row("without", "")))
@@ -109,6 +111,7 @@ func TestReopen(t *testing.T) {
 	w := newWorld(t)
 	s := shapes()
 	w.addSpace(s)
+
 	dir := t.TempDir()
 	total := uint64(0)
 	for step := range 4 {
@@ -117,13 +120,16 @@ func TestReopen(t *testing.T) {
 				sample("c", loop.Name{Round: 1, Index: total + 1}, 1, 1, 1, 0)))
 			total += 2
 		}
+
 		v := w.run(dir, func(o *Options) { o.Batch = 2 })
+
 		// Stop in the middle of applying, not behind the last change.
 		if err := v.Wait(t.Context(), uint64(2+3*step)); err != nil {
 			t.Fatal(err)
 		}
 		v.stop()
 	}
+
 	v := w.run(dir).latest(w)
 	equalLines(t, "rows", v.table(`SELECT count(*), count(DISTINCT "index") FROM shapes.samples`), []string{fmt.Sprintf("%d|%d", total, total)})
 	for key, n := range w.asked {
@@ -160,6 +166,7 @@ func TestLogIsEmptiedInQuiet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f = v.newFollower("followed.duckdb", 64<<20, 1)
 	f.idleTime = time.Millisecond
 	for _, much := range []int64{1 << 30, 1 << 30, 1} {
@@ -169,6 +176,7 @@ func TestLogIsEmptiedInQuiet(t *testing.T) {
 		}
 		w.addPart(loop.SampleParts, "shapes", w.samples(shapes(), sample("c", loop.Name{Round: 1, Index: uint64(len(logged))}, 0, 0, 0, loop.Absent)))
 	}
+
 	if err := f.close(); err != nil {
 		t.Fatal(err)
 	}
@@ -189,9 +197,11 @@ func TestBatchIsAtomic(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer st.close()
+
 	if err := st.apply(t.Context(), w, nil, w.changes[:1]); err != nil {
 		t.Fatal(err)
 	}
+
 	bad := loop.Change{Sequence: 3, Void: &loop.Void{Reference: 99, Rows: []uint32{1}}}
 	if err := st.apply(t.Context(), w, nil, []loop.Change{w.changes[1], bad}); err == nil {
 		t.Fatal("a void of nothing was applied")
@@ -214,12 +224,14 @@ func TestRebuild(t *testing.T) {
 		for i := range uint64(6) {
 			w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
 		}
+
 		dir := t.TempDir()
 		v := w.run(dir).latest(w)
 		want := v.table(`SELECT * FROM shapes.samples ORDER BY "index"`)
 		v.stop()
 		return w, dir, want
 	}
+
 	file := func(dir string) string { return filepath.Join(dir, "_view.duckdb") }
 	for name, harm := range map[string]func(t *testing.T, w *world, dir string) []func(*Options){
 		"truncated": func(t *testing.T, _ *world, dir string) []func(*Options) {
@@ -262,6 +274,7 @@ func TestRebuild(t *testing.T) {
 			for _, n := range w.asked {
 				before += n
 			}
+
 			v := w.run(dir, options...).latest(w)
 			equalLines(t, "rows", v.table(`SELECT * FROM shapes.samples ORDER BY "index"`), want)
 			after := 0
@@ -306,17 +319,21 @@ func TestMissingPart(t *testing.T) {
 	if err := v.Wait(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
+
 	w.until(lost.Key, 8)
 	err := v.inVain(func(ctx context.Context) error { return v.Wait(ctx, 3) })
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), lost.Key) {
 		t.Errorf("waiting in vain: %v", err)
 	}
+
 	w.lose(lost.Key, false)
 	v.latest(w)
+
 	// In the batch that failed, by itself, and once in building again.
 	w.mu.Lock()
 	n := w.asked[kept.Key]
 	w.mu.Unlock()
+
 	if n != 3 {
 		t.Errorf("the part before the lost one was read %d times", n)
 	}
@@ -338,10 +355,12 @@ func TestPartAway(t *testing.T) {
 	w.mu.Lock()
 	w.away = ""
 	w.mu.Unlock()
+
 	v.latest(w)
 	w.mu.Lock()
 	n := w.asked[kept.Key]
 	w.mu.Unlock()
+
 	if n != 2 { // in the batch that failed, and by itself
 		t.Errorf("the part before the late one was read %d times", n)
 	}
@@ -383,6 +402,7 @@ func TestPartsOfOtherLengths(t *testing.T) {
 	giveUp()
 	err := <-told
 	w.until(short.Key, 12) // nothing gathers while the view is behind
+
 	for _, err := range []error{err, v.inVain(func(ctx context.Context) error { return v.Wait(ctx, 2) })} {
 		if !errors.Is(err, errPart) || !strings.Contains(err.Error(), short.Key) {
 			t.Errorf("got %v", err)
@@ -443,6 +463,7 @@ func TestDirectoryNames(t *testing.T) {
 			t.Errorf("%q was taken", dir)
 		}
 	}
+
 	s := shapes()
 	w.addSpace(s)
 	w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1}, 0, 0, 0, loop.Absent)))
@@ -468,6 +489,7 @@ func TestClose(t *testing.T) {
 	for v.queries.queued() == 0 {
 		runtime.Gosched()
 	}
+
 	v.stop()
 	if err := <-waits; !errors.Is(err, ErrClosed) {
 		t.Errorf("wait: %v", err)

@@ -70,12 +70,14 @@ func (w *world) Changes(ctx context.Context, after uint64, limit int) ([]loop.Ch
 		w.mu.Lock()
 		all, grown, first := w.changes, w.grown, w.first
 		w.mu.Unlock()
+
 		switch {
 		case after+1 < first:
 			return nil, fmt.Errorf("the catalogue begins at %d: %w", first, ErrBehind)
 		case after < uint64(len(all)):
 			return w.retained(all, after, limit), nil
 		}
+
 		select {
 		case <-grown:
 		case <-ctx.Done():
@@ -88,6 +90,7 @@ func (w *world) Changes(ctx context.Context, after uint64, limit int) ([]loop.Ch
 func (w *world) retained(all []loop.Change, after uint64, limit int) (changes []loop.Change) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for _, c := range all[after:] {
 		if w.taken[c.Sequence] {
 			continue
@@ -95,6 +98,7 @@ func (w *world) retained(all []loop.Change, after uint64, limit int) (changes []
 		if c.Sequence != after+1 {
 			c.Whole = w.whole
 		}
+
 		c.Purged = w.purged
 		if changes = append(changes, c); len(changes) == limit {
 			break
@@ -118,6 +122,7 @@ func (w *world) compact(references ...uint64) uint64 {
 		if c.Replace != nil {
 			part, first, last, own = &c.Replace.Part, c.Replace.First, c.Replace.Last, ""
 		}
+
 		void := slices.Clone(part.Void)
 		for _, v := range w.changes {
 			if v.Void != nil && v.Void.Reference == reference {
@@ -125,12 +130,14 @@ func (w *world) compact(references ...uint64) uint64 {
 				w.taken[v.Sequence] = true
 			}
 		}
+
 		slices.Sort(void)
 		void = slices.Compact(void)
 		w.taken[reference] = true
 		if n == 0 {
 			r.First, r.Part.Kind, r.Part.Space = first, part.Kind, part.Space
 		}
+
 		r.Last = last
 		rows += part.Object.Rows - int64(len(void))
 		out := "-1"
@@ -140,6 +147,7 @@ func (w *world) compact(references ...uint64) uint64 {
 		selects = append(selects, fmt.Sprintf("SELECT *%s, %d AS n, row_number() OVER () - 1 AS row FROM read_parquet(%s) QUALIFY row NOT IN (%s)",
 			own, n, literal(filepath.Join(w.dir, part.Object.Key)), out))
 	}
+
 	key := fmt.Sprintf("part-%d.parquet", w.written)
 	w.written++
 	w.must(w.db.Exec("COPY (SELECT * EXCLUDE (n, row) FROM (" + strings.Join(selects, " UNION ALL BY NAME ") + ") ORDER BY n, row) TO " + literal(filepath.Join(w.dir, key)) + " (FORMAT parquet)"))
@@ -151,6 +159,7 @@ func (w *world) compact(references ...uint64) uint64 {
 func (w *world) Path(_ context.Context, key string) (string, func(), error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.asked[key]++
 	close(w.sought)
 	w.sought = make(chan struct{})
@@ -219,6 +228,7 @@ func (w *world) parquet(columns []string, rows [][]driver.Value) loop.Object {
 		w.t.Fatal(err)
 	}
 	defer conn.Close()
+
 	w.must(conn.ExecContext(ctx, "CREATE OR REPLACE TEMP TABLE rows("+strings.Join(columns, ", ")+")"))
 	err = conn.Raw(func(raw any) error {
 		a, err := duckdb.NewAppender(raw.(driver.Conn), "temp", "main", "rows")
@@ -235,6 +245,7 @@ func (w *world) parquet(columns []string, rows [][]driver.Value) loop.Object {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	w.must(conn.ExecContext(ctx, "COPY rows TO "+literal(filepath.Join(w.dir, key))+" (FORMAT parquet)"))
 	return loop.Object{Key: key, Digest: sha256.Sum256([]byte(key)), Rows: int64(len(rows))}
 }
@@ -270,12 +281,14 @@ func factorValues(s *loop.Space, scenario loop.Scenario) []driver.Value {
 				values = append(values, nil)
 			}
 		}
+
 		if code == loop.Unknown {
 			values = append(values, nil)
 		} else {
 			values = append(values, s.Text(f, code))
 		}
 	}
+
 	return values
 }
 
@@ -317,6 +330,7 @@ func (w *world) verdicts(s *loop.Space, rows ...loop.VerdictRow) loop.Object {
 	if timed {
 		columns = append(columns, "millis DOUBLE")
 	}
+
 	var values [][]driver.Value
 	for _, r := range rows {
 		row := []driver.Value{r.Campaign, int32(r.Name.Round), int32(r.Name.Component), r.Name.Domain.String(), int64(r.Name.Index),
@@ -339,6 +353,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 		if c.Get == nil || slices.Contains(w.without, c.Name) {
 			continue
 		}
+
 		columns = append(columns, ident(c.PartName())+" "+map[loop.OutcomeType]string{loop.OutcomeText: "VARCHAR", loop.OutcomeTruth: "BOOLEAN",
 			loop.OutcomeNumber: "DOUBLE", loop.OutcomeExact: "BIGINT"}[c.Type])
 		for r := range rows {
@@ -357,6 +372,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 			values[r] = append(values[r], value)
 		}
 	}
+
 	for i, r := range rows {
 		values[i] = append(values[i], factorValues(s, loop.Scenario{Codes: r.Scenario, Fractions: make([]uint32, len(r.Scenario))})...)
 		for _, v := range r.Metrics {
@@ -365,6 +381,7 @@ func (w *world) outcomes(s *loop.Space, post loop.Post, rows ...loop.Outcome) lo
 			}
 		}
 	}
+
 	columns = append(columns, factorColumns(s)...)
 	for _, m := range s.Metrics() {
 		columns = append(columns, ident(m.Name)+" DOUBLE")
@@ -387,10 +404,12 @@ func (w *world) run(dir string, change ...func(*Options)) *running {
 	for _, f := range change {
 		f(&o)
 	}
+
 	v, err := New(o)
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- v.Run(ctx) }()
@@ -419,6 +438,7 @@ func (r *running) latest(w *world) *running {
 func (r *running) inVain(call func(context.Context) error) error {
 	ctx, giveUp := context.WithCancel(context.Background())
 	defer giveUp()
+
 	told := make(chan error, 1)
 	go func() { told <- call(ctx) }()
 	for {
@@ -428,9 +448,11 @@ func (r *running) inVain(call func(context.Context) error) error {
 		default:
 			runtime.Gosched()
 		}
+
 		r.mu.Lock()
 		waits := r.waiting > 0
 		r.mu.Unlock()
+
 		if waits {
 			giveUp()
 			return <-told
@@ -449,18 +471,22 @@ func (r *running) table(query string, args ...any) []string {
 			return err
 		}
 		defer rows.Close()
+
 		columns, err := rows.Columns()
 		if err != nil {
 			return err
 		}
+
 		cells, into := make([]any, len(columns)), make([]any, len(columns))
 		for i := range cells {
 			into[i] = &cells[i]
 		}
+
 		for rows.Next() {
 			if err := rows.Scan(into...); err != nil {
 				return err
 			}
+
 			texts := make([]string, len(cells))
 			for i, cell := range cells {
 				if t, ok := cell.(time.Time); ok {

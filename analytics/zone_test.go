@@ -21,10 +21,12 @@ func TestTimeZone(t *testing.T) {
 	if _, err := v.Query(t.Context(), "SELECT 1", 2, 0); err != nil { // there is a copy now
 		t.Fatal(err)
 	}
+
 	program, err := executablePath()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, zone := range []string{"UTC", "Asia/Tokyo", "America/New_York"} {
 		q := request{Path: v.analyst(nil).followers[0].path, First: "select", Limit: 1, Limits: v.o.Queries, Text: `SELECT committed_at, committed_at::VARCHAR,
 			committed_at::DATE, '2024-07-01 12:00'::TIMESTAMPTZ FROM shapes.samples WHERE committed_at BETWEEN '2023-11-14 22:13' AND '2023-11-14 22:14'`}
@@ -32,12 +34,14 @@ func TestTimeZone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		child := exec.Command(program)
 		child.Env = []string{childEnv + "=1", "TZ=" + zone}
 		stdin, err := child.StdinPipe()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var out strings.Builder
 		child.Stdout = &out
 		if err := child.Start(); err != nil {

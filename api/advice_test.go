@@ -58,6 +58,7 @@ func TestAdviceOnAnAccumulatedTilt(t *testing.T) {
 				got += fmt.Sprintf("extend to %g..%g;", n.Low, n.High)
 			}
 		}
+
 		if got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}

@@ -57,6 +57,7 @@ func TestRetry(t *testing.T) {
 				if string(body) != "rows" {
 					t.Errorf("body is %q", body)
 				}
+
 				keys <- r.Header.Get("Idempotency-Key")
 				switch n := tries.Add(1); {
 				case n > 2:
@@ -68,6 +69,7 @@ func TestRetry(t *testing.T) {
 				}
 			}))
 			defer server.Close()
+
 			posted, err := quick(server.URL).PostOutcomes(t.Context(), OutcomesOptions{Space: "s", Model: "m@1"}, c.body())
 			if !errors.Is(err, c.want) || c.want == nil && posted != (Posted{Accepted: 4, Sequence: 2}) {
 				t.Errorf("got %+v, %v", posted, err)
@@ -75,10 +77,12 @@ func TestRetry(t *testing.T) {
 			if tries.Load() != c.tries {
 				t.Errorf("%d tries, want %d", tries.Load(), c.tries)
 			}
+
 			first := <-keys
 			if first == "" {
 				t.Error("the post had no key")
 			}
+
 			for range tries.Load() - 1 {
 				if again := <-keys; again != first {
 					t.Errorf("sent again with key %q, not %q", again, first)
@@ -115,6 +119,7 @@ func TestRetryAfter(t *testing.T) {
 			}
 			return resp, nil
 		})}
+
 		if _, err := c.Status(t.Context()); err != nil || len(asked) != 3 || asked[1] < 3*time.Second || asked[2] < asked[1]+3*time.Second || asked[2] > 7*time.Second {
 			t.Errorf("asked after %v: %v", asked, err)
 		}
@@ -142,6 +147,7 @@ func TestOperate(t *testing.T) {
 		io.WriteString(w, resp)
 	}))
 	defer server.Close()
+
 	c := quick(server.URL)
 	var done []int64
 	c.Working = func(now Operation) { done = append(done, now.Done) }
@@ -149,6 +155,7 @@ func TestOperate(t *testing.T) {
 	if err != nil || published.Version != 3 {
 		t.Errorf("%+v, %v", published, err)
 	}
+
 	post, get := "POST /v1/operations", "GET /v1/operations/7"
 	if want := []string{post, get, get, post, get, post}; !slices.Equal(asked, want) {
 		t.Errorf("asked %v", asked)
@@ -166,6 +173,7 @@ func TestUnreached(t *testing.T) {
 	if !ok || !p.Unreached || !errors.Is(err, loop.ErrUnavailable) || !strings.Contains(err.Error(), "http://127.0.0.1:1") {
 		t.Errorf("got %v", err)
 	}
+
 	c.Patience = time.Hour
 	ctx, giveUp := context.WithCancel(t.Context())
 	tries := 0
@@ -175,6 +183,7 @@ func TestUnreached(t *testing.T) {
 		}
 		return http.DefaultTransport.RoundTrip(r)
 	})}
+
 	if _, err := c.Status(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want the context's error", err)
 	}
@@ -188,6 +197,7 @@ func TestKeyChosen(t *testing.T) {
 		io.WriteString(w, `{"accepted":1}`)
 	}))
 	defer server.Close()
+
 	seen := map[string]bool{}
 	for _, o := range []OutcomesOptions{{}, {}, {Run: "r"}, {Key: "k"}} {
 		if _, err := quick(server.URL).PostOutcomes(t.Context(), o, strings.NewReader("")); err != nil {
@@ -222,6 +232,7 @@ func TestProblems(t *testing.T) {
 				io.WriteString(w, c.body)
 			}))
 			defer server.Close()
+
 			client := quick(server.URL)
 			client.Patience = 0
 			_, err := client.Status(t.Context())
@@ -273,6 +284,7 @@ func TestRoundWaits(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	r, err := quick(server.URL).Round(t.Context(), "c", 3, 5*time.Minute)
 	if err != nil || r.Round != 3 || strings.Join(waits, " ") != "45s 45s 45s" {
 		t.Errorf("got %+v, %v after waits %v", r, err, waits)
@@ -308,6 +320,7 @@ func TestManifestGoesOn(t *testing.T) {
 		truncated(w, content, min(len(content), tries*len(content)/3))
 	}))
 	defer server.Close()
+
 	next := uint64(0)
 	for row, err := range quick(server.URL).Manifest(t.Context(), "d", 1) {
 		if err != nil {
@@ -318,6 +331,7 @@ func TestManifestGoesOn(t *testing.T) {
 		}
 		next++
 	}
+
 	if next != 100 || tries != 3 {
 		t.Errorf("%d rows in %d tries", next, tries)
 	}
@@ -335,6 +349,7 @@ func TestManifestEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { broken(w) }))
 			defer server.Close()
+
 			client := quick(server.URL)
 			client.Patience = 20 * time.Millisecond
 			var last error
@@ -360,6 +375,7 @@ func TestDatasetLatest(t *testing.T) {
 		}
 	}))
 	defer server.Close()
+
 	c := quick(server.URL)
 	if d, err := c.Dataset(t.Context(), "d", 0); err != nil || d.Version != 2 {
 		t.Errorf("latest: %+v, %v", d, err)
@@ -393,6 +409,7 @@ func TestOwnSQLOnOlderServer(t *testing.T) {
 		json.NewEncoder(w).Encode(NewProblem(http.StatusUnprocessableEntity, detail))
 	}))
 	defer server.Close()
+
 	if _, err := quick(server.URL).OwnSQL(t.Context(), "SELECT * FROM holds", 0); err == nil || !strings.Contains(err.Error(), "upgrade the server") {
 		t.Errorf("a table that is not there: %v", err)
 	}

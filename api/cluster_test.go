@@ -34,6 +34,7 @@ func TestNewServers(t *testing.T) {
 			t.Errorf("%q: %v, %v", list, s, err)
 		}
 	}
+
 	for _, list := range []string{"ftp://n1", "n1,http://", "http://n1?x=1", "n1:port", "http://n 1", "n1#x"} {
 		_, err := NewServers(list)
 		if refusal, ok := errors.AsType[*loop.Error](err); !ok || refusal.Field != "server" || refusal.Remedy == "" {
@@ -61,6 +62,7 @@ func TestCredentials(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s
 	}
+
 	leader := told("leader", nil)
 	follower := told("follower", &leader.URL)
 	user := strings.Replace(follower.URL, "//", "//ann:se%2Ccret@", 1)
@@ -84,6 +86,7 @@ func TestCredentials(t *testing.T) {
 			t.Errorf("the list is %s", client.Servers)
 		}
 	}
+
 	for _, list := range []string{"http://ann:secret@", "http://ann:se,cret@n1", "http://ann:se/cret@n1", "http://ann:se%cret@n1?", "ftp://ann:secret@n1"} {
 		client := New(list)
 		client.Patience = 0
@@ -98,6 +101,7 @@ func TestServersTurn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := func(why string, servers ...string) {
 		t.Helper()
 		for i := range servers {
@@ -124,6 +128,7 @@ func TestServersTurn(t *testing.T) {
 	for i := range 2 * maxDiscovered {
 		s.Answered(fmt.Sprintf("http://x%d", i))
 	}
+
 	if got := s.Turn(); len(got) != 3+maxDiscovered || got[0] != "http://x15" {
 		t.Errorf("without bound: %v", got)
 	}
@@ -182,6 +187,7 @@ func (n *node) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.asked++
 	leader := c.leader
 	c.mu.Unlock()
+
 	switch leader {
 	case n:
 		c.lead(w, r)
@@ -240,6 +246,7 @@ func TestClientFollowsTheLeader(t *testing.T) {
 		}
 		io.WriteString(w, `{"accepted":4}`)
 	})
+
 	post := func(client *Client) error {
 		_, err := client.PostOutcomes(t.Context(), OutcomesOptions{Space: "s", Model: "m@1", Key: "k"}, strings.NewReader("rows"))
 		return err
@@ -252,14 +259,17 @@ func TestClientFollowsTheLeader(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if got := c.counts(); !slices.Equal(got, []int{1, 0, 3}) {
 			t.Errorf("asked %v times", got)
 		}
+
 		c.elect(nil)
 		client.Patience = 0
 		if err := post(client); err == nil || strings.Count(err.Error(), "there is no leader") != max(2, given) {
 			t.Errorf("without a leader: %v", err)
 		}
+
 		c.counts()
 		client.Patience = time.Minute
 		go c.elect(c.nodes[1])
@@ -285,11 +295,13 @@ func TestAllServersFail(t *testing.T) {
 	if !ok || p.Status != http.StatusServiceUnavailable || p.Unreached {
 		t.Fatalf("%+v", err)
 	}
+
 	for i, want := range []string{"connection refused", "names " + c.nodes[0].server.URL + " as the leader", "names " + c.nodes[0].server.URL} {
 		if !strings.Contains(err.Error(), c.nodes[i].server.URL+": ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: nothing about %s (%s)", err, c.nodes[i].server.URL, want)
 		}
 	}
+
 	c.nodes[1].server.Close()
 	c.nodes[2].server.Close()
 	if _, err = client.Status(t.Context()); !errors.As(err, &p) || !p.Unreached || strings.Count(err.Error(), "refused") != 3 {
@@ -313,11 +325,13 @@ func TestRedirectsEnd(t *testing.T) {
 		})))
 		t.Cleanup(servers[i].Close)
 	}
+
 	client := quick(servers[0].URL)
 	client.Patience = 0
 	if _, err := client.Status(t.Context()); err == nil || !strings.Contains(err.Error(), "after 5 other redirects") || asked != 1+maxHops {
 		t.Errorf("for ever: %v after %d", err, asked)
 	}
+
 	asked = 0
 	if _, err := client.Models(t.Context()); err == nil || asked != 2 {
 		t.Errorf("in a circle: %v after %d", err, asked)
@@ -348,6 +362,7 @@ func TestStageFollows(t *testing.T) {
 		}
 		io.WriteString(w, `{}`)
 	}
+
 	if err := client.Stage(t.Context(), "w", u, "samples.tar", strings.NewReader(content)); err != nil {
 		t.Fatal(err)
 	}
@@ -381,6 +396,7 @@ func TestStale(t *testing.T) {
 		io.WriteString(w, `{}`)
 	}))
 	defer server.Close()
+
 	client := quick(server.URL)
 	client.Stale = true
 	var labels []string
@@ -392,6 +408,7 @@ func TestStale(t *testing.T) {
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		t.Fatal(err)
 	}
+
 	want := []string{"GET /v1/status?consistency=stale", "GET /v1/spaces/s?consistency=stale&version=3", "POST /v1/sql?consistency=stale", "POST /v1/models/m/1/seal"}
 	if !slices.Equal(asked, want) || !slices.Equal(labels, []string{"41", "41", "41", "41"}) {
 		t.Errorf("asked %q, heard %v", asked, labels)
@@ -430,6 +447,7 @@ func TestMembershipChangesOnce(t *testing.T) {
 			}
 			cluster.Members = cluster.Members[:2]
 		}
+
 		if r.Method != http.MethodGet {
 			if lost = !lost; lost {
 				panic(http.ErrAbortHandler)
@@ -438,6 +456,7 @@ func TestMembershipChangesOnce(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(cluster)
 	}))
 	defer server.Close()
+
 	client := quick(server.URL)
 	if c, err := client.Transfer(t.Context(), ""); err != nil || c.Leader != "n2" || transfers != 1 {
 		t.Errorf("%+v, %v after %d transfers", c, err, transfers)
@@ -511,6 +530,7 @@ func TestSilentLeader(t *testing.T) {
 						mu.Lock()
 						leads := leader
 						mu.Unlock()
+
 						switch {
 						case name == "n1" && r.Method == http.MethodHead && c.deposed == 0:
 							// It is only busy with the other request.
@@ -518,10 +538,12 @@ func TestSilentLeader(t *testing.T) {
 							if r.Method == http.MethodGet {
 								asked[name]++
 							}
+
 							io.WriteString(w, c.said)
 							if c.said != "" {
 								w.(http.Flusher).Flush()
 							}
+
 							select {
 							case <-time.After(c.back):
 								io.WriteString(w, strings.TrimPrefix(`{"node":"n1"}`, c.said))
@@ -538,6 +560,7 @@ func TestSilentLeader(t *testing.T) {
 					go server.Serve(line{board[name], ctx})
 					defer server.Close()
 				}
+
 				if c.deposed > 0 {
 					go func() {
 						time.Sleep(c.deposed)
@@ -546,6 +569,7 @@ func TestSilentLeader(t *testing.T) {
 						leader = "n2"
 					}()
 				}
+
 				client := New("n1,n2,n3")
 				transport := &http.Transport{DialContext: board.dial}
 				client.HTTP = &http.Client{Transport: transport}
@@ -557,6 +581,7 @@ func TestSilentLeader(t *testing.T) {
 				if fmt.Sprint(asked) != fmt.Sprint(c.asked) {
 					t.Errorf("asked %v, want %v", asked, c.asked)
 				}
+
 				stop()
 				transport.CloseIdleConnections()
 			})

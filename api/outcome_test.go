@@ -25,6 +25,7 @@ func TestOutcomeRow(t *testing.T) {
 			}
 		}
 	}
+
 	if got, err := json.Marshal(OutcomeRow{Metrics: map[string]float64{"iou": math.NaN()}}); err == nil {
 		t.Errorf("NaN became %s", got)
 	}

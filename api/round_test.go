@@ -31,6 +31,7 @@ func TestNewDecision(t *testing.T) {
 		Memory: loop.Memory{Slices: []loop.Remembered{{Slice: low, Round: 1, Samples: 9, Damping: .5, Quarantined: true, Sentence: "no use"}}},
 		Notes:  []string{"note"},
 	}
+
 	want := &Decision{
 		Strategy: "hone", SpaceVersion: 2, PolicyVersion: 3, EvidenceRows: 10, FailureRate: .5, Step: 1, KL: .1,
 		Components: []Component{
@@ -82,15 +83,18 @@ func TestSchemas(t *testing.T) {
 		OutcomeRow{}, Seal{}, ModelList{}, DatasetList{}, Wanted{}, Query{}, Table{}, Status{}, Problem{}} {
 		huma.SchemaFromType(registry, reflect.TypeOf(v))
 	}
+
 	if s := huma.SchemaFromType(registry, reflect.TypeFor[Dataset]()).Properties["manifest_sha256"]; s == nil || s.Type != huma.TypeString {
 		t.Errorf("a digest has schema %+v", s)
 	}
+
 	campaign := huma.SchemaFromType(registry, reflect.TypeFor[Campaign]())
 	for _, name := range strings.Fields("name state requested committed rejected replaced abandoned in_flight pending round") {
 		if campaign.Properties[name] == nil {
 			t.Errorf("a campaign's schema lacks %q", name)
 		}
 	}
+
 	// Servers return *Problem from huma operations.
 	var _ huma.StatusError = (*Problem)(nil)
 	var _ huma.ContentTypeFilter = (*Problem)(nil)

@@ -69,6 +69,7 @@ func TestRows(t *testing.T) {
 		if err != nil || header.Space != "lab@1" {
 			t.Fatalf("%s: %v, %+v", name, err, header)
 		}
+
 		got := 0
 		var last error
 		for r, err := range rows {
@@ -80,6 +81,7 @@ func TestRows(t *testing.T) {
 			}
 			got++
 		}
+
 		if got != c.want || (last == nil) != (c.err == "") || last != nil && !strings.Contains(last.Error(), c.err) {
 			t.Errorf("%s: %d rows and %v, want %d and %q", name, got, last, c.want, c.err)
 		}
@@ -96,12 +98,14 @@ func TestRowsOfAnotherSpace(t *testing.T) {
 		fmt.Fprintln(w, `{"index":0,"scenario":{}}`)
 	}))
 	defer server.Close()
+
 	client := api.New(server.URL)
 	client.Patience = 0
 	_, rows, err := client.Rows(t.Context(), "d", 1, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := 0
 	for _, err = range rows {
 		if err == nil {
@@ -120,6 +124,7 @@ func TestRowsDecodeLikeEncodingJSON(t *testing.T) {
 		fmt.Fprintf(w, "{\"hone\":\"rows/1\",\"samples\":2}\n%s\n{}\n", line)
 	}))
 	defer server.Close()
+
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
 		texts := rapid.MapOf(text, text)
@@ -132,19 +137,23 @@ func TestRowsDecodeLikeEncodingJSON(t *testing.T) {
 		if err := json.Unmarshal(line, &want[0]); err != nil {
 			t.Fatal(err)
 		}
+
 		_, rows, err := api.New(server.URL).Rows(t.Context(), "d", 1, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got []api.Row
 		for r, err := range rows {
 			if got = append(got, r); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("%+v\nwant %+v", got, want)
 		}
+
 		for r, err := range api.DecodeManifest(strings.NewReader("{}\n" + string(line))) {
 			if err != nil || r != row.ManifestRow {
 				t.Fatalf("%+v, %v", r, err)

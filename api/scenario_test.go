@@ -54,11 +54,13 @@ func TestReadScenario(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &described); err != nil {
 			t.Fatal(err)
 		}
+
 		got, refusals := ReadScenario(s, described)
 		problems := make([]string, len(refusals))
 		for i, r := range refusals {
 			problems[i] = r.Field + ": " + r.Problem
 		}
+
 		switch want := want.(type) {
 		case string:
 			if !strings.HasPrefix(strings.Join(problems, "; "), want) {
@@ -79,11 +81,13 @@ func TestDescribedIsRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, scenario := range drawn {
 		text, err := json.Marshal(Describe(s, scenario).Scenario)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var described map[string]any
 		if err := json.Unmarshal(text, &described); err != nil {
 			t.Fatal(err)
@@ -110,12 +114,14 @@ func FuzzReadScenario(f *testing.F) {
 	for _, seed := range []string{`{}`, `{"light":"low","glove":"no","pose":1e300}`, `{"glove":"yes","colour":"absent"}`, `{"pose":[{}],"x":null}`, `[]`, `{"pose":-1e-320}`} {
 		f.Add(seed)
 	}
+
 	s := readSpace(f)
 	f.Fuzz(func(t *testing.T, text string) {
 		var described map[string]any
 		if json.Unmarshal([]byte(text), &described) != nil {
 			return
 		}
+
 		got, refusals := ReadScenario(s, described)
 		for i, code := range got.Codes {
 			if code.IsLevel() && int(code) >= len(s.Factors[i].Levels) {

@@ -26,6 +26,7 @@ func TestSliceInSQL(t *testing.T) {
 	if got, want := StandsFor(s, slice, "class"), `list_has_all(['class', 'light', 'angle'], map_keys(_fixed)) AND coalesce(list_has_all(_fixed['angle'], list_value('0..10', '10..20')), true)`; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+
 	half := .5
 	for want, m := range map[string]loop.Metric{"false": {Name: "a"}, "x < '0.5'::DOUBLE": {Better: loop.Higher, Fail: &half}, "x > '0.5'::DOUBLE": {Better: loop.Lower, Fail: &half}} {
 		if got := Fails(&m, "x"); got != want {
@@ -47,6 +48,7 @@ func TestSchema(t *testing.T) {
 	if got, err := Schema(t.Context(), ask, "Parts", 7); got != "Parts_2" || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
+
 	resp = Table{Rows: [][]any{{nil}}}
 	if _, err := Schema(t.Context(), ask, "Parts", 7); !errors.Is(err, loop.ErrNotFound) {
 		t.Errorf("of a space that is not there yet: %v", err)

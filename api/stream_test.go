@@ -46,10 +46,12 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(400)
 		return
 	}
+
 	var body []byte
 	for _, d := range wanted.Digests {
 		body = append(body, s.samples[d]...)
 	}
+
 	body = loop.AppendEnd(body)
 	sent := len(body)
 	if s.limit != nil {
@@ -62,9 +64,11 @@ func collect(t *testing.T, s *store, digests []loop.Digest) ([]loop.Digest, erro
 	t.Helper()
 	server := httptest.NewServer(s)
 	defer server.Close()
+
 	var got []loop.Digest
 	client := quick(server.URL)
 	client.Patience = 20 * time.Millisecond
+
 	for sample, err := range client.Samples(t.Context(), digests) {
 		if err != nil {
 			return got, err
@@ -83,6 +87,7 @@ func TestSamples(t *testing.T) {
 	if err != nil || !slices.Equal(got, s.digests) || s.requests != 3 {
 		t.Errorf("%d samples in %d requests, %v", len(got), s.requests, err)
 	}
+
 	twice := []loop.Digest{s.digests[5], s.digests[5], s.digests[4]}
 	if got, err := collect(t, s, twice); err != nil || !slices.Equal(got, twice) {
 		t.Errorf("one sample twice: %v, %v", got, err)
@@ -104,6 +109,7 @@ func TestSamplesGoOn(t *testing.T) {
 		}
 		return length
 	}
+
 	if got, err := collect(t, s, s.digests); err != nil || !slices.Equal(got, s.digests) || s.requests != 5 {
 		t.Errorf("%d samples in %d requests, %v", len(got), s.requests, err)
 	}
@@ -146,6 +152,7 @@ func FuzzDecodeSamples(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(entries)
 	f.Add(entries[:700])
 	f.Add(loop.AppendEnd(slices.Concat(entries, entries)))
@@ -176,6 +183,7 @@ func FuzzDecodeManifest(f *testing.F) {
 				rows++
 			}
 		}
+
 		if lines := bytes.Count(b, []byte("\n")) + 1; rows > lines {
 			t.Fatalf("%d rows in %d lines", rows, lines)
 		}
@@ -200,6 +208,7 @@ func TestDecodeSamplesOfOtherTars(t *testing.T) {
 		_, _ = w.Write(m.Bytes)
 		want = append(want, m)
 	}
+
 	_ = w.Close()
 	digest, _ := loop.SampleDigest(want)
 	decode := func(b []byte) (s Sample, err error) {
@@ -210,6 +219,7 @@ func TestDecodeSamplesOfOtherTars(t *testing.T) {
 	if s, err := decode(b.Bytes()); err != nil || s.Digest != digest {
 		t.Errorf("%+v, %v", s, err)
 	}
+
 	for name, broken := range map[string][]byte{"name": flip(b.Bytes(), 1), "header": b.Bytes()[:100], "content": b.Bytes()[:512], "padding": b.Bytes()[:600]} {
 		if s, err := decode(broken); err == nil {
 			t.Errorf("%s: %+v", name, s)

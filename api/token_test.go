@@ -60,6 +60,7 @@ func TestTheEnvironmentIsAllThatAClientNeeds(t *testing.T) {
 		}
 		return path
 	}
+
 	for _, c := range []struct{ token, file, server, want string }{
 		{"", "", "", api.DefaultServer},
 		{"for-a-proxy", "", "n1", "http://n1"},

@@ -12,10 +12,12 @@ func TestQuantiles(t *testing.T) {
 	for i := range 200 {
 		taken = append(taken, time.Duration(200-i)*time.Millisecond)
 	}
+
 	var got []float64
 	for _, m := range quantiles("x", taken) {
 		got = append(got, m.Value)
 	}
+
 	if want := []float64{100, 198, 200}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
@@ -37,6 +39,7 @@ func TestFailoverTimes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if first, leased, err := a.await(t.Context()); err != nil || !first.Equal(at(620)) || !leased.Equal(at(680)) {
 		t.Errorf("%d ms and %d ms, %v", first.UnixMilli(), leased.UnixMilli(), err)
 	}

@@ -34,6 +34,7 @@ func (a *auditor) NewAudit(ctx context.Context, _ *loop.Space, gates []string, _
 	if len(gates) == 0 {
 		return nil, nil
 	}
+
 	if a.blocked != nil {
 		select {
 		case <-a.blocked:
@@ -110,10 +111,12 @@ func TestAVersionAboveTheBoundIsWithheldC31(t *testing.T) {
 			if a.read != 90+60 {
 				t.Errorf("the audits read %d samples, not each once", a.read)
 			}
+
 			w.Restart()
 			withheld("after a restart", api.CampaignPaused)
 			w.Steer("resume", "{}")
 			withheld("after resuming", api.CampaignPaused)
+
 			if end == "close" {
 				w.Steer("close", "{}")
 				if withheld("after closing", api.CampaignClosed); w.Show("c").Waiting != "" {
@@ -121,6 +124,7 @@ func TestAVersionAboveTheBoundIsWithheldC31(t *testing.T) {
 				}
 				return
 			}
+
 			a.set(0.1)
 			w.Steer("resume", "{}")
 			w.Pass(time.Minute)
@@ -153,6 +157,7 @@ func TestAnAuditDelaysNoOtherCampaign(t *testing.T) {
 		if d := w.latest("d"); d.Audit != nil || w.Request("GET", "/v1/datasets/c", "").Code != 404 {
 			t.Errorf("d has the audit %+v, or c was published without one", d.Audit)
 		}
+
 		close(a.blocked)
 		if w.Settle(); w.latest("c").Audit == nil {
 			t.Error("c has no audit")

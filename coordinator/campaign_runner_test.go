@@ -38,11 +38,13 @@ func TestThreeRounds(t *testing.T) {
 		w.Train("old2")
 		w.Must("POST", "/v1/policies", "name: plain\nstrategy: uniform\nwindow: 3\n")
 		w.Must("POST", "/v1/campaigns", "space: lab\npolicy: plain\ngenerator: shapes\nunit_size: 10\n"+coordinatortest.ThreeRounds)
+
 		s := w.Join("ann")
 		for n := 1; n <= 3; n++ {
 			if r := w.round("c", n); r.State != api.RoundOpen || r.Requested != 30 {
 				t.Fatalf("round %d: %+v", n, r)
 			}
+
 			w.Work(s, "ann")
 			r := w.round("c", n)
 			if r.State != api.RoundPublished || r.Dataset != fmt.Sprintf("c@%d", n) || r.EvalDataset != fmt.Sprintf("c.eval@%d", n) || r.Committed != 30 {
@@ -54,9 +56,11 @@ func TestThreeRounds(t *testing.T) {
 			if c := w.Show("c"); n < 3 && c.Waiting != fmt.Sprintf("a sealed version of model line net, trained on c@%d", n) {
 				t.Errorf("waiting for %q", c.Waiting)
 			}
+
 			w.Check(coordinatortest.Exact)
 			w.Train(fmt.Sprint("v", n))
 		}
+
 		w.Ends("c", "done", api.Counts{Requested: 90, Committed: 90})
 		if c := w.Show("c"); *c.Evaluation != (api.Counts{Requested: 60, Committed: 60}) {
 			t.Errorf("evaluation: %+v", c.Evaluation)
@@ -65,6 +69,7 @@ func TestThreeRounds(t *testing.T) {
 		if len(w.View.Asked) != len(want) {
 			t.Fatalf("evidence was asked for %d times", len(w.View.Asked))
 		}
+
 		for n, q := range w.View.Asked {
 			var versions []string
 			for age, m := range q.Models {
@@ -73,14 +78,17 @@ func TestThreeRounds(t *testing.T) {
 				}
 				versions = append(versions, m.Version)
 			}
+
 			if fmt.Sprint(versions) != fmt.Sprint(want[n]) || q.Space != "lab" {
 				t.Errorf("round %d asked for the evidence of %v in %s, want %v", n+1, versions, q.Space, want[n])
 			}
+
 			// It holds all outcomes of the newest, and never goes back (C15).
 			if r := w.round("c", n+1); q.AtLeast == 0 || r.Sequence < q.AtLeast || n > 0 && q.AtLeast <= w.View.Asked[n-1].AtLeast {
 				t.Errorf("round %d asked at least at %d and was decided at %d", n+1, q.AtLeast, r.Sequence)
 			}
 		}
+
 		// The training version holds all rounds, the evaluation version its own.
 		for name, lines := range map[string]int{"c/1": 30, "c/2": 60, "c/3": 90, "c.eval/1": 20, "c.eval/3": 20} {
 			manifest := w.Must("GET", "/v1/datasets/"+name+"/manifest", "")
@@ -102,7 +110,9 @@ func TestSealedBeforePublished(t *testing.T) {
 		for _, u := range units[1:] {
 			w.Accepted(s, "ann", u)
 		}
+
 		w.Train("early")
+
 		// The last delivery, and then a seal while the manifest is being written:
 		// at the very sequence at which the selection was evaluated.
 		publishing, goOn := make(chan struct{}), make(chan struct{})
@@ -115,6 +125,7 @@ func TestSealedBeforePublished(t *testing.T) {
 				return false
 			}
 		})
+
 		w.Stage("ann", units[0])
 		delivered := make(chan error, 1)
 		go func() {
@@ -125,6 +136,7 @@ func TestSealedBeforePublished(t *testing.T) {
 		if err := <-delivered; err != nil {
 			t.Fatal(err)
 		}
+
 		w.Must("POST", "/v1/models/net/empty/seal", `{"rows":0}`)
 		w.View.Set(func(v *coordinatortest.View) { v.Hide = nil })
 		goOn <- struct{}{}
@@ -132,6 +144,7 @@ func TestSealedBeforePublished(t *testing.T) {
 		if r := w.round("c", 1); r.State != api.RoundPublished {
 			t.Fatalf("round 1: %+v", r)
 		}
+
 		quiet := func(when string) {
 			t.Helper()
 			w.Pass(time.Minute)
@@ -149,6 +162,7 @@ func TestSealedBeforePublished(t *testing.T) {
 		if r := w.round("c", 2); r.Round != 2 {
 			t.Fatalf("round 2 is not open after a version was sealed: %q", w.Show("c").Waiting)
 		}
+
 		s = w.Join("ann")
 		w.Work(s, "ann")
 		w.Pass(3 * time.Second)
@@ -168,10 +182,12 @@ func TestAllLinesSealed(t *testing.T) {
 		if c := w.Show("c"); !strings.Contains(c.Waiting, "net and one of twin") {
 			t.Errorf("waiting for %q", c.Waiting)
 		}
+
 		w.Train("1")
 		if c := w.Show("c"); c.Round != 1 || !strings.Contains(c.Waiting, "line twin,") {
 			t.Errorf("round %d, waiting for %q", c.Round, c.Waiting)
 		}
+
 		w.Pass(time.Second) // one without outcomes is known by its time alone
 		w.Must("POST", "/v1/models/twin/1/seal", `{"rows":0}`)
 		if c := w.Show("c"); c.Round != 2 {
@@ -191,24 +207,29 @@ func TestTroubleIsShown(t *testing.T) {
 		if c := w.Show("c"); !strings.Contains(c.Waiting, "publish c.eval@1: disk full") {
 			t.Errorf("waiting for %q", c.Waiting)
 		}
+
 		w.Pass(time.Hour)
 		if n := strings.Count(w.Log.String(), "cannot advance campaign"); n != 1 {
 			t.Errorf("logged %d times:\n%s", n, w.Log.String())
 		}
+
 		w.FailWrites("manifests", nil)
 		w.Pass(coordinator.MaxRetryAfter)
 		if c := w.Show("c"); w.round("c", 1).State != api.RoundPublished || strings.Contains(c.Waiting, "disk") {
 			t.Errorf("%+v", c)
 		}
+
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(loop.EvidenceQuery) (loop.Evidence, error) {
 				return loop.Evidence{}, errors.New("the view is gone")
 			}
 		})
+
 		w.Train("1")
 		if c := w.Show("c"); c.Round != 1 || !strings.Contains(c.Waiting, "open round 2 of c: decide: the view is gone") {
 			t.Errorf("round %d, waiting for %q", c.Round, c.Waiting)
 		}
+
 		// Evidence that contradicts itself is Decide's to refuse.
 		w.View.Set(func(v *coordinatortest.View) {
 			v.EvidenceOf = func(loop.EvidenceQuery) (loop.Evidence, error) {
@@ -217,10 +238,12 @@ func TestTroubleIsShown(t *testing.T) {
 				return e, nil
 			}
 		})
+
 		w.Pass(coordinator.MaxRetryAfter)
 		if c := w.Show("c"); c.Round != 1 || !strings.Contains(c.Waiting, "4 failures of 3 rows") {
 			t.Errorf("round %d, waiting for %q", c.Round, c.Waiting)
 		}
+
 		w.View.Set(func(v *coordinatortest.View) { v.EvidenceOf = nil })
 		w.Pass(coordinator.MaxRetryAfter)
 		if c := w.Show("c"); c.Round != 2 {
@@ -245,6 +268,7 @@ func TestEvidenceIsKept(t *testing.T) {
 			if !ok {
 				t.Fatal("there is no round 2")
 			}
+
 			d := r.Decided
 			if d.Round.Evidence != evidence.Digest() || d.Round.EvidenceRows != 30 || len(d.Models) != 1 || d.Models[0].Version != "1" {
 				t.Errorf("decided from %+v", d)
@@ -275,6 +299,7 @@ func TestViewDisagrees(t *testing.T) {
 				if answer := w.Request("GET", "/v1/datasets/c/1", ""); answer.Code != 404 {
 					t.Errorf("published: %s", answer.Body)
 				}
+
 				w.View.Set(func(v *coordinatortest.View) { v.Hide = nil })
 				w.Pass(coordinator.MaxRetryAfter)
 				if c := w.Show("c"); c.Waiting != "" || c.State != "done" {
@@ -295,6 +320,7 @@ func TestRevokeBeforePublish(t *testing.T) {
 		w.Work(s, "ann")
 		w.Train("1")
 		units := w.Next(s, 100)
+
 		rows := w.View.Rows()
 		var reference uint64
 		for _, c := range w.View.Changes() {
@@ -302,10 +328,12 @@ func TestRevokeBeforePublish(t *testing.T) {
 				reference = c.Sequence
 			}
 		}
+
 		w.Propose(state.Command{Revoke: &state.Revoke{Samples: []state.RevokedSample{{Campaign: "c", Name: rows[0].Name, Reference: reference}}}})
 		for _, u := range units {
 			w.Accepted(s, "ann", u)
 		}
+
 		if r := w.round("c", 2); r.State != api.RoundOpen || r.Pending != 0 {
 			t.Errorf("round 2 with a sample of round 1 open: %+v", r)
 		}
@@ -338,14 +366,17 @@ func TestSealedModeIsReproducible(t *testing.T) {
 						w.Coord.Leave(s, errors.New("done"))
 					}
 				}
+
 				w.Train(fmt.Sprint(n))
 				out = append(out, w.Must("GET", fmt.Sprintf("/v1/campaigns/c/rounds/%d/canonical", n), ""),
 					w.Must("GET", fmt.Sprintf("/v1/datasets/c/%d/manifest", n), ""),
 					w.Must("GET", fmt.Sprintf("/v1/datasets/c.eval/%d/manifest", n), ""))
 			}
 		})
+
 		return out
 	}
+
 	one, many := run("ann"), run("bob", "carl", "david", "ed")
 	for i := range one {
 		if one[i] != many[i] {

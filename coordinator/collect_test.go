@@ -26,13 +26,16 @@ func (w *world) missing() (gone []string) {
 	for _, row := range w.View.Rows() {
 		needed[row.Address.Key] = true
 	}
+
 	w.Node.View(func(s *state.State) {
 		for key := range s.Referenced() {
 			needed[key] = true
 		}
 	})
+
 	w.Lake.Mu.Lock()
 	defer w.Lake.Mu.Unlock()
+
 	for list, addresses := range w.Lake.Addressed {
 		for _, at := range addresses {
 			if needed[list] {
@@ -40,6 +43,7 @@ func (w *world) missing() (gone []string) {
 			}
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(needed)) {
 		if _, ok := w.Lake.Bytes[key]; !ok {
 			gone = append(gone, key)
@@ -85,18 +89,21 @@ func TestCollect(t *testing.T) {
 		if want := `"epoch":1,`; dry.Code != http.StatusOK || !strings.Contains(dry.Body.String(), want) || w.objects() != before+4 {
 			t.Errorf("dry run: %d %s; %d objects, want %d", dry.Code, dry.Body, w.objects(), before+4)
 		}
+
 		out := w.collect()
 		for _, k := range out.Kinds {
 			if k.Objects != 1 || k.Bytes != int64(len("litter of ")+len(k.Kind)) || k.Kept == 0 && k.Kind != "evidence" {
 				t.Errorf("%+v", k)
 			}
 		}
+
 		if gone := w.missing(); len(gone) > 0 || w.objects() != before || out.Epoch != 2 || w.Node.Epoch() != 2 {
 			t.Errorf("missing %v; %d objects, want %d: %+v", gone, w.objects(), before, out)
 		}
 		if again := w.collect(); again.Epoch != 3 || slices.ContainsFunc(again.Kinds, func(k api.CollectedKind) bool { return k.Objects > 0 }) {
 			t.Errorf("again: %+v", again)
 		}
+
 		// And everything goes on: what was made before the closing is published with
 		// what was made after it.
 		w.Train("v1")
@@ -121,21 +128,25 @@ func TestCollectSweeps(t *testing.T) {
 			w.Stage(worker, units[0])
 			w.Stage(worker, units[1])
 		}
+
 		w.Stage("bob", unknown)
 		w.Stage(api.ImportWorker, units[0])
 		if dry := w.Request(http.MethodPost, "/v1/lake/collect", `{"dry_run":true}`); !strings.Contains(dry.Body.String(), `"staged":{"units":3,"kept":2}`) || !w.Lake.IsStaged("bob", units[0]) {
 			t.Errorf("dry run: %s", dry.Body)
 		}
+
 		for n, want := range []api.CollectedStaged{{Units: 3, Kept: 2}, {Kept: 2}} {
 			if out := w.collect(); out.Staged != want {
 				t.Errorf("collected %d times: %+v", n+1, out.Staged)
 			}
 		}
+
 		for _, worker := range []string{"ann", "bob"} {
 			if w.Lake.IsStaged(worker, units[0]) || !w.Lake.IsStaged(worker, units[1]) {
 				t.Errorf("%s: what is settled is there, or what is open is not", worker)
 			}
 		}
+
 		if w.Lake.IsStaged("bob", unknown) || !w.Lake.IsStaged(api.ImportWorker, units[0]) {
 			t.Error("what is of no round is there, or what is being imported is not")
 		}
@@ -177,6 +188,7 @@ func TestLateCommitIsPutAgain(t *testing.T) {
 						w.collect()
 					}
 				}
+
 				w.Work(s, "ann")
 				c := w.Show("c")
 				if c.State != "done" || c.Committed != 20 || times != 2 || w.Node.Epoch() != 3 {
@@ -226,6 +238,7 @@ func whileCollecting(t *testing.T, w *world) (gone []string) {
 					<-deleted
 				}
 			}
+
 			w.Stage("ann", units[1])
 			go func() {
 				_, err := coordinatortest.Deliver(w.Coord, s, coordinatortest.Made("ann", units[1]))
@@ -234,11 +247,13 @@ func whileCollecting(t *testing.T, w *world) (gone []string) {
 			<-put
 		})
 	}
+
 	w.collect()
 	close(deleted)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
+
 	w.Settle()
 	if c := w.Show("c"); c.Committed != 20 {
 		t.Errorf("%+v", c.Counts)
@@ -262,12 +277,14 @@ func TestLateDelete(t *testing.T) {
 		w.Campaign("name: c\nsamples: 60\nrounds: 1\n")
 		s := w.Join("ann")
 		units := w.Next(s, 6)
+
 		// The bytes of the second unit lie in the lake, of a commit that never came.
 		w.Accepted(s, "ann", units[0])
 		w.Lose = func() coordinatortest.Loss { return coordinatortest.CommandLost }
 		if _, err := w.Deliver(s, "ann", units[1]); err == nil {
 			t.Fatal("the commit was not lost")
 		}
+
 		w.Lose = nil
 		var late []string
 		w.Lake.Deletes = func(key string) { late = append(late, key) }
@@ -276,6 +293,7 @@ func TestLateDelete(t *testing.T) {
 		if len(late) != 2 { // a pack, a part
 			t.Fatalf("%v", late)
 		}
+
 		strike := func() {
 			t.Helper()
 			for _, key := range late {
@@ -287,6 +305,7 @@ func TestLateDelete(t *testing.T) {
 				t.Errorf("missing: %v", gone)
 			}
 		}
+
 		w.Restart()
 		s = w.Join("ann", units[1:]...)
 		w.Accepted(s, "ann", units[1]) // the very same bytes
@@ -297,6 +316,7 @@ func TestLateDelete(t *testing.T) {
 		w.Pass(w.Coord.ReconnectWindow())
 		w.Work(s, "ann")
 		strike()
+
 		for _, u := range units {
 			if st, err := w.Redeliver(s, "ann", u); err != nil || st.Fresh > 0 {
 				t.Errorf("%s: %+v, %v", u.ID(), st, err)

@@ -22,6 +22,7 @@ func TestRipe(t *testing.T) {
 				if n == 0 {
 					break
 				}
+
 				merged := state.PartSummary{}
 				for _, p := range parts[first : first+n] {
 					merged.Rows += p.Rows
@@ -32,14 +33,17 @@ func TestRipe(t *testing.T) {
 				parts = slices.Replace(parts, first, first+n, merged)
 			}
 		}
+
 		total := commits * rows
 		if most := 32 + int(total/65_536); len(parts) > most || written > 5*total {
 			t.Errorf("%d rows a part: %d are left of %d, at most %d are to be; %.1f writes a row", rows, len(parts), commits, most, float64(written)/float64(total))
 		}
 	}
+
 	if first, n := pickRun([]state.PartSummary{{Rows: 1 << 20}, {Rows: 1 << 20, Voids: maxVoids}, {Voids: maxVoids}}, tierLimits[:], 16, nil); first != 1 || n != 1 {
 		t.Errorf("%d parts from %d, where rows were taken out of one so often", n, first)
 	}
+
 	small := func(references ...uint64) (parts []state.PartSummary) {
 		for _, r := range references {
 			parts = append(parts, state.PartSummary{Reference: r, Rows: 10})
@@ -72,11 +76,13 @@ func TestCatalogueStaysSmall(t *testing.T) {
 				partList := &partLists[next%20]
 				partList.Parts = append(partList.Parts, state.PartSummary{Reference: next, Rows: c.rows})
 			}
+
 			for {
 				parts := 0
 				for i := range partLists {
 					parts += len(partLists[i].Parts)
 				}
+
 				of, first, n := pickCompaction(partLists, 16, nil)
 				if n == 0 {
 					if parts > c.few+1000 {
@@ -84,6 +90,7 @@ func TestCatalogueStaysSmall(t *testing.T) {
 					}
 					break
 				}
+
 				next++
 				merged := state.PartSummary{Reference: next}
 				for _, p := range of.Parts[first : first+n] {

@@ -29,6 +29,7 @@ func TestCompaction(t *testing.T) {
 		for _, u := range units {
 			w.Accepted(s, "ann", u)
 		}
+
 		before := len(w.parts())
 		sorted := func() (rows []string) {
 			for _, r := range w.View.Rows() {
@@ -42,6 +43,7 @@ func TestCompaction(t *testing.T) {
 		if got := len(w.parts()); before != 10 || got != 4 || !slices.Equal(sorted(), rows) {
 			t.Errorf("%d parts became %d, and the rows are as before: %v", before, got, slices.Equal(sorted(), rows))
 		}
+
 		w.Check(coordinatortest.Exact)
 		w.Revoke(w.View.Rows()[7])
 		if again := w.Next(s, 1); len(again) != 1 || again[0].Attempt != 1 {
@@ -49,6 +51,7 @@ func TestCompaction(t *testing.T) {
 		} else {
 			w.Accepted(s, "ann", again[0])
 		}
+
 		if r := w.round("c", 1); r.State != "published" {
 			t.Errorf("%+v", r)
 		}
@@ -56,6 +59,7 @@ func TestCompaction(t *testing.T) {
 		if gone := w.missing(); deleted != 8 || len(gone) > 0 {
 			t.Errorf("%d parts collected, missing %v", deleted, gone)
 		}
+
 		w.Restart()
 		w.Check(coordinatortest.Counted)
 		w.Train("v1")
@@ -75,15 +79,18 @@ func TestRevokedStaysPublished(t *testing.T) {
 		w.Campaign("name: c\nsamples: 20\nrounds: 1\n")
 		s := w.Join("ann")
 		w.Work(s, "ann")
+
 		pack := w.View.Rows()[0].Address.Key
 		for _, r := range w.View.Rows() {
 			if r.Address.Key == pack {
 				w.Revoke(r)
 			}
 		}
+
 		w.Work(s, "ann")
 		w.Pass(3 * coordinator.CompactEvery)
 		w.collect()
+
 		for _, p := range w.parts() {
 			if packs, err := w.Lake.Packs(t.Context(), p.Part.Object.Key, nil); err != nil || slices.Contains(packs, pack) {
 				t.Errorf("%v, %v: %s is still named by a part", packs, err, pack)
@@ -115,6 +122,7 @@ func TestCompactionRacesWithRevoke(t *testing.T) {
 				}
 			}
 		}
+
 		w.Work(s, "ann")
 		w.Pass(3 * coordinator.CompactEvery)
 		if parts := w.parts(); len(parts) != 1 || parts[0].Part.Object.Rows != 39 || times != 2 {
@@ -123,6 +131,7 @@ func TestCompactionRacesWithRevoke(t *testing.T) {
 		if slices.ContainsFunc(w.View.Rows(), func(r loop.SampleRow) bool { return r.Name == row.Name }) {
 			t.Errorf("%s is visible", row.Name.Key())
 		}
+
 		w.Work(s, "ann")
 		w.Check(coordinatortest.Exact)
 	})
@@ -137,6 +146,7 @@ func TestCompactionOfUnlikeParts(t *testing.T) {
 		for i := range 4 {
 			w.Post("net", "v1", fmt.Sprint("key", i), 2)
 		}
+
 		w.Pass(5 * coordinator.CompactEvery)
 		if asked != 3 {
 			t.Errorf("asked %d times", asked)
@@ -155,15 +165,18 @@ func TestCompactionAroundALostPart(t *testing.T) {
 		for _, u := range w.Next(s, 8) { // before anything is merged
 			w.Accepted(s, "ann", u)
 		}
+
 		lost := w.parts()[1].Part.Object.Key
 		w.Lake.Mu.Lock()
 		delete(w.Lake.Bytes, lost)
 		w.Lake.Mu.Unlock()
+
 		w.Pass(5 * coordinator.CompactEvery)
 		var rows []int64
 		for _, p := range w.parts() {
 			rows = append(rows, p.Part.Object.Rows)
 		}
+
 		if want := []int64{10, 10, 40, 10, 10}; !slices.Equal(rows, want) {
 			t.Errorf("parts of %v rows, want %v", rows, want)
 		}

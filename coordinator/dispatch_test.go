@@ -26,11 +26,13 @@ func TestJoinSweepsWhatIsSettled(t *testing.T) {
 		for _, u := range units[:2] {
 			w.Accepted(s, "ann", u)
 		}
+
 		later := units[2]
 		later.Round = 9
 		for _, u := range append(units, later) {
 			w.Stage("ann", u)
 		}
+
 		imported := api.ImportedUnit("real", loop.Evaluation, 0, 10)
 		w.Stage(api.ImportWorker, imported)
 		left := func(worker string) []loop.Unit {
@@ -40,6 +42,7 @@ func TestJoinSweepsWhatIsSettled(t *testing.T) {
 			}
 			return staged
 		}
+
 		w.Join("ann", units[0])
 		staged := left("ann")
 		for _, u := range append(units, later) {
@@ -47,6 +50,7 @@ func TestJoinSweepsWhatIsSettled(t *testing.T) {
 				t.Errorf("%s: of what was staged %v are left", u.ID(), staged)
 			}
 		}
+
 		w.Join(api.ImportWorker)
 		if staged := left(api.ImportWorker); len(staged) != 1 {
 			t.Errorf("of what is being imported %v are left", staged)
@@ -70,9 +74,11 @@ func TestUnmakeableUnits(t *testing.T) {
 					}
 				}
 			}
+
 			w.Check(coordinatortest.Exact)
 			w.Pass(5 * time.Second)
 		}
+
 		c := w.Show("c")
 		if c.Committed != 2000-unmakeable {
 			t.Errorf("%d samples were made, %d can be", c.Committed, 2000-unmakeable)
@@ -92,13 +98,16 @@ func TestPauseEnds(t *testing.T) {
 		if err := w.Coord.Ask(bob, 20); err != nil {
 			t.Fatal(err)
 		}
+
 		w.Settle()
 		for len(w.Box(bob)) > 0 {
 			<-w.Box(bob)
 		}
+
 		if err := w.Coord.Fail(t.Context(), ann, u, "out of memory"); err != nil {
 			t.Fatal(err)
 		}
+
 		w.Settle()
 		w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
 			due, _ := l.Leader().NextTick()
@@ -107,6 +116,7 @@ func TestPauseEnds(t *testing.T) {
 				t.Errorf("ann was leased %v", out.Leases)
 			}
 		})
+
 		w.Settle()
 		select {
 		case l := <-w.Box(bob):

@@ -56,6 +56,7 @@ func TestDuplicatesAreRejectedC28(t *testing.T) {
 		"r1-t0-i4-a0": "c", "r2-e0-i0-a0": "c", // a published sample is kept
 		"r3-t0-i5-a0": "a", "r3-t0-i5-a1": "b", "r3-t0-i5-a2": "c", // no attempt is left
 	}
+
 	want := map[string]string{
 		"r1-t0-i17-a0": "r1-t0-i2-a0", "r1-t0-i17-a1": "r1-t0-i2-a0", "r1-t0-i3-a0": "r1-e0-i9-a0", "r2-e0-i0-a0": "r1-t0-i4-a0",
 		"r3-t0-i5-a0": "r1-t0-i2-a0", "r3-t0-i5-a1": "r1-e0-i9-a0", "r3-t0-i5-a2": "r1-t0-i4-a0",
@@ -63,10 +64,12 @@ func TestDuplicatesAreRejectedC28(t *testing.T) {
 	for name, kept := range want {
 		want[name] = "an exact copy of " + kept
 	}
+
 	for _, failovers := range []bool{false, true} {
 		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 			w.setContent(func(n loop.Name) string { return contents[n.Key()] })
 			w.Campaign(coordinatortest.ThreeRounds)
+
 			s := w.Join("ann")
 			for round := range 3 {
 				for units := w.Next(s, 1); len(units) > 0; units = w.Next(s, 1) {
@@ -78,10 +81,12 @@ func TestDuplicatesAreRejectedC28(t *testing.T) {
 				}
 				w.Train(fmt.Sprint(round))
 			}
+
 			w.Ends("c", "done_short", api.Counts{Requested: 90, Committed: 89, Abandoned: 1, Rejected: 6, Replaced: 2})
 			if got := w.duplicateVerdicts(); !maps.Equal(got, want) {
 				t.Errorf("verdicts %v, want %v", got, want)
 			}
+
 			for _, version := range []string{"c/1", "c/2", "c/3", "c.eval/1", "c.eval/2", "c.eval/3"} {
 				manifest := w.Must("GET", "/v1/datasets/"+version+"/manifest", "")
 				for _, part := range w.Lake.Samples {
@@ -92,6 +97,7 @@ func TestDuplicatesAreRejectedC28(t *testing.T) {
 					}
 				}
 			}
+
 			if !failovers && slices.ContainsFunc(w.View.Scanned[1:], func(q loop.FingerprintQuery) bool { return q.After == 0 }) {
 				t.Errorf("kept samples were read again within one term: %+v", w.View.Scanned)
 			}
@@ -104,6 +110,7 @@ func TestCollapsedGeneratorPausesTheCampaign(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.setContent(func(n loop.Name) string { return fmt.Sprint(n.Index % 4) })
 		w.Campaign(coordinatortest.OneRound + "max_attempts: 1\n")
+
 		s := w.Join("ann")
 		for range 2 { // resuming without a fix pauses it again
 			if units := w.Work(s, "ann"); units > 30 {
@@ -117,6 +124,7 @@ func TestCollapsedGeneratorPausesTheCampaign(t *testing.T) {
 			w.Refused(404, "", "GET", "/v1/datasets/c/1", "")
 			w.Steer("resume", `{"author":"ann"}`)
 		}
+
 		w.setContent(func(loop.Name) string { return "" })
 		w.Work(s, "ann")
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100, Rejected: 192, Replaced: 96})
@@ -156,6 +164,7 @@ func TestPassBlocksNoOtherCampaign(t *testing.T) {
 				return ctx.Err()
 			}
 		})
+
 		w.setContent(func(loop.Name) string { return "" })
 		w.Campaign("name: c\n" + twoHundred)
 		s := w.Join("ann")
@@ -166,6 +175,7 @@ func TestPassBlocksNoOtherCampaign(t *testing.T) {
 		if c := w.Show("c"); c.State != api.CampaignRunning || c.Waiting != "the check for duplicates" {
 			t.Errorf("%s, waiting for %q", c.State, c.Waiting)
 		}
+
 		close(release)
 		w.Settle()
 		w.Ends("c", "done", api.Counts{Requested: 200, Committed: 200})

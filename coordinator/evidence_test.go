@@ -27,11 +27,13 @@ learn_from:
   - {model_line: net, task: detect}
   - {model_line: net, task: detect, metric: loss, importance: 2}
 `)
+
 		s := w.Join("ann")
 		for _, version := range []string{"v1", "v2", "v3"} {
 			w.Work(s, "ann")
 			w.Train(version)
 		}
+
 		r := w.round("c", 4)
 		if r.Round != 4 || len(w.View.Asked) != 3 {
 			t.Fatalf("evidence was asked for %d times; round 4: %+v", len(w.View.Asked), r)
@@ -39,6 +41,7 @@ learn_from:
 		if made := w.Show("c").Evaluation; made.Requested != 4*12 || made.Committed != 3*12 {
 			t.Errorf("evaluation: %+v", made)
 		}
+
 		q := w.View.Asked[2]
 		low := loop.Slice{{Factor: 0, Level: 0}}
 		want := loop.EvidenceQuery{Space: "lab", SpaceVersion: 1, AtLeast: q.AtLeast, Campaign: "c", FirstRound: 2, LastRound: 3, Timed: true, Scores: true, Accumulate: true,

@@ -42,6 +42,7 @@ func (p *pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 	for i := range deliveries {
 		samples += deliveries[i].Unit.Count
 	}
+
 	interval := p.Capacity(gates, "").Interval
 	p.mu.Lock()
 	p.inFlight += samples
@@ -49,13 +50,16 @@ func (p *pool) Judge(ctx context.Context, lookup func(string, int) (*loop.Defini
 	wait := max(0, time.Until(p.free)) + time.Duration(samples)*interval
 	p.free = time.Now().Add(wait)
 	p.mu.Unlock()
+
 	select {
 	case <-time.After(wait):
 	case <-ctx.Done():
 	}
+
 	p.mu.Lock()
 	p.inFlight -= samples
 	p.mu.Unlock()
+
 	judged, err := p.realStage.Judge(ctx, lookup, epoch, deliveries)
 	if p.Capacity(gates, "").Missing != "" {
 		for i := range judged {
@@ -92,11 +96,13 @@ func TestPoolChangesSize(t *testing.T) {
 			if rate := float64(now.Committed-before.Committed) / 10; rate < 0.8*float64(slots) || p.most > 6*slots || now.InFlight > uint64(13*slots+100) {
 				t.Errorf("%d slots judge %v samples a second, up to %d at once, and %d are in flight", slots, rate, p.most, now.InFlight)
 			}
+
 			eta, _ := time.Parse(time.RFC3339, now.Completion.Expected)
 			if ratio := time.Until(eta).Seconds() * float64(slots) / float64(100_000-now.Committed); ratio < 0.9 || ratio > 1.1 || now.Completion.Limit != api.LimitGates {
 				t.Errorf("%d slots: the ETA is %.2f times the time that they need: %+v", slots, ratio, now.Completion)
 			}
 		}
+
 		w.Refused(409, "cannot be kept", "POST", "/v1/campaigns", document("hasty", 20_000, 16, "gates: [blank], deadline: 5m"))
 		resize(40)
 		w.Must("POST", "/v1/campaigns", document("hasty", 20_000, 16, "gates: [blank], deadline: 5m"))
@@ -124,6 +130,7 @@ func TestCampaignWaitsForAGateMachine(t *testing.T) {
 			if took := w.takes("plain", 40, 10, "gates: []"); took > 3*time.Second {
 				t.Errorf("a campaign without gates takes %s", took)
 			}
+
 			do(w, resize)
 			w.Pass(time.Minute)
 			if now := w.Show("c"); now.State != strings.TrimSuffix(ending, " also") || now.InFlight+now.Pending+now.Rejected > 0 || now.Spent > 0.61 {

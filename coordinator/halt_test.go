@@ -29,6 +29,7 @@ func TestHalt(t *testing.T) {
 				return "", ""
 			}
 		})
+
 		s := w.Join("ann")
 		flying := w.Next(s, 3)
 		w.Work(s, "ann")
@@ -43,24 +44,29 @@ func TestHalt(t *testing.T) {
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, `"halt":"`+why) {
 			t.Error(status)
 		}
+
 		if strings.Contains(w.Log.String(), "there is no label.json") {
 			t.Error("the log has a gate's reason, which may quote a sample (C35)")
 		}
+
 		for _, want := range []string{"hone campaign show c", "hone campaign gates c --gates", "hone campaign resume c"} {
 			if !strings.Contains(w.Log.String(), want) {
 				t.Errorf("the log does not say %q", want)
 			}
 		}
+
 		// Units in flight cost no attempt either, and nothing more is generated under any leader.
 		for _, u := range flying {
 			w.Accepted(s, "ann", u)
 		}
+
 		w.Restart()
 		s = w.Join("ann")
 		w.Pass(time.Hour)
 		if more := w.Next(s, 1); len(more) > 0 {
 			t.Fatalf("%v is leased while the campaign is paused", more)
 		}
+
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Reject = nil })
 		w.Steer("resume", `{"author":"ann","reason":"the generator writes labels"}`)
 		w.Work(s, "ann")
@@ -86,16 +92,19 @@ func TestGatesChangeUnderWay(t *testing.T) {
 				}
 			}
 		}
+
 		if standing := w.Accepted(s, "ann", u); standing.Fresh != 10 {
 			t.Errorf("%+v", standing)
 		}
 		if len(w.Gates.By) != 2 || len(w.Gates.By[0]) != 0 || !slices.Equal(w.Gates.By[1], []string{"blank"}) {
 			t.Errorf("judged by %v", w.Gates.By)
 		}
+
 		c := w.Show("c")
 		if a := c.Amendments; !slices.Equal(c.Gates, []string{"blank"}) || len(a) != 1 || a[0].Gates != "blank" || a[0].Author != "ann" || a[0].Reason != "flat pictures came through" {
 			t.Errorf("%+v", c)
 		}
+
 		w.Check(coordinatortest.Covered)
 		if a := w.Steer("gates", `{"gates":[]}`).Amendments; a[1].Gates != "none" {
 			t.Errorf("%+v", a)
@@ -134,6 +143,7 @@ func TestUnsupportedSettings(t *testing.T) {
 		if c := w.Show("c"); !strings.Contains(c.Waiting, `settings.fidelity: generator "shapes" has no settings`) {
 			t.Errorf("it waits for %q", c.Waiting)
 		}
+
 		bob := w.join(loop.Worker{Name: "bob", Settings: map[string]loop.Choices{"shapes": {"fidelity": {"draft", "final"}}}})
 		if units := w.Next(old, 1); len(units) > 0 {
 			t.Errorf("leased %v to a worker that would make drafts", units)
@@ -141,6 +151,7 @@ func TestUnsupportedSettings(t *testing.T) {
 		if units := w.Next(bob, 1); len(units) != 1 {
 			t.Errorf("leased %v to a worker that has the setting; it waits for %q", units, w.Show("c").Waiting)
 		}
+
 		for set, why := range map[string]string{
 			"{fidelity: finale}": `does not know the value \"finale\"`,
 			"{fidelty: final}":   "has no such setting",
@@ -161,6 +172,7 @@ func TestMisfit(t *testing.T) {
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, `"halt":"no connected worker has generator shapes"`) {
 			t.Error(status)
 		}
+
 		bad := w.joinWith("ann", "mask.png")
 		if units := w.Next(bad, 1); len(units) > 0 {
 			t.Fatalf("leased %v", units)
@@ -172,6 +184,7 @@ func TestMisfit(t *testing.T) {
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, why) {
 			t.Error(status)
 		}
+
 		answer := w.Request("POST", "/v1/campaigns", "name: d\nspace: lab\npolicy: plain\ngenerator: shapes\ngates: [blank]\n"+twoHundred)
 		var refused api.Problem
 		if err := json.Unmarshal(answer.Body.Bytes(), &refused); err != nil || answer.Code != 422 || !strings.Contains(answer.Body.String(), why) || !strings.Contains(answer.Body.String(), "leave") {
@@ -198,14 +211,17 @@ func TestMemoryThatNoGPUHas(t *testing.T) {
 		if c := w.Show("c"); !strings.Contains(c.Waiting, why) {
 			t.Errorf("it waits for %q", c.Waiting)
 		}
+
 		answer := w.Request("POST", "/v1/campaigns", "name: d\nspace: lab\npolicy: plain\ngenerator: shapes\n"+twoHundred)
 		if answer.Code != 422 || !strings.Contains(answer.Body.String(), "on a GPU with 60000 MiB") {
 			t.Errorf("%d %s", answer.Code, answer.Body)
 		}
+
 		large := join("large", 81_559)
 		if units := w.Next(small, 1); len(units) > 0 {
 			t.Errorf("leased %v to a worker whose card is too small", units)
 		}
+
 		cards := func(others int64) {
 			w.Coord.Cards(large, []loop.Card{{ID: "GPU-a", Memory: 81_559, Others: others}})
 			w.Settle()
@@ -214,6 +230,7 @@ func TestMemoryThatNoGPUHas(t *testing.T) {
 		if units, c := w.Next(large, 1), w.Show("c"); len(units) > 0 || !strings.Contains(c.Waiting, "has more than 51559 MiB free of other programs") {
 			t.Errorf("leased %v to a worker whose card another program has; it waits for %q", units, c.Waiting)
 		}
+
 		w.Campaign("name: e\n" + twoHundred) // that program may end
 		cards(0)
 		if units := w.Next(large, 1); len(units) != 1 {

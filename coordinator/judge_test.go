@@ -31,6 +31,7 @@ func TestSweptAgain(t *testing.T) {
 		for _, u := range units {
 			w.Stage("ann", u)
 		}
+
 		w.Join("ann", announced)
 		if w.Lake.IsStaged("ann", settled) {
 			t.Error("what is settled is still staged")
@@ -51,6 +52,7 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 		if got := w.Accepted(bob, "bob", u); got.Fresh != 10 {
 			t.Errorf("another's unit stood %+v", got)
 		}
+
 		w.Check(coordinatortest.Exact)
 		judged := len(w.Gates.Judged)
 		for _, session := range []string{ann, "nobody", ""} {
@@ -61,17 +63,21 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 				t.Error("what nothing is open of is not swept")
 			}
 		}
+
 		if len(w.Gates.Judged) != judged {
 			t.Error("a delivery of which nothing is open was gated")
 		}
 		if got, err := w.Redeliver(ann, "ann", u); err != nil || got.Again || got.Duplicate != 10 {
 			t.Errorf("a duplicate whose bytes were swept stood %+v, %v", got, err)
 		}
+
 		w.Check(coordinatortest.Exact)
+
 		// Two at once: both pass the gates, one is fresh.
 		u = w.Next(ann, 1)[0]
 		w.Stage("ann", u)
 		w.Stage("bob", u)
+
 		answers := make(chan loop.Standing, 2)
 		for session, name := range map[string]string{ann: "ann", bob: "bob"} {
 			go func() {
@@ -82,17 +88,21 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 				answers <- standing
 			}()
 		}
+
 		first, second := <-answers, <-answers
 		if first.Fresh+second.Fresh != 10 || first.Duplicate+second.Duplicate != 10 {
 			t.Errorf("two deliveries of one unit stood %+v and %+v", first, second)
 		}
+
 		w.Settle()
 		w.Check(coordinatortest.Exact)
+
 		// An attempt that was never requested, and an index beyond the reservation.
 		stale := u
 		stale.Attempt = 5
 		beyond := u
 		beyond.First = 5000
+
 		for _, c := range []struct {
 			unit loop.Unit
 			want loop.Standing
@@ -102,6 +112,7 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 			}
 			w.Check(coordinatortest.Exact)
 		}
+
 		// A unit of no round is the worker's mistake, for good.
 		for _, change := range []func(*loop.Unit){
 			func(u *loop.Unit) { u.Campaign = "other" }, func(u *loop.Unit) { u.Round = 9 }, func(u *loop.Unit) { u.Count = 0 },
@@ -113,6 +124,7 @@ func TestDuplicateAndUnleasedDeliveries(t *testing.T) {
 				t.Errorf("%s: %v", lie.ID(), err)
 			}
 		}
+
 		w.Work(ann, "ann")
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 	})
@@ -127,6 +139,7 @@ func TestStagingGone(t *testing.T) {
 		if got, err := w.Redeliver(s, "ann", u); err != nil || got != (loop.Standing{Again: true}) {
 			t.Errorf("got %+v, %v", got, err)
 		}
+
 		w.Check(coordinatortest.Exact)
 		if again := w.Next(s, 1); len(again) != 1 || again[0] != u {
 			t.Errorf("leased %v next, want %s", again, u.ID())
@@ -149,10 +162,12 @@ func TestLyingDelivery(t *testing.T) {
 				return &loop.Error{Field: "samples[3].digest", Problem: "the bytes have another digest"}
 			}
 		})
+
 		_, err := w.Deliver(ann, "ann", u)
 		if refused, ok := errors.AsType[*loop.Error](err); !ok || refused.Field != "samples[3].digest" || errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("got %v, want the refusal", err)
 		}
+
 		w.Check(coordinatortest.Exact)
 		w.Gates.Set(func(g *coordinatortest.Gates) {
 			g.Refuse = func(*loop.Delivery) error { return loop.NotFound("round", "there is no round 1") }
@@ -161,16 +176,19 @@ func TestLyingDelivery(t *testing.T) {
 		if _, err := w.Deliver(bob, "bob", v); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a failed lookup was told to the worker as %v", err)
 		}
+
 		w.Check(coordinatortest.Exact)
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = nil })
 		w.Accepted(bob, "bob", v)
 		w.Pass(2 * time.Second) // the pause after a failure
+
 		for _, leased := range w.Next(ann, 100) {
 			if leased == u {
 				t.Errorf("the liar was leased %s again", u.ID())
 			}
 			w.Accepted(ann, "ann", leased)
 		}
+
 		if leased := w.Next(bob, 1); len(leased) != 1 || leased[0] != u {
 			t.Errorf("bob was leased %v, want %s", leased, u.ID())
 		}
@@ -199,6 +217,7 @@ func TestFailuresAreUnknown(t *testing.T) {
 					}
 					return "", ""
 				}
+
 				w.Campaign(coordinatortest.OneRound)
 				s := w.Join("ann")
 				u := w.Next(s, 1)[0]
@@ -209,10 +228,12 @@ func TestFailuresAreUnknown(t *testing.T) {
 				if !w.Lake.IsStaged("ann", u) {
 					t.Error("a unit without a verdict was swept (C9)")
 				}
+
 				w.Check(coordinatortest.Exact)
 				if c := w.Show("c"); c.Committed+c.Rejected != 0 {
 					t.Errorf("counted %+v", c.Counts)
 				}
+
 				fail(w, nil)
 				if got, err := w.Redeliver(s, "ann", u); err != nil || got.Fresh != 10 {
 					t.Errorf("the second delivery stood %+v, %v", got, err)
@@ -249,6 +270,7 @@ func TestGateThatCannotTell(t *testing.T) {
 						held[u] = true
 					}
 				}
+
 				for u := range held { // it is delivered again
 					if _, err := w.Redeliver(s, "ann", u); err == nil {
 						delete(held, u)
@@ -256,15 +278,18 @@ func TestGateThatCannotTell(t *testing.T) {
 				}
 				w.Pass(5 * time.Second)
 			}
+
 			return of
 		}
 		makes(10)
 		if of := makes(20); of["c"] > 6 || of["d"] < 34 {
 			t.Errorf("units are made of %v", of)
 		}
+
 		if c := w.Show("c"); !strings.Contains(c.Waiting, "the gate cannot tell") {
 			t.Errorf("it waits for %q", c.Waiting)
 		}
+
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = nil })
 		makes(20)
 		if c := w.Show("c"); c.Pending+c.InFlight != c.Requested-c.Committed || c.Committed < 90 || len(held) > 0 {
@@ -279,6 +304,7 @@ func TestGateThatLoads(t *testing.T) {
 	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 		w.Campaign("name: c\nseed: 7\nsamples: 2000\nlearn_from: [{model_line: net}]\n")
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = func(*loop.Delivery) error { return loop.ErrGateLoading } })
+
 		s := w.Join("ann")
 		held := w.Next(s, 10)
 		for _, u := range held {
@@ -286,12 +312,14 @@ func TestGateThatLoads(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		w.Coord.View(func(s *state.State, l *coordinator.Leadership) {
 			campaign, _ := s.Campaign("c")
 			if l.Obstacles(s, campaign.Campaign).Retrying {
 				t.Error("loading is reported as a failed unit")
 			}
 		})
+
 		for range 50 { // longer than Timeouts.KeepTimeout
 			w.Pass(20 * time.Second)
 			if _, err := w.Redeliver(s, "ann", held[0]); !errors.Is(err, loop.ErrUnavailable) {
@@ -301,6 +329,7 @@ func TestGateThatLoads(t *testing.T) {
 				t.Fatalf("%v was leased", leased)
 			}
 		}
+
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Refuse = nil })
 		for _, u := range held {
 			if standing, err := w.Redeliver(s, "ann", u); err != nil || standing.Fresh != u.Count {
@@ -328,11 +357,13 @@ func TestUnitThatIsNeverJudged(t *testing.T) {
 				return nil
 			}
 		})
+
 		w.Stage("ann", u)
 		w.Work(bob, "bob")
 		if c := w.Show("c"); c.Committed != 190 {
 			t.Errorf("one of %d units is with ann: %+v", 20, c.Counts)
 		}
+
 		kept := time.Now()
 		for {
 			_, err := w.Redeliver(ann, "ann", u)
@@ -342,11 +373,13 @@ func TestUnitThatIsNeverJudged(t *testing.T) {
 				}
 				break
 			}
+
 			if got := w.Next(bob, 1); len(got) > 0 {
 				t.Fatalf("bob was leased %v", got)
 			}
 			w.Pass(10 * time.Second)
 		}
+
 		w.Pass(5 * time.Second)
 		w.Check(coordinatortest.Exact)
 		w.Work(bob, "bob")
@@ -415,6 +448,7 @@ func TestLongOutage(t *testing.T) {
 		w.Campaign("name: c\nseed: 7\nsamples: 5000\nlearn_from: [{model_line: net}]\n")
 		s := w.Join("ann")
 		w.FailWrites("parts", errors.New("disk full"))
+
 		held := map[loop.Unit]bool{}
 		for range 2 * 60 {
 			for _, u := range w.Next(s, 2) {
@@ -428,9 +462,11 @@ func TestLongOutage(t *testing.T) {
 			}
 			w.Pass(time.Minute)
 		}
+
 		if len(held) > leader.MaxKept(2) {
 			t.Errorf("%d units were made", len(held))
 		}
+
 		w.FailWrites("parts", nil)
 		for over := time.Now(); len(held) > 0; w.Pass(10 * time.Second) {
 			for u := range held {
@@ -442,6 +478,7 @@ func TestLongOutage(t *testing.T) {
 				t.Fatalf("%d units are still kept", len(held))
 			}
 		}
+
 		w.Work(s, "ann")
 		w.Ends("c", "done", api.Counts{Requested: 5000, Committed: 5000})
 	})
@@ -455,6 +492,7 @@ func TestNothingCanBeStaged(t *testing.T) {
 		u := w.Next(ann, 1)[0]
 		w.Work(bob, "bob")
 		w.FailWrites("staging", errors.New("disk full"))
+
 		for range 60 {
 			if a := w.Request("PUT", "/v1/staging/ann/"+u.ID()+"/"+loop.Bundle, "bytes"); a.Code < 500 {
 				t.Fatalf("%d %s", a.Code, a.Body)
@@ -464,6 +502,7 @@ func TestNothingCanBeStaged(t *testing.T) {
 				t.Fatalf("bob was leased %v", got)
 			}
 		}
+
 		if c := w.Show("c"); c.Committed != 90 || !strings.Contains(c.Waiting, "disk full") {
 			t.Errorf("%+v, waits for %q", c.Counts, c.Waiting)
 		}
@@ -487,6 +526,7 @@ func TestCloseWithWhatIsNeverJudged(t *testing.T) {
 			_, _ = w.Redeliver(s, "ann", u)
 			w.Pass(5 * time.Second)
 		}
+
 		if c := w.Show("c"); !c.Ended() {
 			t.Errorf("%s, and waits for %q", c.State, c.Waiting)
 		}
@@ -501,6 +541,7 @@ func TestOutageIsNotPaidFor(t *testing.T) {
 		ann, bob := w.Join("ann"), w.Join("bob")
 		w.Takes(ann, "ann", w.Next(ann, 1)[0], 10)
 		w.FailWrites("parts", errors.New("disk full"))
+
 		units := w.Next(ann, 3)
 		for range 5 {
 			for _, u := range units {
@@ -508,6 +549,7 @@ func TestOutageIsNotPaidFor(t *testing.T) {
 					t.Fatalf("got %v", err)
 				}
 			}
+
 			w.Pass(20 * time.Second)
 			for _, u := range w.Next(bob, 2) {
 				if slices.Contains(units, u) {
@@ -519,19 +561,23 @@ func TestOutageIsNotPaidFor(t *testing.T) {
 			}
 			w.Check(coordinatortest.Exact)
 		}
+
 		w.FailWrites("parts", nil)
 		for _, u := range units[:2] {
 			w.Accepted(ann, "ann", u)
 		}
+
 		w.Pass(coordinator.ReportEvery)
 		if got := w.spent().Millis; got != 40 {
 			t.Errorf("four units of 10 ms cost %d", got)
 		}
+
 		w.Coord.Leave(ann, errors.New("gone"))
 		w.Pass(w.Coord.ReconnectWindow()) // she may come back with it
 		if got := w.Next(bob, 9); !slices.Contains(got, units[2]) {
 			t.Errorf("bob was leased %v, without %s", got, units[2].ID())
 		}
+
 		w.Takes(bob, "bob", units[2], 10)
 		w.Pass(2 * coordinator.ReportEvery)
 		if got := w.spent().Millis; got != 50 {
@@ -551,6 +597,7 @@ func TestSpacesDoNotMix(t *testing.T) {
 		if len(units) != 20 {
 			t.Fatalf("%d units", len(units))
 		}
+
 		done := make(chan error, len(units))
 		for _, u := range units {
 			w.Stage("ann", u)
@@ -562,6 +609,7 @@ func TestSpacesDoNotMix(t *testing.T) {
 				done <- err
 			}()
 		}
+
 		for range units {
 			if err := <-done; err != nil {
 				t.Error(err)
@@ -595,6 +643,7 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 				}()
 			}
 		}
+
 		const all = 800
 		left, before := all, 0
 		deliver(w.Next(s, all), func() { left-- })
@@ -605,6 +654,7 @@ func TestGatesJudgeWhatIsUrgentFirst(t *testing.T) {
 		w.Idle(10 * slow)
 		mu.Lock()
 		defer mu.Unlock()
+
 		if left > 0 || took == 0 || took > 2*slow+time.Second || before > all/2 {
 			t.Errorf("the urgent one had its answers after %v and %d units of the other, of which %d are left", took, before, left)
 		}

@@ -76,6 +76,7 @@ func withStage(t *testing.T, o coordinator.Options, stage *realStage, workers in
 		var running sync.WaitGroup
 		defer running.Wait()
 		defer stop()
+
 		for i := range workers {
 			name := fmt.Sprint("w", i)
 			session := w.Join(name)
@@ -98,9 +99,11 @@ func (w *world) generate(ctx context.Context, session, name string, each time.Du
 		case <-ctx.Done():
 			return
 		}
+
 		if w.Coord.Ask(session, 1) != nil {
 			return
 		}
+
 		var u loop.Unit
 		select {
 		case lease := <-w.Box(session):
@@ -108,8 +111,10 @@ func (w *world) generate(ctx context.Context, session, name string, each time.Du
 		case <-ctx.Done():
 			return
 		}
+
 		took := each * time.Duration(u.Count)
 		w.Idle(took)
+
 		d := loop.Delivery{Worker: name, Unit: u, Generator: coordinatortest.Shapes, Millis: took.Milliseconds()}
 		for i := range u.Count {
 			from := len(d.Bytes)
@@ -158,6 +163,7 @@ func TestSlowGateStallsNoOthers(t *testing.T) {
 		if took := w.takes("early", 40, 10, "gates: []"); took > 3*time.Second {
 			t.Errorf("before the worker's first verdict, a campaign without gates takes %s", took)
 		}
+
 		w.Pass(5 * time.Minute)
 		if c := w.Show("bulk"); c.Committed < 250 || c.InFlight > 350 || c.Completion.Limit != api.LimitGates {
 			t.Errorf("after five minutes: %+v, %+v", c.Counts, c.Completion)
@@ -236,6 +242,7 @@ func TestForecastAtGates(t *testing.T) {
 				open = append(open, fmt.Sprint("c", i))
 				w.Must("POST", "/v1/campaigns", document(open[i], slots*(40+rng.IntN(120)), 5+rng.IntN(45), "gates: [blank], priority: "+[]string{"low", "normal", "high"}[rng.IntN(3)]))
 			}
+
 			for len(open) > 0 {
 				w.Pass(2 * time.Second)
 				open = slices.DeleteFunc(open, func(name string) bool {
@@ -245,9 +252,11 @@ func TestForecastAtGates(t *testing.T) {
 						latest, _ := time.Parse(time.RFC3339, e.Latest)
 						forecasts[name] = append(forecasts[name], [3]time.Time{time.Now(), earliest, latest})
 					}
+
 					if c.State != api.CampaignDone {
 						return false
 					}
+
 					end := time.Now().Add(-time.Second)
 					for range 5 {
 						f := forecasts[name][rng.IntN(len(forecasts[name]))]
@@ -265,6 +274,7 @@ func TestForecastAtGates(t *testing.T) {
 			}
 		})
 	}
+
 	slices.Sort(widths)
 	all, width := within+early+late, widths[len(widths)/2]
 	t.Logf("of %d forecasts %d hold, %d end earlier and %d later; the median width is %.0f %% of the remaining time", all, within, early, late, 100*width)

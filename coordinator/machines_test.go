@@ -24,6 +24,7 @@ func TestBadWorkersAreHeld(t *testing.T) {
 				return "", ""
 			}
 		})
+
 		bad, good := w.Join("bad"), w.Join("good")
 		slow := w.Next(good, 1)
 		if made := w.Work(bad, "bad"); made != 1 {
@@ -35,15 +36,18 @@ func TestBadWorkersAreHeld(t *testing.T) {
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, "no other worker has delivered yet, the last by gate blank") || strings.Contains(status, "the last by gate blank: one colour") {
 			t.Error(status)
 		}
+
 		for _, u := range slow {
 			w.Accepted(good, "good", u)
 		}
+
 		if n := w.Work(bad, "bad"); n > 3 {
 			t.Errorf("%d more units of the bad one", n)
 		}
 		if status := w.Must("GET", "/v1/status", ""); !strings.Contains(status, `"standing":"held","why":"`) {
 			t.Error(status)
 		}
+
 		w.Pass(2 * time.Minute)
 		w.Work(good, "good")
 		if c := w.Show("c"); c.State != api.CampaignDone || c.Committed != 600 || c.Abandoned > 0 {

@@ -67,8 +67,10 @@ func (s *snapshotStore) restorable(w *world) int {
 	w.T.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	w.Lake.Mu.Lock()
 	defer w.Lake.Mu.Unlock()
+
 	for at, content := range s.content {
 		restored, err := state.Restore(bytes.NewReader(content))
 		if err != nil {
@@ -101,10 +103,12 @@ func TestSnapshotsKeepTheirObjects(t *testing.T) {
 			for _, u := range w.Next(s, 100) {
 				w.Accepted(s, "ann", u)
 			}
+
 			w.Pass(coordinator.CompactEvery)
 			if out := w.collect(); out.PinnedBytes == 0 || store.restorable(w) < 2 {
 				t.Fatalf("nothing is kept for the snapshots: %+v", out)
 			}
+
 			before := w.objects()
 			if replace {
 				if _, err := w.Coord.CollectGarbage(t.Context(), api.Collect{ReplaceSnapshots: true}, func(int64, int64) {}); err != nil || store.restorable(w) != 1 {
@@ -119,6 +123,7 @@ func TestSnapshotsKeepTheirObjects(t *testing.T) {
 					}
 				}
 			}
+
 			if out := w.collect(); out.PinnedBytes != 0 || w.objects() >= before || len(w.missing()) > 0 {
 				t.Errorf("%d objects of %d remain, missing %v: %+v", w.objects(), before, w.missing(), out)
 			}
@@ -150,6 +155,7 @@ func TestScheduledJobs(t *testing.T) {
 		if failing := w.Coord.FailingJobs(); !failing["snapshot"] || failing["gc"] || !strings.Contains(w.Log.String(), "the disk is full") {
 			t.Errorf("failing: %v; log: %s", failing, &w.Log)
 		}
+
 		store.edit(func() { store.full = false })
 		w.Pass(6 * time.Minute)
 		if w.Coord.FailingJobs()["snapshot"] || store.restorable(w) != 1 {

@@ -43,6 +43,7 @@ func TestMoneyIsAHardStop(t *testing.T) {
 			} else if reserved := 20 * outstanding; units > 0 && reserved >= 255-10*units+20 {
 				t.Fatalf("%d units are handed out, which may take %d ms, but %d are left", outstanding, reserved, 255-10*units)
 			}
+
 			units += len(first) + len(second)
 			for _, u := range first {
 				w.Takes(ann, "ann", u, 10)
@@ -52,21 +53,25 @@ func TestMoneyIsAHardStop(t *testing.T) {
 			}
 			w.Check(coordinatortest.Covered)
 		}
+
 		if got := w.spent(); units != 26 || got != (state.Spent{Millis: 260, Micros: 260}) {
 			t.Errorf("%d units, %+v", units, got)
 		}
 		if c := w.Show("c"); c.State != "running" || c.InFlight != 0 || !strings.Contains(c.Waiting, "its money is spent") {
 			t.Errorf("%s, waits for %q", c.State, c.Waiting)
 		}
+
 		w.Pass(w.Coord.ReconnectWindow() + time.Second)
 		c := w.Show("c")
 		if c.State != "done_short" || c.Committed+c.Evaluation.Committed != 260 || c.Committed+c.Abandoned != c.Requested || c.Pending != 0 || c.Rounds != 1 {
 			t.Errorf("%s: %+v %+v, %d rounds", c.State, c.Counts, *c.Evaluation, c.Rounds)
 		}
+
 		why := "money: 0.00026 EUR of 0.00026 EUR are spent"
 		if !slices.ContainsFunc(c.Reasons, func(r string) bool { return strings.HasSuffix(r, "samples abandoned: "+why) }) || len(c.Amendments) != 1 || c.Amendments[0].Reason != why {
 			t.Errorf("%v %+v", c.Reasons, c.Amendments)
 		}
+
 		// The existing samples are published.
 		if r := w.round("c", 1); r.State != api.RoundPublished {
 			t.Errorf("%+v", r)
@@ -85,19 +90,23 @@ func TestMoneyAcrossLeaders(t *testing.T) {
 		for range 4 {
 			w.Takes(s, "ann", w.Next(s, 1)[0], 10)
 		}
+
 		held := w.Next(s, 2)
 		w.Restart()
 		if got := w.spent().Millis; got != 40 {
 			t.Errorf("%d ms are spent, want 40", got)
 		}
+
 		s = w.Join("ann", held...)
 		w.Pass(w.Coord.ReconnectWindow())
 		if units := w.Next(s, 20); len(units) != 0 {
 			t.Errorf("%d units are handed out beside those that nobody knows the time of", len(units))
 		}
+
 		for _, u := range held {
 			w.Takes(s, "ann", u, 10)
 		}
+
 		for units := w.Next(s, 20); len(units) > 0; units = w.Next(s, 20) {
 			for _, u := range units {
 				w.Takes(s, "ann", u, 10)
@@ -119,6 +128,7 @@ func TestMoneyIsRaised(t *testing.T) {
 				w.Takes(s, "ann", u, 10)
 			}
 		}
+
 		// Before it has ended it takes up again as if nothing had been.
 		c := asked[api.Campaign](w, "POST", "/v1/campaigns/c/extend", `{"money": 0.0001}`)
 		if units := w.Next(s, 20); len(units) == 0 || c.Money != .0001 {
@@ -128,15 +138,18 @@ func TestMoneyIsRaised(t *testing.T) {
 				w.Takes(s, "ann", u, 10)
 			}
 		}
+
 		for units := w.Next(s, 20); len(units) > 0; units = w.Next(s, 20) {
 			for _, u := range units {
 				w.Takes(s, "ann", u, 10)
 			}
 		}
+
 		w.Pass(time.Minute)
 		if c := w.Show("c"); c.State != "done_short" || w.spent().Millis != 100 {
 			t.Fatalf("%s, %+v", c.State, w.spent())
 		}
+
 		w.Check(coordinatortest.Exact)
 		made := w.Show("c").Samples
 		asked[api.Campaign](w, "POST", "/v1/campaigns/c/extend", fmt.Sprintf(`{"money": 0.0005, "rounds": 2, "samples": %d}`, made+1000))
@@ -167,6 +180,7 @@ func TestGivenBack(t *testing.T) {
 			if err := w.Coord.Fail(t.Context(), ann, u, ""); err != nil {
 				t.Fatal(err)
 			}
+
 			if got := w.Next(w.Join("bob"), 20); !slices.Contains(got, u) {
 				t.Errorf("bob makes %v, and not %v", got, u)
 			}
@@ -246,21 +260,25 @@ func TestMetersForgetWhoIsGone(t *testing.T) {
 			if err := w.Coord.Fail(t.Context(), s, units[1], "out of memory"); err != nil {
 				t.Fatal(err)
 			}
+
 			w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {
 				if n := l.Leader().RetainedEntries(); n != 1+i { // the meter of this connection, and what each before left with
 					t.Errorf("%d things are remembered, though the worker has failed or delivered all", n)
 				}
 			})
+
 			w.Pass(2 * coordinator.ReportEvery) // all is noted before it leaves, and units[2] is charged when it does
 			w.Coord.Leave(s, nil)
 			w.Pass(time.Minute)
 		}
+
 		s := w.Join("last")
 		for units := w.Next(s, 20); len(units) > 0; units = w.Next(s, 20) {
 			for _, u := range units {
 				w.Takes(s, "last", u, 10)
 			}
 		}
+
 		w.Coord.Leave(s, nil)
 		w.Pass(time.Minute)
 		w.Coord.View(func(_ *state.State, l *coordinator.Leadership) {

@@ -49,17 +49,20 @@ func TestTwoCampaignsOfOneLine(t *testing.T) {
 				return e, nil
 			}
 		})
+
 		ann := w.Join("ann")
 		w.Work(ann, "ann")
 		w.Train("d.1")
 		if c := w.Show("c"); c.Round != 1 || !strings.HasSuffix(c.Waiting, "trained on c@1; net@d.1 is another campaign's, by the evaluation set that it was evaluated on, or by its name") {
 			t.Fatalf("another campaign's version was sealed, and %+v", c)
 		}
+
 		w.Train("c.1.foreign")
 		w.Train("d.2")
 		if c := w.Show("c"); c.Round != 2 {
 			t.Fatalf("its own version was sealed, and %+v", c)
 		}
+
 		w.View.Set(func(v *coordinatortest.View) {
 			var models []string
 			for _, m := range v.Asked[len(v.Asked)-1].Models {
@@ -69,9 +72,11 @@ func TestTwoCampaignsOfOneLine(t *testing.T) {
 				t.Errorf("decided from %s", got)
 			}
 		})
+
 		if judges.asked > 3 {
 			t.Errorf("asked %d times about three versions", judges.asked)
 		}
+
 		w.Work(ann, "ann")
 		w.Train("d.3")
 		w.Train("c.2")

@@ -37,6 +37,7 @@ func TestPoisonSample(t *testing.T) {
 		if c := w.Show("c"); c.Abandoned > 0 || c.Committed == 0 || c.State != api.CampaignPaused {
 			t.Fatalf("while nothing can be made: %+v", c.Counts)
 		}
+
 		broken = false
 		w.Steer("resume", "{}")
 		toil(300)
@@ -62,6 +63,7 @@ func TestFailureIsReportedAfterPoisonSample(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			w.Pass(10 * time.Second)
 			if c := w.Show("c"); c.Rejected == 2 {
 				if !strings.HasSuffix(c.Waiting, "this failed: out of memory") {
@@ -96,11 +98,13 @@ func TestFailingCampaignBacksOffAndPauses(t *testing.T) {
 		if work(20); w.Show("daily").State != api.CampaignDone {
 			t.Errorf("after 20 s the other campaign has %+v", w.Show("daily").Counts)
 		}
+
 		work(110)
 		c := w.Show("urgent")
 		if c.State != api.CampaignPaused || !strings.Contains(c.Steered.Reason, "a texture is missing") || failures > 12 || c.Abandoned > 0 {
 			t.Fatalf("%s after %d failures: %+v", c.State, failures, c.Steered)
 		}
+
 		w.Pass(10 * time.Second)
 		w.Must("POST", "/v1/campaigns/urgent/resume", "{}")
 		if len(w.Next(s, 1)) != 1 {

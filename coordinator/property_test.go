@@ -51,6 +51,7 @@ func TestAnyFleet(t *testing.T) {
 	if testing.Short() {
 		seeds = 4
 	}
+
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			o := coordinator.Options{ReconnectWindow: 5 * time.Second,
@@ -72,10 +73,12 @@ func (f *fleet) play(steps int) {
 		}
 		return "", ""
 	}
+
 	f.Campaign("name: c\nseed: 7\nsamples: 240\nrounds: 3\nmax_attempts: 2\nevaluation: {target: 30}\nlearn_from: [{model_line: net}]\n")
 	for _, name := range []string{"ann", "bob", "carl", "dora"} {
 		f.workers = append(f.workers, &hand{name: name})
 	}
+
 	losses := rand.New(rand.NewPCG(f.random.Uint64(), 1))
 	f.Lose = func() coordinatortest.Loss {
 		if !f.lossy.Load() || losses.IntN(4) > 0 {
@@ -83,6 +86,7 @@ func (f *fleet) play(steps int) {
 		}
 		return pick(losses, []coordinatortest.Loss{coordinatortest.CommandLost, coordinatortest.AnswerLost, coordinatortest.CommandLate})
 	}
+
 	f.lossy.Store(f.random.IntN(2) == 0)
 	for range steps {
 		f.step()
@@ -101,6 +105,7 @@ func (f *fleet) hold() {
 	if time.Since(f.led) > f.window {
 		mode = coordinatortest.Covered
 	}
+
 	f.Check(mode)
 	f.Node.View(func(s *state.State) {
 		for _, u := range f.acknowledged {
@@ -123,10 +128,12 @@ func (f *fleet) step() {
 		h.session = f.Join(h.name, h.units...)
 		return
 	}
+
 	if f.random.IntN(25) == 0 {
 		f.steer(h)
 		return
 	}
+
 	switch action := f.random.IntN(100); {
 	case action < 35:
 		h.units = append(h.units, f.Next(h.session, 1+f.random.IntN(4))...)
@@ -204,6 +211,7 @@ func (f *fleet) close() {
 		f.Pass(3 * time.Minute) // staged leases, pauses and windows end
 		f.hold()
 	}
+
 	for range 2 {
 		c := f.Show("c")
 		if c.State != "closed" || !c.Ended() || c.Requested != c.Committed+c.Abandoned || c.Requested+c.GivenUp != 240 ||
@@ -223,6 +231,7 @@ func (f *fleet) hand(h *hand, u loop.Unit, staged bool) {
 	} else {
 		_ = f.Lake.Sweep(f.T.Context(), h.name, u.ID())
 	}
+
 	f.delivered = append(f.delivered, u)
 	standing, err := f.Redeliver(h.session, h.name, u)
 	switch {
@@ -254,6 +263,7 @@ func (f *fleet) revokeOne() {
 	if len(rows) == 0 {
 		return
 	}
+
 	row := pick(f.random, rows)
 	for _, c := range f.View.Changes() {
 		part := coordinatortest.PartOf(&c)
@@ -279,16 +289,19 @@ func (f *fleet) finish() {
 	f.broken = false
 	f.lossy.Store(false)
 	f.Gates.Set(func(g *coordinatortest.Gates) { g.Broken = nil })
+
 	for _, h := range f.workers {
 		if h.session != "" {
 			f.Coord.Leave(h.session, errors.New("the end"))
 		}
 	}
+
 	s := f.Join("zoe")
 	if f.random.IntN(3) == 0 && f.Show("c").State != "done" && f.Show("c").State != "done_short" {
 		f.close()
 		return
 	}
+
 	for range 50 {
 		f.Must("POST", "/v1/campaigns/c/resume", "")
 		f.Work(s, "zoe")
@@ -299,6 +312,7 @@ func (f *fleet) finish() {
 		f.Work(s, "zoe")
 		f.seal()
 	}
+
 	f.Check(coordinatortest.Exact)
 	c := f.Show("c")
 	if c.Requested != 240 || c.Committed+c.Abandoned != 240 || c.Evaluation.Committed+c.Evaluation.Abandoned != 90 ||
@@ -308,6 +322,7 @@ func (f *fleet) finish() {
 	if c.Abandoned > 0 && len(c.Reasons) == 0 {
 		f.T.Error("nothing says why samples were abandoned")
 	}
+
 	for n := 1; n <= 3; n++ {
 		for _, name := range []string{"c", "c.eval"} {
 			manifest := f.Must("GET", fmt.Sprintf("/v1/datasets/%s/%d/manifest", name, n), "")

@@ -17,6 +17,7 @@ func TestTogether(t *testing.T) {
 		}
 		return v
 	}
+
 	const refused = ranksPending - 1
 	for name, test := range map[string]struct {
 		v                 *state.ModelVersion

@@ -28,6 +28,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 				return "", ""
 			}
 		})
+
 		w.Campaign("name: c\nsamples: 800\nrounds: 1\ngates: [blank]\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Restart()
@@ -35,6 +36,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		kept := 0
 		for _, part := range w.Lake.Verdicts {
 			for _, row := range part {
@@ -47,6 +49,7 @@ func TestKeptRejectionsSurviveCollectionC32(t *testing.T) {
 				}
 			}
 		}
+
 		if packs := collected.Kinds[len(collected.Kinds)-1]; kept > state.MaxKeptSamples || kept < state.MaxKeptSamples-4 || packs.Objects == 0 {
 			t.Errorf("%d of 320 rejected samples are kept; collected %+v", kept, packs)
 		}
@@ -90,10 +93,12 @@ func TestRejectionDoesNotDelayTheNextRoundC32(t *testing.T) {
 		if c := w.Show("c"); c.Round != 2 || c.Committed != 99 {
 			t.Fatalf("round %d, with %d samples", c.Round, c.Committed)
 		}
+
 		w.Work(s, "ann")
 		if second, revised := w.samplesOf("c", 2), w.samplesOf("c.revised", 1); second != 200 || revised != 100 {
 			t.Errorf("c@2 has %d samples, and c.revised@1 has %d", second, revised)
 		}
+
 		revised := func() string { return asked[api.Dataset](w, "GET", "/v1/datasets/c/1", "").Revised }
 		before := revised()
 		w.reject("r1-t0-i6-a0")
@@ -115,17 +120,20 @@ func TestVersionWaitsBrieflyForReplacementsC32(t *testing.T) {
 			for next := w.Next(s, 1); len(next) > 0; next = w.Next(s, 1) {
 				units = append(units, next...)
 			}
+
 			for i, u := range units {
 				if w.Accepted(s, "ann", u); i == 0 {
 					w.reject(u.Name(0).Key())
 				}
 			}
+
 			if w.Pass(leader.ReplacementGrace / 2); w.samplesOf("c", 1) != -1 {
 				t.Error("c@1 did not wait for the replacement")
 			}
 			if w.Pass(leader.ReplacementGrace); w.samplesOf("c", 1) != want {
 				t.Errorf("with %d rounds, c@1 has %d samples, not %d", rounds, w.samplesOf("c", 1), want)
 			}
+
 			w.Restart()
 			s = w.Join("ann")
 			w.Pass(time.Minute)
@@ -153,6 +161,7 @@ func TestRejectionDuringAPassC28(t *testing.T) {
 				return ctx.Err()
 			}
 		})
+
 		w.Campaign(coordinatortest.FourRounds)
 		s := w.Join("ann")
 		w.Work(s, "ann")

@@ -49,16 +49,19 @@ func TestSealAfterARestart(t *testing.T) {
 		if got := w.Request("POST", seal, `{"rows":4}`); got.Code != 409 || !strings.Contains(got.Body.String(), "seal with 5 to count each example once") {
 			t.Errorf("%d %s", got.Code, got.Body)
 		}
+
 		found.merged = true
 		if got := w.Must("POST", seal, `{"rows":5}`); !strings.Contains(got, `"rows":5,"sealed":true`) {
 			t.Error(got)
 		}
+
 		w.Must("POST", seal, `{"rows":5}`)
 		w.Node.View(func(s *state.State) {
 			if part, _ := s.Part(killed); !slices.Equal(part.Void, []uint32{0, 1, 2}) {
 				t.Errorf("void are %v", part.Void)
 			}
 		})
+
 		receipt := func() loop.Receipt {
 			object, err := w.Lake.Put("parts", w.Coord.Epoch(), 1, []byte("third"))
 			if err != nil {
@@ -74,6 +77,7 @@ func TestSealAfterARestart(t *testing.T) {
 		if got := receipt(); !got.Sealed || got.DuplicateOf == 0 || got.Err != nil {
 			t.Errorf("examples that the sealed version has: %+v", got)
 		}
+
 		found.unposted = 1
 		if got := receipt(); got.Err == nil {
 			t.Errorf("an example that the sealed version has not: %+v", got)
@@ -91,6 +95,7 @@ func TestRanksSealTogether(t *testing.T) {
 		if got := w.Must("POST", seal, `{"rows":5,"rank":1,"ranks":2,"job":"a"}`); !strings.Contains(got, `"sealed":false`) || !strings.Contains(got, "1 of 2 ranks (0)") {
 			t.Error(got)
 		}
+
 		w.Post("net", "1", "rank 0", 5)
 		for range 2 { // the answer got lost
 			if got := w.Must("POST", seal, `{"rows":5,"rank":0,"ranks":2,"job":"a"}`); !strings.Contains(got, `"rows":10,"sealed":true`) {
@@ -112,6 +117,7 @@ func TestPartialEvidenceIsNamed(t *testing.T) {
 		if c := w.Show("c"); !strings.Contains(c.Waiting, "net@1 waits for 1 of 2 ranks (1)") {
 			t.Errorf("the campaign waits for %q", c.Waiting)
 		}
+
 		w.Must("POST", seal, `{"rows":5}`)
 		w.Settle()
 		const want = "net@1 was judged on 5 of 20 examples of c.eval@1"

@@ -211,11 +211,13 @@ func TestDirectUploadsShareCommits(t *testing.T) {
 		if c.pooled {
 			options.Gates = gates
 		}
+
 		inWorld(t, options, func(t *testing.T, w *world) {
 			gates.Gates = w.Gates
 			w.Must("POST", "/v1/spaces", coordinatortest.SpaceDocument)
 			w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
 			w.Must("POST", "/v1/campaigns", document("c", 20*c.unit, c.unit, ""))
+
 			ann := w.Join("ann")
 			var mu sync.Mutex
 			commits, units := map[time.Time]bool{}, 0
@@ -230,8 +232,10 @@ func TestDirectUploadsShareCommits(t *testing.T) {
 				})
 				w.Idle(time.Second / 2)
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
+
 			if n := len(commits); n < c.least || n > c.most || w.Show("c").Committed != uint64(20*c.unit) {
 				t.Errorf("%+v: %d commits of %d units; %+v", c, n, units, w.Show("c").Counts)
 			}

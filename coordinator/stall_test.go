@@ -27,17 +27,20 @@ func (w *world) stalledBy(kind, cause string) {
 func (w *world) stalled(cause string) {
 	w.T.Helper()
 	c, want := w.Show("c"), cause != ""
+
 	listed, attention := asked[api.Status](w, "GET", "/v1/status", "").Campaigns[0], ""
 	for _, item := range asked[api.AttentionList](w, "GET", "/v1/attention", "").Items {
 		if item.Kind == api.AttentionStalled && item.Campaign == "c" {
 			attention = item.Summary
 		}
 	}
+
 	for where, said := range map[string]string{"the campaign": c.Halt, "the status": listed.Halt, "the attention list": attention} {
 		if !strings.Contains(said, cause) || (said != "") != want {
 			w.T.Errorf("%s says %q, want %q", where, said, cause)
 		}
 	}
+
 	if none := strings.Contains(w.Must("GET", "/metrics", ""), "hone_campaigns_halted 0"); none == want {
 		w.T.Errorf("hone_campaigns_halted is 0: %v, want the cause %q", none, cause)
 	}
@@ -141,6 +144,7 @@ func TestStalledWithinARound(t *testing.T) {
 				w.Pass(30 * time.Second)
 				w.Accepted(s, "ann", other)
 			}
+
 			if n := w.Show("c").Committed; n > 20 {
 				w.T.Errorf("the campaign did not have to wait: it has %d samples", n)
 			}
@@ -176,6 +180,7 @@ func TestInvalidTiltPausesTheCampaign(t *testing.T) {
 		if !strings.Contains(w.Must("GET", "/metrics", ""), `hone_campaign_stalled{campaign="c",cause="paused"} 1`) {
 			t.Error("the metrics do not report the pause")
 		}
+
 		w.evidence(nil)
 		w.Steer("resume", "{}")
 		w.Pass(time.Minute)

@@ -26,11 +26,13 @@ func TestCampaignEndsExact(t *testing.T) {
 		if c := w.Show("c"); c.Waiting != "a worker with generator shapes" || c.Pending != 100 {
 			t.Errorf("without workers: %+v", c)
 		}
+
 		s := w.Join("ann")
 		units := w.Next(s, 2)
 		if c := w.Show("c"); len(units) != 2 || c.InFlight != 20 || c.Pending != 80 || c.Waiting != "" {
 			t.Errorf("leased %v: %+v", units, c)
 		}
+
 		w.Check(coordinatortest.Exact)
 		for _, u := range units {
 			if got := w.Accepted(s, "ann", u); got != (loop.Standing{Fresh: 10}) {
@@ -41,9 +43,11 @@ func TestCampaignEndsExact(t *testing.T) {
 			}
 			w.Check(coordinatortest.Exact)
 		}
+
 		if n := w.Work(s, "ann"); n != 8 {
 			t.Errorf("%d more units", n)
 		}
+
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 		if d := w.Must("GET", "/v1/datasets/c/1", ""); !strings.Contains(d, `"samples":100`) {
 			t.Error(d)
@@ -63,12 +67,14 @@ func TestReplacementAvoidsTheRejectingWorker(t *testing.T) {
 			}
 			return "", ""
 		}
+
 		w.Campaign(coordinatortest.OneRound)
 		ann, bob := w.Join("ann"), w.Join("bob")
 		u := w.Next(ann, 1)[0]
 		if got := w.Accepted(ann, "ann", u); got != (loop.Standing{Fresh: 10, Rejected: 1}) {
 			t.Errorf("stood %+v", got)
 		}
+
 		w.Check(coordinatortest.Exact)
 		for {
 			leased := w.Next(ann, 1)
@@ -80,6 +86,7 @@ func TestReplacementAvoidsTheRejectingWorker(t *testing.T) {
 			}
 			w.Accepted(ann, "ann", leased[0])
 		}
+
 		w.Check(coordinatortest.Exact)
 		for range 10 {
 			u := w.Next(bob, 1)[0]
@@ -103,6 +110,7 @@ func TestAbandonedIsDoneShort(t *testing.T) {
 			}
 			return "", ""
 		}
+
 		w.Campaign(coordinatortest.OneRound + "max_attempts: 3\n")
 		w.Work(w.Join("ann"), "ann")
 		w.Ends("c", "done_short", api.Counts{Requested: 100, Committed: 99, Rejected: 3, Abandoned: 1})
@@ -123,6 +131,7 @@ func TestUnitsComeBack(t *testing.T) {
 		if len(kept) != 10 || len(w.Next(bob, 1)) != 0 {
 			t.Fatalf("ann has %d units", len(kept))
 		}
+
 		w.Check(coordinatortest.Exact)
 		woken := func(after time.Duration, cause func()) {
 			t.Helper()
@@ -130,6 +139,7 @@ func TestUnitsComeBack(t *testing.T) {
 			if err := w.Coord.Ask(bob, 1); err != nil {
 				t.Fatal(err)
 			}
+
 			w.Settle()
 			cause()
 			lease := <-w.Box(bob)
@@ -140,11 +150,13 @@ func TestUnitsComeBack(t *testing.T) {
 			w.Accepted(bob, "bob", lease.Unit)
 			w.Check(coordinatortest.Exact)
 		}
+
 		woken(time.Second, func() { // the pause after a failure
 			if err := w.Coord.Fail(t.Context(), ann, kept[0], "out of memory"); err != nil {
 				t.Error(err)
 			}
 		})
+
 		// Nothing happens but that time passes: a hung lease comes back by itself.
 		woken(58*time.Second, func() {})
 		woken(0, func() { w.Coord.Leave(ann, errors.New("gone")) })
@@ -154,6 +166,7 @@ func TestUnitsComeBack(t *testing.T) {
 		if err := w.Coord.Fail(t.Context(), ann, kept[1], "late"); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a session that has left failed a unit: %v", err)
 		}
+
 		w.Work(bob, "bob")
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 	})
@@ -168,6 +181,7 @@ func TestLoneLeaseExpires(t *testing.T) {
 		if n := len(w.Next(s, 10)); n != 10 {
 			t.Fatalf("%d units", n)
 		}
+
 		w.Pass(61 * time.Second)
 		if c := w.Show("c"); c.InFlight != 0 || c.Pending != 100 {
 			t.Errorf("after the lease: %+v", c.Counts)
@@ -185,9 +199,11 @@ func TestWhoWaits(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if err := w.Coord.Ask(eve, 0); err != nil {
 			t.Fatal(err)
 		}
+
 		w.Campaign("name: c\nsamples: 30\n")
 		if a, b, e := len(w.Box(ann)), len(w.Box(bob)), len(w.Box(eve)); a != 1 || b != 2 || e != 0 {
 			t.Errorf("of three units ann has %d, bob %d and eve %d; want 1, 2 and 0", a, b, e)
@@ -206,12 +222,15 @@ func TestRejoin(t *testing.T) {
 		if err := w.Coord.Ask(old, 1); err != nil {
 			t.Fatal(err)
 		}
+
 		fresh := w.Join("ann", units[0], units[2])
 		if err := w.Coord.Ask(old, 1); !errors.Is(err, loop.ErrUnavailable) || len(w.Box(old)) > 0 {
 			t.Errorf("the old session was answered %v, and leased %d", err, len(w.Box(old)))
 		}
+
 		w.Coord.Leave(old, errors.New("late news"))
 		w.Check(coordinatortest.Exact)
+
 		// An unannounced unit is open again, and an announced one is not.
 		if again := w.Next(fresh, 10); len(again) != 1 || again[0] != units[1] {
 			t.Errorf("leased %v, want %s alone", again, units[1].ID())
@@ -253,10 +272,12 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 		if reserved == 0 || reserved >= 1000 {
 			t.Fatalf("%d of 1000 reserved: the test needs some of both", reserved)
 		}
+
 		w.Restart()
 		if c := w.Show("c"); c.Committed != 10 || c.InFlight != 0 {
 			t.Errorf("after the restart: %+v", c.Counts)
 		}
+
 		// ann announces what she has, settled or not, and delivers one of it.
 		ann = w.Join("ann", annHas...)
 		if c := w.Show("c"); c.InFlight != 20 {
@@ -265,19 +286,23 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 		if got := w.Accepted(ann, "ann", annHas[1]); got.Fresh != 10 {
 			t.Errorf("%+v", got)
 		}
+
 		carl := w.Join("carl")
 		early := w.Next(carl, 1000)
 		if len(early) == 0 {
 			t.Error("nothing above the inherited reservation is leased")
 		}
+
 		for _, u := range early {
 			if u.First < reserved {
 				t.Errorf("%s is below the inherited %d and was leased within the window (C2)", u.ID(), reserved)
 			}
 		}
+
 		w.Check(coordinatortest.Counted)
 		w.Pass(10 * time.Second)
 		w.Check(coordinatortest.Exact)
+
 		late := w.Next(carl, 1000)
 		below := uint64(0)
 		for _, u := range late {
@@ -290,9 +315,11 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 				}
 			}
 		}
+
 		if below != reserved-30 {
 			t.Errorf("%d indices below the inherited %d are leased after the window, want all but ann's 30", below, reserved)
 		}
+
 		// bob returns late, with units that were leased to carl meanwhile: the first delivery counts.
 		bob = w.Join("bob", bobHas...)
 		w.Accepted(bob, "bob", bobHas[0])
@@ -300,6 +327,7 @@ func TestRestartWithinReconnectWindow(t *testing.T) {
 		for _, u := range append(early, late...) {
 			w.Accepted(carl, "carl", u)
 		}
+
 		w.Accepted(ann, "ann", annHas[2])
 		if got := w.Accepted(bob, "bob", bobHas[1]); got.Duplicate != 10 {
 			t.Errorf("bob's second unit stood %+v", got)
@@ -318,6 +346,7 @@ func TestStaleWithinReconnectWindow(t *testing.T) {
 			}
 			return "", ""
 		}
+
 		w.Campaign("name: c\nseed: 7\nsamples: 1000\n")
 		ann, bob := w.Join("ann"), w.Join("bob")
 		u := w.Next(ann, 1)[0]
@@ -325,14 +354,17 @@ func TestStaleWithinReconnectWindow(t *testing.T) {
 		if got, err := w.Redeliver(ann, "ann", u); err != nil || got.Rejected != 1 {
 			t.Fatalf("got %+v, %v", got, err)
 		}
+
 		replacement := w.Next(bob, 1)[0]
 		if replacement.First != 3 || replacement.Attempt != 1 {
 			t.Fatalf("bob makes %s", replacement.ID())
 		}
+
 		w.Restart()
 		if got, err := w.Redeliver("", "ann", u); err != nil || got.Stale != 1 || got.Duplicate != 9 {
 			t.Errorf("delivered once more: %+v, %v", got, err)
 		}
+
 		for _, early := range w.Next(w.Join("carl"), 1000) {
 			if early.First == 3 {
 				t.Errorf("%s is leased within the window, and bob makes it", early.ID())
@@ -350,11 +382,13 @@ func TestGivenBackBeforeOffered(t *testing.T) {
 		held := w.Next(w.Join("ann"), 10)
 		w.Restart()
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Broken = func() error { return errors.New("not yet") } })
+
 		for _, u := range held {
 			if _, err := w.Deliver("", "ann", u); !errors.Is(err, loop.ErrUnavailable) {
 				t.Error(err)
 			}
 		}
+
 		w.Gates.Set(func(g *coordinatortest.Gates) { g.Broken = nil })
 		w.Check(coordinatortest.Exact)
 		w.Pass(patience.MinBackoff + coordinator.ReportEvery) // nothing of the campaign is leased while nothing can be judged
@@ -373,6 +407,7 @@ func TestRevokeReopens(t *testing.T) {
 		w.Work(s, "ann")
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100})
 		manifest := w.Must("GET", "/v1/datasets/c/1/manifest", "")
+
 		var revoke state.Revoke
 		for _, c := range w.View.Changes() {
 			if c.Part == nil || len(revoke.Samples) == 3 {
@@ -381,6 +416,7 @@ func TestRevokeReopens(t *testing.T) {
 			row := w.Lake.Samples[c.Part.Object.Key][0]
 			revoke.Samples = append(revoke.Samples, state.RevokedSample{Campaign: "c", Name: row.Name, Reference: c.Sequence, Row: 0})
 		}
+
 		w.Propose(state.Command{Revoke: &revoke})
 		w.Check(coordinatortest.Exact)
 		if c := w.Show("c"); c.State != "running" || c.Pending != 3 {
@@ -389,6 +425,7 @@ func TestRevokeReopens(t *testing.T) {
 		if n := w.Work(s, "ann"); n != 3 {
 			t.Errorf("%d units after the revoke", n)
 		}
+
 		w.Ends("c", "done", api.Counts{Requested: 100, Committed: 100, Replaced: 3})
 		if again := w.Must("GET", "/v1/datasets/c/1/manifest", ""); again != manifest {
 			t.Error("a published version has changed (I8)")
@@ -408,6 +445,7 @@ func TestNotLeading(t *testing.T) {
 		if err := w.Stop(); err != nil {
 			t.Fatal(err)
 		}
+
 		_, _, joined := w.Coord.Join(t.Context(), loop.Worker{Name: "eve"}, nil)
 		_, delivered := coordinatortest.Deliver(w.Coord, s, coordinatortest.Made("ann", u))
 		for name, err := range map[string]error{
@@ -417,6 +455,7 @@ func TestNotLeading(t *testing.T) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
+
 		w.Coord.Leave(s, errors.New("gone"))
 		if answer := w.Request("POST", "/v1/spaces", coordinatortest.SpaceDocument); answer.Code != 503 {
 			t.Errorf("put: %d %s", answer.Code, answer.Body)
@@ -454,14 +493,17 @@ func TestLostTerm(t *testing.T) {
 			waiting <- err
 		}()
 		w.Pass(time.Second)
+
 		// An unreachable second voter: the quorum is lost.
 		if err := w.Node.Admit(t.Context(), w.Node.Cluster(), state.Node{Name: "n2", Instance: "x", URL: "http://n2", Address: "n2", Version: state.LatestVersion}); err != nil {
 			t.Fatal(err)
 		}
+
 		go func() { _ = w.Node.Promote(t.Context(), "n2") }() // is never replicated
 		if err := <-waiting; !errors.Is(err, loop.ErrUnavailable) || !errors.Is(err, replica.ErrLostLeadership) {
 			t.Errorf("got %v", err)
 		}
+
 		close(hold)
 		w.Pass(time.Minute)
 		if err := w.Coord.Ask(s, 1); !errors.Is(err, loop.ErrUnavailable) {
@@ -494,22 +536,27 @@ func TestShownWhileCommitting(t *testing.T) {
 				looked <- n
 			}()
 		}
+
 		leased := make(chan loop.Lease, 8)
 		s, _, err := w.Coord.Join(ctx, loop.Worker{Name: "ann", Slots: 8, Generators: []loop.Generator{coordinatortest.Shapes}}, coordinatortest.Into(leased))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for count := 0; count < 200; {
 			if err := w.Coord.Ask(s, 8); err != nil {
 				t.Fatal(err)
 			}
+
 			leases := []loop.Lease{<-leased}
 			for len(leased) > 0 {
 				leases = append(leases, <-leased)
 			}
+
 			if err := w.Coord.Ask(s, 0); err != nil {
 				t.Fatal(err)
 			}
+
 			done := make(chan error, len(leases))
 			for _, l := range leases {
 				w.Stage("ann", l.Unit)
@@ -519,12 +566,14 @@ func TestShownWhileCommitting(t *testing.T) {
 				}()
 				count += l.Unit.Count
 			}
+
 			for range leases {
 				if err := <-done; err != nil {
 					t.Fatal(err)
 				}
 			}
 		}
+
 		cancel()
 		for range cap(looked) {
 			if n := <-looked; n == 0 {
@@ -549,6 +598,7 @@ func TestNewLeaderLeasesAtOnce(t *testing.T) {
 		if len(leased) == 0 {
 			t.Fatal("nothing is leased")
 		}
+
 		w.Accepted(ann, "ann", leased[0])
 		if took := time.Since(began); took > 110*time.Millisecond {
 			t.Errorf("two commits and a lease took %v", took)

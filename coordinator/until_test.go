@@ -25,12 +25,14 @@ func TestUntil(t *testing.T) {
 				return e, nil
 			}
 		})
+
 		ann := w.Join("ann")
 		w.Work(ann, "ann")
 		w.Train("1")
 		if c := w.Show("c"); c.Round != 2 || c.State != "running" {
 			t.Fatalf("a fifth fails, and the campaign is %+v", c)
 		}
+
 		w.Work(ann, "ann")
 		w.View.Set(func(*coordinatortest.View) { failures = 1 })
 		w.Train("2")
@@ -38,16 +40,19 @@ func TestUntil(t *testing.T) {
 		if c.State != "done" || c.Round != 2 || c.Rounds != 2 || c.Samples != c.Committed || c.Requested != c.Committed || c.Pending != 0 {
 			t.Fatalf("one in a hundred fails, and the campaign is %+v", c)
 		}
+
 		last := c.Amendments[len(c.Amendments)-1]
 		if last.Author != "hone" || !strings.HasPrefix(last.Reason, "until[1]: everything fails 1.0%, at most 4.7% with 95% confidence (asked: 10%)") {
 			t.Errorf("done, because of %+v", last)
 		}
+
 		w.Check(coordinatortest.Exact)
 		w.Must("POST", "/v1/campaigns/c/extend", `{"samples": 90, "rounds": 4}`)
 		w.Idle(coordinator.LookEvery)
 		if c := w.Show("c"); c.Round != 3 {
 			t.Fatalf("extended, and %+v", c)
 		}
+
 		w.Work(ann, "ann")
 		w.Train("3")
 		if c := w.Show("c"); c.State != "done" || c.Round != 3 || len(c.Amendments) != 3 {
@@ -82,11 +87,13 @@ func TestMoney(t *testing.T) {
 					return e, nil
 				}
 			})
+
 			ann := w.Join("ann")
 			w.Work(ann, "ann")
 			if c := w.Show("c"); c.Committed != 30 || c.Evaluation == nil || c.Evaluation.Committed != 20 {
 				t.Fatalf("a round of 30 and 20 is %+v", c)
 			}
+
 			w.Train("1")
 			c := w.Show("c")
 			if test.why == "" {
@@ -95,15 +102,19 @@ func TestMoney(t *testing.T) {
 				}
 				return
 			}
+
 			if c.Rounds != test.rounds || len(c.Amendments) != 1 || !strings.HasPrefix(c.Amendments[0].Reason, test.why) || c.Amendments[0].Author != "hone" {
 				t.Fatalf("%s: %+v", test.money, c)
 			}
+
 			w.Check(coordinatortest.Exact)
 			if test.rounds == 1 {
 				if c.State != "done" || c.Samples != c.Committed {
 					t.Errorf("nothing is left, and %+v", c)
 				}
+
 				w.Refused(http.StatusConflict, "all 1 rounds are decided, so more money would buy nothing: add rounds as well", "POST", "/v1/campaigns/c/extend", `{"money": 0.5}`)
+
 				// There is more to spend, and on it goes.
 				w.Refused(http.StatusUnprocessableEntity, "money", "POST", "/v1/campaigns/c/extend", `{"money": 0}`)
 				more := `{"samples": 60, "rounds": 2, "money": 0.5, "author": "ann"}`
@@ -147,17 +158,20 @@ func TestMoneyPaysForMoreAgain(t *testing.T) {
 						return e, nil
 					}
 				})
+
 				ann := w.Join("ann")
 				w.Work(ann, "ann")
 				w.Train("1")
 				if c := w.Show("c"); c.Samples != 76 || c.Round != 2 {
 					t.Fatalf("after a dear round: %+v", c)
 				}
+
 				if then.extend != "" {
 					if c := asked[api.Campaign](w, "POST", "/v1/campaigns/c/extend", then.extend); c.Samples != 90 {
 						t.Errorf("extended: %+v", c)
 					}
 				}
+
 				took = loop.Made{Accepted: 93, Millis: then.millis}
 				w.Work(ann, "ann")
 				w.Train("2")
@@ -184,11 +198,13 @@ func TestUntilAsksOnce(t *testing.T) {
 				return loop.Evidence{}, nil
 			}
 		})
+
 		w.Rule("approve", w.Proposal(), "ann", "")
 		ann := w.Join("ann")
 		w.Work(ann, "ann")
 		w.Train("1")
 		w.Idle(coordinator.LookEvery)
+
 		for range 3 {
 			w.Must("POST", "/v1/campaigns/c/pause", `{}`)
 			w.Must("POST", "/v1/campaigns/c/resume", `{}`)
@@ -242,6 +258,7 @@ func TestMoreForWhatGrows(t *testing.T) {
 				return e, nil
 			}
 		})
+
 		w.Work(w.Join("ann"), "ann")
 		w.Train("1")
 		if c := w.Show("c"); c.Samples != 35 || c.Rounds != 3 || c.Round != 2 {

@@ -53,9 +53,11 @@ func TestUsageIsAHardStop(t *testing.T) {
 				made++
 			}
 		}
+
 		if got := w.spent(); made != 26 || got.Micros != 2600 || got.UsageMicros != 2600 {
 			t.Errorf("%d units, %+v", made, got)
 		}
+
 		w.Pass(w.Coord.ReconnectWindow() + time.Second)
 		if c := w.Show("c"); c.State != "done_short" {
 			t.Errorf("%s, waits for %q", c.State, c.Waiting)
@@ -95,12 +97,15 @@ func TestUsageCountsOnce(t *testing.T) {
 			}
 			return 0
 		}
+
 		for range 4 {
 			_ = w.uses(ann, "ann", u) // the first results are unknown
 		}
+
 		if got, want := w.usage(), []string{"1 calls: no price", "100 tokens: 0.00010 EUR"}; !slices.Equal(got, want) {
 			t.Errorf("%q", got)
 		}
+
 		u = w.Next(ann, 1)[0]
 		w.Coord.Used(ann, u, loop.Usage{"tokens": 50, "judge.tokens": 7})
 		if err := w.Coord.Fail(t.Context(), ann, u, "it crashed"); err != nil {
@@ -123,6 +128,7 @@ func TestRateLimitIsNoFailure(t *testing.T) {
 			w.Coord.RateLimited(ann, u, "HTTP 429")
 			w.Pass(20 * time.Second)
 		}
+
 		if got := w.Next(bob, 5); slices.Contains(got, u) {
 			t.Errorf("bob is leased %v", got)
 		}

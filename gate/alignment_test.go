@@ -10,6 +10,7 @@ import (
 
 func TestAlignmentRejectsForeignImagesButNotAHardSlice(t *testing.T) {
 	c := newClinic(t)
+
 	// The factor light is the class: a horizontal or a vertical bar. Valid far images are much noisier.
 	const near, far = 0, 1
 	bar := func(drawn, class, distance loop.Code) *Sample {
@@ -20,10 +21,12 @@ func TestAlignmentRejectsForeignImagesButNotAHardSlice(t *testing.T) {
 		s.Scenario.Codes = []loop.Code{class, distance}
 		return s
 	}
+
 	for i := range 1200 {
 		class, distance := loop.Code(i%2), loop.Code(min(1, i/2%3)^1)
 		c.data["real"] = append(c.data["real"], bar(class, class, distance))
 	}
+
 	count := func(g Gate, draw func() *Sample) (rejected, suspected int) {
 		for range 100 {
 			ok, _, scores := judge(t, g, draw())
@@ -35,20 +38,24 @@ func TestAlignmentRejectsForeignImagesButNotAHardSlice(t *testing.T) {
 		}
 		return rejected, suspected
 	}
+
 	_, _, g := c.load("alignment", `{"reference":"real","class":"light","by":["light","distance"]}`)
 	for _, distance := range []loop.Code{near, far} {
 		if rejected, suspected := count(g, func() *Sample { return bar(day, day, distance) }); rejected > 5 || suspected > 0 {
 			t.Errorf("valid images at distance %d: %d rejected, %d suspected", distance, rejected, suspected)
 		}
 	}
+
 	if rejected, _ := count(g, func() *Sample { return c.sample(blobs(c.random), 0) }); rejected < 100 {
 		t.Errorf("%d of 100 foreign images were rejected", rejected)
 	}
+
 	// The label check rejects nothing by itself.
 	_, _, g = c.load("alignment", `{"reference":"real","class":"light","thresholds":{"distance":9}}`)
 	if rejected, suspected := count(g, func() *Sample { return bar(low, day, near) }); rejected > 0 || suspected < 100 {
 		t.Errorf("wrong labels: %d rejected, %d suspected", rejected, suspected)
 	}
+
 	c.data["real"] = slices.DeleteFunc(c.data["real"], func(s *Sample) bool { return s.Scenario.Codes[0] == low })
 	_, _, g = c.load("alignment", `{"reference":"real","class":"light","by":[]}`)
 	if ok, _, scores := judge(t, g, bar(low, low, near)); !ok || !slices.Equal(scores, []loop.Score{{Name: ScoreReview, Value: 1}}) {

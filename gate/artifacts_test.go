@@ -21,8 +21,10 @@ func loadBuiltIn(t *testing.T, space *loop.Space, name, parameters string, refer
 	if len(references) > 0 {
 		setup.References = map[string]loop.Reference{"reference": {Dataset: "real", Version: 1}}
 	}
+
 	stage := New(Options{Gates: BuiltIn(), References: MemoryReferences{"real": references}})
 	defer stage.Close()
+
 	loaded, err := stage.Load(t.Context(), space, []string{name}, &loop.Gating{Setups: loop.GateSetups{name: setup}, FalseRejections: 0.04})
 	if err != nil {
 		return nil, err
@@ -32,6 +34,7 @@ func loadBuiltIn(t *testing.T, space *loop.Space, name, parameters string, refer
 
 func TestArtifactsRejectsEachFaultAndAcceptsANoisySlice(t *testing.T) {
 	space, rng := &world(t).Space, rand.New(rand.NewPCG(1, 2))
+
 	// Valid images in low light have four times the noise.
 	photo := func(light loop.Code, fault func(img *image.Gray, x, y int) int) *Sample {
 		sigma := map[loop.Code]float64{low: 8, day: 2}[light]
@@ -43,6 +46,7 @@ func TestArtifactsRejectsEachFaultAndAcceptsANoisySlice(t *testing.T) {
 		s.Space, s.Scenario = space, loop.Scenario{Codes: []loop.Code{light, 0}, Fractions: []uint32{0, 0}}
 		return s
 	}
+
 	var references []*Sample
 	for range 100 {
 		references = append(references, photo(low, nil), photo(day, nil))
@@ -51,15 +55,18 @@ func TestArtifactsRejectsEachFaultAndAcceptsANoisySlice(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rejected := 0
 	for range 50 {
 		if ok, _, _ := judge(t, g, photo(low, nil)); !ok {
 			rejected++
 		}
 	}
+
 	if rejected > 4 {
 		t.Errorf("%d of 50 valid images in low light are rejected", rejected)
 	}
+
 	at := func(img *image.Gray, x, y int) int { return int(img.GrayAt(x, y).Y) }
 	for check, fault := range map[string]func(img *image.Gray, x, y int) int{
 		"noise":        func(img *image.Gray, x, y int) int { return at(img, x, y) + rng.IntN(17) - 8 },
@@ -84,11 +91,13 @@ func TestBareArtifactsScoresForReviewWithoutRepeats(t *testing.T) {
 	for i := range 64 * 64 { // 12 bits, with noise of 5 levels
 		img.SetGray16(i%64, i/64, color.Gray16{Y: uint16(2000 + 5*16*rng.NormFloat64())})
 	}
+
 	for parameters, noise := range map[string]float64{"": 5.0 / 16, `{"bits":12}`: 5} {
 		g, err := loadBuiltIn(t, space, "artifacts", parameters)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ok, _, scores := judge(t, g, picturesOf(encode(t, img)))
 		var names []string
 		for _, score := range scores {

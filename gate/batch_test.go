@@ -44,9 +44,11 @@ func (g *batcher) JudgeBatch(ctx context.Context, samples []*Sample) (verdicts [
 		indices = append(indices, s.Name.Index)
 		verdicts = append(verdicts, loop.Verdict{Accepted: s.Name.Index%2 == 0, Reason: "odd", Scores: []loop.Score{{Name: "index", Value: float64(s.Name.Index)}}})
 	}
+
 	g.mu.Lock()
 	g.calls = append(g.calls, indices)
 	g.mu.Unlock()
+
 	select {
 	case <-time.After(time.Second):
 	case <-ctx.Done():
@@ -86,9 +88,11 @@ func TestBatches(t *testing.T) {
 			for i := range c.units {
 				deliveries = append(deliveries, deliver(t, s, unitOf(loop.Train, 0, uint64(i*c.unit), c.unit), members(t)))
 			}
+
 			began := time.Now()
 			wantOwnVerdicts(t, judgeAll(t, stage, lookupOf(world(t), "batcher"), deliveries...)...)
 			largest := len(slices.MaxFunc(g.calls, func(a, b []uint64) int { return len(a) - len(b) }))
+
 			// The first call of a slot may have any size, as its samples are still arriving.
 			if took := time.Since(began); took > time.Duration(c.seconds)*time.Second || largest > c.largest || stage.Slots()["batcher"] != c.slots*c.batch {
 				t.Errorf("%+v: %s, with batches of up to %d", c, took, largest)
@@ -148,6 +152,7 @@ func TestPoisonSampleInABatch(t *testing.T) {
 			for i := range 4 {
 				deliveries = append(deliveries, deliver(t, s, unitOf(loop.Train, 0, uint64(6*i), 6), members(t)))
 			}
+
 			for round := range 2 {
 				g.calls = nil
 				judged := judgeAll(t, stage, lookupOf(world(t), "batcher"), deliveries...)
@@ -172,6 +177,7 @@ func TestCancelledDeliveryInABatch(t *testing.T) {
 				stage, lookup := New(Options{Lake: s, Gates: []Gate{g}}), lookupOf(world(t), "batcher")
 				ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // during the second call
 				defer cancel()
+
 				var running sync.WaitGroup
 				for i, count := range []int{1, 6, 6} {
 					d := deliver(t, s, unitOf(loop.Train, 0, uint64(6*i), count), members(t))
@@ -184,6 +190,7 @@ func TestCancelledDeliveryInABatch(t *testing.T) {
 					})
 					synctest.Wait()
 				}
+
 				running.Wait()
 				if slots := stage.slots["batcher"]; len(g.calls[1]) != 12 || slots.used != 0 || slots.inBatches != 0 {
 					t.Errorf("the calls are %v; %d slots are in use", g.calls, slots.used)

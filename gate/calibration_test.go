@@ -38,6 +38,7 @@ func (m meter) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 			return Scored{Values: values}, err
 		}, nil
 	}
+
 	if m.adjust != nil {
 		m.adjust(&plan)
 	}
@@ -86,12 +87,14 @@ func TestFalseRejectionsStayWithinBudgetC30(t *testing.T) {
 				}
 				return metered(space, day, rng.NormFloat64(), rng.Float64())
 			}
+
 			var reference []*Sample
 			for light, n := range []int{low: 49, day: 499} {
 				for range n {
 					reference = append(reference, valid(loop.Code(light)))
 				}
 			}
+
 			g := loadMeter(t, meter{}, space, reference, meterGating(`{"by":`+by+`,"reference":"real"}`, budget))
 			for light := range rates {
 				for range heldOut {
@@ -103,8 +106,10 @@ func TestFalseRejectionsStayWithinBudgetC30(t *testing.T) {
 				}
 			}
 		}
+
 		return rates
 	}
+
 	// The expected rate is 1 - 0.98² = 0.0396, with a standard error of 0.003 in the rare stratum.
 	for light, got := range rate(`["light"]`) {
 		if math.Abs(got-budget) > 0.009 {
@@ -193,6 +198,7 @@ func TestFitAndCalibrationAreDisjointC30(t *testing.T) {
 				}
 				fitted[s.Digest] = true
 			}
+
 			return func(_ context.Context, s *Sample) (Scored, error) {
 				if fitted[s.Digest] {
 					t.Error("a sample that the gate was fitted on is scored")

@@ -24,6 +24,7 @@ func landscape(size int, seed uint64, tone func(float64) float64) *image.Gray16 
 	for i := range discs {
 		discs[i] = [4]float64{random.Float64(), random.Float64(), .05 + random.Float64()/5, random.Float64()}
 	}
+
 	for i := range size * size {
 		x, y, v := (float64(i%size)+.5)/float64(size), (float64(i/size)+.5)/float64(size), .5
 		for _, d := range discs {
@@ -50,6 +51,7 @@ func relation(t *testing.T, space *loop.Space, parameters string, a, b *Sample) 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var prints [2]fingerprint.Fingerprint
 	for i, s := range []*Sample{a, b} {
 		if ok, reason, _ := judge(t, g, s); !ok {
@@ -59,6 +61,7 @@ func relation(t *testing.T, space *loop.Space, parameters string, a, b *Sample) 
 			t.Fatal(err)
 		}
 	}
+
 	switch {
 	case prints[0].Digest == prints[1].Digest:
 		return "exact"
@@ -205,6 +208,7 @@ func TestDuplicatesBadInput(t *testing.T) {
 			t.Errorf("%s: %v; want %s", parameters, err, want)
 		}
 	}
+
 	for _, c := range []struct {
 		parameters string
 		sample     *Sample
@@ -238,6 +242,7 @@ func TestRowsHaveFingerprints(t *testing.T) {
 		if err := stage.Verify(world(t), []string{gate}, &judged); err != nil {
 			t.Error(err)
 		}
+
 		judged.Samples[1].Fingerprint = nil
 		if err := stage.Verify(world(t), []string{gate}, &judged); (err != nil) != want {
 			t.Errorf("gate %s, a row without a fingerprint: %v", gate, err)
@@ -265,6 +270,7 @@ func TestDuplicatesComparesWhatVaries(t *testing.T) {
 	chat := func(system, user, assistant string, more ...string) *Sample {
 		return withFiles(append(more, "messages.json", turns(system, user, assistant))...)
 	}
+
 	call := func(id, arguments string) *Sample {
 		return withFiles("chat.json", `{"messages":[{"role":"user","content":"`+ask+`"},{"role":"assistant","tool_calls":[{"id":"`+id+`","function":{"arguments":`+arguments+`}}]}]}`)
 	}

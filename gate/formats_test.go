@@ -22,6 +22,7 @@ func sidewaysJPEG(t *testing.T, img image.Image) []byte {
 			stored.Set(y, x, img.At(x, y))
 		}
 	}
+
 	var b bytes.Buffer
 	if err := jpeg.Encode(&b, stored, &jpeg.Options{Quality: 98}); err != nil {
 		t.Fatal(err)
@@ -62,6 +63,7 @@ func TestGatesReadSamplesOfEveryFormat(t *testing.T) {
 			t.Errorf("%s is no duplicate of the same image as a PNG", name)
 		}
 	}
+
 	if ok, reason, _ := judge(t, Format{}, picturesOf(sidewaysJPEG(t, img))); ok || reason != "image.png is not a PNG" {
 		t.Errorf("a JPEG named image.png: %v, %q", ok, reason)
 	}
@@ -82,6 +84,7 @@ func TestPrivacyFindsCopiesOfRecordsOfEveryFormat(t *testing.T) {
 			}
 			c.data["patients"][i] = &Sample{Scenario: s.Scenario, Digest: s.Digest, Members: []loop.Member{{Ext: name, Bytes: store(img)}}}
 		}
+
 		_, _, g := c.load("privacy", `{"protected":"patients","holdout":"others"}`)
 		if ok, reason, _ := judge(t, g, copied); ok || reason != copyReason {
 			t.Errorf("%s: a copy was accepted: %v, %q", name, ok, reason)

@@ -80,6 +80,7 @@ func TestLabels(t *testing.T) {
 			t.Errorf("%s: %v, %q; want %q", text, ok, reason, want)
 		}
 	}
+
 	if ok, reason, _ := judge(t, Labels{}, &Sample{Members: []loop.Member{{Ext: "label.json", Bytes: []byte("7")}}}); !ok {
 		t.Errorf("another file: %s", reason)
 	}
@@ -131,16 +132,19 @@ func TestBlank(t *testing.T) {
 			return at
 		}
 	}
+
 	transparent := image.NewNRGBA(image.Rect(0, 0, 8, 8))
 	for i := range transparent.Pix {
 		if i%4 != 3 { // colours that nobody sees
 			transparent.Pix[i] = uint8(i * 37)
 		}
 	}
+
 	blue := image.NewRGBA(image.Rect(0, 0, 8, 8))
 	for i := range blue.Pix {
 		blue.Pix[i] = 255
 	}
+
 	blue.SetRGBA(1, 1, color.RGBA{R: 255, G: 255, B: 200, A: 255})
 	deep := func(background, pixel uint16) image.Image {
 		img := image.NewGray16(image.Rect(0, 0, 8, 8))
@@ -150,6 +154,7 @@ func TestBlank(t *testing.T) {
 		img.SetGray16(1, 1, color.Gray16{Y: pixel})
 		return img
 	}
+
 	for name, c := range map[string]struct {
 		img   image.Image
 		blank bool
@@ -178,6 +183,7 @@ func TestBlank(t *testing.T) {
 			t.Errorf("%s: accepted %v, %q, scores %v", name, ok, reason, scores)
 		}
 	}
+
 	// rangeOf must look at a window only, which PNG does not keep.
 	window := gray(16, func(x, _ int) float64 { return float64(x) / 16 }).SubImage(image.Rect(3, 2, 4, 16))
 	if span := rangeOf(window); span != 0 {
@@ -202,6 +208,7 @@ func TestBlankPassesSaturatedPictures(t *testing.T) {
 		if ok, reason, scores := judge(t, Blank{}, picturesOf(encode(t, saturated))); !ok {
 			t.Fatalf("saturated picture %d: %s, %v", i, reason, scores)
 		}
+
 		dark := gray(16, func(int, int) float64 { return .02 + .004*rng.NormFloat64() })
 		if ok, reason, scores := judge(t, Blank{}, picturesOf(encode(t, dark))); !ok {
 			t.Fatalf("dark picture %d: %s, %v", i, reason, scores)

@@ -16,8 +16,10 @@ func TestLabelGeometry(t *testing.T) {
 	for i, r := range []image.Rectangle{image.Rect(10, 10, 50, 50), image.Rect(30, 0, 70, 60)} {
 		draw.Draw(mask, r, image.NewUniform(color.Gray{Y: uint8(i + 1)}), image.Point{}, draw.Src)
 	}
+
 	content := encode(t, mask)
 	const modal, amodal, front = "[10,10,20,40]", "[10,10,40,40]", "[30,0,40,60]"
+
 	space, gates := &world(t).Space, map[string]Gate{}
 	for name, parameters := range map[string]string{"bare": "", "modal": `{"geometry":"modal"}`, "amodal": `{"geometry":"amodal"}`, "exact": `{"geometry":"modal","tolerance":0}`} {
 		var err error
@@ -25,6 +27,7 @@ func TestLabelGeometry(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for name, c := range map[string]struct {
 		boxes   []string
 		point   string // of object 1
@@ -62,6 +65,7 @@ func TestLabelGeometry(t *testing.T) {
 		if c.point != "" {
 			members = append(members, loop.Member{Ext: "keypoints.json", Bytes: []byte(`[{"class":"part","points":{"tip":` + c.point + `}},{"class":"part","points":{"tip":[50,30]}}]`)})
 		}
+
 		for mode, g := range gates {
 			ok, reason, _ := judge(t, g, &Sample{Members: members})
 			if ok == strings.Contains(" "+c.rejects, " "+mode) || !ok && !strings.Contains(reason, c.reason) {

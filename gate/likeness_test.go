@@ -62,6 +62,7 @@ func TestLikenessIgnoresHeldOutImages(t *testing.T) {
 		}
 		c.data["altered"] = append(c.data["altered"], s)
 	}
+
 	scores := func(reference string) []float64 {
 		stage, gating, _ := c.load("likeness", `{"reference":"`+reference+`"}`)
 		all, err := stage.Likeness(t.Context(), c.space, gating, func(yield func([]byte, error) bool) {

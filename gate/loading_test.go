@@ -115,9 +115,11 @@ func TestPin(t *testing.T) {
 	if setup := latest["artifacts"]; err != nil || string(setup.Parameters) != `{"by":["light"],"reference":"real@3"}` || setup.References["reference"].Manifest != (loop.Digest{3}) {
 		t.Fatalf("%+v, %v", latest, err)
 	}
+
 	if named, _ := pin("artifacts", `{"by":["light"],"reference":"real@3"}`); !named.Equal(latest) {
 		t.Errorf("the same version, named explicitly, gives another setup: %+v", named)
 	}
+
 	for parameters, want := range map[string]string{
 		`{"referense":"real"}`:                 `referense: gate "artifacts" has no parameter "referense" (did you mean "reference"?)`,
 		`{"reference":7}`:                      `reference: 7 is not a dataset`,
@@ -138,6 +140,7 @@ func TestPin(t *testing.T) {
 			t.Errorf("%s: %v", parameters, err)
 		}
 	}
+
 	if _, err := pin("format", `{"strict":true}`); !strings.Contains(fmt.Sprint(err), `gates[1].format: gate "format" has no parameters`) {
 		t.Error(err)
 	}

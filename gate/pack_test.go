@@ -20,6 +20,7 @@ func TestNoNameTwiceInAPack(t *testing.T) {
 		deliver(t, s, unitOf(loop.Train, 0, 69, 1), members(t)),
 		deliver(t, s, unitOf(loop.Train, 1, 0, 50), members(t)),
 	}
+
 	for _, j := range judgeAll(t, New(Options{Lake: s}), lookupOf(d, "format"), deliveries...) {
 		if j.Err != nil || len(j.Samples) != j.Delivery.Unit.Count {
 			t.Fatalf("%d samples of %s, %v", len(j.Samples), j.Delivery.Unit.ID(), j.Err)
@@ -28,6 +29,7 @@ func TestNoNameTwiceInAPack(t *testing.T) {
 			readBack(t, s, r)
 		}
 	}
+
 	for key, pack := range s.packs {
 		seen := map[string]bool{}
 		in := tar.NewReader(bytes.NewReader(pack))
@@ -38,6 +40,7 @@ func TestNoNameTwiceInAPack(t *testing.T) {
 			seen[header.Name] = true
 		}
 	}
+
 	// The second delivery of a unit has the bytes of the first: the same object.
 	if len(s.packs) != 3 {
 		t.Errorf("%d packs, want 3", len(s.packs))

@@ -60,6 +60,7 @@ func TestLabelsRejectsATruncatedJPEG(t *testing.T) {
 	if err := jpeg.Encode(&b, gray(64, func(x, y int) float64 { return float64(x*y%7) / 7 }), nil); err != nil {
 		t.Fatal(err)
 	}
+
 	// A segment that holds an end marker, as one with a thumbnail does.
 	whole := slices.Concat(b.Bytes()[:2], []byte("\xff\xe1\x00\x04\xff\xd9"), b.Bytes()[2:])
 	for want, content := range map[string][]byte{"": append(slices.Clone(whole), "trailer"...), "is truncated": whole[:len(whole)-100]} {
@@ -116,6 +117,7 @@ func TestASampleKeepsItsImageAcrossAProgramOnlyIfItIsNeededAndThereIsRoom(t *tes
 		if c.full && stage.parkedMemory.TryAcquire(free) {
 			free = 0
 		}
+
 		judged := judgeAll(t, stage, lookupOf(world(t), c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 1), members(t, 99)))
 		if judged[0].Err != nil || len(judged[0].Samples) != 1 || kept != c.kept {
 			t.Errorf("%+v: kept %v, %+v", c, kept, judged[0])

@@ -58,6 +58,7 @@ func (c *clinic) sample(value func(x, y int) float64, noise float64) *Sample {
 	for i := range img.Pix {
 		img.Pix[i] = uint8(255 * min(1, max(0, 0.2+value(i%12, i/12)+noise*c.random.NormFloat64())))
 	}
+
 	var b bytes.Buffer
 	if err := (&png.Encoder{CompressionLevel: png.NoCompression, BufferPool: c}).Encode(&b, img); err != nil {
 		c.t.Fatal(err)
@@ -95,6 +96,7 @@ const bothDatasets = `{"protected":"patients","holdout":"others"`
 
 func TestPrivacyRejectsCopiesAndRevealsNothingC31(t *testing.T) {
 	c := newClinic(t)
+
 	// Records that are also in the holdout must not raise the threshold.
 	c.data["others"] = append(c.data["others"], c.data["patients"][:20]...)
 	_, _, g := c.load("privacy", bothDatasets+"}")
@@ -110,6 +112,7 @@ func TestPrivacyRejectsCopiesAndRevealsNothingC31(t *testing.T) {
 			}
 		}
 	}
+
 	rejected := 0
 	for range 300 {
 		ok, _, scores := judge(t, g, c.sample(blobs(c.random), 0))
@@ -119,6 +122,7 @@ func TestPrivacyRejectsCopiesAndRevealsNothingC31(t *testing.T) {
 			rejected++
 		}
 	}
+
 	if rejected > 9 {
 		t.Errorf("%d of 300 independent images were rejected", rejected)
 	}
@@ -140,6 +144,7 @@ func TestPrivacyRefusesUnsafeSetupsC31(t *testing.T) {
 			t.Errorf("%s: %v", bad.parameters, err)
 		}
 	}
+
 	c.data["patients"] = append(c.data["patients"], picturesOf([]byte("broken")))
 	stage, gating, _ := c.pin("privacy", bothDatasets+"}")
 	if _, err := stage.Load(t.Context(), c.space, []string{"privacy"}, gating); err == nil || !strings.Contains(err.Error(), "1 records of patients@1 cannot be read") {
@@ -155,6 +160,7 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		err = a.Add(t.Context(), func(yield func([]byte, error) bool) {
 			for _, s := range samples {
 				if b, _, err := loop.AppendSample(nil, "r1-t0-i0-a0", s.Members); !yield(b, err) {
@@ -167,6 +173,7 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 		}
 		return a.Result()
 	}
+
 	var harmless, leaking []*Sample
 	for i := range 200 {
 		if s := c.sample(blobs(c.random), 0); passes(t, filter, s) {
@@ -179,6 +186,7 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 			}
 		}
 	}
+
 	if a := audit(harmless); a.Exceeded() || a.Lower > 0.01 || a.Members != 400 || a.NonMembers != 400 || a.Samples != uint64(len(harmless)) {
 		t.Errorf("independent samples: %+v", a)
 	}
@@ -186,10 +194,12 @@ func TestAuditFindsWhatTheFilterPassesC31(t *testing.T) {
 	if slices.Reverse(leaking); !a.Exceeded() || a.Lower < 0.15 || audit(leaking) != a {
 		t.Errorf("noisy copies of half of the records: %+v", a)
 	}
+
 	// Heavy noise takes a copy as far from its record as independent samples are from theirs.
 	for i := range leaking {
 		leaking[i] = c.sample(c.patients[i], 0.25)
 	}
+
 	if a := audit(leaking); a.Attack != "margin" || !a.Exceeded() {
 		t.Errorf("copies with heavy noise: %+v", a)
 	}

@@ -32,6 +32,7 @@ func (r reviewedStore) reviewedSamples(context.Context, string, *loop.Space, []l
 // C30: after a change of version, a threshold that reviewers had set is rebuilt, or the gate does not judge.
 func TestNewVersionRescoresReviewedSamplesC30(t *testing.T) {
 	space := &world(t).Space
+
 	// Two checks share a budget of 0.1, so each needs 19 scores; a single check needs 9.
 	for name, c := range map[string]struct {
 		reviewed, erased int

@@ -29,6 +29,7 @@ func TestRejectedSamplesAreKeptC32(t *testing.T) {
 		lake, definition := newMemoryLake(), world(t)
 		definition.Gating = &loop.Gating{KeepBytes: c.room}
 		stage := New(Options{Lake: lake, Gates: []Gate{Blank{}, privateGate(c.private)}})
+
 		j := judgeAll(t, stage, lookupOf(definition, c.gates...), deliver(t, lake, unitOf(loop.Train, 0, 0, 8), members(t, 2, 5)))[0]
 		var kept []uint64
 		for _, r := range j.Rejected {
@@ -41,6 +42,7 @@ func TestRejectedSamplesAreKeptC32(t *testing.T) {
 				t.Errorf("%s: a rejected sample shares a pack with accepted ones", name)
 			}
 		}
+
 		if j.Err != nil || !slices.Equal(kept, c.kept) || len(lake.packs) != 1+len(c.kept) {
 			t.Errorf("%s: kept %v in %d packs, want %v: %v", name, kept, len(lake.packs), c.kept, j.Err)
 		}
@@ -66,6 +68,7 @@ func TestSelectedScoresNeverLowerAThresholdC32(t *testing.T) {
 		}
 		return scores
 	}
+
 	for range 500 {
 		reference := draw(rng.IntN(40), 1)
 		slices.Sort(reference)
@@ -74,6 +77,7 @@ func TestSelectedScoresNeverLowerAThresholdC32(t *testing.T) {
 		if later := calibrate(alpha, reference, append(reviewed, draw(30, base.Value)...), nil); !base.Set || later != base {
 			t.Fatalf("scores below the threshold moved it from %+v to %+v", base, later)
 		}
+
 		appealed := calibrate(alpha, reference, reviewed, draw(rng.IntN(30), 1.2))
 		if appealed.Value < base.Value {
 			t.Fatalf("appeals lowered the threshold from %+v to %+v", base, appealed)
@@ -81,6 +85,7 @@ func TestSelectedScoresNeverLowerAThresholdC32(t *testing.T) {
 			raised++
 		}
 	}
+
 	if got := calibrate(alpha, nil, nil, draw(100, 1)); got.Set || raised == 0 {
 		t.Errorf("appeals alone give %+v, and raised %d thresholds", got, raised)
 	}

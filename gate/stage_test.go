@@ -49,8 +49,10 @@ func (s *memoryLake) PutPack(ctx context.Context, epoch uint64, samples int64, w
 	if err := errors.Join(write(&b), ctx.Err()); err != nil {
 		return loop.Object{}, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.puts++; s.full >= 0 && s.puts > s.full {
 		return loop.Object{}, errFull
 	}
@@ -71,6 +73,7 @@ func world(t testing.TB) *loop.Definition {
 	if err := space.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	half, quarter := loop.Marginal{1 << 31, 1 << 32}, loop.Marginal{1 << 30, 1 << 32}
 	return &loop.Definition{Campaign: "loop", Seed: 7, Generator: "shapes", Space: space, Round: loop.Round{
 		Campaign: "loop", Number: 3, Seed: 7, SpaceVersion: 1, Base: []loop.Marginal{half, half}, Target: []loop.Marginal{quarter, half},
@@ -108,6 +111,7 @@ func deliver(t testing.TB, s *memoryLake, u loop.Unit, content func(index uint64
 		d.Samples = append(d.Samples, loop.Staged{Index: name.Index, Digest: digest, Offset: int64(len(bundle)), Length: int64(len(next) - len(bundle))})
 		bundle = next
 	}
+
 	s.staged["w1/"+u.ID()+"/"+loop.Bundle] = loop.AppendEnd(bundle)
 	return d
 }
@@ -137,6 +141,7 @@ func judgeAll(t testing.TB, st *Stage, lookup Lookup, deliveries ...loop.Deliver
 	if len(judged) != len(deliveries) {
 		t.Fatalf("%d answers on %d deliveries", len(judged), len(deliveries))
 	}
+
 	for i := range judged {
 		if !reflect.DeepEqual(judged[i].Delivery, deliveries[i]) {
 			t.Errorf("answer %d is on another delivery", i)
@@ -158,10 +163,12 @@ func TestJudge(t *testing.T) {
 	if len(j.Verdicts) != 20 || len(j.Samples) != 18 || len(j.Rejected) != 2 || len(j.Packs) != 1 {
 		t.Fatalf("%d verdicts, %d samples, %d rejected, %d packs", len(j.Verdicts), len(j.Samples), len(j.Rejected), len(j.Packs))
 	}
+
 	sampler, err := loop.NewSampler(&d.Space, &d.Round)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	next := 0
 	for i, v := range j.Verdicts {
 		name := u.Name(i)
@@ -169,10 +176,12 @@ func TestJudge(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		blank := name.Index == 103 || name.Index == 119
 		if v.Index != name.Index || v.Accepted == blank || len(v.Scores) != 2 || v.Scores[0].Name != "blank.range" || v.Scores[1] != (loop.Score{Name: "format.pixels", Value: 64}) {
 			t.Errorf("verdict %d: %+v", i, v)
 		}
+
 		if blank {
 			r := j.Rejected[i/10]
 			want := loop.VerdictRow{Campaign: "loop", Name: name, Worker: "w1", Generator: "shapes@1.2", Gate: "blank", Reason: v.Reason, Scenario: scenario, Scores: v.Scores, Millis: 3}
@@ -181,6 +190,7 @@ func TestJudge(t *testing.T) {
 			}
 			continue
 		}
+
 		got := j.Samples[next]
 		want := loop.SampleRow{Campaign: "loop", Name: name, Seed: loop.SampleSeed(7, name), Scenario: scenario,
 			Weight: sampler.Weight(name.Domain, name.Component, scenario.Codes), Digest: delivery.Samples[i].Digest,
@@ -188,9 +198,11 @@ func TestJudge(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("sample %d is\n%+v, want\n%+v", i, got, want)
 		}
+
 		readBack(t, s, got)
 		next++
 	}
+
 	// The same delivery again makes the same, byte for byte.
 	if again := judgeAll(t, New(Options{Lake: s, Workers: 1}), lookupOf(d, both...), delivery)[0]; again.Err != nil || !reflect.DeepEqual(again.Samples, j.Samples) ||
 		!reflect.DeepEqual(again.Verdicts, j.Verdicts) || !reflect.DeepEqual(again.Rejected, j.Rejected) || !reflect.DeepEqual(again.Packs, j.Packs) {
@@ -221,18 +233,21 @@ func TestBytesOfTheDelivery(t *testing.T) {
 		delivery.Bytes = bundle
 		delete(s.staged, path)
 	}
+
 	with := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), delivery)[0]
 	with.Delivery.Bytes = nil
 	if with.Err != nil || !reflect.DeepEqual(with.Delivery, staged.Delivery) || !reflect.DeepEqual(with.Samples, staged.Samples) ||
 		!reflect.DeepEqual(with.Verdicts, staged.Verdicts) || !reflect.DeepEqual(with.Rejected, staged.Rejected) || !reflect.DeepEqual(with.Packs, staged.Packs) {
 		t.Errorf("judged otherwise: %v", with.Err)
 	}
+
 	lie := delivery
 	lie.Bytes = slices.Clone(delivery.Bytes)
 	lie.Bytes[600]++
 	if j := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), lie)[0]; j.Err == nil || !strings.Contains(j.Err.Error(), "digest") {
 		t.Errorf("bytes of another digest: %v", j.Err)
 	}
+
 	cut := delivery
 	cut.Bytes = delivery.Bytes[:4000]
 	if j := judgeAll(t, New(Options{Lake: s}), lookupOf(d, both...), cut)[0]; j.Err == nil || !strings.Contains(j.Err.Error(), "of a bundle of 4000") {
@@ -262,6 +277,7 @@ func TestPacks(t *testing.T) {
 		if len(j.Samples) != j.Delivery.Unit.Count {
 			t.Errorf("%d samples of delivery %d", len(j.Samples), i)
 		}
+
 		packs := map[string]bool{}
 		for _, r := range j.Samples {
 			readBack(t, s, r)
@@ -272,9 +288,11 @@ func TestPacks(t *testing.T) {
 			}
 			domains[r.Address.Key] = r.Name.Domain
 		}
+
 		if len(packs) != len(j.Packs) {
 			t.Errorf("delivery %d lies in %d packs and names %d", i, len(packs), len(j.Packs))
 		}
+
 		for _, o := range j.Packs {
 			if !packs[o.Key] || !strings.HasPrefix(o.Key, "packs/5/") {
 				t.Errorf("delivery %d names pack %s", i, o.Key)
@@ -429,6 +447,7 @@ func TestGateFailures(t *testing.T) {
 		if j.Verdicts != nil || j.Samples != nil || j.Rejected != nil || len(s.packs) != 0 {
 			t.Errorf("%s: something was made of the delivery", name)
 		}
+
 		// Without it the same delivery passes.
 		if j := judgeAll(t, st, lookupOf(d, "format"), delivery)[0]; j.Err != nil || len(j.Samples) != 10 {
 			t.Errorf("%s: judged again: %d samples, %v", name, len(j.Samples), j.Err)
@@ -442,6 +461,7 @@ func nan() float64 { zero := 0.0; return zero / zero }
 func TestGateOrderAndReasons(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	long := strings.Repeat("é", 300)
+
 	st := New(Options{Lake: s, Gates: append(BuiltIn(), odd{"odd", func(*Sample) (bool, string, []loop.Score, error) {
 		return false, "x" + long, []loop.Score{{Name: "s", Value: 1}}, nil
 	}}, odd{"mute", func(*Sample) (bool, string, []loop.Score, error) { return false, "", nil, nil }})})
@@ -459,6 +479,7 @@ func TestGateOrderAndReasons(t *testing.T) {
 		if j.Err != nil {
 			t.Fatal(j.Err)
 		}
+
 		v := j.Verdicts[6]
 		var names []string
 		for _, score := range v.Scores {
@@ -468,6 +489,7 @@ func TestGateOrderAndReasons(t *testing.T) {
 			t.Errorf("gates %v: %+v", c.gates, v)
 		}
 	}
+
 	// Without gates everything that is what it says it is passes.
 	if j := judgeAll(t, st, lookupOf(d), delivery)[0]; j.Err != nil || len(j.Samples) != 10 {
 		t.Errorf("without gates: %d samples, %v", len(j.Samples), j.Err)
@@ -482,16 +504,19 @@ func TestFullDisk(t *testing.T) {
 		deliver(t, s, unitOf(loop.Train, 0, 512, 300), members(t)),
 		deliver(t, s, unitOf(loop.Train, 1, 0, 300), members(t)),
 	}
+
 	s.full = 1
 	judged := judgeAll(t, New(Options{Lake: s}), lookupOf(d, "format"), deliveries...)
 	if judged[0].Err != nil || len(judged[0].Samples) != 512 {
 		t.Errorf("the first delivery: %v", judged[0].Err)
 	}
+
 	for _, j := range judged[1:] {
 		if !errors.Is(j.Err, errFull) || j.Samples != nil || j.Packs != nil {
 			t.Errorf("%d samples, %v", len(j.Samples), j.Err)
 		}
 	}
+
 	s.full = -1
 	for _, j := range judgeAll(t, New(Options{Lake: s}), lookupOf(d, "format"), deliveries[1:]...) {
 		if j.Err != nil || len(j.Samples) != 300 {
@@ -521,11 +546,13 @@ func TestLookups(t *testing.T) {
 	if j := judgeAll(t, st, lookupOf(d, both...), unknown)[0]; !errors.Is(j.Err, loop.ErrNotFound) {
 		t.Errorf("an unknown round: %v", j.Err)
 	}
+
 	// That a campaign asks for what we do not have is not the worker's fault.
 	refusal := (*loop.Error)(nil)
 	if j := judgeAll(t, st, lookupOf(d, "format", "beauty"), delivery)[0]; j.Err == nil || errors.As(j.Err, &refusal) {
 		t.Errorf("an unknown gate: %v", j.Err)
 	}
+
 	for _, c := range []struct {
 		gates []string
 		ok    bool
@@ -534,6 +561,7 @@ func TestLookups(t *testing.T) {
 			t.Errorf("gates %v: %v", c.gates, err)
 		}
 	}
+
 	broken := world(t)
 	broken.Round.Number, broken.Round.Base = 3, nil
 	if j := judgeAll(t, New(Options{Lake: s}), lookupOf(broken, "format"), delivery)[0]; j.Err == nil || errors.As(j.Err, &refusal) {
@@ -567,6 +595,7 @@ func TestConcurrentJudging(t *testing.T) {
 	s, d := newMemoryLake(), world(t)
 	var mu sync.Mutex
 	running, most := 0, 0
+
 	st := New(Options{Lake: s, Workers: 3, Gates: append(BuiltIn(), counting{&mu, &running, &most})})
 	var calls sync.WaitGroup
 	for i := range 6 {
@@ -578,6 +607,7 @@ func TestConcurrentJudging(t *testing.T) {
 			}
 		})
 	}
+
 	calls.Wait()
 	if most > 3 || most < 1 {
 		t.Errorf("%d samples were judged at a time", most)
@@ -600,6 +630,7 @@ func TestLargePictures(t *testing.T) {
 		if n := len(gate.entered); n != maxImageBytes/(4096*8192*(1+derivedBytes)) {
 			t.Errorf("%d samples are judged at a time", n)
 		}
+
 		close(gate.proceed)
 		if j := (<-judged)[0]; j.Err != nil || len(j.Samples) != 10 {
 			t.Errorf("%d samples, %v", len(j.Samples), j.Err)
@@ -649,9 +680,11 @@ func TestImport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if len(j.Samples) != 7 || len(j.Packs) != 1 || len(j.Verdicts) != 0 {
 		t.Fatalf("%d samples, %d packs", len(j.Samples), len(j.Packs))
 	}
+
 	for i, row := range j.Samples {
 		want := loop.SampleRow{Campaign: "loop", Name: u.Name(i), Digest: d.Samples[i].Digest, Content: loop.ContentDigest(members(t, 103)(u.Name(i).Index)), Weight: 1,
 			Address: loop.Address{Key: j.Packs[0].Key, Offset: d.Samples[i].Offset, Length: d.Samples[i].Length}}
@@ -659,6 +692,7 @@ func TestImport(t *testing.T) {
 			t.Errorf("row %d is %+v, want %+v", i, row, want)
 		}
 	}
+
 	for name, spoil := range map[string]func(d *loop.Delivery){
 		"another digest": func(d *loop.Delivery) { d.Samples[3].Digest[0]++ },
 		"a gap":          func(d *loop.Delivery) { d.Samples[3].Offset += 512; d.Samples[3].Length -= 512 },
@@ -673,6 +707,7 @@ func TestImport(t *testing.T) {
 			t.Errorf("%s: it was taken: %+v", name, j.Samples)
 		}
 	}
+
 	d = staged()
 	clear(s.staged)
 	if _, err := st.Import(context.Background(), 5, d); !errors.Is(err, loop.ErrStagingGone) {

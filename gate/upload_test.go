@@ -32,6 +32,7 @@ func TestOverwrittenUploadC19(t *testing.T) {
 			if before[0].Err != nil {
 				t.Fatal(before[0].Err)
 			}
+
 			change(s)
 			for _, row := range before[0].Samples {
 				readBack(t, s, row)
@@ -40,6 +41,7 @@ func TestOverwrittenUploadC19(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, j := range []loop.Judged{repacked[0], judgeAll(t, stage, lookup, d)[0]} {
 				if !errors.Is(j.Err, loop.ErrStagingGone) || errors.As(j.Err, new(*loop.Error)) || len(j.Verdicts) > 0 || s.puts != 1 {
 					t.Errorf("%d verdicts, %d packs, %v", len(j.Verdicts), s.puts, j.Err)

@@ -27,19 +27,23 @@ func TestUnitsAreMadeAndCommitted(t *testing.T) {
 	one := work(t, s.url(), func(o *AgentOptions) { o.Slots, o.Dir = 3, dir })
 	two := work(t, s.url()+"/", func(o *AgentOptions) { o.Name = "w2" })
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 500 })
+
 	for _, w := range []*working{one, two} {
 		if err := w.stop(); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	d.wantCommitted(t, all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	for _, st := range d.standings {
 		if st != (loop.Standing{Fresh: 25}) {
 			t.Errorf("a standing of %+v", st)
 		}
 	}
+
 	if len(d.failed) > 0 {
 		t.Errorf("failed: %v", d.failed)
 	}
@@ -70,6 +74,7 @@ func TestCreditsBoundWhatIsLeased(t *testing.T) {
 			running--
 		}}}
 	})
+
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 50 })
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
@@ -93,6 +98,7 @@ func TestSlowVerdictsStopTheWork(t *testing.T) {
 	s := serve(t, d, "127.0.0.1:0", nil)
 	work(t, s.url(), func(o *AgentOptions) { o.MaxHeld = 3 })
 	d.wait(t, "three deliveries", func() bool { return d.deliver >= 3 })
+
 	// Slots+1 units may have been asked for already when the third was done.
 	d.mu.Lock()
 	if taken := 30 - len(d.pending); taken > 3+2 {
@@ -119,6 +125,7 @@ func TestServerRestart(t *testing.T) {
 		<-never // the first three get no verdict
 		return loop.Standing{}, loop.ErrUnavailable, true
 	}
+
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Millisecond })
 	w := work(t, s.url(), nil)
 	<-died
@@ -126,14 +133,17 @@ func TestServerRestart(t *testing.T) {
 	d.mu.Lock()
 	d.staged = make(map[string][]byte) // and the server's disk with it
 	d.mu.Unlock()
+
 	serve(t, d, s.addr, nil)
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 60 })
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	d.wantCommitted(t, all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.holds) < 2 || len(d.holds[1]) < 3 {
 		t.Errorf("announced on reconnecting: %v, want the three without a verdict at least", d.holds)
 	}
@@ -155,6 +165,7 @@ func TestUnknownOutcomeIsDeliveredAgain(t *testing.T) {
 		}
 		return loop.Standing{}, nil, false
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	w := work(t, s.url(), nil)
 	d.wait(t, "the second verdict", func() bool { return len(d.standings) == 1 })
@@ -185,6 +196,7 @@ func TestAgain(t *testing.T) {
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	d.wantCommitted(t, all)
 	if d.deliver != 5 {
 		t.Errorf("%d deliveries, want 5", d.deliver)
@@ -202,6 +214,7 @@ func TestLeaseBeforeAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.spool.close()
+
 	u := units(1, 5)[0]
 	h := newSpooled(loop.Delivery{Unit: u}, filepath.Join(a.o.Dir, heldDir, u.ID()), 0)
 	a.spooled[u] = h
@@ -258,6 +271,7 @@ func TestBadGenerators(t *testing.T) {
 		"hangs, and obeys":       {func(ctx context.Context, _ Work, _ emit) error { <-ctx.Done(); return nil }, "took more than 1s"},
 		"hangs, and emits later": {func(ctx context.Context, _ Work, e emit) error { <-ctx.Done(); return e(0, sample) }, "took more than 1s"},
 	}
+
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			d := newDesk(units(1, 5)...)
@@ -273,6 +287,7 @@ func TestBadGenerators(t *testing.T) {
 					return err
 				}}}
 			})
+
 			d.wait(t, "the unit, the second time", func() bool { return len(d.committed) == 5 })
 			if err := w.stop(); err != nil {
 				t.Fatal(err)
@@ -285,6 +300,7 @@ func TestBadGenerators(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("too few", func(t *testing.T) {
 		d := newDesk(units(1, 5)...)
 		s := serve(t, d, "127.0.0.1:0", nil)
@@ -318,11 +334,13 @@ func TestGeneratorsThatNeverReturn(t *testing.T) {
 			return nil
 		}}}
 	})
+
 	d.wait(t, "a failure", func() bool { return len(d.failed) > 0 })
 	d.mu.Lock()
 	d.pending = append(d.pending, units(200, 1)[1:]...)
 	d.changed()
 	d.mu.Unlock()
+
 	<-w.done
 	if err := w.stop(); err == nil || !strings.Contains(err.Error(), "hang") {
 		t.Fatalf("Run returned %v", err)
@@ -347,6 +365,7 @@ func TestDrainFinishes(t *testing.T) {
 			}
 		}}}
 	})
+
 	<-began
 	stopped := make(chan error)
 	go func() { stopped <- w.stop() }()
@@ -355,9 +374,11 @@ func TestDrainFinishes(t *testing.T) {
 	if err := <-stopped; err != nil {
 		t.Fatal(err)
 	}
+
 	d.wait(t, "the worker's end", func() bool { return len(d.left) == 1 })
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.committed) != 5 || len(d.pending) != 9 || len(d.failed) != 0 || d.unfinished != 0 {
 		t.Errorf("%d committed, %d pending, failed %v; want one unit done and nine open", len(d.committed), len(d.pending), d.failed)
 	}
@@ -378,6 +399,7 @@ func TestDrainIsBoundedAndTheNextAgentGoesOn(t *testing.T) {
 		}
 		return loop.Standing{}, nil, false
 	}
+
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Millisecond })
 	dir := t.TempDir()
 	w := work(t, s.url(), func(o *AgentOptions) { o.Dir, o.Grace = dir, 10*time.Millisecond })
@@ -385,10 +407,12 @@ func TestDrainIsBoundedAndTheNextAgentGoesOn(t *testing.T) {
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	s.stop()
 	d.mu.Lock()
 	deaf, d.staged = false, make(map[string][]byte)
 	d.mu.Unlock()
+
 	serve(t, d, s.addr, nil)
 	made := false
 	w = work(t, s.url(), func(o *AgentOptions) {
@@ -398,6 +422,7 @@ func TestDrainIsBoundedAndTheNextAgentGoesOn(t *testing.T) {
 			return nil
 		}}}
 	})
+
 	d.wait(t, "the delivery", func() bool { return len(d.committed) == 5 })
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
@@ -429,6 +454,7 @@ func TestUnitsOfAnotherCluster(t *testing.T) {
 	d.mu.Lock()
 	d.verdict, d.deliver, d.pending = nil, 0, slices.Clone(all)
 	d.mu.Unlock()
+
 	serve(t, d, s.addr, of("a.1"))
 	d.wait(t, "all to be committed", func() bool { return len(d.committed) == 10 })
 	if err := w.stop(); err != nil {
@@ -449,13 +475,17 @@ func TestSmallBundles(t *testing.T) {
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if _, staged := d.staged["w1/"+large.ID()]; d.puts != 1 || !staged {
 		t.Errorf("%d bundles were staged; the large one: %t", d.puts, staged)
 	}
+
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
+
 	if s.hub.inlineBytes != 0 {
 		t.Errorf("%d bytes are counted as judged for ever", s.hub.inlineBytes)
 	}
@@ -478,6 +508,7 @@ func TestSlowStaging(t *testing.T) {
 		}
 		most = max(most, together)
 	}
+
 	work(t, s.url(), func(o *AgentOptions) {
 		o.Stage = func(ctx context.Context, u loop.Unit, b io.ReadSeeker, size int64) error {
 			count(1)
@@ -486,18 +517,22 @@ func TestSlowStaging(t *testing.T) {
 			return put(ctx, u, b, size)
 		}
 	})
+
 	<-busy
 	d.wait(t, "more than may be staged", func() bool { return len(d.pending) <= 30-maxUploads-2 })
 	d.mu.Lock()
+
 	// Beside those that are staged, one is being made, and one comes next.
 	if taken := 30 - len(d.pending); taken > maxUploads+2 {
 		t.Errorf("%d units were taken while none could be staged", taken)
 	}
 	d.mu.Unlock()
+
 	close(release)
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 30 })
 	mu.Lock()
 	defer mu.Unlock()
+
 	if most != maxUploads {
 		t.Errorf("%d bundles were staged at once, and %d may be", most, maxUploads)
 	}
@@ -520,6 +555,7 @@ func TestRefusedStaging(t *testing.T) {
 			return first(ctx, u, b, size)
 		}
 	})
+
 	d.wait(t, "both units", func() bool { return len(d.committed) == 10 })
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
@@ -554,6 +590,7 @@ func TestNoLeaderYet(t *testing.T) {
 		}
 		return nil
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	work(t, s.url(), nil)
 	d.wait(t, "the unit", func() bool { return len(d.committed) == 5 })
@@ -577,6 +614,7 @@ func TestAgentOptions(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if _, err := NewAgent(ok); err != nil {
 		t.Error(err)
 	}

@@ -66,9 +66,11 @@ func TestFailureIdlesOnlyItsGenerator(t *testing.T) {
 			if err := w.stop(); err != nil {
 				t.Fatal(err)
 			}
+
 			d.wait(t, "the worker's end", func() bool { return len(d.left) == 1 })
 			d.mu.Lock()
 			defer d.mu.Unlock()
+
 			if len(d.failed) != 1 || d.unmade < c.units-1 {
 				t.Errorf("failed %q, and %d given back; want one failure, and the others given back untried", d.failed, d.unmade)
 			}

@@ -104,6 +104,7 @@ func (d *desk) changed() {
 		if n == 0 {
 			continue
 		}
+
 		var out []loop.Lease
 		for _, u := range d.pending[:n] {
 			d.leased[u] = id
@@ -112,10 +113,12 @@ func (d *desk) changed() {
 				out[len(out)-1].Generator = d.generator(u)
 			}
 		}
+
 		d.pending = d.pending[n:]
 		c.free -= n
 		go c.lease(out)
 	}
+
 	close(d.news)
 	d.news = make(chan struct{})
 }
@@ -127,13 +130,16 @@ func (d *desk) wait(t *testing.T, what string, so func() bool) {
 	if last, ok := t.Deadline(); ok {
 		end = time.After(time.Until(last) - 10*time.Second)
 	}
+
 	for {
 		d.mu.Lock()
 		ok, news := so(), d.news
 		d.mu.Unlock()
+
 		if ok {
 			return
 		}
+
 		select {
 		case <-news:
 		case <-end:
@@ -145,21 +151,25 @@ func (d *desk) wait(t *testing.T, what string, so func() bool) {
 func (d *desk) Join(_ context.Context, w loop.Worker, lease func([]loop.Lease)) (string, context.Context, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.join != nil {
 		if err := d.join(w); err != nil {
 			return "", nil, err
 		}
 	}
+
 	for id, c := range d.sessions {
 		if c.worker == w.Name {
 			d.drop(id)
 			d.ended[id] = true
 		}
 	}
+
 	d.joined++
 	id := strconv.Itoa(d.joined)
 	d.sessions[id] = &customer{worker: w.Name, lease: lease}
 	d.holds = append(d.holds, w.Holds)
+
 	for _, u := range w.Holds {
 		if i := slices.Index(d.pending, u); i >= 0 {
 			d.pending = slices.Delete(d.pending, i, i+1)
@@ -173,6 +183,7 @@ func (d *desk) Join(_ context.Context, w loop.Worker, lease func([]loop.Lease)) 
 func (d *desk) Ask(session string, free int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	c := d.sessions[session]
 	if c == nil {
 		return errors.New("no such session")
@@ -180,6 +191,7 @@ func (d *desk) Ask(session string, free int) error {
 	if c.free += free; free == 0 {
 		c.free = 0
 	}
+
 	d.changed()
 	return nil
 }
@@ -196,6 +208,7 @@ func (d *desk) Definition(_ context.Context, campaign string, round int) (loop.D
 func (d *desk) Leave(session string, cause error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.ended[session] {
 		delete(d.ended, session)
 		return
@@ -203,6 +216,7 @@ func (d *desk) Leave(session string, cause error) {
 	if _, ok := d.sessions[session]; !ok {
 		panic("left twice, or never joined: " + session)
 	}
+
 	d.left = append(d.left, cause)
 	d.drop(session)
 	d.changed()
@@ -241,6 +255,7 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 	d.pending = slices.DeleteFunc(d.pending, func(u loop.Unit) bool { return u == v.Unit })
 	d.changed()
 	d.mu.Unlock()
+
 	staged()
 	if verdict != nil {
 		if standing, err, mine := verdict(n, v); mine {
@@ -253,9 +268,11 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 			return standing, err
 		}
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	defer d.changed()
+
 	bundle, ok := d.staged[v.Worker+"/"+v.Unit.ID()]
 	if v.Bytes != nil {
 		bundle, ok = v.Bytes, true
@@ -264,12 +281,14 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 		d.pending = append(d.pending, v.Unit)
 		return loop.Standing{Again: true}, nil
 	}
+
 	var st loop.Standing
 	for i, s := range v.Samples {
 		if s.Error != "" {
 			d.rejected = append(d.rejected, fmt.Sprint(s.Index, ": ", s.Error))
 			continue
 		}
+
 		key, members, digest, err := loop.ReadSample(bundle[s.Offset:s.Offset+s.Length], loop.MaxSampleBytes)
 		if err != nil {
 			return st, err
@@ -282,9 +301,11 @@ func (d *desk) one(v loop.Delivery, staged func()) (loop.Standing, error) {
 			st.Duplicate++
 			continue
 		}
+
 		d.committed[name] = digest
 		st.Fresh++
 	}
+
 	d.standings = append(d.standings, st)
 	return st, nil
 }
@@ -298,11 +319,13 @@ func (d *desk) Unfinished(string, loop.Unit) {
 func (d *desk) Fail(_ context.Context, session string, u loop.Unit, problem string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if problem == "" {
 		d.unmade++
 	} else {
 		d.failed = append(d.failed, u.ID()+": "+problem)
 	}
+
 	delete(d.leased, u)
 	if problem == "" || !d.dropsFailed {
 		d.pending = append(d.pending, u)
@@ -336,8 +359,10 @@ func (d *desk) put(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "bad upload", http.StatusBadRequest)
 		return
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	d.staged[r.PathValue("worker")+"/"+r.PathValue("unit")] = b
 	d.puts++
 	d.changed()
@@ -360,10 +385,12 @@ func serve(t *testing.T, d *desk, addr string, change func(*HubOptions)) *server
 	if change != nil {
 		change(&o)
 	}
+
 	listener, err := net.Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hub := NewHub(o)
 	mux := http.NewServeMux()
 	mux.Handle("GET /v1/workers", hub)
@@ -376,11 +403,13 @@ func serve(t *testing.T, d *desk, addr string, change func(*HubOptions)) *server
 			t.Error(err)
 		}
 	})
+
 	wg.Go(func() {
 		if err := hub.Run(ctx); err != nil {
 			t.Error(err)
 		}
 	})
+
 	s := &server{hub: hub, addr: listener.Addr().String()}
 	s.stop = sync.OnceFunc(func() {
 		cancel()
@@ -423,6 +452,7 @@ func (e echo) Make(ctx context.Context, w Work, emit func(uint64, []loop.Member)
 			return err
 		}
 	}
+
 	for _, s := range w.Samples {
 		if err := emit(s.Name.Index, []loop.Member{{Ext: "txt", Bytes: []byte(line(w.Space, s.Scenario, s.Seed))}}); err != nil {
 			return err
@@ -449,10 +479,12 @@ func work(t *testing.T, url string, change func(*AgentOptions)) *working {
 	if change != nil {
 		change(&o)
 	}
+
 	a, err := NewAgent(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &working{agent: a, done: make(chan struct{})}
 	var result error
@@ -478,6 +510,7 @@ func (d *desk) wantCommitted(t *testing.T, units []loop.Unit) {
 	t.Helper()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	n := 0
 	for _, u := range units {
 		for i := range u.Count {
@@ -487,6 +520,7 @@ func (d *desk) wantCommitted(t *testing.T, units []loop.Unit) {
 			n++
 		}
 	}
+
 	if len(d.committed) != n {
 		t.Errorf("%d samples are committed, want %d", len(d.committed), n)
 	}

@@ -32,6 +32,7 @@ func TestThroughAProxy(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(api.NewProblem(http.StatusUpgradeRequired, "no websocket"))
 	}))
 	defer proxy.Close()
+
 	for _, c := range []struct{ server, token, want string }{
 		{proxy.URL, "letmein", "Bearer letmein"},
 		{strings.Replace(proxy.URL, "//", "//ann:secret@", 1), "letmein", "Basic YW5uOnNlY3JldA=="},
@@ -49,6 +50,7 @@ func TestThroughAProxy(t *testing.T) {
 		if err := w.stop(); err != nil {
 			t.Error(err)
 		}
+
 		for len(asked) > 0 {
 			<-asked
 		}

@@ -27,6 +27,7 @@ func (p paced) Make(ctx context.Context, w Work, emit func(uint64, []loop.Member
 			parts = append(parts, part)
 		}
 	}
+
 	for _, part := range parts {
 		select {
 		case <-time.After(p.each(w.Unit) * time.Duration(len(part.Samples))):
@@ -63,6 +64,7 @@ func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 			if c.before == 0 {
 				all = all[1:]
 			}
+
 			inEnsemble(t, all, func(e *ensemble) {
 				begun := make(chan loop.Unit, 2)
 				stop := e.worker("w", func(o *AgentOptions) {
@@ -74,17 +76,21 @@ func TestDrainGivesBackWhatWouldBeLate(t *testing.T) {
 						return c.each
 					}}}
 				})
+
 				for range all {
 					<-begun
 				}
+
 				<-time.After(c.stop)
 				since := time.Now()
 				stop()
 				if took := time.Since(since); took > c.within {
 					t.Errorf("gone after %v, want %v at most", took, c.within)
 				}
+
 				e.desk.mu.Lock()
 				defer e.desk.mu.Unlock()
+
 				committed, back := 5*len(all), 0
 				if !c.finishes {
 					committed, back = committed-5, 1

@@ -64,6 +64,7 @@ func inEnsemble(t *testing.T, units []loop.Unit, test func(e *ensemble)) {
 			e.joins = append(e.joins, time.Since(e.since))
 			return nil
 		}
+
 		var wg sync.WaitGroup
 		for _, name := range []string{"n1", "n2", "n3"} {
 			m := &member{name: name, calls: make(chan net.Conn)}
@@ -85,9 +86,11 @@ func inEnsemble(t *testing.T, units []loop.Unit, test func(e *ensemble)) {
 			defer server.Close()
 			awaitRunning(m.hub)
 		}
+
 		e.elect("n1")
 		test(e)
 		stop()
+
 		for _, m := range e.members {
 			m.thaw()
 			for _, c := range m.conns {
@@ -103,15 +106,18 @@ func (e *ensemble) whenLeading(m *member, next http.Handler) http.Handler {
 		e.mu.Lock()
 		election := e.election
 		e.mu.Unlock()
+
 		if election != nil {
 			<-election
 		}
+
 		e.mu.Lock()
 		leader := e.leader
 		if leader != m.name {
 			e.asked++
 		}
 		e.mu.Unlock()
+
 		switch leader {
 		case m.name:
 			next.ServeHTTP(w, r)
@@ -128,6 +134,7 @@ func (e *ensemble) whenLeading(m *member, next http.Handler) http.Handler {
 func (e *ensemble) elect(name string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	if e.endTerm != nil {
 		e.endTerm(errDeposed)
 	}
@@ -135,6 +142,7 @@ func (e *ensemble) elect(name string) {
 		defer close(e.election)
 		e.election = nil
 	}
+
 	term, end := context.WithCancelCause(e.ctx)
 	e.leader, e.endTerm, e.since, e.joins = name, end, time.Now(), nil
 	e.desk.mu.Lock()
@@ -148,6 +156,7 @@ func (e *ensemble) dial(ctx context.Context, _, address string) (net.Conn, error
 	m := e.members[host]
 	killed, away := m.killed, m.away
 	e.mu.Unlock()
+
 	switch {
 	case killed:
 		return nil, fmt.Errorf("connect to %s: refused", host)
@@ -155,6 +164,7 @@ func (e *ensemble) dial(ctx context.Context, _, address string) (net.Conn, error
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
+
 	here, there := net.Pipe()
 	select {
 	case m.calls <- &stoppable{there, m}:
@@ -163,6 +173,7 @@ func (e *ensemble) dial(ctx context.Context, _, address string) (net.Conn, error
 	case <-e.ctx.Done():
 		return nil, e.ctx.Err()
 	}
+
 	e.mu.Lock()
 	m.conns = append(m.conns, there)
 	e.mu.Unlock()
@@ -251,10 +262,12 @@ func (e *ensemble) worker(name string, change func(*AgentOptions)) (stop func())
 	if change != nil {
 		change(&o)
 	}
+
 	a, err := NewAgent(o)
 	if err != nil {
 		e.t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(e.ctx)
 	done := make(chan struct{})
 	go func() {
@@ -263,6 +276,7 @@ func (e *ensemble) worker(name string, change func(*AgentOptions)) (stop func())
 			e.t.Error(err)
 		}
 	}()
+
 	return func() {
 		cancel()
 		<-done
@@ -280,6 +294,7 @@ func (e *ensemble) joined(n int, within time.Duration) (last time.Duration) {
 		e.mu.Lock()
 		joins := slices.Clone(e.joins)
 		e.mu.Unlock()
+
 		if len(joins) >= n {
 			return slices.Max(joins)
 		}
@@ -305,6 +320,7 @@ func TestFailover(t *testing.T) {
 			e.endTerm(errDeposed)
 		},
 	}
+
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
 			inEnsemble(t, nil, func(e *ensemble) {
@@ -312,9 +328,11 @@ func TestFailover(t *testing.T) {
 				for i := range workers {
 					stops = append(stops, e.worker(fmt.Sprint("w", i), nil))
 				}
+
 				e.joined(workers, 5*time.Second)
 				rng := rand.New(rand.NewPCG(1, 2))
 				names := []string{"n1", "n2", "n3"}
+
 				afterLoss, afterElection := 700*time.Millisecond, 10*time.Millisecond
 				switch name {
 				case "stopped", "cut off":
@@ -322,19 +340,23 @@ func TestFailover(t *testing.T) {
 				case "deposed": // unlike TCP, a pipe has no buffer and no half-close, so the close handshake times out
 					afterLoss = linger + 100*time.Millisecond
 				}
+
 				for i := range rounds {
 					old, next := e.members[names[i%3]], names[(i+1+rng.IntN(2))%3]
 					if next == old.name {
 						next = names[(i+1)%3]
 					}
+
 					time.Sleep(time.Duration(rng.Int64N(int64(3 * time.Second))))
 					lost := time.Now()
 					fault(e, old)
+
 					// The others notice the silence, and then take a while to agree.
 					time.Sleep(200 * time.Millisecond)
 					e.mu.Lock()
 					e.election = make(chan struct{})
 					e.mu.Unlock()
+
 					time.Sleep(300*time.Millisecond + time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
 					e.elect(next)
 					elected := time.Since(lost)
@@ -342,6 +364,7 @@ func TestFailover(t *testing.T) {
 					if elected+after > afterLoss && after > afterElection {
 						t.Errorf("with the next leader only %v after the loss, %v after the election", elected+after, after)
 					}
+
 					e.back(old)
 					if names[(i+1)%3] != next { // back to who is next to fail
 						e.elect(names[(i+1)%3])
@@ -349,6 +372,7 @@ func TestFailover(t *testing.T) {
 					}
 					time.Sleep(30 * time.Second) // what a stopped hub still has to say
 				}
+
 				for _, stop := range stops {
 					stop()
 				}
@@ -365,16 +389,19 @@ func TestSlowLeaderKeepsItsWorkers(t *testing.T) {
 		for i := range 5 {
 			stops = append(stops, e.worker(fmt.Sprint("w", i), nil))
 		}
+
 		e.joined(5, 5*time.Second)
 		time.Sleep(time.Minute)
 		e.mu.Lock()
 		before := e.asked
 		e.mu.Unlock()
+
 		e.freeze(e.members["n1"], false)
 		time.Sleep(8 * time.Second)
 		e.mu.Lock()
 		looks := e.asked - before
 		e.mu.Unlock()
+
 		e.back(e.members["n1"])
 		time.Sleep(time.Minute)
 		e.mu.Lock()
@@ -385,6 +412,7 @@ func TestSlowLeaderKeepsItsWorkers(t *testing.T) {
 			t.Errorf("asked %d times, though the leader gave signs of life", idle)
 		}
 		e.mu.Unlock()
+
 		for _, stop := range stops {
 			stop()
 		}
@@ -399,11 +427,13 @@ func TestNoStampede(t *testing.T) {
 		for i := range workers {
 			stops = append(stops, e.worker(fmt.Sprint("w", i), nil))
 		}
+
 		e.joined(workers, 10*time.Second)
 		e.kill(e.members["n1"])
 		e.mu.Lock()
 		e.leader = ""
 		e.mu.Unlock()
+
 		time.Sleep(3 * time.Second)
 		for range 10 {
 			e.mu.Lock()
@@ -416,15 +446,18 @@ func TestNoStampede(t *testing.T) {
 			}
 			e.mu.Unlock()
 		}
+
 		e.mu.Lock()
 		before := e.asked
 		e.mu.Unlock()
+
 		time.Sleep(20 * time.Second)
 		e.mu.Lock()
 		if came := e.asked - before; came > workers*20*3/2 || came < workers*20/2 {
 			t.Errorf("%d workers came %d times in 20 s", workers, came)
 		}
 		e.mu.Unlock()
+
 		for _, stop := range stops {
 			stop()
 		}
@@ -443,22 +476,26 @@ func TestWorkOverLeaders(t *testing.T) {
 			}
 			return ctx.Err()
 		}}
+
 		var stops []func()
 		for i := range 4 {
 			stops = append(stops, e.worker(fmt.Sprint("w", i), func(o *AgentOptions) { o.Generators = []Generator{slow} }))
 		}
+
 		rng := rand.New(rand.NewPCG(3, 4))
 		names := []string{"n1", "n2", "n3"}
 		for i := 0; ; i++ {
 			e.desk.mu.Lock()
 			done := len(e.desk.committed) == 600
 			e.desk.mu.Unlock()
+
 			if done {
 				break
 			}
 			if i == 1000 {
 				t.Fatal("it never ends")
 			}
+
 			time.Sleep(time.Duration(rng.Int64N(int64(5 * time.Second))))
 			old := e.members[names[i%3]]
 			switch rng.IntN(3) {
@@ -467,11 +504,13 @@ func TestWorkOverLeaders(t *testing.T) {
 			case 1:
 				e.freeze(old, rng.IntN(2) == 0)
 			}
+
 			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 			e.elect(names[(i+1)%3])
 			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 			e.back(old)
 		}
+
 		e.desk.wantCommitted(t, all)
 		e.desk.mu.Lock()
 		t.Logf("%d connections, %d deliveries of %d units", e.desk.joined, e.desk.deliver, len(all))
@@ -479,6 +518,7 @@ func TestWorkOverLeaders(t *testing.T) {
 			t.Errorf("failed: %v", e.desk.failed)
 		}
 		e.desk.mu.Unlock()
+
 		for _, stop := range stops {
 			stop()
 		}

@@ -34,6 +34,7 @@ func TestFramesRoundTrip(t *testing.T) {
 	if len(all) != kinds {
 		t.Errorf("%d frames, but there are %d kinds", len(all), kinds)
 	}
+
 	for _, f := range all {
 		got, err := wire.Decode(wire.Encode(f))
 		if err != nil {
@@ -80,6 +81,7 @@ func FuzzFrame(f *testing.F) {
 	for _, frame := range everyFrame() {
 		f.Add(wire.Encode(frame))
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		got, err := wire.Decode(b)
 		if err != nil {
@@ -88,11 +90,13 @@ func FuzzFrame(f *testing.F) {
 		if again, err := wire.Decode(wire.Encode(got)); err != nil || !reflect.DeepEqual(again, got) {
 			t.Fatalf("%+v is read back as %+v, %v", got, again, err)
 		}
+
 		if got.Hello != nil {
 			if w, err := got.Hello.Parse(); err == nil && (!loop.ValidName(w.Name) || w.Slots < 1 || len(w.Generators) == 0) {
 				t.Fatalf("accepted %+v", w)
 			}
 		}
+
 		if got.Delivery != nil {
 			deliveries, err := got.Delivery.Parse()
 			for i := range deliveries {

@@ -80,6 +80,7 @@ func TestUnitOfFailedSamples(t *testing.T) {
 					return nil
 				}}}
 			})
+
 			delivered := false
 			for i, u := range c.units {
 				u.Campaign, u.Round = "c", 1
@@ -93,6 +94,7 @@ func TestUnitOfFailedSamples(t *testing.T) {
 					return len(d.standings)+len(d.failed) > i
 				})
 			}
+
 			if delivered != c.delivered {
 				t.Errorf("delivered: %v", delivered)
 			}
@@ -112,13 +114,16 @@ func TestFailedSampleBeforeAnOldHub(t *testing.T) {
 	w.agent.mu.Lock()
 	l.acceptsErrors = false
 	w.agent.mu.Unlock()
+
 	d.mu.Lock()
 	d.pending = units(2, 5)
 	d.changed()
 	d.mu.Unlock()
+
 	d.wait(t, "both units", func() bool { return len(d.standings)+len(d.failed) == 2 })
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.committed) != 5 || len(d.failed) != 1 || !strings.Contains(d.failed[0], "sample 3: cut off") {
 		t.Errorf("%d committed, failed %q", len(d.committed), d.failed)
 	}
@@ -130,6 +135,7 @@ func TestErrorsOfADeliveryAreChecked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		errs []wire.SampleError
 		ok   bool

@@ -105,6 +105,7 @@ func delivered(worker string, units ...loop.Unit) wire.Frame {
 			rows = append(rows, loop.Staged{Index: u.First + uint64(i), Offset: int64(i) * 1024, Length: 1024})
 		}
 	}
+
 	var err error
 	if d.Rows, err = wire.EncodeRows(rows); err != nil {
 		panic(err)
@@ -164,6 +165,7 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 		"rows that are none":  {func(r *raw) { f := delivered("bad", other); f.Delivery.Rows = []byte("x"); r.say(helloOf("bad"), f) }, "rows: not readable", false},
 		"time that runs back": {func(r *raw) { f := delivered("bad", other); f.Delivery.Units[0].Millis = -1; r.say(helloOf("bad"), f) }, "is not a time", false},
 	}
+
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -177,10 +179,12 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 			if err := good.stop(); err != nil {
 				t.Fatal(err)
 			}
+
 			d.wantCommitted(t, u)
 			d.wait(t, "both gone", func() bool { return len(d.sessions) == 0 })
 		})
 	}
+
 	t.Run("text", func(t *testing.T) {
 		s := serve(t, newDesk(), "127.0.0.1:0", nil)
 		r := dial(t, s)
@@ -189,6 +193,7 @@ func TestBadWorkersAreToldAndCutOff(t *testing.T) {
 		}
 		r.wantRefusal("a text frame", true)
 	})
+
 	t.Run("a frame beyond all measure", func(t *testing.T) {
 		s := serve(t, newDesk(), "127.0.0.1:0", nil)
 		r := dial(t, s)
@@ -211,6 +216,7 @@ func TestDeliveryWithoutALease(t *testing.T) {
 		}
 		return loop.Standing{Fresh: 1, Duplicate: n - 1, Rejected: 1}, nil, true
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	r := dial(t, s)
 	r.say(helloOf("w"), delivered("w", u))
@@ -220,6 +226,7 @@ func TestDeliveryWithoutALease(t *testing.T) {
 	if *f.Committed[0].Counts != (wire.SampleCounts{Fresh: 1, Rejected: 1}) {
 		t.Errorf("standing %+v", f.Committed[0].Counts)
 	}
+
 	r.say(delivered("w", u)) // and again
 	f = r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 	if f.Committed[0].Counts.Duplicate != 1 {
@@ -237,12 +244,14 @@ func TestDeliveryOfSeveral(t *testing.T) {
 		}
 		return loop.Standing{Fresh: n, Again: n == 2}, map[int]error{3: &loop.Error{Problem: "no"}, 4: loop.ErrUnavailable}[n], true
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	r := dial(t, s)
 	r.say(helloOf("w"), delivered("w", u...))
 	if f := r.want("staged", func(f wire.Frame) bool { return f.Staged != nil }); len(f.Staged) != 4 {
 		t.Errorf("staged: %+v", f.Staged)
 	}
+
 	for i, of := range []func(wire.Frame) []wire.UnitStatus{
 		func(f wire.Frame) []wire.UnitStatus { return f.Committed }, func(f wire.Frame) []wire.UnitStatus { return f.Again },
 		func(f wire.Frame) []wire.UnitStatus { return f.Refused }, func(f wire.Frame) []wire.UnitStatus { return f.Later },
@@ -267,6 +276,7 @@ func TestDeliveriesWithoutAVerdict(t *testing.T) {
 	for _, one := range u {
 		r.say(delivered("w", one))
 	}
+
 	for staged := 0; staged < len(u); {
 		staged += len(r.want("staged", func(f wire.Frame) bool { return f.Staged != nil }).Staged)
 	}
@@ -322,13 +332,16 @@ func TestComesBackInVain(t *testing.T) {
 	d.mu.Lock()
 	d.join = func(loop.Worker) error { return loop.ErrUnavailable }
 	d.mu.Unlock()
+
 	for range 2 {
 		fresh := dial(t, s)
 		fresh.say(helloOf("w"))
 		fresh.wantRefusal("unavailable", false)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.left) != 1 || !errors.Is(d.left[0], errReplaced) || len(d.pending) != 1 {
 		t.Errorf("left %v, %d units are open", d.left, len(d.pending))
 	}
@@ -347,6 +360,7 @@ func TestSlowReader(t *testing.T) {
 	if len(d.pending) != 4 {
 		t.Errorf("%d units are open, want all 4", len(d.pending))
 	}
+
 	d.mu.Lock()
 	d.definition.Space.Description = strings.Repeat("y", 3<<20) // in pieces, but not too slow
 	d.mu.Unlock()
@@ -365,17 +379,21 @@ func TestSilence(t *testing.T) {
 	if !strings.Contains(d.left[0].Error(), "timeout") {
 		t.Errorf("left for %v", d.left[0])
 	}
+
 	// One that answers stays, though it says nothing.
 	live := work(t, s.url(), nil)
 	d.wait(t, "a worker", func() bool { return d.joined == 2 })
+
 	quiet := time.NewTimer(4 * time.Second)
 	select {
 	case <-quiet.C:
 	case <-live.done:
 		t.Fatal("the live worker has stopped")
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.left) != 1 {
 		t.Errorf("a live worker was cut off: %v", d.left[1:])
 	}
@@ -388,6 +406,7 @@ func TestDrainFrame(t *testing.T) {
 	r := dial(t, s)
 	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 5}}, wire.Frame{Drain: new(struct{})})
 	r.want("a welcome", welcome)
+
 	// The answer to a delivery comes after the drain has been read.
 	r.say(delivered("w", units(1, 1)[0]))
 	r.want("an answer", func(f wire.Frame) bool { return f.Again != nil })
@@ -395,6 +414,7 @@ func TestDrainFrame(t *testing.T) {
 	d.pending = units(3, 1)
 	d.changed()
 	d.mu.Unlock()
+
 	r.say(delivered("w", units(9, 1)[8]))
 	r.want("an answer", func(f wire.Frame) bool {
 		if f.Lease != nil {
@@ -415,6 +435,7 @@ func TestStoppingHubFinishesVerdicts(t *testing.T) {
 		<-finish
 		return loop.Standing{Fresh: 1}, nil, true
 	}
+
 	s := serve(t, d, "127.0.0.1:0", func(o *HubOptions) { o.Grace = time.Minute })
 	r := dial(t, s)
 	r.say(helloOf("w"), wire.Frame{Credit: &wire.Credit{Free: 2}}, delivered("w", u[0]))
@@ -427,6 +448,7 @@ func TestStoppingHubFinishesVerdicts(t *testing.T) {
 	if f.Later[0].Unit != u[1].ID() {
 		t.Errorf("later for %v", f.Later[0].Unit)
 	}
+
 	close(finish)
 	r.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 	<-stopped
@@ -453,6 +475,7 @@ func TestHandshake(t *testing.T) {
 		if response != nil {
 			defer response.Body.Close()
 		}
+
 		if err == nil {
 			_ = conn.Close()
 			d.mu.Lock()
@@ -462,6 +485,7 @@ func TestHandshake(t *testing.T) {
 		_, _ = io.Copy(io.Discard, response.Body)
 		return response.StatusCode
 	}
+
 	for name, c := range map[string]struct {
 		header    http.Header
 		protocols []string
@@ -478,6 +502,7 @@ func TestHandshake(t *testing.T) {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
+
 	if got, err := http.Get(s.url() + "/v1/workers"); err != nil {
 		t.Error(err)
 	} else {
@@ -486,12 +511,14 @@ func TestHandshake(t *testing.T) {
 			t.Errorf("a plain GET: %s", got.Status)
 		}
 	}
+
 	r := dial(t, s)
 	r.say(helloOf("w"))
 	r.want("a welcome", welcome)
 	if got := try(nil, Subprotocol); got != http.StatusServiceUnavailable {
 		t.Errorf("a worker too many: %d, want 503", got)
 	}
+
 	idle := NewHub(HubOptions{Dispatcher: d, Receiver: d})
 	s.hub = idle // never run
 	stopped := serve(t, d, "127.0.0.1:0", nil)

@@ -141,13 +141,16 @@ func idle(n int, address string) error {
 		connected.Add(1)
 		go func() {
 			defer connected.Done()
+
 			turn <- struct{}{}
 			defer func() { <-turn }()
+
 			conn, response, err := dialer.Dial("ws://"+address+"/v1/workers", nil)
 			if err != nil {
 				errs <- err
 				return
 			}
+
 			response.Body.Close()
 			for _, f := range []wire.Frame{helloOf(fmt.Sprintf("w%d", i)), {Credit: &wire.Credit{Free: 3}}} {
 				if err := conn.WriteMessage(websocket.BinaryMessage, wire.Encode(f)); err != nil {
@@ -155,10 +158,12 @@ func idle(n int, address string) error {
 					return
 				}
 			}
+
 			if _, _, err := conn.ReadMessage(); err != nil { // the welcome
 				errs <- err
 				return
 			}
+
 			go func() {
 				for {
 					if _, _, err := conn.ReadMessage(); err != nil { // answers pings
@@ -168,6 +173,7 @@ func idle(n int, address string) error {
 			}()
 		}()
 	}
+
 	connected.Wait()
 	select {
 	case err := <-errs:

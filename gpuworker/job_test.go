@@ -44,6 +44,7 @@ func TestNextUnitIsAtHand(t *testing.T) {
 				return nil
 			}}}}
 	})
+
 	<-came
 	<-came // though the first is not made
 	stopped := make(chan error)
@@ -53,9 +54,11 @@ func TestNextUnitIsAtHand(t *testing.T) {
 	if err := <-stopped; err != nil {
 		t.Fatal(err)
 	}
+
 	d.wait(t, "the worker's end", func() bool { return len(d.left) == 1 })
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.committed) != 5 || len(d.pending) != 9 || len(d.failed) != 0 || len(came) != 0 {
 		t.Errorf("%d committed, %d pending, failed %v, %d more had come; want one unit done and nine open", len(d.committed), len(d.pending), d.failed, len(came))
 	}

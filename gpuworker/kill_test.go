@@ -20,6 +20,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+
 	if url := os.Getenv("HONE_TEST_WORKER"); url != "" {
 		a, err := NewAgent(AgentOptions{Server: url, Name: "w1", Dir: os.Getenv("HONE_TEST_DIR"), Slots: 2,
 			Generators: []Generator{echo{}}, MinBackoff: time.Millisecond, MaxBackoff: 20 * time.Millisecond})
@@ -43,6 +44,7 @@ func TestKilledWorker(t *testing.T) {
 		}
 		return loop.Standing{}, nil, false
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	dir := t.TempDir()
 	for kills := 0; ; kills++ {
@@ -51,25 +53,30 @@ func TestKilledWorker(t *testing.T) {
 		if err := worker.Start(); err != nil {
 			t.Fatal(err)
 		}
+
 		target := (kills + 1) * 10
 		d.wait(t, "some deliveries", func() bool { return d.deliver >= target || len(d.committed) == 300 })
 		if kills == 4 {
 			close(hold)
 			d.wait(t, "all committed", func() bool { return len(d.committed) == 300 })
 		}
+
 		_ = worker.Process.Kill()
 		_ = worker.Wait()
 		if kills == 4 {
 			break
 		}
 	}
+
 	d.wait(t, "its end", func() bool { return len(d.sessions) == 0 })
 	d.wantCommitted(t, all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if len(d.failed) != 0 {
 		t.Errorf("failed: %v", d.failed)
 	}
+
 	announced := 0
 	for _, holds := range d.holds[1:] {
 		announced += len(holds)

@@ -28,6 +28,7 @@ func TestLoadingIsToldApart(t *testing.T) {
 		millis = append(millis, v.Millis)
 		return loop.Standing{}, nil, false
 	}
+
 	var outputs []string
 	var need loop.Need
 	d.join = func(w loop.Worker) error {
@@ -43,12 +44,15 @@ func TestLoadingIsToldApart(t *testing.T) {
 			return nil
 		}}}}
 	})
+
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 2 })
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	slices.Sort(loading) // either may be delivered first
 	if !slices.Equal(loading, []int64{0, time.Hour.Milliseconds()}) || slices.Max(millis) >= time.Hour.Milliseconds() {
 		t.Errorf("loaded for %v ms, and took %v ms", loading, millis)

@@ -42,6 +42,7 @@ func TestWorkersKeepMetersC14(t *testing.T) {
 		}
 		return nil
 	}}
+
 	addr := "127.0.0.1:0"
 	for term, d := range []*meteredDesk{{desk: newDesk(units(3, 2)...)}, {desk: newDesk()}} {
 		d.dropsFailed = true

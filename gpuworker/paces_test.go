@@ -24,16 +24,19 @@ func TestWorkersTellTheirPace(t *testing.T) {
 	if first := <-said; len(first) > 0 {
 		t.Errorf("a worker that has made nothing says %+v", first)
 	}
+
 	d.wait(t, "all committed", func() bool { return len(d.committed) == 200 })
 	s.stop()
 	s = serve(t, d, s.addr, nil)
 	if again := <-said; len(again) != 1 || again[0].Generator != "echo" || again[0].Samples < 50 {
 		t.Errorf("to the next leader it says %+v", again)
 	}
+
 	for _, damaged := range []bool{false, true} {
 		if err := w.stop(); err != nil {
 			t.Fatal(err)
 		}
+
 		if damaged {
 			if err := os.WriteFile(filepath.Join(dir, pacesFile), []byte(`[{"generator":"echo","samp`), 0o600); err != nil {
 				t.Fatal(err)

@@ -21,6 +21,7 @@ func TestBothEndsRememberTheSame(t *testing.T) {
 				agent.put(key, key.round)
 				order = append(order, key)
 			}
+
 			if got, ok := agent.get(key); !ok || got != key.round {
 				t.Fatalf("the worker does not know %v", key)
 			}

@@ -22,6 +22,7 @@ func (*renderer) Ahead() {}
 func (r *renderer) Make(_ context.Context, w Work, _ func(uint64, []loop.Member) error) error {
 	time.Sleep(time.Minute)
 	w.Begin(0)
+
 	call := w.Settings.String()
 	for _, s := range w.Samples {
 		call += fmt.Sprint(" ", s.Name.Index)
@@ -29,6 +30,7 @@ func (r *renderer) Make(_ context.Context, w Work, _ func(uint64, []loop.Member)
 			time.Sleep(9 * time.Second)
 		}
 	}
+
 	r.calls = append(r.calls, call)
 	return nil
 }
@@ -39,6 +41,7 @@ func TestUnitWithMixedSettingsIsMadeInParts(t *testing.T) {
 		for i := range 5 {
 			w.Samples = append(w.Samples, Sample{Name: loop.Name{Domain: loop.Train, Index: uint64(i)}, Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}}})
 		}
+
 		rules := loop.SettingsRules{{Slice: loop.Slice{{Level: 1}}, Settings: loop.Settings{"fidelity": "final"}}, {Split: "evaluation", Settings: loop.Settings{"size": "384"}}}
 		g, spent := &renderer{}, &unitTimer{began: time.Now()}
 		spent.setTimeout(30*time.Second, func() { t.Error("the time in the queue counts towards the timeout") })

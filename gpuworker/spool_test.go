@@ -44,11 +44,13 @@ func putTest(t *testing.T, s *spool, u loop.Unit) *spooledUnit {
 		t.Fatal(err)
 	}
 	defer d.discard()
+
 	for i := range u.Count {
 		if err := d.emit(u.First+uint64(i), []loop.Member{{Ext: "txt", Bytes: []byte(u.Name(i).Key())}}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := d.complete(); err != nil {
 		t.Fatal(err)
 	}
@@ -141,6 +143,7 @@ func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
 	members := func(index uint64) []loop.Member {
 		return []loop.Member{{Ext: "label.json", Bytes: []byte{byte(index)}}, {Ext: "image.bin", Bytes: bytes.Repeat([]byte{7}, int(index))}}
 	}
+
 	bundle := func(order []int) ([]byte, []loop.Staged) {
 		var out bytes.Buffer
 		d := newDraft(u, t.TempDir(), writeCloser{&out})
@@ -154,6 +157,7 @@ func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
 				}
 			})
 		}
+
 		wg.Wait()
 		if err := d.complete(); err != nil {
 			t.Fatal(err)
@@ -171,16 +175,19 @@ func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
 			t.Fatal("two orders, two bundles")
 		}
 	}
+
 	d := loop.Delivery{Worker: "w", Unit: u, Samples: rows}
 	if err := d.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	for i, row := range rows {
 		key, got, digest, err := loop.ReadSample(first[row.Offset:row.Offset+row.Length], loop.MaxSampleBytes)
 		if err != nil || key != u.Name(i).Key() || digest != row.Digest || len(got) != 2 {
 			t.Fatalf("sample %d: %s %v %v", i, key, digest, err)
 		}
 	}
+
 	entries := 0
 	for r := tar.NewReader(bytes.NewReader(first)); ; entries++ {
 		if _, err := r.Next(); err == io.EOF {
@@ -189,6 +196,7 @@ func TestBundleDoesNotDependOnTheOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if entries != 80 {
 		t.Errorf("%d entries, want 80", entries)
 	}
@@ -229,6 +237,7 @@ func TestDraftRefuses(t *testing.T) {
 			t.Errorf("%s: finished all the same", name)
 		}
 	}
+
 	d := newDraft(u, t.TempDir(), writeCloser{faulty{full}})
 	if err := d.emit(10, one); !errors.Is(err, full) {
 		t.Errorf("a full disk: %v", err)

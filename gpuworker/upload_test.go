@@ -68,6 +68,7 @@ func sharing(d *desk, lake, named string) *targets {
 		}
 		return loop.Standing{}, nil, false
 	}
+
 	return &targets{issue: func(worker string, u loop.Unit) (loop.UploadTarget, error) {
 		area, draft := filepath.Join(lake, "staging", worker, u.ID()), loop.UploadDraftPrefix+rand.Text()
 		return loop.UploadTarget{Dir: named, Draft: draft}, errors.Join(os.MkdirAll(area, 0o755), os.WriteFile(filepath.Join(area, draft), nil, 0o644))
@@ -102,6 +103,7 @@ func TestDirectUploadsC19(t *testing.T) {
 			if err := os.MkdirAll(area, 0o755); err != nil {
 				t.Fatal(err)
 			}
+
 			t.Cleanup(func() {
 				if files, err := os.ReadDir(area); err != nil || len(files) > 0 {
 					t.Errorf("the copy has %v, %v", files, err)
@@ -144,10 +146,12 @@ func TestDirectUploadsC19(t *testing.T) {
 			d.pending = append(d.pending, all[1:]...)
 			d.changed()
 			d.mu.Unlock()
+
 			d.wait(t, "all units", func() bool { return len(d.committed) == 30 })
 			if err := w.stop(); err != nil {
 				t.Fatal(err)
 			}
+
 			wantAsked, wantPuts := len(all), 0
 			if c.logs != "" {
 				wantAsked, wantPuts = 1, len(all)
@@ -195,6 +199,7 @@ func TestTransientUploadErrorsAreRetried(t *testing.T) {
 				}
 				http.Error(w, "<Error><Code>"+c.code+"</Code></Error>", c.status)
 			}).issue("w1", u)
+
 			a := &Agent{o: AgentOptions{Transport: &http.Transport{DisableKeepAlives: true}}}
 			err := a.transfer(t.Context(), &wire.Target{URL: target.URL}, u, strings.NewReader(bundle), int64(len(bundle)))
 			if (err == nil) != c.stored || int(requests.Load()) != c.requests {
@@ -219,12 +224,14 @@ func TestDirectUploadAfterFailover(t *testing.T) {
 		d.mu.Lock()
 		d.verdict = nil
 		d.mu.Unlock()
+
 		wantPuts := 1
 		serve(t, d, first.addr, func(o *HubOptions) {
 			if offered {
 				o.Uploads, wantPuts = uploads, 0
 			}
 		})
+
 		d.wait(t, "the commit", func() bool { return len(d.committed) == 5 })
 		if err := w.stop(); err != nil || uploads.asked.Load() != 1 || d.puts != wantPuts {
 			t.Errorf("offered %v: %d direct uploads, %d through the leader, %v", offered, uploads.asked.Load(), d.puts, err)
@@ -255,10 +262,12 @@ func TestStalledUploadIsAbandoned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, lake, bundle := units(1, 5)[0], t.TempDir(), make(hanging)
 		defer close(bundle)
+
 		target, err := sharing(newDesk(), lake, lake).issue("w1", u)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		closed, cancel := context.WithCancel(t.Context())
 		cancel() // the socket discards frames
 		l := &link{socket: &socket{ctx: closed}}

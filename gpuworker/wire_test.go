@@ -39,11 +39,13 @@ func shake(conn net.Conn) (*byteConn, error) {
 	if _, err := io.WriteString(conn, handshake); err != nil {
 		return nil, err
 	}
+
 	answer, err := http.ReadResponse(w.in, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer answer.Body.Close()
+
 	if answer.StatusCode != http.StatusSwitchingProtocols {
 		return nil, errors.New(answer.Status)
 	}
@@ -64,11 +66,13 @@ func (p piece) bytes() []byte {
 	if !p.more {
 		first |= 0x80
 	}
+
 	b := []byte{first}
 	mask := byte(0x80)
 	if p.bare {
 		mask = 0
 	}
+
 	switch n := max(uint64(len(p.payload)), p.length); {
 	case n < 126:
 		b = append(b, mask|byte(n))
@@ -77,9 +81,11 @@ func (p piece) bytes() []byte {
 	default:
 		b = binary.BigEndian.AppendUint64(append(b, mask|127), n)
 	}
+
 	if p.bare {
 		return append(b, p.payload...)
 	}
+
 	key := [4]byte{1, 2, 3, 4}
 	b = append(b, key[:]...)
 	for i, c := range p.payload {
@@ -145,6 +151,7 @@ func TestBadBytes(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close()
+
 			w, err := shake(conn)
 			if err != nil {
 				t.Fatal(err)
@@ -152,6 +159,7 @@ func TestBadBytes(t *testing.T) {
 			if strings.HasPrefix(name, "fragments") {
 				b = append(piece{more: true, opcode: websocket.BinaryMessage}.bytes(), b...)
 			}
+
 			// The write may fail, because the connection may already be closed.
 			_, _ = conn.Write(append(binaryOf(helloOf("bad")), b...))
 			if strings.HasPrefix(name, "hangs up") {
@@ -159,17 +167,21 @@ func TestBadBytes(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			if _, err := io.Copy(io.Discard, w.in); err != nil && !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
 				t.Errorf("the connection was not ended: %v", err)
 			}
+
 			d.wait(t, "all committed", func() bool { return len(d.committed) == 120 })
 			if err := good.stop(); err != nil {
 				t.Fatal(err)
 			}
+
 			d.wait(t, "both gone", func() bool { return len(d.sessions) == 0 })
 			d.wantCommitted(t, u)
 			d.mu.Lock()
 			defer d.mu.Unlock()
+
 			if d.joined > 2 || len(d.failed) > 0 {
 				t.Errorf("%d connections, failed %v", d.joined, d.failed)
 			}
@@ -188,10 +200,12 @@ func TestFragments(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	w, err := shake(conn)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ping := piece{opcode: websocket.PingMessage, payload: []byte("?")}.bytes()
 	b := pieces(helloOf("w"), 1)
 	b = append(b, bytes.Repeat(ping, 10_000)...)
@@ -199,12 +213,14 @@ func TestFragments(t *testing.T) {
 	for fragment := range slices.Chunk(pieces(wire.Frame{Credit: &wire.Credit{Free: 1}}, 1), 2+4+1) {
 		b = append(append(b, fragment...), ping...)
 	}
+
 	go func() { _, _ = conn.Write(b) }()
 	for leased, pongs := false, 0; !leased || pongs == 0; {
 		head, err := w.in.Peek(2)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		n, skip := int(head[1]), 2
 		if n == 126 {
 			long, err := w.in.Peek(4)
@@ -213,10 +229,12 @@ func TestFragments(t *testing.T) {
 			}
 			n, skip = int(binary.BigEndian.Uint16(long[2:])), 4
 		}
+
 		message := make([]byte, skip+n)
 		if _, err := io.ReadFull(w.in, message); err != nil {
 			t.Fatal(err)
 		}
+
 		switch message[0] & 15 {
 		case websocket.PongMessage:
 			pongs++
@@ -239,6 +257,7 @@ func TestHalfAFrame(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	if _, err = shake(conn); err != nil {
 		t.Fatal(err)
 	}
@@ -269,6 +288,7 @@ func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Fr
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	d := newDesk()
 	mux := http.NewServeMux()
 	mux.HandleFunc("PUT /v1/staging/{worker}/{unit}/{name}", d.put)
@@ -279,6 +299,7 @@ func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Fr
 			return
 		}
 		defer conn.Close()
+
 		again := true
 		once.Do(func() {
 			again = false
@@ -301,6 +322,7 @@ func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Fr
 				return f
 			})
 		})
+
 		if again {
 			t.Error("the worker has connected again")
 		}
@@ -308,6 +330,7 @@ func script(t *testing.T, play func(say func(...wire.Frame), hear func() wire.Fr
 			_, _, err = conn.ReadMessage()
 		}
 	})
+
 	server := &http.Server{Handler: mux}
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
@@ -327,6 +350,7 @@ func TestReplayedAnswers(t *testing.T) {
 	made := make(chan loop.Unit, 99)
 	url := script(t, func(say func(...wire.Frame), hear func() wire.Frame) {
 		defer close(done)
+
 		await := func(what string, is func(wire.Frame) bool) (f wire.Frame) {
 			for range 99 {
 				if f = hear(); is(f) {
@@ -349,6 +373,7 @@ func TestReplayedAnswers(t *testing.T) {
 		}
 		say(definition, lease(0), lease(0), definition)
 		delivery(0)
+
 		// A new leader may lease what it learns only then to be committed.
 		say(wire.Frame{Staged: of(0)}, lease(0), wire.Frame{Staged: of(0)}, wire.Frame{Committed: of(0)}, wire.Frame{Committed: of(0)})
 		say(all(0)...)
@@ -360,12 +385,14 @@ func TestReplayedAnswers(t *testing.T) {
 		delivery(2)
 		say(wire.Frame{Committed: of(2)})
 	})
+
 	w := work(t, url, func(o *AgentOptions) {
 		o.Generators = []Generator{echo{before: func(_ context.Context, w Work, _ func(uint64, []loop.Member) error) error {
 			made <- w.Unit
 			return nil
 		}}}
 	})
+
 	<-done
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
@@ -393,6 +420,7 @@ func TestAnothersUnit(t *testing.T) {
 	d.verdict = func(n int, v loop.Delivery) (loop.Standing, error, bool) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
+
 		st := loop.Standing{}
 		for i, s := range v.Samples {
 			if _, twice := d.committed[v.Unit.Name(i)]; twice {
@@ -404,17 +432,20 @@ func TestAnothersUnit(t *testing.T) {
 		}
 		return st, nil, true
 	}
+
 	s := serve(t, d, "127.0.0.1:0", nil)
 	owner := dial(t, s)
 	owner.say(helloOf("owner"), wire.Frame{Credit: &wire.Credit{Free: 2}})
 	for leased := 0; leased < 2; {
 		leased += len(owner.want("a lease", func(f wire.Frame) bool { return f.Lease != nil }).Lease.Leases)
 	}
+
 	thief := dial(t, s)
 	thief.say(helloOf("thief"), delivered("thief", u[0]))
 	if f := thief.want("committed", func(f wire.Frame) bool { return f.Committed != nil }); f.Committed[0].Counts.Fresh != 2 {
 		t.Errorf("%+v", f.Committed[0].Counts)
 	}
+
 	thief.say(wire.Frame{Failed: &wire.UnitStatus{Unit: u[0].ID()}})
 	thief.wantRefusal("is not with this worker", false)
 	owner.say(delivered("owner", u[0]), delivered("owner", u[1]))
@@ -423,9 +454,11 @@ func TestAnothersUnit(t *testing.T) {
 		f := owner.want("committed", func(f wire.Frame) bool { return f.Committed != nil })
 		stood[f.Committed[0].Unit] = *f.Committed[0].Counts
 	}
+
 	if stood[u[0].ID()] != (wire.SampleCounts{Duplicate: 2}) || stood[u[1].ID()] != (wire.SampleCounts{Fresh: 2}) {
 		t.Errorf("they stood %+v", stood)
 	}
+
 	// A unit that has had its final response can no longer be returned.
 	owner.say(wire.Frame{Failed: &wire.UnitStatus{Unit: u[1].ID()}})
 	owner.wantRefusal("is not with this worker", false)
@@ -439,6 +472,7 @@ func FuzzWire(f *testing.F) {
 		f.Add(append(binaryOf(helloOf("bad")), binaryOf(one)...))
 		f.Add(append(pieces(helloOf("bad"), 7), pieces(one, 5)...))
 	}
+
 	f.Add(append(binaryOf(helloOf("bad")), piece{opcode: websocket.PingMessage, payload: []byte("?")}.bytes()...))
 	d := newDesk(units(1000, 1)...)
 	hub := NewHub(HubOptions{Dispatcher: d, Receiver: d, PongWithin: time.Hour}) // the good one answers no ping
@@ -455,6 +489,7 @@ func FuzzWire(f *testing.F) {
 		_ = server.Close()
 		wg.Wait()
 	})
+
 	awaitRunning(hub)
 	open := func() (*byteConn, error) {
 		here, there := net.Pipe()
@@ -465,6 +500,7 @@ func FuzzWire(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	heard := make(chan struct{})
 	go func() {
 		defer close(heard)
@@ -473,11 +509,13 @@ func FuzzWire(f *testing.F) {
 	if err := errors.Join(good.SetDeadline(time.Time{}), writeAll(good, binaryOf(helloOf("good")))); err != nil {
 		f.Fatal(err)
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bad, err := open()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		gone := make(chan struct{})
 		go func() {
 			defer close(gone)
@@ -486,6 +524,7 @@ func FuzzWire(f *testing.F) {
 		_ = writeAll(bad, b) // it may be cut off before the end
 		_ = bad.Close()
 		<-gone
+
 		select {
 		case <-heard:
 			t.Fatal("the good one was cut off")

@@ -26,6 +26,7 @@ func stream(t testing.TB, fields []arrow.Field, batches []string, options ...ipc
 	t.Helper()
 	schema := arrow.NewSchema(fields, nil)
 	var b bytes.Buffer
+
 	w := ipc.NewWriter(&b, append(options, ipc.WithSchema(schema))...)
 	for _, rows := range batches {
 		batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader(rows))
@@ -36,6 +37,7 @@ func stream(t testing.TB, fields []arrow.Field, batches []string, options ...ipc
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -72,6 +74,7 @@ func TestDictionaryIsKeptOnce(t *testing.T) {
 	if b.uncharged < 100*rowBytes {
 		t.Errorf("%d bytes are accounted for", b.uncharged)
 	}
+
 	_, wrong, err = decode(decodeArrow, stream(t, fields, []string{`[{"example":"` + strings.Repeat("e", 1<<20) + `","correct":true}]`}))
 	if err != nil || len(wrong.list) != 1 || !strings.Contains(wrong.list[0].Message, "1048576 bytes") {
 		t.Errorf("%+v, %v", wrong.list, err)
@@ -92,10 +95,12 @@ func TestArrowMeansTheSame(t *testing.T) {
 		`[{"example":"c","correct":true,"loss":2,"origin":"synthetic","light":"unknown","pose":"left","size":3,"glove":"yes","glove_colour":"blue"},
 		  {"sample":"` + sampleDigest.String() + `","correct":true}]`,
 	}
+
 	want, wrong, err := decode(decodeNDJSON, []byte(ndjson))
 	if err != nil || len(wrong.list) > 0 || len(want.outcomes) != 4 {
 		t.Fatal(err, wrong.list)
 	}
+
 	for name, kind := range map[string][2]arrow.DataType{
 		"plain":      {arrow.BinaryTypes.String, arrow.PrimitiveTypes.Float64},
 		"large":      {arrow.BinaryTypes.LargeString, arrow.PrimitiveTypes.Float32},
@@ -107,26 +112,31 @@ func TestArrowMeansTheSame(t *testing.T) {
 			for _, n := range []string{"example", "group", "sample", "origin", "uri", "light", "pose", "glove", "glove_colour"} {
 				fields = append(fields, field(n, kind[0]))
 			}
+
 			size := kind[1]
 			if name == "large" {
 				size = arrow.PrimitiveTypes.Uint16
 			}
+
 			fields = append(fields, field("correct", arrow.FixedWidthTypes.Boolean), field("loss", kind[1]), field("size", size), field("glove_tint", arrow.Null))
 			forms := map[string][]byte{"stream": stream(t, fields, rows), "lz4": stream(t, fields, rows, ipc.WithLZ4()), "zstd": stream(t, fields, rows, ipc.WithZstd())}
 			if name != "view" { // which the library cannot write
 				forms["parquet"] = parquetFile(t, fields, rows, compress.Codecs.Snappy)
 				forms["parquet with zstd"] = parquetFile(t, fields, rows, compress.Codecs.Zstd)
 			}
+
 			for form, body := range forms {
 				f := decodeArrow
 				if strings.HasPrefix(form, "parquet") {
 					f = decodeParquet
 				}
+
 				got, wrong, err := decode(f, body)
 				if err != nil || len(wrong.list) > 0 || len(got.outcomes) != len(want.outcomes) {
 					t.Errorf("%s: %v, %v", form, err, wrong.list)
 					continue
 				}
+
 				for i := range got.outcomes {
 					g, w := got.outcomes[i], want.outcomes[i]
 					if !sameValues(g.Values, w.Values) {
@@ -193,6 +203,7 @@ func TestRefusedArrow(t *testing.T) {
 			if got.status != c.status || len(lines) != len(c.want) {
 				t.Fatalf("got %d %s\n%s\nwant %d, %d mistakes", got.status, got.Detail, got.where(), c.status, len(c.want))
 			}
+
 			for i := range lines {
 				if !strings.Contains(lines[i], c.want[i]) {
 					t.Errorf("mistake %d is\n  %s\nwant\n  %s", i+1, lines[i], c.want[i])
@@ -215,17 +226,20 @@ func TestArrowNaN(t *testing.T) {
 		b.Field(2).(*array.Float64Builder).Append(v)
 		b.Field(3).(*array.Float64Builder).Append(v)
 	}
+
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(schema))
 	if err := w.Write(b.NewRecordBatch()); err != nil {
 		t.Fatal(err)
 	}
+
 	w.Close()
 	server, _ := serve(t, newWorld(), Options{})
 	got := post(t, server, api.Arrow, &out)
 	if got.status != 422 || len(got.Errors) != 6 {
 		t.Fatalf("got %d\n%s", got.status, got.where())
 	}
+
 	for i, want := range []string{"row 1, column size: NaN is not a value", "row 1, column loss: NaN is not a loss", "row 2, column size: +Inf", "row 2, column loss: +Inf",
 		"row 3, column size: -Inf", "row 3, column loss: -Inf"} {
 		if line := got.Errors[i].Location + ": " + got.Errors[i].Message; !strings.HasPrefix(line, want) {
@@ -258,10 +272,12 @@ func TestArrowAsTablesHaveIt(t *testing.T) {
 	if err != nil || len(wrong.list) > 0 || len(b.outcomes) != 1 {
 		t.Fatal(err, wrong.list)
 	}
+
 	o := b.outcomes[0]
 	if o.Example != "9007199254740993" || o.Group != "7" || o.Scenario[3] != 0 || o.Values[2] != 12.5 || o.Loss != 1_250_000 {
 		t.Errorf("got %+v", o)
 	}
+
 	light := stream(t, []arrow.Field{field("example", arrow.BinaryTypes.String), field("correct", arrow.FixedWidthTypes.Boolean), field("light", arrow.FixedWidthTypes.Boolean)},
 		[]string{`[{"example":"a","correct":true,"light":false}]`})
 	if _, wrong, _ := decode(decodeArrow, light); len(wrong.list) != 1 || !strings.Contains(wrong.list[0].Message, `"false" is not a level of "light"`) {

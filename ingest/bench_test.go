@@ -27,6 +27,7 @@ func benchNDJSON() []byte {
 func benchArrow(b *testing.B) []byte {
 	schema := arrow.NewSchema([]arrow.Field{common[0], field("group", arrow.BinaryTypes.String), field("light", dictionary), field("pose", dictionary),
 		field("size", arrow.PrimitiveTypes.Float64), field("glove", dictionary), field("glove_colour", dictionary), common[1], field("loss", arrow.PrimitiveTypes.Float64)}, nil)
+
 	r := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	for i := range benchRows {
 		r.Field(0).(*array.StringBuilder).Append(fmt.Sprint("e", i))
@@ -40,6 +41,7 @@ func benchArrow(b *testing.B) []byte {
 		r.Field(7).(*array.BooleanBuilder).Append(i%3 == 0)
 		r.Field(8).(*array.Float64Builder).Append(.5)
 	}
+
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(schema))
 	if err := w.Write(r.NewRecordBatch()); err != nil {
@@ -77,6 +79,7 @@ func BenchmarkGroups(b *testing.B) {
 	c.linger, c.logger = 1, slog.New(slog.DiscardHandler)
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
+
 	c.open, c.commitCtx = true, ctx
 	b.SetParallelism(64)
 	b.RunParallel(func(pb *testing.PB) {

@@ -18,6 +18,7 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 		if c.Set == nil {
 			continue
 		}
+
 		kind := arrow.DataType(arrow.BinaryTypes.String)
 		switch c.Type {
 		case loop.OutcomeTruth:
@@ -29,16 +30,19 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 		}
 		fields = append(fields, field(c.Name, kind))
 	}
+
 	said["sample"], said["origin"] = sampleDigest.String(), "synthetic" // these cannot be any text
 	row, err := json.Marshal(said)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for format, body := range map[string][]byte{"NDJSON": row, "Arrow": stream(t, fields, []string{"[" + string(row) + "]"})} {
 		read := decodeNDJSON
 		if format == "Arrow" {
 			read = decodeArrow
 		}
+
 		got, wrong, err := decode(read, body)
 		if err != nil || len(wrong.list) > 0 || len(got.outcomes) != 1 {
 			t.Fatalf("%s: %+v, %v", format, wrong.list, err)
@@ -46,6 +50,7 @@ func TestEveryColumnInEachFormat(t *testing.T) {
 		if !got.outcomes[0].Unseen { // which is not stored, but decides the source
 			t.Errorf("%s: the row is not unseen", format)
 		}
+
 		for _, c := range loop.OutcomeColumns {
 			if c.Set == nil || c.Get == nil {
 				continue
@@ -69,6 +74,7 @@ func TestFactorKeepsItsName(t *testing.T) {
 		if format == "Arrow" {
 			body = stream(t, append(common[:2:2], field("object", dictionary)), []string{"[" + row + "]"})
 		}
+
 		wrong := &validationErrors{limit: 20}
 		b := newBuilder(space, nil, wrong, 10)
 		if err := read(bytes.NewReader(body), b); err != nil || len(wrong.list) > 0 {

@@ -55,16 +55,19 @@ func TestGroups(t *testing.T) {
 				}
 			})
 		}
+
 		posters.Wait()
 		for _, part := range w.parts {
 			if len(part) > 3 {
 				t.Errorf("a part of %d posts, %d rows", len(part), 3*len(part))
 			}
 		}
+
 		// The fourth post fills the first group; what was left went at once.
 		if len(w.parts) != 3 || len(w.parts[0]) != 3 || w.appends != 3 {
 			t.Errorf("%d parts, %d appends", len(w.parts), w.appends)
 		}
+
 		for i, p := range w.counted {
 			if p.Post.Key != fmt.Sprint(i) {
 				t.Errorf("post %s was counted as number %d", p.Post.Key, i)
@@ -105,6 +108,7 @@ func TestSpacing(t *testing.T) {
 		var posters sync.WaitGroup
 		due := time.NewTicker(time.Millisecond)
 		defer due.Stop()
+
 		for i := range 1000 {
 			<-due.C
 			posters.Go(func() {
@@ -114,11 +118,13 @@ func TestSpacing(t *testing.T) {
 				}
 			})
 		}
+
 		posters.Wait()
 		if n := len(w.parts); n < 40 || n > 50 {
 			t.Errorf("%d groups", n)
 		}
 	})
+
 	w = newWorld()
 	w.before = func(int) error { <-time.After(4 * time.Millisecond); return nil }
 	inBubble(t, w, 1000, func(t *testing.T, c *committer, _ func()) {
@@ -146,6 +152,7 @@ func TestAcknowledgedAfterAppend(t *testing.T) {
 		<-release
 		return nil
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		release = make(chan struct{})
 		c := newCommitter(w, 10)
@@ -158,11 +165,13 @@ func TestAcknowledgedAfterAppend(t *testing.T) {
 			answered <- r
 		}()
 		time.Sleep(time.Second)
+
 		select {
 		case <-answered:
 			t.Error("answered before the log was")
 		default:
 		}
+
 		close(release)
 		if r := <-answered; r.Sequence != 1 {
 			t.Errorf("got %+v", r)
@@ -184,6 +193,7 @@ func TestPosterGone(t *testing.T) {
 		if _, err := c.submit(ctx, w.space, p); !errors.Is(err, loop.ErrUnavailable) || !held {
 			t.Errorf("got %v; held: %t", err, held)
 		}
+
 		stop()
 		if len(w.counted) != 1 || held {
 			t.Error("the post was not counted")
@@ -201,6 +211,7 @@ func TestStop(t *testing.T) {
 		}
 		return nil
 	}
+
 	inBubble(t, w, 10, func(t *testing.T, c *committer, stop func()) {
 		answered := make(chan error, 1)
 		go func() {
@@ -229,6 +240,7 @@ func TestPatience(t *testing.T) {
 		}
 		return nil
 	}
+
 	inBubble(t, w, 10, func(t *testing.T, c *committer, _ func()) {
 		start := time.Now()
 		_, err := c.submit(t.Context(), w.space, rowsOf("k", 1))
@@ -238,7 +250,9 @@ func TestPatience(t *testing.T) {
 		if w.appends < 10 || len(w.parts) != 1 || len(w.counted) != 1 {
 			t.Errorf("%d appends of %d parts, %d counted", w.appends, len(w.parts), len(w.counted))
 		}
+
 		down = false
+
 		// The poster does as it was told: the same key again (C10).
 		r, err := c.submit(t.Context(), w.space, rowsOf("k", 1))
 		if err != nil || r.DuplicateOf != 1 || len(w.counted) != 1 {
@@ -258,6 +272,7 @@ func TestLeadershipMoved(t *testing.T) {
 			}
 			return fmt.Errorf("%w: %w", moved, loop.ErrUnavailable)
 		}
+
 		inBubble(t, w, 10, func(t *testing.T, c *committer, _ func()) {
 			start := time.Now()
 			if _, err := c.submit(t.Context(), w.space, rowsOf("k", 1)); !errors.Is(err, loop.ErrUnavailable) || w.appends != 2 || time.Since(start) > time.Second {
@@ -289,6 +304,7 @@ func TestSpacesApart(t *testing.T) {
 		}
 		return nil
 	}
+
 	inBubble(t, w, 10, func(t *testing.T, c *committer, _ func()) {
 		first := make(chan error, 1)
 		go func() {
@@ -343,6 +359,7 @@ func TestEpochClosed(t *testing.T) {
 		}
 		return nil
 	}
+
 	inBubble(t, w, 10, func(t *testing.T, c *committer, _ func()) {
 		r, err := c.submit(t.Context(), w.space, rowsOf("k", 3))
 		if err != nil || r.Accepted != 3 || len(w.parts) != 3 || w.appends != 3 || len(w.counted) != 1 {

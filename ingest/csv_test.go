@@ -31,10 +31,12 @@ func TestCSV(t *testing.T) {
 	if err != nil || len(wrong.list) > 0 {
 		t.Fatal(err, wrong.list)
 	}
+
 	got, wrong, err := decode(decodeCSV, []byte(asCSV))
 	if err != nil || len(wrong.list) > 0 {
 		t.Fatal(err, wrong.list)
 	}
+
 	for i := range want.outcomes {
 		w, g := want.outcomes[i], got.outcomes[i]
 		if !sameValues(w.Values, g.Values) {
@@ -88,6 +90,7 @@ func TestCompressed(t *testing.T) {
 			return z
 		},
 	}
+
 	packed := func(encoding, text string) io.Reader {
 		var b bytes.Buffer
 		w := squeeze[encoding](&b)
@@ -99,10 +102,12 @@ func TestCompressed(t *testing.T) {
 		}
 		return &b
 	}
+
 	first := post(t, server, api.NDJSON, strings.NewReader(asNDJSON), "run", "r")
 	if first.status != 200 || first.posted.Accepted != 3 {
 		t.Fatalf("got %+v", first)
 	}
+
 	for encoding := range squeeze {
 		got := post(t, server, api.NDJSON, packed(encoding, asNDJSON), "run", "r", "Content-Encoding", encoding)
 		if got.status != 200 || got.posted.DuplicateOf != first.posted.Sequence {

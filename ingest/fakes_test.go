@@ -95,10 +95,12 @@ func (w *world) Resolve(_ context.Context, _, _ string, digests []loop.Digest) (
 	if w.respaced != nil {
 		w.space, w.respaced = w.respaced, nil
 	}
+
 	both := maps.Clone(known)
 	for _, r := range imported {
 		both[r.Digest] = r
 	}
+
 	for d, r := range both {
 		r.SpaceVersion = w.space.Version
 		both[d] = r
@@ -122,12 +124,14 @@ func (w *world) ResolveExamples(_ context.Context, _, evalSet string, examples [
 func (w *world) WriteOutcomes(_ context.Context, _ *loop.Space, posts []loop.PostRows) (loop.Object, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.parts = append(w.parts, posts)
 	if w.partFails != nil {
 		if err := w.partFails(len(w.parts)); err != nil {
 			return loop.Object{}, err
 		}
 	}
+
 	rows := int64(0)
 	for _, p := range posts {
 		rows += int64(len(p.Rows))
@@ -140,11 +144,13 @@ func (w *world) Append(ctx context.Context, posts []loop.PostRows, _ loop.Object
 	w.appends++
 	n := w.appends
 	w.mu.Unlock()
+
 	if w.before != nil {
 		if err := w.before(n); err != nil {
 			return nil, err
 		}
 	}
+
 	receipts := w.apply(posts)
 	if w.after != nil {
 		if err := w.after(n); err != nil {
@@ -157,6 +163,7 @@ func (w *world) Append(ctx context.Context, posts []loop.PostRows, _ loop.Object
 func (w *world) apply(posts []loop.PostRows) []loop.Receipt {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.sequence++
 	receipts := make([]loop.Receipt, len(posts))
 	for i, p := range posts {
@@ -176,6 +183,7 @@ func (w *world) apply(posts []loop.PostRows) []loop.Receipt {
 			receipts[i] = loop.Receipt{Sequence: w.sequence, Accepted: int64(len(p.Rows))}
 		}
 	}
+
 	return receipts
 }
 
@@ -235,20 +243,24 @@ func post(t *testing.T, server *httptest.Server, contentType string, body io.Rea
 			query.Set(name, value)
 		}
 	}
+
 	r, err := http.NewRequest(http.MethodPost, server.URL+Path+"?"+query.Encode(), body)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r.Header = header
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
+
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out := reply{status: answer.StatusCode}
 	into := any(&out.Problem)
 	want := api.ProblemType
@@ -261,6 +273,7 @@ func post(t *testing.T, server *httptest.Server, contentType string, body io.Rea
 	if err := json.Unmarshal(text, into); err != nil {
 		t.Fatalf("answer %q: %v", text, err)
 	}
+
 	out.warning, out.posted.Warning = out.posted.Warning, ""
 	return out
 }

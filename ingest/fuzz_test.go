@@ -25,11 +25,13 @@ func checkDecoded(t *testing.T, b *builder, wrong *validationErrors, err error) 
 		}
 		return
 	}
+
 	for _, m := range wrong.list {
 		if m.Location == "" || m.Message == "" || len(m.Message) > 2000 || !utf8.ValidString(m.Message) {
 			t.Fatalf("a mistake says too little or too much: %+v", m)
 		}
 	}
+
 	for i, o := range b.outcomes {
 		if o.Example == "" || o.Group == "" || len(o.Scenario) != len(b.factorNames) || len(o.Values) != len(b.factorNames) ||
 			o.Origin != loop.Real && o.Origin != loop.Synthetic && o.Origin != "" || o.Loss > loop.MaxLoss*loop.MicroUnits || o.Loss < -loop.MaxLoss*loop.MicroUnits ||
@@ -37,6 +39,7 @@ func checkDecoded(t *testing.T, b *builder, wrong *validationErrors, err error) 
 			!utf8.ValidString(o.Example) || !utf8.ValidString(o.Group) || b.line(i) < 1 {
 			t.Fatalf("outcome %d is %+v", i, o)
 		}
+
 		for f, code := range o.Scenario {
 			factor := &b.space.Factors[f]
 			if code.IsLevel() && int(code) >= len(factor.Levels) || code == loop.Absent && factor.When == nil && o.Sample.IsZero() {
@@ -62,12 +65,14 @@ func FuzzNDJSON(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
+
 	f.Fuzz(func(t *testing.T, text []byte) {
 		b, wrong, err := decode(decodeNDJSON, text)
 		checkDecoded(t, b, wrong, err)
 		if err != nil {
 			return
 		}
+
 		// The library is the twin: whatever is taken for JSON here is JSON there,
 		// and says the same.
 		i := 0
@@ -75,6 +80,7 @@ func FuzzNDJSON(f *testing.F) {
 			if len(bytes.Trim(line, " \t\r")) == 0 {
 				continue
 			}
+
 			var row struct {
 				Example, Sample string
 				Correct         *bool
@@ -85,6 +91,7 @@ func FuzzNDJSON(f *testing.F) {
 			if len(wrong.list) > 0 {
 				continue
 			}
+
 			// The library takes "EXAMPLE" for "example"; a row with such a member is a
 			// mistake here, so it does not come so far.
 			if err := json.Unmarshal(line, &row); err != nil {
@@ -96,6 +103,7 @@ func FuzzNDJSON(f *testing.F) {
 			}
 			i++
 		}
+
 		if len(wrong.list) == 0 && i != len(b.outcomes) {
 			t.Fatalf("%d rows became %d outcomes", i, len(b.outcomes))
 		}
@@ -115,6 +123,7 @@ func FuzzArrow(f *testing.F) {
 			f.Add(flipped)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rows, wrong, err := decode(decodeArrow, b)
 		checkDecoded(t, rows, wrong, err)
@@ -147,6 +156,7 @@ func TestArrowFlipped(t *testing.T) {
 			checkDecoded(t, rows, wrong, err)
 		}
 	}
+
 	for n := range good {
 		if _, _, err := decode(decodeArrow, good[:n]); err == nil {
 			t.Errorf("the first %d of %d bytes were taken for a whole stream", n, len(good))

@@ -18,6 +18,7 @@ func BenchmarkScan(b *testing.B) {
 		input   bytes.Buffer
 		options = jsontext.AllowDuplicateNames(true)
 	)
+
 	body := benchNDJSON()
 	for _, c := range []struct {
 		name string
@@ -46,6 +47,7 @@ func BenchmarkScan(b *testing.B) {
 				default:
 					_, err = decoder.ReadToken()
 				}
+
 				if err == io.EOF {
 					return nil
 				}

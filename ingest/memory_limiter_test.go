@@ -22,6 +22,7 @@ func TestPostsWaitForMemory(t *testing.T) {
 		if err := errors.Join(second.charge(6<<20), third.charge(4<<20), first.charge(50<<20)); err != nil {
 			t.Fatal(err)
 		}
+
 		order := make(chan *body)
 		for _, b := range []*body{third, second} {
 			go func() {
@@ -31,6 +32,7 @@ func TestPostsWaitForMemory(t *testing.T) {
 				order <- b
 			}()
 		}
+
 		synctest.Wait()
 		for _, want := range []*body{second, third} {
 			select {
@@ -43,6 +45,7 @@ func TestPostsWaitForMemory(t *testing.T) {
 				t.Error("a post that came later went first")
 			}
 		}
+
 		third.close()
 		if len(m.posts) != 0 {
 			t.Errorf("%d posts are left", len(m.posts))
@@ -58,6 +61,7 @@ func TestLargePostsGetBackpressure(t *testing.T) {
 		if err := errors.Join(first.charge(0), small.charge(0)); err != nil {
 			t.Fatal(err)
 		}
+
 		begun := make(chan error)
 		go func() { begun <- large.charge(0) }()
 		synctest.Wait()
@@ -80,10 +84,12 @@ func TestPostsDoNotWaitForEver(t *testing.T) {
 		if err := first.charge(10 << 20); err != nil {
 			t.Fatal(err)
 		}
+
 		began := time.Now()
 		if err := m.open(t.Context(), nil, 0, -1).charge(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
+
 		ctx, stop := context.WithCancel(t.Context())
 		stop()
 		if err := m.open(ctx, nil, 0, -1).charge(11 << 20); !errors.Is(err, errBusy) || time.Since(began) != time.Minute {

@@ -45,6 +45,7 @@ func TestMetrics(t *testing.T) {
 		`{"example":"f","correct":true}`,
 		`{"example":"g","error_mm":1e300,"iou":null,"correct":null}`,
 	}
+
 	f64 := arrow.PrimitiveTypes.Float64
 	fields := append(common[:2:2], field("iou", arrow.PrimitiveTypes.Float64), field("error_mm", f64), field("millis", arrow.PrimitiveTypes.Int32))
 	for kind, body := range map[string][]byte{
@@ -61,6 +62,7 @@ func TestMetrics(t *testing.T) {
 			if task := w.counted[0].Post.Task; task != "detect" {
 				t.Errorf("the task is %q", task)
 			}
+
 			n, o := math.NaN(), w.counted[0].Rows
 			sameMetrics(t, o[0], true, n, .6, 5, n)
 			sameMetrics(t, o[1], false, n, .4, 1, n)
@@ -154,6 +156,7 @@ func TestRefusedMetrics(t *testing.T) {
 			t.Errorf("%s\n got %d %s\nwant %d %s", c.row, got.status, got.where(), c.status, c.want)
 		}
 	}
+
 	f64, text := arrow.PrimitiveTypes.Float64, arrow.BinaryTypes.String
 	for _, c := range []struct {
 		name   string
@@ -175,6 +178,7 @@ func TestRefusedMetrics(t *testing.T) {
 			t.Errorf("%s: got %d %s, want %s", c.name, got.status, got.where(), c.want)
 		}
 	}
+
 	for _, fields := range [][]arrow.Field{{common[0]}, {common[0], field("millis", f64)}} {
 		w := newWorld()
 		w.space = taskSpace()
@@ -198,6 +202,7 @@ func TestCorrectProperty(t *testing.T) {
 			if rapid.Bool().Draw(t, "threshold") {
 				m.Fail = new(float64(rapid.IntRange(-2, 2).Draw(t, "fail")))
 			}
+
 			if rapid.Bool().Draw(t, "measured") {
 				v := float64(rapid.IntRange(-3, 3).Draw(t, "value"))
 				row += fmt.Sprintf(`,"m%d":%v`, i, v)
@@ -206,6 +211,7 @@ func TestCorrectProperty(t *testing.T) {
 			}
 			task.Metrics = append(task.Metrics, m)
 		}
+
 		space.Tasks = []loop.Task{task}
 		given := rapid.SampledFrom([]string{"", `,"correct":true`, `,"correct":false`}).Draw(t, "correct")
 		wrong := &validationErrors{limit: 20}
@@ -213,6 +219,7 @@ func TestCorrectProperty(t *testing.T) {
 		if err := decodeNDJSON(strings.NewReader(row+given+"}"), b); err != nil {
 			t.Fatal(err)
 		}
+
 		said := given == `,"correct":true`
 		switch refuse := !judged && given == "" || judged && given != "" && said != want; {
 		case refuse != (len(wrong.list) > 0):
@@ -252,11 +259,13 @@ func FuzzMetrics(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
+
 	f.Fuzz(func(t *testing.T, text []byte) {
 		space, wrong := taskSpace(), &validationErrors{limit: 20}
 		b := newBuilder(space, &space.Tasks[1], wrong, 10_000)
 		err := decodeNDJSON(bytes.NewReader(text), b)
 		checkDecoded(t, b, wrong, err)
+
 		for _, o := range b.outcomes {
 			correct := true
 			for i, m := range space.Metrics() {
@@ -266,6 +275,7 @@ func FuzzMetrics(f *testing.F) {
 				}
 				correct = correct && !m.Fails(v)
 			}
+
 			if o.Correct && !correct {
 				t.Fatalf("%+v is correct, and fails", o)
 			}

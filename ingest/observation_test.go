@@ -24,11 +24,13 @@ func observe(t *testing.T, server *httptest.Server, contentType, body string, qu
 	for i := 0; i < len(query); i += 2 {
 		values.Set(query[i], query[i+1])
 	}
+
 	answer, err := http.Post(server.URL+ObservationsPath+"?"+values.Encode(), contentType, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
+
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -56,6 +58,7 @@ func TestObservationsInEachForm(t *testing.T) {
 		{`{"factor":"light","level":"absent","count":0}`, seen{codes: []loop.Code{u, u, u, u, u, u}}},
 		{`{"factor":"pose","level":"unknown","count":7}`, seen{codes: []loop.Code{u, u, u, u, u, u}, count: 7}},
 	}
+
 	text, number := arrow.BinaryTypes.String, arrow.PrimitiveTypes.Float64
 	for format, kind := range map[string]string{"NDJSON": api.NDJSON, "Arrow": api.Arrow} {
 		w := newWorld()
@@ -64,11 +67,13 @@ func TestObservationsInEachForm(t *testing.T) {
 		for _, r := range rows {
 			lines = append(lines, r.row)
 		}
+
 		body := strings.Join(lines, "\n")
 		if format == "Arrow" {
 			body = string(stream(t, []arrow.Field{field("light", text), field("glove", text), field("pose", text), field("count", number), field("example", text),
 				field("size", number), field("factor", text), field("level", text)}, []string{"[" + strings.Join(lines, ",") + "]"}))
 		}
+
 		status, answer := observe(t, server, kind, body, "source", "camera", "weight", "10", "from", "2025-01-01", "until", "2025-01-07")
 		if status != 200 {
 			t.Fatalf("%s: %d %s", format, status, answer)
@@ -76,6 +81,7 @@ func TestObservationsInEachForm(t *testing.T) {
 		if p := w.counted[0]; p.Kind() != loop.ObservationParts || p.Post.Run != "camera" || p.Post.ModelLine != "" {
 			t.Errorf("%s: the post is %+v", format, p.Post)
 		}
+
 		for i, o := range w.counted[0].Rows {
 			want, got := rows[i].want, o.Observed
 			if o.Group != want.group || !slices.Equal(o.Scenario, want.codes) || got.Count != want.count || got.NewValues != want.newValues {
@@ -144,6 +150,7 @@ func TestRefusedObservations(t *testing.T) {
 			t.Errorf("%s %v: %d %s, want %s", c.body, c.query, status, answer, c.want)
 		}
 	}
+
 	if len(w.counted) > 0 {
 		t.Errorf("%d posts were counted", len(w.counted))
 	}
@@ -160,6 +167,7 @@ func TestOwnTimesOfRows(t *testing.T) {
 		api.Arrow: string(stream(t, []arrow.Field{field("light", arrow.BinaryTypes.String), field("observed_at", &arrow.TimestampType{Unit: arrow.Millisecond})},
 			[]string{`[{"light":"low","observed_at":"2025-01-02 08:00:00"}]`})),
 	}
+
 	for kind, body := range bodies {
 		w := newWorld()
 		server, _ := serve(t, w, Options{})
@@ -167,6 +175,7 @@ func TestOwnTimesOfRows(t *testing.T) {
 			t.Errorf("%s: %d %s", kind, status, answer)
 			continue
 		}
+
 		for i, o := range w.counted[0].Rows {
 			if got := [2]int64{o.Observed.From, o.Observed.Until}; got != want[i] {
 				t.Errorf("%s, row %d: %v, want %v", kind, i+1, got, want[i])
@@ -201,6 +210,7 @@ func TestOutcomesThatAreObserved(t *testing.T) {
 			t.Errorf("post %d: %+v", i+1, r)
 		}
 	}
+
 	if len(w.counted) != 2 {
 		t.Fatalf("%d posts count, not one of outcomes and one of observations", len(w.counted))
 	}
@@ -208,6 +218,7 @@ func TestOutcomesThatAreObserved(t *testing.T) {
 	if p.Kind() != loop.ObservationParts || p.Post.Run != "field" || p.Post.ModelLine != "" || len(p.Rows) != 1 || p.Rows[0].Group != "clip" || p.Rows[0].Scenario[0] != 0 {
 		t.Errorf("the observations are %+v", p)
 	}
+
 	r := post(t, server, api.NDJSON, strings.NewReader(strings.Split(rows, "\n")[1]), "observed_by", "field")
 	if r.status != http.StatusUnprocessableEntity || !strings.Contains(r.where(), "no row is real") {
 		t.Errorf("what was made is observed: %+v", r)

@@ -26,6 +26,7 @@ func parquetFile(t testing.TB, fields []arrow.Field, groups []string, codec comp
 	t.Helper()
 	schema := arrow.NewSchema(fields, nil)
 	var b bytes.Buffer
+
 	w, err := pqarrow.NewFileWriter(schema, &b, parquet.NewWriterProperties(parquet.WithCompression(codec)), pqarrow.DefaultWriterProps())
 	for _, rows := range groups {
 		if err != nil {
@@ -36,6 +37,7 @@ func parquetFile(t testing.TB, fields []arrow.Field, groups []string, codec comp
 			err = w.Write(batch)
 		}
 	}
+
 	if err := errors.Join(err, w.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -73,6 +75,7 @@ func TestUnpackedSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var file bytes.Buffer
 	w, err := pqarrow.NewFileWriter(batch.Schema(), &file, plain, pqarrow.DefaultWriterProps())
 	if err == nil {
@@ -81,6 +84,7 @@ func TestUnpackedSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server, _ := serve(t, newWorld(), Options{MaxBody: 1 << 20})
 	for kind, body := range map[string][]byte{api.Arrow: stream(t, common, []string{rows}, ipc.WithZstd()), api.Parquet: file.Bytes()} {
 		if got := post(t, server, kind, bytes.NewReader(body)); len(body) > 100_000 || got.status != 413 || !strings.Contains(got.Detail, "1048576 bytes, decompressed") {
@@ -114,15 +118,18 @@ func TestLibraryBelievesClaims(t *testing.T) {
 	if err := ipc.NewWriter(&b, ipc.WithSchema(schema)).Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	meta := b.Bytes()[8:]
 	header, ok := flatbuffer.Root(meta).Table(2)
 	if !ok {
 		t.Fatal("no header")
 	}
+
 	pairs, n := header.Vector(2)
 	if n != 1 {
 		t.Fatalf("%d pairs", n)
 	}
+
 	const claimed = 1 << 20
 	meta[pairs-2] = claimed >> 16
 	var before, after runtime.MemStats

@@ -30,12 +30,14 @@ func TestPostNDJSON(t *testing.T) {
 	if got.status != 200 || got.posted != (api.Posted{Accepted: 4, Sequence: 1}) {
 		t.Fatalf("got %+v", got)
 	}
+
 	p := w.counted[0]
 	p.Post.Body = loop.Digest{}
 	p.Post.Key = ""
 	if want := (loop.Post{Space: "test", ModelLine: "line", Version: "1", Task: "detect", EvalSet: "field@3", Run: "r1"}); p.Post != want {
 		t.Errorf("post is %+v, want %+v", p.Post, want)
 	}
+
 	const u, a = loop.Unknown, loop.Absent
 	nan := math.NaN()
 	want := []loop.Outcome{
@@ -48,6 +50,7 @@ func TestPostNDJSON(t *testing.T) {
 		// The colour is not red, so the tint is absent although the row does not state it.
 		{Example: "c", Group: "c", Scenario: []loop.Code{u, u, 0, 0, 1, a}, Correct: true, Origin: loop.Synthetic, Source: loop.SourceTarget},
 	}
+
 	for i, o := range p.Rows {
 		if want[i].Values == nil {
 			want[i].Values = []float64{nan, nan, nan, nan, nan, nan}
@@ -71,6 +74,7 @@ func TestValuesAsLoopsHaveThem(t *testing.T) {
 	if got := post(t, server, api.NDJSON, strings.NewReader(body)); got.status != 200 {
 		t.Fatalf("got %+v", got)
 	}
+
 	for i, want := range [][]loop.Code{{1, 0}, {0, 1}} { // the upper edge of the last bin is in it
 		if o := w.counted[0].Rows[i]; o.Scenario[2] != want[0] || o.Scenario[3] != want[1] {
 			t.Errorf("%s: %v, want size and glove %v", o.Example, o.Scenario, want)
@@ -151,6 +155,7 @@ func TestRefusedNDJSON(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld()
 			server, _ := serve(t, w, Options{})
+
 			// A good row before and after does not help: all or nothing.
 			got := post(t, server, api.NDJSON, strings.NewReader(c.body))
 			if got.status != c.status || got.Status != c.status {
@@ -160,6 +165,7 @@ func TestRefusedNDJSON(t *testing.T) {
 			if len(lines) != len(c.want) {
 				t.Fatalf("mistakes:\n%s\nwant %d", got.where(), len(c.want))
 			}
+
 			for i := range lines {
 				if !strings.Contains(lines[i], c.want[i]) {
 					t.Errorf("mistake %d is\n  %s\nwant\n  %s", i+1, lines[i], c.want[i])
@@ -175,6 +181,7 @@ func TestRefusedNDJSON(t *testing.T) {
 func TestAllOrNothing(t *testing.T) {
 	w := newWorld()
 	server, _ := serve(t, w, Options{MaxErrors: 3})
+
 	var body strings.Builder
 	for i := range 50 {
 		light := "low"
@@ -183,6 +190,7 @@ func TestAllOrNothing(t *testing.T) {
 		}
 		fmt.Fprintf(&body, `{"example":"e%d","correct":true,"scenario":{"light":%q}}`+"\n", i, light)
 	}
+
 	got := post(t, server, api.NDJSON, strings.NewReader(body.String()))
 	if got.status != 422 || len(got.Errors) != 3 || !strings.Contains(got.Detail, "5 mistakes, of which the first 3") {
 		t.Errorf("got %+v", got.Problem)
@@ -233,6 +241,7 @@ func TestRefusedRequest(t *testing.T) {
 					t.Errorf("chunked %v: got %d %+v, want %d %s", chunked, got.status, got.Problem, c.status, c.want)
 				}
 			}
+
 			if len(w.parts) > 0 {
 				t.Error("something was written")
 			}
@@ -246,6 +255,7 @@ func TestKeys(t *testing.T) {
 	server, _ := serve(t, w, Options{})
 	const a, b = `{"example":"a","correct":true}`, `{"example":"b","correct":true}`
 	w.sealed["done@1"] = true
+
 	for i, c := range []struct {
 		body      string
 		overrides []string
@@ -332,9 +342,11 @@ func TestUnknown(t *testing.T) {
 			}
 		})
 	}
+
 	t.Run("for good", func(t *testing.T) {
 		w := newWorld()
 		w.before = func(int) error { return lost }
+
 		server, _ := serve(t, w, Options{CommitTimeout: 1})
 		for key, want := range map[string]string{"k": "with the same Idempotency-Key", "": "had no Idempotency-Key"} {
 			overrides := []string{}
@@ -355,14 +367,18 @@ func TestStalledPost(t *testing.T) {
 	server.Config.ReadTimeout = 100 * time.Millisecond
 	server.Start()
 	defer server.Close()
+
 	stalled, job := io.Pipe()
 	defer job.Close()
+
 	go func() { _, _ = io.WriteString(job, `{"example":"a","correct":true}`+"\n"+`{"exam`) }()
 	if got := post(t, server, api.NDJSON, stalled); got.status != 503 || !strings.Contains(got.Detail, "nothing was counted: send it again") {
 		t.Errorf("got %+v", got)
 	}
+
 	in.limiter.mu.Lock()
 	defer in.limiter.mu.Unlock()
+
 	if len(in.limiter.posts) != 0 {
 		t.Errorf("%d posts are left", len(in.limiter.posts))
 	}

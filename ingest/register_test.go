@@ -21,6 +21,7 @@ func TestRowsHaveAllColumns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	row := huma.SchemaFromType(huma.NewMapRegistry("#/", huma.DefaultSchemaNamer), reflect.TypeFor[api.OutcomeRow]())
 	for _, c := range loop.OutcomeColumns {
 		if (c.Set != nil) != (row.Properties[c.Name] != nil) {
@@ -41,6 +42,7 @@ func TestOpenAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
+
 	var doc struct {
 		Paths map[string]map[string]struct {
 			Parameters  []struct{ Name string }
@@ -49,6 +51,7 @@ func TestOpenAPI(t *testing.T) {
 		}
 		Components struct{ Schemas map[string]any }
 	}
+
 	text := json.NewDecoder(answer.Body)
 	if err := text.Decode(&doc); err != nil {
 		t.Fatal(err)
@@ -57,6 +60,7 @@ func TestOpenAPI(t *testing.T) {
 	if !ok || len(op.Parameters) != 8 || len(op.RequestBody.Content) != 5 || len(op.Responses) != 8 {
 		t.Fatalf("got %+v", op)
 	}
+
 	for _, r := range op.Responses {
 		encoded, err := json.Marshal(r)
 		if err != nil {

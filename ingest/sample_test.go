@@ -32,6 +32,7 @@ func TestImportedExamples(t *testing.T) {
 	} {
 		w := newWorld()
 		server, _ := serve(t, w, Options{})
+
 		got := post(t, server, api.NDJSON, strings.NewReader(x.row+"\n"), "eval_set", x.set)
 		text := ""
 		if got.status != 200 {
@@ -46,10 +47,12 @@ func TestImportedExamples(t *testing.T) {
 					text += " " + w.space.Factors[f].Name + "=" + w.space.Text(f, code)
 				}
 			}
+
 			if o.Example == "img/1" && x.set == importedSet && o.Sample != (loop.Digest{7, 7}) {
 				t.Errorf("%s: the sample is %s", name, o.Sample)
 			}
 		}
+
 		if !strings.HasPrefix(text, x.want) || got.status == 200 && text != x.want {
 			t.Errorf("%s: %s\nwant %s", name, text, x.want)
 		}

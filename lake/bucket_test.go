@@ -163,10 +163,12 @@ func (d *smallDisk) create(path string) (file, error) {
 func (f smallFile) Write(p []byte) (int, error) {
 	f.on.mu.Lock()
 	defer f.on.mu.Unlock()
+
 	all := len(p)
 	for _, n := range f.on.sizes {
 		all += n
 	}
+
 	if all > f.on.size {
 		return 0, syscall.ENOSPC
 	}
@@ -196,6 +198,7 @@ func TestCopiesYield(t *testing.T) {
 	on := l.disk.(evictingDisk)
 	on.disk = &smallDisk{disk: on.disk, sizes: map[string]int{}, size: 1000}
 	l.disk = on
+
 	var first loop.Object
 	for i := range 10 {
 		write := func() (loop.Object, error) {
@@ -208,6 +211,7 @@ func TestCopiesYield(t *testing.T) {
 		if err != nil {
 			t.Fatalf("object %d: %v", i, err)
 		}
+
 		if i == 0 {
 			first = o
 			_, done, err := l.Path(t.Context(), o.Key)
@@ -217,6 +221,7 @@ func TestCopiesYield(t *testing.T) {
 			defer done()
 		}
 	}
+
 	if _, err := os.Stat(filepath.Join(l.dir, first.Key)); err != nil {
 		t.Errorf("a copy that is in use: %v", err)
 	}
@@ -312,6 +317,7 @@ func newWeather(t *testing.T) *weather {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := &weather{server: &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(server)
 		r.Out.Host = r.In.Host // it is signed
@@ -437,6 +443,7 @@ func TestBucketSettings(t *testing.T) {
 			if x.variable != "" {
 				t.Setenv(x.variable, x.value)
 			}
+
 			l, err := Open(Options{Dir: t.TempDir(), Bucket: x.bucket})
 			if err == nil {
 				defer l.Close()
@@ -465,6 +472,7 @@ func TestBucketVanishes(t *testing.T) {
 	if err := os.Rename(dir, dir+"-gone"); err != nil {
 		t.Fatal(err)
 	}
+
 	elsewhere := opened(t, url, t.TempDir(), 0)
 	_, putErr := l.Put(t.Context(), Pack, 1, 0, func(io.Writer) error { return nil })
 	_, readErr := elsewhere.Read(t.Context(), o.Key)
@@ -472,12 +480,14 @@ func TestBucketVanishes(t *testing.T) {
 	for _, err := range l.Objects(t.Context(), "packs", 1) {
 		listErr = err
 	}
+
 	for what, err := range map[string]error{"put": putErr, "read": readErr, "list": listErr} {
 		refusal, said := errors.AsType[*loop.Error](err)
 		if !said || !strings.Contains(refusal.Remedy, "create the bucket") || !errors.Is(err, loop.ErrUnavailable) || errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+
 	if err := os.Rename(dir+"-gone", dir); err != nil {
 		t.Fatal(err)
 	}
@@ -496,15 +506,18 @@ func TestHostsAndChecksums(t *testing.T) {
 		w.Header().Set("ETag", `"x"`)
 	}))
 	defer store.Close()
+
 	t.Setenv("AWS_ACCESS_KEY_ID", "AK")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "SK")
 	t.Setenv("AWS_REGION", "eu-west-1")
+
 	for endpoint, google := range map[string]bool{"https://storage.googleapis.com": true, store.URL: false} {
 		t.Setenv("AWS_ENDPOINT_URL", endpoint)
 		if b := opened(t, "s3://bucket", t.TempDir(), 0).store.(*bucket); b.google != google { // without any request
 			t.Errorf("%s is taken for Google's: %v", endpoint, b.google)
 		}
 	}
+
 	t.Setenv("AWS_ENDPOINT_URL", store.URL)
 	l := opened(t, "s3://bucket", t.TempDir(), 0)
 	for _, google := range []bool{true, false} {
@@ -514,6 +527,7 @@ func TestHostsAndChecksums(t *testing.T) {
 			t.Errorf("Google %v: %v", google, got)
 		}
 	}
+
 	t.Setenv("AWS_ENDPOINT_URL", "")
 	for asked, host := range map[string]string{"": "bucket.s3.eu-west-1.amazonaws.com", "true": "bucket.s3.dualstack.eu-west-1.amazonaws.com"} {
 		t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", asked)

@@ -24,6 +24,7 @@ func TestClaim(t *testing.T) {
 	for i := range errs {
 		claims.Go(func() { errs[i] = l.Claim(t.Context(), fmt.Sprint("cluster-", i%4)) })
 	}
+
 	claims.Wait()
 	owners := 0
 	for i, err := range errs {
@@ -38,6 +39,7 @@ func TestClaim(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if owners != 2 {
 		t.Errorf("%d claims were granted, of the two of one cluster", owners)
 	}
@@ -66,6 +68,7 @@ func TestConfirm(t *testing.T) {
 	if owner, err := l.Owner(t.Context()); owner != "" || err != nil {
 		t.Errorf("it is that of %q now, %v", owner, err)
 	}
+
 	object := put(t, l, Pack, 1, []byte("a"))
 	if err := l.CheckOwner(t.Context(), "one"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), object.Key) {
 		t.Errorf("a lake that has lost its claim: %v", err)
@@ -93,15 +96,18 @@ func TestPass(t *testing.T) {
 	if err := l.Claim(t.Context(), "old"); err != nil {
 		t.Fatal(err)
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		defer end()
+
 		old, heir := make(chan error, 1), make(chan error, 1)
 		go func() { old <- l.WatchOwnership(ctx, "old") }()
 		time.Sleep(time.Minute)
 		if err := l.Transfer(t.Context(), "heir"); err != nil {
 			t.Fatal(err)
 		}
+
 		go func() { heir <- l.WatchOwnership(ctx, "heir") }()
 		time.Sleep(time.Minute)
 		select {
@@ -112,11 +118,13 @@ func TestPass(t *testing.T) {
 		default:
 			t.Error("the old cluster stays")
 		}
+
 		end()
 		if err := <-heir; !errors.Is(err, context.Canceled) {
 			t.Errorf("the new one does not: %v", err)
 		}
 	})
+
 	if err := l.Claim(t.Context(), "old"); !errors.Is(err, loop.ErrConflict) {
 		t.Errorf("the old cluster comes back: %v", err)
 	}
@@ -136,6 +144,7 @@ func TestClaimWithoutLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	if err := l.Claim(t.Context(), "one"); err != nil {
 		t.Error(err)
 	}

@@ -24,6 +24,7 @@ func list(t *testing.T, l *Lake, folder string, last uint64) (keys []string) {
 		}
 		keys = append(keys, o.Key)
 	}
+
 	slices.Sort(keys)
 	return keys
 }
@@ -39,9 +40,11 @@ func TestObjects(t *testing.T) {
 			want = append(want, o.Key)
 		}
 	}
+
 	slices.Sort(want)
 	want = slices.Compact(want)
 	manifest, addresses := put(t, l, Manifest, 1, []byte("m")), put(t, l, Addresses, 1, []byte("a"))
+
 	// Files that Hone did not write.
 	for _, path := range []string{"packs/readme", "packs/1/notes", "packs/1/ab/notes.tar", "packs/x/ab/notes.tar", "packs/2/sub/ab/notes.tar"} {
 		path = filepath.Join(l.dir, path)
@@ -49,6 +52,7 @@ func TestObjects(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got := list(t, l, "packs", 2); !slices.Equal(got, want) {
 		t.Errorf("%d packs, want %d", len(got), len(want))
 	}
@@ -61,6 +65,7 @@ func TestObjects(t *testing.T) {
 	if got := list(t, l, "evidence", 9); len(got) != 0 {
 		t.Errorf("%v", got)
 	}
+
 	for _, folder := range []string{"staging", "..", ""} {
 		for _, err := range l.Objects(ctx, folder, 9) {
 			if err == nil {
@@ -68,12 +73,14 @@ func TestObjects(t *testing.T) {
 			}
 		}
 	}
+
 	// Deleting while listing, twice over; and a reader that has enough.
 	n := 0
 	for o := range l.Objects(ctx, "packs", 3) {
 		if n++; n == 7 {
 			break
 		}
+
 		for range 2 {
 			if err := l.Delete(ctx, o.Key); err != nil {
 				t.Fatal(err)
@@ -83,14 +90,17 @@ func TestObjects(t *testing.T) {
 			t.Errorf("%s: %v", o.Key, err)
 		}
 	}
+
 	if got := list(t, l, "packs", 3); len(got) != 256-6 && len(got) != 300-6 {
 		t.Errorf("%d packs are left", len(got))
 	}
+
 	for _, key := range []string{"staging/w/u/x", "packs/1/ab/../../x", "", "tmp/x"} {
 		if l.Delete(ctx, key) == nil {
 			t.Errorf("%q was deleted", key)
 		}
 	}
+
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
 	for _, err := range l.Objects(ended, "packs", 3) {
@@ -110,16 +120,19 @@ func TestPacks(t *testing.T) {
 		r.Address.Key = []string{"packs/1/a", "packs/2/b", "packs/1/c"}[i*i%3]
 		rows = append(rows, r)
 	}
+
 	rows[999].Address.Key = "packs/9/last"
 	part, err := l.WriteSamples(ctx, 1, space, rows)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	packs, err := l.Packs(ctx, part.Key, nil)
 	slices.Sort(packs)
 	if err != nil || !slices.Equal(packs, []string{"packs/1/a", "packs/2/b", "packs/9/last"}) {
 		t.Errorf("%v, %v", packs, err)
 	}
+
 	verdicts, err := l.WriteVerdicts(ctx, 1, space, []loop.VerdictRow{{Campaign: "c", Name: rows[0].Name, Scenario: rows[0].Scenario}})
 	if err != nil {
 		t.Fatal(err)
@@ -127,6 +140,7 @@ func TestPacks(t *testing.T) {
 	if _, err := l.Packs(ctx, verdicts.Key, nil); err == nil {
 		t.Error("verdicts have packs")
 	}
+
 	manifest, addresses, err := l.WriteManifest(ctx, 1, "loop.eval", 3, pairs(threeEntries()))
 	if err != nil {
 		t.Fatal(err)
@@ -137,12 +151,14 @@ func TestPacks(t *testing.T) {
 	if _, err := l.Packs(ctx, manifest.Key, nil); err == nil {
 		t.Error("a manifest has packs")
 	}
+
 	for _, key := range []string{part.Key, addresses.Key} {
 		path := filepath.Join(l.dir, key)
 		bytes, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		bytes[len(bytes)/2] ^= 1
 		if err := os.WriteFile(path, bytes, 0o644); err != nil {
 			t.Fatal(err)

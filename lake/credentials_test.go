@@ -20,6 +20,7 @@ func unknown(t *testing.T) (dir string) {
 			t.Setenv(name, "")
 		}
 	}
+
 	dir = t.TempDir()
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(dir, "config"))
@@ -83,6 +84,7 @@ func TestCredentials(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for range 3 {
 				if v, err := as.credentials.GetWithContext(nil); err != nil || v.AccessKeyID != "AK" || v.SecretAccessKey != "SK" || v.SessionToken != "T" {
 					t.Errorf("%+v, %v", v, err)
@@ -103,6 +105,7 @@ func TestAuthorities(t *testing.T) {
 		io.WriteString(w, "<Error><Code>NoSuchKey</Code></Error>")
 	}))
 	defer store.Close()
+
 	dir := unknown(t)
 	t.Setenv("AWS_ENDPOINT_URL", store.URL)
 	t.Setenv("AWS_ACCESS_KEY_ID", "AK")
@@ -110,6 +113,7 @@ func TestAuthorities(t *testing.T) {
 	if _, err := opened(t, "s3://bucket", t.TempDir(), 0).Owner(t.Context()); err == nil || !strings.Contains(err.Error(), "unknown authority") {
 		t.Errorf("without the authority: %v", err)
 	}
+
 	bundle := filepath.Join(dir, "bundle.pem")
 	write(t, bundle, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: store.Certificate().Raw})))
 	t.Setenv("AWS_CA_BUNDLE", bundle)

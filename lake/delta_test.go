@@ -35,6 +35,7 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 					samples[i] = e
 				}
 			}
+
 			var entries []entry
 			for _, i := range slices.Sorted(maps.Keys(samples)) {
 				entries = append(entries, samples[i])
@@ -44,6 +45,7 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 				manifest, addresses, before = full, fullAddresses, entries
 				continue
 			}
+
 			chain = slices.Insert(chain, 0, manifest.Key)
 			var isDelta bool
 			copies, fresh := difference(before, entries)
@@ -52,15 +54,18 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 			if err != nil || !isDelta || manifest.Digest != full.Digest || manifest.Bytes != full.Bytes || manifest.Rows != full.Rows {
 				t.Fatalf("the delta is %+v (%v, %v), the full manifest %+v", manifest, isDelta, err, full)
 			}
+
 			expanded, _, err := l.OpenObject(ctx, manifest.Key)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			got, err := io.ReadAll(expanded)
 			expanded.Close()
 			if want, _ := l.Read(ctx, full.Key); err != nil || !bytes.Equal(got, want) {
 				t.Fatalf("the delta expands to\n%s(%v), not to\n%s", got, err, want)
 			}
+
 			first := rapid.IntRange(0, len(entries)).Draw(t, "first")
 			checkRowsFrom(t, l, manifest, addresses, entries, first)
 			for a, err := range l.Addresses(ctx, addresses.Key) {
@@ -69,6 +74,7 @@ func TestDeltasEqualFullManifests(t *testing.T) {
 				}
 				entries = entries[1:]
 			}
+
 			if bases, err := l.Packs(ctx, manifest.Key, nil); len(entries) > 0 || err != nil || !slices.Equal(bases, chain) {
 				t.Fatalf("%d addresses are missing; the bases are %q (%v), not %q", len(entries), bases, err, chain)
 			}
@@ -112,6 +118,7 @@ func TestAppendedRowsAreReadWithoutTheBase(t *testing.T) {
 	for i := range uint64(5) {
 		entries = append(entries, entry{manifestRow(loop.Train, 1, 0, i), loop.Address{Key: packKey(0), Length: 1024}})
 	}
+
 	base, baseAddresses, _ := l.WriteManifest(t.Context(), 1, "loop", 3, pairs(entries[:3]))
 	manifest, addresses, _, err := l.WriteDelta(
 		t.Context(), 1, base.Key, baseAddresses.Key, "loop", 5, []Copied{{Count: 3}}, pairs(entries[3:]))
@@ -127,6 +134,7 @@ func difference(base, next []entry) (copies []Copied, fresh []entry) {
 	for i, e := range base {
 		rows[e] = int64(i)
 	}
+
 	for i, e := range next {
 		from, shared := rows[e]
 		switch last := len(copies) - 1; {
@@ -154,18 +162,22 @@ func TestRowsOfDeltas(t *testing.T) {
 				entries[i].row.Name.Attempt++
 			}
 		}
+
 		for i := range 3000 / round / round {
 			entries = append(entries, entry{manifestRow(loop.Train, round, i/1000, uint64(i%1000)), loop.Address{Key: packKey(0), Length: 1024}})
 		}
+
 		var err error
 		if copies, fresh := difference(before, entries); round == 1 {
 			manifest, addresses, err = l.WriteManifest(ctx, 1, "loop", int64(len(entries)), pairs(entries))
 		} else {
 			manifest, addresses, _, err = l.WriteDelta(ctx, 1, manifest.Key, addresses.Key, "loop", int64(len(entries)), copies, pairs(fresh))
 		}
+
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, step := range []int{1, 7, 100, 701, len(entries) - 1} {
 			for first := range min(step, 40) {
 				var names []loop.Name
@@ -181,6 +193,7 @@ func TestRowsOfDeltas(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := l.Rows(ctx, manifest.Key, []loop.Name{{Round: 9}}); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("a missing row gives %v", err)
 	}
@@ -218,10 +231,12 @@ func TestDeltaGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	manifest, addresses, _, err := l.WriteDelta(ctx, 1, base.Key, baseAddresses.Key, "loop", 3, []Copied{{Count: 2}}, pairs(entries[2:]))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for key, want := range map[string]string{
 		manifest.Key:  `{"hone":"delta/1","name":"loop","rows":3,"base":"` + base.Key + "\"}\n{\"copy\":[0,2]}\n" + string(appendManifestRow(nil, entries[2].row)),
 		addresses.Key: `{"hone":"delta/1","rows":3,"base":"` + baseAddresses.Key + "\"}\n{\"copy\":[0,2]}\n{\"pack\":\"" + packKey(2) + "\"}\n[0,1024,1536]\n",
@@ -230,6 +245,7 @@ func TestDeltaGolden(t *testing.T) {
 			t.Errorf("%s is\n%s(%v), not\n%s", key, got, err, want)
 		}
 	}
+
 	if err := os.Truncate(filepath.Join(l.dir, base.Key), 100); err != nil {
 		t.Fatal(err)
 	}
@@ -238,6 +254,7 @@ func TestDeltaGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer expanded.Close()
+
 	if _, err := io.ReadAll(expanded); err == nil {
 		t.Error("the delta of a truncated base reads without error")
 	}
@@ -257,6 +274,7 @@ func TestPacksOfListedBasesAreReadOnce(t *testing.T) {
 		for i := version; i < version+3; i++ {
 			entries = append(entries, entry{manifestRow(loop.Train, 1, 0, uint64(i)), loop.Address{Key: packKey(byte(i)), Length: 1024}})
 		}
+
 		var err error
 		if copies, fresh := difference(before, entries); version == 0 {
 			manifest, addresses, err = l.WriteManifest(ctx, 1, "loop", 3, pairs(entries))
@@ -268,6 +286,7 @@ func TestPacksOfListedBasesAreReadOnce(t *testing.T) {
 		}
 		keys, before = append(keys, addresses.Key), entries
 	}
+
 	for subset := range 1 << len(keys) {
 		listed := lists.Set(lists.Filter(keys, func(key string) bool { return subset>>slices.Index(keys, key)&1 == 1 }))
 		var got, want []string
@@ -279,6 +298,7 @@ func TestPacksOfListedBasesAreReadOnce(t *testing.T) {
 			}
 			got, want = append(got, some...), append(want, all...)
 		}
+
 		if !maps.Equal(lists.Set(got), lists.Set(want)) {
 			t.Errorf("versions %05b refer to %q, not %q", subset, got, want)
 		}

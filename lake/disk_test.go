@@ -56,6 +56,7 @@ func (d *brittle) rename(from, to string) error {
 	if err := d.call("rename"); err != nil {
 		return err
 	}
+
 	d.mu.Lock()
 	if !d.synced[from] {
 		d.faults = append(d.faults, to+" was named before its bytes were durable")
@@ -86,6 +87,7 @@ func (d *brittle) syncDir(path string) error {
 	if d.forget == "syncDir" {
 		return nil
 	}
+
 	d.mu.Lock()
 	for name := range d.volatile {
 		if filepath.Dir(name) == path {
@@ -105,10 +107,12 @@ func (d *brittle) remove(path string) error {
 func (d *brittle) lost(path string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	lost := append([]string(nil), d.faults...)
 	if !d.synced[path] {
 		lost = append(lost, "the bytes of "+path)
 	}
+
 	for p := path; p != "."; p = filepath.Dir(p) {
 		if d.volatile[p] {
 			lost = append(lost, "the name of "+p)
@@ -152,6 +156,7 @@ func openBrittle(t *testing.T, failAt int, forget string) (*Lake, *brittle) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() { _ = l.Close() })
 	if failAt > 0 {
 		d.failAt = d.calls + failAt
@@ -175,6 +180,7 @@ func TestDurableWhenReturned(t *testing.T) {
 			}
 		}
 	}
+
 	for _, unit := range []string{unitA, unitB, unitA} {
 		if _, err := l.Stage(ctx, "w", unit, "samples.tar", bytes.NewReader(body)); err != nil {
 			t.Fatal(err)
@@ -186,6 +192,7 @@ func TestDurableWhenReturned(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, forget := range []string{"sync", "syncDir"} {
 		l, d := openBrittle(t, 0, forget)
 		o, err := l.Put(ctx, Pack, 1, 0, writes(body))
@@ -213,6 +220,7 @@ func TestFailingDiskLeavesNothingPartial(t *testing.T) {
 			return "staging/w/" + unitA + "/samples.tar", err
 		},
 	}
+
 	for name, do := range digests {
 		failures := 0
 		for failAt := 1; ; failAt++ {
@@ -221,6 +229,7 @@ func TestFailingDiskLeavesNothingPartial(t *testing.T) {
 			if err == nil {
 				break // it has fewer calls than that
 			}
+
 			failures++
 			if !errors.Is(err, errDiskFull) {
 				t.Fatalf("%s: call %d: %v", name, failAt, err)
@@ -228,6 +237,7 @@ func TestFailingDiskLeavesNothingPartial(t *testing.T) {
 			if names := drafts(t, l); len(names) != 0 {
 				t.Errorf("%s: call %d left drafts %v", name, failAt, names)
 			}
+
 			for _, folder := range []string{"packs", "staging"} {
 				walk(t, filepath.Join(l.dir, folder), func(path string) {
 					if b, err := os.ReadFile(path); err != nil || !bytes.Equal(b, body) {
@@ -235,6 +245,7 @@ func TestFailingDiskLeavesNothingPartial(t *testing.T) {
 					}
 				})
 			}
+
 			path, err := do(l)
 			if err != nil {
 				t.Errorf("%s: tried again after call %d: %v", name, failAt, err)
@@ -243,6 +254,7 @@ func TestFailingDiskLeavesNothingPartial(t *testing.T) {
 				t.Errorf("%s: tried again after call %d, a power loss would take %v", name, failAt, lost)
 			}
 		}
+
 		if failures < 8 {
 			t.Errorf("%s: only %d calls failed", name, failures)
 		}
@@ -313,12 +325,14 @@ func TestDirectorySyncsCoalesce(t *testing.T) {
 	for d.calls.Load() != 1 {
 		runtime.Gosched()
 	}
+
 	start(20)
 	for waiting := 0; waiting != 21; runtime.Gosched() {
 		dirs.mu.Lock()
 		waiting = dirs.syncStates["packs/1/ab"].users
 		dirs.mu.Unlock()
 	}
+
 	d.let <- struct{}{}
 	d.let <- struct{}{}
 	writers.Wait()

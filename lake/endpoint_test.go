@@ -23,6 +23,7 @@ func TestEndpointAndAddressing(t *testing.T) {
 		services = "services = mine\n[services mine]\nsts =\n  endpoint_url = https://sts.test\ns3 =\n  endpoint_url = https://s3.test\n"
 		virtual  = "s3 =\n    max_concurrent_requests = 4\n    addressing_style = virtual\n"
 	)
+
 	for name, c := range map[string]struct{ config, variable, value, bucket, want string }{
 		"services":                  {config: "[default]\n" + services, want: "s3.test/bucket/x"},
 		"services before general":   {config: "[default]\n" + general + services, want: "s3.test/bucket/x"},
@@ -48,12 +49,14 @@ func TestEndpointAndAddressing(t *testing.T) {
 			if c.variable != "" {
 				t.Setenv(c.variable, c.value)
 			}
+
 			b := opened(t, "s3://bucket"+c.bucket, t.TempDir(), 0).store.(*bucket)
 			if at, err := b.client.PresignedGetObject(t.Context(), b.name, "x", time.Minute, nil); err != nil || at.Host+at.Path != c.want {
 				t.Errorf("%v, %v; want %s", at, err, c.want)
 			}
 		})
 	}
+
 	unknown(t)
 	t.Setenv(addressingVariable, "dns")
 	_, err := loadAWSSettings(t.Context())
@@ -87,6 +90,7 @@ func TestOneChecksum(t *testing.T) {
 		}
 	}))
 	defer store.Close()
+
 	bundle := filepath.Join(unknown(t), "bundle.pem")
 	write(t, bundle, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: store.Certificate().Raw})))
 	t.Setenv("AWS_CA_BUNDLE", bundle)
@@ -94,6 +98,7 @@ func TestOneChecksum(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "AK")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "SK")
 	defer func(before int64) { maxSinglePut = before }(maxSinglePut)
+
 	maxSinglePut = 5 << 20 // the least that S3 takes
 	l := opened(t, "s3://bucket", t.TempDir(), 0)
 	put(t, l, Pack, 1, []byte("pack"))

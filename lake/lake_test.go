@@ -26,6 +26,7 @@ func openLake(t testing.TB) *Lake {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := l.Close(); err != nil {
 			t.Error(err)
@@ -80,6 +81,7 @@ func TestPutC16(t *testing.T) {
 		if o.Key != want || o.Bytes != int64(len(b)) || o.Rows != 3 || !strings.Contains(want, o.Digest.String()[7:]) {
 			t.Errorf("put gave %+v, want key %s", o, want)
 		}
+
 		got, err := l.Read(ctx, o.Key)
 		if err != nil || !bytes.Equal(got, b) {
 			t.Errorf("read %q, %v", got, err)
@@ -95,6 +97,7 @@ func TestPutC16(t *testing.T) {
 			t.Errorf("put again gave %+v, first %+v", again, o)
 		}
 	}
+
 	if first, second := put(t, l, Pack, 1, b), put(t, l, Pack, 2, b); first.Key == second.Key || first.Digest != second.Digest {
 		t.Errorf("epochs 1 and 2 gave %s and %s (C18)", first.Key, second.Key)
 	}
@@ -248,9 +251,11 @@ func FuzzParseKey(f *testing.F) {
 	for _, key := range hostileKeys {
 		f.Add(key)
 	}
+
 	for kind := range kinds {
 		f.Add(Key{Kind: Kind(kind), Epoch: 3}.String())
 	}
+
 	f.Fuzz(func(t *testing.T, key string) {
 		k, err := ParseKey(key)
 		if err != nil {
@@ -282,10 +287,12 @@ func TestConcurrentPuts(t *testing.T) {
 			}
 		})
 	}
+
 	writers.Wait()
 	if names := drafts(t, l); len(names) != 0 {
 		t.Errorf("drafts are left: %v", names)
 	}
+
 	count := 0
 	err := filepath.WalkDir(filepath.Join(l.dir, "packs"), func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
@@ -303,6 +310,7 @@ func TestOpenSweepsStaleDrafts(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "tmp"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, age := range map[string]time.Duration{"old": 2 * staleDraftAge, "young": time.Minute} {
 		path := filepath.Join(dir, "tmp", name)
 		if err := os.WriteFile(path, nil, 0o644); err != nil {
@@ -313,11 +321,13 @@ func TestOpenSweepsStaleDrafts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	l, err := Open(Options{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	if names := drafts(t, l); !slices.Equal(names, []string{"young"}) {
 		t.Errorf("left: %v", names)
 	}

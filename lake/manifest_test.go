@@ -73,6 +73,7 @@ func TestManifestGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		o    loop.Object
 		want string
@@ -84,6 +85,7 @@ func TestManifestGolden(t *testing.T) {
 			t.Errorf("the object is %+v", c.o)
 		}
 	}
+
 	// Equal content has an equal digest, regardless of the bytes' location and their worker.
 	moved := threeEntries()
 	for i := range moved {
@@ -116,6 +118,7 @@ func readAll(b string) (ManifestHeader, []loop.ManifestRow, error) {
 	if err != nil {
 		return header, nil, err
 	}
+
 	var got []loop.ManifestRow
 	for row, err := range rows {
 		if err != nil {
@@ -131,6 +134,7 @@ func allAddresses(b string) (int64, []loop.Address, error) {
 	if err != nil {
 		return n, nil, err
 	}
+
 	var got []loop.Address
 	for a, err := range rows {
 		if err != nil {
@@ -146,10 +150,12 @@ func TestReadManifestAndAddresses(t *testing.T) {
 	if err != nil || header.Name != "loop.eval" || header.Rows != 3 || len(rows) != 3 {
 		t.Fatalf("%+v, %d rows, %v", header, len(rows), err)
 	}
+
 	n, addresses, err := allAddresses(goldenAddresses)
 	if err != nil || n != 3 || len(addresses) != 3 {
 		t.Fatalf("%d, %d addresses, %v", n, len(addresses), err)
 	}
+
 	for i, e := range threeEntries() {
 		if rows[i] != e.row || addresses[i] != e.address {
 			t.Errorf("row %d is %+v at %+v, want %+v", i, rows[i], addresses[i], e)
@@ -198,6 +204,7 @@ func TestReadManifestRefuses(t *testing.T) {
 			t.Errorf("manifest %d: %v", i, err)
 		}
 	}
+
 	for i, b := range hostileAddresses() {
 		if _, rows, err := allAddresses(b); err == nil {
 			t.Errorf("addresses %d were read to %d rows: %.300s", i, len(rows), b)
@@ -225,6 +232,7 @@ func TestWriteManifestRefuses(t *testing.T) {
 			t.Errorf("%s: %+v %+v %v", name, m, a, err)
 		}
 	}
+
 	if _, _, err := l.WriteManifest(ctx, 1, "../loop", 3, pairs(threeEntries())); !refused(err) {
 		t.Errorf("a path as name: %v", err)
 	}
@@ -244,6 +252,7 @@ func TestManifestStreams(t *testing.T) {
 			top = max(top, m.HeapAlloc)
 		}
 	}
+
 	var before runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&before)
@@ -258,16 +267,19 @@ func TestManifestStreams(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	in, _, err := l.OpenObject(ctx, manifest.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer in.Close()
+
 	places, _, err := l.OpenObject(ctx, addresses.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer places.Close()
+
 	_, lines, err := ReadManifest(in)
 	if err != nil {
 		t.Fatal(err)
@@ -276,8 +288,10 @@ func TestManifestStreams(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	next, stop := iter.Pull2(where)
 	defer stop()
+
 	n := 0
 	for row, err := range lines {
 		if err != nil {
@@ -290,6 +304,7 @@ func TestManifestStreams(t *testing.T) {
 		}
 		n++
 	}
+
 	if n != rows {
 		t.Errorf("%d rows", n)
 	}
@@ -306,15 +321,18 @@ func FuzzReadManifest(f *testing.F) {
 			f.Add(b)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, b string) {
 		header, rows, err := readAll(b)
 		if err != nil {
 			return
 		}
+
 		again := fmt.Appendf(nil, "{\"hone\":%q,\"name\":%q,\"rows\":%d}\n", header.Hone, header.Name, header.Rows)
 		for _, r := range rows {
 			again = appendManifestRow(again, r)
 		}
+
 		if string(again) != b {
 			t.Fatalf("read\n%q\nwritten\n%q", b, again)
 		}
@@ -329,11 +347,13 @@ func FuzzReadAddresses(f *testing.F) {
 	for _, b := range hostileAddresses() {
 		f.Add(b)
 	}
+
 	f.Fuzz(func(t *testing.T, b string) {
 		n, addresses, err := allAddresses(b)
 		if err != nil {
 			return
 		}
+
 		var again bytes.Buffer
 		w, err := newAddressWriter(&again, n)
 		for _, a := range addresses {

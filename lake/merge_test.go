@@ -28,13 +28,16 @@ func told(t testing.TB, l *Lake, key string, columns ...string) (rows []string) 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	table, err := pqarrow.ReadTable(context.Background(), bytes.NewReader(b), nil, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer table.Release()
+
 	batches := array.NewTableReader(table, 1<<20)
 	defer batches.Release()
+
 	for batches.Next() {
 		batch := batches.RecordBatch()
 		for i := range int(batch.NumRows()) {
@@ -49,6 +52,7 @@ func told(t testing.TB, l *Lake, key string, columns ...string) (rows []string) 
 			rows = append(rows, row)
 		}
 	}
+
 	return rows
 }
 
@@ -69,6 +73,7 @@ func TestMerge(t *testing.T) {
 	space, wider := glove(t), glove(t)
 	wider.Version = 2
 	wider.Factors = append(wider.Factors, loop.Factor{Name: "mood", Kind: loop.Categorical, Levels: []loop.Level{{Name: "glad", Target: .5}, {Name: "sad", Target: .5}}})
+
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 21))
 		var want []string
@@ -78,6 +83,7 @@ func TestMerge(t *testing.T) {
 			if random.IntN(2) == 0 {
 				of = wider
 			}
+
 			var rows []loop.SampleRow
 			for i := range 1 + random.IntN(20) {
 				r := sampleRow(100*n + i)
@@ -87,16 +93,19 @@ func TestMerge(t *testing.T) {
 				}
 				rows = append(rows, r)
 			}
+
 			object, err := l.WriteSamples(ctx, 1, of, rows)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			p := part(object, uint64(10*n+3))
 			for i := range rows {
 				if random.IntN(4) == 0 && i > 0 { // one at least counts
 					p.Part.Void = append(p.Part.Void, uint32(i))
 				}
 			}
+
 			parts = append(parts, p)
 			for i, row := range told(t, l, object.Key, everything...) {
 				if !slices.Contains(p.Part.Void, uint32(i)) {
@@ -104,6 +113,7 @@ func TestMerge(t *testing.T) {
 				}
 			}
 		}
+
 		merge := func(parts []loop.Added) loop.Added {
 			object, taken, err := l.Merge(ctx, 2, parts)
 			if err != nil || taken != len(parts) {
@@ -119,6 +129,7 @@ func TestMerge(t *testing.T) {
 		if got := told(t, l, merged.Part.Object.Key, columns...); !slices.Equal(got, want) || merged.Part.Object.Rows != int64(len(want)) {
 			t.Fatalf("%d rows of %d\n%v\nwant\n%v", len(got), merged.Part.Object.Rows, got, want)
 		}
+
 		// In two steps it is the same.
 		if len(parts) > 2 {
 			merged = merge([]loop.Added{merge(parts[:2]), merge(parts[1:])})
@@ -149,6 +160,7 @@ func TestMergeRefuses(t *testing.T) {
 			change(&r)
 			rows = append(rows, r)
 		}
+
 		object, err := l.WriteSamples(ctx, 1, space, rows)
 		if err != nil {
 			t.Fatal(err)
@@ -165,12 +177,14 @@ func TestMergeRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	renamed := glove(t)
 	renamed.Factors[0].Name = "Light"
 	capital, err := l.WriteSamples(ctx, 1, renamed, []loop.SampleRow{sampleRow(31)})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, x := range map[string]struct {
 		parts []loop.Added
 		taken int
@@ -191,6 +205,7 @@ func TestMergeRefuses(t *testing.T) {
 			}
 		})
 	}
+
 	if err := l.Delete(ctx, b.Key); err != nil {
 		t.Fatal(err)
 	}
@@ -212,11 +227,13 @@ func TestMergeRefusesDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	path := filepath.Join(l.dir, objects[1].Key)
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, at := range []int{20, len(text) - 20} { // the latter among what says where the rows are
 		bad := slices.Clone(text)
 		bad[at] ^= 1
@@ -227,6 +244,7 @@ func TestMergeRefusesDamage(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	}
+
 	if names := drafts(t, l); len(names) != 0 {
 		t.Errorf("drafts are left: %v", names)
 	}
@@ -276,6 +294,7 @@ func BenchmarkMerge(b *testing.B) {
 		}
 		parts[i] = loop.Added{Reference: uint64(i) + 1, At: 5, Part: loop.Part{Kind: loop.SampleParts, Space: space.Name, Object: o}}
 	}
+
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, n, err := l.Merge(b.Context(), 1, parts); err != nil || n != len(parts) {

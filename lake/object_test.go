@@ -18,6 +18,7 @@ func TestPathOfAMissingLake(t *testing.T) {
 	if err := l.Claim(t.Context(), "c"); err != nil {
 		t.Fatal(err)
 	}
+
 	o, err := l.PutList(t.Context(), 1, 1, func(w io.Writer) error { _, err := io.WriteString(w, "{}\n"); return err })
 	if err = errors.Join(err, os.Rename(dir, dir+".gone"), os.Mkdir(dir, 0o700)); err != nil {
 		t.Fatal(err)

@@ -41,6 +41,7 @@ func sampleRow(i int) loop.SampleRow {
 	if codes[1] == 0 {
 		codes[2] = loop.Code(i / 8 % 2)
 	}
+
 	r := loop.SampleRow{
 		Campaign: "loop", Name: loop.Name{Domain: loop.Domain(i % 3), Round: 1 + i, Component: i % 5, Index: uint64(i) * 7, Attempt: i % 3},
 		Seed: math.MaxUint64 - uint64(i), Weight: 1 / (1 + float64(i)), Worker: "w1", Generator: "shapes@1.0", Millis: 1.5,
@@ -113,6 +114,7 @@ func TestPartOrderOverRowGroups(t *testing.T) {
 		rows[i] = loop.VerdictRow{Campaign: "c", Name: loop.Name{Round: 1, Index: uint64(i)}, Gate: "blank", Reason: fmt.Sprint("reason ", i%3), Millis: float64(i % 3),
 			Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}, Fractions: []uint32{0}}}
 	}
+
 	o, err := l.WriteVerdicts(ctx, 1, space, rows)
 	if err != nil {
 		t.Fatal(err)
@@ -153,6 +155,7 @@ func TestImportedSamplesRoundTrip(t *testing.T) {
 		}
 		rows = append(rows, r)
 	}
+
 	o, err := l.WriteSamples(ctx, 1, space, rows)
 	if err != nil {
 		t.Fatal(err)
@@ -161,11 +164,13 @@ func TestImportedSamplesRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range rows {
 		if got[i].Example != rows[i].Example || got[i].Origin != loop.Real || !slices.Equal(got[i].Scenario.Codes, rows[i].Scenario.Codes) || got[i].Digest != rows[i].Digest {
 			t.Errorf("row %d is %+v, want %+v", i, got[i], rows[i])
 		}
 	}
+
 	column := table(t, l, o.Key)
 	values := column.Column(column.Schema().FieldIndices("distance")[0]).Data().Chunk(0).(*array.Float64)
 	if values.Value(1) != rows[1].Values[3] || !values.IsNull(4) {
@@ -184,6 +189,7 @@ func TestPartColumns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	verdicts, err := l.WriteVerdicts(ctx, 1, space, []loop.VerdictRow{{Name: loop.Name{Round: 1}, Scenario: sampleRow(0).Scenario}})
 	if err != nil {
 		t.Fatal(err)
@@ -192,6 +198,7 @@ func TestPartColumns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for key, want := range map[string]string{
 		samples.Key: "digest utf8, campaign utf8, round int32, component int32, domain utf8, index int64, attempt int32, seed uint64, " +
 			"importance_weight float64, worker utf8, generator utf8, millis float64, pack utf8, offset int64, length int64, scores utf8, " + factors,
@@ -234,6 +241,7 @@ func TestOutcomes(t *testing.T) {
 	if again, err := l.WriteOutcomes(ctx, 1, space, posts); err != nil || again != o {
 		t.Errorf("equal rows gave %+v and %+v (%v)", o, again, err)
 	}
+
 	var got []string
 	rows := array.NewTableReader(table(t, l, o.Key), 0)
 	for rows.Next() {
@@ -248,6 +256,7 @@ func TestOutcomes(t *testing.T) {
 			got = append(got, line)
 		}
 	}
+
 	want := []string{
 		"m|1|detect|field@1|r|a1|clip|(null)|real|(null)|true|(null)|(null)|(null)|low|no|absent|2.5|far|",
 		"m|1|detect|field@1|r|a2|clip|(null)|real|target|false|-1200000|(null)|(null)|(null)|yes|(null)|(null)|near|",
@@ -272,10 +281,12 @@ func TestMetrics(t *testing.T) {
 	for _, metrics := range values {
 		one.Rows = append(one.Rows, loop.Outcome{Example: "e", Group: "e", Scenario: []loop.Code{0, 1, loop.Absent, 1}, Origin: loop.Real, Metrics: metrics})
 	}
+
 	o, err := l.WriteOutcomes(ctx, 1, space, []loop.PostRows{one})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	part := table(t, l, o.Key)
 	for m, metric := range space.Metrics() {
 		at := int(part.NumCols()) - 3 + m
@@ -283,6 +294,7 @@ func TestMetrics(t *testing.T) {
 		if f.Name != metric.Name || f.Type.ID() != arrow.FLOAT64 || !f.Nullable {
 			t.Errorf("column %d is %v, want %s", at, f, metric.Name)
 		}
+
 		column := part.Column(at).Data().Chunk(0).(*array.Float64)
 		for i, want := range values {
 			if want == nil || math.IsNaN(want[m]) {
@@ -294,6 +306,7 @@ func TestMetrics(t *testing.T) {
 			}
 		}
 	}
+
 	for name, metrics := range map[string][]float64{"few": {1, 2}, "many": {1, 2, 3, 4}, "infinite": {1, math.Inf(1), 2}} {
 		one.Rows[0].Metrics = metrics
 		if _, err := l.WriteOutcomes(ctx, 1, space, []loop.PostRows{one}); !refused(err) {
@@ -329,9 +342,11 @@ func TestPartsRefuse(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	if _, err := l.WriteSamples(ctx, 1, space, nil); !refused(err) {
 		t.Errorf("no rows: %v", err)
 	}
+
 	twice := *space
 	twice.Factors = append([]loop.Factor{{Name: "distance__level", Kind: loop.Categorical, Levels: []loop.Level{{Name: "a", Target: 1}}}}, twice.Factors[3])
 	if _, err := l.WriteVerdicts(ctx, 1, &twice, []loop.VerdictRow{{}}); !refused(err) {
@@ -352,6 +367,7 @@ func BenchmarkWriteSamples(b *testing.B) {
 			for i := range rows {
 				rows[i] = sampleRow(i)
 			}
+
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				rows[0].Seed = uint64(i)
@@ -374,6 +390,7 @@ func BenchmarkWriteOutcomes(b *testing.B) {
 		}
 		space.Factors = append(space.Factors, factor)
 	}
+
 	rows := make([]loop.Outcome, n)
 	for i := range rows {
 		name := fmt.Sprintf("example-%09d", i)
@@ -382,6 +399,7 @@ func BenchmarkWriteOutcomes(b *testing.B) {
 			rows[i].Scenario = append(rows[i].Scenario, loop.Code((i*2654435761>>(3*f+4))%5))
 		}
 	}
+
 	for i := 0; b.Loop(); i++ {
 		post := loop.PostRows{Post: loop.Post{Space: "bench", ModelLine: "net", Version: strconv.Itoa(i), EvalSet: "set"}, Rows: rows}
 		if _, err := l.WriteOutcomes(b.Context(), 1, space, []loop.PostRows{post}); err != nil {
@@ -398,6 +416,7 @@ func TestVerdictsWithoutTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := loop.VerdictRow{Campaign: "c", Name: loop.Name{Round: 1, Index: 5}, Worker: "w", Generator: "g@1", Gate: "blank", Reason: "it is", Scenario: sampleRow(0).Scenario}
 	o, err := l.writePart(ctx, 1, fields, 1, func(_ int, c *columns) error {
 		c.text(want.Campaign)
@@ -411,6 +430,7 @@ func TestVerdictsWithoutTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := l.ReadVerdicts(ctx, o.Key, space)
 	if err != nil || len(got) != 1 || got[0].Millis != 0 || got[0].Reason != want.Reason || !slices.Equal(got[0].Scenario.Codes, want.Scenario.Codes) {
 		t.Errorf("%+v (%v)", got, err)
@@ -422,6 +442,7 @@ func TestFingerprintColumn(t *testing.T) {
 	l, ctx, space := openLake(t), context.Background(), glove(t)
 	rows := []loop.SampleRow{sampleRow(0), sampleRow(1), sampleRow(2)}
 	rows[1].Fingerprint = []byte{1, 0, 0xff}
+
 	var parts []loop.Added
 	for _, some := range [][]loop.SampleRow{rows[:1], rows[1:]} {
 		o, err := l.WriteSamples(ctx, 1, space, some)
@@ -433,6 +454,7 @@ func TestFingerprintColumn(t *testing.T) {
 		}
 		parts = append(parts, loop.Added{Part: loop.Part{Object: o}})
 	}
+
 	merged, _, err := l.Merge(ctx, 1, parts)
 	if err != nil {
 		t.Fatal(err)
@@ -442,11 +464,13 @@ func TestFingerprintColumn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer reader.ParquetReader().Close()
+
 	table, err := reader.ReadTable(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer table.Release()
+
 	if got := table.Column(table.Schema().FieldIndices(fingerprintColumn)[0]).Data().Chunk(0).String(); got != `[(null) "\x01\x00\xff" (null)]` {
 		t.Errorf("the merged column is %s", got)
 	}
@@ -464,6 +488,7 @@ func TestJudgeColumn(t *testing.T) {
 	if got, err := l.ReadSamples(ctx, o.Key, space); err != nil || got[0].Judge != "" || got[1].Judge != "cpu-1" {
 		t.Errorf("%+v, %v", got, err)
 	}
+
 	verdict := loop.VerdictRow{Campaign: "c", Name: samples[0].Name, Scenario: samples[0].Scenario, Millis: 3, Judge: "cpu-2"}
 	if o, err = l.WriteVerdicts(ctx, 1, space, []loop.VerdictRow{verdict}); err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 		}
 		kinds = append(kinds, fields)
 	}
+
 	var rows []loop.SampleRow
 	levels := levelsOf(space)
 	err := l.readPart(ctx, key, kinds, func(v *values) {
@@ -42,11 +43,13 @@ func (l *Lake) ReadSamples(ctx context.Context, key string, space *loop.Space) (
 		if has("example") {
 			r.Example, r.Origin = v.text(), loop.Origin(v.text())
 		}
+
 		if has(gatesColumn) {
 			r.Gates = v.textOrEmpty()
 		} else if has(contentColumn) {
 			r.Content, _ = loop.ParseDigest(v.textOrEmpty()) // zero for NULL
 		}
+
 		if has(fingerprintColumn) {
 			r.Fingerprint = append(r.Fingerprint, v.take().(*array.Binary).Value(v.row)...) // nil for NULL
 		}
@@ -72,6 +75,7 @@ func (l *Lake) ReadVerdicts(ctx context.Context, key string, space *loop.Space) 
 		}
 		kinds = append(kinds, fields)
 	}
+
 	var rows []loop.VerdictRow
 	levels := levelsOf(space)
 	err := l.readPart(ctx, key, kinds, func(v *values) {
@@ -80,6 +84,7 @@ func (l *Lake) ReadVerdicts(ctx context.Context, key string, space *loop.Space) 
 		if v.next < int(v.batch.NumCols()) && v.batch.ColumnName(v.next) == "millis" {
 			r.Millis = v.doubleOrZero()
 		}
+
 		if kept := v.batch.Schema().HasField(gatesColumn); kept && v.batch.Column(v.next).IsNull(v.row) {
 			v.next += keptColumns
 		} else if kept {
@@ -102,15 +107,18 @@ func (l *Lake) readPart(ctx context.Context, key string, kinds [][]field, row fu
 	} else if k.Kind != Part {
 		return &loop.Error{Field: "key", Problem: fmt.Sprintf("%q is not the key of a part", key)}
 	}
+
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
 		return err
 	}
 	defer reader.ParquetReader().Close()
+
 	schema, err := reader.Schema()
 	if err != nil {
 		return err
 	}
+
 	for i, fields := range kinds {
 		if err = sameColumns(schema, fields); err == nil {
 			break
@@ -118,11 +126,13 @@ func (l *Lake) readPart(ctx context.Context, key string, kinds [][]field, row fu
 			return err
 		}
 	}
+
 	batches, err := reader.GetRecordReader(ctx, nil, nil)
 	if err != nil {
 		return err
 	}
 	defer batches.Release()
+
 	n := 0
 	for {
 		batch, err := batches.Read()
@@ -132,6 +142,7 @@ func (l *Lake) readPart(ctx context.Context, key string, kinds [][]field, row fu
 		if err != nil {
 			return err
 		}
+
 		for i := range int(batch.NumRows()) {
 			v := &values{batch: batch, row: i}
 			row(v)
@@ -232,12 +243,14 @@ func (v *values) scores() []loop.Score {
 	if column.IsNull(v.row) {
 		return nil
 	}
+
 	// Token by token, since a map would forget the order.
 	tokens := json.NewDecoder(strings.NewReader(column.Value(v.row)))
 	if _, err := tokens.Token(); err != nil {
 		v.fail("%w", err)
 		return nil
 	}
+
 	var scores []loop.Score
 	for tokens.More() {
 		name, err := tokens.Token()
@@ -245,6 +258,7 @@ func (v *values) scores() []loop.Score {
 			v.fail("%w", err)
 			return nil
 		}
+
 		s := loop.Score{}
 		s.Name, _ = name.(string)
 		if err := tokens.Decode(&s.Value); err != nil {
@@ -253,6 +267,7 @@ func (v *values) scores() []loop.Score {
 		}
 		scores = append(scores, s)
 	}
+
 	return scores
 }
 
@@ -276,6 +291,7 @@ func (v *values) scenario(space *loop.Space, levels []map[string]loop.Code) loop
 		if factor.Kind == loop.Numeric {
 			value = v.take().(*array.Float64)
 		}
+
 		level := v.take().(*array.String)
 		switch {
 		case level.IsNull(v.row):
@@ -294,6 +310,7 @@ func (v *values) scenario(space *loop.Space, levels []map[string]loop.Code) loop
 			}
 		}
 	}
+
 	return s
 }
 
@@ -310,6 +327,7 @@ func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, erro
 		return ManifestHeader{}, nil, fmt.Errorf("lake: read manifest: %w", &loop.Error{Field: "header",
 			Problem: fmt.Sprintf("%q, %q, %d rows: not the header of a manifest", header.Hone, header.Name, header.Rows)})
 	}
+
 	return header, func(yield func(loop.ManifestRow, error) bool) {
 		var again []byte
 		var last loop.ManifestRow
@@ -334,6 +352,7 @@ func ReadManifest(r io.Reader) (ManifestHeader, iter.Seq2[loop.ManifestRow, erro
 			}
 			last = row
 		}
+
 		if _, err := in.ReadByte(); err != io.EOF {
 			yield(loop.ManifestRow{}, fmt.Errorf("lake: read manifest: %w", cmp.Or(err, errTrailing)))
 		}
@@ -353,6 +372,7 @@ func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _
 		return 0, nil, fmt.Errorf("lake: read addresses: %w", &loop.Error{Field: "header",
 			Problem: fmt.Sprintf("%q, %d rows: not the header of an address object", header.Hone, header.Rows)})
 	}
+
 	return header.Rows, func(yield func(loop.Address, error) bool) {
 		d := &addressReader{in: in, known: map[string]bool{}}
 		for n := range header.Rows {
@@ -365,6 +385,7 @@ func ReadAddresses(r io.Reader) (rows int64, _ iter.Seq2[loop.Address, error], _
 				return
 			}
 		}
+
 		if _, err := in.ReadByte(); err != io.EOF {
 			yield(loop.Address{}, fmt.Errorf("lake: read addresses: %w", cmp.Or(err, errTrailing)))
 		}

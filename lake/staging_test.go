@@ -24,6 +24,7 @@ func TestStagingC19(t *testing.T) {
 	if units, err := l.StagedUnits(ctx, "w1"); err != nil || len(units) != 0 {
 		t.Errorf("an unknown worker has %v, %v", units, err)
 	}
+
 	for _, c := range []struct{ worker, unit, body string }{
 		{"w1", unitB, "b"}, {"w1", unitA, "first"}, {"w1", unitA, "second"}, {"w2", unitA, "other"},
 	} {
@@ -31,6 +32,7 @@ func TestStagingC19(t *testing.T) {
 			t.Fatalf("stage: %d, %v", n, err)
 		}
 	}
+
 	check := func(worker, unit, want string) {
 		t.Helper()
 		r, size, err := l.OpenStaged(ctx, worker, unit, "samples.tar")
@@ -45,6 +47,7 @@ func TestStagingC19(t *testing.T) {
 	}
 	check("w1", unitA, "second")
 	check("w2", unitA, "other")
+
 	// Something that is no unit is not listed, and not touched.
 	if err := os.Mkdir(filepath.Join(l.dir, "staging/w1/lost+found"), 0o755); err != nil {
 		t.Fatal(err)
@@ -59,6 +62,7 @@ func TestStagingC19(t *testing.T) {
 	if workers, err := l.StagingWorkers(ctx); err != nil || !slices.Equal(workers, []string{"w1", "w2"}) {
 		t.Errorf("workers %v, %v", workers, err)
 	}
+
 	for range 2 {
 		if err := l.Sweep(ctx, "w1", unitA); err != nil {
 			t.Errorf("sweep: %v", err)
@@ -67,7 +71,9 @@ func TestStagingC19(t *testing.T) {
 			t.Errorf("open after the sweep: %v (C9)", err)
 		}
 	}
+
 	check("w2", unitA, "other")
+
 	// A swept area may be filled again.
 	if _, err := l.Stage(ctx, "w1", unitA, "samples.tar", strings.NewReader("third")); err != nil {
 		t.Fatal(err)
@@ -82,12 +88,14 @@ func TestStageLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	if n, err := l.Stage(ctx, "w", unitA, "samples.tar", bytes.NewReader(make([]byte, 1000))); err != nil || n != 1000 {
 		t.Errorf("at the limit: %d, %v", n, err)
 	}
 	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", bytes.NewReader(make([]byte, 1001))); !refused(err) {
 		t.Errorf("above the limit: %v", err)
 	}
+
 	// An upload that breaks off leaves what was there before.
 	broken := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", broken); !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -106,6 +114,7 @@ func TestStagingRefusesPaths(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(filepath.Dir(l.dir), "secret"), []byte("s"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range [][3]string{
 		{"", unitA, "samples.tar"}, {"..", unitA, "samples.tar"}, {"a/b", unitA, "samples.tar"}, {".", unitA, "x"}, {"w\x00", unitA, "x"},
 		{"w", "", "samples.tar"}, {"w", "..", "samples.tar"}, {"w", unitA + "/..", "x"}, {"w", "../" + unitA, "x"},
@@ -118,6 +127,7 @@ func TestStagingRefusesPaths(t *testing.T) {
 			t.Errorf("open %q: %v", c, err)
 		}
 	}
+
 	for _, c := range [][2]string{{"..", unitA}, {"", unitA}, {"w", ".."}, {"w", ""}} {
 		if err := l.Sweep(ctx, c[0], c[1]); !refused(err) {
 			t.Errorf("sweep %q: %v", c, err)
@@ -134,10 +144,12 @@ func TestStagedLinksAreNotFollowed(t *testing.T) {
 	if _, err := l.Stage(ctx, "w", unitA, "samples.tar", strings.NewReader("x")); err != nil {
 		t.Fatal(err)
 	}
+
 	secret := filepath.Join(filepath.Dir(l.dir), "secret")
 	if err := os.WriteFile(secret, []byte("s"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, target := range map[string]string{"outside": secret, "up": "../../../../secret", "inside": "samples.tar"} {
 		if err := os.Symlink(target, filepath.Join(l.dir, "staging/w", unitA, name)); err != nil {
 			t.Skip(err)
@@ -146,6 +158,7 @@ func TestStagedLinksAreNotFollowed(t *testing.T) {
 			t.Errorf("link %s: %v", name, err)
 		}
 	}
+
 	// Nor does a linked staging area lead out.
 	if err := os.Symlink(filepath.Dir(l.dir), filepath.Join(l.dir, "staging/x")); err != nil {
 		t.Fatal(err)

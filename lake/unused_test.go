@@ -25,6 +25,7 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 		row.Address = loop.Address{Offset: int64(before), Length: int64(len(pack) - before)}
 		rows = append(rows, row)
 	}
+
 	key := put(t, l, Pack, 1, loop.AppendEnd(pack)).Key
 	for i := range rows {
 		rows[i].Address.Key = key
@@ -33,12 +34,14 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, addresses, err := l.WriteManifest(ctx, 1, "loop", 1, func(yield func(loop.ManifestRow, loop.Address) bool) {
 		yield(loop.ManifestRow{Name: rows[3].Name, Digest: rows[3].Digest, Weight: 1, Split: rows[3].Name.Domain.String()}, rows[3].Address)
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	lists := []loop.Part{{Object: part, Void: []uint32{1, 2}}, {Object: addresses}}
 	if unused, err := l.UnusedRanges(ctx, lists, 0, true); err != nil || len(unused) > 0 {
 		t.Errorf("a pack of the open epoch may get more rows, but has the unused samples %v: %v", unused, err)
@@ -47,10 +50,12 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 	if want := []loop.Address{rows[0].Address, rows[2].Address, rows[5].Address}; err != nil || !reflect.DeepEqual(unused["loop"], want) {
 		t.Fatalf("unused: %v, %v; want %v", unused, err, want)
 	}
+
 	rewritten, err := l.Erase(ctx, 2, key, append(unused["loop"], rows[2].Address)) // an erased sample is unused too
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l.SetForwarding(func(string) string { return rewritten.Key })
 	for i, kind := range kinds {
 		b, err := l.ReadRange(ctx, key, rows[i].Address.Offset, rows[i].Address.Length)
@@ -58,6 +63,7 @@ func TestUnusedSamplesAreErasedC35(t *testing.T) {
 			t.Errorf("the sample %q must stay: %t; %v", kind, want, err)
 		}
 	}
+
 	if unused, err := l.UnusedRanges(ctx, lists, 2, true); err != nil || len(unused) > 0 {
 		t.Errorf("after the erasure, unused: %v, %v", unused, err)
 	}

@@ -24,6 +24,7 @@ func putTo(t *testing.T, presigned string, body []byte) int {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
@@ -39,6 +40,7 @@ func readBundle(t *testing.T, l *Lake, worker string, u loop.Unit) ([]byte, erro
 		return nil, err
 	}
 	defer in.Close()
+
 	b, err := io.ReadAll(in)
 	if int64(len(b)) != size {
 		t.Errorf("read %d bytes of a bundle of %d", len(b), size)
@@ -88,6 +90,7 @@ func TestPresignedUploadC19(t *testing.T) {
 		if err := leader.Claim(ctx, "one"); err != nil {
 			t.Errorf("an upload counts as an object: %v", err)
 		}
+
 		if err := errors.Join(leader.SweepUploaded(ctx, "w1", u.ID()), leader.SweepUploaded(ctx, "w1", u.ID())); err != nil {
 			t.Error(err)
 		}
@@ -103,6 +106,7 @@ func TestPresignedUploadC19(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer in.Close()
+
 		if _, err := in.(io.Seeker).Seek(999_993, io.SeekStart); err != nil {
 			t.Fatal(err)
 		}
@@ -118,6 +122,7 @@ func TestPresignedUploadC19(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer in.Close()
+
 		var got bytes.Buffer
 		for range 5 {
 			if _, err := io.CopyN(&got, in, 100_001); err != nil {
@@ -125,6 +130,7 @@ func TestPresignedUploadC19(t *testing.T) {
 			}
 			_ = in.(*download).body.Close()
 		}
+
 		if _, err := io.Copy(&got, in); err != nil || !bytes.Equal(got.Bytes(), body) {
 			t.Errorf("read %d bytes, %v", got.Len(), err)
 		}
@@ -153,11 +159,13 @@ func TestUploadTargetInADirectory(t *testing.T) {
 			t.Errorf("%d bytes: %v", size, err)
 		}
 	}
+
 	first, err1 := l.UploadTarget(ctx, "w1", u.ID(), 10)
 	second, err2 := l.UploadTarget(ctx, "w1", u.ID(), 10)
 	if err := errors.Join(err1, err2); err != nil || first.Draft == second.Draft || first.URL != "" {
 		t.Fatalf("%+v and %+v, %v", first, second, err)
 	}
+
 	draft := filepath.Join(first.Dir, "staging", "w1", u.ID(), first.Draft)
 	if info, err := os.Stat(draft); err != nil || info.Size() != 0 {
 		t.Fatalf("the draft: %v", err)

@@ -20,6 +20,7 @@ func TestDamageAfterVerificationIsNoticed(t *testing.T) {
 	if err != nil || addresses.Bytes < minChecksumBytes {
 		t.Fatalf("%+v: %v", addresses, err)
 	}
+
 	for _, restarted := range []bool{false, true} {
 		for _, object := range []loop.Object{manifest, addresses} {
 			if restarted {

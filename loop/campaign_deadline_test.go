@@ -24,6 +24,7 @@ func TestParseDeadline(t *testing.T) {
 			t.Errorf("%q is %s (%v), want %s", text, got, err, want)
 		}
 	}
+
 	for _, text := range []string{"", "d", "3 days", "-1d", "0d", "2h-3h", "1d-25h", "0.5s", "11y", "3651d", "2027-01-31T18:00 CET", "2027-02-30T18:00Z", "1969-01-01T00:00Z", "1e3h"} {
 		if d, err := ParseDeadline(text); err == nil {
 			t.Errorf("%q is taken for %+v", text, d)

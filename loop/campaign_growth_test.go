@@ -23,6 +23,7 @@ func TestEvenRounds(t *testing.T) {
 			}
 			sum += each
 		}
+
 		if sum != c.Samples {
 			t.Errorf("%+v makes %d", c, sum)
 		}
@@ -65,6 +66,7 @@ func TestGrowingRoundsProperties(t *testing.T) {
 				c.Rounds += rapid.IntRange(0, 9).Draw(t, "more rounds")
 				c.Samples = rapid.Uint64Range(decided+uint64(c.Rounds-n+1), max(c.Samples, decided+uint64(c.Rounds-n+1))*2).Draw(t, "more samples")
 			}
+
 			planned, next := c.RoundSamples(n), c.NextSamples(n, decided)
 			switch {
 			case next == 0:
@@ -76,6 +78,7 @@ func TestGrowingRoundsProperties(t *testing.T) {
 			}
 			decided, before = decided+next, next
 		}
+
 		if decided != c.Samples {
 			t.Fatalf("%+v makes %d", c, decided)
 		}

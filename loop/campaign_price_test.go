@@ -20,6 +20,7 @@ func TestAmount(t *testing.T) {
 			t.Errorf("%v is %q, want %q", money, got, want)
 		}
 	}
+
 	euro := Price{GPUHour: 2.5, Currency: "EUR"}
 	if got := euro.Amount(euro.Of(7_200_000)); got != "5.00 EUR" || euro.Buys(5) != 2 || new(Price).Buys(5) != 0 {
 		t.Errorf("two hours are %s, and 5 EUR buy %v hours", got, euro.Buys(5))
@@ -38,6 +39,7 @@ func TestSpent(t *testing.T) {
 			t.Errorf("%+v took %v ms, want %v", made, got, want)
 		}
 	}
+
 	if got := Spent([]Made{{Rejected: 9}}); got != 0 {
 		t.Errorf("of what nothing is known: %v ms", got)
 	}
@@ -50,6 +52,7 @@ func TestMoneyRefusals(t *testing.T) {
 	if err := ok.Validate(s); err != nil {
 		t.Fatal(err)
 	}
+
 	for field, change := range map[string]func(*Campaign){
 		"price.gpu_hour":  func(c *Campaign) { c.Price.GPUHour = -1 },
 		"price.gpu_hour ": func(c *Campaign) { c.Price.GPUHour = math.NaN() },
@@ -126,6 +129,7 @@ func TestAffordable(t *testing.T) {
 			}
 			return
 		}
+
 		left := rounds - now.Round
 		if samples < now.Decided || samples >= MaxQuota || rounds < now.Round || rounds > wanted.Rounds || samples-now.Decided < uint64(left) || !c.ByMoney && samples > wanted.Samples {
 			t.Fatalf("%d samples in %d rounds, as %s", samples, rounds, why)
@@ -134,6 +138,7 @@ func TestAffordable(t *testing.T) {
 		if more := float64(samples-now.Decided) + float64(left)*float64(c.Evaluation.Samples()); left > 0 && more*each > (c.Money-now.Money)*(1+1e-9) {
 			t.Fatalf("%v samples more at %v are more than %v", more, each, c.Money-now.Money)
 		}
+
 		c.Samples, c.Rounds = samples, rounds
 		if _, _, again := c.Afford(&now, wanted); left > 0 && again != "" {
 			t.Fatalf("asked again: %s", again)
@@ -161,6 +166,7 @@ func TestGrowingByMoney(t *testing.T) {
 			case !cut && next+1 < last:
 				t.Fatalf("round %d has %d samples after %d", now.Round+1, next, last)
 			}
+
 			now.Round, now.Decided, last = now.Round+1, now.Decided+next, next
 			now.Samples, now.Evaluation = now.Decided, now.Evaluation+c.Evaluation.Samples()
 			now.Money += float64(next+c.Evaluation.Samples()) * rapid.Float64Range(1e-6, 1).Draw(t, "each")
@@ -168,9 +174,11 @@ func TestGrowingByMoney(t *testing.T) {
 			if rounds < now.Round || samples < now.Decided || samples >= MaxQuota || rounds == now.Round && samples != now.Decided {
 				t.Fatalf("%d samples in %d rounds, with %d in %d decided: %s", samples, rounds, now.Decided, now.Round, why)
 			}
+
 			cut = cut || samples < c.Samples || rounds < c.Rounds
 			c.Samples, c.Rounds = samples, rounds
 		}
+
 		if now.Decided != c.Samples {
 			t.Fatalf("%d samples of %d", now.Decided, c.Samples)
 		}
@@ -188,12 +196,14 @@ func TestAffordTheLeast(t *testing.T) {
 
 func TestPays(t *testing.T) {
 	c := &Campaign{Samples: 1000, Rounds: 4, Price: Price{GPUHour: 2}, Money: 100, Evaluation: EvaluationPlan{Target: 50}}
+
 	// 0.1 a sample: 70 are 700 samples, of which 100 are still to be evaluated on.
 	for want, now := range map[uint64]Progress{600: {Samples: 200, Evaluation: 100, Money: 30}, 0: {Samples: 900, Evaluation: 200, Money: 110}} {
 		if got, ok := c.Pays(&now); !ok || got != want {
 			t.Errorf("%+v pays %d, %v; want %d", now, got, ok, want)
 		}
 	}
+
 	if _, ok := c.Pays(&Progress{Samples: 5}); ok {
 		t.Error("it is known what pays for samples that cost nobody knows what")
 	}

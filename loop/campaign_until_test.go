@@ -34,6 +34,7 @@ func TestUntilRefusals(t *testing.T) {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
+
 	lonely := &Campaign{Until: []Until{{Plateau: &UntilPlateau{Versions: 2}}}}
 	if lonely.validateUntil(s) == nil {
 		t.Error("a campaign that learns from nothing waits for a plateau")
@@ -54,9 +55,11 @@ func TestUntilReached(t *testing.T) {
 		l.Slices = map[int]Proportion{0: {Rate: rate, Effective: n}}
 		return l
 	}
+
 	gap := line(2000, .3, 0, .2, .201, .15)
 	gap.Versions[1].Proportion = Proportion{} // had no outcome
 	low := looptest.Slice(t, s, "light", "low")
+
 	failure := Until{Failure: &UntilFailure{Slice: low, AtMost: .05, Confidence: .95}}
 	gain := Until{Gain: &UntilGain{Samples: 1000, Below: .005}}
 	plateau := Until{Plateau: &UntilPlateau{Versions: 2}}
@@ -102,6 +105,7 @@ func TestUntilReached(t *testing.T) {
 			t.Errorf("%s: %d %q, want %q", name, i, why, test.why)
 		}
 	}
+
 	both := &Campaign{Until: []Until{{Date: "2030-01-01"}, {Spend: &UntilSpend{GPUHours: 1}}}}
 	if i, why := both.Reached(s, Progress{Day: day, Millis: 2 * millisPerHour}); i != 1 || why == "" {
 		t.Errorf("the second of two conditions holds, not %d %q", i, why)

@@ -30,16 +30,19 @@ func TestPaces(t *testing.T) {
 	for range 30 {
 		paces.Add("g", draft, 1, 1000, 0)
 	}
+
 	paces.Add("g", final, 50, 5_000_000, 9000)
 	for range 30 {
 		paces.Add("g", draft, 1, 2000, 0)
 	}
+
 	if len(paces) != 2 || paces[0].Each() != 100_000 || paces[0].Loading != 9000 || paces[1].Each() < 1950 || paces[1].Each() > 2000 {
 		t.Errorf("remembers %+v", paces)
 	}
 	if of := paces.Latest("g"); of.Milliseconds() != int64(paces[1].Each()) || paces.Latest("h") != 0 {
 		t.Errorf("%v, %v of late", of, paces.Latest("h"))
 	}
+
 	for i := range 100 {
 		paces.Add(fmt.Sprint("g", i), nil, 50, 0, 0)
 		if err := paces[len(paces)-1].Validate(); err != nil {

@@ -54,6 +54,7 @@ func TestForecastIsCalibrated(t *testing.T) {
 			width++
 		}
 	}
+
 	t.Logf("of %d curves, %d gains and %d rates were inside; %d intervals are narrower than .04", curves, gain, rate, width)
 	for name, inside := range map[string]int{"gain": gain, "rate": rate} {
 		if inside < curves*84/100 || inside > curves*98/100 {
@@ -89,6 +90,7 @@ func TestForecastOutlook(t *testing.T) {
 				other[f.Outlook]++
 			}
 		}
+
 		total := 0
 		for _, n := range other {
 			total += n
@@ -110,6 +112,7 @@ func TestForecastDoesNotGiveUp(t *testing.T) {
 			given++
 		}
 	}
+
 	if given > 5 {
 		t.Errorf("%d of 100 slices that improve were given up", given)
 	}

@@ -33,9 +33,11 @@ func TestCheckPassesWhatIsRight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := []string{"describes itself", "loads", "does its work", "answers in time", "stays alive", "writes the protocol alone", "answers each sample once",
 		"has the outputs it describes", "leaves plain files in its directory", "takes absent factors", "same seed, same bytes",
 		"another seed, other bytes", "speed", "memory", "ends with its input", "leaves no process behind"}
+
 	var got []string
 	for _, f := range findings {
 		got = append(got, f.Check)
@@ -43,14 +45,17 @@ func TestCheckPassesWhatIsRight(t *testing.T) {
 			t.Errorf("%+v", f)
 		}
 	}
+
 	if !slices.Equal(got, want) {
 		t.Errorf("the checks are %q", got)
 	}
+
 	p.gone(t)
 	findings, err = CheckGate(t.Context(), p.options, []TestSample{specimenOf("good"), {Space: world(), Index: 1, Scenario: specimenOf("").Scenario, Members: specimenOf("blank").Members}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// It says "size" and "z" without having declared them.
 	if f := found(findings, "has the scores it describes"); f == nil || f.OK || len(findings) != 2 {
 		t.Errorf("%s", listed(findings))
@@ -94,10 +99,12 @@ func TestCheckFindsWhatIsWrong(t *testing.T) {
 			if check == "answers in time" || mode == "never answers" {
 				p.options.StartTimeout, p.options.UnitTimeout = time.Second, time.Second
 			}
+
 			findings, err := CheckGenerator(t.Context(), p.options, world())
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			f := found(findings, check)
 			warns := mode == "no seed" || mode == "garbage" || mode == "talks on"
 			switch {
@@ -106,6 +113,7 @@ func TestCheckFindsWhatIsWrong(t *testing.T) {
 			case f.Expected == "" || f.Got == "" || f.Remedy == "":
 				t.Errorf("not explained: %+v", f)
 			}
+
 			for _, other := range findings {
 				if !other.OK && other.Check != check {
 					t.Errorf("also found: %+v", other)

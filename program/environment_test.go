@@ -12,6 +12,7 @@ func TestProgramsGetNoCredentialsOfTheirParentC34(t *testing.T) {
 	for name, value := range map[string]string{"HONE_SERVER": "ann:pw@n1", "HONE_TOKEN": "parent", "HONE_TOKEN_FILE": "file", "AWS_SECRET_ACCESS_KEY": "key", "AWS_PROFILE": "lake", "HF_TOKEN": "own"} {
 		t.Setenv(name, value)
 	}
+
 	passing := func(names ...string) *Credentials {
 		return &Credentials{Server: "n1", Token: "read-only", Inherit: names}
 	}

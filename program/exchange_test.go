@@ -55,12 +55,14 @@ verdict $held; verdict $slow`))
 	if g.Slots() != 3 || g.Batch() != 1 {
 		t.Fatalf("%d slots, batches of %d", g.Slots(), g.Batch())
 	}
+
 	var wg sync.WaitGroup
 	errs, begun := make([]error, 6), make(chan loop.Usage, 1)
 	wg.Go(func() { errs[0] = judgeIndex(t.Context(), g, 0, func(u loop.Usage) { begun <- u }) })
 	if used := <-begun; !maps.Equal(used, loop.Usage{"calls": 1}) {
 		t.Errorf("%v", used)
 	}
+
 	for i := 1; i < len(errs); i++ {
 		wg.Go(func() { errs[i] = judgeIndex(t.Context(), g, uint64(i), nil) })
 	}
@@ -81,9 +83,11 @@ fails $first 1; echo '{"type":"done","id":"'$first'","samples":2}'`))
 		t.Fatal(err)
 	}
 	defer g.Close()
+
 	if g.Need().Batch != 2 {
 		t.Errorf("%+v", g.Need())
 	}
+
 	first, second, taken := someUnit(0, 2), someUnit(2, 1), make(chan struct{})
 	first.Failed, first.Taken = func(uint64, error) error { return nil }, func() { close(taken) }
 	second.Failed = first.Failed
@@ -107,6 +111,7 @@ func TestConcurrentProcessDies(t *testing.T) {
 			}
 		})
 	}
+
 	wg.Wait()
 	if err := judgeIndex(t.Context(), g, 2, nil); err != nil {
 		t.Error(err)
@@ -140,6 +145,7 @@ func TestInvalidConcurrencyAndNotices(t *testing.T) {
 			t.Errorf("%s: %v", c.line, err)
 		}
 	}
+
 	for fields, want := range map[string]string{`,"concurrency":2,"batch":2`: "batch or concurrency", `,"concurrency":5000`: "at most 4096"} {
 		if _, err := OpenGate(t.Context(), scripted(t, fields, "")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", fields, err)

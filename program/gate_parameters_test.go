@@ -33,6 +33,7 @@ func TestGateGetsParametersAndReferences(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	imported := specimenOf("real")
 	imported.Scenario.Codes[0] = loop.Unknown
 	downloads, failure := 0, errors.New("the server is down")
@@ -43,24 +44,29 @@ func TestGateGetsParametersAndReferences(t *testing.T) {
 			}
 		}
 	}
+
 	setup := loop.GateSetup{Parameters: json.RawMessage(`{"reference":"real@2"}`), References: map[string]loop.Reference{"reference": {Dataset: "real", Version: 2}}}
 	if _, err := g.With(world(), setup, samples); !errors.Is(err, failure) {
 		t.Fatalf("a partial reference was accepted: %v", err)
 	}
+
 	var with *Gate
 	for range 2 {
 		if with, err = g.With(world(), setup, samples); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if downloads != 2 {
 		t.Errorf("%d downloads; want the failed one and one more", downloads)
 	}
+
 	for _, g := range []*Gate{with, g} {
 		if _, _, _, err := g.Judge(t.Context(), specimenOf("good")); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	text, _ := os.ReadFile(requests)
 	configured, plain, _ := strings.Cut(string(text), "\n")
 	if err := valid(conversations(t)["gate"].schema, configured); err != nil {
@@ -69,10 +75,12 @@ func TestGateGetsParametersAndReferences(t *testing.T) {
 	if strings.Contains(plain, "parameters") || strings.Contains(plain, "references") {
 		t.Errorf("without parameters, the message must stay as older programs know it: %s", plain)
 	}
+
 	var asked judge
 	if err := json.Unmarshal([]byte(configured), &asked); err != nil || string(asked.Parameters) != string(setup.Parameters) {
 		t.Fatalf("%s: %v", configured, err)
 	}
+
 	dir := asked.References["reference"].Dir
 	index, _ := os.ReadFile(filepath.Join(dir, ReferenceIndex))
 	var first gateSample

@@ -39,10 +39,12 @@ func TestGateJudges(t *testing.T) {
 	if g.Name() != "parts" || g.Version() != "1" {
 		t.Errorf("%s@%s", g.Name(), g.Version())
 	}
+
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() { judgesRight(t, g) })
 	}
+
 	wg.Wait()
 	if n := len(p.processes()); n > 2 {
 		t.Errorf("%d processes for 2", n)
@@ -75,6 +77,7 @@ func TestGateThatDoesWrong(t *testing.T) {
 			if c.mode == "failed" {
 				p.always()
 			}
+
 			g, err := OpenGate(t.Context(), p.options)
 			if err != nil {
 				t.Fatal(err)
@@ -105,12 +108,14 @@ func TestGateIsKeptWhenAJudgementIsGivenUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before := p.processes()
 	for i := range 20 {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(i)*50*time.Microsecond)
 		_, _, _, _ = g.Judge(ctx, specimenOf("good")) // in time or not
 		cancel()
 	}
+
 	judgesRight(t, g)
 	if after := p.processes(); len(before) != 1 || len(after) != 1 || before[0] != after[0] {
 		t.Errorf("process %v became %v", before, after)
@@ -129,6 +134,7 @@ func TestGateThatNeverCanTell(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fails := func() {
 		t.Helper()
 		_, _, _, err := g.Judge(t.Context(), specimenOf("good"))
@@ -136,12 +142,15 @@ func TestGateThatNeverCanTell(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for range maxFailed + 1 {
 		fails()
 	}
+
 	if processes := p.processes(); len(processes) != 1 {
 		t.Errorf("%d processes were started", len(processes))
 	}
+
 	g.pool.failureGrace = 0 // as after gateFailureGrace
 	fails()
 	judgesRight(t, g)
@@ -166,10 +175,12 @@ func TestGateJudgesBatches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := g.JudgeBatch(t.Context(), batchOf("blank", "ok", "good"))
 	if err != nil || g.Batch() != 32 || len(got) != 3 || got[0].Accepted || !got[1].Accepted || got[1].Index != 10 || got[1].Scores[0].Value != 2 || got[2].Scores[0].Value != 4 {
 		t.Errorf("%+v, %v", got, err)
 	}
+
 	for _, invalid := range [][]TestSample{nil, batchOf(make([]string, 33)...), {specimenOf("a"), specimenOf("b")}} {
 		if _, err := g.JudgeBatch(t.Context(), invalid); err == nil {
 			t.Errorf("an invalid batch of %d samples was judged", len(invalid))
@@ -192,6 +203,7 @@ func TestGateThatFailsInABatch(t *testing.T) {
 		if got, err := g.JudgeBatch(t.Context(), batchOf("a", "b")); got != nil || breachOf(t, err) == nil {
 			t.Errorf("%s: %+v, %v", mode, got, err)
 		}
+
 		judgesRight(t, g)
 		if err := g.Close(); err != nil {
 			t.Error(err)

@@ -56,6 +56,7 @@ func makeUnit(ctx context.Context, g *Generator, u Unit) (samples []string, err 
 	if err != nil {
 		return nil, err
 	}
+
 	for _, s := range u.Samples {
 		samples = append(samples, made[s.Index])
 	}
@@ -69,6 +70,7 @@ func isRight(t *testing.T, g *Generator, first uint64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, s := range got {
 		want := "map[distance:7.5 glove:yes glove_colour:blue light:low]"
 		if i%2 == 1 {
@@ -106,6 +108,7 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for line := range strings.Lines(string(text)) {
 			fields := strings.Fields(line)
 			if slots = append(slots, fields[0]+fields[1]); fields[1] == "b" {
@@ -119,9 +122,11 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 	if !slices.Equal(slots, []string{"0a", "1b", "2c"}) {
 		t.Fatalf("%v", slots)
 	}
+
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
+
 	for len(slots) == 3 { // until its exit is noticed, and a third process is needed
 		var wg sync.WaitGroup
 		for i := range uint64(3) {
@@ -130,6 +135,7 @@ func TestProcessesHaveEnvironmentsOfTheirOwn(t *testing.T) {
 		wg.Wait()
 		slots, _ = seated()
 	}
+
 	if !slices.Equal(slots, []string{"0a", "1b", "1b", "2c"}) {
 		t.Errorf("%v", slots)
 	}
@@ -167,16 +173,20 @@ func TestGPUFallsOffTheBus(t *testing.T) {
 		if room {
 			p.options.Room = NewRoom(threeCards{})
 		}
+
 		g := open(t, p)
 		if err := os.WriteFile(gone, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		g.pool.mu.Lock()
 		pid := g.pool.slots[1][0].cmd.Process.Pid
 		g.pool.mu.Unlock()
+
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
+
 		failures := func() int32 {
 			var wg sync.WaitGroup
 			var failed atomic.Int32
@@ -187,19 +197,23 @@ func TestGPUFallsOffTheBus(t *testing.T) {
 					}
 				})
 			}
+
 			wg.Wait()
 			return failed.Load()
 		}
+
 		for known := false; !known; { // until a process has failed there
 			failures()
 			g.pool.mu.Lock()
 			known = g.pool.lostSlots[1]
 			g.pool.mu.Unlock()
 		}
+
 		var failed int32
 		for range 5 {
 			failed += failures()
 		}
+
 		if failed > 1 { // one may have been on its way there
 			t.Errorf("room %v: %d units failed", room, failed)
 		}
@@ -219,10 +233,12 @@ func TestGeneratorMakesUnits(t *testing.T) {
 	if need, want := g.Need(), (loop.Need{Batch: 32, Memory: 9000}); need != want {
 		t.Errorf("needs %+v, not %+v", need, want)
 	}
+
 	var wg sync.WaitGroup
 	for i := range uint64(12) {
 		wg.Go(func() { isRight(t, g, 4*i) })
 	}
+
 	wg.Wait()
 	if n := len(p.processes()); n > 3 {
 		t.Errorf("%d processes for 3", n)
@@ -230,6 +246,7 @@ func TestGeneratorMakesUnits(t *testing.T) {
 	if units, _ := filepath.Glob(filepath.Join(p.options.Dir, "*", "*")); len(units) > 0 {
 		t.Errorf("directories of units that are over: %v", units)
 	}
+
 	// A unit larger than the pipe, which is answered while it is still written.
 	if samples, err := makeUnit(t.Context(), g, someUnit(1<<32-600, 512)); err != nil || len(samples) != 512 {
 		t.Errorf("%d of 512 samples: %v", len(samples), err)
@@ -252,6 +269,7 @@ func TestLoading(t *testing.T) {
 	if n := len(p.processes()); n != 3 {
 		t.Errorf("%d processes before the first unit", n)
 	}
+
 	var loads []time.Duration
 	for i := range uint64(2) {
 		u := someUnit(4*i, 4)
@@ -260,12 +278,14 @@ func TestLoading(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if len(loads) != 2 || loads[0] <= 0 || loads[1] != 0 {
 		t.Errorf("loaded for %v", loads)
 	}
 	if err := g.Close(); err != nil {
 		t.Error(err)
 	}
+
 	p.gone(t)
 	p = newProgram(t, "exits at start").always()
 	p.options.Processes, p.options.AtOnce = 3, true
@@ -331,11 +351,13 @@ func TestGeneratorThatDoesWrong(t *testing.T) {
 			if c.rule == RuleTime {
 				p.options.UnitTimeout = 300 * time.Millisecond
 			}
+
 			g := open(t, p)
 			_, err := makeUnit(t.Context(), g, someUnit(8, 4))
 			if err == nil {
 				t.Fatal("nothing was found wrong")
 			}
+
 			breach := breachOf(t, err)
 			if breach.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("breach of %s, not %s:\n%v\nshould speak of %s", breach.Rule, c.rule, err, c.says)
@@ -346,6 +368,7 @@ func TestGeneratorThatDoesWrong(t *testing.T) {
 			if c.mode == "dies" && !strings.Contains(err.Error(), "CUDA out of memory") {
 				t.Errorf("the last words are missing: %v", err)
 			}
+
 			p.options.UnitTimeout = time.Minute
 			g.pool.o.UnitTimeout = time.Minute
 			if c.mode != "one sample fails" { // whose process is kept, and does so again
@@ -377,6 +400,7 @@ func TestGeneratorThatIsOdd(t *testing.T) {
 			if mode != "closes stdin" { // which cannot take another request
 				isRight(t, g, 100)
 			}
+
 			if err := g.Close(); err != nil {
 				t.Error(err)
 			}
@@ -433,6 +457,7 @@ func TestGeneratorThatDoesNotStart(t *testing.T) {
 			if c.rule == RuleTime {
 				p.options.StartTimeout = 300 * time.Millisecond
 			}
+
 			_, err := OpenGenerator(t.Context(), p.options)
 			if err == nil {
 				t.Fatal("it started")
@@ -440,6 +465,7 @@ func TestGeneratorThatDoesNotStart(t *testing.T) {
 			if breach := breachOf(t, err); breach.Rule != c.rule {
 				t.Errorf("breach of %s: %v", breach.Rule, err)
 			}
+
 			for _, s := range c.says {
 				if !strings.Contains(err.Error(), s) {
 					t.Errorf("%v\ndoes not speak of %s", err, s)
@@ -458,6 +484,7 @@ func TestGeneratorThatBecomesAnother(t *testing.T) {
 	if number, err := strconv.Atoi(pid); err != nil || syscall.Kill(number, syscall.SIGKILL) != nil {
 		t.Fatalf("kill %s: %v", pid, err)
 	}
+
 	await(t, "that its end is noticed", func() bool { return g.pool.idleViolation() != nil })
 	_, err := makeUnit(t.Context(), g, someUnit(0, 4))
 	if breach := breachOf(t, err); breach.Rule != RuleDescription || !strings.Contains(err.Error(), "start Hone's process again") {
@@ -479,6 +506,7 @@ func TestProcessThatFailsForEver(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	isRight(t, g, 0)
 	if err := g.Close(); err != nil {
 		t.Error(err)
@@ -491,6 +519,7 @@ func TestSampleFails(t *testing.T) {
 	p := newProgram(t, "one sample fails")
 	g := open(t, p)
 	before := p.processes()
+
 	u := someUnit(8, 4)
 	for range maxFailed + 1 {
 		var failures []string
@@ -504,6 +533,7 @@ func TestSampleFails(t *testing.T) {
 			t.Fatalf("made %q, failures %q: %v", samples, failures, err)
 		}
 	}
+
 	u.Failed = func(_ uint64, cause error) error { return cause }
 	if _, err := makeUnit(t.Context(), g, u); breachOf(t, err).Rule != RuleMade || !strings.Contains(err.Error(), "cut off") {
 		t.Error(err)
@@ -525,6 +555,7 @@ func TestPausesGrow(t *testing.T) {
 	if until := g.DownUntil(); !until.IsZero() {
 		t.Errorf("down until %v, though it has a process", until)
 	}
+
 	began := time.Now()
 	if _, err := makeUnit(t.Context(), g, someUnit(0, 1)); err == nil {
 		t.Fatal("it did not die")
@@ -538,6 +569,7 @@ func TestPausesGrow(t *testing.T) {
 	if err := g.Close(); err != nil {
 		t.Error(err)
 	}
+
 	p.gone(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := new(pool)
@@ -547,6 +579,7 @@ func TestPausesGrow(t *testing.T) {
 			if pause := time.Until(p.nextStart); pause != want {
 				t.Errorf("a pause of %v, want %v", pause, want)
 			}
+
 			ctx, cancel := context.WithTimeout(t.Context(), want-1)
 			if _, err := p.acquire(ctx); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("who does not want to wait: %v", err)
@@ -567,6 +600,7 @@ func TestGiveUp(t *testing.T) {
 		if err := g.Make(t.Context(), someUnit(0, 4), func(uint64, []loop.Member) error { return refusal }); !errors.Is(err, refusal) {
 			t.Errorf("%v", err)
 		}
+
 		isRight(t, g, 0)
 		if after := p.processes(); !slices.Equal(before, after) {
 			t.Errorf("process %v was not kept: %v", before, after)
@@ -576,6 +610,7 @@ func TestGiveUp(t *testing.T) {
 		}
 		p.gone(t)
 	})
+
 	t.Run("the program hangs", func(t *testing.T) {
 		p := newProgram(t, "hangs")
 		g := open(t, p)
@@ -590,6 +625,7 @@ func TestGiveUp(t *testing.T) {
 			defer g.pool.mu.Unlock()
 			return len(g.pool.idle) == 0
 		})
+
 		cancel()
 		if err := <-given; !errors.Is(err, context.Canceled) {
 			t.Error(err)
@@ -617,6 +653,7 @@ func TestSweep(t *testing.T) {
 	if err := os.Chmod(left, 0o500); err != nil {
 		t.Fatal(err)
 	}
+
 	one := open(t, p)
 	two := open(t, p)
 	isRight(t, one, 0)
@@ -640,6 +677,7 @@ func TestNothingOutlivesUs(t *testing.T) {
 	if err := holder.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	await(t, "the program and its child", func() bool { return len(p.processes()) >= 2 })
 	if err := holder.Process.Kill(); err != nil {
 		t.Fatal(err)

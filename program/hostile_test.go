@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 		}
 		select {}
 	}
+
 	if mode, ok := os.LookupEnv(modeEnv); ok {
 		hostile(mode)
 		os.Exit(0)
@@ -64,6 +65,7 @@ func hostile(mode string) {
 			f.Close()
 		}
 	}
+
 	say := func(format string, args ...any) { fmt.Printf(format+"\n", args...) }
 	switch mode {
 	case "exits at start":
@@ -90,6 +92,7 @@ func hostile(mode string) {
 			}
 		}()
 	}
+
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
 	var first *question // a unit that waits for another one
 	for {
@@ -100,10 +103,12 @@ func hostile(mode string) {
 			}
 			return
 		}
+
 		var q question
 		if err := json.Unmarshal(line, &q); err != nil {
 			panic(err)
 		}
+
 		switch q.Type {
 		case "describe":
 			version := "1"
@@ -117,6 +122,7 @@ func hostile(mode string) {
 				say(`{"type":"description","protocol":2,"version":"1"}`)
 				continue
 			}
+
 			memory := 9000
 			if os.Getenv(takenEnv) != "" {
 				memory, _ = strconv.Atoi(os.Getenv(declaresEnv)) // perhaps it does not say
@@ -136,6 +142,7 @@ func hostile(mode string) {
 				mode = "right"
 				makeAs(mode, first, say)
 			}
+
 			makeAs(mode, &q, say)
 			if mode == "failed" {
 				mode = "right"
@@ -156,6 +163,7 @@ func makeAs(mode string, q *question, say func(string, ...any)) {
 		}
 		return name
 	}
+
 	answer := func(index any, a, b string) {
 		say(`{"type":"sample","index":%v,"files":{"a.txt":%q,"b.txt":%q}}`, index, a, b)
 	}
@@ -284,6 +292,7 @@ func makeAs(mode string, q *question, say func(string, ...any)) {
 	case "too few":
 		q.Samples = q.Samples[1:]
 	}
+
 	for i, s := range q.Samples {
 		n, more := strconv.FormatUint(s.Index, 10), ""
 		switch mode {
@@ -308,6 +317,7 @@ func makeAs(mode string, q *question, say func(string, ...any)) {
 		}
 		answer(s.Index, write("a"+n, "seed "+s.Seed+more), write("b"+n, fmt.Sprint(s.Scenario)))
 	}
+
 	switch s := q.Samples[0]; mode {
 	case "twice":
 		answer(s.Index, write("y", "y"), write("z", "z"))
@@ -322,6 +332,7 @@ func makeAs(mode string, q *question, say func(string, ...any)) {
 		say(`{"type":"done"}`)
 		return
 	}
+
 	say(`{"type":"done","samples":%d}`, len(q.Samples))
 	switch mode {
 	case "talks on":
@@ -396,6 +407,7 @@ func newProgram(t *testing.T, mode string) *program {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &program{token: token, options: Options{
 		Name: "parts", Dir: filepath.Join(dir, "units"), grace: 2 * time.Second, linger: time.Minute, StartTimeout: time.Minute, UnitTimeout: time.Minute,
 		Command: fmt.Sprintf("%s='%s' %s='%s' %s='%s' '%s'", modeEnv, mode, onceEnv, filepath.Join(dir, "once"), tokenEnv, token, self),
@@ -445,10 +457,12 @@ func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
+
 	var end <-chan time.Time
 	if last, ok := t.Deadline(); ok {
 		end = time.After(time.Until(last) - 10*time.Second)
 	}
+
 	for !holds() {
 		select {
 		case <-tick.C:

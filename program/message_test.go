@@ -19,6 +19,7 @@ func FuzzLines(f *testing.F) {
 	} {
 		f.Add([]byte(s))
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		in := bufio.NewReaderSize(strings.NewReader(string(b)), 16)
 		for {
@@ -29,6 +30,7 @@ func FuzzLines(f *testing.F) {
 			if err != nil && !errors.Is(err, errLongLine) {
 				break
 			}
+
 			var (
 				d description
 				s sample
@@ -57,6 +59,7 @@ func FuzzLines(f *testing.F) {
 					t.Fatalf("%q is a %q", l, kind)
 				}
 			}
+
 			if err != nil {
 				if _, ok := errors.AsType[*ProtocolViolation](err); !ok || !utf8.ValidString(err.Error()) {
 					t.Fatalf("%q gives %q", l, err)

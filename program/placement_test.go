@@ -54,15 +54,18 @@ func (p *play) run(until time.Duration, done func(of *tenant)) {
 			p.log = append(p.log, fmt.Sprintf("%s on %d", said, p.gpuOf(m.resident.slot)))
 			p.events = append(p.events, event{p.now.Add(takes), m.resident})
 		}
+
 		if len(p.events) == 0 {
 			return
 		}
+
 		slices.SortStableFunc(p.events, func(a, b event) int { return a.at.Compare(b.at) })
 		next := p.events[0]
 		if next.at.After(end) {
 			p.now = end
 			return
 		}
+
 		p.now, p.events = next.at, p.events[1:]
 		made := next.resident.state == stateBusy
 		if next.resident.state = stateIdle; made {

@@ -84,6 +84,7 @@ func TestEveryUnitEnds(t *testing.T) {
 func call(t *testing.T, g *Generator, u Unit, caller int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	var refusal error
 	switch caller {
 	case 0:
@@ -95,11 +96,13 @@ func call(t *testing.T, g *Generator, u Unit, caller int) {
 	case 3:
 		refusal = errors.New("the disk is full")
 	}
+
 	answered := 0
 	u.Failed = func(uint64, error) error {
 		answered++
 		return refusal
 	}
+
 	err := g.Make(ctx, u, func(index uint64, members []loop.Member) error {
 		if want := fmt.Sprint("seed ", 1<<63+index); string(members[0].Bytes) != want {
 			t.Errorf("sample %d is %q, want %q", index, members[0].Bytes, want)
@@ -126,6 +129,7 @@ func endsSoon(t *testing.T, run func()) {
 		defer close(done)
 		run()
 	}()
+
 	select {
 	case <-done:
 	case <-time.After(time.Minute):
@@ -143,6 +147,7 @@ func TestPickAfterClose(t *testing.T) {
 	if err := g.Close(); err != nil {
 		t.Error(err)
 	}
+
 	endsSoon(t, func() {
 		if g.pool.claimIfIdle(idle) {
 			t.Error("a process that has ended was picked")
@@ -160,6 +165,7 @@ func TestStopWithin(t *testing.T) {
 			g := open(t, p)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
+
 			u := someUnit(0, 4)
 			u.Begun = func(time.Duration) { cancel() }
 			_, _ = makeUnit(ctx, g, u) // the process has the unit

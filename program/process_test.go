@@ -19,6 +19,7 @@ func TestUndyingProcess(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer read.Close()
+
 				var log strings.Builder
 				p := &process{stdin: write, stopping: make(chan struct{}), exited: make(chan struct{}), gone: make(chan struct{}),
 					outputLog: &outputLog{log: slog.New(slog.NewTextHandler(&log, nil))}}

@@ -21,6 +21,7 @@ func TestUnitsAhead(t *testing.T) {
 					made <- err
 				}()
 			}
+
 			failed := 0
 			for range 2 {
 				if err := <-made; err != nil {
@@ -30,9 +31,11 @@ func TestUnitsAhead(t *testing.T) {
 					}
 				}
 			}
+
 			if failed != fails {
 				t.Errorf("%d units have failed, not %d", failed, fails)
 			}
+
 			isRight(t, g, 100)
 			if err := g.Close(); err != nil {
 				t.Error(err)

@@ -45,6 +45,7 @@ func (d *driver) Taken(context.Context) (Taken, error) {
 			sum += taken[id]
 		}
 	}
+
 	if d.blind {
 		taken = nil
 	}
@@ -75,11 +76,13 @@ func TestRoom(t *testing.T) {
 		if n := together(); n != c.together {
 			t.Errorf("%d processes of %d and %d MiB are there after they were opened", n, c.one, c.other)
 		}
+
 		var making sync.WaitGroup
 		for i := range uint64(10) {
 			making.Go(func() { isRight(t, one, 4*i) })
 			making.Go(func() { isRight(t, other, 4*i) })
 		}
+
 		making.Wait()
 		if n := together(); n != c.together {
 			t.Errorf("%d processes of %d and %d MiB are there after their units", n, c.one, c.other)
@@ -91,6 +94,7 @@ func TestRoom(t *testing.T) {
 		if err := errors.Join(one.Close(), other.Close()); err != nil {
 			t.Error(err)
 		}
+
 		for _, p := range d.programs {
 			p.gone(t)
 		}
@@ -132,11 +136,13 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 	for _, takes := range []int{20_000, 30_000, 70_000, 40_000} {
 		of = append(of, inRoom(t, room, d, loads, "right", takes))
 	}
+
 	small, middle, large := of[0], of[1], of[3]
 	isRight(t, of[2], 0) // alone
 	if there := d.there(); there != "takes-70000 " {
 		t.Fatalf("%sare there", there)
 	}
+
 	working, release, made := make(chan bool, 8), make(chan bool), make(chan error, 2)
 	go func() {
 		made <- small.Make(t.Context(), someUnit(0, 2), func(uint64, []loop.Member) error {
@@ -145,6 +151,7 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 			return nil
 		})
 	}()
+
 	<-working
 	go func() {
 		made <- middle.Make(t.Context(), someUnit(0, 2), func(uint64, []loop.Member) error { return nil })
@@ -154,11 +161,13 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 	if err := errors.Join(<-made, <-made); err != nil {
 		t.Fatal(err)
 	}
+
 	isRight(t, small, 4)
 	isRight(t, large, 0)
 	if there := d.there(); there != "takes-20000 takes-40000 " {
 		t.Errorf("%sare there; the one in the middle was used longest ago", there)
 	}
+
 	for _, g := range of {
 		if err := g.Close(); err != nil {
 			t.Error(err)
@@ -171,6 +180,7 @@ func TestLoadedWhenWorkIsNear(t *testing.T) {
 func TestMemoryInAContainer(t *testing.T) {
 	d := &driver{blind: true, others: 5000}
 	room, loads := NewRoom(d), filepath.Join(t.TempDir(), "loads")
+
 	one, other := inRoom(t, room, d, loads, "right", 50_000), inRoom(t, room, d, loads, "right", 60_000)
 	for _, g := range []*Generator{one, other} {
 		isRight(t, g, 0)
@@ -178,6 +188,7 @@ func TestMemoryInAContainer(t *testing.T) {
 			t.Errorf("%d MiB were measured of %s", n, want)
 		}
 	}
+
 	if err := errors.Join(one.Close(), other.Close()); err != nil {
 		t.Error(err)
 	}
@@ -191,6 +202,7 @@ func TestGrowsBesideAnother(t *testing.T) {
 	if _, err := makeUnit(t.Context(), growing, someUnit(0, 4)); !LacksMemory(err) {
 		t.Fatalf("%v", err)
 	}
+
 	isRight(t, growing, 0)
 	if there := d.there(); there != "takes-20000 " {
 		t.Errorf("%sare there", there)

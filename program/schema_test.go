@@ -25,12 +25,14 @@ func conversations(t *testing.T) map[string]*conversation {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out := map[string]*conversation{}
 	for name, raw := range map[string][]byte{"generator": GeneratorSchema(), "gate": GateSchema()} {
 		_, section, ok := strings.Cut(string(page), "\n## A "+name+"\n")
 		if !ok {
 			t.Fatalf("docs/generators.md has no section on a %s", name)
 		}
+
 		section, _, _ = strings.Cut(section, "\n## ")
 		c := &conversation{}
 		for l := range strings.Lines(section) {
@@ -39,10 +41,12 @@ func conversations(t *testing.T) map[string]*conversation {
 				c.lines = append(c.lines, l)
 			}
 		}
+
 		v, err := jsonschema.UnmarshalJSON(bytes.NewReader(raw))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		compiler := jsonschema.NewCompiler()
 		if err := compiler.AddResource(name, v); err != nil {
 			t.Fatal(err)
@@ -52,6 +56,7 @@ func conversations(t *testing.T) map[string]*conversation {
 		}
 		out[name] = c
 	}
+
 	return out
 }
 
@@ -81,12 +86,14 @@ func TestTranscripts(t *testing.T) {
 			if err := valid(c.schema, text); err != nil {
 				t.Errorf("%s: %s\n%v", name, text, err)
 			}
+
 			messages := types(name == "gate")
 			kind, err := parse([]byte(text), messages)
 			if err != nil {
 				t.Errorf("%s: %v", name, err)
 				continue
 			}
+
 			seen[kind] = true
 			if arrow == "→" {
 				back, err := encodeLine(messages[kind])
@@ -94,17 +101,20 @@ func TestTranscripts(t *testing.T) {
 					t.Errorf("%s: Hone writes %s, the page has %s (%v)", name, back, text, err)
 				}
 			}
+
 			if d, ok := messages[kind].(*description); ok {
 				if err := d.validate(); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
 			}
+
 			if v, ok := messages[kind].(*verdict); ok {
 				if _, _, _, err := v.decode(); err != nil {
 					t.Errorf("%s: %v", name, err)
 				}
 			}
 		}
+
 		for kind := range types(name == "gate") {
 			if !seen[kind] {
 				t.Errorf("the transcript of a %s has no %s", name, kind)
@@ -123,6 +133,7 @@ func TestHoneKeepsToTheSchemas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	message.Samples = []requestedSample{{u.Samples[0].Index, seedText(u.Samples[0].Seed), given, map[string]loop.LocalAsset{"item": {Name: "bolt", Path: "/assets/bolt.glb", Attributes: map[string]string{}}}}}
 	l, err := encodeLine(message)
 	if err != nil {
@@ -137,6 +148,7 @@ func TestHoneKeepsToTheSchemas(t *testing.T) {
 	if err := valid(c["gate"].schema, string(l)); err != nil {
 		t.Errorf("%s%v", l, err)
 	}
+
 	want := conditions{Scenario: map[string]any{"light": "low", "distance": 7.5, "glove": "yes", "glove_colour": "blue"},
 		Levels: map[string]string{"distance": "[5,10)"}, Labels: map[string]string{"visible": "no"}}
 	if !reflect.DeepEqual(given, want) {
@@ -225,6 +237,7 @@ func taken(t *testing.T, text string) error {
 	if err != nil {
 		return err
 	}
+
 	switch kind {
 	case "description":
 		return d.validate()
@@ -240,6 +253,7 @@ func taken(t *testing.T, text string) error {
 		if s.Error != nil {
 			return s.validate()
 		}
+
 		dir := t.TempDir()
 		for _, path := range s.Files {
 			if path != "" {
@@ -248,6 +262,7 @@ func taken(t *testing.T, text string) error {
 				}
 			}
 		}
+
 		files, err := newCollector(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -258,5 +273,6 @@ func taken(t *testing.T, text string) error {
 	case "done":
 		return validateDone(e.done, 0, nil)
 	}
+
 	return nil
 }

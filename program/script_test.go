@@ -17,6 +17,7 @@ func openScript(t *testing.T, command string) *Generator {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := g.Close(); err != nil {
 			t.Error(err)

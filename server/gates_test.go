@@ -33,6 +33,7 @@ func TestHoneCalibratesTheChecksOfAProgramC30(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = stop() }()
+
 	space := &loop.Space{Name: "s", Factors: []loop.Factor{{Name: "class", Levels: []loop.Level{{Name: "small"}, {Name: "large"}}}}}
 	sample := func(class loop.Code, size int) *gate.Sample {
 		return &gate.Sample{Space: space, Scenario: loop.Scenario{Codes: []loop.Code{class}, Fractions: []uint32{0}}, Members: []loop.Member{{Ext: "a.bin", Bytes: make([]byte, size)}}}
@@ -41,13 +42,16 @@ func TestHoneCalibratesTheChecksOfAProgramC30(t *testing.T) {
 	for i := range 30 {
 		reference = append(reference, sample(loop.Code(i%2), 10+90*(i%2)))
 	}
+
 	stage := gate.New(gate.Options{Gates: gates, References: gate.MemoryReferences{"real": reference}})
 	defer stage.Close()
+
 	setup := loop.GateSetup{Parameters: json.RawMessage(`{"reference":"real@1","by":["class"]}`), References: map[string]loop.Reference{"reference": {Dataset: "real", Version: 1}}}
 	loaded, err := stage.Load(t.Context(), space, []string{"size"}, &loop.Gating{Setups: loop.GateSetups{"size": setup}, FalseRejections: 0.2})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	g := loaded.Gates[0].(*gate.Calibrated)
 	if ok, reason, _, err := g.Judge(t.Context(), sample(0, 50)); ok || reason != "it is large: bytes is above 10, the threshold for class=small" {
 		t.Errorf("too large for its class: %v, %q, %v", ok, reason, err)

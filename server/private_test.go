@@ -12,12 +12,14 @@ func TestDataIsPrivate(t *testing.T) {
 	if err := os.Chmod(old, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, dir := range []string{fresh, old} {
 		unlock, err := LockDir(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer unlock()
+
 		if err := restrictToOwner(dir); err != nil {
 			t.Fatal(err)
 		}

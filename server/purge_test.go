@@ -35,11 +35,14 @@ func TestForgettingIsRetriedC35(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var calls []string
 	stage := gate.New(gate.Options{Lake: store, Gates: []gate.Gate{copyingGate{calls: &calls}}})
 	defer stage.Close()
+
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	polls := 0
 	list := func(context.Context) ([]api.Deletion, error) {
 		if polls++; polls == 4 {
@@ -62,6 +65,7 @@ func TestCollectsByDefault(t *testing.T) {
 				t.Errorf("at the first start: %t, %v", collects, err)
 			}
 		}
+
 		if err := os.Mkdir(RaftDir(dir), 0o700); err != nil {
 			t.Fatal(err)
 		}

@@ -21,6 +21,7 @@ func TestWhichServersAreSecureC34(t *testing.T) {
 	if err := os.WriteFile(ca.Path(withCA), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		o    Options
 		want string

@@ -45,11 +45,13 @@ func TestExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := loop.DefaultPolicy()
 	want.Name, want.Owner = p.Name, p.Owner
 	if !reflect.DeepEqual(p, want) {
 		t.Errorf("the example policy differs from the defaults that it claims to show:\n%+v\n%+v", p, want)
 	}
+
 	c, err := spec.ParseCampaign(read(t, "../examples/campaign.yaml"), lookup(exampleSpace(t)))
 	if err != nil {
 		t.Fatal(err)
@@ -68,6 +70,7 @@ func TestJSONMeansTheSame(t *testing.T) {
 		if err := yaml.UnmarshalWithOptions(read(t, path), &v, yaml.UseOrderedMap()); err != nil {
 			t.Fatal(err)
 		}
+
 		out, err := yaml.MarshalWithOptions(v, yaml.JSON())
 		if err != nil {
 			t.Fatal(err)
@@ -81,6 +84,7 @@ func TestJSONMeansTheSame(t *testing.T) {
 	if want := exampleSpace(t); err != nil || !reflect.DeepEqual(&s, want) {
 		t.Errorf("space: %v\n%+v\n%+v", err, s, want)
 	}
+
 	parts, err := spec.ParseSpace(convert("../examples/parts/space.yaml"))
 	if want, _ := spec.ParseSpace(read(t, "../examples/parts/space.yaml")); err != nil || !reflect.DeepEqual(parts, want) {
 		t.Errorf("parts: %v\n%+v\n%+v", err, parts, want)
@@ -89,6 +93,7 @@ func TestJSONMeansTheSame(t *testing.T) {
 	if want, _ := spec.ParsePolicy(read(t, "../examples/policy.yaml")); err != nil || !reflect.DeepEqual(p, want) {
 		t.Errorf("policy: %v\n%+v\n%+v", err, p, want)
 	}
+
 	c, err := spec.ParseCampaign(convert("../examples/campaign.yaml"), lookup(exampleSpace(t)))
 	want, _ := spec.ParseCampaign(read(t, "../examples/campaign.yaml"), lookup(exampleSpace(t)))
 	if err != nil || !reflect.DeepEqual(c, want) {
@@ -130,6 +135,7 @@ risks:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := loop.Space{Name: "forms", Description: "every way to write a factor", Owner: "me",
 		Factors: []loop.Factor{
 			{Name: "rotation", Kind: loop.Categorical, Levels: []loop.Level{{Name: "0", Target: .5}, {Name: "045", Target: .25}, {Name: "9e1", Target: .25}}},
@@ -169,6 +175,7 @@ target:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for f, want := range []*loop.Given{
 		{Factor: loop.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 0, 1}}, nil,
 		{Factor: 1, Rows: [][]float64{{0, .75, .25}, {1, 0, 0}}, Of: []int{1, 0}},
@@ -179,6 +186,7 @@ target:
 			t.Errorf("%s is given %+v, want %+v", s.Factors[f].Name, got, want)
 		}
 	}
+
 	if want := []float64{.5, .25, .25}; !reflect.DeepEqual(s.Classes, want) {
 		t.Errorf("classes %v, want %v", s.Classes, want)
 	}
@@ -187,6 +195,7 @@ target:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for f, want := range []*loop.Given{
 		{Factor: loop.Hidden, Rows: [][]float64{{0, 1}, {1, 0}}, Of: []int{0, 0, 1}},
 		{Factor: loop.Hidden, Rows: [][]float64{{1, 0}, {0, 1}}, Of: []int{0, 1, 1}},
@@ -195,6 +204,7 @@ target:
 			t.Errorf("%s is given %+v, want %+v", s.Factors[f].Name, got, want)
 		}
 	}
+
 	for text, want := range map[string]float64{"glove=none & light=day": .5, "glove=none & light=low": 0, "glove=3": .5, "glove=3 & light=low": .25} {
 		slice, err := spec.ParseSlice(&s, text)
 		if err != nil {
@@ -212,6 +222,7 @@ func TestShowcase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	second, half, five := 1, .5, 5.
 	want := loop.Space{Name: "parts", Description: "A machine part on a bench, seen by a colour camera", Owner: "vision",
 		Factors: []loop.Factor{
@@ -246,6 +257,7 @@ func TestShowcase(t *testing.T) {
 	if !reflect.DeepEqual(s, want) {
 		t.Errorf("got  %+v\nwant %+v", s, want)
 	}
+
 	near, _ := s.Value(3, loop.Scenario{Codes: []loop.Code{0, 0, 0, 0}, Fractions: []uint32{0, 0, 0, 1 << 31}})
 	if near < .316 || near > .317 {
 		t.Errorf("the middle of what is near is %v", near)
@@ -261,14 +273,17 @@ func TestSpaceDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range s.Factors {
 		if f.Scale != "" || f.Pin != nil || f.Sticky != 0 {
 			t.Errorf("%+v", f)
 		}
 	}
+
 	if len(s.Protected)+len(s.Derived)+len(s.Metrics()) > 0 || s.Task("detect") == nil {
 		t.Errorf("%+v", s)
 	}
+
 	// Levels that a label lists may be in another order than its rules, and more.
 	s, err = spec.ParseSpace([]byte(light + "derived: [{name: seen, levels: [well, badly, 3], rules: [{when: {light: low}, level: badly}], otherwise: well}]\n"))
 	if want := []loop.Derived{{Name: "seen", Levels: []string{"well", "badly", "3"}, Rules: []loop.DerivedRule{{When: []loop.LevelSet{{Levels: []int{0}}}, Level: 1}}}}; err != nil || !reflect.DeepEqual(s.Derived, want) {
@@ -283,10 +298,12 @@ func TestCampaignDefaults(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(c, want) {
 		t.Errorf("%v\ngot  %+v\nwant %+v", err, c, want)
 	}
+
 	// C5, I4: a document without a seed makes the same samples for ever.
 	if got := spec.DefaultSeed("shapes-first"); got != goldenSeed {
 		t.Errorf("the default seed of shapes-first is %d, was %d", got, goldenSeed)
 	}
+
 	// A seed of zero is a seed; the largest is kept to the bit; a whole number
 	// may be spelt as a float.
 	for text, seed := range map[string]uint64{"0": 0, "18446744073709551615": 1<<64 - 1, "1e3": 1000, "12.0": 12, "+7": 7} {
@@ -307,6 +324,7 @@ func TestCampaignByMoney(t *testing.T) {
 			t.Errorf("%q: %d samples, %v", text, c.Samples, err)
 		}
 	}
+
 	for _, text := range []string{"4294967296", "18446744073709551615", "9223372036854775807"} {
 		if c, err := spec.ParseCampaign([]byte(doc+"first_samples: "+text+"\n"), lookup(smallSpace(t))); err == nil {
 			t.Errorf("%s: %d samples", text, c.Samples)

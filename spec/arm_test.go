@@ -20,17 +20,21 @@ func TestArmDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		arm := Arm{Experiment: "trial", Name: "bold", Policy: "bolder"}
 		text, err := arm.Document([]byte(doc), &base)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, err := ParseCampaign(text, lookup)
 		if err != nil {
 			t.Fatalf("%v:\n%s", err, text)
 		}
+
 		want := base
 		want.Name, want.Policy, want.Canaries = "trial.bold", "bolder", loop.CanariesNone
+
 		want.LearnFrom = append([]loop.LearnFrom(nil), base.LearnFrom...)
 		for i := range want.LearnFrom {
 			l := &want.LearnFrom[i]
@@ -39,6 +43,7 @@ func TestArmDocument(t *testing.T) {
 				l.EvalSet = "trial.bold.eval"
 			}
 		}
+
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("the arm is\n%+v\nwant\n%+v", got, want)
 		}

@@ -15,6 +15,7 @@ func seeds(f *testing.F, paths ...string) {
 	for _, p := range paths {
 		f.Add(read(f, p))
 	}
+
 	for _, doc := range []string{
 		light, campaignHead, "name: p\nfloor: .nan\n", `{"name":"p","shares":{"cap":1e-3}}`, "a: &a [*a]\n", "- - - x\n", "? a\n: b\n", "a: |\n  b\n c",
 		"{a: [b, {c: d}]}", "name: s\nfactors:\n- {name: a, edges: [0, 1, 2], target: [1, 0]}\n- {name: b, levels: {x: 1}, when: {a: '[0,1)'}}\n",
@@ -33,6 +34,7 @@ func sound(t *testing.T, doc []byte, err error) {
 	if !ok || len(list) == 0 {
 		t.Fatalf("%q: refused by %T, %v", doc, err, err)
 	}
+
 	lines := bytes.Count(doc, []byte("\n")) + bytes.Count(doc, []byte("\r")) + 1
 	for _, e := range list {
 		if e.Line < 1 || e.Line > lines || e.Column < 1 || e.Refusal.Problem == "" {
@@ -60,16 +62,19 @@ func FuzzSetOverride(f *testing.F) {
 		"name: p\nbans:\n- slice: {light: low} # a\n- {slice: {ü: \"]\"}}\n", "{\"name\":\"p\",\"pins\":[{\"slice\":{\"light\":\"low\"},\"share\":0.1}]}"} {
 		f.Add([]byte(doc))
 	}
+
 	o := loop.Override{Slice: map[string]string{"light": "low"}, Share: .1, Reason: "why: \"not\""}
 	f.Fuzz(func(t *testing.T, doc []byte) {
 		edited, err := spec.SetOverride(doc, spec.Pins, o)
 		if err != nil {
 			return
 		}
+
 		p, err := spec.ParsePolicy(edited)
 		if err != nil || len(p.Pins) == 0 {
 			t.Fatalf("%q became %q: %v", doc, edited, err)
 		}
+
 		// Lines that end in a carriage return alone are beyond it.
 		back, err := spec.RemoveOverride(edited, spec.Pins, o.Slice)
 		if err != nil && !bytes.Contains(edited, []byte("\r")) {
@@ -126,6 +131,7 @@ func FuzzParseSlice(f *testing.F) {
 	for _, text := range []string{"light=low", "light=low & shape=bar ∧ blur=none", "light==", "& &", "=", "occlusion=none & occluder_side=top"} {
 		f.Add(text)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		slice, err := spec.ParseSlice(s, text)
 		if err != nil {

@@ -24,6 +24,7 @@ func TestHostileDocumentsAreBounded(t *testing.T) {
 		}
 		return b.String()
 	}
+
 	steps := func() string {
 		var b strings.Builder
 		for i := 0; b.Len() < size; i++ {
@@ -31,6 +32,7 @@ func TestHostileDocumentsAreBounded(t *testing.T) {
 		}
 		return b.String()
 	}
+
 	for name, doc := range map[string]string{
 		"too large":          strings.Repeat("#", spec.MaxBytes+1),
 		"comments":           fill("#\n"),
@@ -71,6 +73,7 @@ func TestHostileDocumentsAreBounded(t *testing.T) {
 			} else if len(err.Error()) > 16<<10 {
 				t.Errorf("a message of %d bytes", len(err.Error()))
 			}
+
 			if took := spent() - began; took > 20*time.Second {
 				t.Errorf("it took %v", took)
 			} else {
@@ -133,23 +136,28 @@ func TestUnusualSpacesAreTaken(t *testing.T) {
 	for l := range loop.MaxLevels {
 		fmt.Fprintf(&many, "    level-%d: 0.0001\n", l)
 	}
+
 	var full strings.Builder
 	full.WriteString(`{"name":"full","factors":[`)
 	for f := range loop.MaxFactors {
 		fmt.Fprintf(&full, `{"name":"f%d","levels":[1,2,3],"sticky":50},`, f)
 	}
+
 	full.WriteString(`{}],"derived":[`)
 	for d := range loop.MaxDerived {
 		fmt.Fprintf(&full, `{"name":"d%d","otherwise":"no","rules":[{"when":{"f%d":1,"f%d":[2,3]},"level":"yes"}]},`, d, d, d+1)
 	}
+
 	full.WriteString(`{}],"protected":[`)
 	for p := range loop.MaxProtected {
 		fmt.Fprintf(&full, `{"slice":{"f%d":1,"f%d":2},"share":0.01},`, p, p+64)
 	}
+
 	full.WriteString(`{}],"tasks":[`)
 	for i := range loop.MaxTasks {
 		fmt.Fprintf(&full, `{"name":"t%d","metrics":[{"name":"m%d","better":"lower"},{"name":"n%d","better":"higher"}]},`, i, i, i)
 	}
+
 	full.WriteString(`{}]}`)
 	for name, doc := range map[string]string{
 		"words of SQL":  "name: select\nfactors:\n- {name: select, levels: [from, where, drop table]}\n- {name: order, levels: ['; --', \"it's\", '\"']}\n",

@@ -28,6 +28,7 @@ func TestKeys(t *testing.T) {
 	listed(t, "../docs/capacity.md", "keys of a fleet", tableOf(t, spec.FleetSchema()))
 	columns := &keyTable{t: t}
 	columns.rows.WriteString("\n| column | |\n| --- | --- |\n")
+
 	for _, c := range loop.OutcomeColumns {
 		if c.Set != nil { // others follow from the post
 			columns.row("`"+c.Name+"`", c.Doc)
@@ -46,6 +47,7 @@ func listed(t *testing.T, path, what, table string) {
 	if !found || !ended {
 		t.Fatalf("%s has no place for the %s: %s%s", path, what, begin, end)
 	}
+
 	if *update {
 		if err := os.WriteFile(path, []byte(before+begin+table+end+after), 0o644); err != nil {
 			t.Fatal(err)
@@ -97,6 +99,7 @@ func tableOf(t *testing.T, raw []byte) string {
 	if err := yaml.UnmarshalWithOptions(raw, &document, yaml.UseOrderedMap()); err != nil {
 		t.Fatal(err)
 	}
+
 	k := &keyTable{t: t, defs: schema(document).object("$defs")}
 	k.rows.WriteString("\n| key | value | default | |\n| --- | --- | --- | --- |\n")
 	k.keys("", schema(document))
@@ -132,6 +135,7 @@ func (k *keyTable) keys(path string, object schema) {
 	for _, m := range object.object("properties") {
 		name := m.Key.(string)
 		property, _ := m.Value.(yaml.MapSlice)
+
 		key, s := path+name, schema(property)
 		preset := "required"
 		if !slices.Contains(required, any(name)) {
@@ -140,6 +144,7 @@ func (k *keyTable) keys(path string, object schema) {
 				preset = "`" + number(v) + "`"
 			}
 		}
+
 		inner, below := k.inside(s)
 		k.row("`"+key+"`", k.value(s), preset, k.meaning(key, s))
 		if inner != nil {
@@ -154,11 +159,13 @@ func (k *keyTable) inside(s schema) (inner schema, below string) {
 	if s.object("properties") != nil {
 		return s, "."
 	}
+
 	for _, one := range s.list("oneOf") {
 		if inner, below := k.inside(schema(one.(yaml.MapSlice))); inner != nil {
 			return inner, below
 		}
 	}
+
 	if items := s.object("items"); items != nil {
 		if inner, _ := k.inside(items); inner != nil {
 			return inner, "[]."
@@ -182,25 +189,31 @@ func (k *keyTable) value(s schema) string {
 		}
 		return words(name)
 	}
+
 	s = k.resolved(s)
 	if all := s.list("allOf"); all != nil && s.get("type") == nil {
 		return k.value(schema(all[0].(yaml.MapSlice)))
 	}
+
 	var either []string
 	for _, one := range s.list("oneOf") {
 		if v := k.value(schema(one.(yaml.MapSlice))); v != "" && !slices.Contains(either, v) {
 			either = append(either, v)
 		}
 	}
+
 	if s.get("type") == nil && either != nil {
 		return strings.Join(either, ", or ")
 	}
+
 	for _, one := range s.list("enum") {
 		either = append(either, "`"+number(one)+"`")
 	}
+
 	if one := s.get("const"); one != nil {
 		either = append(either, "`"+number(one)+"`")
 	}
+
 	switch s.text("type") {
 	case "boolean":
 		return "`true`, `false`"
@@ -220,6 +233,7 @@ func (k *keyTable) value(s schema) string {
 	case "string":
 		return "text"
 	}
+
 	return strings.Join(either, ", ")
 }
 
@@ -233,6 +247,7 @@ func bounds(s schema) string {
 	} else if over := s.get("exclusiveMinimum"); over != nil {
 		low = "above " + number(over)
 	}
+
 	if to != nil {
 		high = "to " + number(to)
 	} else if under := s.get("exclusiveMaximum"); under != nil {

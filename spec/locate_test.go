@@ -22,6 +22,7 @@ func TestLocate(t *testing.T) {
 			t.Errorf("%s: %v, want %s", field, err, want)
 		}
 	}
+
 	if got := Locate([]byte(`{"gates":["a"]}`), &loop.Error{Field: "gates[0]", Problem: "wrong"}).Error(); got != "1:11: gates[0]: wrong" {
 		t.Error(got)
 	}

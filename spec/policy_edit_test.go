@@ -32,11 +32,13 @@ func TestEditKeepsTheRest(t *testing.T) {
 		}
 		return func(doc []byte) ([]byte, error) { return spec.SetOverride(doc, list, o) }
 	}
+
 	remove := func(list string, pairs ...string) func([]byte) ([]byte, error) {
 		return func(doc []byte) ([]byte, error) {
 			return spec.RemoveOverride(doc, list, override(0, pairs...).Slice)
 		}
 	}
+
 	const entry = "{slice: {light: low}, share: 0.1, author: ann, reason: why not}"
 	for name, c := range map[string]struct {
 		doc  string
@@ -100,6 +102,7 @@ func TestEditIsRefused(t *testing.T) {
 			t.Errorf("%s: %v, %q", name, err, got)
 		}
 	}
+
 	_, err := spec.RemoveOverride([]byte("name: p\npins: [{slice: {light: day}, share: 0.1}]\n"), spec.Pins, pin.Slice)
 	if !errors.Is(err, loop.ErrNotFound) || !strings.Contains(err.Error(), "light=low is not pinned (there is light=day)") {
 		t.Errorf("what is not pinned: %v", err)
@@ -117,6 +120,7 @@ func TestEditsChain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for range rapid.IntRange(1, 8).Draw(t, "edits") {
 			o := override(0, rapid.SampledFrom([]string{"a", "b", "true", "ü"}).Draw(t, "factor"), rapid.SampledFrom([]string{"x", "1", "no", "a]b", "it's", "null", "- y"}).Draw(t, "level"))
 			o.Reason = rapid.StringMatching(`[ -~äß"']{0,12}`).Draw(t, "reason")
@@ -124,6 +128,7 @@ func TestEditsChain(t *testing.T) {
 			if rapid.Bool().Draw(t, "pin") {
 				list, all, o.Share = spec.Pins, &want.Pins, rapid.SampledFrom([]float64{1e-6, .01, 1. / 30}).Draw(t, "share")
 			}
+
 			at := slices.IndexFunc(*all, func(other loop.Override) bool { return maps.Equal(o.Slice, other.Slice) })
 			var next []byte
 			if rapid.Bool().Draw(t, "remove") {
@@ -143,6 +148,7 @@ func TestEditsChain(t *testing.T) {
 				} else {
 					*all = append(slices.Clone(*all), o)
 				}
+
 				refused := want.Validate()
 				next, err = spec.SetOverride(doc, list, o)
 				if (err == nil) != (refused == nil) {
@@ -153,6 +159,7 @@ func TestEditsChain(t *testing.T) {
 					continue
 				}
 			}
+
 			doc = next
 			got, err := spec.ParsePolicy(doc)
 			if err != nil {
@@ -162,6 +169,7 @@ func TestEditsChain(t *testing.T) {
 				t.Fatalf("%s\nis not what was meant: %v", doc, a)
 			}
 		}
+
 		if strings.Contains(string(doc), "# three") != comment {
 			t.Fatalf("%s\nhas lost a comment", doc)
 		}

@@ -67,6 +67,7 @@ func parse(t testing.TB, k kind, doc string) error {
 	case fleet:
 		_, err = spec.ParseFleet([]byte(doc))
 	}
+
 	return err
 }
 
@@ -256,6 +257,7 @@ func TestRefusals(t *testing.T) {
 			if len(list) != len(c.want) {
 				t.Fatalf("got %d errors, want %d:\n%v", len(list), len(c.want), err)
 			}
+
 			for i, want := range c.want {
 				got := list[i].Error()
 				prefix, rest, _ := strings.Cut(want, "…")
@@ -277,6 +279,7 @@ func TestLookupFailures(t *testing.T) {
 	if _, ok := errors.AsType[*loop.Error](err); ok {
 		t.Errorf("%v is refused as the user's mistake", err)
 	}
+
 	_, err = spec.ParseCampaign([]byte(campaignHead), func(string) (*loop.Space, error) {
 		return nil, &loop.Error{Field: "name", Problem: "no such space"}
 	})

@@ -26,6 +26,7 @@ func TestScenarios(t *testing.T) {
 			t.Errorf("%s: %v", form, err)
 			continue
 		}
+
 		var got []string
 		for _, r := range requests {
 			b, _ := json.Marshal([]any{s.Names(r.Slice), r.Count})
@@ -67,6 +68,7 @@ func FuzzScenarios(f *testing.F) {
 	for _, doc := range []string{"- {light: low, count: 3}", "light,count\nlow,3\n", "{\"light\":\"low\"}\n{}", "[{}]", "- where: {light: low}\n", "\"", "light\n\"low\n"} {
 		f.Add([]byte(doc))
 	}
+
 	s := smallSpace(f)
 	f.Fuzz(func(t *testing.T, doc []byte) {
 		requests, err := spec.ParseScenarios(doc, s)
@@ -77,6 +79,7 @@ func FuzzScenarios(f *testing.F) {
 			}
 			return
 		}
+
 		seen := map[string]bool{}
 		for _, r := range requests {
 			name := s.Describe(r.Slice)

@@ -21,15 +21,18 @@ func compiled(t testing.TB) map[kind]*jsonschema.Schema {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c := jsonschema.NewCompiler()
 		if err := c.AddResource(string(k), v); err != nil {
 			t.Fatal(err)
 		}
+
 		// Compile validates the schema against the 2020-12 meta-schema.
 		if out[k], err = c.Compile(string(k)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	return out
 }
 
@@ -54,6 +57,7 @@ func TestSchemasAgreeWithTheParser(t *testing.T) {
 		neither  = "both refuse"
 		semantic = "only the parser refuses"
 	)
+
 	schemas := compiled(t)
 	factor := func(f string) string { return "name: s\nfactors:\n- " + f + "\n" }
 	const learns = "learn_from: [{model_line: m}]\n"
@@ -400,6 +404,7 @@ func TestSchemaKnowsTheStrategies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	schema := compiled(t)[policy]
 	for _, name := range loop.Strategies() {
 		if err := schema.Validate(map[string]any{"name": "p", "strategy": name}); err != nil {

@@ -24,6 +24,7 @@ func TestParseSlice(t *testing.T) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"":                      `"" is not factor=level`,
 		"light":                 `"light" is not factor=level`,
@@ -61,6 +62,7 @@ func TestSlicesRoundTrip(t *testing.T) {
 			}
 			slice = slice.With(p)
 		}
+
 		if s.ValidateSlice("slice", slice) != nil {
 			t.Skip("cannot occur")
 		}
@@ -89,6 +91,7 @@ protected: [{slice: {speed: 20..60, light: low}, share: 0.1}]
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	wet, fast := loop.Predicate{Factor: 1, Level: 2, Run: 1}, loop.Predicate{Factor: 2, Level: 1, Run: 1}
 	if !space.Risks[0].Slice.Equal(loop.Slice{wet}) || !space.Protected[0].Slice.Equal(loop.Slice{{Factor: 0, Level: 0}, fast}) {
 		t.Errorf("%+v, %+v", space.Risks, space.Protected)
@@ -106,6 +109,7 @@ until: [{failure: {slice: {speed: "20..60"}, at_most: 0.1}}]
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !campaign.Evaluation.Pinned[0].Slice.Equal(loop.Slice{wet}) || !campaign.Until[0].Failure.Slice.Equal(loop.Slice{fast}) {
 		t.Errorf("%+v, %+v", campaign.Evaluation, campaign.Until)
 	}
@@ -113,6 +117,7 @@ until: [{failure: {slice: {speed: "20..60"}, at_most: 0.1}}]
 	if err != nil || len(requests) != 1 || !requests[0].Slice.Equal(loop.Slice{wet, fast}) || requests[0].Count != 7 {
 		t.Errorf("%+v, %v", requests, err)
 	}
+
 	policy, err := spec.ParsePolicy([]byte("name: p\npins: [{slice: {speed: 20..60}, share: 0.2}]\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -123,6 +128,7 @@ until: [{failure: {slice: {speed: "20..60"}, at_most: 0.1}}]
 	if slice, err := spec.ParseSlice(&space, "rain=much..flood & speed=20..60"); err != nil || !slice.Equal(loop.Slice{wet, fast}) {
 		t.Errorf("%v, %v", slice, err)
 	}
+
 	for typed, want := range map[string]string{
 		"rain=much..some":   `7:24: risks[0].slice.rain: "much" is not below "some" in factor "rain"`,
 		"rain=much..deluge": `factor "rain" has no level "deluge"`,

@@ -18,6 +18,7 @@ func TestSetTargetRestructures(t *testing.T) {
 		`{"name": "s", "factors": [{"name": "other", "levels": ["x", "y"]}, {"name": "digit", "levels": ["0", "1"]},` + "\n" + `{"name": "w", "target": [0.5, 0.5], "edges": [0, 1, 2]}]}`,
 		head + "  - name: w\n    edges: [0, 1, 2]",
 	}
+
 	for _, factor := range []string{
 		"  - name: w\n    edges: [0, 1, 2] # pixels\n",
 		"  - name: w\n    edges: [0, 1, 2]\n    target: [0.5, 0.5]\n",
@@ -31,12 +32,14 @@ func TestSetTargetRestructures(t *testing.T) {
 	} {
 		documents = append(documents, head+factor+tail, strings.ReplaceAll(head+factor+tail, "\n", "\r\n"))
 	}
+
 	for _, doc := range documents {
 		for _, dependent := range []bool{true, false} {
 			next, err := ParseSpace([]byte(doc))
 			if err != nil {
 				t.Fatal(doc, err)
 			}
+
 			w := &next.Factors[2]
 			switch {
 			case dependent:
@@ -45,6 +48,7 @@ func TestSetTargetRestructures(t *testing.T) {
 			case w.Given == nil:
 				w.Levels[0].Target, w.Levels[1].Target = .25, .75
 			}
+
 			got, err := SetTarget([]byte(doc), &next) // which reads the result back, and compares it
 			lost := slices.ContainsFunc([]string{"# by hand", "# stays", "# pixels"}, func(comment string) bool {
 				return strings.Contains(doc, comment) && !strings.Contains(string(got), comment)

@@ -66,6 +66,7 @@ factors:
     target: [0.5, 0.5] # three
     edges: [0, 4, 8] # four
 `
+
 	text, _ := fitted(t, doc, secondQuarter)
 	for comment, want := range map[string]int{"# one": 1, "# two": 1, "# three": 1, "# four": 1, "outdated": 0} {
 		if strings.Count(text, comment) != want {

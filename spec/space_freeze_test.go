@@ -48,6 +48,7 @@ func TestFewAssetsBecomeLevels(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		parsed, err := ParseSpace(frozen.Document)
 		if err != nil || !reflect.DeepEqual(&parsed, frozen.Space.Unfrozen()) || !slices.Equal(levelNames(&parsed.Factors[0]), []string{"é: a0", "é: a1"}) {
 			t.Errorf("%v: the document is\n%s", err, frozen.Document)
@@ -71,11 +72,13 @@ func TestDrawnAssetsAgreeWithTheirScenarioC37(t *testing.T) {
 	if err != nil || frozen.Space.Validate() != nil || !strings.Contains(frozen.Note, "30 assets; 10 more") {
 		t.Fatal(err, frozen)
 	}
+
 	s, lines, counts := &frozen.Space, slices.Collect(bytes.Lines(frozen.List)), map[int]int{}
 	scenarios, err := s.Draw(nil, 10_000, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	number := func(x loop.Scenario, attempt int) (i int) {
 		var a loop.ListedAsset
 		if err := json.Unmarshal(lines[s.AssetSlots(x, attempt)[0].Slot], &a); err != nil {
@@ -84,12 +87,14 @@ func TestDrawnAssetsAgreeWithTheirScenarioC37(t *testing.T) {
 		_, _ = fmt.Sscanf(a.Name, "é: a%d", &i)
 		return i
 	}
+
 	for _, x := range scenarios {
 		first, second := number(x, 0), number(x, 1)
 		if counts[first]++; first%4 != int(x.Codes[0]) || second%4 != first%4 || second == first {
 			t.Fatalf("material=%s draws the assets %d and %d", s.Text(0, x.Codes[0]), first, second)
 		}
 	}
+
 	for i := range 40 {
 		if want := []int{200, 800, 0, 0}[i%4]; counts[i] < want*3/4 || counts[i] > want*5/4 {
 			t.Errorf("asset %d is drawn %d times, want about %d", i, counts[i], want)
@@ -139,15 +144,18 @@ func BenchmarkDecideAssets(b *testing.B) {
 			for f := range 8 {
 				doc += fmt.Sprintf("{name: f%d, levels: [l0, l1, l2, l3, l4, l5]}, ", f)
 			}
+
 			frozen, err := FreezeAssets([]byte(doc+x.factor+"]}"), x.run)
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			space, policy, evidence, random := &frozen.Space, loop.DefaultPolicy(), &loop.Evidence{}, rand.New(rand.NewPCG(1, 2))
 			scenarios, err := space.Draw(nil, 20_000, 1)
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			for _, s := range scenarios {
 				line := loop.Line{Codes: s.Codes, Source: loop.SourceTarget, Origin: loop.Synthetic, Rows: 1}
 				if random.Float64() < 0.05 || s.Codes[0] == 1 && s.Codes[5] == 2 && random.Float64() < 0.6 {
@@ -155,10 +163,12 @@ func BenchmarkDecideAssets(b *testing.B) {
 				}
 				evidence.Append(line)
 			}
+
 			evidence.Sort()
 			policy.Name = "p"
 			var round loop.Round
 			began := cpuTime()
+
 			for b.Loop() {
 				if round, err = loop.Decide(space, &policy, nil, evidence, loop.Budget{Campaign: "c", Number: 1, Train: 100_000, Revision: loop.MainEffects}, 1); err != nil || len(round.Components) < 2 {
 					b.Fatal(err, round.Components)

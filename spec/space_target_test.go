@@ -29,6 +29,7 @@ factors:
       - left
       - right  # rare
 `
+
 	const want = `# by hand
 name: parts
 factors:
@@ -49,16 +50,20 @@ factors:
       - {name: left, target: 0.7}
       - {name: right, target: 0.3}  # rare
 `
+
 	space, err := ParseSpace([]byte(doc))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for f := range space.Factors {
 		space.Factors[f].Levels[0].Target, space.Factors[f].Levels[1].Target = .7, .3
 	}
+
 	if got, err := SetTarget([]byte(doc), &space); err != nil || string(got) != want {
 		t.Errorf("%v\n%s", err, Unified("want", "got", want, string(got)))
 	}
+
 	// Edges alone have equal shares, which stand nowhere: the line is added.
 	bare := strings.Replace(doc, "    target: [0.6, 0.4]   # near\n", "", 1)
 	if got, err := SetTarget([]byte(bare), &space); err != nil || string(got) != strings.Replace(want, "   # near", "", 1) {
@@ -82,6 +87,7 @@ factors:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	space.Factors[1].Given.Rows = [][]float64{{.4, .6, 0}, {.5, .3, .2}}
 	want := strings.NewReplacer("{low: 0.1, day: 0.9}", "{low: 0.4, day: 0.6}", "[0.2, 0.3, 0.5]", "[0.5, 0.3, 0.2]").Replace(doc)
 	if got, err := SetTarget([]byte(doc), &space); err != nil || string(got) != want {
@@ -96,6 +102,7 @@ factors:
   - {name: light, levels: [low, day]}
   - {name: part, levels: [nut, bolt]}
 `
+
 	for doc, want := range map[string]string{
 		factors + `target:
   joint:
@@ -132,6 +139,7 @@ factors:
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		drift, err := space.Drift([]loop.Sighting{{Factor: 0, Value: "low", Things: 8e8}, {Factor: 0, Value: "day", Things: 2e8}})
 		if err != nil {
 			t.Fatal(err)

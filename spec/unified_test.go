@@ -31,6 +31,7 @@ func TestUnifiedIsApplied(t *testing.T) {
 	if err != nil {
 		patch = ""
 	}
+
 	dir := t.TempDir()
 	n := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -44,10 +45,12 @@ func TestUnifiedIsApplied(t *testing.T) {
 		if n++; patch == "" || n > 20 || diff == "" || a == "" || b == "" {
 			return
 		}
+
 		path := filepath.Join(dir, fmt.Sprint(n))
 		if err := os.WriteFile(path, []byte(a), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		c := exec.Command(patch, "-s", path)
 		c.Stdin = strings.NewReader(diff)
 		if out, err := c.CombinedOutput(); err != nil {
@@ -64,6 +67,7 @@ func applied(t *rapid.T, a, diff string) string {
 	if diff == "" {
 		return a
 	}
+
 	old := strings.SplitAfter(a, "\n")
 	var out strings.Builder
 	at := 0
@@ -80,13 +84,16 @@ func applied(t *rapid.T, a, diff string) string {
 			}
 			continue
 		}
+
 		if line == "" {
 			continue
 		}
+
 		text := line[1:]
 		if i+1 < len(lines) && strings.HasPrefix(lines[i+1], "\\") {
 			text = strings.TrimSuffix(text, "\n")
 		}
+
 		switch line[0] {
 		case ' ', '-':
 			if old[at] != text {
@@ -99,6 +106,7 @@ func applied(t *rapid.T, a, diff string) string {
 			out.WriteString(text)
 		}
 	}
+
 	for ; at < len(old); at++ {
 		out.WriteString(old[at])
 	}

@@ -73,6 +73,7 @@ func TestGenericNames(t *testing.T) {
 	if _, err := check("released", string(program), compiled(t, library)); err != nil {
 		t.Fatalf("%v\n%s", err, program)
 	}
+
 	for _, c := range []struct {
 		name, old, new string
 		breaks         bool

@@ -27,10 +27,12 @@ func TestCampaigns(t *testing.T) {
 	if len(wanted) != 2*4 {
 		t.Fatalf("%d campaigns, want hone and uniform, planted and null, in two worlds", len(wanted))
 	}
+
 	first, err := o.campaigns(t.Context(), wanted)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range first {
 		rounds := 3
 		if c.Strategy == loop.StrategyUniform && !c.Null {
@@ -39,6 +41,7 @@ func TestCampaigns(t *testing.T) {
 		if len(c.Points) != rounds {
 			t.Errorf("%s: %d rounds, want %d", c.title(), len(c.Points), rounds)
 		}
+
 		last := c.last()
 		if last.Samples < 590 || last.Samples > 600 || last.Rows < 1150 || len(last.Slices) != 4 {
 			t.Errorf("%s ends with %+v, want 600 samples, or just less where some were abandoned", c.title(), last)
@@ -47,26 +50,31 @@ func TestCampaigns(t *testing.T) {
 			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v", c.title(), c.Noise, c.meanMove())
 		}
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
 	again, err := o.campaigns(ctx, wanted)
 	if err != nil {
 		t.Fatalf("what is stored was run again: %v", err)
 	}
+
 	o.store = filepath.Join(t.TempDir(), "anew.jsonl")
 	if _, err := o.campaigns(ctx, wanted); !errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled run ended with %v", err)
 	}
+
 	for i := range first {
 		first[i].Seconds, again[i].Seconds = 0, 0
 		if a, b := line(t, first[i]), line(t, again[i]); !bytes.Equal(a, b) {
 			t.Errorf("%s was stored as another:\n%s\n%s", first[i].title(), a, b)
 		}
 	}
+
 	anew, err := o.campaigns(t.Context(), wanted[:2])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range anew {
 		anew[i].Seconds = 0
 		if a, b := line(t, first[i]), line(t, anew[i]); !bytes.Equal(a, b) {
@@ -84,10 +92,12 @@ func TestGrowing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	campaigns, err := o.campaigns(t.Context(), o.growingSettings())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range campaigns {
 		want := []int{50, 193, 600, 800} // 50, 143 and 407, and an even one
 		if c.First == 0 {
@@ -99,10 +109,12 @@ func TestGrowing(t *testing.T) {
 			}
 		}
 	}
+
 	names := map[string]bool{}
 	for i := range measures {
 		names[measures[i].Name] = measures[i].Met != nil
 	}
+
 	for name, goal := range map[string]bool{"growing/nose/hone/to-mark": true, "growing/nose/hone-against-even/to-mark": false, "growing/nose-null/hone/mean-lost": true} {
 		if got, ok := names[name]; !ok || got != goal {
 			t.Errorf("%s: there %v, with a goal %v, want one %v", name, ok, got, goal)
@@ -128,6 +140,7 @@ func TestComparison(t *testing.T) {
 		}
 		return c
 	}
+
 	c := comparison{seeds: []uint64{0, 1}, deploymentMass: .02, goals: true,
 		treatment: []*campaign{arm("hone", .94, .03, .4, .6), arm("hone", .95, .05, .3, .8)},
 		uniform:   []*campaign{arm("uniform", .95, .02, .1, .2, .3, .5), arm("uniform", .95, .02, .1, .2, .3, .3)}}

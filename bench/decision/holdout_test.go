@@ -23,11 +23,13 @@ func TestAbove(t *testing.T) {
 					}
 				}
 			}
+
 			if n == c.n {
 				ways[k]++
 				total++
 			}
 		}
+
 		more := 0.0
 		for k := c.n; k >= 0; k-- {
 			more += ways[k]
@@ -47,6 +49,7 @@ func TestSplitBy(t *testing.T) {
 		r.Codes[0] = append(r.Codes[0], loop.Code(i%2))
 		letters += []string{"S", "s", "V", "v", ".", ".", "s", "s", "v", "v"}[i%10]
 	}
+
 	h, err := splitBy(letters, r)
 	if err != nil || len(h.search) != 160 || len(h.verify) != 160 {
 		t.Fatalf("%v: %d to search, %d to verify", err, len(h.search), len(h.verify))

@@ -13,10 +13,12 @@ func TestNoseCanBeLearned(t *testing.T) {
 	if testing.Short() {
 		t.Skip("trains a network")
 	}
+
 	w, err := newWorld("nose", false)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	make := []loop.Request{{Count: 5000}, {Slice: w.unlearnable, Count: 500}}
 	for _, slice := range w.learnable {
 		make = append(make, loop.Request{Slice: slice, Count: 1000})
@@ -25,6 +27,7 @@ func TestNoseCanBeLearned(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	learner := shapes.NewLearner(shapes.LearnerOptions{Seed: 1, Steps: 900})
 	if err := w.generate(&round, loop.Train, func(s generatedSample) { learner.Add(&s.picture, s.class, 1) }); err != nil {
 		t.Fatal(err)
@@ -32,10 +35,12 @@ func TestNoseCanBeLearned(t *testing.T) {
 	if err := learner.Train(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	exam, err := w.testSet(2)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, score := exam.Take(learner)
 	t.Logf("mean %.3f, slices %.3f", score.Mean, score.Slices)
 	if score.Mean < .9 || score.Worst() < .6 {

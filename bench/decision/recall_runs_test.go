@@ -15,15 +15,18 @@ func TestPlantedRuns(t *testing.T) {
 	if len(table.planted) != plantedSlices || table.space.Factors[2].Kind != loop.Ordinal || table.space.Factors[3].Kind != loop.Categorical {
 		t.Fatalf("%d planted in %+v", len(table.planted), table.space)
 	}
+
 	failed := 0.
 	for _, e := range table.errors {
 		failed += e
 	}
+
 	overall := failed / 100_000
 	for i, slice := range table.planted {
 		if n := len(slice); i == 0 && n != 1 || i > 0 && n != 2 || i < 3 && table.space.ValidateSlice("", slice) != nil {
 			t.Errorf("%d is %v", i, slice)
 		}
+
 		rows, failures := 0., 0.
 		codes := make([]loop.Code, len(table.codes))
 		for row := range table.errors {
@@ -34,6 +37,7 @@ func TestPlantedRuns(t *testing.T) {
 				rows, failures = rows+1, failures+table.errors[row]
 			}
 		}
+
 		if mass := table.mass(slice); math.Abs(rows/100_000-mass) > .005 || math.Abs(failures/rows-table.rates[i]) > .05 {
 			t.Errorf("%v has %v of the rows, want %v; %v of them fail, want %v", slice, rows/100_000, mass, failures/rows, table.rates[i])
 		}
@@ -58,6 +62,7 @@ func TestOverlap(t *testing.T) {
 			t.Errorf("%v: %v, want %v", c.other, got, c.want)
 		}
 	}
+
 	table.planted = []loop.Slice{planted}
 	for _, c := range []struct {
 		found       loop.Slice

@@ -16,6 +16,7 @@ func TestTables(t *testing.T) {
 		if err != nil || mass < .005 || mass > .02 || len(slice) < 2 || len(slice) > 3 {
 			t.Errorf("%v has %v of the rows (%v)", slice, mass, err)
 		}
+
 		rows, failed := 0., 0.
 		for row := range planted.errors {
 			codes := make([]loop.Code, len(planted.codes))
@@ -27,6 +28,7 @@ func TestTables(t *testing.T) {
 				failed += planted.errors[row]
 			}
 		}
+
 		if math.Abs(rows/30_000-mass) > .004 || math.Abs(failed/rows-plantedRate) > .12 {
 			t.Errorf("%v has %v of 30,000 rows, want %v; %v of them fail", slice, rows, mass, failed/rows)
 		}

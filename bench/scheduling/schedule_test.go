@@ -19,6 +19,7 @@ func TestContestants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f.Pools = pools(6, 6, 3, .5)
 	f.Noise.Straggler, f.Noise.Breaks, f.Noise.Broken = .02, time.Minute, .2
 	f.Campaigns[0].Quotas = evenly(20_000, 3)
@@ -26,6 +27,7 @@ func TestContestants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range contestants {
 		if tally, err := fleet.Simulate(f, c.build(f, .15)); err != nil || tally.End < least {
 			t.Errorf("%s: %v after %v; the least is %v", c.name, err, tally.End, least)
@@ -53,15 +55,18 @@ func TestWriteSchedules(t *testing.T) {
 	if err := os.WriteFile(page, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, value := range []float64{3, 4} { // the second takes the place of the first
 		if err := writeSchedules(page, []measure.Measure{{Name: "schedule/s1/hone/loading", Value: value}}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	after, err := os.ReadFile(page)
 	if err != nil || strings.Contains(string(after), "loading | 3 |") || !strings.Contains(string(after), "loading | 4 |") {
 		t.Errorf("%v:\n%s", err, after)
 	}
+
 	for _, s := range scenarios {
 		if !slices.ContainsFunc(strings.Split(string(text), "\n"), func(line string) bool { return strings.HasPrefix(line, "| `"+s.name+"` | ") }) {
 			t.Errorf("SCHEDULE.md does not say what %s is", s.name)

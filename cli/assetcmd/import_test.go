@@ -25,6 +25,7 @@ func TestTablesKeepTheirValues(t *testing.T) {
 		if err := os.WriteFile(table, []byte(x.content), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		items, err := readTable(&cli.Context{Context: t.Context()}, table, t.TempDir())
 		var got strings.Builder
 		for _, item := range items {

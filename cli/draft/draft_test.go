@@ -34,6 +34,7 @@ func TestDocumentIsASpace(t *testing.T) {
 					f.Levels = append(f.Levels, loop.Level{Name: values[v]})
 				}
 			}
+
 			codes := make([]loop.Code, len(d.Rows.Error))
 			for row := range codes {
 				if codes[row] = loop.Code(rng.IntN(levels)); rng.IntN(5) == 0 {
@@ -45,6 +46,7 @@ func TestDocumentIsASpace(t *testing.T) {
 			}
 			d.Rows.Space.Factors, d.Rows.Codes = append(d.Rows.Space.Factors, f), append(d.Rows.Codes, codes)
 		}
+
 		text, err := d.Document()
 		if err != nil {
 			t.Errorf("seed %d: %v", seed, err)
@@ -102,10 +104,12 @@ constraints:
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	census, err := space.Census()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	warnings := strings.Join(ReviewSpace(&space, &census).Warnings, "\n")
 	for _, want := range []string{"light is never glare or dusk in deployment", "constraints[1] excludes no scenario that occurs in deployment", "the constraints accept only 5.00% of the draws"} {
 		if !strings.Contains(warnings, want) {

@@ -18,6 +18,7 @@ func TestFleet(t *testing.T) {
 		{Name: "b", Type: "NVIDIA H100", Slots: 1, Rate: 1, Generators: []string{"g@2", "h@1"}},
 		{Name: "c", Type: "L40S", Slots: 1, Generators: []string{"g@1"}, Pool: &loop.Pool{Name: "spot", Price: .5, Preemptions: .05}},
 	}
+
 	campaigns := []api.Campaign{
 		{Name: "night", Generator: "g", Counts: api.Counts{Committed: 100, InFlight: 50, Pending: 750}, Priority: "high", Deadline: "2027-01-31T20:00:00Z"},
 		{Name: "done", Generator: "g", Counts: api.Counts{Committed: 100}},
@@ -30,6 +31,7 @@ func TestFleet(t *testing.T) {
 	if len(f.Pools) != 2 || f.Pools[0].Count != 3 || f.Pools[0].Memory != 80 || f.Pools[1].Price != .5 || f.Pools[1].Type != "L40S" {
 		t.Errorf("pools: %+v", f.Pools)
 	}
+
 	if g := f.Generators[0]; g.Seconds["NVIDIA H100"] != 1 && g.Seconds["NVIDIA H100"] != .5 || g.Seconds["L40S"] != defaultSampleSeconds {
 		t.Errorf("generator: %+v", g)
 	}

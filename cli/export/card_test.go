@@ -67,10 +67,12 @@ func (f *feature) text() string {
 	if f.Item != nil {
 		return "list of " + f.Item.text()
 	}
+
 	text := f.Type
 	if f.Fields != nil {
 		text = ""
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(f.Fields)) {
 		if text != "" {
 			text += ", "

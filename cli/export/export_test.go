@@ -22,6 +22,7 @@ func files(t *testing.T, dir string) map[string]string {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Fatal(err)
 		}
+
 		for _, e := range entries {
 			if e.Name() == linksDir {
 				continue
@@ -35,6 +36,7 @@ func files(t *testing.T, dir string) map[string]string {
 			}
 		}
 	}
+
 	return out
 }
 
@@ -47,6 +49,7 @@ func equalFiles(t *testing.T, what, dir string, want map[string]string) {
 			t.Errorf("%s: %s differs, of %d and %d bytes", what, name, len(got[name]), len(content))
 		}
 	}
+
 	for name := range got {
 		if _, ok := want[name]; !ok {
 			t.Errorf("%s: %s is left over", what, name)
@@ -66,20 +69,24 @@ func TestExportGoesOn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := files(t, o.Dir)
 		sizes := ""
 		for _, shard := range whole.Shards {
 			sizes += fmt.Sprintf("%d ", shard.Samples)
 		}
+
 		if sizes != "10 10 10 10 10 10 " {
 			t.Errorf("%s: shards of %s", format, sizes)
 		}
+
 		for cut := 0; cut < n; cut += 13 {
 			o.Dir = newDir(t)
 			s.limit(cut)
 			if _, err := s.export(t, o); err == nil {
 				t.Fatalf("%s, cut at %d: no error", format, cut)
 			}
+
 			done := 0
 			for name, content := range files(t, o.Dir) {
 				switch {
@@ -94,10 +101,12 @@ func TestExportGoesOn(t *testing.T) {
 					t.Errorf("%s, cut at %d: %s is left over", format, cut, name)
 				}
 			}
+
 			there := 0
 			for _, shard := range whole.Shards[:done] {
 				there += int(shard.Samples)
 			}
+
 			s.limit(-1)
 			if _, err := s.export(t, o); err != nil {
 				t.Fatalf("%s, cut at %d, then: %v", format, cut, err)
@@ -107,6 +116,7 @@ func TestExportGoesOn(t *testing.T) {
 			}
 			equalFiles(t, fmt.Sprintf("%s, cut at %d", format, cut), o.Dir, want)
 		}
+
 		// Killed: a shard that is half written, a line of the journal, too.
 		s.limit(25)
 		o.Dir = newDir(t)
@@ -114,22 +124,27 @@ func TestExportGoesOn(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(o.Dir, ".loop-000002."+formats[format].ext+partialSuffix), []byte("half"), 0o666); err != nil {
 			t.Fatal(err)
 		}
+
 		journal, err := os.OpenFile(filepath.Join(o.Dir+aboutSuffix, journalFile), os.O_APPEND|os.O_WRONLY, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		fmt.Fprintf(journal, `{"file":"loop-0000`)
 		journal.Close()
 		s.limit(-1)
 		if _, err := s.export(t, o); err != nil {
 			t.Fatal(err)
 		}
+
 		equalFiles(t, format+", killed", o.Dir, want)
+
 		// A complete export is verified, and repaired where it is damaged.
 		s.limit(-1)
 		if again, err := s.export(t, o); err != nil || s.sent != 0 || again.Samples != n {
 			t.Errorf("%s: exported again: %v, %d samples fetched", format, err, s.sent)
 		}
+
 		damaged := filepath.Join(o.Dir, whole.Shards[3].File)
 		content := []byte(want[whole.Shards[3].File])
 		content[len(content)/2] ^= 1

@@ -55,6 +55,7 @@ func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 		if i >= later {
 			members = append(members, loop.Member{Ext: "mask.png", Bytes: []byte{1, 2, byte(i)}})
 		}
+
 		name := loop.Name{Round: 1, Component: i / 50, Index: uint64(i % 50)}
 		row := api.Row{Key: name.Key(), Seed: 1<<63 + uint64(i), Described: api.Described{
 			Scenario: map[string]any{"light": []string{"low", "day"}[i%2], "distance": 1.5 + float64(i)}, Levels: map[string]string{"distance": "[0,5)"}, Labels: map[string]string{"visible": "no"}}}
@@ -65,10 +66,12 @@ func newFakeServer(t *testing.T, n, later, size int) *fakeServer {
 			delete(row.Scenario, "distance")
 			row.Levels = nil
 		}
+
 		row.ManifestRow = api.ManifestRow{Round: 1, Component: name.Component, Index: name.Index, Weight: 1 / (1 + float64(i)), Split: "train"}
 		s.replace(t, &row, members)
 		s.rows = append(s.rows, row)
 	}
+
 	s.list()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/datasets/loop/2/manifest", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(s.manifest) })
@@ -121,11 +124,13 @@ func (s *fakeServer) serveSamples(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewDecoder(r.Body).Decode(&wanted)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, row := range wanted.Rows {
 		d := s.rows[row].Digest
 		if s.left == 0 {
 			panic(http.ErrAbortHandler)
 		}
+
 		s.left--
 		s.sent++
 		entries := s.samples[d]

@@ -20,11 +20,13 @@ func TestExportToAFullDisk(t *testing.T) {
 			if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=288k"); err != nil {
 				t.Skipf("mounting needs root: %v", err)
 			}
+
 			defer func() {
 				if err := syscall.Unmount(disk, 0); err != nil {
 					t.Error(err)
 				}
 			}()
+
 			s := newFakeServer(t, 60, 60, 3000)
 			o := Options{Dir: filepath.Join(disk, "out"), Format: format, ShardSamples: 10, ShardBytes: 1 << 20}
 			_, err := s.export(t, o)
@@ -32,24 +34,30 @@ func TestExportToAFullDisk(t *testing.T) {
 				!strings.Contains(err.Error(), "are needed, 40 samples remain") {
 				t.Fatalf("on a full disk: %v", err)
 			}
+
 			for name := range files(t, o.Dir) {
 				if name != journalFile && name != manifestFile && name != "loop-000000."+formats[format].ext && name != "loop-000001."+formats[format].ext {
 					t.Errorf("%s is left over", name)
 				}
 			}
+
 			if err := syscall.Mount("tmpfs", disk, "tmpfs", syscall.MS_REMOUNT, "size=16m"); err != nil {
 				t.Fatal(err)
 			}
+
 			s.limit(-1)
 			if _, err := s.export(t, o); err != nil || s.sent != 40 {
 				t.Errorf("with more room: %v, %d samples fetched", err, s.sent)
 			}
+
 			whole := o
 			whole.Dir = newDir(t)
 			if _, err := s.export(t, whole); err != nil {
 				t.Fatal(err)
 			}
+
 			equalFiles(t, "in the end", o.Dir, files(t, whole.Dir))
+
 			// A disk on which not even the journal has room.
 			if err := os.WriteFile(filepath.Join(disk, "ballast"), make([]byte, 64<<20), 0o666); !errors.Is(err, syscall.ENOSPC) {
 				t.Fatal(err)

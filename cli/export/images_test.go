@@ -23,6 +23,7 @@ func newAlbum(t *testing.T, n int) *fakeServer {
 	t.Helper()
 	s := newFakeServer(t, n, n, 1)
 	s.header.Levels = map[string][]string{"light": {"washer", "nut", "bolt"}}
+
 	for i := range s.rows {
 		var picture, mask bytes.Buffer
 		pixels, plane := image.NewGray(image.Rect(0, 0, 8, 6)), image.NewGray(image.Rect(0, 0, 8, 6))
@@ -31,9 +32,11 @@ func newAlbum(t *testing.T, n int) *fakeServer {
 			plane.SetGray(x, 1, color.Gray{Y: 1})
 			plane.SetGray(x, 2, color.Gray{Y: 1})
 		}
+
 		if err := errors.Join(png.Encode(&picture, pixels), png.Encode(&mask, plane)); err != nil {
 			t.Fatal(err)
 		}
+
 		s.replace(t, &s.rows[i], []loop.Member{
 			{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[2,1,2,2]},{"class":"bolt","box":[0,0,4,3]}]`)},
 			{Ext: "image.png", Bytes: picture.Bytes()},
@@ -41,6 +44,7 @@ func newAlbum(t *testing.T, n int) *fakeServer {
 			{Ext: "mask.png", Bytes: mask.Bytes()},
 		})
 	}
+
 	s.list()
 	return s
 }
@@ -62,6 +66,7 @@ func tree(t *testing.T, dir string) map[string]string {
 			t.Fatal(err)
 		}
 	}
+
 	return out
 }
 
@@ -71,6 +76,7 @@ func TestLabelledImagesGolden(t *testing.T) {
 		if _, err := s.export(t, Options{Dir: dir, Format: format, Order: OrderManifest, ShardBytes: 1 << 20}); err != nil {
 			t.Fatal(err)
 		}
+
 		there, text := tree(t, dir), ""
 		for _, name := range []string{"/annotations.json", "/data.yaml", "/labels/r1-t0-i1-a0.txt"} {
 			if content, ok := there[name]; ok {
@@ -92,6 +98,7 @@ func TestImagesAreRepaired(t *testing.T) {
 	if _, err := s.export(t, o); err != nil {
 		t.Fatal(err)
 	}
+
 	want := tree(t, o.Dir)
 	o.Dir = newDir(t)
 	s.limit(25)
@@ -101,6 +108,7 @@ func TestImagesAreRepaired(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(o.Dir, annotationsFile)); err == nil {
 		t.Error("there are annotations of a part")
 	}
+
 	s.limit(-1)
 	for _, harm := range []func(picture string) error{
 		func(string) error { return nil },
@@ -113,6 +121,7 @@ func TestImagesAreRepaired(t *testing.T) {
 		if _, err := s.export(t, o); err != nil {
 			t.Fatal(err)
 		}
+
 		got := tree(t, o.Dir)
 		for name, content := range want {
 			if got[name] != content {
@@ -141,6 +150,7 @@ func TestBadLabels(t *testing.T) {
 				members[i].Bytes = picture.Bytes()
 			}
 		}
+
 		s.replace(t, &s.rows[2], members)
 		s.list()
 		dir := t.TempDir()
@@ -182,11 +192,13 @@ func TestLabelsOutsideTheImage(t *testing.T) {
 			if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 6))); err != nil {
 				t.Fatal(err)
 			}
+
 			members := append([]loop.Member{{Ext: "image.png", Bytes: picture.Bytes()}}, c.labels...)
 			slices.SortFunc(members, func(a, b loop.Member) int { return strings.Compare(a.Ext, b.Ext) })
 			if strings.HasPrefix(name, "imported") {
 				s.rows[0].Example, s.rows[0].Generator = "photo", ""
 			}
+
 			s.replace(t, &s.rows[0], members)
 			s.list()
 			e, err := Open(t.Context(), api.New(s.URL), s.dataset(), Options{Dir: dir, Format: c.format, ShardBytes: 1 << 20})
@@ -194,10 +206,12 @@ func TestLabelsOutsideTheImage(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer e.Close()
+
 			var notes []string
 			if _, err := e.Run(t.Context(), Progress{Note: func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }}); err != nil {
 				t.Fatal(err)
 			}
+
 			there := tree(t, dir)
 			if got := there["/"+annotationsFile] + there["/labels/"+s.rows[0].Key+".txt"]; !strings.Contains(got, c.want) {
 				t.Errorf("%s\nwant %s", got, c.want)

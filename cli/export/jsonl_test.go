@@ -39,6 +39,7 @@ func TestKeysOfALine(t *testing.T) {
 		var got bytes.Buffer
 		encoder := json.NewEncoder(&got)
 		encoder.SetEscapeHTML(false)
+
 		if values, err := lineOf(members); err != nil {
 			got.WriteString(err.Error())
 		} else if err := encoder.Encode(values); err != nil {
@@ -67,12 +68,14 @@ func TestJSONLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := 0
 	for _, shard := range out.Shards {
 		content, err := os.ReadFile(filepath.Join(dir, shard.File))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for line := range bytes.Lines(content) {
 			var got struct {
 				Messages json.RawMessage
@@ -85,6 +88,7 @@ func TestJSONLines(t *testing.T) {
 			n++
 		}
 	}
+
 	if card, _ := os.ReadFile(filepath.Join(dir, cardFile)); n != 6 || !bytes.Contains(card, []byte("- name: \"messages\"\n    list:\n")) {
 		t.Errorf("%d lines, and the card\n%s", n, card)
 	}
@@ -98,6 +102,7 @@ func TestParquetHasTextAndJSON(t *testing.T) {
 		if err != nil || len(out.Shards) != 3 {
 			t.Fatal(out, err)
 		}
+
 		for _, shard := range out.Shards {
 			table, err := file.OpenParquetFile(filepath.Join(dir, shard.File), false)
 			if err != nil {

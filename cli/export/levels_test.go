@@ -26,6 +26,7 @@ func TestSetNamesAreSafeAndDistinct(t *testing.T) {
 		}
 		seen[name] = level
 	}
+
 	if got := setOfLevel("cat_1").Name + " " + setOfLevel("[0,5)").Name[:5]; got != "cat_1 0_5__" {
 		t.Errorf("names are not readable: %s", got)
 	}
@@ -48,11 +49,13 @@ func TestShardBy(t *testing.T) {
 			}
 			want[set] = append(want[set], row.Key)
 		}
+
 		o := Options{Format: format, ShardSamples: 4, ShardBytes: 1 << 20, ShardBy: "light", Dir: newDir(t)}
 		d, err := s.export(t, o)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		whole := files(t, o.Dir)
 		for set, keys := range want {
 			names, _ := filepath.Glob(filepath.Join(o.Dir, "loop-"+set.Name+"-*"))
@@ -64,16 +67,19 @@ func TestShardBy(t *testing.T) {
 				t.Errorf("set %+v lacks some of %v", set, keys)
 			}
 		}
+
 		o.Dir = newDir(t)
 		for _, cut := range []int{5, 9, 30} {
 			if s.limit(cut); func() error { _, err := s.export(t, o); return err }() == nil {
 				t.Fatalf("%s, cut at %d: no error", format, cut)
 			}
 		}
+
 		s.limit(-1)
 		if _, err := s.export(t, o); err != nil {
 			t.Fatal(err)
 		}
+
 		equalFiles(t, format+", resumed", o.Dir, whole)
 		if s.limit(-1); os.Remove(filepath.Join(o.Dir, d.Shards[3].File)) != nil {
 			t.Fatal("a shard is missing")
@@ -81,6 +87,7 @@ func TestShardBy(t *testing.T) {
 		if _, err := s.export(t, o); err != nil || s.sent != 3 {
 			t.Errorf("%s: repairing a shard fetched %d samples: %v", format, s.sent, err)
 		}
+
 		equalFiles(t, format+", repaired", o.Dir, whole)
 		o.ShardBy = "colour"
 		if _, err := s.export(t, o); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "sharded by light") {
@@ -96,6 +103,7 @@ func TestShardByBinsLabelsAndMistakes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := map[string]int64{}
 		for _, shard := range d.Shards {
 			got[shard.Set.Level] += shard.Samples
@@ -104,6 +112,7 @@ func TestShardByBinsLabelsAndMistakes(t *testing.T) {
 			t.Errorf("by %s: %v, want %v", by, got, want)
 		}
 	}
+
 	for want, o := range map[string]Options{"one of light, distance, colour, visible": {Format: "parquet", ShardBy: "ligth"}, "webdataset, parquet or jsonl": {Format: "coco", ShardBy: "light"}} {
 		o.Dir, o.ShardBytes = newDir(t), 1<<20
 		if _, err := s.export(t, o); err == nil || !strings.Contains(err.Error(), want) || exists(o.Dir) {

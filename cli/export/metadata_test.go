@@ -17,6 +17,7 @@ func TestMetadata(t *testing.T) {
 	h := &api.RowsHeader{Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}}, Labels: []string{"visible"}}
 	row := api.Row{Key: "r1-t0-i2-a0", Seed: math.MaxUint64 - 1}
 	row.Weight = 1
+
 	for want, scenario := range map[string]map[string]any{
 		`"scenario":{"distance":2.0,"light":"low"}`:  {"light": "low", "distance": 2.0},
 		`"scenario":{"distance":2.5,"light":null}`:   {"distance": 2.5},
@@ -40,6 +41,7 @@ func TestMetadataMatchesReference(t *testing.T) {
 		for _, factor := range rapid.SliceOfDistinct(name, rapid.ID).Draw(t, "factors") {
 			h.Factors = append(h.Factors, api.RowFactor{Name: factor, Kind: rapid.SampledFrom([]loop.Kind{loop.Numeric, loop.Ordinal}).Draw(t, "kind")})
 		}
+
 		encode := metadataEncoder(h)
 		for range 2 {
 			row := api.Row{ManifestRow: rapid.Make[api.ManifestRow]().Draw(t, "row"), MadeBy: rapid.Make[api.MadeBy]().Draw(t, "made by"),
@@ -92,12 +94,14 @@ func newMetadata(h *api.RowsHeader, row *api.Row) *metadata {
 	if h.Provenance {
 		m.Generator, m.Settings, m.Gates = &row.Generator, &row.Settings, &row.Gates
 	}
+
 	known := func(of map[string]string, name string) *string {
 		if text, ok := of[name]; ok {
 			return &text
 		}
 		return nil
 	}
+
 	for _, f := range h.Factors {
 		value := row.Scenario[f.Name]
 		if x, numeric := value.(float64); numeric {
@@ -108,6 +112,7 @@ func newMetadata(h *api.RowsHeader, row *api.Row) *metadata {
 			m.Levels[f.Name] = known(row.Levels, f.Name)
 		}
 	}
+
 	for _, label := range h.Labels {
 		m.Labels[label] = known(row.Labels, label)
 	}

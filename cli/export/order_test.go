@@ -15,6 +15,7 @@ func TestShuffled(t *testing.T) {
 	if got := shuffled(12, 3, []int64{1, 2, 11}); !slices.Equal(got[:3], []int64{1, 2, 11}) {
 		t.Errorf("the first rows are %v", got)
 	}
+
 	for n := range int64(40) {
 		order := shuffled(n, 1, nil)
 		slices.Sort(order)

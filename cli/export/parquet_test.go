@@ -48,12 +48,14 @@ func TestParquetIsATable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := 0
 	for _, shard := range out.Shards {
 		content, err := os.ReadFile(filepath.Join(dir, shard.File))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		table, err := pqarrow.ReadTable(t.Context(), bytes.NewReader(content), parquet.NewReaderProperties(nil), pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
 		if err != nil {
 			t.Fatal(err)
@@ -61,12 +63,14 @@ func TestParquetIsATable(t *testing.T) {
 		if columns := 14 + 3; table.NumRows() != shard.Samples || int(table.NumCols()) != columns {
 			t.Errorf("%s has %d rows of %d columns, want %d of %d", shard.File, table.NumRows(), table.NumCols(), shard.Samples, columns)
 		}
+
 		var text bytes.Buffer
 		for records := array.NewTableReader(table, 0); records.Next(); {
 			if err := array.RecordToJSON(records.RecordBatch(), &text); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		rows := json.NewDecoder(&text)
 		rows.DisallowUnknownFields()
 		for range shard.Samples {
@@ -78,6 +82,7 @@ func TestParquetIsATable(t *testing.T) {
 			n++
 		}
 	}
+
 	if n != 40 {
 		t.Errorf("%d rows", n)
 	}
@@ -92,6 +97,7 @@ func (r *tableRow) check(t *testing.T, n int, want *api.Row) {
 	if d, err := loop.SampleDigest(members); err != nil || d != want.Digest {
 		t.Errorf("row %d: its members hash to %s, %v", n, d, err)
 	}
+
 	colour, level := "absent", "absent"
 	if c, ok := want.Scenario["colour"]; ok {
 		colour = c.(string)
@@ -99,6 +105,7 @@ func (r *tableRow) check(t *testing.T, n int, want *api.Row) {
 	if l, ok := want.Levels["distance"]; ok {
 		level = l
 	}
+
 	x, there := want.Scenario["distance"].(float64)
 	known := api.ManifestRow{Round: r.Round, Component: r.Component, Index: r.Index, Attempt: r.Attempt, Digest: r.Digest, Weight: r.Weight, Split: r.Split}
 	if known != want.ManifestRow || r.Key != want.Key || r.Seed != want.Seed || r.Light != want.Scenario["light"] || r.Colour != colour || r.Level != level ||
@@ -130,6 +137,7 @@ func TestMembersThatComeLate(t *testing.T) {
 		members := []loop.Member{{Ext: "image.png", Bytes: []byte{byte(i), 1}}, {Ext: fmt.Sprintf("extra-%03d.txt", i), Bytes: []byte{byte(i)}}}
 		s.replace(t, row, members)
 	}
+
 	s.list()
 	dir := t.TempDir()
 	out, err := s.export(t, Options{Dir: dir, Format: "parquet", Order: OrderManifest, ShardSamples: groupSamples + 120, ShardBytes: 1 << 20})
@@ -139,6 +147,7 @@ func TestMembersThatComeLate(t *testing.T) {
 	if len(out.Shards) != 2 || s.sent > 3*len(s.rows) {
 		t.Errorf("%d shards, and %d samples fetched for %d", len(out.Shards), s.sent, len(s.rows))
 	}
+
 	for _, shard := range out.Shards {
 		content, err := os.ReadFile(filepath.Join(dir, shard.File))
 		if err != nil {

@@ -24,11 +24,13 @@ func TestOpeners(t *testing.T) {
 		}
 		group = append(group, x)
 	}
+
 	group[3].sample.Members = append(group[3].sample.Members, loop.Member{Ext: "a"}, loop.Member{Ext: "b"}) // there are no five such
 	var order []uint64
 	for _, x := range orderForProbe(h, group) {
 		order = append(order, x.row.Index)
 	}
+
 	if want := []uint64{87, 7, 17, 27, 37, 0, 1, 2, 3, 4, 5, 6, 8}; !slices.Equal(order[:len(want)], want) {
 		t.Errorf("the first samples are %v, want %v", order[:len(want)], want)
 	}
@@ -52,6 +54,7 @@ func TestShown(t *testing.T) {
 		}
 		s.add(i, &row)
 	}
+
 	if got := s.selected(); !slices.Equal(got, []int64{50, 150, 250, 350, 450, 700}) {
 		t.Errorf("%v", got)
 	}

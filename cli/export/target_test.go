@@ -21,14 +21,17 @@ func FuzzJournal(f *testing.F) {
 		if err := os.WriteFile(filepath.Join(dir, journalFile), journal, 0o666); err != nil {
 			t.Fatal(err)
 		}
+
 		target, err := openTarget(dir, head)
 		if err != nil {
 			return
 		}
+
 		before := len(target.shards)
 		if err := target.add(Shard{File: target.shardName(before, ShardSet{}), Samples: 5}); err != nil {
 			t.Fatal(err)
 		}
+
 		_ = target.close()
 		again, err := openTarget(dir, head)
 		if err != nil || len(again.shards) != before+1 {

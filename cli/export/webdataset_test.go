@@ -24,6 +24,7 @@ func TestWebDatasetGolden(t *testing.T) {
 	if _, err := s.export(t, Options{Dir: dir, Format: "webdataset", Order: OrderManifest, ShardSamples: 2, ShardBytes: 1 << 20}); err != nil {
 		t.Fatal(err)
 	}
+
 	var seen bytes.Buffer
 	i := 0
 	for _, name := range []string{"loop-000000.tar", "loop-000001.tar"} {
@@ -32,6 +33,7 @@ func TestWebDatasetGolden(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
+
 		fmt.Fprintln(&seen, name)
 		entries := tar.NewReader(f)
 		var members []loop.Member
@@ -40,16 +42,19 @@ func TestWebDatasetGolden(t *testing.T) {
 			if errors.Is(err, io.EOF) {
 				break
 			}
+
 			content, readErr := io.ReadAll(entries)
 			if err != nil || readErr != nil {
 				t.Fatal(err, readErr)
 			}
+
 			fmt.Fprintf(&seen, "%s %d bytes, mode %o, owner %d/%q, at %d\n", h.Name, h.Size, h.Mode, h.Uid, h.Uname, h.ModTime.Unix())
 			key, ext, _ := strings.Cut(h.Name, ".")
 			if ext != metadataMember {
 				members = append(members, loop.Member{Ext: ext, Bytes: content})
 				continue
 			}
+
 			fmt.Fprintf(&seen, "   %s\n", content)
 			digest, err := loop.SampleDigest(members)
 			if err != nil || digest != s.rows[i].Digest || key != s.rows[i].Key {
@@ -58,6 +63,7 @@ func TestWebDatasetGolden(t *testing.T) {
 			members, i = nil, i+1
 		}
 	}
+
 	fmt.Fprintf(&seen, "%s\n%s", descriptionFile, files(t, dir)[descriptionFile])
 	golden(t, "webdataset", seen.String())
 }
@@ -71,6 +77,7 @@ func golden(t *testing.T, name, got string) {
 			t.Fatal(err)
 		}
 	}
+
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -29,6 +29,7 @@ func sight(t *testing.T) *liveView {
 		{Name: "paused", State: api.CampaignPaused, Round: 1, Rounds: 2, Counts: api.Counts{Requested: 100, Pending: 100}, Waiting: "somebody to\nresume it"},
 		{Name: "old", State: api.CampaignDone, Round: 1, Rounds: 1, Counts: api.Counts{Requested: 10, Committed: 10}},
 	}
+
 	windowOf(v.campaigns, "loop").record(at.Add(-10*time.Second), 500)
 	windowOf(v.campaigns, "loop").record(at, 1000)
 	windowOf(v.workers, "gpu-1").record(at.Add(-10*time.Second), 400)
@@ -53,6 +54,7 @@ func TestWatchFrame(t *testing.T) {
 	if bare := render(v.frame(), 120, 40, false); escapes.ReplaceAllString(bare, "") != escapes.ReplaceAllString(wide, "") || regexp.MustCompile("\x1b\\[[0-9]*m").MatchString(bare) {
 		t.Errorf("without colours it is another frame: %q", bare)
 	}
+
 	text := escapes.ReplaceAllString(wide, "")
 	for _, want := range []string{
 		"Hone v1 at http://127.0.0.1:7070, leader for 1h2m5s", "queries are 2 changes behind",
@@ -64,12 +66,14 @@ func TestWatchFrame(t *testing.T) {
 			t.Errorf("%q is missing in\n%s", want, text)
 		}
 	}
+
 	if strings.Contains(text, "light=mid") {
 		t.Errorf("the smallest boost is among the largest:\n%s", text)
 	}
 	if !strings.Contains(wide, green+"running"+normal) || !strings.Contains(wide, "paused    "+yellow+"paused"+normal) {
 		t.Errorf("states are not coloured, or names are: %q", wide)
 	}
+
 	for _, size := range [][2]int{{120, 40}, {80, 24}, {30, 6}, {1, 1}} {
 		lines := strings.Split(escapes.ReplaceAllString(render(v.frame(), size[0], size[1], true), ""), "\n")
 		if len(lines) > size[1] {
@@ -81,6 +85,7 @@ func TestWatchFrame(t *testing.T) {
 			}
 		}
 	}
+
 	v.Trouble = "no server answers"
 	if text := render(v.frame(), 120, 40, true); !strings.Contains(text, red+"OLD: no server answers"+normal) {
 		t.Errorf("old answers do not say so: %q", text)
@@ -106,10 +111,12 @@ func TestWatchLines(t *testing.T) {
 	if n := lines(); n != 3 {
 		t.Errorf("%d lines at first", n)
 	}
+
 	v.At = v.At.Add(time.Minute)
 	if n := lines(); n != 0 {
 		t.Errorf("%d lines of nothing new", n)
 	}
+
 	v.Campaigns[0].Committed++
 	v.Trouble = "no server answers"
 	if n := lines(); n != 2 {
@@ -138,13 +145,16 @@ func TestPace(t *testing.T) {
 			p.record(at.Add(time.Duration(second)*time.Second), 490+uint64(100*(second-49)))
 		}
 	}
+
 	if got := p.rate(); got != 100 {
 		t.Errorf("%v per second, want 100", got)
 	}
+
 	p.record(at.Add(200*time.Second), 5)
 	if got := p.rate(); got != 0 {
 		t.Errorf("%v per second after the count has fallen", got)
 	}
+
 	for pending, want := range map[uint64]string{0: "", 90: "9s", 7200: "12m0s", 90_000: "2h30m", 1_000_000: "1d3h", 1 << 40: "> 100 days"} {
 		c := &api.Campaign{State: api.CampaignRunning, Counts: api.Counts{Pending: pending}}
 		if got := timeLeft(c, 10); got != want {
@@ -158,6 +168,7 @@ func TestStandingsAreTold(t *testing.T) {
 	workers := []api.Worker{{Name: "fine"}, {Name: "bad", Standing: "held", Why: "\x1b[2Jits fan"}, {Name: "old", Standing: "draining"}}
 	v := newLiveView(api.New("http://127.0.0.1:7070"))
 	v.Status.Workers = workers
+
 	const want = "\nWorker bad is held: [2Jits fan.\n\nWorker old is draining: no reason given.\n"
 	for name, write := range map[string]func(w io.Writer){
 		"status": func(w io.Writer) { writeWorkers(w, workers) },

@@ -43,6 +43,7 @@ func try(t *testing.T, n uint64) (*Trial, error) {
 	t.Helper()
 	stage, space := gate.New(gate.Options{Gates: []gate.Gate{large{}, digits{}}}), &loop.Space{}
 	defer stage.Close()
+
 	loaded, err := stage.Load(t.Context(), space, []string{"large", "digits"},
 		&loop.Gating{Setups: loop.GateSetups{"digits": {Parameters: json.RawMessage(`{"thresholds":{"ones":8,"tens":8}}`)}}})
 	if err != nil {
@@ -59,10 +60,12 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	report, err := trial.Report([]Rule{{"digits.ones", 9, false}, {"large.size", 5, true}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var text, table strings.Builder
 	report.Write(&text)
 	for _, want := range []string{
@@ -79,6 +82,7 @@ func TestReport(t *testing.T) {
 			t.Errorf("%q is not in:\n%s", want, &text)
 		}
 	}
+
 	const rows = "sample,large:rejected,large.size,digits:rejected,digits.ones,digits.tens\ns0,small,0,,0,0\n"
 	if err := trial.WriteCSV(&table); err != nil || !strings.HasPrefix(table.String(), rows) {
 		t.Errorf("%v:\n%.200s", err, &table)
@@ -108,6 +112,7 @@ func TestCSVHasNoFormulas(t *testing.T) {
 func TestDuplicates(t *testing.T) {
 	stage, space := gate.New(gate.Options{}), &loop.Space{}
 	defer stage.Close()
+
 	loaded, err := stage.Load(t.Context(), space, []string{"duplicates"}, nil)
 	if err != nil {
 		t.Fatal(err)

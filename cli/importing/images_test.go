@@ -42,6 +42,7 @@ func imageFolder(t *testing.T, n int, files map[string][]byte) string {
 	for i := range n {
 		files[fmt.Sprintf("more/%d.png", i)] = halfLit(t, image.NewGray(image.Rect(0, 0, 8, 8+i)), false)
 	}
+
 	for name, content := range files {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -68,22 +69,26 @@ func TestImagesOfAnyKindBecomeUprightPNGs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	source, err := images.Open(t.Context(), func() {})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer source.Close()
+
 	if skipped := images.Skipped; len(skipped) != 2 || !strings.HasPrefix(skipped[0], "text.png") || !strings.HasPrefix(skipped[1], "cut.jpg") {
 		t.Errorf("skipped %q", skipped)
 	}
 	if !slices.Equal(images.Ignored, []string{"notes.txt"}) {
 		t.Errorf("ignored %q", images.Ignored)
 	}
+
 	want := map[string]image.Point{"day 1/A.JPG": {1024, 32}, "turned.jpeg": {32, 1024}, "grey.jpg": {400, 20}, "deep.png": {1024, 32}, "palette.PNG": {1024, 32}, "alpha.png": {400, 20}, "small.jfif": {400, 20}}
 	for x, err := range source.Examples(&loop.Space{}, func(name string) bool { return !strings.HasPrefix(name, "more/") }) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		img, err := png.Decode(bytes.NewReader(x.Members[0].Bytes))
 		if err != nil || img.Bounds().Size() != want[x.Name] {
 			t.Fatalf("%s is not a PNG of size %v: %v", x.Name, want[x.Name], err)
@@ -91,12 +96,14 @@ func TestImagesOfAnyKindBecomeUprightPNGs(t *testing.T) {
 		if _, deep := img.(*image.RGBA64); deep != (x.Name == "deep.png") {
 			t.Errorf("%s has changed its bit depth: %T", x.Name, img)
 		}
+
 		lit := func(x, y int) bool { return color.GrayModel.Convert(img.At(x, y)).(color.Gray).Y > 200 }
 		if topRight := lit(img.Bounds().Dx()-1, 0); !lit(0, 0) || topRight != (x.Name == "turned.jpeg") {
 			t.Errorf("%s has its bright half elsewhere", x.Name)
 		}
 		delete(want, x.Name)
 	}
+
 	if len(want) > 0 {
 		t.Errorf("missing: %v", want)
 	}
@@ -107,6 +114,7 @@ func TestImagesMustBeEnoughAndDistinct(t *testing.T) {
 	for i := range 30 {
 		copies[fmt.Sprintf("%d.png", i)] = halfLit(t, image.NewGray(image.Rect(0, 0, 4, 4)), false)
 	}
+
 	for dir, want := range map[string]string{
 		t.TempDir():                                         "at least 20 distinct images are needed, but it has 0",
 		imageFolder(t, 3, map[string][]byte{}):              "but it has 3",

@@ -43,6 +43,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 			}
 		}
 		must(os.MkdirAll(filepath.Dir(path), 0o755))
+
 		target, link := strings.CutPrefix(content, "-> ")
 		switch {
 		case link:
@@ -56,6 +57,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 			must(os.WriteFile(path, []byte(content), 0o644))
 		}
 	}
+
 	space, err := spec.ParseSpace([]byte(importSpace))
 	if err != nil {
 		t.Fatal(err)
@@ -63,33 +65,40 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 	if options.Root != "" {
 		options.Root = filepath.Join(dir, options.Root)
 	}
+
 	options.Read = readPlain
 	i = &Import{Space: &space}
 	if i.source, err = Open(t.Context(), filepath.Join(dir, name), &space, options); err != nil {
 		return nil, i, err
 	}
 	defer i.source.Close()
+
 	if err := i.validate(t.Context()); err != nil {
 		return nil, i, err
 	}
+
 	for x, err := range i.source.examples {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		members, err := i.source.members(x)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		line := x.id
 		for _, m := range members {
 			line += fmt.Sprintf(" %s=%s", m.Ext, m.Bytes)
 		}
+
 		scenario := i.scenario(x, false)
 		for _, f := range slices.Sorted(maps.Keys(scenario)) {
 			line += fmt.Sprintf(" %s:%v", f, scenario[f])
 		}
 		lines = append(lines, line)
 	}
+
 	return lines, i, nil
 }
 
@@ -101,11 +110,13 @@ func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if filepath.Ext(name) == ".csv" {
 		lines, err := csv.NewReader(bytes.NewReader(text)).ReadAll()
 		if err != nil {
 			return nil, err
 		}
+
 		table.Columns, text = lines[0], nil
 		for _, line := range lines[1:] {
 			row := map[string]any{}
@@ -119,6 +130,7 @@ func readPlain(_ context.Context, name, dir string) (*ExampleTable, error) {
 		}
 		table.Position = func(row int64) string { return fmt.Sprint("line ", row+1) }
 	}
+
 	for line := range bytes.Lines(text) {
 		row := map[string]any{}
 		if json.Unmarshal(line, &row) == nil {
@@ -243,6 +255,7 @@ func TestImportTallies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := json.Marshal(i.factors)
 	want := `[{"name":"light","known":1,"known_rate":0.25,"unlisted":{"dim":2}},{"name":"glove","known":0,"known_rate":0},` +
 		`{"name":"colour","known":0,"known_rate":0},{"name":"distance","known":2,"known_rate":0.5,"unlisted":{"below 0 (kept without a bin)":1,"far":1}}]`
@@ -258,6 +271,7 @@ func TestImportGrows(t *testing.T) {
 	if err := os.WriteFile(path, []byte("x"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	space, err := spec.ParseSpace([]byte(importSpace))
 	if err != nil {
 		t.Fatal(err)
@@ -267,6 +281,7 @@ func TestImportGrows(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer source.Close()
+
 	if err := os.Truncate(path, loop.MaxSampleBytes+1); err != nil {
 		t.Fatal(err)
 	}

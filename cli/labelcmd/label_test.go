@@ -46,6 +46,7 @@ func imported(t *testing.T, r *api.LabelRequest, file string) string {
 	if hasExtension(file, ".json") {
 		read = readTasks
 	}
+
 	answers, err := read(c, file)
 	if err == nil {
 		err = resolve(r, answers)
@@ -101,6 +102,7 @@ func TestWorkbookWithNumbers(t *testing.T) {
 	for i, row := range [][]any{{"example", "label"}, {7, 1.0}, {"c"}, {"d", "none of these"}} {
 		book.SetSheetRow("Sheet1", fmt.Sprint("A", i+1), &row)
 	}
+
 	file := filepath.Join(t.TempDir(), "labels.xlsx")
 	if err := book.SaveAs(file); err != nil {
 		t.Fatal(err)

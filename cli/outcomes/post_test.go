@@ -24,9 +24,11 @@ func TestPostInPieces(t *testing.T) {
 	for i := range 10 {
 		fmt.Fprintf(&text, `{"example":"e%d"}`+"\n", i)
 	}
+
 	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	type seen struct{ key, body string }
 	var limit int64
 	push := func(t *testing.T, o api.OutcomesOptions, rows, bytes int64, fails int) ([]seen, api.Posted, error) {
@@ -40,6 +42,7 @@ func TestPostInPieces(t *testing.T) {
 				http.Error(w, "<title>413 Request Entity Too Large</title>", http.StatusRequestEntityTooLarge)
 				return
 			}
+
 			got = append(got, seen{r.Header.Get("Idempotency-Key"), string(body)})
 			if len(got) == fails {
 				w.Header().Set("Content-Type", api.ProblemType)
@@ -50,11 +53,13 @@ func TestPostInPieces(t *testing.T) {
 			json.NewEncoder(w).Encode(api.Posted{Accepted: int64(strings.Count(string(body), "\n")), Sequence: uint64(len(got))})
 		}))
 		defer server.Close()
+
 		f, err := os.Open(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer f.Close()
+
 		o.Space, o.Model, o.ContentType = "s", "m@1", api.NDJSON
 		table := OutcomeTable{Name: "evals.csv", NDJSON: f, Rows: 10, Position: func(row int64) string { return fmt.Sprint("line ", row+1) },
 			Columns: map[string]string{"correct": "image_ok"}, batchRows: rows, batchBytes: bytes}
@@ -65,6 +70,7 @@ func TestPostInPieces(t *testing.T) {
 		}
 		return got, posted, err
 	}
+
 	for name, c := range map[string]struct {
 		options     api.OutcomesOptions
 		rows, bytes int64
@@ -85,10 +91,12 @@ func TestPostInPieces(t *testing.T) {
 				t.Errorf("%s: piece %d has key %q, want %q", name, i+1, s.key, c.keys[i])
 			}
 		}
+
 		if err != nil || len(got) != len(c.keys) || all != text.String() || posted != (api.Posted{Accepted: 10, Sequence: uint64(len(c.keys))}) {
 			t.Errorf("%s: %d pieces, want %d; %+v, %v", name, len(got), len(c.keys), posted, err)
 		}
 	}
+
 	// Without run and key what is in a piece makes its key, so that none counts twice
 	// when the file is pushed again; a file of one piece is a post like any other.
 	got, _, err := push(t, api.OutcomesOptions{}, 4, 1<<20, 0)
@@ -96,14 +104,17 @@ func TestPostInPieces(t *testing.T) {
 	if err != nil || len(got) != 3 || !strings.HasSuffix(got[0].key, "/1") || got[0].key == got[1].key || !slices.Equal(got, again) {
 		t.Errorf("without run and key: %+v, %v", got, err)
 	}
+
 	t.Run("through a proxy", func(t *testing.T) {
 		limit = 17 * 4 // 413 for more, as nginx does
 		defer func() { limit = 0 }()
+
 		got, posted, err := push(t, api.OutcomesOptions{Key: "k"}, 10, 1<<20, 0)
 		var pieces []string
 		for _, s := range got {
 			pieces = append(pieces, fmt.Sprint(s.key, " ", strings.Count(s.body, "\n")))
 		}
+
 		if want := []string{"k 2", "k/2 2", "k/3 2", "k/4 2", "k/5 2"}; err != nil || posted.Accepted != 10 || !slices.Equal(pieces, want) {
 			t.Errorf("%q, %+v, %v", pieces, posted, err)
 		}
@@ -112,6 +123,7 @@ func TestPostInPieces(t *testing.T) {
 			t.Errorf("no row is small enough: %v, %v", got, err)
 		}
 	})
+
 	if got, _, err := push(t, api.OutcomesOptions{}, 10, 1<<20, 0); err != nil || strings.HasSuffix(got[0].key, "/1") {
 		t.Errorf("in one piece: %+v, %v", got, err)
 	}

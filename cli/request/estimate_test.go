@@ -16,6 +16,7 @@ func TestEstimateOfTheUnknown(t *testing.T) {
 	if got := e.Time("g") + " " + e.Cost(2); got != "No time estimate: g has not generated any samples yet. No cost estimate either." {
 		t.Error(got)
 	}
+
 	e = Estimate{Unknown: "the view is being built"}
 	if got := e.Time("g"); got != "No time estimate: the view is being built." {
 		t.Error(got)

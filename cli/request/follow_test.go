@@ -57,6 +57,7 @@ func TestFollowTellsWhatKeepsACampaign(t *testing.T) {
 		for i := range s.states {
 			s.states[i].Name = "c"
 		}
+
 		c, err := f.Follow(t.Context(), "c")
 		if err != nil || c.State != api.CampaignDone || samples != 5 {
 			t.Errorf("%+v, %v, %d samples", c, err, samples)

@@ -42,6 +42,7 @@ func TestNameFollowsFromTheRequest(t *testing.T) {
 			names[r.Campaign.Name] = asked
 		}
 	}
+
 	if len(names) != 8 {
 		t.Errorf("%d names of 8 requests", len(names))
 	}
@@ -55,6 +56,7 @@ func TestScenariosOfATable(t *testing.T) {
 	if err != nil || len(samples) != 2 || samples[0].Count != 7 || samples[1].Count != 1 || note != "wanted.csv has no count in line 4, which asks for 1 sample (rows without a count: 1)." {
 		t.Errorf("%+v, %q, %v", samples, note, err)
 	}
+
 	table.Rows = append(table.Rows, `{"light":"dim","count":1}`+"\n"+`{"light":"low","count":"1,200"}`+"\n"...)
 	_, _, err = table.Scenarios(lab(t))
 	if err == nil || !strings.Contains(err.Error(), `wanted.csv, line 5, column Licht: `) || !strings.Contains(err.Error(), "wanted.csv, line 6, column N: ") {

@@ -11,6 +11,7 @@ import (
 func TestJobsKeepOnlyTheTokenC34(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "key")
 	t.Setenv("AWS_REGION", "region")
+
 	secure := api.GenerateToken().Encode()
 	for token, want := range map[string]string{secure: secure + ",,region", "": ",key,region"} {
 		t.Setenv("HONE_TOKEN", token)

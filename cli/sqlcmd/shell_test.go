@@ -44,12 +44,14 @@ func TestSQLShell(t *testing.T) {
 	if err := shell.run(); err != nil {
 		t.Fatal(err)
 	}
+
 	if len(asked) != 12 || asked[0] != "select 1 from t" || asked[1] != "selec" || asked[11] != "select ';'" {
 		t.Errorf("asked %q", asked)
 	}
 	if !strings.Contains(asked[3], "lower('lab') AND lower(table_name) = lower('outcomes')") {
 		t.Errorf("columns by %s", asked[3])
 	}
+
 	for _, want := range []string{"   ->   from t;", "yes", "syntax error at selec", "lab.nothing:\ncolumn\nnihil", `each space has a table "samples": lab.samples, yard.samples`, `there is no table "model"; did you mean "models"?`, `\d TABLE`} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)

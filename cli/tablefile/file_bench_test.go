@@ -22,6 +22,7 @@ func BenchmarkReadTable(b *testing.B) {
 		for i := range 12 {
 			fmt.Fprintf(&text, ",m%d", i)
 		}
+
 		for i := range rows {
 			fmt.Fprintf(&text, "\n%07d.png,%s,%s,%d.%02d,%d:%02d,2025-03-%02d,%d,%t", i, []string{"day", "dusk", "low"}[i*7%3], []string{"yes", "no"}[i*13%2],
 				i*31%90, i%100, i%24, i%60, 1+i%28, i%5, i%9 > 0)
@@ -29,10 +30,12 @@ func BenchmarkReadTable(b *testing.B) {
 				fmt.Fprintf(&text, ",%d.%d", i*m%1000, i%10)
 			}
 		}
+
 		path := filepath.Join(b.TempDir(), "rows.csv")
 		if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
 			b.Fatal(err)
 		}
+
 		perRow := func(b *testing.B) {
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(rows), "ns/row")
 		}
@@ -48,6 +51,7 @@ func BenchmarkReadTable(b *testing.B) {
 			}
 			perRow(b)
 		})
+
 		b.Run(fmt.Sprintf("rows=%d/duckdb", rows), func(b *testing.B) {
 			for b.Loop() {
 				s, err := newFileStore(b.Context(), path)

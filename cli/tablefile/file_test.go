@@ -33,6 +33,7 @@ func newReader(t *testing.T) *reader {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := store.Close(); err != nil {
 			t.Error(err)
@@ -86,6 +87,7 @@ func packed(t *testing.T, text string) (gz, zst string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, w := range []interface {
 		Write([]byte) (int, error)
 		Close() error
@@ -116,6 +118,7 @@ func TestTableLayouts(t *testing.T) {
 		}
 		return b.String()
 	}
+
 	gz, zst := packed(t, clean)
 	r := newReader(t)
 	for _, c := range []struct{ name, file, text, note string }{
@@ -233,11 +236,13 @@ func TestColumnKinds(t *testing.T) {
 		if c.told != "" {
 			told = []string{"x=" + c.told}
 		}
+
 		f, err := r.read("a.txt", "row\tx\nr\t"+strings.ReplaceAll(c.values, "|", "\nr\t")+"\n", ReadOptions{Columns: told})
 		if err != nil {
 			t.Errorf("%s: %v", c.name, err)
 			continue
 		}
+
 		got := strings.ReplaceAll(strings.ReplaceAll(r.rows(f, []OutputField{{Name: "x", Column: "X"}}), `{"x":`, ""), "}", "")
 		if f.Columns[1].Kind != c.kind || strings.ReplaceAll(got, "\n", "|") != c.want {
 			t.Errorf("%s: %s %s, want %s %s", c.name, f.Columns[1].Kind, strings.ReplaceAll(got, "\n", "|"), c.kind, c.want)
@@ -269,6 +274,7 @@ func TestSlipsAmongNumbers(t *testing.T) {
 		for i := range 200 {
 			fmt.Fprintf(&text, "%d,r\n", i%different)
 		}
+
 		f, err := r.read("a.csv", text.String(), ReadOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -353,6 +359,7 @@ func TestMembers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got := r.rows(f, []OutputField{
 		{Name: "example", Column: "image", As: AsText},
 		{Name: "correct", Column: "ok", As: AsBool},
@@ -361,6 +368,7 @@ func TestMembers(t *testing.T) {
 		{Parent: "scenario", Name: "at", Column: "at", As: AsLevel, Levels: []string{"09:00", "10:00"}},
 		{Parent: "scenario", Name: "wide", Column: "wide", As: AsNumber},
 	})
+
 	want := `{"example":"007","correct":true,"scenario":{"moving":"yes","lens":"1","at":"09:00","wide":2.5}}
 {"example":"008","correct":"maybe","scenario":{"moving":"no","lens":"2","at":"10:00","wide":3.25}}
 {"example":"009","correct":false,"scenario":{"moving":null,"lens":null,"at":null,"wide":"much"}}`
@@ -380,6 +388,7 @@ func TestTablePaths(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	r := newReader(t)
 	for path, want := range map[string]string{
 		"run[1].csv":        `{"a":"here"}`,
@@ -397,6 +406,7 @@ func TestTablePaths(t *testing.T) {
 			t.Errorf("%s: got %s", path, got)
 		}
 	}
+
 	for _, path := range []string{"none.csv", "none*.csv"} {
 		if _, err := r.store.read(t.Context(), "none", filepath.Join(dir, path), ReadOptions{}); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: %v", path, err)
@@ -412,6 +422,7 @@ func TestRename(t *testing.T) {
 	if err != nil || !slices.Equal(f.names(), []string{"snr", "lamp"}) || f.Columns[0].Kind != KindNumber || len(f.markerCounts["lamp"]) != 1 {
 		t.Errorf("%v: %+v", err, f)
 	}
+
 	for pair, want := range map[string]string{"snr": "not OLD=NEW", "SNR (dB)=": "not OLD=NEW", "snr (db)=light": `there is a column "light" already`, "ligth=x": `did you mean "light"?`} {
 		if _, err := r.read("a.csv", text, ReadOptions{Rename: []string{pair}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", pair, err, want)

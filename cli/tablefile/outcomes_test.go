@@ -36,6 +36,7 @@ func fileOf(t *testing.T, name, text string, r ReadOptions) (*TableFile, error) 
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	r.AllowMissingColumns = true
 	f, err := OpenTableFile(t.Context(), path, r)
 	if err == nil {
@@ -70,6 +71,7 @@ func TestOutcomesOfTables(t *testing.T) {
 	rest.IgnoreUnmatched = true
 	labelFactor := OutcomeNames{Space: road(), Named: map[string]string{"label": "y", "prediction": "guess"}}
 	labelFactor.Space.Factors[0].Name = "label"
+
 	for name, c := range map[string]struct {
 		file, text string
 		columns    OutcomeNames
@@ -121,6 +123,7 @@ func TestOutcomesOfTables(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var members []OutputField
 			got, err := written(t, func(to string) (err error) {
 				members, err = f.WriteOutcomes(t.Context(), to, c.columns)
@@ -129,6 +132,7 @@ func TestOutcomesOfTables(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			equalLines(t, name, got, c.want)
 			if notes := strings.Join(f.NotesOf(members), "\n"); !strings.Contains(notes, c.note) {
 				t.Errorf("%q lacks %q", notes, c.note)
@@ -143,6 +147,7 @@ func TestOutcomesRefuse(t *testing.T) {
 	ours := OutcomeNames{Space: road()}
 	missing := ours
 	missing.Named = map[string]string{"example": "imageid"}
+
 	for text, c := range map[string]struct {
 		columns OutcomeNames
 		want    string
@@ -173,6 +178,7 @@ func TestHoursOfParquet(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	got, err := written(t, func(to string) error {
 		_, err := f.WriteOutcomes(t.Context(), to, OutcomeNames{Space: space})
 		return err
@@ -197,6 +203,7 @@ func TestScenariosOfTables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := written(t, func(to string) error {
 		members, err := ScenarioFields(f, road())
 		if err == nil {
@@ -207,6 +214,7 @@ func TestScenariosOfTables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	equalLines(t, "scenarios", got, []string{`{"light":"low","moving":"false","distance_m":null,"count":40}`, `{"light":"day","moving":null,"distance_m":"near","count":3}`})
 	for text, want := range map[string]string{
 		"light,remarks,count\nlow,x,40\n":    "--column remarks=ignore leaves it out",
@@ -235,6 +243,7 @@ func TestExamplesOfTables(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, err := written(t, func(to string) error {
 			members, err := ExampleFields(f, road())
 			if err == nil {

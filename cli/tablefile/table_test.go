@@ -38,10 +38,12 @@ func write(t *testing.T, query, path string) string {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	if strings.Contains(path, ".arrow") || strings.HasSuffix(path, ".feather") {
 		writeIPC(t, db, query, path)
 		return path
 	}
+
 	options := ""
 	if strings.HasSuffix(path, ".json") {
 		options = " (FORMAT json, ARRAY true)"
@@ -61,11 +63,13 @@ func writeIPC(t *testing.T, db *sql.DB, query, path string) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	conn, err := db.Conn(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	var w interface {
 		Write(arrow.RecordBatch) error
 		Close() error
@@ -94,6 +98,7 @@ func openTable(t *testing.T, path, where string) *LoadedTable {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := table.Close(); err != nil {
 			t.Error(err)
@@ -123,30 +128,37 @@ func TestFormatsAgree(t *testing.T) {
 			t.Errorf("%s: left out %v, want %v", name, c.LeftOut, first.LeftOut)
 		}
 	}
+
 	names, reasons := "", ""
 	for _, f := range first.Space.Factors {
 		names += f.Name + " "
 	}
+
 	for _, l := range first.LeftOut {
 		reasons += l.Column + ": " + l.Reason + "\n"
 	}
+
 	if names != "light glove people distance weight wet taken " {
 		t.Errorf("factors %s", names)
 	}
+
 	for _, want := range []string{"clip: --group uses it", "correct: --error uses it", "image: nearly all of its values differ", "version: it is always \"1\"",
 		"nothing: no value of it is known", "remark: nearly all"} {
 		if !strings.Contains(reasons, want) {
 			t.Errorf("no %q in\n%s", want, reasons)
 		}
 	}
+
 	if len(first.Error) != 600 || first.Error[13] != 1 || first.Error[14] != 0 || first.Group[19] != 0 || first.Group[20] != 1 {
 		t.Errorf("errors %v, groups %v", first.Error[:15], first.Group[:21])
 	}
+
 	// Every code is that of the value: bins have edges around it, unknown is unknown.
 	for i := range 600 {
 		if unknown := first.Codes[1][i] == loop.Unknown; unknown != (i%7 == 0) {
 			t.Fatalf("row %d: glove %v", i, first.Codes[1][i])
 		}
+
 		code := first.Codes[3][i]
 		if i%11 == 0 {
 			if code != loop.Unknown {
@@ -154,10 +166,12 @@ func TestFormatsAgree(t *testing.T) {
 			}
 			continue
 		}
+
 		if level := first.Space.Factors[3].Levels[code]; !(level.Low <= float64(i*37%1000)/10 && float64(i*37%1000)/10 < level.High) {
 			t.Fatalf("row %d: %v in %s", i, float64(i*37%1000)/10, level.Name)
 		}
 	}
+
 	if l := first.Space.Factors[2].Levels; len(l) != 5 || l[4].Name != "4" {
 		t.Errorf("few integers are %v", l)
 	}
@@ -211,6 +225,7 @@ func TestBins(t *testing.T) {
 			t.Errorf("%s: %v", name, c.LeftOut)
 			continue
 		}
+
 		levels := c.Space.Factors[0].Levels
 		edges := fmt.Sprint(levels[0].Low)
 		for i, l := range levels {
@@ -219,6 +234,7 @@ func TestBins(t *testing.T) {
 				t.Errorf("%s: %v", name, levels)
 			}
 		}
+
 		if !strings.HasPrefix(edges, test.want) {
 			t.Errorf("%s: edges %s, want %s", name, edges, test.want)
 		}
@@ -235,6 +251,7 @@ func TestEdgesAreRound(t *testing.T) {
 			t.Errorf("%v, want %v", test.got, test.want)
 		}
 	}
+
 	if x := roundAbove(5, 0); !(x > 5) || math.Signbit(multiple(math.Copysign(0, -1), 5)) {
 		t.Errorf("%v", x)
 	}
@@ -253,6 +270,7 @@ func TestErrorExpressions(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
+
 		sum := 0.0
 		for _, e := range c.Error {
 			sum += e
@@ -261,6 +279,7 @@ func TestErrorExpressions(t *testing.T) {
 			t.Errorf("%s: sum %v of %d and %d unknown, want %v", text, sum, len(c.Error), c.Unknown, want)
 		}
 	}
+
 	for text, want := range map[string]string{
 		"corect = false":            `there is no column "corect" (did you mean "correct"? The columns are image, clip`,
 		"correct; drop table evals": "several statements", "correct) from evals; --": "a closing parenthesis", "(correct": "a parenthesis is not closed",
@@ -276,12 +295,14 @@ func TestErrorExpressions(t *testing.T) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
+
 	for flag, s := range map[string]Selection{"--group": {Group: "clips"}, "--factors": {Factors: []string{"lihgt"}}, "--ignore": {Ignore: []string{"x"}}} {
 		_, err := table.Encode(t.Context(), s)
 		if refusal, ok := errors.AsType[*loop.Error](err); !ok || refusal.Field != flag {
 			t.Errorf("%s: %v", flag, err)
 		}
 	}
+
 	// A cancellation is not reported as an invalid expression.
 	ended, end := context.WithCancel(t.Context())
 	end()
@@ -290,6 +311,7 @@ func TestErrorExpressions(t *testing.T) {
 			t.Errorf("%s, broken off: %v", text, err)
 		}
 	}
+
 	if where := openTable(t, table.Path, "light = 'low' and distance < 50"); where.Rows < 50 || where.Rows > 150 {
 		t.Errorf("--where leaves %d rows", where.Rows)
 	}
@@ -319,6 +341,7 @@ func TestFieldRows(t *testing.T) {
 	if _, err := table.ReadDeployment(t.Context(), field, ReadOptions{}); err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := table.Encode(t.Context(), Selection{Factors: []string{"light", "distance", "glove"}})
 	if err != nil {
 		t.Fatal(err)
@@ -327,6 +350,7 @@ func TestFieldRows(t *testing.T) {
 	if err != nil || len(f.Error) != 100 || len(c.Error) != 600 {
 		t.Fatalf("%v: %d and %d rows", err, len(f.Error), len(c.Error))
 	}
+
 	light := c.Space.Factors[0].Level("fog")
 	if light < 0 || f.Codes[0][1] != loop.Code(light) || slices.Contains(c.Codes[0], loop.Code(light)) || f.Codes[1][0] != loop.Unknown {
 		t.Errorf("%+v: %v", c.Space.Factors, f.Codes)
@@ -344,6 +368,7 @@ func TestFieldSpellings(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	table := openTable(t, filepath.Join(dir, "a.csv"), "")
 	if _, err := table.ReadDeployment(t.Context(), filepath.Join(dir, "f.csv"), ReadOptions{}); err != nil {
 		t.Fatal(err)
@@ -352,6 +377,7 @@ func TestFieldSpellings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	levels := ""
 	for _, f := range c.Space.Factors {
 		for _, l := range f.Levels {
@@ -368,6 +394,7 @@ func FuzzExpression(f *testing.F) {
 	for _, seed := range []string{"correct = false", "1); DROP TABLE evals; --", "'", "$$;$$", "/* ) */ 1", "e'\\''; drop table evals", "correct)::int, (correct", ") AS e FROM evals; DELETE FROM evals; SELECT (1", "\xff", "x -> x"} {
 		f.Add(seed)
 	}
+
 	path := filepath.Join(f.TempDir(), "a.csv")
 	if err := os.WriteFile(path, []byte("correct,light\ntrue,low\nfalse,day\n"), 0o600); err != nil {
 		f.Fatal(err)
@@ -376,6 +403,7 @@ func FuzzExpression(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Cleanup(func() { table.Close() })
 	f.Fuzz(func(t *testing.T, text string) {
 		if len(text) > 200 {

@@ -22,6 +22,7 @@ esac`} {
 			t.Fatal(err)
 		}
 	}
+
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
 	t.Setenv("CUDA_VISIBLE_DEVICES", "0,1")
 	var h hardware
@@ -29,11 +30,13 @@ esac`} {
 	if err := h.selectGPUs(t.Context(), "all", &said); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{"Unable to detect", "GPU 0 (NVIDIA L40S) is left out: GPU requires reset", "GPU 1 (NVIDIA GB10) does not report its memory"} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("no %q in\n%s", want, &said)
 		}
 	}
+
 	if env := h.Environment(0); len(h.cards) != 1 || !slices.Contains(env, "CUDA_VISIBLE_DEVICES=GPU-b") {
 		t.Errorf("%d GPUs; the first process has %q", len(h.cards), env)
 	}

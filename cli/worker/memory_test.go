@@ -27,11 +27,13 @@ esac
 	if err := os.WriteFile(filepath.Join(folder, "nvidia-smi"), []byte(driver), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
 	h := &hardware{cards: []gpu.Device{{ID: "GPU-a", PhysicalID: "GPU-a", Memory: 80_000, Vendor: gpu.NVIDIA}}}
 	if sizes := h.Sizes(); !slices.Equal(sizes, []int64{80_000}) {
 		t.Errorf("before it has looked there are %v MiB", sizes)
 	}
+
 	taken, err := h.Taken(t.Context())
 	if err != nil || !slices.Equal(taken.Cards, []int64{36_000}) || taken.Processes[os.Getpid()] != 5000 {
 		t.Errorf("%+v, %v", taken, err)
@@ -53,6 +55,7 @@ func TestWorkerAsProcessOne(t *testing.T) {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() { _ = child.Wait() }) // the test's context kills it
 	if isExternal(1, 1) || isExternal(child.Process.Pid, os.Getpid()) {
 		t.Error("the worker or its child counts as another program")
@@ -71,11 +74,13 @@ func TestGeneratorLargerThanTheGPUs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var said strings.Builder
 	(&hardware{cards: []gpu.Device{{Memory: 80_000}, {Memory: 40_000}}}).warnOfOversized(generators, &said)
 	if want := "generator large-80001 gets no work here: it needs 80001 MiB of GPU memory, and the largest GPU has 80000 MiB\n"; said.String() != want {
 		t.Errorf("it says %q", &said)
 	}
+
 	said.Reset()
 	if new(hardware).warnOfOversized(generators, &said); said.Len() > 0 {
 		t.Errorf("without cards it says %q", &said)

@@ -86,11 +86,13 @@ func TestNoticeByToken(t *testing.T) {
 			fmt.Fprint(w, `{"action": "stop"}`)
 		}
 	})
+
 	for range 3 {
 		if given, err := n.poll(t.Context()); !given || err != nil {
 			t.Errorf("%v, %v", given, err)
 		}
 	}
+
 	if tokens != 1 {
 		t.Errorf("%d tokens were asked for", tokens)
 	}
@@ -113,6 +115,7 @@ func TestWorkBetweenNotices(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, said.Load().(string))
 	})
+
 	ctx, stop := context.WithCancel(t.Context())
 	begun, ended := make(chan struct{}), make(chan error)
 	go func() {
@@ -122,6 +125,7 @@ func TestWorkBetweenNotices(t *testing.T) {
 			return nil
 		})
 	}()
+
 	for _, none := range []string{"FALSE", "NONE", "FALSE"} {
 		<-asked
 		select {
@@ -133,10 +137,12 @@ func TestWorkBetweenNotices(t *testing.T) {
 		<-begun
 		said.Store("TRUE")
 	}
+
 	stop()
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
+
 	said.Store("FALSE")
 	broken := errors.New("broken")
 	if err := n.runUnlessPreempted(t.Context(), func(context.Context) error { return broken }); !errors.Is(err, broken) {
@@ -163,6 +169,7 @@ func TestErrorsChangeNoNotice(t *testing.T) {
 				fail(w, r)
 			}
 		})
+
 		for _, step := range []struct {
 			given bool
 			at    int32
@@ -197,6 +204,7 @@ func TestNoticeWarnings(t *testing.T) {
 		if c.slow {
 			n.client.Transport = timeouts{}
 		}
+
 		for range 3 {
 			n.await(t.Context(), false)
 		}

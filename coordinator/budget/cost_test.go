@@ -35,12 +35,14 @@ func TestEveryGroupingSumsToTheTotalC36(t *testing.T) {
 			for i, millis := range rapid.SliceOfN(rapid.Uint64Range(0, state.MaxMillis), 0, 6).Draw(t, "work") {
 				work = append(work, Work{fmt.Sprint(i / 2), []string{api.CauseTraining, api.CauseRejected}[i%2], 1 + millis%7, millis})
 			}
+
 			for _, r := range Apportion(spent, work, api.CauseLost) {
 				r.Owner, r.Campaign = fmt.Sprint(campaign%2), fmt.Sprint(campaign)
 				rows = append(rows, r)
 			}
 			total = total.Plus(spent)
 		}
+
 		var millis, cost uint64
 		for _, r := range Group(rows, rapid.SliceOf(rapid.SampledFrom([]string{api.ByOwner, api.ByCampaign, api.BySlice, api.ByCause})).Draw(t, "by")...) {
 			if r.Millis > total.Millis || uint64(r.Cost) > total.Micros {
@@ -48,6 +50,7 @@ func TestEveryGroupingSumsToTheTotalC36(t *testing.T) {
 			}
 			millis, cost = millis+r.Millis, cost+uint64(r.Cost)
 		}
+
 		if millis != total.Millis || cost != total.Micros {
 			t.Fatalf("the rows sum to %d ms and %d millionths, want %+v", millis, cost, total)
 		}
@@ -61,6 +64,7 @@ func TestPeriodsAndForecasts(t *testing.T) {
 	charge := func(month state.Month, owner, currency string, amount uint64) state.Charge {
 		return state.Charge{ChargeKey: state.ChargeKey{Month: month, Owner: owner, Currency: currency, Created: start.UnixMicro()}, Spent: state.Spent{Micros: amount * 1e6}}
 	}
+
 	charges := []state.Charge{charge(january-1, "ann", "USD", 7), charge(january, "ann", "USD", 31_000), charge(january+1, "ann", "usd", 28_000), charge(january+2, "ann", "", 10_000),
 		charge(january+2, "ann", "EUR", 5), charge(january+2, "bob", "USD", 38)}
 	for _, c := range []struct {

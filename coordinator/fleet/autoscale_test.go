@@ -36,6 +36,7 @@ func TestAutoscaledMachines(t *testing.T) {
 	if r := rented.Cost / owned.Cost; r > .7 {
 		t.Errorf("rented machines cost %.2f times as much", r)
 	}
+
 	most := map[string]float64{}
 	for _, p := range rented.Pools {
 		most[p.Name] = sum(p.Generating)

@@ -11,6 +11,7 @@ func TestBound(t *testing.T) {
 	seconds := func(a, b int) map[string]time.Duration {
 		return map[string]time.Duration{"A": time.Duration(a) * time.Second, "B": time.Duration(b) * time.Second}
 	}
+
 	one := Generator{Name: "one", PerSample: seconds(1, 2)}
 	two := Generator{Name: "two", PerSample: seconds(4, 2)}
 	pools := []Pool{{Type: "A", Count: 1}, {Type: "B", Count: 1}}

@@ -41,6 +41,7 @@ func TestEveryFleetEndsExact(t *testing.T) {
 		if again, err := Simulate(f, own()); err != nil || !reflect.DeepEqual(got, again) {
 			t.Fatalf("seed %d ends otherwise when it is played again: %+v, %v; first %+v", seed, again, err, got)
 		}
+
 		least, err := MakespanBound(f)
 		if err != nil || got.End < least {
 			t.Fatalf("seed %d ends after %v; the least is %v, %v", seed, got.End, least, err)
@@ -61,6 +62,7 @@ func TestWithoutTrouble(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Each loads for 90 s and makes two units of 11 s. Both come to the gates at once, which take
 	// half a second for each.
 	want := 90*time.Second + 22*time.Second + time.Second

@@ -27,6 +27,7 @@ func ask(t *testing.T, more map[string]int) Result {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	changed, err := f.With(&spec.FleetChange{More: more})
 	if err != nil {
 		t.Fatal(err)
@@ -62,6 +63,7 @@ func TestPriceOfZero(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a, err := SimulateSpec("", &free, 1, nil)
 	if err != nil || a.Cost != 0 || a.Seconds < 5000 {
 		t.Errorf("%v after %v s, %v", a.Cost, a.Seconds, err)
@@ -78,6 +80,7 @@ func TestTimeline(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var all Utilisation
 	steps := 0
 	for _, pool := range got.Timeline.Pools {
@@ -88,6 +91,7 @@ func TestTimeline(t *testing.T) {
 			all.Generating += u.Generating
 		}
 	}
+
 	if c := got.GPUTime; all.Online != c.Online || all.Loading != c.Loading || all.Generating != c.Generating {
 		t.Errorf("step by step %+v, in all %+v", all, c)
 	}

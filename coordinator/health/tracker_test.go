@@ -35,6 +35,7 @@ func (f *fleet) unit(worker, size int, now time.Duration) (rejected int) {
 	if f.spoils != nil {
 		rate += (1 - rate) * f.spoils(worker, now)
 	}
+
 	for range size {
 		if f.random.Float64() < rate {
 			rejected++
@@ -52,6 +53,7 @@ func (f *fleet) play(m *Tracker, units int) (changes []Change, after []int) {
 			if s, _ := m.Status(name, "g"); s == Held {
 				continue
 			}
+
 			size := f.size
 			if m.NeedsSmallUnits(name, "g") {
 				size = max(1, size/8)
@@ -61,6 +63,7 @@ func (f *fleet) play(m *Tracker, units int) (changes []Change, after []int) {
 			}
 		}
 	}
+
 	return changes, after
 }
 
@@ -70,6 +73,7 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 	if long, err := strconv.ParseFloat(os.Getenv("HONE_MACHINE_DAYS"), 64); err == nil {
 		days = long
 	}
+
 	for _, f := range []fleet{
 		{workers: 50, size: 50, rate: .02, correlation: .05, each: 750 * time.Millisecond},
 		{workers: 20, size: 8, rate: .1, correlation: .05, each: 5 * time.Second},
@@ -78,6 +82,7 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 		f.random = rand.New(rand.NewPCG(1, uint64(f.workers)))
 		perDay := (24 * time.Hour).Seconds() / f.each.Seconds() / float64(f.size)
 		units := int(days / 3 * perDay / float64(f.workers))
+
 		changes, _ := f.play(New(Options{}), units)
 		held, doubted := 0, 0
 		for _, c := range changes {
@@ -88,6 +93,7 @@ func TestSoundMachinesAreNotHeld(t *testing.T) {
 				doubted++
 			}
 		}
+
 		t.Logf("%d workers, %d units each, %.0f machine days: %d held, %d doubted", f.workers, units, float64(units*f.workers)/perDay, held, doubted)
 		if held > 0 {
 			t.Errorf("%d sound machines were held: %+v", held, changes)
@@ -102,6 +108,7 @@ func TestFewSamplesHoldNoWorker(t *testing.T) {
 	if os.Getenv("HONE_MACHINE_DAYS") != "" {
 		starts = 100_000
 	}
+
 	random, held := rand.New(rand.NewPCG(1, 3)), 0
 	for range starts {
 		m, workers, now := New(Options{}), 2+random.IntN(6), time.Duration(0)
@@ -112,17 +119,20 @@ func TestFewSamplesHoldNoWorker(t *testing.T) {
 					rates[i] = random.Float64()
 				}
 			}
+
 			for made, n := 0, 0; made < 600; n++ {
 				name, component, size := fmt.Sprint("w", random.IntN(workers)), n%len(rates), 50
 				if m.NeedsSmallUnits(name, "g") {
 					size = 6
 				}
+
 				rejected := 0
 				for range size {
 					if random.Float64() < rates[component] {
 						rejected++
 					}
 				}
+
 				made, now = made+size, now+time.Second
 				for _, c := range m.Observe(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c", Round: round, Component: component}, Samples: size, Rejected: rejected}, start.Add(now)) {
 					if c.Status == Held {
@@ -132,6 +142,7 @@ func TestFewSamplesHoldNoWorker(t *testing.T) {
 			}
 		}
 	}
+
 	if 20_000*held > starts {
 		t.Errorf("in %d starts of a campaign a sound worker was held %d times", starts, held)
 	}
@@ -145,12 +156,14 @@ func TestBadMachinesAreHeld(t *testing.T) {
 	if os.Getenv("HONE_MACHINE_DAYS") != "" {
 		fleets = 400
 	}
+
 	const (
 		workers, bad = 12, 3
 		whole, small = 50, 6
 		each         = 760 * time.Millisecond
 		verdict      = 2 * time.Second
 	)
+
 	for _, kind := range []struct {
 		name string
 		// spoils is the fraction of bad samples, and each the time per sample once the machine is faulty.
@@ -187,6 +200,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 				}
 				return unit{samples: whole}
 			}
+
 			for w := range making {
 				making[w], next[w] = cut(w), cut(w)
 				making[w].end = time.Duration(f.random.Float64() * float64(whole*each))
@@ -194,6 +208,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 					making[w] = unit{end: since}
 				}
 			}
+
 			for found == 0 {
 				w := 0
 				for i := range making {
@@ -201,26 +216,31 @@ func TestBadMachinesAreHeld(t *testing.T) {
 						w = i
 					}
 				}
+
 				now, name, of := making[w].end, fmt.Sprint("w", w), making[w]
 				for len(ends) > 0 && ends[0] <= now {
 					judged[0]()
 					judged, ends = judged[1:], ends[1:]
 				}
+
 				if of.samples == 0 { // it joins
 					making[w], next[w] = cut(w), cut(w)
 					making[w].end = now + time.Duration(making[w].samples)*kind.each
 					continue
 				}
+
 				pace, spoils := each, 0.
 				if w == bad && now >= since { // from the middle of a unit on
 					pace = kind.each
 					spoils = kind.spoils * min(1, float64(now-since)/float64(time.Duration(of.samples)*pace))
 				}
+
 				f.spoils = func(int, time.Duration) float64 { return spoils }
 				rejected := f.unit(w, of.samples, now)
 				if spoils > 0 {
 					spoilt += rejected
 				}
+
 				failed := kind.fails && w == bad && now >= since
 				ends, judged = append(ends, now+verdict), append(judged, func() {
 					var changes []Change
@@ -229,6 +249,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 					} else {
 						changes = m.Observe(Work{Worker: name, Generator: "g", Class: Class{Campaign: "c"}, Samples: of.samples, Rejected: rejected}, start.Add(now+verdict))
 					}
+
 					for _, c := range changes {
 						if c.Status == Held && c.Worker != fmt.Sprint("w", bad) {
 							t.Fatalf("held %+v", c)
@@ -237,6 +258,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 						}
 					}
 				})
+
 				making[w], next[w] = next[w], cut(w)
 				making[w].end = now + time.Duration(making[w].samples)*pace
 				if s, _ := m.Status(name, "g"); s == Suspect && pace < each { // it has two units at a time
@@ -251,6 +273,7 @@ func TestBadMachinesAreHeld(t *testing.T) {
 			}
 			held += found - since
 		}
+
 		mean := held / time.Duration(fleets)
 		t.Logf("%-40s held after %8s, %4d samples sent back until then (means of %d fleets)", kind.name, mean.Round(100*time.Millisecond), spoilt/fleets, fleets)
 		if mean > kind.most {
@@ -273,10 +296,12 @@ func TestHardSamplesHoldNoWorker(t *testing.T) {
 			if hard {
 				rejected = 6 + (n+w)%3
 			}
+
 			component := 0
 			if hard {
 				component = 1 + n/40
 			}
+
 			for _, c := range made(m, fmt.Sprint("w", w), component, rejected, time.Duration(n)*time.Second) {
 				if c.Status == Held {
 					t.Fatalf("unit %d: %+v", n, c)
@@ -294,15 +319,19 @@ func TestFirstToFailWaitsForTheOthers(t *testing.T) {
 	if len(changes) != 1 || changes[0].Status != Suspect {
 		t.Fatalf("%+v", changes)
 	}
+
 	for n := range 4 {
 		made(m, "blank", 0, 8, time.Duration(20+n)*time.Millisecond)
 	}
+
 	if s, why := m.Status("blank", "g"); s != Suspect {
 		t.Fatalf("before the others delivered: %v, %s", s, why)
 	}
+
 	for n := range 4 {
 		made(m, "good", 0, 0, time.Duration(8+n)*time.Second)
 	}
+
 	if s, why := m.Status("blank", "g"); s != Held || why != "40 of its last 40 samples were rejected, a far higher rate than other workers'" {
 		t.Errorf("%v, %s", s, why)
 	}
@@ -318,6 +347,7 @@ func TestLoneWorkersAreNotHeld(t *testing.T) {
 		made(m, "only", 0, 8, time.Duration(n)*time.Second)
 		m.Failed("only", "g", start.Add(time.Duration(n)*time.Second))
 	}
+
 	if s, _ := m.Status("only", "g"); s != Suspect {
 		t.Errorf("%v", s)
 	}
@@ -345,9 +375,11 @@ func TestWhatBreaksForAllIsNoMachine(t *testing.T) {
 			}
 		}
 	}
+
 	if blamed != 1 {
 		t.Errorf("said %d times", blamed)
 	}
+
 	for w := range 12 {
 		if s, why := m.Status(fmt.Sprint("w", w), "g"); s != Healthy {
 			t.Errorf("worker %d is %v: %s", w, s, why)
@@ -368,19 +400,23 @@ func TestTrials(t *testing.T) {
 			}
 			made(m, "bad", 0, rejected, at)
 		}
+
 		for standing := Healthy; standing != Held; standing, _ = m.Status("bad", "g") {
 			work(8)
 		}
+
 		if due := m.NextTick(); !due.Equal(start.Add(at + 15*time.Minute)) {
 			t.Fatalf("held at %v until %v", at, due)
 		}
 		if changes := m.Tick(m.NextTick().Add(-1)); len(changes) > 0 {
 			t.Fatalf("too early: %+v", changes)
 		}
+
 		at += 15 * time.Minute
 		if changes := m.Tick(start.Add(at)); len(changes) != 1 || changes[0].Status != Probation || changes[0].Status.MaxUnits() != 1 {
 			t.Fatalf("%+v", changes)
 		}
+
 		for range 3 {
 			if fixed {
 				work(0)
@@ -388,6 +424,7 @@ func TestTrials(t *testing.T) {
 				work(8)
 			}
 		}
+
 		s, _ := m.Status("bad", "g")
 		if fixed && s != Healthy || !fixed && (s != Held || m.NextTick().Sub(start.Add(at)) < 29*time.Minute) {
 			t.Errorf("fixed %v: %v, due %v after", fixed, s, m.NextTick().Sub(start.Add(at)))
@@ -401,6 +438,7 @@ func TestFailuresAreCharted(t *testing.T) {
 	for n := range 30 {
 		made(m, fmt.Sprint("w", n%3), 0, 0, time.Duration(n)*time.Second)
 	}
+
 	for n := range 20 {
 		for _, c := range m.Failed("dead", "g", start.Add(time.Duration(30+n)*time.Second)) {
 			if c.Status == Held {
@@ -421,6 +459,7 @@ func TestRelease(t *testing.T) {
 		made(m, "good", 0, 0, time.Duration(n)*time.Second)
 		made(m, "bad", 0, 8, time.Duration(n)*time.Second)
 	}
+
 	if s, _ := m.Status("bad", "g"); s != Held {
 		t.Fatalf("%v", s)
 	}
@@ -442,6 +481,7 @@ func TestSpeedIsPointedOut(t *testing.T) {
 		made("hasty", "L4", 5*time.Millisecond)
 		made("new", "H900", 5*time.Millisecond)
 	}
+
 	for worker, want := range map[string]Status{"a": Healthy, "b": Healthy, "hasty": Suspect, "new": Healthy} {
 		if s, why := m.Status(worker, "g"); s != want || m.WorseThanPeers(worker, "g") {
 			t.Errorf("%s is %v: %s", worker, s, why)
@@ -494,6 +534,7 @@ func TestStickyLevels(t *testing.T) {
 				m.Observe(Work{Worker: fmt.Sprint("w", w), Generator: "g", Class: Class{Campaign: "c", Sticky: fmt.Sprint(levels[w])}, Samples: 20, Rejected: rejected}, start)
 			}
 		}
+
 		if holds := m.Holds(); len(holds) > 0 != c.held || c.held && (len(holds) > 1 || holds[0].Worker != "w0") {
 			t.Errorf("%+v: held are %+v", c, holds)
 		}

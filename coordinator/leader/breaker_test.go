@@ -13,12 +13,14 @@ func TestBreakerSparesTheGates(t *testing.T) {
 		p := Timeouts{}.OrDefault()
 		now := time.Unix(0, 0)
 		b.trip(now, &p)
+
 		var busy time.Duration
 		leased, tried := 0, 0
 		for begin := now; now.Sub(begin) < 24*time.Hour; now = now.Add(time.Second) {
 			if b.tryHalfOpen(now) {
 				leased++
 			}
+
 			if b.startProbe(now) { // some worker always holds a unit
 				tried++
 				now, busy = now.Add(hangs), busy+hangs
@@ -28,6 +30,7 @@ func TestBreakerSparesTheGates(t *testing.T) {
 				}
 			}
 		}
+
 		if share := busy.Hours() / 24; share > 0.21 || tried < 24 || leased < 10 {
 			t.Errorf("a gate that hangs for %v was tried %d times, %.0f %% of the time; the campaign went on %d times", hangs, tried, 100*share, leased)
 		}

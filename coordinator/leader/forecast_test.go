@@ -31,15 +31,18 @@ func TestForecast(t *testing.T) {
 		for i := range f.Generators {
 			a.loading[f.Generators[i].Name] = f.Generators[i].Loading
 		}
+
 		tally, err := fleet.Simulate(f, a)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
+
 		for _, c := range tally.Campaigns {
 			told, ok := a.told[c.Name]
 			if !ok {
 				continue // it had ended before anything was known
 			}
+
 			switch at := fleet.Start.Add(c.At); {
 			case at.Before(told.Earliest):
 				early++
@@ -51,11 +54,13 @@ func TestForecast(t *testing.T) {
 			widths = append(widths, told.Latest.Sub(told.Earliest).Seconds()/max(1, told.Expected.Sub(told.now).Seconds()))
 		}
 	}
+
 	slices.Sort(widths)
 	all, width := within+early+late, widths[len(widths)/2]
 	part := func(of int) float64 { return 100 * float64(of) / float64(all) }
 	t.Logf("of %d forecasts %.1f %% hold, %.1f %% end earlier and %.1f %% later; half are less than %.0f %% of the time wide",
 		all, part(within), part(early), part(late), 100*width)
+
 	// Fewer may hold by chance.
 	if least := 90 - 200*math.Sqrt(.9*.1/float64(all)); part(within) < least || width > 1.6 {
 		t.Errorf("%.1f %% are to hold, and half of them to be less than 160 %% wide", least)
@@ -74,6 +79,7 @@ func anyFleet(seed uint64) *fleet.Fleet {
 		}
 		f.Pools = append(f.Pools, pool)
 	}
+
 	for i := range 1 + luck.IntN(3) {
 		g := fleet.Generator{Name: fmt.Sprint("generator-", i), PerSample: make(map[string]time.Duration), Overhead: 1, Loading: time.Duration(luck.IntN(60)) * time.Second, Memory: 20}
 		each := (.05 + luck.Float64()) * float64(time.Second)
@@ -82,6 +88,7 @@ func anyFleet(seed uint64) *fleet.Fleet {
 		}
 		f.Generators = append(f.Generators, g)
 	}
+
 	for i := range 1 + luck.IntN(6) {
 		c := fleet.Campaign{Name: fmt.Sprint("campaign-", i), Generator: f.Generators[luck.IntN(len(f.Generators))].Name, UnitSize: 50,
 			Quotas: []uint64{uint64(500 * (1 + luck.ExpFloat64()*20))}, Priority: luck.IntN(3) - 1}
@@ -136,6 +143,7 @@ func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 				o.demands = append(o.demands, d)
 			}
 		}
+
 		forecasts := simulate(o.demands, false)
 		for i := range o.demands {
 			d := &o.demands[i]
@@ -144,5 +152,6 @@ func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 			}
 		}
 	}
+
 	return a.Schedule.Next(name, free, now)
 }

@@ -19,6 +19,7 @@ func TestFaultOfInstancesCountsOnce(t *testing.T) {
 		for range 50 {
 			l.health.Observe(health.Work{Worker: "ben", Generator: "g", Samples: 10}, now)
 		}
+
 		for fault := range most { // the first was there before the worker started
 			cards := make([]loop.Card, instances)
 			for i := range cards {

@@ -15,6 +15,7 @@ func TestForesee(t *testing.T) {
 		takes    float64
 		due      float64 // 0 is none
 	}
+
 	for _, test := range []struct {
 		name     string
 		others   []other
@@ -50,6 +51,7 @@ func TestForesee(t *testing.T) {
 			}
 			return share
 		}
+
 		due := func(hours float64) float64 {
 			if hours == 0 {
 				return math.Inf(1)
@@ -60,6 +62,7 @@ func TestForesee(t *testing.T) {
 		for _, e := range test.others {
 			demands = append(demands, demand{campaign: "other", resource: e.team, share: whole(e.share), priority: e.priority, duration: e.takes * hour, rank: e.takes * hour, due: due(e.due)})
 		}
+
 		f := simulate(demands, false)[0]
 		limit := (&outlook{}).completion(&demands[0], &f).Bottleneck
 		if math.Abs(f.at/hour-test.ends) > .01 || limit != test.limit {
@@ -68,10 +71,12 @@ func TestForesee(t *testing.T) {
 		if test.due == 0 {
 			continue
 		}
+
 		keeps, possible := admit(demands, 0)
 		if keeps != test.keeps || math.Abs(possible/hour/test.possible-1) > .02 {
 			t.Errorf("%s: keeps its deadline %d, possible after %.2f hours; want %d and %.2f", test.name, keeps, possible/hour, test.keeps, test.possible)
 		}
+
 		// The deadline that is reported as possible is admitted.
 		if demands[0].due = possible; true {
 			if again, _ := admit(demands, 0); again != DeadlineMet {
@@ -91,6 +96,7 @@ func TestBothWantEverything(t *testing.T) {
 	if keeps, _ := admit(demands[:1], 0); keeps != DeadlineMet {
 		t.Errorf("alone the first keeps %d", keeps)
 	}
+
 	keeps, possible := admit(demands, 1)
 	if keeps != DeadlineMissed || possible < 2*3600 || possible > 3*3600 {
 		t.Errorf("the second keeps %d, possible after %.2f hours", keeps, possible/3600)

@@ -17,6 +17,7 @@ func TestReservationsOfManyCampaignsAreBounded(t *testing.T) {
 			at := schedule.Place{Campaign: fmt.Sprint(i), Round: 1}
 			l.places[at] = &place{run: schedule.Run{UnitSize: 1}, quota: 1 << 30}
 		}
+
 		var reserved uint64
 		for _, e := range l.Extensions() {
 			reserved += e.Reserved

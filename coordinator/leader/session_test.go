@@ -21,6 +21,7 @@ func TestWhoWaitsMayLeave(t *testing.T) {
 		}
 		l.Leave(s, id, now)
 	}
+
 	if n := len(l.idle); n > 3 {
 		t.Errorf("%d sessions wait, and none is there", n)
 	}
@@ -36,6 +37,7 @@ func TestWhoIsNewGoesOnOnceItIsJudged(t *testing.T) {
 	if len(first.Leases) != 1 {
 		t.Fatalf("it begins with %v", first.Leases)
 	}
+
 	l.Dispatch(now)
 	d := &Delivery{Delivery: loop.Delivery{Worker: "ann", Unit: first.Leases[0].Unit}, Session: "s"}
 	l.Staged(s, d, now)
@@ -60,6 +62,7 @@ func TestWhoIsNewHasFewUnits(t *testing.T) {
 		out, _ := l.RequestUnits("s", 1, now)
 		leased += len(out.Leases)
 	}
+
 	if leased != 2 {
 		t.Errorf("%d units are leased to one that nobody has judged, want one to make and one to come next", leased)
 	}

@@ -16,6 +16,7 @@ func TestMemoryErrorsAreCounted(t *testing.T) {
 	l, now := New(Options{}), time.Unix(0, 0)
 	l.Join(state.New("cluster"), "s", loop.Worker{Name: "ann", Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
 	l.TakeActions()
+
 	for _, c := range []struct {
 		errors int64
 		told   bool
@@ -34,6 +35,7 @@ func TestGPUFaultsAreCounted(t *testing.T) {
 	for _, name := range []string{"ann", "ben"} {
 		l.Join(state.New("cluster"), name, loop.Worker{Name: name, Slots: 1, Generators: []loop.Generator{{Name: "g", Version: "1"}}}, now)
 	}
+
 	l.TakeActions()
 	for i, c := range []struct{ worker, fault, note string }{
 		{"ann", "Xid 63, 1h", ""}, {"ann", "Xid 79, 2h", "GPU has a fault"}, {"ann", "Xid 79, 2h", ""}, {"ann", "Xid 79, 3h", "GPU has a fault"},
@@ -61,9 +63,11 @@ func TestReadingsAreFew(t *testing.T) {
 		}
 		l.RecordGPUs(state.New("cluster"), "s", []loop.Card{{ID: "GPU-a", Slowed: slowed}}, now.Add(time.Duration(i)*10*time.Second))
 	}
+
 	if got := l.Readings(); len(got) < 11 || len(got) > 13 || !slices.IsSortedFunc(got, func(a, b loop.Reading) int { return a.At.Compare(b.At) }) {
 		t.Errorf("%d readings of ten minutes", len(got))
 	}
+
 	cards := make([]loop.Card, 100)
 	for i := range 2 * maxGPUReadings / len(cards) {
 		l.RecordGPUs(state.New("cluster"), "s", cards, now.Add(time.Duration(i+10)*time.Minute))
@@ -99,6 +103,7 @@ func TestHoldsOutliveTheLeader(t *testing.T) {
 		if holds := l.HoldCommands(s, now); len(holds) > 0 {
 			t.Fatalf("before it has looked: %+v", holds)
 		}
+
 		l.Begin(s, now)
 		if !early {
 			l.Join(s, "s", ann, now)
@@ -106,6 +111,7 @@ func TestHoldsOutliveTheLeader(t *testing.T) {
 		if w := l.Workers()[0]; w.Health != "held" || w.HealthReason != "its disk is gone" || len(l.HoldCommands(s, now)) > 0 {
 			t.Errorf("early %v: %+v, to be noted: %+v", early, w, l.HoldCommands(s, now))
 		}
+
 		l.Tick(s, time.UnixMicro(5000))
 		if w := l.Workers()[0]; w.Health != "on trial" || len(l.HoldCommands(s, time.UnixMicro(5000))) > 0 {
 			t.Errorf("early %v: after its pause %+v", early, w)
@@ -134,6 +140,7 @@ func TestNothingCountsFromAHeldWorker(t *testing.T) {
 	if len(b.Samples) != 2 || len(b.Verdicts) != 4 || len(b.Commit.Deliveries[0].Rejected) != 3 || b.Commit.Deliveries[0].Accepted.Count() != 0 || b.Commit.Deliveries[1].Accepted.Count() != 2 {
 		t.Fatalf("%+v", b)
 	}
+
 	for i, row := range b.Verdicts[:3] {
 		if row.Name.Index != uint64(i) || (row.Gate == "") != strings.Contains(row.Reason, "its worker is held: its disk is gone") {
 			t.Errorf("row %d: %+v", i, row)
@@ -151,6 +158,7 @@ func TestImpossibleSpeedIsPointedOut(t *testing.T) {
 	for name := range millis {
 		l.Join(s, name, loop.Worker{Name: name, Slots: 1, Type: "L4"}, now)
 	}
+
 	for n := range 5 {
 		for name, took := range millis {
 			d := &Delivery{Delivery: loop.Delivery{Worker: name, Unit: loop.Unit{Campaign: "c", Round: 1, First: uint64(8 * n), Count: 8}, Millis: took}, Session: name}
@@ -158,6 +166,7 @@ func TestImpossibleSpeedIsPointedOut(t *testing.T) {
 			l.RecordVerdicts(s, []*Delivery{d}, now)
 		}
 	}
+
 	for _, w := range l.Workers() {
 		if (w.Name == "eve") != strings.Contains(w.HealthReason, "more than 20 times as fast") {
 			t.Errorf("%s is %q: %s", w.Name, w.Health, w.HealthReason)

@@ -34,6 +34,7 @@ func TestClock(t *testing.T) {
 			if refusal, ok := errors.AsType[*loop.Error](err); !ok || !errors.Is(err, loop.ErrUnavailable) || !strings.Contains(refusal.Remedy, "hone cluster confirm-clock") {
 				t.Fatalf("%s: %v", step, err)
 			}
+
 			for _, word := range words {
 				if !strings.Contains(err.Error(), word) {
 					t.Errorf("%s: %q does not say %q", step, err, word)
@@ -104,11 +105,13 @@ func TestClockOfMachineThatSlept(t *testing.T) {
 	if _, err := sinceBoot(); err != nil {
 		t.Skip("this system does not say when it booted, and so refuses nothing that is ahead")
 	}
+
 	now := time.Now()
 	c := newClock(func() time.Time { return now })
 	c.observe(now.UnixMicro(), true)
 	now = now.Add(8 * time.Hour)
 	c.uptime -= 8 * time.Hour
+
 	for range 2 {
 		if _, err := c.read(); err != nil {
 			t.Error(err)

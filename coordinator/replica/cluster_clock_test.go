@@ -23,10 +23,12 @@ func TestClockOfNewLeader(t *testing.T) {
 			}
 			o.Hooks.PeerAPI = unsure{o.Hooks.PeerAPI} // or it would not lead for long
 		}
+
 		c.Grow(3)
 		for i := range 3 {
 			c.Put(i)
 		}
+
 		to := func(name string) *replicatest.Member {
 			t.Helper()
 			if err := c.Leader().Transfer(name); err != nil {
@@ -35,6 +37,7 @@ func TestClockOfNewLeader(t *testing.T) {
 			c.Await(name+" to lead", func() bool { l := c.Leader(); return l != nil && l.Name() == name })
 			return c.Members[name]
 		}
+
 		for _, name := range []string{"n3", "n2"} {
 			replicatest.AdvanceClock(time.Minute)
 			m := to(name)
@@ -45,11 +48,13 @@ func TestClockOfNewLeader(t *testing.T) {
 			if m.Digest() != before {
 				t.Errorf("%s: a refused proposal came into the log", name)
 			}
+
 			m.ConfirmClock()
 			if _, err := m.Propose(t.Context(), replicatest.Policy(9)); err != nil {
 				t.Errorf("%s, confirmed: %v", name, err)
 			}
 		}
+
 		// It uses the last entry's time, so that the other nodes need no confirmation.
 		to("n1")
 		c.Put(10)
@@ -76,6 +81,7 @@ func TestClockCostsLeadership(t *testing.T) {
 			ahead[o.Name] = offset
 			o.Hooks.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
 		}
+
 		c.Grow(3)
 		c.Put(0)
 		wrong := c.Leader().Name()
@@ -86,9 +92,11 @@ func TestClockCostsLeadership(t *testing.T) {
 		if now := c.Leader(); now != next {
 			t.Errorf("%s handed over to %s, and %v leads", wrong, next.Name(), now)
 		}
+
 		for _, offset := range ahead {
 			offset.Store(int64(-time.Hour))
 		}
+
 		term := next.Raft().CurrentTerm()
 		replicatest.AdvanceClock(time.Minute)
 		if now := c.Leader(); now != next || next.Raft().CurrentTerm() != term {

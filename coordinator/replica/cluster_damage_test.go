@@ -66,6 +66,7 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 		for i := range 5 {
 			c.Put(i)
 		}
+
 		c.AwaitConverged()
 		torn := c.Follower()
 		last := torn.Raft().LastIndex()
@@ -75,7 +76,9 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 		if err != nil || len(found) != 1 {
 			t.Fatalf("%q, %v", found, err)
 		}
+
 		written := len(bytes.TrimRight(replica.Keep(t, dir)[strings.TrimPrefix(found[0], dir)], "\x00"))
+
 		// Half of the last batch is there; how far the log reached is what was
 		// written with it, and not on disk either.
 		if err := os.Truncate(found[0], int64(written-20)); err != nil {
@@ -84,6 +87,7 @@ func TestTornBatchIsFetchedAgain(t *testing.T) {
 		if err := os.Remove(filepath.Join(dir, "log", "reached")); err != nil {
 			t.Fatal(err)
 		}
+
 		var left uint64
 		if err := replica.ReadLog(dir, func(e *raft.Log) error { left = e.Index; return nil }); err != nil || left >= last || left == 0 {
 			t.Fatalf("the log ends with entry %d, and did with %d: %v", left, last, err)
@@ -105,6 +109,7 @@ func TestNodeWithAConflict(t *testing.T) {
 		for range 30 {
 			old.Raft().Barrier(0) // entries that are never replicated
 		}
+
 		leader := c.AwaitLeader(old.Name())
 		c.Put(1)
 		reload := leader.Raft().ReloadableConfig()
@@ -118,6 +123,7 @@ func TestNodeWithAConflict(t *testing.T) {
 		if last := old.Raft().LastIndex(); last <= leader.Raft().LastIndex() {
 			t.Fatalf("the old log ends with %d, the snapshot with %d", last, leader.Raft().LastIndex())
 		}
+
 		c.Network.Heal()
 		err := <-old.Done
 		old.Done <- nil

@@ -21,6 +21,7 @@ func TestClusterOutlivesItsLeaders(t *testing.T) {
 		for i := range 10 {
 			c.Put(i)
 		}
+
 		c.AwaitConverged()
 		first := c.Leader()
 		c.Stop(first.Name())
@@ -31,9 +32,11 @@ func TestClusterOutlivesItsLeaders(t *testing.T) {
 		for name := range c.Members {
 			c.Stop(name)
 		}
+
 		for name := range c.Members {
 			c.Start(name)
 		}
+
 		c.AwaitConverged()
 		c.AwaitLeader("").View(func(s *state.State) {
 			if n := len(s.Policies()); n != 11 {
@@ -50,6 +53,7 @@ func TestClusterPartition(t *testing.T) {
 		c.Put(0)
 		old := c.Leader()
 		c.Network.Partition(old.Name())
+
 		// Unknown: it may or may not happen.
 		if _, err := old.Propose(t.Context(), replicatest.Policy(100)); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a leader without followers answered %v", err)
@@ -57,6 +61,7 @@ func TestClusterPartition(t *testing.T) {
 		if old.Verify() == nil {
 			t.Error("a leader without followers is sure of itself")
 		}
+
 		c.AwaitLeader(old.Name())
 		c.Put(1)
 		c.Network.Heal()
@@ -101,6 +106,7 @@ func TestClusterOneWay(t *testing.T) {
 						c.Network.Sever(old.Name(), name)
 					}
 				}
+
 				if !deaf { // who is deaf but heard goes on leading; its answers still come back
 					c.AwaitLeader(old.Name())
 				}
@@ -121,6 +127,7 @@ func TestClusterTransfer(t *testing.T) {
 		if err := c.Leader().Transfer(to.Name()); err != nil {
 			t.Fatal(err)
 		}
+
 		c.Await("the other to lead", func() bool { l := c.Leader(); return l != nil && l.Name() == to.Name() })
 		c.Put(1)
 		if err := c.Leader().Transfer("n9"); !errors.Is(err, loop.ErrNotFound) {
@@ -129,6 +136,7 @@ func TestClusterTransfer(t *testing.T) {
 		if err := c.Leader().Transfer(""); err != nil {
 			t.Error(err)
 		}
+
 		c.AwaitLeader(to.Name())
 		c.AwaitConverged()
 	})
@@ -191,6 +199,7 @@ func TestClusterInstallsSnapshots(t *testing.T) {
 		for i := range 20 {
 			c.Put(i)
 		}
+
 		leader := c.Leader()
 		reload := leader.Raft().ReloadableConfig()
 		reload.TrailingLogs = 1
@@ -200,6 +209,7 @@ func TestClusterInstallsSnapshots(t *testing.T) {
 		if err := leader.Raft().Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
+
 		c.Put(20)
 		c.Start(away.Name())
 		c.AwaitConverged()
@@ -214,6 +224,7 @@ func TestClusterNames(t *testing.T) {
 		if _, err := replica.New(replica.Options{Dir: dir, Name: "n3"}); !errors.Is(err, loop.ErrConflict) {
 			t.Errorf("a node took another's directory: %v", err)
 		}
+
 		n, err := replica.New(replica.Options{Dir: dir, Name: "n2"})
 		if err != nil {
 			t.Fatal(err)
@@ -221,6 +232,7 @@ func TestClusterNames(t *testing.T) {
 		if err := n.Run(t.Context(), nil); !errors.Is(err, loop.ErrConflict) {
 			t.Errorf("one of three was started alone: %v", err)
 		}
+
 		c.Start("n2")
 		c.AwaitConverged()
 	})

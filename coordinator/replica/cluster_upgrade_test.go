@@ -59,10 +59,12 @@ func TestRollingUpgrade(t *testing.T) {
 			if got := versions(); !slices.Equal(got, []int{1, 1, 1}) {
 				t.Errorf("versions %v after %d of 3 nodes were upgraded", got, i)
 			}
+
 			newer := state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "1", Campaign: "none", Millis: 1}}}}
 			if _, err := c.AwaitLeader("").Propose(t.Context(), newer); err == nil {
 				t.Errorf("what version 2 alone has is written after %d of 3 nodes were upgraded", i)
 			}
+
 			m := restart(name, 2)
 			c.Await("the cluster to know that "+name+" is new", func() bool {
 				ok := false
@@ -73,7 +75,9 @@ func TestRollingUpgrade(t *testing.T) {
 				leader.View(func(s *state.State) { known, _ := s.Node(name); ok = known.Version == 2 })
 				return ok && m.Raft().AppliedIndex() >= leader.Raft().AppliedIndex()-1
 			})
+
 			replicatest.AdvanceClock(5 * time.Second) // for who would raise too early
+
 			// A command that needs the later version is rejected, with the nodes that it waits for.
 			_, err := c.Leader().Propose(ctx, state.Command{Account: &state.Account{Meters: []state.Meter{{Connection: "x", Campaign: "c", Millis: 1}}}})
 			for other, version := range understands {

@@ -43,6 +43,7 @@ func keep(t *testing.T, dir string) kept {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	return k
 }
 
@@ -51,6 +52,7 @@ func (k kept) put(t *testing.T, dir string) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, content := range k {
 		if err := os.MkdirAll(filepath.Dir(dir+name), 0o755); err != nil {
 			t.Fatal(err)
@@ -75,6 +77,7 @@ func readNode(dir string) (r nodeFiles, err error) {
 	if err != nil {
 		return r, err
 	}
+
 	who, err := instance(dir, "n1")
 	if err != nil {
 		return r, err
@@ -84,9 +87,11 @@ func readNode(dir string) (r nodeFiles, err error) {
 		return r, err
 	}
 	defer func() { err = errors.Join(err, l.Close()) }()
+
 	if err := l.checkOwner(cluster, who); err != nil {
 		return r, err
 	}
+
 	m := newMachine(cluster, state.LatestVersion, newClock(time.Now), func(error) {})
 	applied, _ := l.snapshots.newest()
 	if applied > 0 {
@@ -94,6 +99,7 @@ func readNode(dir string) (r nodeFiles, err error) {
 		if err != nil {
 			return r, err
 		}
+
 		_, content, err := l.snapshots.Open(all[0].ID)
 		if err != nil {
 			return r, err
@@ -102,9 +108,11 @@ func readNode(dir string) (r nodeFiles, err error) {
 			return r, err
 		}
 	}
+
 	if r.last, err = l.LastIndex(); err != nil {
 		return r, err
 	}
+
 	for i := applied + 1; i <= r.last; i++ {
 		var e raft.Log
 		if err := l.GetLog(i, &e); err != nil {
@@ -114,6 +122,7 @@ func readNode(dir string) (r nodeFiles, err error) {
 			m.Apply(&e)
 		}
 	}
+
 	if err := m.fatalError(); err != nil {
 		return r, err
 	}
@@ -143,32 +152,38 @@ func TestEveryByteOfANode(t *testing.T) {
 		}
 		n.stop()
 	})
+
 	whole := keep(t, dir)
 	whole.put(t, dir)
 	want, err := readNode(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	every, masks := 1+len(whole.bytes())/1500, []byte{0x01, 0x80}
 	if os.Getenv("HONE_CORRUPTION") == "all" {
 		every, masks = 1, []byte{1, 2, 4, 8, 16, 32, 64, 128, 255}
 	}
+
 	refused, same := map[string]int{}, map[string]int{}
 	for name, content := range whole {
 		kind := filepath.Base(name)
 		if strings.HasSuffix(name, ".wal") {
 			kind = "*.wal"
 		}
+
 		for at := range content {
 			if at%every != 0 && len(content) > 256 {
 				continue
 			}
+
 			for _, mask := range masks {
 				flip(t, dir+name, at, mask)
 				got, err := readNode(dir)
 				if err != nil && refused[kind] == 0 {
 					refusedToRun(t, dir)
 				}
+
 				whole.restore(t, dir, name, at, mask, err)
 				switch {
 				case err == nil && got == want:
@@ -183,6 +198,7 @@ func TestEveryByteOfANode(t *testing.T) {
 			}
 		}
 	}
+
 	for kind := range whole.kinds() {
 		t.Logf("%-10s refused %5d, unharmed %5d", kind, refused[kind], same[kind])
 		// One of the two slots of reached is enough, and the content of wal-meta.db is never read.
@@ -206,6 +222,7 @@ func (k kept) restore(t *testing.T, dir, name string, at int, mask byte, refusal
 			return
 		}
 	}
+
 	if refusal != nil {
 		t.Errorf("%s, byte %d ^ %#x: files were changed by who refused: %v", name, at, mask, refusal)
 	}
@@ -220,6 +237,7 @@ func flip(t *testing.T, path string, at int, mask byte) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	var b [1]byte
 	if _, err := f.ReadAt(b[:], int64(at)); err != nil {
 		t.Fatal(err)
@@ -272,6 +290,7 @@ func TestEveryByteOfSealedSegments(t *testing.T) {
 	if err := os.Mkdir(path, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	l := &nodeLog{path: path, meta: &logMeta{}}
 	var err error
 	if l.mark, err = openHighWaterMark(filepath.Join(path, "reached")); err != nil {
@@ -280,18 +299,22 @@ func TestEveryByteOfSealedSegments(t *testing.T) {
 	if l.WAL, err = wal.Open(path, wal.WithMetaStore(l.meta), wal.WithSegmentSize(512), wal.WithLogger(hclog.NewNullLogger())); err != nil {
 		t.Fatal(err)
 	}
+
 	const last = 60
 	if err := l.SetUint64([]byte("CurrentTerm"), 1+last/8); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := uint64(1); i <= last; i += 3 {
 		if err := l.StoreLogs(entries(i, i+2)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	read := func() (text string, err error) {
 		err = ReadLog(dir, func(e *raft.Log) error {
 			text += fmt.Sprintln(e.Index, e.Term, e.Type, string(e.Data))
@@ -305,26 +328,31 @@ func TestEveryByteOfSealedSegments(t *testing.T) {
 	if err != nil || strings.Count(want, "\n") != last {
 		t.Fatalf("%q, %v", want, err)
 	}
+
 	every, masks := 3, []byte{0x01}
 	if os.Getenv("HONE_CORRUPTION") == "all" {
 		every, masks = 1, []byte{1, 2, 4, 8, 16, 32, 64, 128, 255}
 	}
+
 	refused, same, segments := 0, 0, 0
 	for name, content := range whole {
 		if !strings.HasSuffix(name, ".wal") {
 			continue
 		}
+
 		segments++
 		for at := 0; at < len(content); at += every {
 			for _, mask := range masks {
 				flip(t, dir+name, at, mask)
 				got, err := read()
 				whole.restore(t, dir, name, at, mask, err)
+
 				if err == nil && got != want {
 					t.Errorf("%s, byte %d ^ %#x: in silence other entries are read", name, at, mask)
 				} else if err != nil && !strings.Contains(err.Error(), dir) {
 					t.Errorf("%s, byte %d ^ %#x: the refusal names no file: %v", name, at, mask, err)
 				}
+
 				if err != nil {
 					refused++
 				} else {
@@ -333,6 +361,7 @@ func TestEveryByteOfSealedSegments(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d segments: refused %d, unharmed %d", segments, refused, same)
 	if segments < 4 || refused == 0 {
 		t.Errorf("%d segments, %d refused", segments, refused)

@@ -94,11 +94,13 @@ func TestFailoverTakesOneElection(t *testing.T) {
 						}
 						c.Network.Heal()
 					}
+
 					c.Network.Partition(old.Name())
 					lost := time.Now()
 					for !slices.ContainsFunc(survivors, func(name string) bool { return c.Members[name].Leading() }) && time.Since(lost) < 5*time.Second {
 						replicatest.AdvanceClock(5 * time.Millisecond)
 					}
+
 					took := time.Since(lost)
 					if elections := c.AwaitLeader(old.Name()).Self().Term - term; took > x.within || elections != 1 {
 						t.Errorf("%d elections in %v, want one within %v", elections, took, x.within)
@@ -122,6 +124,7 @@ func TestNoNeedlessElections(t *testing.T) {
 			c.Network.Heal()
 			replicatest.AdvanceClock(3 * time.Second)
 		}
+
 		l.set(150*time.Millisecond, 150*time.Millisecond)
 		replicatest.AdvanceClock(30 * time.Second)
 		l.set(0, 0)
@@ -143,6 +146,7 @@ func TestVerifyNeedsFreshVotes(t *testing.T) {
 			}
 		})
 	})
+
 	t.Run("responses are in flight", func(t *testing.T) {
 		withLatency(t, 3, func(t *testing.T, c *replicatest.Cluster, l *latency) {
 			leader := c.Leader()

@@ -21,6 +21,7 @@ func applied(t *testing.T, cluster string, version, policies int) (m *machine, s
 	for i := range policies {
 		applyTo(t, m, policy(i))
 	}
+
 	if len(*stops) > 0 {
 		t.Fatal(*stops)
 	}
@@ -28,6 +29,7 @@ func applied(t *testing.T, cluster string, version, policies int) (m *machine, s
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var b strings.Builder
 	if err := frozen.Persist(sink{&b}); err != nil {
 		t.Fatal(err)
@@ -55,14 +57,17 @@ func TestSnapshotRefused(t *testing.T) {
 	if e, ok := applyTo(t, raised, state.Command{RaiseVersion: &state.RaiseVersion{To: 2}}).([]state.Event); !ok || e[0] != (state.VersionRaised{Version: 2}) {
 		t.Fatal(e)
 	}
+
 	frozen, err := raised.Snapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var newer strings.Builder
 	if err := frozen.Persist(sink{&newer}); err != nil {
 		t.Fatal(err)
 	}
+
 	flipped := slices.Clone(good)
 	flipped[len(flipped)/2] ^= 4
 	for name, c := range map[string]struct {
@@ -84,11 +89,13 @@ func TestSnapshotRefused(t *testing.T) {
 			if err == nil || len(*stops) != 1 || !errors.Is(err, (*stops)[0]) {
 				t.Fatalf("restored: %v; stopped: %v", err, *stops)
 			}
+
 			for _, word := range c.words {
 				if !strings.Contains(err.Error(), word) {
 					t.Errorf("%q does not say %q", err, word)
 				}
 			}
+
 			if _, ok := applyTo(t, m, policy(9)).(error); !ok {
 				t.Error("an entry is applied after a snapshot that was not restored")
 			}
@@ -103,6 +110,7 @@ func TestSnapshotRefused(t *testing.T) {
 			}
 		})
 	}
+
 	m, _, stops := applied(t, "ours", 1, 0)
 	if err := m.Restore(io.NopCloser(bytes.NewReader(good))); err != nil || len(*stops) > 0 || len(m.state.Policies()) != 3 {
 		t.Errorf("a good one: %v, %v, %d policies", err, *stops, len(m.state.Policies()))

@@ -28,6 +28,7 @@ func TestLostLogIsRefused(t *testing.T) {
 			if err := os.RemoveAll(filepath.Join(c.Dir, name, "log")); err != nil {
 				t.Fatal(err)
 			}
+
 			m, err := c.Open(name)
 			if err != nil {
 				t.Fatal(err)
@@ -35,14 +36,17 @@ func TestLostLogIsRefused(t *testing.T) {
 			if m.NeverJoined() || m.Bootstrapping() {
 				t.Errorf("%s passes for one that never ran, whose directory can go", name)
 			}
+
 			replicatest.AdvanceClock(10 * time.Second)
 			if m.Leading() {
 				t.Errorf("%s leads a second cluster %s", name, m.Cluster())
 			}
+
 			m.End()
 			if err = <-m.Done; err == nil || !errors.As(err, new(*replica.Damage)) {
 				t.Errorf("%s went on without its log: %v", name, err)
 			}
+
 			m.Done <- nil
 			if name != "n1" {
 				break
@@ -61,6 +65,7 @@ func TestEmptyNodeDoesNotVote(t *testing.T) {
 		if err := c.Leader().Transfer("n1"); err != nil {
 			t.Fatal(err)
 		}
+
 		c.Await("n1 to lead", func() bool { l := c.Leader(); return l != nil && l.Name() == "n1" })
 		id := c.Leader().Cluster()
 		c.Stop("n3")
@@ -70,6 +75,7 @@ func TestEmptyNodeDoesNotVote(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(c.Dir, "n2")); err != nil {
 			t.Fatal(err)
 		}
+
 		c.Options = func(o *replica.Options) { o.Cluster = id }
 		c.Start("n3")
 		c.Start("n2")
@@ -77,6 +83,7 @@ func TestEmptyNodeDoesNotVote(t *testing.T) {
 		if leader := c.Leader(); leader != nil {
 			t.Errorf("%s leads at sequence %d, without what was acknowledged", leader.Name(), leader.Sequence())
 		}
+
 		// With n1 there is a leader, and n2 is told what to do.
 		c.Start("n1")
 		if err := <-c.Members["n2"].Done; !errors.Is(err, loop.ErrConflict) {
@@ -102,12 +109,14 @@ func TestRemovalThatStoppedHalfway(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(c.Dir, gone)); err != nil {
 			t.Fatal(err)
 		}
+
 		c.Start(gone)
 		c.Await(gone+" to be admitted", func() bool {
 			var ok bool
 			c.Leader().View(func(s *state.State) { _, ok = s.Node(gone) })
 			return ok
 		})
+
 		if c.Voters() != 2 {
 			t.Errorf("an empty %s votes", gone)
 		}
@@ -121,6 +130,7 @@ func TestRestoreSnapshotAgain(t *testing.T) {
 	if err := state.New("abc").Snapshot().Encode(&file); err != nil {
 		t.Fatal(err)
 	}
+
 	dir := filepath.Join(t.TempDir(), "raft")
 	if err := os.MkdirAll(filepath.Join(dir+".restoring", "snapshots", "half"), 0o755); err != nil {
 		t.Fatal(err)
@@ -128,6 +138,7 @@ func TestRestoreSnapshotAgain(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(dir, "something"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	lake := &lakeOf{"abc"}
 	if _, err := replica.RestoreSnapshot(t.Context(), dir, "n1", bytes.NewReader(file.Bytes()), lake); !errors.Is(err, loop.ErrConflict) {
 		t.Errorf("got %v", err)
@@ -141,6 +152,7 @@ func TestRestoreSnapshotAgain(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := replica.RestoreSnapshot(t.Context(), dir, "n1", bytes.NewReader(file.Bytes()), lake); err != nil {
 		t.Fatal(err)
 	}
@@ -178,6 +190,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 		if err := frozen.Encode(&file); err != nil {
 			t.Fatal(err)
 		}
+
 		old := c.Leader().Cluster()
 		lake := &lakeOf{old}
 		restore := func(name string, lake replica.Lake) (string, error) {
@@ -189,22 +202,26 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 		if _, err := restore("living", lake); !errors.Is(err, loop.ErrConflict) || lake.owner != old {
 			t.Fatalf("the lake of a cluster that lives was taken: %v", err)
 		}
+
 		leader := c.Leader().Name()
 		c.Stop(leader)
 		replicatest.AdvanceClock(time.Minute)
 		if _, err := restore("running", lake); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "still runs") {
 			t.Errorf("the lake was taken from a node that may write there: %v", err)
 		}
+
 		for name := range c.Members {
 			if name != lost && name != leader {
 				c.Stop(name)
 			}
 		}
+
 		for _, stranger := range []string{"", "somebody"} {
 			if _, err := restore("stranger", &lakeOf{stranger}); !errors.Is(err, loop.ErrConflict) {
 				t.Errorf("the lake of %q was taken: %v", stranger, err)
 			}
 		}
+
 		ids := map[string]bool{old: true}
 		for _, name := range []string{"first", "second"} {
 			id, err := restore(name, lake)
@@ -214,6 +231,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 			if ids[id] || lake.owner != id {
 				t.Errorf("%s is cluster %s, beside %v; the lake is that of %s", name, id, ids, lake.owner)
 			}
+
 			ids[id] = true
 			n, err := replica.New(replica.Options{Dir: filepath.Join(c.Dir, name)})
 			if err != nil {
@@ -222,6 +240,7 @@ func TestRestoreSnapshotFoundsAnotherCluster(t *testing.T) {
 			if n.Bootstrapping() {
 				t.Error("it takes any lake that is nobody's")
 			}
+
 			ctx, end := context.WithCancel(t.Context())
 			err = n.Run(ctx, func(context.Context) error {
 				n.View(func(s *state.State) {

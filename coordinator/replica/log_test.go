@@ -42,17 +42,20 @@ func TestLogOfAnOlderVersion(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(dir, "log"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	bolt := new(metadb.BoltMetaDB)
 	old, err := wal.Open(filepath.Join(dir, "log"), wal.WithMetaStore(bolt), wal.WithLogger(hclog.NewNullLogger()))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, err := range []error{old.StoreLogs(entries(1, 10)), old.SetUint64([]byte("CurrentTerm"), 7),
 		old.Set([]byte("LastVoteCand"), []byte("n1")), old.Close(), bolt.Close()} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for round := range 3 {
 		l, err := openDir(dir)
 		if err != nil {
@@ -64,6 +67,7 @@ func TestLogOfAnOlderVersion(t *testing.T) {
 		if vote, err := l.Get([]byte("LastVoteCand")); err != nil || string(vote) != "n1" {
 			t.Errorf("vote %q, %v", vote, err)
 		}
+
 		last := 10 + 5*uint64(round)
 		for i := uint64(1); i <= last; i++ {
 			var e raft.Log
@@ -71,6 +75,7 @@ func TestLogOfAnOlderVersion(t *testing.T) {
 				t.Errorf("entry %d: %+v, %v", i, e, err)
 			}
 		}
+
 		if l.meta.lastWithoutChecksum() != 10 {
 			t.Errorf("entries without checksum up to %d, want 10", l.meta.lastWithoutChecksum())
 		}
@@ -81,6 +86,7 @@ func TestLogOfAnOlderVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	// The older version must not take it for an empty one.
 	if old, err := wal.Open(filepath.Join(dir, "log"), wal.WithLogger(hclog.NewNullLogger())); err == nil {
 		t.Error("an older version opens it", old.Close())
@@ -98,11 +104,13 @@ func TestLogWithAnOldMeta(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(dir, "log", "meta")
 	older, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, err := range []error{l.SetUint64([]byte("CurrentTerm"), 9), l.StoreLogs(entries(1, 40)), l.Close(), os.WriteFile(path, older, 0o600)} {
 		if err != nil {
 			t.Fatal(err)
@@ -121,6 +129,7 @@ func TestLogGivesBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	in := &raft.Log{Index: 5, Term: 2, Type: raft.LogBarrier, Extensions: []byte("of somebody else")}
 	if err := l.StoreLog(in); err != nil {
 		t.Fatal(err)
@@ -145,11 +154,13 @@ func TestWriteFailsHalfway(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.WAL.Close()
+
 	var why error
 	l.requireRestart = func(err error) { why = err }
 	if err := errors.Join(l.StoreLogs(entries(1, 3)), l.mark.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	// The record of the log's extent cannot be written, but the log can.
 	if err := errors.Join(l.StoreLogs(entries(4, 4)), l.StoreLogs(entries(5, 6))); err != nil || why != nil {
 		t.Errorf("%v; the node stops for %v", err, why)
@@ -167,11 +178,13 @@ func TestWriteFailsAfterCut(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	var why error
 	l.requireRestart = func(err error) { why = err }
 	if err := errors.Join(l.StoreLogs(entries(1, 5)), l.DeleteRange(4, 5), l.StoreLogs(entries(4, 4)), l.DeleteRange(1, 1)); err != nil || why != nil {
 		t.Fatalf("%v; the node stops for %v", err, why)
 	}
+
 	torn := entries(5, 6)
 	torn[1].Index = 9 // refused by the log, as anything is by a full disk
 	if err := l.StoreLogs(torn); err == nil || why != nil {
@@ -180,6 +193,7 @@ func TestWriteFailsAfterCut(t *testing.T) {
 	if err := l.DeleteRange(3, 4); err != nil {
 		t.Fatal(err)
 	}
+
 	torn[0].Index = 3
 	if err := l.StoreLogs(torn); err == nil || !errors.Is(why, errGap) {
 		t.Errorf("%v; the node stops for %v", err, why)
@@ -194,6 +208,7 @@ func TestHalfAVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	term, whom := []byte("LastVoteTerm"), []byte("LastVoteCand")
 	if err := errors.Join(l.SetUint64(term, 3), l.Set(whom, []byte("n2")), l.SetUint64(term, 3)); err != nil {
 		t.Fatal(err)
@@ -219,6 +234,7 @@ func TestHalfFounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		l, err := openDir(dir)
 		if err != nil {
 			t.Fatal(err)
@@ -226,10 +242,12 @@ func TestHalfFounded(t *testing.T) {
 		if err := errors.Join(l.SetUint64([]byte("CurrentTerm"), 1), l.Close(), os.MkdirAll(half, 0o755)); err != nil {
 			t.Fatal(err)
 		}
+
 		started := start(t, n).leading()
 		started.put(1)
 		started.stop()
 	})
+
 	if _, err := os.Stat(half); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("half a snapshot is still there: %v", err)
 	}
@@ -279,11 +297,13 @@ func TestLogReached(t *testing.T) {
 			if err := l.SetUint64([]byte("CurrentTerm"), 3); err != nil {
 				t.Fatal(err)
 			}
+
 			for i := uint64(1); i <= 20; i += 4 {
 				if err := l.StoreLogs(entries(i, i+3)); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			tt.do(t, dir, l)
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
@@ -292,6 +312,7 @@ func TestLogReached(t *testing.T) {
 			if err == nil {
 				defer l.Close()
 			}
+
 			switch {
 			case tt.want == "" && err != nil:
 				t.Errorf("refused: %v", err)
@@ -310,11 +331,13 @@ func TestReachedTorn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i := uint64(1); i <= upTo; i++ {
 			if err := r.advance(i * 100); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		if err := r.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -324,11 +347,13 @@ func TestReachedTorn(t *testing.T) {
 		}
 		return content
 	}
+
 	// Its size may be on disk before any of it.
 	path := filepath.Join(dir, "zeros")
 	if err := os.WriteFile(path, make([]byte, 2*slotSize), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	write(path, 3)
 	for n := uint64(1); n < 6; n++ {
 		before := write(filepath.Join(dir, fmt.Sprint("a", n)), n)
@@ -340,6 +365,7 @@ func TestReachedTorn(t *testing.T) {
 			if err := os.WriteFile(path, torn[:max(cut, len(before))], 0o644); err != nil {
 				t.Fatal(err)
 			}
+
 			r, err := openHighWaterMark(path)
 			if err != nil {
 				t.Fatalf("%d cut at %d: %v", n, cut, err)
@@ -371,10 +397,12 @@ func TestReachedEmpty(t *testing.T) {
 		if err := os.WriteFile(path, tt.content, 0o644); err != nil {
 			t.Fatal(err)
 		}
+
 		r, err := openHighWaterMark(path)
 		if (err != nil) != tt.damaged {
 			t.Errorf("%s: %v", tt.name, err)
 		}
+
 		if err == nil {
 			if r.index() != 0 || r.Close() != nil {
 				t.Errorf("%s: says %d", tt.name, r.index())
@@ -408,6 +436,7 @@ func TestFullDiskBetweenSegments(t *testing.T) {
 	if err := os.Mkdir(path, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	var why error
 	l := &nodeLog{path: path, meta: &logMeta{}, requireRestart: func(err error) { why = err }}
 	var err error
@@ -418,10 +447,12 @@ func TestFullDiskBetweenSegments(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	first, err := filepath.Glob(filepath.Join(path, "*.wal"))
 	if err != nil || len(first) != 1 {
 		t.Fatalf("%v, %v", first, err)
 	}
+
 	var taken []string // where the next file may have to be
 	for base := 2; base < 60; base++ {
 		taken = append(taken, filepath.Join(path, fmt.Sprintf("%020d-%016x.wal", base, 1)))
@@ -429,15 +460,18 @@ func TestFullDiskBetweenSegments(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	last := uint64(0)
 	for err == nil && last < 60 {
 		if err = l.StoreLogs(entries(last+1, last+1)); err == nil {
 			last++
 		}
 	}
+
 	if !errors.Is(err, wal.ErrSealed) || !errors.Is(why, errFull) {
 		t.Fatalf("after %d entries: %v; the node stops for %v", last, err, why)
 	}
+
 	for _, name := range taken {
 		if err := os.Remove(name); err != nil {
 			t.Fatal(err)

@@ -62,6 +62,7 @@ func TestAllNodesMove(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			o := Options{Dir: filepath.Join(dir, fmt.Sprintf("n%d", i+1)), Name: fmt.Sprintf("n%d", i+1), URL: fmt.Sprintf("http://n%d", i+1), Peers: &Peers{Listener: l}, Join: join}
 			if o.Hooks.PeerAPI = d; i > 0 {
 				o.Cluster = cluster
@@ -70,22 +71,27 @@ func TestAllNodesMove(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			d.nodes.Store(o.URL, node)
 			nodes = append(nodes, start(t, node))
 			if cluster == "" {
 				cluster = nodes[0].leading().Cluster()
 			}
 		}
+
 		return nodes
 	}
+
 	await := func(what string, is func() bool) {
 		t.Helper()
 		var end <-chan time.Time // that of the tests
 		if last, ok := t.Deadline(); ok {
 			end = time.After(time.Until(last) - 10*time.Second)
 		}
+
 		tick := time.NewTicker(50 * time.Millisecond)
 		defer tick.Stop()
+
 		for !is() {
 			select {
 			case <-tick.C:
@@ -94,11 +100,13 @@ func TestAllNodesMove(t *testing.T) {
 			}
 		}
 	}
+
 	const any = "127.0.0.1:0"
 	nodes := all("", join, any, any, any)
 	for _, name := range []string{"n2", "n3"} {
 		await(name+" to vote", func() bool { return nodes[0].Promote(t.Context(), name) == nil })
 	}
+
 	nodes[0].put(1)
 	cluster := nodes[0].Cluster()
 	for _, next := range []func() (join, at []string){
@@ -114,6 +122,7 @@ func TestAllNodesMove(t *testing.T) {
 		for _, n := range nodes {
 			n.stop()
 		}
+
 		nodes = all(cluster, join, at...)
 		await("a leader that all can be reached by", func() bool {
 			for _, n := range nodes {
@@ -132,6 +141,7 @@ func TestAllNodesMove(t *testing.T) {
 			return false
 		})
 	}
+
 	// Concurrent admissions can leave a placeholder as the leader's own address. The leader corrects it.
 	var leader *running
 	await("a placeholder as the leader's address", func() bool {
@@ -142,6 +152,7 @@ func TestAllNodesMove(t *testing.T) {
 		leader = nodes[i]
 		return leader.raft.AddNonvoter(raft.ServerID(leader.o.Name), raft.ServerAddress(leader.o.Name), 0, time.Second).Error() == nil
 	})
+
 	await("the leader's address in the configuration", func() bool { return leader.addressInConfiguration(leader.address()) })
 	for _, n := range nodes {
 		n.stop()

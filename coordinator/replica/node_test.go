@@ -156,6 +156,7 @@ func TestLongReplay(t *testing.T) {
 	for i := range 100 {
 		n.put(i)
 	}
+
 	n.stop()
 	o.HangAfter = 2 * time.Second
 	slow, err := New(o)
@@ -174,14 +175,17 @@ func TestSnapshotWhileApplying(t *testing.T) {
 		for i := range 50 {
 			n.put(i)
 		}
+
 		frozen, err := n.machine.Snapshot()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := n.digest()
 		for i := range 50 {
 			n.put(100 + i)
 		}
+
 		var b strings.Builder
 		if err := frozen.Persist(sink{&b}); err != nil {
 			t.Fatal(err)
@@ -268,6 +272,7 @@ func TestTwoNodes(t *testing.T) {
 		if err := <-second.done; err == nil || !strings.Contains(err.Error(), dir) {
 			t.Errorf("the second node's Run: %v", err)
 		}
+
 		second.end()
 		first.put(2)
 		before := first.digest()
@@ -287,9 +292,11 @@ func TestDamagedSnapshot(t *testing.T) {
 		for i := range 20 {
 			n.put(i)
 		}
+
 		if err := n.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
+
 		n.stop()
 		files, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
 		for _, file := range files {
@@ -302,6 +309,7 @@ func TestDamagedSnapshot(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		n = run(t, dir)
 		if err := <-n.done; err == nil {
 			t.Error("a node started with a damaged snapshot")
@@ -317,6 +325,7 @@ func TestLeadership(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		terms, causes, done := make(chan struct{}), make(chan error, 1), make(chan error, 1)
 		go func() {
@@ -327,15 +336,18 @@ func TestLeadership(t *testing.T) {
 				return nil
 			})
 		}()
+
 		<-terms
 		synctest.Wait()
 		if len(causes) != 0 {
 			t.Fatalf("a term ended with %v though nothing was lost", <-causes)
 		}
+
 		// A gain that was acted on already is no loss.
 		if !n.isLeaderIn(n.raft.CurrentTerm()) || n.isLeaderIn(n.raft.CurrentTerm()+1) {
 			t.Error("the node does not know which term it leads")
 		}
+
 		cancel()
 		if err := <-done; err != nil {
 			t.Errorf("Run: %v", err)
@@ -378,6 +390,7 @@ func TestChanges(t *testing.T) {
 			}
 			got <- changes
 		}()
+
 		n.put(1) // changes the state, but not the catalogue
 		synctest.Wait()
 		if len(got) != 0 {
@@ -389,8 +402,10 @@ func TestChanges(t *testing.T) {
 		if changes := <-got; len(changes) != 1 || changes[0].Space == nil || changes[0].Sequence != 1 {
 			t.Errorf("got %+v", changes)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
+
 		if _, err := n.Changes(ctx, 1, 10); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
@@ -452,11 +467,13 @@ func TestLogOnDisk(t *testing.T) {
 		for i := range 10 {
 			n.put(i)
 		}
+
 		n.stop()
 		log, err := wal.Open(filepath.Join(dir, "log"), wal.WithMetaStore(new(logMeta)))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		found := map[string]bool{}
 		first, _ := log.FirstIndex()
 		last, _ := log.LastIndex()
@@ -468,16 +485,19 @@ func TestLogOnDisk(t *testing.T) {
 			if l.Type != raft.LogCommand {
 				continue
 			}
+
 			e, err := state.DecodeEntry(l.Data)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, c := range e.Commands {
 				if c.PutPolicy != nil {
 					found[c.PutPolicy.Policy.Name] = true
 				}
 			}
 		}
+
 		if len(found) != 10 {
 			t.Errorf("found %v", found)
 		}
@@ -498,6 +518,7 @@ func TestTermThatCannotBeNoted(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
 		t.Fatal(err)
 	}
+
 	// The node follows the leader of a later term, and records that term first.
 	_, other := raft.NewInmemTransport("n2")
 	other.Connect("n1", transport)

@@ -68,10 +68,12 @@ func (a *authority) write(dir string, ip net.IP) *Certificates {
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	for _, x := range []struct {
 		path, kind string
 		bytes      []byte
@@ -90,10 +92,12 @@ func echo(t *testing.T, c *Certificates) *stream {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s, err := newStream(&Peers{Listener: listener, Certificates: c}, handshake{"a", "n1"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() { s.Close() })
 	go func() {
 		for {
@@ -116,6 +120,7 @@ func say(conn net.Conn, err error) error {
 		return err
 	}
 	defer conn.Close()
+
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Minute)); err != nil {
 		return err
 	}
@@ -141,6 +146,7 @@ func TestPeersKnowEachOther(t *testing.T) {
 	if err := dial(own.write(t.TempDir(), here)); err != nil {
 		t.Errorf("a node of the cluster: %v", err)
 	}
+
 	other := &stream{self: handshake{cluster: "b"}, certificates: own.write(t.TempDir(), here)}
 	if say(other.Dial(to, 5*time.Second)) == nil {
 		t.Error("a node of another cluster, signed by the same authority, was let in")
@@ -154,6 +160,7 @@ func TestPeersKnowEachOther(t *testing.T) {
 	if say((&stream{self: handshake{cluster: "a"}, certificates: own.write(t.TempDir(), here)}).Dial("n2@"+raft.ServerAddress(server.Addr().String()), 5*time.Second)) == nil {
 		t.Error("a node was taken for another one that was there")
 	}
+
 	pool := x509.NewCertPool()
 	pool.AddCert(own.certificate)
 	anonymous, err := tls.Dial("tcp", server.Addr().String(), &tls.Config{RootCAs: pool})
@@ -163,6 +170,7 @@ func TestPeersKnowEachOther(t *testing.T) {
 	if err == nil {
 		t.Error("a node without a certificate was let in")
 	}
+
 	elsewhere := echo(t, own.write(t.TempDir(), net.IPv4(10, 9, 8, 7)))
 	to = raft.ServerAddress("n1@" + elsewhere.Addr().String())
 	if dial(own.write(t.TempDir(), here)) == nil {
@@ -179,6 +187,7 @@ func TestPeersAreNotThisNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer l.Close()
+
 		s, err := newStream(&Peers{Listener: l}, handshake{"a", "n1"})
 		if err != nil {
 			t.Fatal(err)
@@ -198,6 +207,7 @@ func TestClientsAreNoPeers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		answer, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatal(err)
@@ -225,6 +235,7 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	if err := try(); err != nil {
 		t.Fatal(err)
 	}
+
 	// Halfway: a certificate that does not fit its key.
 	key, err := os.ReadFile(filepath.Join(serverDir, "node.key"))
 	if err != nil {
@@ -239,11 +250,13 @@ func TestCertificatesAreReadAgain(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(serverDir, "node.key"), key, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	second.write(serverDir, here)
 	later(t, serverDir)
 	if try() == nil {
 		t.Error("the server shows its old certificate")
 	}
+
 	second.write(clientDir, here)
 	later(t, clientDir)
 	if err := try(); err != nil {
@@ -281,6 +294,7 @@ func TestCertificatesRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if _, err := newStream(&Peers{Listener: listener, Certificates: c}, handshake{"a", "n1"}); err == nil {
 			t.Errorf("%s: accepted", name)
 		} else if errors.Is(err, os.ErrNotExist) != (name == "missing") {
@@ -296,8 +310,10 @@ func TestPeersAreAddressedDuringApply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n.machine.mu.Lock()
 	defer n.machine.mu.Unlock()
+
 	at := make(chan raft.ServerAddress, 1)
 	go func() { at <- namedTransport{n: n}.resolve("n2", "host:1") }()
 	select {

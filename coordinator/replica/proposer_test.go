@@ -18,6 +18,7 @@ func TestGroupCommit(t *testing.T) {
 		n := run(t, dir).leading()
 		const commands = 1000
 		before := n.raft.LastIndex()
+
 		errs := make(chan error, commands)
 		for i := range commands {
 			go func() {
@@ -25,6 +26,7 @@ func TestGroupCommit(t *testing.T) {
 				errs <- err
 			}()
 		}
+
 		for range commands {
 			if err := <-errs; err != nil {
 				t.Fatal(err)
@@ -45,16 +47,19 @@ func TestPack(t *testing.T) {
 		c.PutPolicy.Document = strings.Repeat("#", bytes)
 		return c
 	}
+
 	propose := func(commands ...state.Command) (group []proposal) {
 		for i := range commands {
 			group = append(group, proposal{command: commands[i], reply: make(chan result, 1)})
 		}
 		return group
 	}
+
 	unreadable := policy(1)
 	unreadable.PutSpace = &state.PutSpace{} // two kinds in one
 	infinite := policy(2)
 	infinite.PutPolicy.Policy.Floor = 1 / zero
+
 	for _, c := range []struct {
 		name    string
 		group   []proposal
@@ -78,14 +83,17 @@ func TestPack(t *testing.T) {
 				}
 				sizes = append(sizes, len(e.batch))
 			}
+
 			if fmt.Sprint(sizes) != fmt.Sprint(c.entries) {
 				t.Errorf("entries of %v commands, want %v", sizes, c.entries)
 			}
+
 			for i, p := range c.group {
 				refused := false
 				for _, r := range c.refused {
 					refused = refused || r == i
 				}
+
 				select {
 				case a := <-p.reply:
 					if _, ok := errors.AsType[*loop.Error](a.err); !refused || !ok || errors.Is(a.err, loop.ErrUnavailable) {
@@ -119,6 +127,7 @@ func TestProposeErrors(t *testing.T) {
 				t.Errorf("got %v, want a refusal as %v", err, c.kind)
 			}
 		}
+
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := n.Propose(ended, policy(1)); err != nil && (!errors.Is(err, loop.ErrUnavailable) || !errors.Is(err, context.Canceled)) {
@@ -148,15 +157,18 @@ func TestStopUnderLoad(t *testing.T) {
 				answered <- err
 			}()
 		}
+
 		if err := <-answered; err != nil {
 			t.Fatal(err)
 		}
+
 		n.stop()
 		for range commands - 1 {
 			if err := <-answered; err != nil && !errors.Is(err, loop.ErrUnavailable) {
 				t.Errorf("got %v", err)
 			}
 		}
+
 		n = run(t, dir).leading()
 		n.View(func(s *state.State) {
 			for range len(acknowledged) {

@@ -20,6 +20,7 @@ func TestRaftLog(t *testing.T) {
 			}
 			return out.String()
 		}
+
 		failed := "[ERROR] raft: failed to heartbeat to: peer=127.0.0.1:7011 backoff time=500ms error=refused\n"
 		if told := say(failed); !strings.Contains(told, "level=WARN") || !strings.Contains(told, "raft: failed to heartbeat") {
 			t.Errorf("told %q", told)
@@ -33,6 +34,7 @@ func TestRaftLog(t *testing.T) {
 		if told := say("[WARN]  raft: heartbeat timeout reached\n"); !strings.Contains(told, "level=INFO") {
 			t.Errorf("told %q", told)
 		}
+
 		pause(repeatAfter)
 		if say(failed) == "" {
 			t.Error("not told after a minute")

@@ -29,6 +29,7 @@ func TestSilentNodes(t *testing.T) {
 		if n := c.Voters(); n != 5 {
 			t.Errorf("%d of 5 vote", n)
 		}
+
 		c.Start(down)
 		c.AwaitConverged()
 		c.Stop(down)
@@ -51,6 +52,7 @@ func TestToleranceFollowsRemovals(t *testing.T) {
 			return all
 		}
 		c.Await("all to be healthy", func() bool { return members().Tolerate == 2 })
+
 		for _, want := range []int{1, 1, 0} {
 			all := members().Members
 			gone := all[slices.IndexFunc(all, func(m api.Member) bool { return m.Role == "voter" })]
@@ -98,6 +100,7 @@ func TestJoinFromTheWrongPlace(t *testing.T) {
 		if err := <-m.Done; !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "--advertise") {
 			t.Errorf("got %v", err)
 		}
+
 		m.Done <- nil
 		if all, err := c.Leader().Members(); err != nil || len(all.Members) != 1 {
 			t.Errorf("%+v, %v", all, err)
@@ -114,6 +117,7 @@ func TestTwoNodes(t *testing.T) {
 		if n := c.Voters(); n != 1 {
 			t.Errorf("%d of two vote", n)
 		}
+
 		c.Stop("n2")
 		replicatest.AdvanceClock(time.Minute)
 		c.Put(1)
@@ -135,13 +139,16 @@ func TestFormerAddress(t *testing.T) {
 				followers = append(followers, name)
 			}
 		}
+
 		follower := followers[1]
+
 		// The nodes that move no longer replicate at their old addresses. If they did, raft 1.8.0 would read a peer's ID
 		// without its lock (updateLastAppended) while the address changes, which the race detector reports.
 		for _, name := range followers[:2] {
 			c.Stop(name)
 			c.Network.Serve(name, c.Members[name].Node) // its status stays available
 		}
+
 		c.Put(1)
 		replicatest.AdvanceClock(5 * time.Second)
 		for i, to := range []string{"elsewhere", followers[0]} { // where the first was is the second now
@@ -152,12 +159,14 @@ func TestFormerAddress(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		o := replica.Options{Dir: t.TempDir(), Name: "n6", URL: "http://n6", Cluster: leader.Cluster()}
 		_, o.Hooks.Transport = raft.NewInmemTransport(raft.ServerAddress(follower))
 		next, err := replica.New(o)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.Network.Serve("n6", next)
 		about := next.Self()
 		if err := leader.Admit(t.Context(), leader.Cluster(), state.Node{Name: about.Name, Instance: about.Instance,
@@ -180,6 +189,7 @@ func TestAddressOfWhoIsBackSoon(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.Network.Serve("n6", next)
 		about := next.Self()
 		who := state.Node{Name: about.Name, Instance: about.Instance, URL: about.URL, Address: about.Address, Version: about.Version}
@@ -187,6 +197,7 @@ func TestAddressOfWhoIsBackSoon(t *testing.T) {
 		if err := leader.Admit(t.Context(), leader.Cluster(), who); !errors.Is(err, loop.ErrUnavailable) || !strings.Contains(err.Error(), "recently used") {
 			t.Errorf("at once: %v", err)
 		}
+
 		replicatest.AdvanceClock(time.Minute)
 		_ = leader.Admit(t.Context(), leader.Cluster(), who) // raft calls the other one so for good
 		leader.View(func(s *state.State) {
@@ -239,6 +250,7 @@ func TestPromoteWhoIsNotThere(t *testing.T) {
 		if err := c.Leader().Promote(t.Context(), "n2"); !errors.Is(err, loop.ErrConflict) || !strings.Contains(err.Error(), "does not answer") {
 			t.Errorf("got %v", err)
 		}
+
 		c.Put(1)
 		c.Start("n2")
 		c.Await("n2 to vote", func() bool { return c.Leader().Promote(t.Context(), "n2") == nil })

@@ -35,12 +35,14 @@ func logUntilSealed(t *testing.T, dir string, meta types.MetaStore, removed uint
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for {
 		if removed > 0 && last == removed+1 {
 			if err := log.DeleteRange(1, removed); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		last++
 		if err := log.StoreLog(sealedEntry(last)); errors.Is(err, wal.ErrSealed) {
 			last--
@@ -49,6 +51,7 @@ func logUntilSealed(t *testing.T, dir string, meta types.MetaStore, removed uint
 			t.Fatal(err)
 		}
 	}
+
 	if err := log.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -67,17 +70,20 @@ func TestKilledBetweenSealAndRotation(t *testing.T) {
 		if err != nil || len(files) != 1 {
 			t.Fatalf("%v, %v", files, err)
 		}
+
 		// The last sector with anything in it never reached the disk.
 		b, err := os.ReadFile(files[0])
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		end := len(bytes.TrimRight(b, "\x00"))
 		clear(b[(end-1)/512*512:])
 		if err := os.WriteFile(files[0], b, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, tc := range []struct {
 		name    string
 		torn    bool
@@ -91,6 +97,7 @@ func TestKilledBetweenSealAndRotation(t *testing.T) {
 				tear(t, dir)
 				least = last - 5 // what was appended with the seal was not acknowledged, nor what shared its sector here
 			}
+
 			// It may die again, at any step of that.
 			for range 3 {
 				meta := new(metadb.BoltMetaDB)
@@ -101,22 +108,26 @@ func TestKilledBetweenSealAndRotation(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			for range 2 {
 				log, err := wal.Open(dir, wal.WithSegmentSize(4096), wal.WithMetaStore(recoveringMetaStore{MetaStore: new(metadb.BoltMetaDB)}))
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				first, _ := log.FirstIndex()
 				has, err := log.LastIndex()
 				if err != nil || first != tc.removed+1 || has < least {
 					t.Fatalf("the log has %d to %d of %d to %d, %v", first, has, tc.removed+1, least, err)
 				}
+
 				for i := first; i <= has; i++ {
 					var got raft.Log
 					if err := log.GetLog(i, &got); err != nil || !bytes.Equal(got.Data, sealedEntry(i).Data) {
 						t.Errorf("entry %d is %q, %v", i, got.Data, err)
 					}
 				}
+
 				for range 100 { // fills this segment too, and others
 					has++
 					if err := log.StoreLog(sealedEntry(has)); err != nil {

@@ -18,6 +18,7 @@ func TestSnapshotHalfRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, wire := raft.NewInmemTransport("n1")
 	var ids []string
 	for index := uint64(9); index < 12; index++ { // by name alone, 10 would come before 9
@@ -33,6 +34,7 @@ func TestSnapshotHalfRemoved(t *testing.T) {
 		}
 		ids = append(ids, sink.ID())
 	}
+
 	folder := func(i int) string { return filepath.Join(dir, "snapshots", ids[i]) }
 	if _, err := os.Stat(folder(0)); !os.IsNotExist(err) {
 		t.Fatalf("raft keeps more than two: %v", err)
@@ -46,6 +48,7 @@ func TestSnapshotHalfRemoved(t *testing.T) {
 	if index, _ := s.newest(); index != 11 {
 		t.Errorf("the newest is of entry %d", index)
 	}
+
 	if _, err := os.Stat(folder(1)); !os.IsNotExist(err) {
 		t.Errorf("half a snapshot is still there: %v", err)
 	}

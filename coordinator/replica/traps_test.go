@@ -125,13 +125,16 @@ func TestSnapshotOverAConflict(t *testing.T) {
 				for range tt.unheard {
 					a.raft.Apply([]byte("unheard"), 0)
 				}
+
 				b, _ := c.leader(a)
 				for range 3 {
 					b.apply(t, "heard")
 				}
+
 				if err := b.raft.Snapshot().Error(); err != nil {
 					t.Fatal(err)
 				}
+
 				c.net.heal()
 				c.run(5 * time.Second)
 				b.apply(t, "last")
@@ -166,15 +169,18 @@ func TestConflictRightBehindASnapshot(t *testing.T) {
 				a, _ := c.leader()
 				a.apply(t, "first")
 				c.agree(c.nodes...)
+
 				for _, n := range c.nodes {
 					if err := n.raft.Snapshot().Error(); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				c.net.cut(a.name, nil)
 				for range 3 {
 					a.raft.Apply([]byte("unheard"), 0)
 				}
+
 				b, _ := c.leader(a)
 				b.apply(t, "heard")
 				c.net.heal()
@@ -220,10 +226,12 @@ func TestLateSnapshot(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				bytes, err := io.ReadAll(in)
 				if err = errors.Join(err, in.Close()); err != nil {
 					t.Fatal(err)
 				}
+
 				a.apply(t, "2")
 				a.apply(t, "3")
 				c.agree(c.nodes...)
@@ -276,6 +284,7 @@ func TestSnapshotBeforeWhatWasAcknowledged(t *testing.T) {
 				if err := a.raft.Snapshot().Error(); err != nil {
 					t.Fatal(err)
 				}
+
 				a.apply(t, "two")
 				a.apply(t, "three")
 				c.agree(c.nodes...)
@@ -284,6 +293,7 @@ func TestSnapshotBeforeWhatWasAcknowledged(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				b.log.(*disk).full.Store(true)
 				a.apply(t, "four") // a and the other one commit it
 				for range 100 {
@@ -292,10 +302,12 @@ func TestSnapshotBeforeWhatWasAcknowledged(t *testing.T) {
 						break
 					}
 				}
+
 				synctest.Wait()
 				if b.journal.installs() == 0 {
 					t.Fatal("no snapshot was installed")
 				}
+
 				var entry raft.Log
 				if err := b.log.GetLog(acknowledged, &entry); (err != nil) != tt.forgets {
 					t.Errorf("b acknowledged entry %d; when it reads it now: %v", acknowledged, err)
@@ -303,6 +315,7 @@ func TestSnapshotBeforeWhatWasAcknowledged(t *testing.T) {
 				if tt.forgets {
 					return // what follows is raft's panic, or the loop from above
 				}
+
 				b.log.(*disk).full.Store(false)
 				want := []string{"one", "two", "three", "four"}
 				if got := c.agree(c.nodes...); !slices.Equal(got, want) {
@@ -330,11 +343,13 @@ func TestStockLeaderWithAHangingDisk(t *testing.T) {
 		hung := a.raft.Apply([]byte("two"), 0)
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
+
 		for _, n := range others {
 			if n.raft.State() != raft.Follower || n.raft.Leader() != raft.ServerAddress(a.name) {
 				t.Errorf("%s is %v and follows %q", n.name, n.raft.State(), n.raft.Leader())
 			}
 		}
+
 		if a.raft.State() != raft.Leader {
 			t.Errorf("a is %v: raft watches over the disk now, and our watchdog may go", a.raft.State())
 		}

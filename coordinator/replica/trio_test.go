@@ -55,6 +55,7 @@ func newTrio(t *testing.T, p parts) *trio {
 	for _, name := range []raft.ServerID{"a", "b", "c"} {
 		voters.Servers = append(voters.Servers, raft.Server{ID: name, Address: raft.ServerAddress(name)})
 	}
+
 	for _, server := range voters.Servers {
 		n := &replica{name: server.ID, config: raft.DefaultConfig(), journal: &journal{}, stale: make(chan error, 1)}
 		n.config.LocalID = server.ID
@@ -62,11 +63,13 @@ func newTrio(t *testing.T, p parts) *trio {
 		if p.config != nil {
 			p.config(n.config)
 		}
+
 		if p.stores != nil {
 			p.stores(t, n)
 		} else {
 			inMemory(t, n)
 		}
+
 		n.connect = func() raft.Transport {
 			var transport raft.Transport = raft.NewNetworkTransportWithLogger(streams.listen(server.Address), 3, 10*time.Second, hclog.NewNullLogger())
 			if p.transport != nil {
@@ -78,9 +81,11 @@ func newTrio(t *testing.T, p parts) *trio {
 		if err := raft.BootstrapCluster(n.config, n.log, n.stable, n.snapshots, n.transport, voters); err != nil {
 			t.Fatal(err)
 		}
+
 		trio.nodes = append(trio.nodes, n)
 		n.start(t)
 	}
+
 	t.Cleanup(func() {
 		for _, n := range trio.nodes {
 			n.stop(t)
@@ -101,11 +106,13 @@ func onDisk(t *testing.T, n *replica) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := store.Close(); err != nil {
 			t.Error(err)
 		}
 	})
+
 	n.log, n.stable = store, store
 	if n.snapshots, err = raft.NewFileSnapshotStoreWithLogger(dir, 2, n.config.Logger); err != nil {
 		t.Fatal(err)
@@ -119,10 +126,12 @@ func ours(t *testing.T, n *replica) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	store, err := openLog(dir, snapshots, func(err error) { n.stale <- err }, n.config.Logger)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		if err := store.Close(); err != nil {
 			t.Error(err)
@@ -174,6 +183,7 @@ func (c *trio) leader(but ...*replica) (leader *replica, others []*replica) {
 		}
 		time.Sleep(time.Millisecond)
 	}
+
 	c.t.Fatal("nobody leads after 10 s")
 	return nil, nil
 }
@@ -361,10 +371,12 @@ func (e *pipeEnd) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	e.all.mu.Lock()
 	there := e.all.listening[address]
 	e.all.mu.Unlock()
+
 	near, far := net.Pipe()
 	e.mu.Lock()
 	e.near = append(e.near, near)
 	e.mu.Unlock()
+
 	select {
 	case there.dialled <- far:
 		return near, nil

@@ -20,6 +20,7 @@ func TestUpgradeOfOne(t *testing.T) {
 				t.Errorf("version %d, want %d", got, version)
 			}
 		}
+
 		n := runWith(t, Options{Dir: dir, MaxVersion: 1})
 		at(n, 1)
 		n.put(1)
@@ -32,6 +33,7 @@ func TestUpgradeOfOne(t *testing.T) {
 		if err := <-old.done; !errors.As(err, new(*state.VersionError)) {
 			t.Errorf("an old build: %v", err)
 		}
+
 		old.end()
 		n = run(t, dir)
 		at(n, state.LatestVersion)

@@ -25,6 +25,7 @@ func TestHangingDisk(t *testing.T) {
 				}
 			}
 		}
+
 		c.Grow(3)
 		c.Put(0)
 		leader := c.Leader()
@@ -41,12 +42,14 @@ func TestHangingDisk(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "disk hangs") {
 			t.Errorf("the leader's Run: %v", err)
 		}
+
 		if took := time.Since(began); took > time.Minute {
 			t.Errorf("it took %v", took)
 		}
 		if err := <-proposed; err == nil {
 			t.Error("what never was written was acknowledged")
 		}
+
 		// A process would have ended, and with it what raft still sends.
 		c.Network.Partition(leader.Name())
 		c.Network.Serve(leader.Name(), nil)

@@ -21,6 +21,7 @@ func TestAutoscaling(t *testing.T) {
 		p.Current = count
 		return p
 	}
+
 	// A sample takes 1 s on an H100 and 2 s on an L40S; an hour's work is 3600 samples.
 	for name, c := range map[string]struct {
 		samples  uint64
@@ -45,6 +46,7 @@ func TestAutoscaling(t *testing.T) {
 		s := New(Options{})
 		s.rates.observe("H100", "g", 1, 1000, 1)
 		s.rates.observe("L40S", "g", 1, 2000, 1)
+
 		if c.samples > 0 {
 			r := run("c", 1, 0, c.samples)
 			r.Generator = "g"
@@ -55,6 +57,7 @@ func TestAutoscaling(t *testing.T) {
 			}
 			s.SetTerms("c", terms, start)
 		}
+
 		if got := s.AutoscaleProblem(c.pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v machines, want %v", name, got, c.want)
 		}
@@ -88,6 +91,7 @@ func TestAutoscalingIsEven(t *testing.T) {
 			s.Offer(r, start)
 			s.SetTerms(campaign, Terms{Remaining: r.Count, Deadline: start.Add(hours * time.Hour)}, start)
 		}
+
 		pools := []Pool{{Pool: loop.Pool{Price: 3}, Type: "H100", Max: 50}, {Pool: loop.Pool{Price: 1}, Type: "H100", Max: c.cheap}}
 		if got := s.AutoscaleProblem(pools, time.Hour, start).Solve(); !slices.Equal(got, c.want) {
 			t.Errorf("with %d cheap machines %v, want %v", c.cheap, got, c.want)

@@ -29,12 +29,15 @@ func TestAfford(t *testing.T) {
 	if s.Reserved("c") != 0 {
 		t.Errorf("%d ms are reserved for what is staged", s.Reserved("c"))
 	}
+
 	s.Done(first[0].Unit, at(1))
+
 	// 9 s pay for five leases of 10 x 100 ms, of which each may take twice as much.
 	units := leased("a", 9, 5)
 	if s.Reserved("c") != 10_000 {
 		t.Errorf("%d ms are reserved", s.Reserved("c"))
 	}
+
 	leased("b", 9, 0)
 	s.Failed(units[0].Unit, "a", at(1))
 	leased("b", 9, 1) // of hardware of which nothing is known, but of others
@@ -51,6 +54,7 @@ func TestAfford(t *testing.T) {
 	if s.Reserved("c") != 0 {
 		t.Errorf("%d ms are reserved of what is forgotten", s.Reserved("c"))
 	}
+
 	// A worker that comes back with what it holds has it, whatever is left.
 	held := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 10}
 	back := maker("a", "H100", "g")

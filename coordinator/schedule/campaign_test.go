@@ -38,6 +38,7 @@ func TestNoneLaterThanByEqualShares(t *testing.T) {
 					there++
 				}
 			}
+
 			for i := range n {
 				if arrives[i] <= now && equal[i] > 0 {
 					if equal[i] -= 1 / float64(there); equal[i] <= 1e-9 {
@@ -62,17 +63,20 @@ func TestNoneLaterThanByEqualShares(t *testing.T) {
 					s.Offer(r, at(float64(now)))
 				}
 			}
+
 			leases := s.Next("a", 1, at(float64(now)))
 			if len(leases) == 0 {
 				now++
 				continue
 			}
+
 			now += unit
 			u := leases[0].Unit
 			s.Done(u, at(float64(now)))
 			i := int(u.Campaign[0] - 'a')
 			left[i] -= u.Count
 			s.SetTerms(u.Campaign, Terms{Remaining: uint64(left[i])}, at(float64(now)))
+
 			if left[i] == 0 {
 				open--
 				// A second's play is rounded, and a campaign may come while a unit is made.
@@ -112,6 +116,7 @@ func TestDeadline(t *testing.T) {
 		s.review()
 		return s
 	}
+
 	for _, c := range []struct {
 		what          string
 		first, second time.Duration
@@ -126,6 +131,7 @@ func TestDeadline(t *testing.T) {
 			t.Errorf("%s: %s is served first, want %s", c.what, got, c.want)
 		}
 	}
+
 	s := set(4*time.Hour, 5*time.Hour)
 	s.Next("a", 1, at(1)) // the small one
 	if got := s.Next("a", 1, at(4*3600-1200))[0].Unit.Campaign; got != "first" {

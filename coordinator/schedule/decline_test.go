@@ -10,6 +10,7 @@ func TestDeclinedUnitIsNotLeasedAgainAtOnce(t *testing.T) {
 	for i := range 3 {
 		s.Offer(run("failing", 1, uint64(2*i), 1), at(0))
 	}
+
 	s.Failed(s.Next("w", 1, at(0))[0].Unit, "w", at(0))
 	s.Returned(s.Next("w", 1, at(0))[0].Unit, "w", at(0))
 	s.Offer(run("sound", 1, 0, 1), at(0))

@@ -13,6 +13,7 @@ func planned(t *testing.T) (*Schedule, []string) {
 	t.Helper()
 	s := New(Options{})
 	names := crowd(s, 8, "g", "h")
+
 	for _, g := range []string{"g", "h"} {
 		s.Loaded(g, 90_000)
 		r := run("of "+g, 1, 0, 4000)
@@ -30,9 +31,11 @@ func TestPoolShrinksToZero(t *testing.T) {
 	for _, name := range names {
 		s.Next(name, 2, at(1))
 	}
+
 	for _, name := range names {
 		s.Leave(name, at(2))
 	}
+
 	now := at(2)
 	for turns := 0; ; turns++ {
 		due, ok := s.NextEvent()
@@ -42,12 +45,14 @@ func TestPoolShrinksToZero(t *testing.T) {
 		if turns == 100 {
 			t.Fatal("the schedule is due again and again")
 		}
+
 		now = later(now, due)
 		s.Expire(now)
 		if p := s.Problem(now); p != nil {
 			t.Fatal("there is a plan for nobody")
 		}
 	}
+
 	last := maker("last", "H100", "g", "h")
 	s.Join(last, now)
 	for made := 0; made < 8000; {
@@ -76,18 +81,22 @@ func TestClockJumps(t *testing.T) {
 			}
 		}
 	}
+
 	if len(held) != len(names) {
 		t.Fatalf("%d workers have %d units", len(names), len(held))
 	}
+
 	s.Staged(first, names[0], 1000, at(-7200)) // before it was begun
 	s.Done(first, at(-7200))
 	delete(held, first)
+
 	ahead := start.AddDate(20, 0, 0)
 	for _, g := range s.Expire(ahead) {
 		if !held[g.Lease.Unit] {
 			t.Errorf("%s has ended, which nobody had", g.Lease.Unit.ID())
 		}
 	}
+
 	for range 2 {
 		for _, name := range names {
 			for _, l := range s.Next(name, 1, ahead) {
@@ -95,6 +104,7 @@ func TestClockJumps(t *testing.T) {
 			}
 		}
 	}
+
 	if len(held) > 0 {
 		t.Errorf("%d units are not leased again", len(held))
 	}
@@ -114,6 +124,7 @@ func TestThousandSmallCampaigns(t *testing.T) {
 		s.Offer(r, start)
 		s.SetTerms(r.Campaign, Terms{Remaining: 50}, start)
 	}
+
 	left, loads := 50_000, 0
 	on := make(map[string]string)
 	for turn := 0; left > 0; turn++ {
@@ -121,6 +132,7 @@ func TestThousandSmallCampaigns(t *testing.T) {
 		if p := s.Problem(now); p != nil {
 			s.ApplyPlan(p.Solve(), now)
 		}
+
 		for _, name := range names {
 			for _, l := range s.Next(name, 1, now) {
 				if on[name] != l.Generator {
@@ -133,10 +145,12 @@ func TestThousandSmallCampaigns(t *testing.T) {
 				left -= l.Unit.Count
 			}
 		}
+
 		if turn == 125 { // 50 turns are the least
 			t.Fatalf("%d samples are left after 125 turns of 20 workers", left)
 		}
 	}
+
 	if loads > 40 {
 		t.Errorf("20 workers have loaded %d times", loads)
 	}

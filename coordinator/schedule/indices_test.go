@@ -23,6 +23,7 @@ func TestIndicesAgainstMap(t *testing.T) {
 			} else {
 				s.remove(first, end)
 			}
+
 			for i := first; i < end; i++ {
 				if put {
 					twin[i] = true
@@ -30,12 +31,14 @@ func TestIndicesAgainstMap(t *testing.T) {
 					delete(twin, i)
 				}
 			}
+
 			if s.n != uint64(len(twin)) {
 				t.Fatalf("%d members, want %d", s.n, len(twin))
 			}
 			if len(twin) == 0 && len(s.pages) != 0 {
 				t.Fatalf("an empty set holds %d pages", len(s.pages))
 			}
+
 			a, b = at.Draw(t, "from"), at.Draw(t, "to")
 			first, end = base+min(a, b), base+max(a, b)
 			limit := rapid.Uint64Range(1, 200).Draw(t, "limit")
@@ -44,13 +47,16 @@ func TestIndicesAgainstMap(t *testing.T) {
 			for wantFrom < end && !twin[wantFrom] {
 				wantFrom++
 			}
+
 			wantTo := wantFrom
 			for wantTo < end && twin[wantTo] && wantTo-wantFrom < limit {
 				wantTo++
 			}
+
 			if ok != (wantFrom < end) || ok && (from != wantFrom || to != wantTo) {
 				t.Fatalf("next of [%d,%d) = %d,%d,%v; want %d,%d", first, end, from, to, ok, wantFrom, wantTo)
 			}
+
 			covered := make(map[uint64]bool)
 			last := first
 			eachRun(first, end, s.word, func(from, to uint64) {
@@ -62,6 +68,7 @@ func TestIndicesAgainstMap(t *testing.T) {
 				}
 				last = to
 			})
+
 			for i := first; i < end; i++ {
 				if covered[i] != twin[i] {
 					t.Fatalf("runs of [%d,%d): index %d is %v", first, end, i, covered[i])

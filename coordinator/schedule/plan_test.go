@@ -44,6 +44,7 @@ func TestPlanSuitsHardware(t *testing.T) {
 		r.Generator = g
 		s.Offer(r, start)
 	}
+
 	plan(t, s, start)
 	for turn := range 3 {
 		for i, name := range names {
@@ -67,6 +68,7 @@ func TestPlanKeepsDeadlines(t *testing.T) {
 		s.Offer(r, start)
 		s.SetTerms(campaign, Terms{Remaining: r.Count, Deadline: at(due)}, start)
 	}
+
 	plan(t, s, start)
 	most := 0
 	for _, assignments := range s.assignments {
@@ -82,6 +84,7 @@ func TestPlanKeepsDeadlines(t *testing.T) {
 func TestPlanIsSteady(t *testing.T) {
 	s := New(Options{})
 	names := crowd(s, 40, "a", "b", "c", "d")
+
 	each := map[string]map[string]int64{"H100": {}, "L40S": {}}
 	for i, g := range []string{"a", "b", "c", "d"} {
 		r := run("of "+g, 1, 0, uint64(10_000*(i+1)))
@@ -93,6 +96,7 @@ func TestPlanIsSteady(t *testing.T) {
 			s.rates.observe(hwType, g, 1, each[hwType][g], 1)
 		}
 	}
+
 	plan(t, s, start)
 	moves, now := 0, start
 	for turn := range 20 {
@@ -108,9 +112,11 @@ func TestPlanIsSteady(t *testing.T) {
 				s.Done(l.Unit, now)
 			}
 		}
+
 		now = now.Add(replanInterval)
 		plan(t, s, now)
 	}
+
 	if moves > len(names)/4 {
 		t.Errorf("%d workers had to load another model though nothing has changed", moves)
 	}
@@ -125,6 +131,7 @@ func TestPlanLeavesOutWhatIsSmall(t *testing.T) {
 		r.Generator = g
 		s.Offer(r, start)
 	}
+
 	plan(t, s, start)
 	small := run("small", 1, 0, 50)
 	small.Generator = "i"
@@ -148,9 +155,11 @@ func TestFirstPlanIsAwaited(t *testing.T) {
 		r.Generator = g
 		s.Offer(r, start)
 	}
+
 	if !s.PlanPending(start) {
 		t.Error("nobody waits for the first plan")
 	}
+
 	p := s.Problem(start)
 	if !s.PlanPending(start) {
 		t.Error("nobody waits while it is made")
@@ -171,6 +180,7 @@ func TestPlanTriesEverything(t *testing.T) {
 		s.Offer(r, start)
 		s.SetTerms(r.Campaign, Terms{Remaining: samples, Deadline: at(3000)}, start)
 	}
+
 	plan(t, s, start)
 	makes := make(map[string]int)
 	for _, name := range names {
@@ -181,14 +191,17 @@ func TestPlanTriesEverything(t *testing.T) {
 			}
 		}
 	}
+
 	for of, want := range map[string]int{"H100 g": 15, "L40S g": 15, "H100 h": 5, "L40S h": 5} {
 		if makes[of] != want {
 			t.Errorf("%d workers make %s, want %d of %v", makes[of], of, want, makes)
 		}
 	}
+
 	if p := s.Problem(at(150)); p != nil {
 		t.Error("a plan is made by guesses")
 	}
+
 	for hwType, each := range map[string]int64{"H100": 500, "L40S": 900} {
 		s.rates.observe(hwType, "g", 1, each, 1)
 		s.rates.observe(hwType, "h", 1, each, 1)
@@ -213,6 +226,7 @@ func TestRemnantsAreMade(t *testing.T) {
 		s.Offer(r, start)
 		s.SetTerms(r.Campaign, Terms{Remaining: r.Count, Deadline: at(30_000)}, start)
 	}
+
 	plan(t, s, start)
 	for _, name := range names {
 		for _, l := range s.Next(name, 1, start) {
@@ -236,6 +250,7 @@ func TestLateAmongThoseOfItsGenerator(t *testing.T) {
 		for _, hwType := range []string{"H100", "L40S"} {
 			s.rates.observe(hwType, r.Generator, 1, 1000, 1)
 		}
+
 		s.Offer(r, start)
 		terms := Terms{Remaining: samples}
 		if campaign == "due" {
@@ -243,6 +258,7 @@ func TestLateAmongThoseOfItsGenerator(t *testing.T) {
 		}
 		s.SetTerms(campaign, terms, start)
 	}
+
 	plan(t, s, start)
 	first := func(now time.Time) (campaign string) {
 		for _, name := range names {

@@ -11,11 +11,13 @@ func TestTheLastSamplesAreGivenUp(t *testing.T) {
 	s := New(Options{PoisonResetAfter: 10 * time.Minute})
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 8), at(0))
+
 	given := 0
 	for now := at(0); given < 8; now = now.Add(10 * time.Second) {
 		if now.After(at(3600)) {
 			t.Fatalf("%d of 8 samples are given up after an hour", given)
 		}
+
 		for _, l := range s.Next("a", 9, now) {
 			if !s.IsPoison(l.Unit, "a") {
 				s.Failed(l.Unit, "a", now)
@@ -25,6 +27,7 @@ func TestTheLastSamplesAreGivenUp(t *testing.T) {
 			s.Staged(l.Unit, "", 0, now)
 			s.Done(l.Unit, now)
 		}
+
 		if given > maxPoison && now.Before(at(600)) {
 			t.Fatalf("%d samples are given up after %v", given, now.Sub(at(0)))
 		}
@@ -38,11 +41,13 @@ func TestOneFailureHoldsUpNoOther(t *testing.T) {
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 2), at(0))
 	s.Offer(run("d", 1, 0, 4), at(0))
+
 	made := 0
 	for now := at(0); made < 3; now = now.Add(time.Minute) {
 		if now.After(at(3600)) {
 			t.Fatalf("%d of 3 samples are made after an hour", made)
 		}
+
 		for _, l := range s.Next("a", 9, now) {
 			if u := l.Unit; u.Campaign == "c" || u.First == 0 {
 				s.Failed(u, "a", now)

@@ -39,6 +39,7 @@ func TestWorkersRemember(t *testing.T) {
 	s := New(Options{})
 	names := veterans(s, 1000, 1100, 900, 11_000)
 	s.Offer(run("c", 1, 0, 100_000), start)
+
 	for i, most := range []int{50, 50, 50, 5} { // a minute's worth
 		leases := s.Next(names[i], 1, start)
 		if len(leases) != 1 || leases[0].Unit.Count > most || leases[0].Unit.Count < most*9/10 {
@@ -62,6 +63,7 @@ func TestWrongMemories(t *testing.T) {
 		for _, w := range names {
 			makeUnits(t, s, w, 3, 1000, start)
 		}
+
 		for _, w := range names {
 			if each, ok := s.perSample(s.workers[w], "g"); !ok || math.Abs(math.Log(each/1000)) > math.Log(1.5) {
 				t.Errorf("%s: %s is taken to need %.0f ms, want about 1000", name, w, each)

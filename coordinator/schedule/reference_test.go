@@ -102,6 +102,7 @@ func TestAgainstTwin(t *testing.T) {
 			t.Error("nothing was planned in any run")
 		}
 	}()
+
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(Options{FirstLease: 90 * time.Second, StagedLease: 5 * time.Minute})
 		w := &twin{at: make(map[spot]*grant), leases: make(map[hold]*grant), joined: make(map[string]bool)}
@@ -119,6 +120,7 @@ func TestAgainstTwin(t *testing.T) {
 			}
 			return rapid.SampledFrom(seen).Draw(t, "unit"), true
 		}
+
 		next := func(name string, free int) {
 			last := make(map[string]int64)
 			for _, l := range s.Next(name, free, now) {
@@ -131,6 +133,7 @@ func TestAgainstTwin(t *testing.T) {
 				if held[l.Unit.Campaign] {
 					t.Fatalf("%s was leased while its campaign is held", l.Unit.ID())
 				}
+
 				g := &grant{hold: hold{l.Unit, name}}
 				from := s.Straggler(l.Unit, name)
 				g.overtakes = from != ""
@@ -145,10 +148,12 @@ func TestAgainstTwin(t *testing.T) {
 					}
 					w.at[p] = g
 				})
+
 				w.leases[g.hold] = g
 				seen = append(seen, l.Unit)
 				last[l.Unit.Campaign] = s.ReservedBy(l.Unit, name)
 			}
+
 			// Before the last lease, what was in flight could not yet take all that is
 			// left (C14).
 			for c, reserve := range last {
@@ -157,6 +162,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			}
 		}
+
 		expire := func() {
 			for _, g := range s.Expire(now) {
 				held := w.leases[hold{g.Lease.Unit, g.Worker}]
@@ -168,6 +174,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			}
 		}
+
 		done := func(u loop.Unit, name string) {
 			s.Settled(u, name, now)
 			delete(w.leases, hold{unit: u})
@@ -178,6 +185,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			})
 		}
+
 		offer := func(r Run) {
 			s.Offer(r, now)
 			for i := r.First; i < r.First+r.Count; i++ {
@@ -189,6 +197,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			}
 		}
+
 		check := func() {
 			flying, pending := make(map[Place]uint64), make(map[Place]uint64)
 			for p, at := range w.at {
@@ -198,6 +207,7 @@ func TestAgainstTwin(t *testing.T) {
 					flying[p.place]++
 				}
 			}
+
 			for _, c := range []string{"c", "d"} {
 				for r := 1; r <= 2; r++ {
 					p := Place{Campaign: c, Round: r}
@@ -207,6 +217,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			}
 		}
+
 		t.Repeat(map[string]func(*rapid.T){
 			"offer": func(t *rapid.T) {
 				r := Run{Place: place(), Attempt: rapid.IntRange(0, maxTwinAttempt).Draw(t, "attempt"),
@@ -240,6 +251,7 @@ func TestAgainstTwin(t *testing.T) {
 				if !ok || len(s.tracks[PlaceOf(u)]) == 0 {
 					return // of a place that is not known: see TestHolds
 				}
+
 				name := names.Draw(t, "name")
 				s.Staged(u, name, 1000, now)
 				g := &grant{hold: hold{unit: u}, staged: name}
@@ -287,6 +299,7 @@ func TestAgainstTwin(t *testing.T) {
 				if !ok {
 					return
 				}
+
 				name := names.Draw(t, "name")
 				staged := w.leases[hold{unit: u}]
 				keeps := staged != nil && staged.staged == name && w.joined[name]
@@ -296,6 +309,7 @@ func TestAgainstTwin(t *testing.T) {
 				if !keeps {
 					return
 				}
+
 				delete(w.leases, staged.hold)
 				var run *grant // each is a lease of its own
 				var runs []*grant
@@ -304,6 +318,7 @@ func TestAgainstTwin(t *testing.T) {
 						run = nil
 						return
 					}
+
 					if run == nil {
 						run = &grant{hold: hold{u, name}}
 						run.unit.First, run.unit.Count = p.index, 0
@@ -312,6 +327,7 @@ func TestAgainstTwin(t *testing.T) {
 					run.unit.Count++
 					w.at[p] = run
 				})
+
 				for _, g := range runs {
 					w.leases[g.hold] = g
 				}
@@ -353,20 +369,24 @@ func TestAgainstTwin(t *testing.T) {
 			},
 			"": func(*rapid.T) { check() },
 		})
+
 		for c := range held {
 			s.Resume(c)
 			delete(held, c)
 		}
+
 		for c := range left {
 			left[c] = math.MaxInt64
 			s.SetBudget(c, left[c])
 		}
+
 		// Two idle workers make everything that is pending, once every pause and
 		// every avoidance is over; nothing is lost on the way.
 		for _, name := range []string{"x", "y"} {
 			s.Join(fourSlots(name), now)
 			w.joined[name] = true
 		}
+
 		for range 12 {
 			now = now.Add(61 * time.Second)
 			expire()
@@ -379,6 +399,7 @@ func TestAgainstTwin(t *testing.T) {
 				}
 			}
 		}
+
 		check()
 		for p, at := range w.at {
 			if at == nil {
@@ -411,6 +432,7 @@ func consistent(s *Schedule) error {
 			return fmt.Errorf("lease %s is at %d and says %d", l.unit.ID(), i, l.heapIndex)
 		}
 	}
+
 	for name, w := range s.workers {
 		for i, l := range w.leases {
 			if l.setIndex != i || l.worker != w || s.deadlines[l.heapIndex].lease != l {
@@ -418,17 +440,20 @@ func consistent(s *Schedule) error {
 			}
 		}
 	}
+
 	for u, l := range s.staged {
 		if l.unit != u || l.worker != nil || s.deadlines[l.heapIndex].lease != l {
 			return fmt.Errorf("lease %s has no deadline", u.ID())
 		}
 	}
+
 	waiting := make(map[*campaignState]uint64)
 	for _, tracks := range s.tracks {
 		for _, t := range tracks {
 			waiting[t.campaign] += t.pending.n
 		}
 	}
+
 	for _, c := range s.campaigns {
 		if c.suspended() != s.Suspended(c.name) {
 			return fmt.Errorf("%s rests: %v", c.name, c.suspended())
@@ -437,24 +462,29 @@ func consistent(s *Schedule) error {
 			return fmt.Errorf("%d samples of %s wait, not %d", waiting[c], c.name, c.pending)
 		}
 	}
+
 	reserved := make(map[string]int64)
 	for _, d := range s.deadlines {
 		reserved[d.lease.unit.Campaign] += d.lease.reservation
 	}
+
 	for c, p := range s.timeBudgets {
 		if p.reserved != reserved[c] || p.usedUp != (p.bounded && p.reserved >= p.unspent) {
 			return fmt.Errorf("campaign %s: %+v, but %d are reserved", c, *p, reserved[c])
 		}
 		delete(reserved, c)
 	}
+
 	if len(reserved) > 0 {
 		return fmt.Errorf("%v are reserved without a purse", reserved)
 	}
+
 	for name, g := range s.generators {
 		if g.name != name || g.backlog != s.backlogs[name] {
 			return fmt.Errorf("generator %s has %+v to make, not %+v", name, g.backlog, s.backlogs[name])
 		}
 	}
+
 	for g, b := range s.backlogs {
 		for i, l := range b.lanes {
 			if l.heapIndex != i || len(l.groups) == 0 || b.byCampaign[l.campaign.name] != l || s.campaigns[l.campaign.name] != l.campaign {
@@ -463,6 +493,7 @@ func consistent(s *Schedule) error {
 			if above := b.lanes[max(0, (i-1)/2)]; i > 0 && l.campaign.before(above.campaign) {
 				return fmt.Errorf("backlog %s: %s comes before %s", g, l.campaign.name, above.campaign.name)
 			}
+
 			for j, group := range l.groups {
 				if group.heapIndex != j || len(group.queues) == 0 || l.byAvoided[group.avoid] != group {
 					return fmt.Errorf("lane %s: group %d (%q) is out of order", l.campaign.name, j, group.avoid)
@@ -475,6 +506,7 @@ func consistent(s *Schedule) error {
 			}
 		}
 	}
+
 	unplanned := 0
 	for _, b := range s.backlogs {
 		for _, l := range b.lanes {
@@ -483,14 +515,17 @@ func consistent(s *Schedule) error {
 			}
 		}
 	}
+
 	if len(s.unplanned) != unplanned {
 		return fmt.Errorf("%d lanes are in no plan, and %d are listed as such", unplanned, len(s.unplanned))
 	}
+
 	for i, l := range s.unplanned {
 		if l.campaign.planned || i > 0 && l.campaign.before(s.unplanned[i-1].campaign) {
 			return fmt.Errorf("%s is out of order among what is in no plan", l.campaign.name)
 		}
 	}
+
 	assignments := make(map[string]map[string]*assignment)
 	for _, w := range s.workers {
 		by := assignments[w.hwType]
@@ -498,6 +533,7 @@ func consistent(s *Schedule) error {
 			by = make(map[string]*assignment)
 			assignments[w.hwType] = by
 		}
+
 		for _, g := range w.generators {
 			if by[g] == nil {
 				by[g] = new(assignment)
@@ -511,6 +547,7 @@ func consistent(s *Schedule) error {
 			}
 		}
 	}
+
 	for hwType, by := range assignments {
 		for g, want := range by {
 			if got := *s.assignments[hwType][g]; got.eligible != want.eligible || got.active != want.active || got.warm != want.warm {
@@ -518,11 +555,13 @@ func consistent(s *Schedule) error {
 			}
 		}
 	}
+
 	for i, c := range s.fairShare.unfinished {
 		if c.heapIndex != i || c.finish <= s.fairShare.virtualTime || s.campaigns[c.name] != c {
 			return fmt.Errorf("the claim of %s is out of order", c.name)
 		}
 	}
+
 	for p, tracks := range s.tracks {
 		for _, t := range tracks {
 			if t.empty() {

@@ -75,6 +75,7 @@ func TestUnitsAreWholeBatches(t *testing.T) {
 		engine := maker("a", "H100", "g")
 		engine.Needs = map[string]loop.Need{"g": {Batch: c.batch}}
 		s.Join(engine, at(0))
+
 		for first := uint64(0); first < 200; first += 50 { // as the leader offers them: unit by unit
 			r := run("c", 1, first, 50)
 			r.UnitSize = c.unitSize
@@ -104,11 +105,13 @@ func TestSettingsHaveTheirOwnSpeed(t *testing.T) {
 	knows.Settings = map[string]loop.Choices{"g": {"fidelity": {"draft", "final"}}}
 	s.Join(knows, at(0))
 	s.Join(maker("old", "H100", "g"), at(0))
+
 	for _, fidelity := range []string{"draft", "final"} {
 		r := run(fidelity, 1, 0, 100)
 		r.Settings = loop.Settings{"fidelity": fidelity}
 		s.Offer(r, at(0))
 	}
+
 	wantIDs(t, s.Next("old", 9, at(0)))
 	s.Leave("old", at(0))
 	leases := s.Next("a", 3, at(0))
@@ -127,17 +130,20 @@ func TestSettingsBySplitHaveTheirOwnSpeed(t *testing.T) {
 		w.Settings, w.SettingsFor = map[string]loop.Choices{"g": {"fidelity": fidelities}}, name != "old"
 		s.Join(w, at(0))
 	}
+
 	for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
 		r := run("c", 1, 0, 100)
 		r.Domain, r.Settings, r.Rules = domain, loop.Settings{"fidelity": "draft"}, loop.SettingsRules{{Split: "evaluation", Settings: loop.Settings{"fidelity": "final"}}}
 		r.Own = r.Rules.Within(r.Settings, &loop.Component{Domain: domain})
 		s.Offer(r, at(0))
 	}
+
 	wantIDs(t, s.Next("old", 9, at(0)))
 	wantIDs(t, s.Next("drafts", 9, at(0)))
 	for _, l := range s.Next("a", 2, at(0)) {
 		s.Staged(l.Unit, "a", map[loop.Domain]int64{loop.Train: 100, loop.Evaluation: 10_000}[l.Unit.Domain]*int64(l.Unit.Count), at(0))
 	}
+
 	sizes := map[loop.Domain]int{}
 	for _, l := range s.Next("a", 2, at(0)) {
 		sizes[l.Unit.Domain] = l.Unit.Count
@@ -209,6 +215,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 		wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-50-50")
 		wantIDs(t, s.Next("b", 1, at(0)), "c.1-t0-1-3-1")
 	})
+
 	t.Run("only worker", func(t *testing.T) {
 		s := New(Options{})
 		s.Join(maker("a", "H100", "g"), at(0))
@@ -216,6 +223,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 		retry(s)
 		wantIDs(t, s.Next("a", 9, at(0)), "c.1-t0-1-3-1")
 	})
+
 	t.Run("for a while", func(t *testing.T) {
 		s := New(Options{})
 		s.Join(maker("a", "H100", "g"), at(0))
@@ -227,6 +235,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 		}
 		wantIDs(t, s.Next("a", 9, at(60)), "c.1-t0-1-3-1")
 	})
+
 	t.Run("of many workers", func(t *testing.T) {
 		// Each worker gets the best unit that it may have, regardless of the units that the others avoid.
 		s := New(Options{})
@@ -236,6 +245,7 @@ func TestRejectedAttemptAvoidsItsWorker(t *testing.T) {
 			r.Attempt, r.Avoid = 1, name
 			s.Offer(r, at(0))
 		}
+
 		wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-1-2-1")
 		wantIDs(t, s.Next("b", 1, at(0)), "c.1-t0-1-1-1")
 		wantIDs(t, s.Next("c", 1, at(0)), "c.1-t0-1-4-1")
@@ -253,6 +263,7 @@ func TestLeaveAndExpireKeepUnits(t *testing.T) {
 	s.Leave("a", at(1))
 	s.Join(maker("b", "H100", "g"), at(1))
 	wantFlow(t, s, Place{Campaign: "c", Round: 1}, 0, 180)
+
 	// b's hardware has turned out slow: fresh units would be cut to 11 samples.
 	s.rates.observe("H100", "g", 1, 5000, 1)
 	wantIDs(t, s.Next("b", 3, at(1)), "c.1-t0-0-0-50", "c.1-t0-0-50-50", "c.1-t0-0-100-11")
@@ -261,15 +272,18 @@ func TestLeaveAndExpireKeepUnits(t *testing.T) {
 	if got := s.Expire(due.Add(-time.Nanosecond)); len(got) != 0 {
 		t.Fatalf("expired %v before their time", got)
 	}
+
 	var back []string
 	for at, ok := s.NextEvent(); ok && len(back) < 3; at, ok = s.NextEvent() {
 		for _, g := range s.Expire(at) {
 			back = append(back, g.Worker+" "+g.Lease.Unit.ID())
 		}
 	}
+
 	if want := []string{"b c.1-t0-0-100-11", "b c.1-t0-0-0-50", "b c.1-t0-0-50-50"}; !sameSet(back, want) {
 		t.Fatalf("expired %v, want %v", back, want)
 	}
+
 	s.Leave("b", due)
 	got := ids(s.Next("a", 9, due))
 	if !sameSet(got, []string{"c.1-t0-0-50-50", "c.1-t0-0-100-11", "c.1-t0-0-111-50", "c.1-t0-0-161-19", "c.1-t0-0-0-25", "c.1-t0-0-25-25"}) {
@@ -293,6 +307,7 @@ func TestLeaseTime(t *testing.T) {
 	if due, _ := s.NextEvent(); !due.Equal(at(300)) {
 		t.Fatalf("nothing learned: due %v, want 5 min", due.Sub(start))
 	}
+
 	u := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 50}
 	s.Staged(u, "a", 40_000, at(40)) // 0.8 s a sample
 	s.Done(u, at(41))
@@ -300,6 +315,7 @@ func TestLeaseTime(t *testing.T) {
 	if due, _ := s.NextEvent(); !due.Equal(at(100 + 5*40)) {
 		t.Fatalf("learned 40 s a unit: due %v, want 300 s", due.Sub(start))
 	}
+
 	// A straggler moves the rate by no more than 2.5 times would.
 	s.Staged(loop.Unit{Campaign: "c", Round: 1, First: 50, Count: 50}, "a", 4_000_000, at(100))
 	if m, _ := s.rates.perSample("H100", "g"); m < 1039 || m > 1041 {
@@ -323,11 +339,13 @@ func TestLeaseTimeToLoad(t *testing.T) {
 			t.Errorf("after %v s %s has %v s, want %v", seconds, u.ID(), got, want)
 		}
 	}
+
 	made := func(first uint64, seconds float64) {
 		u := loop.Unit{Campaign: "c", Round: 1, First: first, Count: 50}
 		s.Staged(u, "a", 50, at(seconds))
 		s.Done(u, at(seconds))
 	}
+
 	due(0, 300)
 	due(0, 300)
 	made(0, 1)
@@ -354,12 +372,14 @@ func TestComparativeAdvantage(t *testing.T) {
 		}
 		s.Offer(r, at(0))
 	}
+
 	s.Join(maker("a", "A100", "g", "h"), at(0))
 	s.Join(maker("b", "H100", "g", "h"), at(0))
 	s.rates.observe("H100", "g", 1, 100, 1)
 	s.rates.observe("A100", "g", 1, 300, 1)
 	s.rates.observe("H100", "h", 1, 200, 1)
 	s.rates.observe("A100", "h", 1, 250, 1)
+
 	for range 3 {
 		if got := s.Next("a", 1, at(0)); got[0].Generator != "h" {
 			t.Fatalf("A100 got %v, though it is nearly as good as any at h", got)
@@ -384,6 +404,7 @@ func TestHolds(t *testing.T) {
 		s.Leave("a", at(1))
 		wantIDs(t, s.Next("b", 9, at(1)), held.ID())
 	})
+
 	t.Run("offer, then join", func(t *testing.T) {
 		s := New(Options{})
 		s.Offer(run("c", 1, 0, 100), at(0))
@@ -391,6 +412,7 @@ func TestHolds(t *testing.T) {
 		wantFlow(t, s, place, 50, 50)
 		wantIDs(t, s.Next("a", 9, at(0)), "c.1-t0-0-0-10", "c.1-t0-0-60-40")
 	})
+
 	t.Run("leave before offer", func(t *testing.T) {
 		s := New(Options{})
 		s.Join(back, at(0))
@@ -399,6 +421,7 @@ func TestHolds(t *testing.T) {
 		s.Offer(run("c", 1, 0, 100), at(0))
 		wantFlow(t, s, place, 0, 100)
 	})
+
 	t.Run("partly with another", func(t *testing.T) {
 		s := New(Options{})
 		s.Join(maker("b", "H100", "g"), at(0))
@@ -429,6 +452,7 @@ func TestStaged(t *testing.T) {
 		wantIDs(t, s.Next("b", 1, at(2)))
 		return s
 	}
+
 	t.Run("done", func(t *testing.T) {
 		s := set(t)
 		s.Done(u, at(3))
@@ -437,17 +461,20 @@ func TestStaged(t *testing.T) {
 			t.Fatal("something is still due")
 		}
 	})
+
 	t.Run("again", func(t *testing.T) {
 		s := set(t)
 		s.Requeue(u, at(3))
 		wantIDs(t, s.Next("b", 1, at(3)), u.ID())
 	})
+
 	t.Run("refused", func(t *testing.T) {
 		s := set(t)
 		s.Failed(u, "a", at(3))
 		wantIDs(t, s.Next("b", 1, at(3)))
 		wantIDs(t, s.Next("b", 1, at(4)), u.ID())
 	})
+
 	t.Run("astray", func(t *testing.T) {
 		s := set(t)
 		if got := s.Expire(at(86400)); len(got) > 0 {
@@ -458,6 +485,7 @@ func TestStaged(t *testing.T) {
 		}
 		wantIDs(t, s.Next("b", 1, at(86401)), u.ID())
 	})
+
 	t.Run("by the first of two holders", func(t *testing.T) {
 		s := New(Options{FirstLease: time.Minute})
 		s.Join(maker("a", "H100", "g"), at(0))
@@ -477,6 +505,7 @@ func TestFailuresPause(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 1), at(0))
+
 	u := s.Next("a", 1, at(0))[0].Unit
 	now := at(0)
 	for _, pause := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60} {
@@ -486,6 +515,7 @@ func TestFailuresPause(t *testing.T) {
 		wantIDs(t, s.Next("a", 1, due), u.ID())
 		now = due
 	}
+
 	s.Failed(u, "b", now) // not b's to give back
 	wantFlow(t, s, PlaceOf(u), 1, 0)
 }
@@ -495,11 +525,13 @@ func TestFailuresHalve(t *testing.T) {
 	s := New(Options{})
 	s.Join(maker("a", "H100", "g"), at(0))
 	s.Offer(run("c", 1, 0, 50), at(0))
+
 	made, failures := 0, 0
 	for now := at(0); made < 43; now = now.Add(time.Minute) {
 		if failures > 20 {
 			t.Fatalf("%d samples are made after %d failures", made, failures)
 		}
+
 		for _, l := range s.Next("a", 9, now) {
 			if u := l.Unit; u.First <= 17 && 17 < u.First+uint64(u.Count) {
 				s.Failed(u, "a", now)
@@ -511,6 +543,7 @@ func TestFailuresHalve(t *testing.T) {
 			}
 		}
 	}
+
 	if failures > 10 {
 		t.Errorf("%d failures", failures)
 	}
@@ -522,11 +555,13 @@ func TestTimeoutsHalve(t *testing.T) {
 	for _, what := range []string{"expires", "leaves"} {
 		s := New(Options{FirstLease: time.Minute})
 		s.Offer(run("c", 1, 0, 50), at(0))
+
 		now, made := at(0), 0
 		for tries := 0; made < 50; tries++ {
 			if tries > 20 {
 				t.Fatalf("%s: %d samples are made after %d tries", what, made, tries)
 			}
+
 			s.Join(maker("a", "H100", "g"), now)
 			for _, l := range s.Next("a", 1, now) {
 				if l.Unit.Count <= 20 {
@@ -535,6 +570,7 @@ func TestTimeoutsHalve(t *testing.T) {
 					made += l.Unit.Count
 				}
 			}
+
 			now = now.Add(10 * time.Minute)
 			if what == "leaves" {
 				s.Leave("a", now)
@@ -603,6 +639,7 @@ func TestDeterministic(t *testing.T) {
 				}
 			}
 		}
+
 		return out
 	}
 	first := trace()
@@ -622,6 +659,7 @@ func BenchmarkDecision(b *testing.B) {
 		r.Component, r.Count = c, 1<<20
 		s.Offer(r, start)
 	}
+
 	type holding struct {
 		name string
 		unit loop.Unit
@@ -632,6 +670,7 @@ func BenchmarkDecision(b *testing.B) {
 		s.Join(maker(name, []string{"H100", "A100", "L40S"}[i%3], "g"), start)
 		ring[i] = holding{name, s.Next(name, 1, start)[0].Unit}
 	}
+
 	now, i := start, 0
 	for b.Loop() {
 		h := &ring[i%workers]
@@ -658,6 +697,7 @@ func TestWatchedWorkersHaveSmallUnits(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		s.SetSmallUnits(name, "g", true)
 	}
+
 	wantIDs(t, s.Next("a", 1, at(0)), "c.1-t0-0-0-6")
 	wantIDs(t, s.Next("b", 1, at(0)), "c.1-t0-0-6-10")
 	s.SetSmallUnits("a", "g", false)

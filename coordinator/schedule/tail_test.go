@@ -37,6 +37,7 @@ func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map
 		}
 		s.MarkPolled()
 	}
+
 	for ask(); len(done) < len(samples); ask() {
 		due, ok := s.NextEvent()
 		var next *hand
@@ -45,6 +46,7 @@ func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map
 				next = h
 			}
 		}
+
 		if next == nil || ok && due.Before(next.free) {
 			if !ok || due.Sub(start) > 24*time.Hour {
 				t.Fatalf("nobody makes what is left: %v done of %v", done, samples)
@@ -53,11 +55,13 @@ func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map
 			s.Expire(now)
 			continue
 		}
+
 		now = next.free
 		u := next.units[0]
 		if next.units = next.units[1:]; len(next.units) > 0 {
 			next.free = now.Add(next.each * time.Duration(next.units[0].Count))
 		}
+
 		s.Staged(u, next.name, (next.each * time.Duration(u.Count)).Milliseconds(), now)
 		s.Settled(u, next.name, now)
 		for i := range u.Count {
@@ -71,6 +75,7 @@ func play(t *testing.T, s *Schedule, samples map[string]int, hands ...*hand) map
 			}
 		}
 	}
+
 	return done
 }
 
@@ -143,6 +148,7 @@ func TestAWorkerIsFreeSoon(t *testing.T) {
 	if l := s.Next("w0", 1, start); l[0].Unit.Count != 50 {
 		t.Fatalf("the first unit has %d samples", l[0].Unit.Count)
 	}
+
 	s.SetTerms("soon", Terms{Remaining: 1, Deadline: at(100)}, start)
 	s.Offer(run("soon", 1, 0, 1), start)
 	for turn, want := range []string{"soon", "later"} {

@@ -27,6 +27,7 @@ func TestAdopted(t *testing.T) {
 	listed := testCampaign("listed", 2, 1)
 	listed.Policy, listed.Make, listed.LearnFrom = "", []loop.Request{{Count: 2}}, nil
 	answer[CampaignCreated](t, s, Command{CreateCampaign: &CreateCampaign{Campaign: listed, SpaceVersion: 1}})
+
 	for _, bad := range []struct {
 		c      Command
 		reason Reason
@@ -38,6 +39,7 @@ func TestAdopted(t *testing.T) {
 	} {
 		refusedAs(t, s, bad.reason, bad.c)
 	}
+
 	next := openRound(testRound("c", 2, 4), []uint64{4}, []uint64{4})
 	if got := answer[PolicyAdopted](t, s, adopt("c", "bold", 1, 1)); got.Duplicate || got.Version != 2 {
 		t.Fatalf("%+v", got)
@@ -45,6 +47,7 @@ func TestAdopted(t *testing.T) {
 	if got := answer[PolicyAdopted](t, s, adopt("c", "bold", 1, 1)); !got.Duplicate || got.Version != 2 {
 		t.Errorf("sent again: %+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		// The policies' versions are the same number: only the campaign's tells them apart.
 		refusedAs(t, s, Stale, next)
@@ -56,6 +59,7 @@ func TestAdopted(t *testing.T) {
 			c.PolicyVersion != 1 || len(c.Amendments) != 1 || !reflect.DeepEqual(c.Amendments[0], want) {
 			t.Errorf("%+v", c)
 		}
+
 		rounds := s.Rounds("c")
 		if rounds[0].Decided.Policy != "plain" || rounds[1].Decided.Policy != "bold" {
 			t.Errorf("the rounds are by %s and %s", rounds[0].Decided.Policy, rounds[1].Decided.Policy)
@@ -63,6 +67,7 @@ func TestAdopted(t *testing.T) {
 		if v := s.PolicyVersions("bold"); len(v) != 1 || v[0].Author != "bob" || v[0].Reason != "night shift" {
 			t.Errorf("%+v", v)
 		}
+
 		// Extended afterwards it still follows it.
 		answer[CampaignExtended](t, s, extend(16, 4, 2))
 		if c := campaignOf(t, s); c.Campaign.Policy != "bold" || c.Version != 3 || c.Amendments[1].Policy != "" {
@@ -87,6 +92,7 @@ func TestAdoptedSpace(t *testing.T) {
 	for l := range moved.Factors[0].Levels {
 		moved.Factors[0].Levels[l].Target = 0
 	}
+
 	moved.Factors[0].Levels[0].Target = 1
 	other.Constraints = []loop.Constraint{{When: []loop.LevelSet{{Factor: 0, Levels: []int{0}}}}}
 	answer[SpacePut](t, s, Command{PutSpace: &PutSpace{Space: moved, Next: 2, Author: "ann", Reason: "it got dark"}})
@@ -102,9 +108,11 @@ func TestAdoptedSpace(t *testing.T) {
 	if got := answer[SpaceAdopted](t, s, follow(2, 1)); got.Duplicate || got.Version != 2 {
 		t.Fatalf("%+v", got)
 	}
+
 	if got := answer[SpaceAdopted](t, s, follow(2, 1)); !got.Duplicate {
 		t.Errorf("sent again: %+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		refusedAs(t, s, Stale, next) // it was decided by the old target
 		fresh := *next.OpenRound

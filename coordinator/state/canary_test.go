@@ -35,14 +35,17 @@ func TestCanary(t *testing.T) {
 	} {
 		refusedAs(t, s, bad.reason, bad.c)
 	}
+
 	for range 2 { // sent again it is that version
 		if got := answer[PolicyPut](t, s, putCanary("plain", .5, loop.LeastCanary)); got.Version != 2 {
 			t.Fatalf("%+v", got)
 		}
 	}
+
 	if got := answer[PolicyPut](t, s, putCanary("plain", .5, loop.MostCanary)); got.Version != 3 || !got.Created {
 		t.Errorf("of another share it is %+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if v, ok := s.Canary("plain"); !ok || v.Policy.Version != 3 || v.Canary != loop.MostCanary {
 			t.Errorf("the canary is %+v", v)
@@ -56,6 +59,7 @@ func TestCanary(t *testing.T) {
 		if c := campaignOf(t, s); c.PolicyVersion != 1 || c.Canary != 3 {
 			t.Errorf("%+v", c)
 		}
+
 		refusedAs(t, s, Stale, openRound(testRound("c", 1, 4), nil, nil))
 		refusedAs(t, s, Stale, tried(testRound("c", 1, 4), 2))
 		other := tried(testRound("c", 1, 4), 3)
@@ -63,12 +67,15 @@ func TestCanary(t *testing.T) {
 		refusedAs(t, s, Invalid, other)
 		answer[RoundOpened](t, s, tried(testRound("c", 1, 4), 3))
 		restored(t, s)
+
 		// A campaign that follows the canary tries nothing beside it.
 		answer[PolicyAdopted](t, s, adopt("c", "plain", 3, 1))
 		if c := campaignOf(t, s); c.Canary != 0 {
 			t.Errorf("it tries %d beside itself", c.Canary)
 		}
+
 		answer[PolicyAdopted](t, s, adopt("c", "plain", 1, 2))
+
 		// A policy that is put without a share ends the canary, even if its content is the same.
 		if got := answer[PolicyPut](t, s, putPolicy("plain", .5)); got.Version != 4 {
 			t.Errorf("%+v", got)
@@ -94,10 +101,12 @@ func TestCanaryVoidsProposal(t *testing.T) {
 	if _, void, ok := s.Proposed("asks"); !ok || void != nil {
 		t.Fatal(void)
 	}
+
 	answer[PolicyPut](t, s, putCanary("plain", .5, loop.MostCanary))
 	if _, void, _ := s.Proposed("asks"); void == nil || void.Field != "canary" {
 		t.Error(void)
 	}
+
 	refusedAs(t, s, Stale, Command{RuleProposal: &RuleProposal{Campaign: "asks", Serial: 1, Digest: open.Round.Digest(), Approve: true}})
 	answer[RoundProposed](t, s, Command{ProposeRound: &ProposeRound{Open: *tried(testRound("asks", 1, 4), 2).OpenRound, Serial: 2}})
 	answer[PolicyPut](t, s, putPolicy("plain", 0)) // withdrawn

@@ -33,6 +33,7 @@ func TestAClaimTakesEffectOnlyWithItsCommandC33(t *testing.T) {
 	if owner := restored(t, s).AssignedOwner("model", "asr"); owner != "vision" {
 		t.Errorf("the line belongs to %q", owner)
 	}
+
 	// A request without an owner has used the name since the proposer looked.
 	refusedAs(t, s, Conflict, Command{Claim: claimOf("space", "lab", "speech"), PutSpace: &PutSpace{Space: testSpace("lab")}})
 	refusedAs(t, s, Conflict, seal("net", "speech", 0))
@@ -45,6 +46,7 @@ func TestPostsOfOneBatchClaimSeparatelyC33(t *testing.T) {
 		batch.Append.Posts = append(batch.Append.Posts, Posted{Post: loop.Post{Space: "lab", ModelLine: p[0], Version: "1", Key: string(rune('a' + i))},
 			FirstRow: uint32(i), Rows: 1, Claim: claimOf("model", p[0], p[1])})
 	}
+
 	for i, a := range answer[Appended](t, s, batch).Posts {
 		if (a.Refused != nil) != (i == 1) {
 			t.Errorf("post %d: %+v", i, a)
@@ -75,6 +77,7 @@ func TestACampaignReservesAllItsDatasetsNamesC33(t *testing.T) {
 		answer[CampaignCreated](t, s, creation("d"+suffix, ""))
 		refusedAs(t, s, Conflict, creation("d", ""))
 	}
+
 	// An older log replays as it did, and its campaigns keep their names.
 	s := prepared(t, 10, 1, 1)
 	answer[CampaignCreated](t, s, creation("c.revised", "vision", loop.LearnFrom{ModelLine: "detector"}))

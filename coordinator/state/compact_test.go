@@ -25,6 +25,7 @@ func compacting(s *State, name string, references ...uint64) Command {
 		c.Inputs = append(c.Inputs, Compacting{Reference: reference, Void: IndicesOf(void...)})
 		rows += int(part.Object.Rows) - len(part.Void)
 	}
+
 	c.Part = object("parts", int(s.Epoch()), name, rows)
 	return Command{Compact: c}
 }
@@ -52,12 +53,14 @@ func TestCompact(t *testing.T) {
 	if got.Sequence != s.Sequence() || got.Duplicate {
 		t.Fatalf("%+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		for _, reference := range []uint64{first, second, first + 1, second + 1} {
 			if part, ok := s.Part(reference); ok && part.Kind == loop.SampleParts {
 				t.Errorf("change %d is still there: %+v", reference, part)
 			}
 		}
+
 		if s.References(gone.Object.Key) || !s.References(c.Compact.Part.Key) {
 			t.Error("what is referenced is not what is in the catalogue")
 		}
@@ -65,23 +68,27 @@ func TestCompact(t *testing.T) {
 		if !ok || part.Object.Rows != 3 || len(part.Void) != 0 || part.Space != "lab" || part.Kind != loop.SampleParts {
 			t.Errorf("%+v", part)
 		}
+
 		changes := s.Changes(0, 100)
 		last := changes[len(changes)-1]
 		if last.Sequence != s.Sequence() || last.Replace == nil || last.Replace.First != first || last.Replace.Last != second {
 			t.Errorf("%+v", last)
 		}
+
 		for i, c := range changes {
 			gap := i > 0 && c.Sequence != changes[i-1].Sequence+1
 			if gap != (c.Whole == got.Sequence) || !gap && c.Whole != 0 {
 				t.Errorf("change %d, behind a gap: %v, is whole from %d", c.Sequence, gap, c.Whole)
 			}
 		}
+
 		if c := s.Changes(got.Sequence-1, 9); len(c) != 1 || c[0].Whole != 0 {
 			t.Errorf("who has all but the last: %+v", c)
 		}
 		if c := s.Changes(first, 1); len(c) != 1 || c[0].Sequence != first+1 || c[0].Whole != 0 {
 			t.Errorf("who has the first: %+v", c)
 		}
+
 		// Sent again, it is there; and a row of the new part can be revoked.
 		if again := answer[Compacted](t, s, c); again.Sequence != got.Sequence || !again.Duplicate {
 			t.Errorf("%+v", again)
@@ -93,12 +100,14 @@ func TestCompact(t *testing.T) {
 func TestCompactRefused(t *testing.T) {
 	s, first, second := twoParts(t)
 	third := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 4, 2))).Samples
+
 	outcomes := uint64(0)
 	for _, c := range s.Changes(0, 100) {
 		if c.Part != nil && c.Part.Kind == loop.OutcomeParts {
 			outcomes = c.Sequence
 		}
 	}
+
 	for name, x := range map[string]struct {
 		change func(*Compact)
 		want   Reason
@@ -122,6 +131,7 @@ func TestCompactRefused(t *testing.T) {
 			refusedAs(t, s, x.want, c)
 		})
 	}
+
 	c := compacting(s, "merged", first, second)
 	answer[EpochRaised](t, s, Command{RaiseEpoch: &RaiseEpoch{Closes: 1}})
 	refusedAs(t, s, EpochClosed, c)
@@ -169,6 +179,7 @@ func (v *tail) apply(c *loop.Change, partRows map[string][]row) (missing bool) {
 		}
 		v.whole = max(v.whole, c.Whole)
 	}
+
 	part := partOf(c)
 	if c.Replace != nil {
 		for reference, rows := range v.rows {
@@ -182,11 +193,13 @@ func (v *tail) apply(c *loop.Change, partRows map[string][]row) (missing bool) {
 			}
 		}
 	}
+
 	if part != nil && part.Kind == loop.SampleParts {
 		rows, ok := partRows[part.Object.Key]
 		if !ok {
 			return true
 		}
+
 		v.rows[c.Sequence] = map[int]row{}
 		for i, r := range rows {
 			if !slices.Contains(part.Void, uint32(i)) {
@@ -197,6 +210,7 @@ func (v *tail) apply(c *loop.Change, partRows map[string][]row) (missing bool) {
 			}
 		}
 	}
+
 	if c.Void != nil {
 		for _, i := range c.Void.Rows {
 			delete(v.rows[c.Void.Reference], int(i))
@@ -259,6 +273,7 @@ func (y *yard) compact(t *rapid.T) {
 	if len(parts) == 0 {
 		return
 	}
+
 	first := rapid.IntRange(0, len(parts)-1).Draw(t, "first")
 	parts = parts[first:rapid.IntRange(first+1, len(parts)).Draw(t, "last")]
 	var merged []row
@@ -274,6 +289,7 @@ func (y *yard) compact(t *rapid.T) {
 			}
 		}
 	}
+
 	if len(merged) == 0 {
 		return
 	}
@@ -302,11 +318,13 @@ func (y *yard) garbage() {
 	for key := range y.s.Referenced() {
 		kept[key] = true
 	}
+
 	for _, part := range y.s.PackLists() {
 		for _, r := range y.partRows[part] {
 			kept[r.pack] = true
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(y.packs)) {
 		y.condemn(key, kept)
 	}
@@ -335,6 +353,7 @@ func (y *yard) check(t *rapid.T) {
 			}
 		}
 	}
+
 	slices.Sort(counted)
 	y.counted[y.s.Sequence()] = counted
 	for _, part := range y.s.PackLists() {
@@ -348,6 +367,7 @@ func (y *yard) check(t *rapid.T) {
 			}
 		}
 	}
+
 	for _, v := range append(y.views, y.follow(&tail{rows: map[uint64]map[int]row{}}, 1<<20)) {
 		if v.whole > y.s.Sequence() {
 			t.Fatalf("a view is to be whole only from %d on", v.whole)
@@ -377,11 +397,13 @@ func TestYard(t *testing.T) {
 			views: []*tail{{rows: map[uint64]map[int]row{}}, {rows: map[uint64]map[int]row{}}}}
 		campaign := testCampaign("c", 6, 1)
 		campaign.MaxAttempts = 20
+
 		for _, c := range append(preparation(campaign), openRound(testRound("c", 1, 6), nil, []uint64{6})) {
 			if r, ok := y.s.Apply(Entry{Commands: []Command{c}})[0].(Refused); ok {
 				t.Fatal(r)
 			}
 		}
+
 		arrive := func(t *rapid.T) {
 			if len(y.flight) > 0 {
 				i := rapid.IntRange(0, len(y.flight)-1).Draw(t, "which")
@@ -391,6 +413,7 @@ func TestYard(t *testing.T) {
 				}
 			}
 		}
+
 		actions := map[string]func(*rapid.T){
 			"commit": y.commit, "compact": y.compact, "revoke": y.revoke, "arrive": arrive,
 			"raise":   func(*rapid.T) { y.flight = append(y.flight, Command{RaiseEpoch: &RaiseEpoch{Closes: y.s.Epoch()}}) },
@@ -412,6 +435,7 @@ func TestYard(t *testing.T) {
 				}
 			},
 		}
+
 		often := strings.Fields("commit commit compact compact compact revoke arrive arrive arrive arrive arrive raise collect delete follow follow restore")
 		for range 120 {
 			action := rapid.SampledFrom(often).Draw(t, "action")

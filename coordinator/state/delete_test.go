@@ -50,11 +50,13 @@ func TestEraseUnjudgedC35(t *testing.T) {
 		c.Delete.Unjudged = []UnjudgedUnit{{u, open}, {u, open}} // two workers have it
 		return c
 	}
+
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
 	refusedAs(t, s, Stale, erasure(0, 4)) // the committed sample may be the wanted one
 	for attempt := range 3 {
 		answer[Deleted](t, s, erasure(attempt, 3))
 	}
+
 	for _, s := range []*State{restored(t, s), s} {
 		if got := s.ClassifyUnit(unit("c", 1, 0, 0, 0, 4)); got != (loop.Standing{Duplicate: 1, Stale: 3}) {
 			t.Errorf("the erased unit is delivered again: %+v", got)
@@ -124,6 +126,7 @@ func TestDeleteCampaignC35(t *testing.T) {
 	if r := refusedAs(t, s, Conflict, deletion(DeleteCampaign, "c", rows)); !strings.Contains(r.Error(), "dataset subset") {
 		t.Errorf("%v", r)
 	}
+
 	subset := deletion(DeleteDataset, "subset")
 	refusedAs(t, s, Stale, subset)
 	subset.Delete.Published = 2
@@ -135,10 +138,12 @@ func TestDeleteCampaignC35(t *testing.T) {
 	if frozen.Digest() != digest {
 		t.Error("the deletion changed an earlier snapshot")
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if keys := referencedKeys(s); len(s.Campaigns())+len(s.Datasets())+len(s.PackLists()) > 0 || len(keys) != 1 { // the outcomes stay
 			t.Errorf("%v, %v and %q are left", s.Campaigns(), s.Datasets(), keys)
 		}
+
 		refusedAs(t, s, NotFound, deletion(DeleteCampaign, "c"))
 		refusedAs(t, s, Conflict, preparation(testCampaign("c", 8, 2))[2])
 		refusedAs(t, s, Conflict, preparation(testCampaign("subset", 8, 2))[2])
@@ -168,6 +173,7 @@ func TestDeleteNamesTheUsersC35(t *testing.T) {
 	if text := refusedAs(t, s, Conflict, one).Error(); !strings.Contains(text, "running campaign user (a reference of its gate realism)") || !strings.Contains(text, "user (its evaluation set)") {
 		t.Error(text)
 	}
+
 	answer[CampaignSteered](t, s, Command{SteerCampaign: &SteerCampaign{Campaign: "user", To: Closed}})
 	answer[Deleted](t, s, one)
 }
@@ -192,6 +198,7 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 			n := rapid.SampledFrom(slices.Sorted(maps.Keys(model))).Draw(r, "version")
 			return n, model[n]
 		}
+
 		accept := func(r *rapid.T, c Command) {
 			if refusal, ok := apply(t, s, c).(Refused); ok {
 				r.Fatal(refusal)
@@ -217,6 +224,7 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 					refusedAs(t, s, Stale, c)
 					return
 				}
+
 				accept(r, c)
 				v.erased[row], v.pending = true, v.pending+1
 			},
@@ -255,6 +263,7 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 					} else if !exists {
 						continue
 					}
+
 					for row := range uint64(rows) {
 						if (got.ErasureOf(row) != nil) != v.erased[row] || got.Revoked() != got.Erased() {
 							r.Fatalf("row %d of version %d: %+v", row, n, got)
@@ -265,6 +274,7 @@ func TestRetentionAgainstModelC35(t *testing.T) {
 					}
 					packs, live = append(packs, v.pack), live+rows-len(v.erased)
 				}
+
 				slices.Sort(packs)
 				got := slices.DeleteFunc(referencedKeys(s), func(key string) bool { return !strings.HasPrefix(key, "packs/") })
 				if !slices.Equal(got, packs) || visible(s, loop.SampleParts) != live || s.LastVersion("photos") != last {
@@ -281,6 +291,7 @@ func TestBaseOfARevisionC26(t *testing.T) {
 	s := prepared(t, 8, 2, 2)
 	s.version = PublishingUnderReview
 	upTo := func(round int) []Selected { return []Selected{{Round: round}} }
+
 	s.datasets["c"] = []*DatasetVersion{{Name: "c", Version: 1, Selection: upTo(1), Revised: 1}, {Name: "c", Version: 2, Selection: upTo(2)}}
 	s.datasets["c.revised"] = []*DatasetVersion{{Name: "c.revised", Version: 1, Selection: upTo(1), Base: BaseRevised, Manifest: loop.Object{Key: "delta"}}}
 	for revises, want := range map[int]DatasetName{1: {"c.revised", 1}, 2: {"c", 2}} {
@@ -289,6 +300,7 @@ func TestBaseOfARevisionC26(t *testing.T) {
 			t.Errorf("the revision of c@%d has the base %s (%d)", revises, got, number)
 		}
 	}
+
 	if !slices.Contains(s.PackLists(), "delta") {
 		t.Error("garbage collection does not read the bases of the revision")
 	}
@@ -298,6 +310,7 @@ func TestBaseOfARevisionC26(t *testing.T) {
 func TestDeltaBaseC26(t *testing.T) {
 	s := prepared(t, 8, 2, 2)
 	s.version = Deltas
+
 	depth, stored := map[int]int{}, 0
 	for n := 1; n <= 2000; n++ {
 		base, number := (&Snapshot{*s}).DeltaBase(&Publish{Name: "c", Version: n})
@@ -306,6 +319,7 @@ func TestDeltaBaseC26(t *testing.T) {
 		}
 		s.datasets["c"] = append(s.datasets["c"], &DatasetVersion{Name: "c", Version: n, Base: base.Version, Manifest: loop.Object{Key: fmt.Sprint("manifest ", n)}})
 	}
+
 	if deepest := slices.Max(slices.Collect(maps.Values(depth))); deepest > 3*(deltaRadix-1) || stored > 3*2000 || len(s.PackLists()) > 0 {
 		t.Errorf("2,000 rounds are stored as %d, behind up to %d deltas", stored, deepest)
 	}

@@ -78,6 +78,7 @@ func apply(t testing.TB, s *State, commands ...Command) Event {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	decoded, err := DecodeEntry(b)
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +110,7 @@ func refusedAs(t testing.TB, s *State, want Reason, c Command) Refused {
 	if after := digestBut(t, s); after != before {
 		t.Fatalf("a refused command had an effect (C10): %v", r)
 	}
+
 	var refusal *loop.Error
 	if !errors.As(r, &refusal) || refusal.Problem == "" {
 		t.Fatalf("a refusal says no problem: %+v", r)
@@ -138,6 +140,7 @@ func restored(t failer, s *State) *State {
 	if err := s.Snapshot().Encode(&b); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := Restore(&b)
 	if err != nil {
 		t.Fatal(err)
@@ -233,10 +236,12 @@ func visible(s *State, kind loop.PartKind) int {
 		case c.Void != nil && voids[c.Void.Reference] != nil:
 			reference, void = c.Void.Reference, c.Void.Rows
 		}
+
 		for _, row := range void {
 			voids[reference][row] = true
 		}
 	}
+
 	for reference := range rows {
 		n += int(rows[reference]) - len(voids[reference])
 	}

@@ -65,6 +65,7 @@ func TestHalt(t *testing.T) {
 				if attempts != c.attempts || halted.Campaign != "c" || !strings.Contains(halted.Reason, strings.SplitN(c.says, " (", 2)[0]) {
 					t.Errorf("halted after %d attempts: %+v", attempts, halted)
 				}
+
 				for _, s := range []*State{s, restored(t, s)} {
 					if c := campaignOf(t, s); c.State != Paused || c.Total.Abandoned > 0 || !c.Steered.Halt || c.Steered.Author != SystemAuthor || c.Steered.Reason != halted.Reason {
 						t.Errorf("%s by %+v: %+v", c.State, c.Steered, c.Total)
@@ -75,12 +76,14 @@ func TestHalt(t *testing.T) {
 				}
 				answer[CampaignSteered](t, s, steer(Running, "ann", "mended"))
 			}
+
 			// After the fix, each sample has all its attempts: all but the last fail.
 			names := map[loop.Name]bool{}
 			for n := range c.maxAttempts {
 				if n == 0 && c.maxAttempts > 1 { // one that passes ends the trial
 					answer[Committed](t, s, delivered(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0]))
 				}
+
 				for _, u := range s.OpenRuns("c", 1, loop.Train, 0, 0, 1000) {
 					for i := range u.Count {
 						if names[u.Name(i)] {
@@ -88,6 +91,7 @@ func TestHalt(t *testing.T) {
 						}
 						names[u.Name(i)] = true
 					}
+
 					if n == c.maxAttempts-1 {
 						answer[Committed](t, s, delivered(u))
 					} else {
@@ -95,6 +99,7 @@ func TestHalt(t *testing.T) {
 					}
 				}
 			}
+
 			if c := campaignOf(t, s); c.State != Done || c.Total.Committed != c.Total.Quota {
 				t.Errorf("%s: %+v", c.State, c.Total)
 			}
@@ -109,6 +114,7 @@ func TestNoHalt(t *testing.T) {
 	answer[Committed](t, s, delivered(s.OpenRuns("c", 1, loop.Train, 0, 0, 1)[0]))
 	old := prepared(t, 200, 1, 3)
 	answer[RoundOpened](t, old, openRound(testRound("c", 1, 200), nil, []uint64{200}))
+
 	for _, s := range []*State{s, old} {
 		for _, u := range s.OpenRuns("c", 1, loop.Train, 0, 0, 1000) {
 			answer[Committed](t, s, rejectedUnit(u))
@@ -146,6 +152,7 @@ func TestChangeGates(t *testing.T) {
 	if e := answer[GatesChanged](t, s, change); !e.Duplicate || e.Version != 2 {
 		t.Errorf("sent again: %+v", e)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		refusedAs(t, s, Stale, before)
 		c := campaignOf(t, s)
@@ -156,6 +163,7 @@ func TestChangeGates(t *testing.T) {
 		again.Commit.Deliveries[0].Gates = c.GateChanges
 		answer[Committed](t, s, again)
 	}
+
 	none := *change.ChangeGates
 	none.Gates = nil
 	refusedAs(t, s, Stale, Command{ChangeGates: &none}) // of a version that is gone
@@ -164,6 +172,7 @@ func TestChangeGates(t *testing.T) {
 	if c := campaignOf(t, restored(t, s)); len(c.Campaign.Gates) > 0 || c.GateChanges != 2 {
 		t.Errorf("%+v", c.Campaign)
 	}
+
 	for _, gates := range [][]string{{"a b"}, {"sharp", "sharp"}} {
 		refusedAs(t, s, Invalid, Command{ChangeGates: &ChangeGates{Campaign: "c", Gates: gates}})
 	}
@@ -176,6 +185,7 @@ func TestChangeGates(t *testing.T) {
 func TestChangeGateParameters(t *testing.T) {
 	s := onTrial(t, 8, 3)
 	answer[VersionRaised](t, s, Command{RaiseVersion: &RaiseVersion{To: Calibrating}})
+
 	change := func(version int, budget float64) Command {
 		setup := loop.GateSetup{Parameters: []byte(`{"least":2}`), References: map[string]loop.Reference{"reference": {Dataset: "real", Version: version, Manifest: loop.Digest{7}}}}
 		return Command{ChangeGates: &ChangeGates{Campaign: "c", Gates: []string{"sharp"}, Setups: loop.GateSetups{"sharp": setup}, FalseRejections: budget}}
@@ -188,6 +198,7 @@ func TestChangeGateParameters(t *testing.T) {
 			t.Errorf("change %d: %+v", i, e)
 		}
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		gating, history := s.Gating("c"), s.GateSetups("c")
 		if _, changes := s.Gates("c"); changes != 3 || gating.FalseRejections != 0.01 || !gating.Setups.Equal(change(2, 0).ChangeGates.Setups) ||
@@ -195,6 +206,7 @@ func TestChangeGateParameters(t *testing.T) {
 			t.Errorf("%d changes, to %+v, through %+v", changes, gating, history)
 		}
 	}
+
 	refusedAs(t, s, Invalid, change(1, 2))
 	orphan := change(1, 0)
 	orphan.ChangeGates.Gates = []string{"blank"}
@@ -212,6 +224,7 @@ func TestDoubtedWorkersCostNoAttempt(t *testing.T) {
 	if c := campaignOf(t, s); len(next) != 1 || next[0].Attempt != 1 || next[0].Count != 4 || c.Total.Abandoned > 0 || c.Total.Rejected != 4 {
 		t.Fatalf("%+v, %+v", next, c.Total)
 	}
+
 	answer[Committed](t, s, rejectedUnit(next[0]))
 	if left := s.OpenRuns("c", 1, loop.Train, 0, 0, 1); len(left) != 1 || left[0].Attempt != 2 {
 		t.Errorf("after the first attempt that counts: %+v", left)

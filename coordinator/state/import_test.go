@@ -17,6 +17,7 @@ func importOf(name string, latest int, content string, rows ...int) Command {
 		c.Samples = append(c.Samples, object("parts", 1, fmt.Sprint(content, i), n))
 		all += n
 	}
+
 	content = fmt.Sprint(content, latest)
 	c.Manifest, c.Addresses = object("manifests", 1, content, all), object("manifests", 1, content+"a", all)
 	c.Packs = []string{object("packs", 1, "p", 1).Key, object("packs", 1, content, 1).Key, object("packs", 1, "p", 1).Key}
@@ -32,31 +33,37 @@ func TestImport(t *testing.T) {
 	if got != (Published{Name: "photos", Version: 1, Samples: 8, Sequence: before + 2}) {
 		t.Fatalf("%+v", got)
 	}
+
 	for i, c := range s.Changes(before, 9) {
 		if c.Part == nil || c.Part.Kind != loop.SampleParts || c.Part.Space != "lab" || c.Part.Object.Rows != int64(5-2*i) || c.Part.Void != nil {
 			t.Fatalf("change %d is %+v", i, c)
 		}
 	}
+
 	v, _ := s.Dataset("photos", 0)
 	if v.Campaign != "" || v.Split != "evaluation" || v.Import == nil || v.Import.Origin != loop.Real || v.Import.Space != "lab" ||
 		len(v.Packs) != 2 || len(v.Selection) != 1 || v.Selection[0].Round != 1 || v.Selection[0].Indices.Count() != 8 {
 		t.Fatalf("%+v", v)
 	}
+
 	for _, key := range append([]string{v.Manifest.Key, v.Addresses.Key}, v.Packs...) {
 		if !s.References(key) {
 			t.Errorf("%s is not referenced (C18)", key)
 		}
 	}
+
 	// Sent again, or computed again.
 	for _, c := range []Command{importOf("photos", 0, "a", 5, 3), importOf("photos", 1, "a", 5, 3)} {
 		if got := answer[Published](t, s, c); !got.Duplicate || got.Version != 1 || s.Sequence() != before+2 {
 			t.Fatalf("%+v at %d", got, s.Sequence())
 		}
 	}
+
 	refusedAs(t, s, Stale, importOf("photos", 0, "b", 1))
 	if got := answer[Published](t, s, importOf("photos", 1, "b", 1)); got.Duplicate || got.Version != 2 {
 		t.Fatalf("%+v", got)
 	}
+
 	// A resent command meets itself though another came after it; the same content
 	// later is a version of its own.
 	if got := answer[Published](t, s, importOf("photos", 0, "a", 5, 3)); !got.Duplicate || got.Version != 1 {
@@ -82,6 +89,7 @@ func TestImportNames(t *testing.T) {
 	for _, name := range []string{"c", "c.eval", "subset"} {
 		refusedAs(t, s, Conflict, importOf(name, 0, "x", 1))
 	}
+
 	answer[Published](t, s, importOf("photos", 0, "x", 1))
 	answer[Published](t, s, importOf("field.eval", 0, "x", 1))
 	for _, name := range []string{"photos", "field"} {
@@ -118,6 +126,7 @@ func TestImportRefused(t *testing.T) {
 			refusedAs(t, s, x.want, c)
 		})
 	}
+
 	s := prepared(t, 600, 2, 2)
 	answer[EpochRaised](t, s, Command{RaiseEpoch: &RaiseEpoch{Closes: 1}})
 	refusedAs(t, s, EpochClosed, importOf("photos", 0, "a", 2)) // C18

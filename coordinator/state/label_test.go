@@ -67,6 +67,7 @@ func (m *labelModel) record(c *RecordLabels) bool {
 		if !m.allows(a) || slices.ContainsFunc(c.Answers, contradicts) {
 			return false
 		}
+
 		if history := next[a.Example]; len(history) > 0 {
 			current := history[len(history)-1]
 			if current.Answer == a.Answer {
@@ -94,6 +95,7 @@ func (m *labelModel) compare(t *rapid.T, l Labelling) {
 	if len(l.Requests) != len(m.examples) {
 		t.Fatalf("%d requests, want %d", len(l.Requests), len(m.examples))
 	}
+
 	for _, r := range l.Requests {
 		var names []string
 		for _, position := range r.Examples {
@@ -156,6 +158,7 @@ func TestLabelsAgainstModelC40(t *testing.T) {
 					Overrule: rapid.Bool().Draw(t, "overrule"),
 					ID:       rapid.SampledFrom([]string{"", "one", "two"}).Draw(t, "id"),
 				}
+
 				for _, name := range rapid.SliceOfN(example, 1, 2).Draw(t, "examples") {
 					c.Answers = append(c.Answers, ExampleAnswer{Example: name, Answer: answers.Draw(t, "answer")})
 				}

@@ -23,9 +23,11 @@ func TestMakeNeedsNoPolicy(t *testing.T) {
 	if c := answer[CampaignCreated](t, s, create(made, 0)); !c.Created || c.PolicyVersion != 0 {
 		t.Errorf("%+v", c)
 	}
+
 	if c := answer[CampaignCreated](t, s, create(made, 0)); c.Created {
 		t.Errorf("created again: %+v", c)
 	}
+
 	round := testRound("m", 1, 5)
 	round.PolicyVersion, round.Strategy = 0, loop.StrategyMake
 	open := openRound(round, nil, nil)
@@ -45,6 +47,7 @@ func TestDatasetNamesAreKept(t *testing.T) {
 	for _, c := range preparation(testCampaign("other", 8, 1)) {
 		apply(t, s, c)
 	}
+
 	refusedAs(t, s, Conflict, published(s, "other", 1, s.Sequence()))
 	refusedAs(t, s, Conflict, published(s, "other.eval", 1, s.Sequence()))
 	for _, name := range []string{"c", "c.eval", "set", "test.eval"} {

@@ -32,6 +32,7 @@ func TestMeters(t *testing.T) {
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 4), nil, []uint64{4}))
 	commit := delivered(unit("c", 1, 0, 0, 0, 2))
 	commit.Commit.Meters = []Meter{reading("a", "c", 100, 10), reading("b", "c", 50, 5)}
+
 	commit.Commit.Meters[0].Loading = 40 // of the 100
 	for _, x := range []struct {
 		what    string
@@ -52,9 +53,11 @@ func TestMeters(t *testing.T) {
 			t.Fatalf("%s: %+v, want %+v", x.what, got, x.want)
 		}
 	}
+
 	if c := campaignOf(t, s); c.Spent != (Spent{Millis: 190, Micros: 22, Loading: 40}) {
 		t.Errorf("%+v", c.Spent)
 	}
+
 	for name, bad := range map[string]Meter{
 		"no connection": reading("", "c", 1, 1), "a long one": reading(string(make([]byte, maxConnection+1)), "c", 1, 1),
 		"millis": reading("a", "c", MaxMillis+1, 1), "micros": reading("a", "c", 1, MaxMicros+1), "loading": {Connection: "a", Campaign: "c", Millis: 1, Loading: 2},
@@ -88,6 +91,7 @@ func TestMetersAgainstTwin(t *testing.T) {
 		for _, c := range preparation(testCampaign("c", 4, 1), testCampaign("d", 4, 1)) {
 			s.Apply(Entry{Commands: []Command{c}})
 		}
+
 		twin := map[string]map[string]Spent{"c": {}, "d": {}}
 		for range rapid.IntRange(1, 40).Draw(t, "entries") {
 			r := reading(rapid.StringMatching(`[a-f]`).Draw(t, "connection"), rapid.SampledFrom([]string{"c", "d"}).Draw(t, "campaign"),
@@ -96,6 +100,7 @@ func TestMetersAgainstTwin(t *testing.T) {
 			was := twin[r.Campaign][r.Connection]
 			twin[r.Campaign][r.Connection] = Spent{Millis: max(was.Millis, r.Millis), Micros: max(was.Micros, r.Micros)}
 		}
+
 		for name, readings := range twin {
 			var want Spent
 			for _, r := range readings {
@@ -106,6 +111,7 @@ func TestMetersAgainstTwin(t *testing.T) {
 			}
 		}
 	})
+
 	s := prepared(t, 4, 1, 3)
 	for i := range 2*metersPerGeneration + 100 {
 		answer[Accounted](t, s, accounting(reading(fmt.Sprint(i), "c", 1, 1)))
@@ -113,6 +119,7 @@ func TestMetersAgainstTwin(t *testing.T) {
 			answer[Accounted](t, s, accounting(reading("steady", "c", uint64(1+i), 0)))
 		}
 	}
+
 	want := Spent{Millis: 2*metersPerGeneration + 100 + (2*metersPerGeneration/1000)*1000 + 1, Micros: 2*metersPerGeneration + 100}
 	if got := spent(t, restored(t, s), "c"); got != want {
 		t.Errorf("%+v, want %+v", got, want)
@@ -131,6 +138,7 @@ func TestMetersOfAWholeFleet(t *testing.T) {
 		}
 		answer[Accounted](t, s, Command{Account: &Account{Meters: readings}})
 	}
+
 	if got := spent(t, s, "c"); got.Millis != workers*times {
 		t.Errorf("%d workers that took %d ms each have taken %d ms", workers, times, got.Millis)
 	}
@@ -153,6 +161,7 @@ func TestEndForMoney(t *testing.T) {
 	if got := answer[GivenUp](t, s, outOfMoney(s, 1)); got.Indices != 6 {
 		t.Fatalf("%+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		c := campaignOf(t, s)
 		if c.State != DoneShort || c.Requested != [3]uint64{loop.Train: 8} || c.Total != (Counts{Quota: 8, Committed: 2, Abandoned: 6}) || c.Version != 2 {
@@ -161,14 +170,17 @@ func TestEndForMoney(t *testing.T) {
 		if len(c.Abandoned) != 1 || c.Abandoned[0].Reason != "money: 10.02 of 10.00 EUR are spent" || c.Amendments[0].Rounds != 1 {
 			t.Fatalf("%+v %+v", c.Abandoned, c.Amendments)
 		}
+
 		// A late delivery is reported as closed, and repeating it changes nothing.
 		if got := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 2, 2))); got.Deliveries[0].Closed != 2 {
 			t.Fatalf("%+v", got)
 		}
+
 		refusedAs(t, s, Stale, outOfMoney(s, 1))
 		if got := answer[GivenUp](t, s, outOfMoney(s, 2)); got.Indices != 0 || campaignOf(t, s).Version != 2 {
 			t.Fatalf("%+v", got)
 		}
+
 		answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 0)))
 		if c := campaignOf(t, s); c.State != Running {
 			t.Fatalf("after a revoke: %s", c.State)
@@ -176,6 +188,7 @@ func TestEndForMoney(t *testing.T) {
 		if got := answer[GivenUp](t, s, outOfMoney(s, 2)); got.Indices != 1 || campaignOf(t, s).State != DoneShort {
 			t.Fatalf("%+v", got)
 		}
+
 		answer[CampaignExtended](t, s, Command{ExtendCampaign: &ExtendCampaign{Campaign: "c", Version: 2, Samples: 12, Rounds: 2, Money: 20}})
 		if c := campaignOf(t, s); c.State != Running || c.Requested != [3]uint64{loop.Train: 12} {
 			t.Fatalf("extended: %s, %v", c.State, c.Requested)
@@ -209,6 +222,7 @@ func TestMetersOfUsage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if !maps.Equal(m.usage, loop.Usage{"tokens": 30, "calls": 3}) || m.spent != (Spent{Micros: 15, UsageMicros: 15}) {
 		t.Errorf("%v, %+v", m.usage, m.spent)
 	}

@@ -26,6 +26,7 @@ func worked() time.Duration {
 func pauses(s *State, snapshots, entries int) (snapshot, after, during, quiet time.Duration) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+
 	r := rand.New(rand.NewPCG(5, 6))
 	one := func() time.Duration {
 		e := busy(s, r, 20, 20)
@@ -40,6 +41,7 @@ func pauses(s *State, snapshots, entries int) (snapshot, after, during, quiet ti
 		return most
 	}
 	longest() // what was never touched is warmed up
+
 	var all [4][]time.Duration
 	for range snapshots {
 		all[3] = append(all[3], longest())
@@ -54,11 +56,13 @@ func pauses(s *State, snapshots, entries int) (snapshot, after, during, quiet ti
 		for range 10 {
 			most = max(most, longest())
 		}
+
 		if err := <-written; err != nil {
 			panic(err)
 		}
 		all[2] = append(all[2], most)
 	}
+
 	for i := range all {
 		slices.Sort(all[i])
 	}

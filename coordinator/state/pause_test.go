@@ -24,9 +24,11 @@ func loaded(t testing.TB, committed, keys, references int, random bool) *State {
 	for _, c := range preparation(campaign) {
 		answer[Event](t, s, c)
 	}
+
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1<<31-1), nil, []uint64{uint64(2 * committed)}))
 	r := rand.New(rand.NewPCG(1, 2))
 	k := s.component("c", 1, loop.Train, 0)
+
 	dense := make([]uint64, 2*committed/64)
 	for i := range dense {
 		switch {
@@ -36,12 +38,14 @@ func loaded(t testing.TB, committed, keys, references int, random bool) *State {
 			dense[i] = ^uint64(0)
 		}
 	}
+
 	k.committed = setOf(roaring.FromDense(dense, true))
 	k.open.subtract(&k.committed)
 	for i := range references {
 		o := object("parts", 1, fmt.Sprint("reference", i), 4096)
 		s.addChange(loop.Change{Part: newPart(loop.SampleParts, "lab", o, nil)})
 	}
+
 	for i := range 2 * keys {
 		var u keyUse
 		binary.BigEndian.PutUint64(u.key[:], uint64(i))
@@ -61,10 +65,12 @@ func busy(s *State, r *rand.Rand, units, posts int) Entry {
 	for i := range units {
 		made = append(made, unit("c", 1, 0, 0, int(reserved)+i*50, 50))
 	}
+
 	for range units {
 		first := r.Uint64N(reserved / 2)
 		made = append(made, s.OpenRuns("c", 1, loop.Train, 0, first, 1)...)
 	}
+
 	commands = append(commands, delivered(made...))
 	for i := range posts {
 		commands = append(commands, post(fmt.Sprint("post", s.Sequence(), i), "body", 4))
@@ -86,12 +92,14 @@ func TestSnapshotCopiesLittle(t *testing.T) {
 			if snapshot {
 				frozen = s.Snapshot()
 			}
+
 			s.Apply(e)
 			runtime.ReadMemStats(&after)
 			runtime.KeepAlive(frozen)
 			return after.TotalAlloc - before.TotalAlloc
 		}
 		cost(false)
+
 		// A pointer per leaf of three sets, and the leaves that 20 units touch.
 		quiet, most := cost(false), cost(true)
 		t.Logf("random %t: %d bytes quiet, %d after a snapshot", random, quiet, most)
@@ -111,6 +119,7 @@ func BenchmarkRestore(b *testing.B) {
 			if err := s.Snapshot().Encode(&out); err != nil {
 				b.Fatal(err)
 			}
+
 			encoding := time.Since(start)
 			s = nil
 			heap := func() float64 {
@@ -121,6 +130,7 @@ func BenchmarkRestore(b *testing.B) {
 			}
 			before := heap()
 			b.ReportAllocs()
+
 			for b.Loop() {
 				r, err := Restore(bytes.NewReader(out.Bytes()))
 				if err != nil {
@@ -131,6 +141,7 @@ func BenchmarkRestore(b *testing.B) {
 				runtime.KeepAlive(r)
 				b.StartTimer()
 			}
+
 			b.ReportMetric(float64(encoding.Milliseconds()), "ms/encode")
 			b.ReportMetric(float64(out.Len())/1e6, "MB")
 		})

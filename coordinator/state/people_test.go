@@ -25,19 +25,23 @@ func TestAPersonKeepsTheNameAndOnlyTheLatestEndedToken(t *testing.T) {
 	s.Apply(Entry{Commands: []Command{{CreateTokens: &CreateTokens{Tokens: []Token{service}}}}})
 	signInAt(t, s, 1e6, "ann1", "a", "ann", "tuner")
 	signInAt(t, s, 2e6, "ann2", "a", "ann", "tuner")
+
 	for i := range 3 * maxSignIns {
 		if !signInAt(t, s, time.Duration(i+1)*day, fmt.Sprint("bob", i), "b", "bob", "tuner") {
 			t.Fatalf("sign-in %d was refused", i)
 		}
 	}
+
 	s = restored(t, s)
 	if signInAt(t, s, 400*day, "other", "c", "ann", "tuner") {
 		t.Error("another person took the name")
 	}
+
 	var ids []string
 	for _, token := range s.Tokens() {
 		ids = append(ids, token.ID)
 	}
+
 	if want := []string{"service", "ann2", "bob299"}; !slices.Equal(ids, want) {
 		t.Errorf("the state has %v, want %v", ids, want)
 	}
@@ -75,6 +79,7 @@ func TestASignedOutSessionStaysSignedOutC33(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New("cluster")
 		s.Apply(Entry{Commands: []Command{{CreateTokens: &CreateTokens{Tokens: []Token{testToken("1", "ann", "viewer")}}}}})
+
 		sessions := rapid.SliceOfN(rapid.Int64Range(2, 1e6), 2*maxSignedOut, 3*maxSignedOut).Draw(t, "sessions")
 		for i, session := range sessions {
 			s.Apply(Entry{Commands: []Command{{EndTokens: &EndTokens{IDs: []string{"1"}, Session: session}}}})

@@ -149,6 +149,7 @@ func TestEveryFieldIsFilteredOrSharedC39(t *testing.T) {
 		// No response lists these, except to operators or through package access.
 		internal = "changes keys access generation checking lastCompaction referenced void tenures"
 	)
+
 	for field := range reflect.TypeFor[State]().Fields() {
 		if !slices.Contains(strings.Fields(filtered+public+internal), field.Name) {
 			t.Errorf("State.%s is new: filter it in VisibleTo if it concerns a space, and list it here", field.Name)

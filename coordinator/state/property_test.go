@@ -40,6 +40,7 @@ func newMachine() *machine {
 	a.Evaluation.Target, a.Evaluation.Probe, a.MaxAttempts, b.MaxAttempts, b.Decide = 1, 1, 2, 3, loop.DecidePropose
 	m := &machine{state: newSized("cluster", 3), replica: newSized("cluster", 3), campaigns: []loop.Campaign{a, b}, names: map[string]map[uint32]twinName{}}
 	m.twin, m.meters = newTwin(3, a, b), map[[2]string]Meter{}
+
 	for _, s := range []*State{m.state, m.replica} {
 		for _, e := range s.Apply(Entry{At: 1, Commands: preparation(a, b)}) {
 			if r, ok := e.(Refused); ok {
@@ -61,6 +62,7 @@ func (m *machine) openRound(t *rapid.T) {
 	c := now.Campaign
 	rounds := m.state.Rounds(c.Name)
 	n := len(rounds) + 1
+
 	var cuts []uint64
 	left := c.Samples
 	for i, r := range rounds {
@@ -75,6 +77,7 @@ func (m *machine) openRound(t *rapid.T) {
 			}
 		}
 	}
+
 	budget := left
 	if n < c.Rounds {
 		budget = rapid.Uint64Range(0, left).Draw(t, "budget")
@@ -82,16 +85,19 @@ func (m *machine) openRound(t *rapid.T) {
 	if rapid.IntRange(0, 9).Draw(t, "wrong budget") == 0 {
 		budget++
 	}
+
 	first := rapid.Uint64Range(0, budget).Draw(t, "first")
 	r := testRound(c.Name, n, first, budget-first)
 	if n := c.Evaluation.Target + c.Evaluation.Probe; n > 0 {
 		r.Components = append(r.Components, loop.Component{Domain: loop.Evaluation, Over: loop.OverTarget, Quota: n})
 	}
+
 	r.Notes = []string{fmt.Sprint("proposal ", m.proposed)}
 	var reserve []uint64
 	for range r.Components {
 		reserve = append(reserve, rapid.Uint64Range(0, 4).Draw(t, "reserve"))
 	}
+
 	o := openRound(r, cuts, reserve)
 	o.OpenRound.Sequence, o.OpenRound.CampaignVersion = m.state.Sequence(), now.Version
 	o.OpenRound.PolicyVersion, o.OpenRound.Round.PolicyVersion = now.PolicyVersion, now.PolicyVersion
@@ -111,6 +117,7 @@ func (m *machine) rule(t *rapid.T) {
 	if len(all) == 0 {
 		t.Skip("nothing is proposed")
 	}
+
 	p := all[max(0, len(all)-1-rapid.SampledFrom([]int{0, 0, 0, 1, 2}).Draw(t, "back"))]
 	c := &RuleProposal{Campaign: "b", Serial: p.Serial, Digest: p.Digest, Approve: rapid.IntRange(0, 2).Draw(t, "approve") > 0,
 		Author: fmt.Sprint("author ", rapid.IntRange(0, 1).Draw(t, "author"))}
@@ -170,6 +177,7 @@ func (m *machine) agree(t *rapid.T) {
 	if m.state.Version() < Halting {
 		t.Skip("the cluster cannot read it yet")
 	}
+
 	now, _ := m.state.Campaign(rapid.SampledFrom(m.campaigns).Draw(t, "campaign").Name)
 	c := &ChangeTerms{Campaign: now.Campaign.Name, Version: rapid.SampledFrom([]int{0, now.Version}).Draw(t, "version"), Author: "ann", Reason: "because"}
 	if rapid.Bool().Draw(t, "prioritise") {
@@ -194,11 +202,13 @@ func (m *machine) deliver(t *rapid.T) {
 		d := Delivered{Worker: "w", Unit: m.unit(t), FirstRow: accepted, FirstVerdict: rejected, Fingerprinted: m.fingerprints}
 		now, _ := m.state.Campaign(d.Unit.Campaign)
 		d.Gates, d.Doubted = now.GateChanges, rapid.IntRange(0, 4).Draw(t, "doubted") == 0
+
 		for offset := range d.Unit.Count {
 			verdict := rapid.IntRange(0, 9).Draw(t, "verdict")
 			if m.strict && verdict < 9 {
 				verdict = 1
 			}
+
 			switch verdict {
 			case 0: // dropped by the leader
 			case 1, 2, 3:
@@ -212,6 +222,7 @@ func (m *machine) deliver(t *rapid.T) {
 		}
 		c.Deliveries = append(c.Deliveries, d)
 	}
+
 	if accepted > 0 {
 		c.Samples = objectAt("parts", int(m.state.Epoch()), fmt.Sprint("s", m.proposed), int(accepted))
 		m.names[c.Samples.Key] = names
@@ -234,6 +245,7 @@ func (m *machine) unit(t *rapid.T) loop.Unit {
 	if number == 2 {
 		domain, number = loop.Evaluation, 0
 	}
+
 	if rapid.IntRange(0, 3).Draw(t, "honest") > 0 {
 		if runs := m.state.OpenRuns(c, n, domain, number, 0, 9); len(runs) > 0 {
 			return rapid.SampledFrom(runs).Draw(t, "run")
@@ -257,6 +269,7 @@ func (m *machine) post(t *rapid.T) {
 			c.Posts[len(c.Posts)-1].Post.ModelLine, c.Posts[len(c.Posts)-1].Post.Version = "", ""
 		}
 	}
+
 	c.Part = object("parts", 1, fmt.Sprint("o", m.proposed), int(rows))
 	m.propose(Command{Append: c})
 }
@@ -287,6 +300,7 @@ func (m *machine) publish(t *rapid.T) {
 	for _, x := range selection {
 		rows += int(x.Indices.Count())
 	}
+
 	latest := len(m.state.DatasetVersions(c))
 	content := fmt.Sprint("m", m.proposed)
 	m.propose(Command{Publish: &Publish{Name: c, ExpectedLatest: latest, Version: latest + 1, Campaign: c, Sequence: m.state.Sequence(),
@@ -311,12 +325,15 @@ func (m *machine) revoke(t *rapid.T) {
 			candidates = append(candidates, RevokedSample{name.campaign, name.name, reference, row, Provenance{}})
 		}
 	}
+
 	if len(candidates) == 0 {
 		t.Skip("nothing was committed")
 	}
+
 	slices.SortFunc(candidates, func(a, b RevokedSample) int {
 		return int(a.Reference)*1000 + int(a.Row) - int(b.Reference)*1000 - int(b.Row)
 	})
+
 	// Two of one command never name one row twice, nor one sample: the twin is
 	// too plain for that.
 	picked := rapid.SliceOfNDistinct(rapid.SampledFrom(candidates), 1, 2, func(x RevokedSample) twinName {
@@ -346,6 +363,7 @@ func (m *machine) deliverEntry(t *rapid.T) {
 	if len(m.flight) == 0 {
 		t.Skip("nothing is in flight")
 	}
+
 	e := Entry{At: int64(rapid.IntRange(0, 1000).Draw(t, "at"))}
 	for range rapid.IntRange(1, 3).Draw(t, "commands") {
 		if len(m.flight) == 0 {
@@ -376,6 +394,7 @@ func (m *machine) enter(t *rapid.T, e Entry) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last := m.state.Time()
 	var answers [2][]Event
 	for i, s := range []*State{m.state, m.replica} {
@@ -389,9 +408,11 @@ func (m *machine) enter(t *rapid.T, e Entry) {
 			answers[i] = s.Apply(decoded)
 		}
 	}
+
 	if m.state.Time() != max(last, e.At) {
 		t.Fatalf("time went from %d by %d to %d (C24)", last, e.At, m.state.Time())
 	}
+
 	for i, c := range e.Commands {
 		if a, b := show(answers[0][i]), show(answers[1][i]); a != b {
 			t.Fatalf("replicas answer %s and %s (I6)", a, b)
@@ -416,6 +437,7 @@ func show(e Event) string {
 		}
 		return s
 	}
+
 	return fmt.Sprintf("%+v", e)
 }
 
@@ -427,6 +449,7 @@ func (m *machine) compare(t *rapid.T, c Command, got, want Event, isRefused bool
 	if isRefused {
 		return
 	}
+
 	switch event := got.(type) {
 	case Appended:
 		for i := range event.Posts {
@@ -434,6 +457,7 @@ func (m *machine) compare(t *rapid.T, c Command, got, want Event, isRefused bool
 				event.Posts[i].Refused = &Refused{Reason: r.Reason}
 			}
 		}
+
 		for i, p := range want.(Appended).Posts {
 			q := event.Posts[i]
 			if p.Accepted != q.Accepted || p.Sequence != q.Sequence || p.DuplicateOf != q.DuplicateOf ||
@@ -463,6 +487,7 @@ func (m *machine) compare(t *rapid.T, c Command, got, want Event, isRefused bool
 		}
 		got = event
 	}
+
 	if a, b := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); a != b {
 		t.Fatalf("%s\nbut the twin %s", a, b)
 	}
@@ -476,6 +501,7 @@ func (m *machine) snapshot(t *rapid.T) {
 	if err := m.frozen.Encode(&b); err != nil {
 		t.Fatal(err)
 	}
+
 	if rapid.Bool().Draw(t, "replica restores") {
 		s, err := RestoreUpTo(&b, m.state.Version())
 		if err != nil {
@@ -499,15 +525,18 @@ func (m *machine) check(t *rapid.T) {
 	if v := m.state.Version(); v != m.twin.nodes.version {
 		t.Fatalf("version %d is in force, the twin's %d (C25)", v, m.twin.nodes.version)
 	}
+
 	m.checkView(t)
 	for _, c := range m.campaigns {
 		m.checkCampaign(t, c)
 	}
+
 	for model, rows := range m.twin.rows {
 		if v, _ := m.state.Model("net", model[len("net@"):]); v.Rows != rows {
 			t.Fatalf("%s has %d rows, the twin %d", model, v.Rows, rows)
 		}
 	}
+
 	for name, versions := range m.twin.policies {
 		got := m.state.PolicyVersions(name)
 		if len(got) != len(versions) {
@@ -519,11 +548,13 @@ func (m *machine) check(t *rapid.T) {
 			}
 		}
 	}
+
 	for name, versions := range m.twin.versions {
 		for n, want := range versions {
 			m.checkVersion(t, name, n, want)
 		}
 	}
+
 	for name, versions := range m.twin.imports {
 		all := m.state.DatasetVersions(name)
 		if len(all) != len(versions) {
@@ -552,6 +583,7 @@ func (m *machine) checkView(t *rapid.T) {
 		if c.Sequence != uint64(i+1) || c.At < last {
 			t.Fatalf("change %d has sequence %d and time %d after %d (C20, C24)", i, c.Sequence, c.At, last)
 		}
+
 		last = c.At
 		switch {
 		case c.Part != nil:
@@ -575,6 +607,7 @@ func (m *machine) checkView(t *rapid.T) {
 			}
 		}
 	}
+
 	shown := map[twinName]bool{}
 	imported := 0
 	for _, versions := range m.twin.imports {
@@ -582,15 +615,18 @@ func (m *machine) checkView(t *rapid.T) {
 			imported += v.rows
 		}
 	}
+
 	for _, r := range view {
 		if m.names[r.key] == nil {
 			imported -= int(r.rows)
 			continue
 		}
+
 		for row := range uint32(r.rows) {
 			if r.void[row] {
 				continue
 			}
+
 			name := m.names[r.key][row]
 			if m.state.Classify(name.campaign, name.name) != JudgedDuplicate {
 				t.Fatalf("%v is visible but not committed (I7)", name)
@@ -601,20 +637,25 @@ func (m *machine) checkView(t *rapid.T) {
 			shown[name] = true
 		}
 	}
+
 	if imported != 0 {
 		t.Fatalf("%d imported samples are not visible (I7)", imported)
 	}
+
 	committed := uint64(0)
 	for _, c := range m.state.Campaigns() {
 		committed += c.Total.Committed
 	}
+
 	if committed != uint64(len(shown)) || len(shown) != len(m.twin.live()) {
 		t.Fatalf("%d committed, %d visible, the twin %d (I2)", committed, len(shown), len(m.twin.live()))
 	}
+
 	rows, posted := uint64(0), uint64(0)
 	for _, r := range outcomes {
 		rows += uint64(r.rows) - uint64(len(r.void))
 	}
+
 	for _, l := range m.state.ModelLines() {
 		for _, v := range append(l.Sealed, l.Open...) {
 			posted += v.Rows + v.Scores
@@ -635,6 +676,7 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 		for i, k := range r.components {
 			var want Counts
 			want.Quota, want.Rejected = k.quota, uint64(k.rejected)
+
 			var open []uint64
 			attempts := map[uint64]int{}
 			for index := range k.quota {
@@ -655,6 +697,7 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 					}
 				}
 			}
+
 			m.state.component(c.Name, n+1, k.domain, k.number).check()
 			round, _ := m.state.Round(c.Name, n+1)
 			got := round.Components[i]
@@ -664,18 +707,22 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 			if got.Quota != got.Committed+got.Abandoned+got.Pending {
 				t.Fatalf("%+v does not add up (I3)", got)
 			}
+
 			terminal = terminal && want.Pending == 0
 			pending += want.Pending
 			abandoned += want.Abandoned
 			m.checkRuns(t, c, n+1, k, open, attempts)
 		}
+
 		if round, _ := m.state.Round(c.Name, n+1); round.Terminal != terminal {
 			t.Fatalf("%s round %d: terminal %v", c.Name, n+1, round.Terminal)
 		}
 	}
+
 	if got := m.state.Deduplication(c.Name); got != w.deduplication {
 		t.Fatalf("%s has %+v, the twin %+v (C28)", c.Name, got, w.deduplication)
 	}
+
 	m.checkReviews(t, c.Name)
 	want := w.state()
 	switch q := view.Domains[loop.Train].Quota; {
@@ -684,20 +731,24 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 	case want == Closed && view.Requested != [3]uint64{loop.Train: q, loop.Evaluation: view.Domains[loop.Evaluation].Quota}:
 		t.Fatalf("%s is closed with quotas of %d, but answers for %v (I3)", c.Name, q, view.Requested)
 	}
+
 	asked := [3]uint64{loop.Train: w.samples, loop.Evaluation: w.evaluation * uint64(w.rounds)}
 	for d := range asked {
 		if view.Requested[d]+view.GivenUp[d] != asked[d] || view.GivenUp[d] > 0 && want != Closed {
 			t.Fatalf("%s asks for %v and gave %v up, the twin asks for %v", c.Name, view.Requested, view.GivenUp, asked)
 		}
 	}
+
 	if view.Campaign.Policy != w.policy || view.PolicyVersion != w.policyVersion {
 		t.Fatalf("%s follows %s@%d, the twin %s@%d", c.Name, view.Campaign.Policy, view.PolicyVersion, w.policy, w.policyVersion)
 	}
+
 	for i, r := range m.state.Rounds(c.Name) {
 		if r.Decided.Policy != w.opened[i].policy || r.Decided.Round.PolicyVersion != w.opened[i].policyVersion {
 			t.Fatalf("round %d of %s is by %s@%d, the twin's %+v", i+1, c.Name, r.Decided.Policy, r.Decided.Round.PolicyVersion, w.opened[i])
 		}
 	}
+
 	if view.Version != w.version || len(view.Amendments) != w.version-1 || view.Steered.To != w.steered ||
 		view.Steered.Author != w.by || view.Steered.Version() != w.steering {
 		t.Fatalf("%s is version %d, steered %+v, the twin %+v", c.Name, view.Version, view.Steered, w)
@@ -706,6 +757,7 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 	if len(proposals) != len(w.proposals) {
 		t.Fatalf("%s has %d proposals, the twin %d", c.Name, len(proposals), len(w.proposals))
 	}
+
 	for i, p := range proposals {
 		x := w.proposals[i]
 		got := ProposalState("")
@@ -715,12 +767,14 @@ func (m *machine) checkCampaign(t *rapid.T, c loop.Campaign) {
 		if got != x.state || (p.Open == nil) == (got == "") || p.Ruling != nil && p.Ruling.Author != x.by || p.Serial != i+1 || p.Digest != x.open.Round.Digest() {
 			t.Fatalf("proposal %d of %s: %+v, the twin's %+v (C8)", i+1, c.Name, p, x)
 		}
+
 		if got == ProposalApproved {
 			if round, _ := m.state.Round(c.Name, p.Number); round.Decided.Round.Digest() != p.Digest {
 				t.Fatalf("round %d of %s is not what was approved (C8)", p.Number, c.Name)
 			}
 		}
 	}
+
 	named := uint64(0)
 	for _, a := range view.Abandoned {
 		named += a.Indices.Count()
@@ -739,6 +793,7 @@ func (m *machine) checkRuns(t *rapid.T, c loop.Campaign, n int, k *twinComponent
 			want = append(want, index)
 		}
 	}
+
 	var got []uint64
 	for _, u := range m.state.OpenRuns(c.Name, n, k.domain, k.number, from, 100) {
 		if u.Count > c.UnitSize || u.Validate() != nil {
@@ -751,6 +806,7 @@ func (m *machine) checkRuns(t *rapid.T, c loop.Campaign, n int, k *twinComponent
 			}
 		}
 	}
+
 	if !slices.Equal(got, want) {
 		t.Fatalf("open from %d: %v, want %v", from, got, want)
 	}
@@ -763,6 +819,7 @@ func (m *machine) checkVersion(t *rapid.T, name string, n int, want twinVersion)
 	if !ok || v.Manifest.Digest != want.manifest || v.Samples != uint64(len(want.samples)) {
 		t.Fatalf("%s@%d: %+v", name, n, v)
 	}
+
 	count := func(selection []Selected, names map[twinName]bool) {
 		seen := 0
 		for _, x := range selection {
@@ -777,6 +834,7 @@ func (m *machine) checkVersion(t *rapid.T, name string, n int, want twinVersion)
 				}
 			}
 		}
+
 		if seen != len(names) {
 			t.Fatalf("%s@%d holds %d, the twin %d", name, n, seen, len(names))
 		}

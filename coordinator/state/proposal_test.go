@@ -28,12 +28,14 @@ func proposeRound(s *State, serial, number int, cuts []uint64, quotas ...uint64)
 	c := campaignNow(s)
 	r := testRound("c", number, quotas...)
 	r.PolicyVersion = c.PolicyVersion
+
 	for i := range r.Components {
 		r.Components[i].Share = (1 << 32) * quotas[i] / (quotas[0] + quotas[len(quotas)-1]*uint64(min(1, len(quotas)-1)))
 		if i > 0 {
 			r.Components[i].Slice = loop.Slice{{Factor: 0, Level: i - 1}}
 		}
 	}
+
 	o := openRound(r, cuts, slices.Clone(quotas)).OpenRound
 	o.CampaignVersion, o.PolicyVersion = c.Version, c.PolicyVersion
 	o.EvidenceKey = object("evidence", 1, string(rune('0'+serial)), 1).Key
@@ -73,10 +75,12 @@ func TestProposedAndApproved(t *testing.T) {
 	if got := answer[RoundProposed](t, s, first); !got.Duplicate {
 		t.Errorf("sent again: %+v", got)
 	}
+
 	before := restored(t, s)
 	if p, void, ok := before.Proposed("c"); !ok || void != nil || p.Open == nil || p.Author != "hone" || campaignNow(s).Total.Quota != 0 || campaignNow(s).State != Running {
 		t.Fatalf("%+v %v %v", p, void, ok)
 	}
+
 	approve := ruling(before, 1, true, "ann")
 	for _, s := range []*State{s, before} {
 		if got := answer[ProposalRuled](t, s, approve); got.Duplicate || got.To != ProposalApproved {
@@ -85,6 +89,7 @@ func TestProposedAndApproved(t *testing.T) {
 		if got := answer[ProposalRuled](t, s, approve); !got.Duplicate {
 			t.Errorf("sent again: %+v", got)
 		}
+
 		// Repeating a decision changes nothing.
 		if got := answer[ProposalRuled](t, s, ruling(s, 1, true, "bob")); !got.Duplicate || ruled(t, s, 1, ProposalApproved).Ruling.Author != "ann" {
 			t.Errorf("approved by a second: %+v", got)
@@ -93,6 +98,7 @@ func TestProposedAndApproved(t *testing.T) {
 		if r.Decided.Round.Digest() != ruled(t, s, 1, ProposalApproved).Digest || r.Decided.Budget == nil || r.Decided.EvidenceKey == "" || r.Total.Quota != 4 {
 			t.Errorf("opened %+v", r.Decided)
 		}
+
 		refusedAs(t, s, Stale, first) // late
 		refusedAs(t, s, Stale, ruling(s, 1, false, "bob"))
 		restored(t, s)
@@ -124,6 +130,7 @@ func TestProposalsRefused(t *testing.T) {
 		change(&p)
 		return Command{ProposeRound: &p}
 	}
+
 	next := proposeRound(s, 2, 1, nil, 3)
 	for name, x := range map[string]struct {
 		c    Command
@@ -146,6 +153,7 @@ func TestProposalsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { refusedAs(t, s, x.want, x.c) })
 	}
+
 	ruled(t, s, 1, "")
 	refusedAs(t, prepared(t, 12, 3, 3), Conflict, proposeRound(prepared(t, 12, 3, 3), 1, 1, nil, 4)) // decides by itself
 }
@@ -164,16 +172,19 @@ func TestProposalAmended(t *testing.T) {
 	if p := ruled(t, s, 1, ProposalAmended); p.Ruling.Author != "ann" || p.Ruling.Reason != "the night shift" {
 		t.Errorf("%+v", p.Ruling)
 	}
+
 	want := []loop.ShareChange{{Over: loop.OverBase, From: 3 << 30, To: 1 << 31}, {Over: loop.OverBase, Slice: loop.Slice{{Factor: 0, Level: 0}}, From: 1 << 30, To: 1 << 31}}
 	p := ruled(t, s, 2, "")
 	if p.Author != "ann" || len(p.Changes) != 2 || p.Changes[0].From != want[0].From || p.Changes[0].To != want[0].To ||
 		!p.Changes[1].Slice.Equal(want[1].Slice) || p.Changes[1].From != want[1].From || p.Changes[1].To != want[1].To {
 		t.Errorf("%+v", p)
 	}
+
 	answer[RoundProposed](t, s, proposeRound(s, 3, 1, nil, 2, 2))
 	if p := ruled(t, s, 3, ""); ruled(t, s, 2, ProposalReplaced).Ruling.Author != "hone" || len(p.Changes) != 0 {
 		t.Errorf("%+v", p)
 	}
+
 	answer[ProposalRuled](t, s, ruling(s, 3, false, "ann"))
 	amend.ProposeRound.Serial = 4
 	refusedAs(t, s, Stale, amend) // nothing waits
@@ -194,6 +205,7 @@ func TestApprovalOfWhatHasMoved(t *testing.T) {
 		answer[RoundProposed](t, s, proposeRound(s, 2, 2, []uint64{2}, 5))
 		return s
 	}
+
 	for name, move := range map[string]Command{
 		"the cuts":   extension(1, 3),
 		"the budget": extend(20, 3, 1),
@@ -205,6 +217,7 @@ func TestApprovalOfWhatHasMoved(t *testing.T) {
 			if _, void, ok := s.Proposed("c"); !ok || void == nil {
 				t.Errorf("%v %v", void, ok)
 			}
+
 			refusedAs(t, s, Stale, ruling(s, 2, true, "ann"))
 			ruled(t, s, 2, "")
 			if name == "paused" {
@@ -212,6 +225,7 @@ func TestApprovalOfWhatHasMoved(t *testing.T) {
 				answer[ProposalRuled](t, s, ruling(s, 2, true, "ann"))
 				return
 			}
+
 			r, _ := s.Round("c", 1)
 			answer[RoundProposed](t, s, proposeRound(s, 3, 2, []uint64{r.Components[0].Reserved}, 4))
 			ruled(t, s, 2, ProposalReplaced)
@@ -239,11 +253,13 @@ func TestProposalVoid(t *testing.T) {
 				answer[ProposalRuled](t, s, ruling(s, 1, true, "ann"))
 				x.c = extend(4, 1, 0)
 			}
+
 			n := len(s.Proposals("c")) + 1
 			var cuts []uint64
 			if n > 1 {
 				cuts = []uint64{4}
 			}
+
 			answer[RoundProposed](t, s, proposeRound(s, n, n, cuts, 4))
 			apply(t, s, x.c)
 			s = restored(t, s)
@@ -265,6 +281,7 @@ func TestEvidenceOfProposals(t *testing.T) {
 	answer[RoundProposed](t, s, p)
 	answer[ProposalRuled](t, s, ruling(s, 1, false, "ann"))
 	answer[EpochRaised](t, s, Command{RaiseEpoch: &RaiseEpoch{Closes: 1}})
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if !s.References(p.ProposeRound.Open.EvidenceKey) {
 			t.Error("the evidence of a rejected proposal is not referenced")

@@ -16,14 +16,17 @@ func TestVoidOutcomes(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
 	first := answer[Appended](t, s, post("a", "killed", 3)).Posts[0].Sequence
 	answer[Appended](t, s, post("b", "again", 5))
+
 	for range 2 { // resent
 		if got := answer[OutcomesVoided](t, s, voiding("1", first, 0, 2)); got.Rows != 6 {
 			t.Errorf("%+v, want 6 rows", got)
 		}
 	}
+
 	if n := visible(s, loop.OutcomeParts); n != 6 {
 		t.Errorf("views show %d rows, want 6", n)
 	}
+
 	refusedAs(t, s, Invalid, voiding("1", first, 3))
 	refusedAs(t, s, Stale, voiding("1", 1, 0))
 	refusedAs(t, s, NotFound, voiding("2", first, 1))
@@ -42,6 +45,7 @@ func TestScoresAreCountedApart(t *testing.T) {
 		c.Append.Scored = true
 		return c
 	}
+
 	answer[Appended](t, s, post("outcomes", "outcomes", 2))
 	first := answer[Appended](t, s, scores("a", 5)).Posts[0].Sequence
 	refusedAs(t, s, Stale, voiding("1", first, 0)) // as outcomes
@@ -77,9 +81,11 @@ func TestFinishRank(t *testing.T) {
 			t.Errorf("%+v: %+v, want %+v", step.c.FinishRank, got.Finished, step.want)
 		}
 	}
+
 	if v, _ := restored(t, s).Model("net", "1"); v.Job != "b" || v.Ranks != 2 || len(v.Finished) != 1 {
 		t.Errorf("after a restart: %+v", v)
 	}
+
 	refusedAs(t, s, Invalid, finish("b", 2, 2, 9))
 	refusedAs(t, s, Invalid, finish("b", 0, 0, 9))
 	part := PartialSet{EvalSet: "field@3", Examples: 10, Of: 40}

@@ -82,11 +82,13 @@ func TestCampaignIsPinnedToVersions(t *testing.T) {
 	if got, want := answer[CampaignCreated](t, s, again), (CampaignCreated{"c", 1, 1, 1, false}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
+
 	other := func(change func(*CreateCampaign)) Command {
 		c := &CreateCampaign{Campaign: testCampaign("d", 10, 2), SpaceVersion: 1, PolicyVersion: 1}
 		change(c)
 		return Command{CreateCampaign: c}
 	}
+
 	for _, test := range []struct {
 		name   string
 		want   Reason
@@ -104,6 +106,7 @@ func TestCampaignIsPinnedToVersions(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) { refusedAs(t, s, test.want, other(test.change)) })
 	}
+
 	answer[CampaignCreated](t, s, other(func(c *CreateCampaign) { c.Campaign.Name = "e.eval" }))
 	refusedAs(t, s, Conflict, other(func(c *CreateCampaign) { c.Campaign.Name = "e" }))
 }
@@ -113,6 +116,7 @@ func TestOpenRoundExpectations(t *testing.T) {
 	s := prepared(t, 10, 3, 3)
 	first := openRound(testRound("c", 1, 2, 2), nil, []uint64{2, 2})
 	answer[RoundOpened](t, s, first)
+
 	sequence := s.Sequence()
 	for _, test := range []struct {
 		name   string
@@ -151,9 +155,11 @@ func TestOpenRoundExpectations(t *testing.T) {
 			refusedAs(t, s, test.want, c)
 		})
 	}
+
 	if got := answer[RoundOpened](t, s, first); !got.Duplicate || got.Sequence != sequence {
 		t.Errorf("resent: %+v", got)
 	}
+
 	second := openRound(testRound("c", 2, 3), []uint64{2, 2}, nil)
 	second.OpenRound.Sequence = sequence
 	second.OpenRound.EvidenceKey = object("parts", 1, "evidence", 1).Key
@@ -209,6 +215,7 @@ func TestJudgement(t *testing.T) {
 	s := prepared(t, 10, 1, 2)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 10), nil, []uint64{6}))
 	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 1, 2)), rejectedUnit(unit("c", 1, 0, 1, 2, 1)), delivered(unit("c", 1, 0, 0, 3, 1)), delivered(unit("c", 1, 0, 1, 1, 1)))
+
 	for _, test := range []struct {
 		name loop.Name
 		want Judgement
@@ -234,12 +241,14 @@ func TestJudgement(t *testing.T) {
 			t.Errorf("%+v: %d, want %d", test.name, got, test.want)
 		}
 	}
+
 	if s.Classify("d", sampleName(1, 0, 0, 0)) != JudgedClosed {
 		t.Error("an unknown campaign is not closed")
 	}
 	if got, want := s.ClassifyUnit(unit("c", 1, 0, 0, 0, 8)), (loop.Standing{Fresh: 3, Duplicate: 1, Stale: 1, Closed: 3}); got != want {
 		t.Errorf("%+v, want %+v", got, want)
 	}
+
 	runs := s.OpenRuns("c", 1, loop.Train, 0, 0, 2)
 	if !slices.Equal(runs, []loop.Unit{unit("c", 1, 0, 0, 0, 1), unit("c", 1, 0, 0, 4, 2)}) {
 		t.Errorf("open %+v", runs)
@@ -260,6 +269,7 @@ func TestMaxAttempts(t *testing.T) {
 			}
 			answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, attempt, 0, 1)))
 		}
+
 		c := counts(t, s)
 		if c.Abandoned != 1 || c.Rejected != uint64(most) || c.Pending != 1 {
 			t.Fatalf("max_attempts %d: %+v", most, c)
@@ -279,6 +289,7 @@ func TestReasonsAreBounded(t *testing.T) {
 	for i := range 100 {
 		d.Rejected = append(d.Rejected, Rejected{Offset: uint16(i), Gate: "blank", Reason: fmt.Sprint(i, strings.Repeat(" \xff", 1000))})
 	}
+
 	answer[Committed](t, s, Command{Commit: &Commit{Deliveries: []Delivered{d}, Verdicts: objectAt("parts", 1, "v", 100)}})
 	c, _ := restored(t, s).Campaign("c")
 	n := uint64(0)
@@ -288,6 +299,7 @@ func TestReasonsAreBounded(t *testing.T) {
 			t.Errorf("a reason of %d bytes", len(a.Reason))
 		}
 	}
+
 	if n != 100 || len(c.Abandoned) != maxReasons+1 || c.Abandoned[maxReasons].Reason != otherReasons {
 		t.Errorf("%d indices under %d reasons", n, len(c.Abandoned))
 	}
@@ -303,6 +315,7 @@ func TestCommitThatContradictsItself(t *testing.T) {
 		c.Space = "other"
 		return Command{CreateCampaign: &CreateCampaign{Campaign: c, SpaceVersion: 1, PolicyVersion: 1}}
 	}())
+
 	for _, test := range []struct {
 		name   string
 		change func(*Commit)
@@ -334,6 +347,7 @@ func TestCommitThatContradictsItself(t *testing.T) {
 			refusedAs(t, s, Invalid, c)
 		})
 	}
+
 	// Rows need not stand in the order of the deliveries.
 	c := delivered(unit("c", 1, 0, 0, 0, 2), unit("c", 1, 0, 0, 0, 2))
 	c.Commit.Deliveries[0].FirstRow, c.Commit.Deliveries[1].FirstRow = 2, 0
@@ -341,6 +355,7 @@ func TestCommitThatContradictsItself(t *testing.T) {
 	if part, _ := s.Part(got.Samples); !slices.Equal(part.Void, []uint32{0, 1}) {
 		t.Errorf("void %v, want the second delivery's rows", part.Void)
 	}
+
 	// A delivery for an unknown campaign is reported as closed, not rejected.
 	got = answer[Committed](t, s, delivered(unit("x", 1, 0, 0, 0, 2)))
 	if got.Deliveries[0].Closed != 2 || got.Samples != 0 {
@@ -369,21 +384,26 @@ func TestClosedEpoch(t *testing.T) {
 	if got := answer[EpochRaised](t, s, raise); got != (EpochRaised{Epoch: 2}) {
 		t.Fatalf("%+v", got)
 	}
+
 	if got := answer[EpochRaised](t, s, raise); got != (EpochRaised{Epoch: 2, Duplicate: true}) {
 		t.Fatalf("resent: %+v", got)
 	}
+
 	refusedAs(t, s, Stale, Command{RaiseEpoch: &RaiseEpoch{Closes: 3}})
 	refusedAs(t, s, Stale, Command{RaiseEpoch: &RaiseEpoch{}})
 	for _, c := range late {
 		refusedAs(t, s, EpochClosed, c)
 		refusedAs(t, restored(t, s), EpochClosed, c)
 	}
+
 	// An object that is already referenced may be named again.
 	if got := answer[Committed](t, s, known); got.Deliveries[0].Duplicate != 1 {
 		t.Fatalf("%+v", got)
 	}
+
 	late[1].Append.Part = object("parts", 2, "put again", 1)
 	answer[Appended](t, s, late[1])
+
 	// The packs of what was committed before the closing are referenced by its rows.
 	late[2].Publish.Manifest, late[2].Publish.Addresses = object("manifests", 2, "rows", 1), object("manifests", 2, "places", 1)
 	answer[Published](t, s, late[2])
@@ -407,11 +427,14 @@ func TestSealModel(t *testing.T) {
 	if got.Sequence != s.Sequence() || got.Duplicate {
 		t.Errorf("%+v", got)
 	}
+
 	if again := answer[ModelSealed](t, s, seal("1", 3)); !again.Duplicate || again.Sequence != got.Sequence {
 		t.Errorf("resent: %+v", again)
 	}
+
 	refusedAs(t, s, Conflict, seal("1", 4))
 	answer[ModelSealed](t, s, seal("0", 2))
+
 	// A resent post is still recognised; a new one is refused (C22).
 	if p := answer[Appended](t, s, first).Posts[0]; p.DuplicateOf == 0 {
 		t.Errorf("%+v", p)
@@ -443,6 +466,7 @@ func TestNoteTraining(t *testing.T) {
 	if got := answer[TrainingNoted](t, s, note(2)); got.Duplicate {
 		t.Errorf("%+v", got)
 	}
+
 	answer[ModelSealed](t, s, Command{SealModel: &SealModel{Line: "net", Version: "1"}})
 	answer[TrainingNoted](t, s, note(1, 2))
 	if got := answer[TrainingNoted](t, s, note(2, 1)); !got.Duplicate {
@@ -465,15 +489,18 @@ func TestPostsOfOneEntry(t *testing.T) {
 	c.Append.Part.Rows = 5
 	got := answer[Appended](t, s, c)
 	sequence := s.Sequence()
+
 	want := []PostResult{{Accepted: 2, Sequence: sequence}, {DuplicateOf: sequence}, {Accepted: 1, Sequence: sequence}}
 	for i := range want {
 		if got.Posts[i] != want[i] {
 			t.Errorf("post %d: %+v, want %+v", i, got.Posts[i], want[i])
 		}
 	}
+
 	if part, _ := s.Part(sequence); !slices.Equal(part.Void, []uint32{2, 3}) {
 		t.Errorf("void %v (C11)", part.Void)
 	}
+
 	for _, test := range []struct {
 		name   string
 		want   Reason
@@ -522,6 +549,7 @@ func TestPublishExpectations(t *testing.T) {
 	s := prepared(t, 4, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2, 2), nil, []uint64{2, 2}))
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2), unit("c", 1, 1, 0, 1, 1)))
+
 	for _, test := range []struct {
 		name   string
 		want   Reason
@@ -548,10 +576,12 @@ func TestPublishExpectations(t *testing.T) {
 			refusedAs(t, s, test.want, c)
 		})
 	}
+
 	first := published(s, "c", 1, s.Sequence())
 	if got := answer[Published](t, s, first); got.Samples != 3 {
 		t.Fatalf("%+v", got)
 	}
+
 	other := published(s, "c", 1, s.Sequence())
 	other.Publish.Manifest = object("manifests", 1, "other", 3)
 	refusedAs(t, s, Conflict, other)
@@ -560,6 +590,7 @@ func TestPublishExpectations(t *testing.T) {
 	if v := s.DatasetVersions("c"); len(v) != 2 || v[1].Split != "train" || v[1].Campaign != "c" {
 		t.Errorf("%+v", v)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		v := s.DatasetVersions("c") // which hold the same, once
 		if a, b := v[0].Selection[0].Indices.set.leaves[0], v[1].Selection[0].Indices.set.leaves[0]; a != b || a == nil {
@@ -581,6 +612,7 @@ func TestRefusalIsPerCommand(t *testing.T) {
 			t.Errorf("command %d: %+v", i, events[i])
 		}
 	}
+
 	if c := counts(t, s); c.Committed != 4 {
 		t.Errorf("%+v", c)
 	}
@@ -593,10 +625,12 @@ func TestChangesInPieces(t *testing.T) {
 	for i := range 9 {
 		answer[Committed](t, s, delivered(unit("c", 1, 0, 0, i, 1)))
 	}
+
 	all := s.Changes(0, 100)
 	if len(all) != 11 || s.Sequence() != 11 {
 		t.Fatalf("%d changes", len(all))
 	}
+
 	for limit := 1; limit <= 12; limit++ {
 		var got []uint64
 		for after := uint64(0); ; {
@@ -609,10 +643,12 @@ func TestChangesInPieces(t *testing.T) {
 			}
 			after = got[len(got)-1]
 		}
+
 		if len(got) != 11 || got[0] != 1 || got[10] != 11 {
 			t.Errorf("by %d: %v", limit, got)
 		}
 	}
+
 	for _, after := range []uint64{11, 12, math.MaxUint64} {
 		if got := s.Changes(after, 9); got != nil {
 			t.Errorf("after %d: %v", after, got)
@@ -626,6 +662,7 @@ func TestLateDefinition(t *testing.T) {
 	s := prepared(t, 12, 3, 3)
 	other, mine := testSpace("lab"), testSpace("lab")
 	other.Owner, mine.Owner = "bob", "ann"
+
 	space := func(x loop.Space, next int) Command {
 		return Command{PutSpace: &PutSpace{Space: x, Next: next}}
 	}
@@ -640,6 +677,7 @@ func TestLateDefinition(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	}
+
 	refusedAs(t, s, Stale, space(mine, 2))
 	refusedAs(t, s, Stale, policy("ann", 2))
 	if got := answer[SpacePut](t, s, space(mine, 0)); got.Version != 3 { // an entry of before

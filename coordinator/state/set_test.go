@@ -19,6 +19,7 @@ func TestSet(t *testing.T) {
 		if got := slices.Collect(p.set.all()); !slices.Equal(got, want) || p.set.count != uint64(len(want)) {
 			t.Fatalf("%s: %v of %d, want %v", name, got, p.set.count, want)
 		}
+
 		end := uint64(0)
 		if len(want) > 0 {
 			end = want[len(want)-1] + 1
@@ -27,6 +28,7 @@ func TestSet(t *testing.T) {
 			t.Fatalf("%s: it ends at %d, want %d", name, p.set.end(), end)
 		}
 	}
+
 	rapid.Check(t, func(t *rapid.T) {
 		index := rapid.Custom(func(t *rapid.T) uint64 {
 			leaf := rapid.SampledFrom([]uint64{0, 0, 1, 7}).Draw(t, "leaf")
@@ -75,6 +77,7 @@ func TestSet(t *testing.T) {
 				if len(frozen) == 0 {
 					return
 				}
+
 				other := frozen[rapid.IntRange(0, len(frozen)-1).Draw(t, "other")]
 				both := maps.Clone(other.twin)
 				maps.DeleteFunc(both, func(i uint64, _ bool) bool { return !now.twin[i] })
@@ -84,6 +87,7 @@ func TestSet(t *testing.T) {
 				if now.set.equal(&other.set) != maps.Equal(now.twin, other.twin) {
 					t.Fatal("equal is wrong")
 				}
+
 				if rapid.Bool().Draw(t, "merge") {
 					now.set.merge(&other.set)
 					maps.Copy(now.twin, other.twin)
@@ -98,6 +102,7 @@ func TestSet(t *testing.T) {
 				for i := range frozen {
 					check(t, "a frozen one", &frozen[i])
 				}
+
 				i := index.Draw(t, "index")
 				next, ok := now.set.next(i)
 				want := slices.Sorted(maps.Keys(now.twin))
@@ -120,6 +125,7 @@ func TestList(t *testing.T) {
 		}
 		l.append(n)
 	}
+
 	for _, l := range append(frozen, l) {
 		for _, from := range []int{0, 1, chunkLength - 1, chunkLength, l.len() - 1, l.len()} {
 			n := max(from, 0)
@@ -131,6 +137,7 @@ func TestList(t *testing.T) {
 					n++
 				}
 			}
+
 			if n != max(l.len(), from) {
 				t.Fatalf("%d of %d from %d on", n, l.len(), from)
 			}

@@ -31,6 +31,7 @@ func populated(t testing.TB) *State {
 	for i := range 7 {
 		answer[Appended](t, s, post(fmt.Sprint("key ", i), "body", 2))
 	}
+
 	answer[ModelSealed](t, s, Command{SealModel: &SealModel{Line: "net", Version: "1", Rows: 14}})
 	other := post("key", "body", 2)
 	other.Append.Posts[0].Post.Version = "2"
@@ -63,6 +64,7 @@ func TestRestoreKeepsEverything(t *testing.T) {
 		for _, v := range append(s.Spaces()[:1:1], SpaceVersion{Space: &loop.Space{}}) {
 			out += fmt.Sprintf("%+v", *v.Space) + v.Document + fmt.Sprint(v.At)
 		}
+
 		p := s.Policies()[0]
 		out += fmt.Sprintf("%+v", *p.Policy) + p.Document + fmt.Sprint(p.At, p.Canary)
 		for _, c := range s.Campaigns() {
@@ -73,12 +75,14 @@ func TestRestoreKeepsEverything(t *testing.T) {
 			c.Campaign, c.Abandoned = nil, nil
 			out += fmt.Sprintf("%+v", c)
 		}
+
 		for _, v := range s.Rounds("c") {
 			out += string(v.Decided.Round.Canonical()) + fmt.Sprint(v.At, v.Sequence, v.Components, v.Terminal, v.Total)
 			for _, k := range v.Components {
 				out += fmt.Sprint(s.OpenRuns("c", v.Decided.Round.Number, k.Domain, k.Component, 0, 1000))
 			}
 		}
+
 		photos, _ := s.Dataset("photos", 0)
 		out += fmt.Sprint(*photos.Import)
 		for _, v := range append(s.DatasetVersions("c"), photos) {
@@ -88,6 +92,7 @@ func TestRestoreKeepsEverything(t *testing.T) {
 			v.Selection, v.Advisory, v.Import = nil, nil, nil
 			out += fmt.Sprintf("%+v", v)
 		}
+
 		for _, c := range s.Changes(0, 1000) {
 			out += fmt.Sprint(c.Sequence, c.At, c.Space != nil, c.Round != nil, c.Part, c.Void)
 			part, ok := s.Part(c.Sequence)
@@ -98,6 +103,7 @@ func TestRestoreKeepsEverything(t *testing.T) {
 	if a, b := read(s), read(r); a != b {
 		t.Errorf("before\n%s\nafter\n%s", a, b)
 	}
+
 	// The change and the space are one value, not two.
 	if v, _ := r.Space("lab", 1); r.Changes(0, 1)[0].Space != v.Space {
 		t.Error("the catalogue holds another copy of the space")
@@ -109,20 +115,24 @@ func TestRestoreRefuses(t *testing.T) {
 	if _, err := Restore(bytes.NewReader(good)); err != nil {
 		t.Fatal(err)
 	}
+
 	newer := slices.Clone(good)
 	newer[len(snapshotMagic)] = LatestVersion + 1
 	var version *VersionError
 	if _, err := Restore(bytes.NewReader(newer)); !errors.As(err, &version) || version.Got != LatestVersion+1 || version.Known != LatestVersion || version.What != "snapshot" {
 		t.Errorf("a newer snapshot: %v (C25)", err)
 	}
+
 	for n := 0; n < len(good); n += 1 + n/50 {
 		if _, err := Restore(bytes.NewReader(good[:n])); err == nil {
 			t.Errorf("a snapshot cut to %d of %d bytes is taken", n, len(good))
 		}
 	}
+
 	if _, err := Restore(bytes.NewReader(append(slices.Clone(good), 0))); err == nil {
 		t.Error("a byte after the end is taken")
 	}
+
 	for i := range good {
 		bad := slices.Clone(good)
 		bad[i] ^= 1 << (i % 8)
@@ -143,10 +153,12 @@ func TestIndicesEncodeCanonically(t *testing.T) {
 		for _, r := range runs {
 			ranges.AddRange(r[0], r[1])
 		}
+
 		ranges.RunOptimize()
 		values := ranges.ToArray()
 		r := rand.New(rand.NewPCG(1, 2))
 		r.Shuffle(len(values), func(i, j int) { values[i], values[j] = values[j], values[i] })
+
 		for _, v := range values {
 			singles.Add(v)
 			singles.Add(v ^ 1)
@@ -154,6 +166,7 @@ func TestIndicesEncodeCanonically(t *testing.T) {
 				singles.Remove(v ^ 1)
 			}
 		}
+
 		all := roaring.New()
 		all.AddRange(0, 1<<19)
 		inverse := roaring.AndNot(all, ranges)
@@ -162,10 +175,12 @@ func TestIndicesEncodeCanonically(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var back Indices
 		if err := back.UnmarshalCBOR(want); err != nil || !back.Equal(Indices{setOf(ranges)}) {
 			t.Fatalf("%v", err)
 		}
+
 		for name, x := range map[string]set{"singles": setOf(singles), "inverse": setOf(all), "decoded": back.set} {
 			got, err := Indices{x}.MarshalCBOR()
 			if err != nil || !bytes.Equal(got, want) {
@@ -193,6 +208,7 @@ func TestApplyDuringEncode(t *testing.T) {
 				t.Error("the snapshot is of another moment")
 			}
 		})
+
 		c := delivered(unit("c", 2, 0, 0, i, 1))
 		c.Commit.Samples, c.Commit.Packs = objectAt("parts", 2, fmt.Sprint("late", i), 1), nil
 		c.Commit.Extensions = []Extension{{"c", 2, loop.Train, 0, uint64(20 + i)}}
@@ -214,12 +230,14 @@ func TestEntryVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	newer := slices.Clone(b)
 	newer[0] = LatestVersion + 1
 	var version *VersionError
 	if _, err := DecodeEntry(newer); !errors.As(err, &version) || version.What != "entry" || version.Got != LatestVersion+1 {
 		t.Errorf("a newer entry: %v (C25)", err)
 	}
+
 	field := must(encoding.Marshal(map[int]any{1: 5, 2: []any{map[int]any{11: map[int]any{1: 1, 2: "new"}}}}))
 	two := must(encoding.Marshal(map[int]any{1: 5, 2: []any{map[int]any{11: map[int]any{1: 1}, 10: map[int]any{1: nil}}}}))
 	for name, bad := range map[string][]byte{"nothing": nil, "half": b[:len(b)-1], "trailing": append(slices.Clone(b), 0),
@@ -228,6 +246,7 @@ func TestEntryVersion(t *testing.T) {
 			t.Errorf("%s is taken", name)
 		}
 	}
+
 	var nan Entry
 	nan.Commands = []Command{{PutPolicy: &PutPolicy{Policy: loop.Policy{Name: "plain", Floor: zero / zero}}}}
 	if _, err := nan.Encode(); err == nil {
@@ -261,6 +280,7 @@ func TestChangedBytes(t *testing.T) {
 		}
 		entries = append(entries, b)
 	}
+
 	r := rand.New(rand.NewPCG(3, 4))
 	taken := 0
 	for i := r.IntN(3); i < len(snapshot)-sha256.Size; i += 3 {
@@ -271,9 +291,11 @@ func TestChangedBytes(t *testing.T) {
 		if err != nil {
 			continue
 		}
+
 		taken++
 		s.Campaigns()
 		s.Rounds("c")
+
 		for _, b := range entries {
 			e, err := DecodeEntry(b)
 			if err != nil {
@@ -283,9 +305,11 @@ func TestChangedBytes(t *testing.T) {
 		}
 		restored(t, s)
 	}
+
 	if taken == 0 {
 		t.Error("no changed snapshot was taken, so that nothing was tried")
 	}
+
 	for _, entry := range entries {
 		for i := range entry {
 			b := slices.Clone(entry)
@@ -294,6 +318,7 @@ func TestChangedBytes(t *testing.T) {
 			if err != nil {
 				continue
 			}
+
 			s, err := Restore(bytes.NewReader(snapshot))
 			if err != nil {
 				t.Fatal(err)
@@ -320,6 +345,7 @@ func seeds(f *testing.F) (entries, snapshots [][]byte) {
 		}
 		entries = append(entries, b)
 	}
+
 	raised, scattered := populated(f), prepared(f, 1<<20, 1, 3)
 	raised.version = LatestVersion
 	answer[RoundOpened](f, scattered, openRound(testRound("c", 1, 1<<20), nil, []uint64{1 << 17}))
@@ -338,12 +364,14 @@ func FuzzEntry(f *testing.F) {
 	for _, b := range entries {
 		f.Add(b)
 	}
+
 	base := snapshotOf(f, populated(f))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := DecodeEntry(b)
 		if err != nil {
 			return
 		}
+
 		once, err := e.Encode()
 		if err != nil {
 			t.Fatal(err)
@@ -352,6 +380,7 @@ func FuzzEntry(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		twice, err := again.Encode()
 		if err != nil || !bytes.Equal(once, twice) {
 			t.Fatalf("%x then %x: %v", once, twice, err)
@@ -373,6 +402,7 @@ func FuzzSnapshot(f *testing.F) {
 	for _, b := range snapshots {
 		f.Add(b[:len(b)-sha256.Size])
 	}
+
 	entries, _ := seeds(f)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		sum := sha256.Sum256(b)
@@ -380,10 +410,12 @@ func FuzzSnapshot(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		restored(t, s)
 		for _, c := range s.Campaigns() {
 			s.Rounds(c.Campaign.Name)
 		}
+
 		for _, b := range entries {
 			e, err := DecodeEntry(b)
 			if err != nil {
@@ -404,6 +436,7 @@ func BenchmarkCommit(b *testing.B) {
 	k := s.component("c", 1, loop.Train, 0)
 	k.open, k.committed = k.committed, k.open
 	b.ReportAllocs()
+
 	next := before
 	for b.Loop() {
 		answer[Committed](b, s, extension(1, uint64(next+1000)))

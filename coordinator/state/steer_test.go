@@ -36,6 +36,7 @@ func TestPaused(t *testing.T) {
 	if got := answer[CampaignSteered](t, s, steer(Paused, "bob", "too")); !got.Duplicate {
 		t.Errorf("%+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if c := campaignOf(t, s); c.State != Paused || c.Steered != (Steered{To: Paused, At: at, Author: "ann", Reason: "lunch"}) {
 			t.Fatalf("%s, steered %+v", c.State, c.Steered)
@@ -61,9 +62,11 @@ func TestClosed(t *testing.T) {
 	if c := campaignOf(t, s); c.State != Closed || c.Requested != [3]uint64{loop.Train: 4} || c.GivenUp != [3]uint64{loop.Train: 8} || c.Total.Pending != 3 {
 		t.Fatalf("%+v", c)
 	}
+
 	answer[Committed](t, s, extension(1, 8)) // what was under way to be reserved is not
 	answer[Committed](t, s, rejectedUnit(unit("c", 1, 0, 0, 1, 1)))
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 2, 1)))
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if got := answer[GivenUp](t, s, Command{GiveUp: &GiveUp{Campaign: "c"}}); got.Indices != 2 {
 			t.Errorf("gave up %d, want 2", got.Indices)
@@ -71,6 +74,7 @@ func TestClosed(t *testing.T) {
 		if got := answer[GivenUp](t, s, Command{GiveUp: &GiveUp{Campaign: "c"}}); got.Indices != 0 {
 			t.Errorf("gave up %d more", got.Indices)
 		}
+
 		answer[Revoked](t, s, revoked(first.Samples, 0, sampleName(1, 0, 0, 0)))
 		late := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1), unit("c", 1, 0, 1, 1, 1), unit("c", 1, 0, 0, 3, 1)))
 		for i, d := range late.Deliveries {
@@ -78,6 +82,7 @@ func TestClosed(t *testing.T) {
 				t.Errorf("late delivery %d stood %+v", i, d)
 			}
 		}
+
 		c := campaignOf(t, restored(t, s))
 		if c.Total != (Counts{Quota: 4, Committed: 1, Abandoned: 3, Rejected: 1}) || c.State != Closed || len(c.Abandoned) != 2 {
 			t.Errorf("ended with %+v %+v", c.Total, c.Abandoned)
@@ -96,10 +101,12 @@ func TestLateSteering(t *testing.T) {
 	at := func(version int, to CampaignState) Command {
 		return Command{SteerCampaign: &SteerCampaign{Campaign: "c", To: to, Version: version}}
 	}
+
 	// The result of the pause is unknown, so a user resumes a campaign that is still running.
 	if got := answer[CampaignSteered](t, s, at(1, Running)); !got.Duplicate {
 		t.Errorf("resumed what runs: %+v", got)
 	}
+
 	refusedAs(t, s, Stale, at(1, Paused))
 	answer[CampaignSteered](t, s, at(2, Paused))
 	for _, s := range []*State{s, restored(t, s)} {
@@ -109,6 +116,7 @@ func TestLateSteering(t *testing.T) {
 		if got := campaignOf(t, s).Steered.Version(); got != 3 {
 			t.Errorf("what was sent again made version %d, want 3", got)
 		}
+
 		answer[CampaignSteered](t, s, at(3, Running))
 		refusedAs(t, s, Stale, at(2, Paused))
 		refusedAs(t, s, Stale, at(3, Closed))
@@ -129,6 +137,7 @@ func TestResumeOfWhatIsDone(t *testing.T) {
 	if got := answer[CampaignSteered](t, s, steer(Running, "ann", "")); got.To != Done || got.Duplicate {
 		t.Errorf("%+v", got)
 	}
+
 	answer[CampaignExtended](t, s, extend(4, 2, 1))
 	if got := campaignOf(t, s).State; got != Running {
 		t.Errorf("resumed and extended it is %s", got)
@@ -141,6 +150,7 @@ func TestSteeringWhatIsDone(t *testing.T) {
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 2), nil, []uint64{2}))
 	added := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2)))
 	refusedAs(t, s, Conflict, steer(Paused, "", ""))
+
 	for _, to := range []CampaignState{Running, Closed} {
 		if got := answer[CampaignSteered](t, s, steer(to, "", "")); !got.Duplicate || got.To != Done {
 			t.Errorf("%s: %+v", to, got)
@@ -172,6 +182,7 @@ func TestExtended(t *testing.T) {
 	} {
 		refusedAs(t, s, bad.reason, bad.c)
 	}
+
 	next := openRound(testRound("c", 2, 4), []uint64{4}, []uint64{4})
 	if got := answer[CampaignExtended](t, s, extend(30, 4, 1)); got.Version != 2 || got.Duplicate {
 		t.Fatalf("%+v", got)
@@ -179,11 +190,13 @@ func TestExtended(t *testing.T) {
 	if got := answer[CampaignExtended](t, s, extend(30, 4, 1)); got.Version != 2 || !got.Duplicate {
 		t.Errorf("sent again: %+v", got)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		refusedAs(t, s, Stale, next) // decided from the version before (C15)
 		fresh := *next.OpenRound
 		fresh.CampaignVersion = 2
 		answer[RoundOpened](t, s, Command{OpenRound: &fresh})
+
 		// The document that it was created from names it still, and so does what
 		// it has become.
 		for _, samples := range []uint64{12, 30} {

@@ -21,6 +21,7 @@ func TestChangeTerms(t *testing.T) {
 	if e := answer[TermsChanged](t, s, urgent); !e.Duplicate || e.Version != 2 {
 		t.Errorf("sent again: %+v", e)
 	}
+
 	refusedAs(t, s, Stale, change(ChangeTerms{Version: 1, Deadline: new(int64(7e15))}))
 	answer[TermsChanged](t, s, change(ChangeTerms{Version: 2, Deadline: new(int64(7e15))}))
 	for _, s := range []*State{s, restored(t, s)} {
@@ -35,10 +36,12 @@ func TestChangeTerms(t *testing.T) {
 			t.Errorf("nobody asked for other samples, but %+v", c.Wanted)
 		}
 	}
+
 	answer[TermsChanged](t, s, change(ChangeTerms{Deadline: new(int64(0))}))
 	if priority, deadline := s.Terms("c"); priority != loop.PriorityHigh || deadline != 0 {
 		t.Errorf("without a deadline: priority %s, deadline %d", priority, deadline)
 	}
+
 	refusedAs(t, s, Invalid, change(ChangeTerms{}))
 	refusedAs(t, s, Invalid, change(ChangeTerms{Priority: new(loop.Priority(2))}))
 	refusedAs(t, s, Invalid, change(ChangeTerms{Deadline: new(int64(-1))}))

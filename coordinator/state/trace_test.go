@@ -22,6 +22,7 @@ func TestTraceExtensionBetweenDecisionAndOpening(t *testing.T) {
 	if got := counts(t, s).Quota; got != 3 {
 		t.Fatalf("the quotas sum to %d of 3 requested", got)
 	}
+
 	// With both in one entry, each sees the one before (C10).
 	s = prepared(t, 3, 2, 2)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 3), nil, []uint64{1}))
@@ -38,10 +39,12 @@ func TestTraceLateExtension(t *testing.T) {
 	if r, _ := s.Round("c", 1); r.Components[0].Reserved != 1 || r.Components[0].Quota != 1 {
 		t.Fatalf("a late extension reopened a superseded round: %+v", r.Components[0])
 	}
+
 	got := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 1, 1)))
 	if got.Deliveries[0] != (loop.Standing{Closed: 1}) || got.Samples != 0 {
 		t.Fatalf("index 1 is above the cut, but stood %+v", got)
 	}
+
 	// Indices below the cut are still owed.
 	got = answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 1)))
 	if got.Deliveries[0].Fresh != 1 {
@@ -63,6 +66,7 @@ func TestTraceRevokedSampleRevived(t *testing.T) {
 	if added.Deliveries[0].Fresh != 1 {
 		t.Fatalf("attempt 1: %+v", added)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 1)))
 		again := answer[Committed](t, s, commit)
@@ -84,6 +88,7 @@ func TestTraceResentRevoke(t *testing.T) {
 	if got := answer[Revoked](t, s, revoke); len(got.Reopened) != 1 {
 		t.Fatalf("%+v", got)
 	}
+
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 0, 1)))
 	if got := answer[Revoked](t, s, revoke); len(got.Reopened) != 0 || got.Sequence != 0 {
 		t.Fatalf("the resent revoke hit the replacement: %+v", got)
@@ -99,11 +104,13 @@ func TestTraceRevokeOfAnotherRow(t *testing.T) {
 	s := prepared(t, 4, 1, 3)
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 4), nil, []uint64{4}))
 	first := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2)))
+
 	// The second part's first two rows are duplicates, so void.
 	second := answer[Committed](t, s, delivered(unit("c", 1, 0, 0, 0, 2), unit("c", 1, 0, 0, 2, 2)))
 	if part, _ := s.Part(second.Samples); !slices.Equal(part.Void, []uint32{0, 1}) {
 		t.Fatalf("void rows %v (C11)", part.Void)
 	}
+
 	outcomes := answer[Appended](t, s, post("k", "b", 3))
 	for name, bad := range map[string]RevokedSample{
 		"no such change":       {Reference: 99},
@@ -120,7 +127,9 @@ func TestTraceRevokeOfAnotherRow(t *testing.T) {
 			refusedAs(t, s, Stale, Command{Revoke: &Revoke{Samples: []RevokedSample{good, bad}}})
 		})
 	}
+
 	answer[Revoked](t, s, revoked(first.Samples, 1, sampleName(1, 0, 1, 0)))
+
 	// The row that is void now holds nothing any more.
 	answer[Committed](t, s, delivered(unit("c", 1, 0, 1, 1, 1)))
 	refusedAs(t, s, Stale, revoked(first.Samples, 1, sampleName(1, 0, 1, 1)))
@@ -154,6 +163,7 @@ func TestTracePublishedVersionKeepsItsBytes(t *testing.T) {
 	if !slices.Equal(got.Advisories, []DatasetName{{"c", 1}}) {
 		t.Fatalf("advisories %v", got.Advisories)
 	}
+
 	answer[EpochRaised](t, s, Command{RaiseEpoch: &RaiseEpoch{Closes: 1}})
 	for _, s := range []*State{s, restored(t, s)} {
 		for _, key := range append([]string{publish.Publish.Manifest.Key, publish.Publish.Addresses.Key}, publish.Publish.Packs...) {
@@ -166,6 +176,7 @@ func TestTracePublishedVersionKeepsItsBytes(t *testing.T) {
 			t.Fatalf("%+v", v)
 		}
 	}
+
 	if len(before.Advisory) != 0 {
 		t.Fatal("a value that a reader holds has changed")
 	}
@@ -188,6 +199,7 @@ func TestTraceReferencesByDigest(t *testing.T) {
 	if n := visible(s, loop.SampleParts); n != 2 {
 		t.Fatalf("a view shows %d rows of 2 (I2)", n)
 	}
+
 	one, two := post("job 1", "rows", 5), post("job 2", "rows", 5)
 	two.Append.Part = one.Append.Part
 	first, second := answer[Appended](t, s, one).Posts[0], answer[Appended](t, s, two).Posts[0]
@@ -209,6 +221,7 @@ func TestTraceIdempotencyKeys(t *testing.T) {
 	if got := answer[Appended](t, s, first).Posts[0]; got.DuplicateOf != sequence || got.Accepted != 0 {
 		t.Fatalf("resent: %+v", got)
 	}
+
 	got := answer[Appended](t, s, post("a", "other body", 3)).Posts[0]
 	if got.Refused == nil || got.Refused.Reason != Invalid || got.Accepted != 0 || got.DuplicateOf != 0 {
 		t.Fatalf("another body under the key: %+v", got)
@@ -216,6 +229,7 @@ func TestTraceIdempotencyKeys(t *testing.T) {
 	if v, _ := s.Model("net", "1"); v.Rows != 3 || visible(s, loop.OutcomeParts) != 3 {
 		t.Fatalf("%d rows of 3", v.Rows)
 	}
+
 	for i := range size {
 		answer[Appended](t, s, post(string(rune('b'+i)), "body", 1))
 		s = restored(t, s)
@@ -223,6 +237,7 @@ func TestTraceIdempotencyKeys(t *testing.T) {
 			t.Fatalf("forgotten after %d newer keys: %+v", i+1, got)
 		}
 	}
+
 	// Beyond two generations it is forgotten: the documented bound.
 	for i := range size {
 		answer[Appended](t, s, post(string(rune('m'+i)), "body", 1))
@@ -242,6 +257,7 @@ func TestTraceAttemptsAfterRevoke(t *testing.T) {
 	if c, _ := s.Campaign("c"); c.State != Done {
 		t.Fatalf("%s, want done", c.State)
 	}
+
 	answer[Revoked](t, s, revoked(added.Samples, 0, sampleName(1, 0, 0, 1)))
 	if c, _ := s.Campaign("c"); c.State != Running || c.Total.Abandoned != 0 {
 		t.Fatalf("after the revoke: %s %+v", c.State, c.Total)
@@ -250,11 +266,13 @@ func TestTraceAttemptsAfterRevoke(t *testing.T) {
 	if len(runs) != 1 || runs[0] != unit("c", 1, 0, 2, 0, 1) {
 		t.Fatalf("open: %+v", runs)
 	}
+
 	other := restored(t, s)
 	answer[Committed](t, other, delivered(runs[0]))
 	if c, _ := other.Campaign("c"); c.State != Done {
 		t.Fatalf("made again: %s", c.State)
 	}
+
 	answer[Committed](t, s, rejectedUnit(runs[0]))
 	c, _ := s.Campaign("c")
 	if c.State != DoneShort || c.Total.Abandoned != 1 || c.Total.Rejected != 2 {
@@ -271,6 +289,7 @@ func TestTraceVersionKeepsProvenance(t *testing.T) {
 	s := prepared(t, 1, 1, 3)
 	apply(t, s, Command{RaiseVersion: &RaiseVersion{To: KeepingProvenance}})
 	answer[RoundOpened](t, s, openRound(testRound("c", 1, 1), nil, []uint64{1}))
+
 	made := []Provenance{{"g@1", "format@1"}, {"g@2", "format@2"}}
 	for attempt, provenance := range made {
 		added := answer[Committed](t, s, delivered(unit("c", 1, 0, attempt, 0, 1)))
@@ -281,6 +300,7 @@ func TestTraceVersionKeepsProvenance(t *testing.T) {
 		revoke.Revoke.Samples[0].Provenance = provenance
 		answer[Revoked](t, s, revoke)
 	}
+
 	for _, s := range []*State{s, restored(t, s)} {
 		if v, _ := s.Dataset("c", 1); len(v.Provenances) != 1 || v.Provenances[0].Provenance != made[0] || Count(v.Provenances[0].Samples) != 1 {
 			t.Errorf("%+v", v.Provenances)

@@ -33,6 +33,7 @@ func (m *machine) access(t *rapid.T) {
 	default:
 		c.AssignOwner = &AssignOwner{Assignment: Assignment{Kind: "space", Name: id, Owner: one("owner", "", "a", "b")}, Previous: one("previous", "", "a", "b")}
 	}
+
 	c.Attribute(Request{Author: "ann", Operation: "test"})
 	m.propose(c)
 }
@@ -55,6 +56,7 @@ func (w *twinAccess) apply(c Command) (_ Event, refused bool) {
 		if i < 0 {
 			return nil, true
 		}
+
 		t, was := &w.tokens[i], w.tokens[i]
 		if c.EndTokens.Holder == "" {
 			t.Revoked = new(int64)
@@ -63,9 +65,11 @@ func (w *twinAccess) apply(c Command) (_ Event, refused bool) {
 		if t.Revoked != nil || t.Holder != "" && t.Holder != c.EndTokens.Holder {
 			return nil, true
 		}
+
 		t.Holder = c.EndTokens.Holder
 		return AccessChanged{was.Holder != ""}, false
 	}
+
 	a := c.AssignOwner.Assignment
 	if now := w.owners[a.Name]; now == a.Owner || now != c.AssignOwner.Previous {
 		return AccessChanged{true}, now != a.Owner
@@ -73,6 +77,7 @@ func (w *twinAccess) apply(c Command) (_ Event, refused bool) {
 	if w.owners == nil {
 		w.owners = map[string]string{}
 	}
+
 	w.owners[a.Name] = a.Owner
 	return AccessChanged{}, false
 }
@@ -90,6 +95,7 @@ func TestTheAuditLogHasChangesButNoRepetitionsOrRefusalsC33(t *testing.T) {
 		c.Attribute(Request{Operation: "test"})
 		apply(t, s, c)
 	}
+
 	var got []Request
 	for _, e := range restored(t, s).AuditLog() {
 		got = append(got, e.Request)
@@ -108,19 +114,23 @@ func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
 	for range 2*AuditedChanges + 1 {
 		note("old", "tuner")
 	}
+
 	if kept := s.AuditLog(); len(kept) != AuditedChanges+1 || kept[0].At != AuditedChanges+1 || kept[0].Index != 0 {
 		t.Fatalf("before version %d, the log must be that of older builds: %d entries from %+v on", Claiming, len(kept), kept[0])
 	}
+
 	answer[VersionRaised](t, s, raise(Claiming))
 	note("ann", "tuner")
 	for i := range 2*AuditedChanges + 1 {
 		note("tim", "trainer")
 		note(fmt.Sprint("stated", i), "")
 	}
+
 	kept, counts := s.AuditLog(), map[string]int{}
 	for _, e := range kept {
 		counts[e.Request.verifiedAuthor()]++
 	}
+
 	if want := map[string]int{"old": AuditedChanges + 1, "ann": 1, "tim": AuditedChanges + 1, "": AuditedChanges + 1}; !maps.Equal(counts, want) {
 		t.Errorf("entries by author: %v, want %v", counts, want)
 	}
@@ -138,6 +148,7 @@ func TestAnOwnersOldestAssignmentMakesRoom(t *testing.T) {
 	for i := range maxAssignments + 1 {
 		assign(i+1, fmt.Sprint("pod", i), "cloud")
 	}
+
 	if s.AssignedOwner("worker", "pod0") != "" || s.AssignedOwner("worker", "pod1") != "cloud" || s.AssignedOwner("worker", "other") != "lab" {
 		t.Fatal("another assignment than the owner's oldest was removed")
 	}

@@ -24,6 +24,7 @@ func (w *twin) changeAssets(c *loop.AssetChange) (event Event, refused bool) {
 	} else {
 		news = slices.ContainsFunc(c.Withdrawal.Digests, func(d loop.Digest) bool { return !w.withdrawn(d, c.Withdrawal.Samples) })
 	}
+
 	if news {
 		w.assets = append(w.assets, c)
 		w.sequence++
@@ -45,6 +46,7 @@ func (m *machine) assets(t *rapid.T) {
 			t.Fatalf("%s is withdrawn: %t, but not so in the twin", d, got)
 		}
 	}
+
 	change := &loop.AssetChange{Withdrawal: &loop.AssetWithdrawal{Digests: rapid.SliceOfN(rapid.SampledFrom(digests), 0, 2).Draw(t, "assets"), Samples: rapid.Bool().Draw(t, "samples")}}
 	if batch := rapid.SampledFrom([]string{"", "", "a", "b"}).Draw(t, "batch"); batch != "" {
 		change = &loop.AssetChange{Import: &loop.AssetImport{List: object("manifests", 1, batch, 1), Pack: object("packs", 1, batch, 1)}}

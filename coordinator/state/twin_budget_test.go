@@ -24,6 +24,7 @@ func (w *twinBudgets) apply(c Command) (event Event, refused bool) {
 	if w.budgets == nil {
 		*w = twinBudgets{0, map[string]Budget{}, map[string]Endpoint{}, map[string]map[string]bool{}, map[string]int{}}
 	}
+
 	budgets, endpoints, version := maps.Clone(w.budgets), maps.Clone(w.endpoints), 0
 	switch {
 	case c.Announce != nil:
@@ -31,9 +32,11 @@ func (w *twinBudgets) apply(c Command) (event Event, refused bool) {
 		if w.endpoints[name].URL == "" || w.serials[name] != c.Announce.Serial {
 			return nil, true
 		}
+
 		for _, id := range c.Announce.Add {
 			w.announced[name][id] = true
 		}
+
 		for _, id := range c.Announce.Forget {
 			delete(w.announced[name], id)
 		}
@@ -44,18 +47,21 @@ func (w *twinBudgets) apply(c Command) (event Event, refused bool) {
 	default:
 		endpoints[c.PutWebhook.Endpoint.Name], version = c.PutWebhook.Endpoint, c.PutWebhook.Version
 	}
+
 	maps.DeleteFunc(budgets, func(_ string, b Budget) bool { return b.Micros == 0 })
 	maps.DeleteFunc(endpoints, func(_ string, e Endpoint) bool { return e.URL == "" })
 	currencies := map[string]bool{}
 	for _, b := range budgets {
 		currencies[b.Currency] = true
 	}
+
 	if maps.Equal(budgets, w.budgets) && maps.Equal(endpoints, w.endpoints) {
 		return Configured{Duplicate: true}, false
 	}
 	if version != w.changes || len(currencies) > 1 {
 		return nil, true
 	}
+
 	for name := range endpoints {
 		if w.endpoints[name].URL == "" {
 			w.announced[name], w.serials[name] = map[string]bool{}, 0
@@ -70,15 +76,18 @@ func (m *machine) configure(t *rapid.T) {
 	if m.state.Version() < Budgeting {
 		t.Skip("the cluster cannot read it yet")
 	}
+
 	want := &m.twin.budgets
 	if !maps.Equal(m.replica.budgeting.budgets, want.budgets) || len(m.replica.Webhooks()) != len(want.endpoints) {
 		t.Fatalf("%+v, but the twin has %+v", m.replica.budgeting, want)
 	}
+
 	for _, w := range m.replica.Webhooks() {
 		if w.Endpoint != want.endpoints[w.Name] || !slices.Equal(w.Announced, slices.Sorted(maps.Keys(want.announced[w.Name]))) {
 			t.Fatalf("%+v, but the twin has %+v", w, want)
 		}
 	}
+
 	name, ids := rapid.SampledFrom([]string{"x", "y"}).Draw(t, "name"), rapid.SliceOfN(rapid.SampledFrom([]string{"p", "q", "r"}), 0, 2)
 	switch version := m.state.ConfigVersion(); rapid.IntRange(0, 2).Draw(t, "kind") {
 	case 0:
@@ -106,12 +115,14 @@ func TestLedgerSumsToTheMetersC36(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, at := New("cluster"), time.Date(2027, 11, 30, 0, 0, 0, 0, time.UTC)
 		s.Apply(Entry{At: at.UnixMicro(), Commands: append(preparation(testCampaign("a", 7, 3)), raise(Halting))})
+
 		want, created := map[Month]uint64{}, MonthOf(at.UnixMicro())
 		upgrade := rapid.IntRange(0, 9).Draw(t, "upgrade")
 		for i := range 10 {
 			if i == upgrade {
 				s.Apply(Entry{Commands: []Command{raise(Budgeting)}})
 			}
+
 			at = at.AddDate(0, 0, rapid.IntRange(0, 20).Draw(t, "days"))
 			n := rapid.Uint64Range(1, 1000).Draw(t, "reading")
 			before, _ := s.Spent("a")
@@ -124,6 +135,7 @@ func TestLedgerSumsToTheMetersC36(t *testing.T) {
 			}
 			want[month] += after.Micros - before.Micros
 		}
+
 		maps.DeleteFunc(want, func(_ Month, micros uint64) bool { return micros == 0 })
 		got, sum := map[Month]uint64{}, Spent{}
 		for _, c := range restored(t, s).Charges(0, 1<<20) {

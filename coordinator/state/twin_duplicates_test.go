@@ -16,16 +16,19 @@ func (w *twin) deduplicate(d *Deduplicate) (Event, bool) {
 	if d.After != now.Checked || d.Through <= d.After || d.Through > now.Committed || now.Partial != 0 && now.Partial != d.Through || d.LastRevoke != c.lastRevoke {
 		return nil, true
 	}
+
 	for _, x := range d.Samples {
 		if w.judge(x.Campaign, x.Name) != JudgedDuplicate || w.parts[x.Reference].void[x.Row] {
 			return nil, true
 		}
 	}
+
 	event := Deduplicated{Halted: d.Halt != "" && !c.halted && c.steered != Closed}
 	if event.Halted {
 		c.steered, c.by, c.halted = Paused, SystemAuthor, true
 		c.steering++
 	}
+
 	references := map[uint64]bool{}
 	for _, x := range d.Samples {
 		k := w.find(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component)
@@ -38,6 +41,7 @@ func (w *twin) deduplicate(d *Deduplicate) (Event, bool) {
 		}
 		w.parts[x.Reference].void[x.Row], references[x.Reference] = true, true
 	}
+
 	if w.sequence += uint64(len(references)); len(references) > 0 {
 		c.lastRevoke = w.sequence
 		w.reference(&twinPart{kind: loop.VerdictParts, rows: len(d.Samples), void: map[uint32]bool{0: false}})
@@ -45,6 +49,7 @@ func (w *twin) deduplicate(d *Deduplicate) (Event, bool) {
 	if now.Partial = d.Through; !d.More {
 		now.Checked, now.Partial = d.Through, 0
 	}
+
 	event.LastRevoke = c.lastRevoke
 	return event, false
 }
@@ -57,11 +62,13 @@ func (m *machine) deduplicate(t *rapid.T) {
 	if !now.Due() {
 		t.Skip("nothing is unchecked")
 	}
+
 	d := &Deduplicate{Campaign: name, After: now.Checked, Through: now.Committed, LastRevoke: campaign.LastRevoke,
 		More: rapid.IntRange(0, 3).Draw(t, "more") == 0, Halt: rapid.SampledFrom([]string{"", "", "collapsed"}).Draw(t, "halt")}
 	if now.Partial != 0 && rapid.IntRange(0, 3).Draw(t, "continues") > 0 {
 		d.Through = now.Partial
 	}
+
 	for _, reference := range m.references() {
 		part := m.twin.parts[reference]
 		for row := range uint32(len(part.names)) {
@@ -70,6 +77,7 @@ func (m *machine) deduplicate(t *rapid.T) {
 			}
 		}
 	}
+
 	if len(d.Samples) > 0 {
 		d.Verdicts = objectAt("parts", 1, fmt.Sprint("v", m.proposed), len(d.Samples))
 	}

@@ -23,6 +23,7 @@ func (w *twin) reject(c *twinCampaign, x *twinSample, doubted bool) {
 	default:
 		x.abandoned, x.rejected = true, true
 	}
+
 	if w.nodes.version >= Halting {
 		c.tried++
 	}
@@ -36,6 +37,7 @@ func (w *twin) halts(commit *Commit) (halted []Halted) {
 		if c.tried == 0 || c.halted || c.steered == Closed {
 			continue
 		}
+
 		passed := c.lastRevoke > 0
 		var empty []*twinSample
 		for _, domain := range []loop.Domain{loop.Train, loop.Evaluation} {
@@ -56,16 +58,19 @@ func (w *twin) halts(commit *Commit) (halted []Halted) {
 					}
 				}
 			}
+
 			if whole {
 				empty = append(empty, back...)
 			}
 		}
+
 		if passed {
 			c.tried = 0
 		}
 		if len(empty) == 0 {
 			continue
 		}
+
 		for _, x := range empty {
 			x.attempt++
 			x.abandoned, x.rejected, x.spared = false, false, x.attempt
@@ -74,6 +79,7 @@ func (w *twin) halts(commit *Commit) (halted []Halted) {
 		c.steering++
 		halted = append(halted, Halted{Campaign: name})
 	}
+
 	return halted
 }
 
@@ -82,10 +88,12 @@ func (w *twin) changeGates(g *ChangeGates) (Event, bool) {
 	if c.steered == Closed {
 		return nil, true
 	}
+
 	same := c.gates == fmt.Sprint(g.Gates)
 	if !same && g.Version != 0 && g.Version != c.version {
 		return nil, true
 	}
+
 	if !same {
 		c.version++
 		c.terms.decisive = c.version

@@ -28,6 +28,7 @@ func (w twinMoney) spent(campaign string) (spent Spent, usage loop.Usage) {
 		}
 		return sum
 	}
+
 	usage = loop.Usage{}
 	for _, name := range []string{"tokens", "calls"} {
 		if sum := greatest(func(r Meter) uint64 { return r.Usage[name] }); sum > 0 {
@@ -49,6 +50,7 @@ func (w *twin) erase(c *Delete) (Event, bool) {
 	if _, refused := w.revoke(&c.Withdraw); refused {
 		return nil, true
 	}
+
 	w.sequence++
 	w.deletions[c.ID] = Deletion{Number: len(w.deletions) + 1, Sequence: w.sequence, ID: c.ID}
 	return Deleted{Deletion: w.deletions[c.ID]}, false
@@ -77,6 +79,7 @@ func (m *machine) spend(t *rapid.T) {
 		m.propose(Command{Account: &Account{Meters: []Meter{r}}})
 		return
 	}
+
 	m.deliver(t)
 	m.flight[len(m.flight)-1].Commit.Meters = []Meter{r}
 }
@@ -99,6 +102,7 @@ func (m *machine) checkMoney(t *rapid.T) {
 				charged = charged.Plus(entry.Spent)
 			}
 		}
+
 		got := m.replica.campaigns[c.Name].meters
 		if got.spent != want || charged != want || !maps.Equal(got.usage, usage) {
 			t.Fatalf("%s has spent %+v and %v, and the ledger has %+v; the twin %+v and %v (C14, C36)", c.Name, got.spent, got.usage, charged, want, usage)

@@ -16,6 +16,7 @@ func (w *twin) recordReviews(r *RecordReviews) (Event, bool) {
 	c := w.campaigns[r.Campaign]
 	event, verdicts, revoke := ReviewsRecorded{Campaign: r.Campaign}, map[loop.Name]loop.ReviewVerdict{}, Revoke{}
 	maps.Copy(verdicts, c.verdicts)
+
 	for _, x := range r.Samples {
 		before := verdicts[x.Name]
 		if before == r.Verdict {
@@ -24,6 +25,7 @@ func (w *twin) recordReviews(r *RecordReviews) (Event, bool) {
 		if w.find(r.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component) == nil {
 			return nil, true
 		}
+
 		committed := w.judge(r.Campaign, x.Name) == JudgedDuplicate
 		if before != "" && !(before == loop.ReviewAccept && r.Overrule) || (before == "" || committed) && committed != (x.RejectedBy == "") {
 			return nil, true
@@ -33,6 +35,7 @@ func (w *twin) recordReviews(r *RecordReviews) (Event, bool) {
 		}
 		event.Recorded++
 	}
+
 	revoked, refused := w.revoke(&revoke)
 	if refused {
 		return nil, true
@@ -55,9 +58,11 @@ func (m *machine) review(t *rapid.T) {
 			}
 		}
 	}
+
 	if len(candidates) == 0 {
 		t.Skip("nothing was committed")
 	}
+
 	r.Samples = rapid.SliceOfN(rapid.SampledFrom(candidates), 1, 3).Draw(t, "samples")
 	switch last := &r.Samples[len(r.Samples)-1]; rapid.IntRange(0, 7).Draw(t, "fault") {
 	case 0:
@@ -65,6 +70,7 @@ func (m *machine) review(t *rapid.T) {
 	case 1:
 		last.RejectedBy = "blank"
 	}
+
 	if m.propose(Command{RecordReviews: r}); rapid.Bool().Draw(t, "at once") {
 		m.enter(t, Entry{Commands: []Command{{RecordReviews: r}}})
 	}
@@ -79,6 +85,7 @@ func (m *machine) checkReviews(t *rapid.T, campaign string) {
 			accepted = append(accepted, name.Key())
 		}
 	}
+
 	if gating := m.state.Gating(campaign); gating != nil {
 		for _, r := range gating.Reviewed {
 			calibrating = append(calibrating, r.Gates)
@@ -111,8 +118,10 @@ func TestKeptRejectionsAreBoundedC32(t *testing.T) {
 		if _, limit := s.KeptRejections("c"); limit != (Kept{}) {
 			t.Errorf("the limit is %+v before all nodes support review", limit)
 		}
+
 		apply(t, s, raise(Reviewing))
 		answer[RoundOpened](t, s, openRound(testRound("c", 1, 100), nil, []uint64{100}))
+
 		var keys []string
 		for i, index := range []int{0, 0, 1, 2} {
 			c := rejectedUnit(unit("c", 1, 0, 0, index, 1))
@@ -120,6 +129,7 @@ func TestKeptRejectionsAreBoundedC32(t *testing.T) {
 			pack.Bytes, c.Commit.Deliveries[0].Kept, keys = size.Bytes, pack, append(keys, pack.Key)
 			answer[Committed](t, s, c)
 		}
+
 		for _, s := range []*State{s, restored(t, s)} {
 			for i, want := range []bool{true, false, true, false} {
 				if s.References(keys[i]) != want {
@@ -145,6 +155,7 @@ func TestReviewsAreBoundedC32(t *testing.T) {
 	for first := 0; first < MaxReviews; first += MaxReviewBatch {
 		s.Apply(Entry{Commands: []Command{appeals(first, MaxReviewBatch)}})
 	}
+
 	refusedAs(t, s, Conflict, appeals(MaxReviews, 1))
 	if got := answer[ReviewsRecorded](t, s, appeals(0, 1)); got.Recorded != 0 || len(s.Reviews("c")) != MaxReviews {
 		t.Errorf("%+v, with %d verdicts", got, len(s.Reviews("c")))

@@ -14,6 +14,7 @@ func (w *twin) changeTerms(t *ChangeTerms) (Event, bool) {
 	if c.steered == Closed {
 		return nil, true
 	}
+
 	next := c.terms
 	if t.Priority != nil {
 		next.priority = *t.Priority
@@ -21,6 +22,7 @@ func (w *twin) changeTerms(t *ChangeTerms) (Event, bool) {
 	if t.Deadline != nil {
 		next.deadline = *t.Deadline
 	}
+
 	same := next == c.terms
 	if !same && t.Version != 0 && t.Version != c.version {
 		return nil, true

@@ -165,6 +165,7 @@ func (w *twin) judge(campaign string, name loop.Name) Judgement {
 	if k == nil || name.Index >= k.quota || name.Index >= k.reserved || k.sample(name.Index).abandoned {
 		return JudgedClosed
 	}
+
 	switch x := k.sample(name.Index); {
 	case name.Attempt != x.attempt:
 		return JudgedStale
@@ -260,6 +261,7 @@ func (w *twin) openRound(o *OpenRound) (Event, bool) {
 		}
 		return RoundOpened{Campaign: o.Round.Campaign, Number: n, Sequence: c.opened[n-1].sequence, Duplicate: true}, false
 	}
+
 	if c.proposes || !w.openable(o) {
 		return nil, true
 	}
@@ -277,6 +279,7 @@ func (w *twin) openable(o *OpenRound) bool {
 		c.steered == Paused || c.steered == Closed {
 		return false
 	}
+
 	train := uint64(0)
 	for i, r := range c.opened {
 		for j, k := range r.components {
@@ -292,6 +295,7 @@ func (w *twin) openable(o *OpenRound) bool {
 			}
 		}
 	}
+
 	train += o.Round.Quota(loop.Train)
 	return train <= c.samples && (n < c.rounds || train == c.samples) && o.Round.Quota(loop.Evaluation) <= c.evaluation
 }
@@ -303,6 +307,7 @@ func (w *twin) open(o *OpenRound) uint64 {
 			k.quota = o.Cuts[j]
 		}
 	}
+
 	w.sequence++
 	r := &twinRound{sequence: w.sequence, note: o.Round.Notes[0], policy: c.policy, policyVersion: c.policyVersion}
 	for i, k := range o.Round.Components {
@@ -334,6 +339,7 @@ func (w *twin) proposeRound(p *ProposeRound) (Event, bool) {
 	if !c.proposes || p.Serial != len(c.proposals)+1 || p.Amends && before == nil || !w.openable(&p.Open) {
 		return nil, true
 	}
+
 	if before != nil {
 		before.state, before.by = ProposalReplaced, p.Author
 		if p.Amends {
@@ -349,6 +355,7 @@ func (w *twin) ruleProposal(r *RuleProposal) (Event, bool) {
 	if r.Serial < 1 || r.Serial > len(c.proposals) {
 		return nil, true
 	}
+
 	p := c.proposals[r.Serial-1]
 	to := map[bool]ProposalState{true: ProposalApproved, false: ProposalRejected}[r.Approve]
 	event := ProposalRuled{Campaign: r.Campaign, Number: p.open.Round.Number, Serial: r.Serial, To: to}
@@ -363,6 +370,7 @@ func (w *twin) ruleProposal(r *RuleProposal) (Event, bool) {
 	case r.Approve:
 		w.open(&p.open)
 	}
+
 	p.state, p.by = to, r.Author
 	return event, false
 }
@@ -378,9 +386,11 @@ func (w *twin) commit(c *Commit) Event {
 			if !d.Accepted.Has(offset) {
 				continue
 			}
+
 			name := d.Unit.Name(offset)
 			j := w.judge(d.Unit.Campaign, name)
 			countJudgement(&judged, j)
+
 			if j == JudgedFresh {
 				w.find(d.Unit.Campaign, name.Round, name.Domain, name.Component).sample(name.Index).committed = true
 				if d.Fingerprinted {
@@ -392,11 +402,13 @@ func (w *twin) commit(c *Commit) Event {
 			samples.rows++
 			row++
 		}
+
 		row = d.FirstVerdict
 		for _, r := range d.Rejected {
 			name := d.Unit.Name(int(r.Offset))
 			j := w.judge(d.Unit.Campaign, name)
 			countJudgement(&judged, j)
+
 			if j == JudgedFresh {
 				judged.Rejected++
 				k := w.find(d.Unit.Campaign, name.Round, name.Domain, name.Component)
@@ -409,6 +421,7 @@ func (w *twin) commit(c *Commit) Event {
 		}
 		event.Deliveries = append(event.Deliveries, judged)
 	}
+
 	event.Samples, event.Verdicts = w.reference(samples), w.reference(verdicts)
 	if event.Samples > 0 {
 		w.referenced[c.Samples.Key] = true
@@ -416,6 +429,7 @@ func (w *twin) commit(c *Commit) Event {
 	if event.Verdicts > 0 {
 		w.referenced[c.Verdicts.Key] = true
 	}
+
 	event.Halted = w.halts(c)
 	for _, e := range c.Extensions {
 		if k := w.find(e.Campaign, e.Round, e.Domain, e.Component); k != nil {
@@ -454,16 +468,19 @@ func (w *twin) append(c *Append) Event {
 	if c.Observed {
 		part.kind = loop.ObservationParts
 	}
+
 	for _, p := range c.Posts {
 		var answer PostResult
 		identity := fmt.Sprintf("%q", []string{p.Post.Space, p.Post.ModelLine, p.Post.Version, p.Post.Run, p.Post.Key})
 		known := -1
+
 		// The current generation and the one before.
 		for i := max(0, (len(w.posts)-1)/w.remember-1) * w.remember; i < len(w.posts); i++ {
 			if w.posts[i].identity == identity {
 				known = i
 			}
 		}
+
 		model := p.Post.ModelLine + "@" + p.Post.Version
 		switch {
 		case known >= 0 && w.posts[known].body != p.Post.Body:
@@ -479,12 +496,14 @@ func (w *twin) append(c *Append) Event {
 				counted[model] += uint64(p.Rows)
 			}
 		}
+
 		for i := range p.Rows {
 			part.void[p.FirstRow+i] = answer.Accepted == 0
 			part.rows++
 		}
 		event.Posts = append(event.Posts, answer)
 	}
+
 	w.reference(part)
 	return event
 }
@@ -509,6 +528,7 @@ func (w *twin) voidOutcomes(c *VoidOutcomes) (Event, bool) {
 	if _, posted := w.rows[model]; !posted && !scored && !sealed {
 		return nil, true
 	}
+
 	for _, x := range c.Parts {
 		part := w.parts[x.Reference]
 		for row := range x.Rows.All() {
@@ -521,9 +541,11 @@ func (w *twin) voidOutcomes(c *VoidOutcomes) (Event, bool) {
 			}
 		}
 	}
+
 	if total > 0 && (sealed || total > counted[model]) {
 		return nil, true
 	}
+
 	for reference, rows := range fresh {
 		for _, row := range rows {
 			w.parts[reference].void[row] = true
@@ -539,10 +561,12 @@ func (w *twin) publish(c *Publish) (Event, bool) {
 	if v, ok := versions[c.Version]; ok {
 		return Published{Name: c.Name, Version: c.Version, Samples: uint64(len(v.samples)), Duplicate: true}, v.manifest != c.Manifest.Digest
 	}
+
 	campaign := w.campaigns[c.Campaign]
 	if c.ExpectedLatest != len(versions) || c.Sequence < campaign.lastRevoke || campaign.deduplication.Committed != campaign.deduplication.Checked {
 		return nil, true
 	}
+
 	v := twinVersion{c.Manifest.Digest, map[twinName]bool{}, map[twinName]bool{}}
 	for _, x := range c.Selection {
 		for index := range x.Indices.All() {
@@ -553,6 +577,7 @@ func (w *twin) publish(c *Publish) (Event, bool) {
 			v.samples[twinName{c.Campaign, loop.Name{Round: x.Round, Domain: x.Domain, Component: x.Component, Index: index, Attempt: k.sample(index).attempt}}] = true
 		}
 	}
+
 	if versions == nil {
 		w.versions[c.Name] = map[int]twinVersion{}
 	}
@@ -564,12 +589,14 @@ func (w *twin) importDataset(c *Import) (Event, bool) {
 	if w.campaigns[c.Name] != nil {
 		return nil, true
 	}
+
 	versions := w.imports[c.Name]
 	for i, v := range versions {
 		if v.content == c.Content && (i+1 == len(versions) || i == c.ExpectedLatest) {
 			return Published{Name: c.Name, Version: i + 1, Samples: uint64(v.rows), Duplicate: true}, false
 		}
 	}
+
 	if c.ExpectedLatest != len(versions) {
 		return nil, true
 	}
@@ -590,6 +617,7 @@ func (w *twin) revoke(c *Revoke) (Event, bool) {
 		}
 		event.Reopened = append(event.Reopened, x)
 	}
+
 	references := map[uint64]bool{}
 	for _, x := range event.Reopened {
 		s := w.find(x.Campaign, x.Name.Round, x.Name.Domain, x.Name.Component).sample(x.Name.Index)
@@ -598,6 +626,7 @@ func (w *twin) revoke(c *Revoke) (Event, bool) {
 		if w.campaigns[x.Campaign].steered == Closed {
 			s.abandoned = true
 		}
+
 		w.parts[x.Reference].void[x.Row] = true
 		references[x.Reference] = true
 		for _, versions := range w.versions {
@@ -608,6 +637,7 @@ func (w *twin) revoke(c *Revoke) (Event, bool) {
 			}
 		}
 	}
+
 	w.sequence += uint64(len(references))
 	if len(references) > 0 {
 		event.Sequence = w.sequence
@@ -633,9 +663,11 @@ func (c *twinCampaign) state() CampaignState {
 			}
 		}
 	}
+
 	if c.deduplication.Committed != c.deduplication.Checked {
 		pending++
 	}
+
 	switch {
 	case c.steered == Closed:
 		return Closed
@@ -664,9 +696,11 @@ func (w *twin) steer(s *SteerCampaign) (Event, bool) {
 	case s.Version != 0 && s.Version != c.steering:
 		return nil, true
 	}
+
 	if s.Version != 0 {
 		c.steering++
 	}
+
 	c.steered, c.by, c.halted = s.To, s.Author, false
 	if s.To == Closed {
 		for _, r := range c.opened {
@@ -689,6 +723,7 @@ func (w *twin) extend(e *ExtendCampaign) (Event, bool) {
 	if e.Samples == c.samples && e.Rounds == c.rounds && (e.Money == 0 || e.Money == c.money) {
 		return CampaignExtended{Name: e.Campaign, Version: c.version, Duplicate: true}, false
 	}
+
 	decided := uint64(0)
 	for _, r := range c.opened {
 		for _, k := range r.components {
@@ -697,6 +732,7 @@ func (w *twin) extend(e *ExtendCampaign) (Event, bool) {
 			}
 		}
 	}
+
 	more := e.Rounds - len(c.opened)
 	if e.Version != 0 && e.Version != c.version || e.Samples < decided || more < 0 || e.Rounds < 1 ||
 		more == 0 && e.Samples > decided || e.Samples > 0 && e.Samples-decided < uint64(more) {
@@ -705,6 +741,7 @@ func (w *twin) extend(e *ExtendCampaign) (Event, bool) {
 	if p := c.waiting(); p != nil && p.open.Round.Number > e.Rounds {
 		p.state, p.by = ProposalVoid, e.Author
 	}
+
 	c.samples, c.rounds = e.Samples, e.Rounds
 	if e.Money > 0 {
 		c.money = e.Money
@@ -726,6 +763,7 @@ func (w *twin) putPolicy(p *PutPolicy) (Event, bool) {
 	if p.Next != 0 && p.Next != len(versions)+1 {
 		return nil, true
 	}
+
 	w.policies[name] = append(versions, twinPolicy{p.Policy.Floor, p.Author, p.Reason, p.Canary})
 	return PolicyPut{Name: name, Version: len(versions) + 1, Created: true}, false
 }
@@ -735,10 +773,12 @@ func (w *twin) adopt(a *AdoptPolicy) (Event, bool) {
 	if c.steered == Closed || a.PolicyVersion > len(w.policies[a.Policy]) {
 		return nil, true
 	}
+
 	same := c.policy == a.Policy && c.policyVersion == a.PolicyVersion
 	if !same && a.Version != 0 && a.Version != c.version {
 		return nil, true
 	}
+
 	if !same {
 		c.version++
 		c.terms.decisive = c.version
@@ -752,6 +792,7 @@ func (w *twin) giveUp(g *GiveUp) (Event, bool) {
 	if c.steered != Closed {
 		return nil, true
 	}
+
 	n := uint64(0)
 	for _, r := range c.opened {
 		for _, k := range r.components {

@@ -34,35 +34,42 @@ func TestRaiseVersion(t *testing.T) {
 		}
 		answer[NodeRegistered](t, s, c)
 	}
+
 	r := refusedAs(t, s, Conflict, raise(2))
 	for _, want := range []string{"n2 (build build of 1)", "n3", "hone cluster remove"} {
 		if !strings.Contains(r.Error(), want) {
 			t.Errorf("%q does not say %q", r.Error(), want)
 		}
 	}
+
 	answer[NodeRegistered](t, s, registered("n2", 2))
 	refusedAs(t, s, Conflict, raise(2))
 	if got := s.NodesBehind(2); len(got) != 1 || got[0].Name != "n3" || s.Version() != 1 {
 		t.Errorf("%+v is behind version 2; version %d is in force", got, s.Version())
 	}
+
 	answer[NodeForgotten](t, s, Command{ForgetNode: &ForgetNode{"n3", "n3"}})
 	if got := answer[VersionRaised](t, s, raise(2)); got != (VersionRaised{Version: 2}) {
 		t.Errorf("%+v", got)
 	}
+
 	for _, again := range []int{2, 1, 0, -1} {
 		if got := answer[VersionRaised](t, s, raise(again)); got != (VersionRaised{2, true}) {
 			t.Errorf("raised again to %d: %+v", again, got)
 		}
 	}
+
 	for _, late := range []string{"n2", "n4"} {
 		if r := refusedAs(t, s, Conflict, registered(late, 1)); !strings.Contains(r.Error(), late) {
 			t.Errorf("%v", r)
 		}
 	}
+
 	refusedAs(t, s, Conflict, raise(3))
 	if got := restored(t, s).Version(); got != 2 {
 		t.Errorf("version %d after a restart", got)
 	}
+
 	// A build that understands only version 1 reads the earlier data, and nothing later.
 	var newer *VersionError
 	if _, err := RestoreUpTo(bytes.NewReader(snapshotOf(t, s)), 1); !errors.As(err, &newer) || *newer != (VersionError{"snapshot", 2, 1}) {
@@ -85,6 +92,7 @@ func TestNewFieldsNeedTheirVersion(t *testing.T) {
 	if err != nil && !*update {
 		t.Fatal(err)
 	}
+
 	for line := range strings.Lines(string(golden)) {
 		var version int
 		var field string
@@ -93,6 +101,7 @@ func TestNewFieldsNeedTheirVersion(t *testing.T) {
 		}
 		since[field] = version
 	}
+
 	lines := map[string]bool{}
 	eachField(nil, reflect.TypeFor[Command](), func(name string, path []reflect.StructField) {
 		version, ok := since[name]
@@ -102,6 +111,7 @@ func TestNewFieldsNeedTheirVersion(t *testing.T) {
 			}
 			version = LatestVersion
 		}
+
 		lines[fmt.Sprintln(version, name)] = true
 		var c Command
 		put(reflect.ValueOf(&c).Elem(), path)
@@ -109,11 +119,13 @@ func TestNewFieldsNeedTheirVersion(t *testing.T) {
 			t.Errorf("%s came in version %d, but a command that has it needs only version %d", name, version, c.RequiredVersion())
 		}
 	})
+
 	for name, version := range since {
 		if !lines[fmt.Sprintln(version, name)] {
 			t.Errorf("%s is gone: entries that have it cannot be read any more", name)
 		}
 	}
+
 	if *update {
 		if err := os.WriteFile(path, []byte(strings.Join(slices.Sorted(maps.Keys(lines)), "")), 0o644); err != nil {
 			t.Fatal(err)
@@ -129,14 +141,17 @@ func eachField(way []reflect.StructField, at reflect.Type, visit func(name strin
 	for at.Kind() == reflect.Pointer || at.Kind() == reflect.Slice {
 		at = at.Elem()
 	}
+
 	if at.Kind() != reflect.Struct || at.Implements(reflect.TypeFor[cbor.Marshaler]()) || at.Implements(reflect.TypeFor[textMarshaler]()) {
 		return
 	}
+
 	for field := range at.Fields() {
 		key, _, _ := strings.Cut(cmp.Or(field.Tag.Get("cbor"), field.Tag.Get("json"), field.Name), ",")
 		if !field.IsExported() || key == "-" || slices.ContainsFunc(way, func(f reflect.StructField) bool { return f.Type == field.Type }) {
 			continue
 		}
+
 		there := append(slices.Clip(way), field)
 		name := at.String()
 		if strings.HasPrefix(at.PkgPath(), "hone/loop/") { // by its alias

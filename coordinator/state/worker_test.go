@@ -17,6 +17,7 @@ func TestHoldGateMachine(t *testing.T) {
 	if again := answer[WorkerHeldBack](t, s, hold); !again.Duplicate {
 		t.Errorf("%+v", again)
 	}
+
 	refusedAs(t, s, Invalid, Command{HoldWorker: &HoldWorker{Worker: "cpu-1", Gate: "sharp", Generator: "g", Until: Indefinitely}})
 	s.holds = append(s.holds, slices.Repeat([]Hold{{Worker: "gpu-1", Generator: "g", At: s.Time(), Until: 1}}, maxHolds-len(s.holds))...)
 	answer[WorkerHeldBack](t, s, Command{HoldWorker: &HoldWorker{Worker: "gpu-2", Generator: "g", Until: Indefinitely}})
@@ -26,6 +27,7 @@ func TestHoldGateMachine(t *testing.T) {
 	if _, held := s.GateHold("gpu-2"); held {
 		t.Error("a worker's hold counts as a gate machine's")
 	}
+
 	answer[WorkerSteered](t, s, Command{SteerWorker: &SteerWorker{Worker: "cpu-1", To: WorkerFree}})
 	if _, held := s.GateHold("cpu-1"); held {
 		t.Error("a released machine is held")
@@ -40,6 +42,7 @@ func (m *machine) worker(t *rapid.T) {
 		m.propose(Command{HoldWorker: &HoldWorker{Worker: name, Generator: "g", Until: until}})
 		return
 	}
+
 	c := SteerWorker{Worker: name, To: WorkerState(rapid.IntRange(0, 2).Draw(t, "to")), Author: fmt.Sprint("author ", m.proposed),
 		Version: m.state.SteeredWorker(name).Version - rapid.SampledFrom([]int{0, 0, 0, 1}).Draw(t, "late")}
 	if c.To == WorkerDraining {
@@ -54,6 +57,7 @@ func (w *twin) steerWorker(c *SteerWorker) (Event, bool) {
 	if !same && c.Version != now.Version {
 		return nil, true
 	}
+
 	if !same {
 		w.workers[c.Worker] = SteeredWorker{To: c.To, Process: c.Process, Version: now.Version + 1}
 		if c.To == WorkerFree {
@@ -82,15 +86,18 @@ func TestSteerWorker(t *testing.T) {
 	if got := answer[WorkerSteered](t, s, steer(WorkerHeld, "", 0)); !got.Duplicate {
 		t.Errorf("%+v", got)
 	}
+
 	held := restored(t, s).SteeredWorker("gpu-7")
 	if !held.Blocks("a") || held.Author != "ann" || held.Reason != "its fan is loud" || held.At == 0 {
 		t.Errorf("%+v", held)
 	}
+
 	refusedAs(t, s, Stale, steer(WorkerFree, "", 0)) // who proposed it has not seen that it is held
 	answer[WorkerSteered](t, s, steer(WorkerDraining, "a", 1))
 	if drains := s.SteeredWorker("gpu-7"); !drains.Blocks("a") || drains.Blocks("b") {
 		t.Errorf("%+v", drains)
 	}
+
 	answer[WorkerSteered](t, s, steer(WorkerFree, "", 2))
 	if free := s.SteeredWorker("gpu-7"); free.Blocks("a") || len(s.SteeredWorkers()) != 1 {
 		t.Errorf("%+v", free)
@@ -116,10 +123,12 @@ func TestHoldWorker(t *testing.T) {
 			t.Errorf("%+v: %+v, %+v", c.command.HoldWorker, got, s.Holds())
 		}
 	}
+
 	held := restored(t, s).Holds()
 	if len(held) != 1 || held[0].Since != 1 || held[0].Until != later || held[0].At <= 1 || held[0].Reason != "all sent back" {
 		t.Errorf("%+v", held)
 	}
+
 	free := Command{SteerWorker: &SteerWorker{Worker: "gpu-7", To: WorkerFree, Author: "ann"}}
 	if got := answer[WorkerSteered](t, s, free); got.Duplicate || s.SteeredWorker("gpu-7").Author != "ann" {
 		t.Errorf("%+v", got)

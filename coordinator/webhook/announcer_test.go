@@ -94,11 +94,13 @@ func (c *cluster) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {
 		return nil, err
 	}
+
 	name := strings.TrimPrefix(r.URL.Path, "/confidential/")
 	c.mu.Lock()
 	status := c.status[name]
 	c.received[name] = append(c.received[name], received{r.Header.Get("Webhook-Id"), body.Text, len(body.Data.Items)})
 	c.mu.Unlock()
+
 	if status < 0 {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
@@ -127,11 +129,13 @@ func TestFailoverNeitherLosesNorRepeatsC36(t *testing.T) {
 		if got := c.after(time.Minute, func() { c.items = paused(2) }); len(got["all"]) != 1 || got["all"][0].items != 2 || len(got["own"]) != 1 || got["own"][0].items != 1 {
 			t.Fatalf("two items, one of them the owner's: %+v", got)
 		}
+
 		c.failover()
 		c.after(time.Minute, func() { c.items = nil }) // the new leader has yet to derive them
 		if got := c.after(3*time.Hour, func() { c.items = paused(2) }); len(got) > 0 {
 			t.Fatalf("repeated after a failover: %+v", got)
 		}
+
 		unrecorded := c.after(pollInterval, func() { c.items, c.losing = paused(3), true })["all"]
 		c.failover()
 		if got := c.after(time.Minute, func() { c.losing = false })["all"]; len(got) != 1 || len(unrecorded) != 1 || got[0] != unrecorded[0] || got[0].items != 1 {
@@ -159,6 +163,7 @@ func TestFailingEndpointsDelayNoOtherC36(t *testing.T) {
 		if s := c.announcer.Status("a-silent"); s.Pending != 1 || s.Failures < 5 || s.Problem != "it did not respond within 10s" {
 			t.Errorf("%+v", s)
 		}
+
 		got = c.after(maxBackoff+time.Minute, func() { c.items, c.status = paused(2), nil })
 		if s := c.announcer.Status("a-silent"); len(got["a-silent"]) != 1 || got["a-silent"][0].items != 2 || s.Pending != 0 || s.Problem != "" {
 			t.Errorf("after its recovery: %+v, %+v", got, s)

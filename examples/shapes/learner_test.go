@@ -28,6 +28,7 @@ func TestLearnerLearns(t *testing.T) {
 	for i := range pictures {
 		l.Add(&pictures[i], int(classes[i]), 1)
 	}
+
 	accuracy := func() (correct float64) {
 		for _, j := range l.Evaluate(exam, truth) {
 			if j.Correct {
@@ -65,6 +66,7 @@ func TestLearnerIsDeterministic(t *testing.T) {
 		}
 		return l.Evaluate(pictures, classes)
 	}
+
 	same := func(a, b []Judgement) bool {
 		for i := range a {
 			if a[i] != b[i] {
@@ -73,9 +75,11 @@ func TestLearnerIsDeterministic(t *testing.T) {
 		}
 		return true
 	}
+
 	first := judge(1)
 	before := runtime.GOMAXPROCS(1)
 	defer runtime.GOMAXPROCS(before)
+
 	if !same(first, judge(1)) {
 		t.Error("the same seed gives another model")
 	}
@@ -93,6 +97,7 @@ func TestGradient(t *testing.T) {
 	for i := range inputs {
 		inputs[i] = float32(random.NormFloat64())
 	}
+
 	classes, weights := []uint8{0, 3, 1, 2, 2}, []float32{1, .5, 2, .3, 1.2}
 	loss := func() (sum float64) {
 		copy(n.activations[0].Data, inputs)
@@ -104,6 +109,7 @@ func TestGradient(t *testing.T) {
 	}
 	loss()
 	n.backward(classes, weights)
+
 	const h = 1e-3 // small, so that hardly a ReLU changes sides
 	for k := range n.layers {
 		l := &n.layers[k]
@@ -135,16 +141,19 @@ func TestWeights(t *testing.T) {
 		}
 		return l.Evaluate(pictures, classes)
 	}
+
 	apart := func(a, b []Judgement) (most float64) {
 		for i := range a {
 			most = max(most, math.Abs(a[i].Loss-b[i].Loss))
 		}
 		return most
 	}
+
 	ones := judge(func(int) float64 { return 1 })
 	if d := apart(ones, judge(func(int) float64 { return 4 })); d > 1e-4 {
 		t.Errorf("four times the weight on every sample moves a loss by %g", d)
 	}
+
 	skewed := judge(func(i int) float64 { return .1 + 9.9*float64(i%2) })
 	if d := apart(skewed, judge(func(i int) float64 { return 1e6 * float64(i%2) })); d != 0 {
 		t.Errorf("weights beyond the clip move a loss by %g", d)
@@ -164,10 +173,12 @@ func TestAverage(t *testing.T) {
 	for _, l := range want.network.layers {
 		clear(l.value)
 	}
+
 	for i := range pictures {
 		plain.Add(&pictures[i], int(classes[i]), 1)
 		averaged.Add(&pictures[i], int(classes[i]), 1)
 	}
+
 	for _, weight := range []float32{.125, .125, .25, .5} {
 		if err := errors.Join(plain.Train(t.Context()), averaged.Train(t.Context())); err != nil {
 			t.Fatal(err)
@@ -178,6 +189,7 @@ func TestAverage(t *testing.T) {
 			}
 		}
 	}
+
 	got := averaged.Evaluate(pictures, classes)
 	for i, j := range want.Evaluate(pictures, classes) {
 		if math.Abs(got[i].Loss-j.Loss) > 1e-4 {
@@ -192,6 +204,7 @@ func TestTrainStops(t *testing.T) {
 	if err := l.Train(context.Background()); err != nil {
 		t.Errorf("training on nothing: %v", err)
 	}
+
 	l.Add(&pictures[0], int(classes[0]), 1)
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -207,6 +220,7 @@ func TestExamScores(t *testing.T) {
 	for i := range pictures {
 		e.Add(i%3, &pictures[i], int(classes[i]))
 	}
+
 	judgements, score := e.Take(l)
 	var correct, total [3]float64
 	for i, j := range judgements {
@@ -215,10 +229,12 @@ func TestExamScores(t *testing.T) {
 			correct[i%3]++
 		}
 	}
+
 	if score.Mean != correct[0]/total[0] || len(score.Slices) != 2 ||
 		score.Slices[0] != correct[1]/total[1] || score.Slices[1] != correct[2]/total[2] {
 		t.Errorf("score %+v of %v correct of %v", score, correct, total)
 	}
+
 	scores := []Score{{Samples: 10, Slices: []float64{.9, .2}}, {Samples: 20, Slices: []float64{.4, .36}}, {Samples: 30, Slices: []float64{.1, .9}}}
 	if n, ok := SamplesTo(scores, .35); n != 20 || !ok {
 		t.Errorf("worst .35 after %d samples (%v), want 20", n, ok)

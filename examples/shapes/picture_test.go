@@ -36,8 +36,10 @@ func TestReadPNGRefuses(t *testing.T) {
 		}
 		return b.Bytes()
 	}
+
 	colourful := image.NewRGBA(image.Rect(0, 0, Side, Side))
 	colourful.Set(1, 1, color.RGBA{200, 0, 0, 255})
+
 	good := encode(image.NewGray(image.Rect(0, 0, Side, Side)))
 	for name, b := range map[string][]byte{
 		"nothing": nil, "text": []byte("picture"), "cut off": good[:len(good)-20],
@@ -47,6 +49,7 @@ func TestReadPNGRefuses(t *testing.T) {
 			t.Errorf("%s was read as a picture", name)
 		}
 	}
+
 	for _, b := range []string{"", "{}", `{"class":"sphere"}`, `[1]`} {
 		if _, err := ReadLabel([]byte(b)); err == nil {
 			t.Errorf("%q was read as a label", b)
@@ -63,11 +66,13 @@ func FuzzReadPNG(f *testing.F) {
 		}
 		f.Add(b)
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		p, err := ReadPNG(b)
 		if err != nil {
 			return
 		}
+
 		again, err := p.PNG()
 		if err != nil {
 			t.Fatal(err)
@@ -105,6 +110,7 @@ func TestGenerator(t *testing.T) {
 			if want := uint64(100 + len(digests)); index != want {
 				t.Fatalf("index %d, want %d", index, want)
 			}
+
 			digest, err := loop.SampleDigest(members)
 			if err != nil {
 				t.Fatal(err)
@@ -113,10 +119,12 @@ func TestGenerator(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			class, err := ReadLabel(members[1].Bytes)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			s := work.Samples[len(digests)]
 			if p, c := mustRender(t, r, s.Scenario.Codes, s.Seed); p != *picture || c != class {
 				t.Fatalf("sample %d is not what the renderer draws", index)
@@ -160,12 +168,14 @@ func BenchmarkReadPNG(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	b.Run("write", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
 			_, _ = pictures[0].PNG()
 		}
 	})
+
 	b.Run("read", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

@@ -41,6 +41,7 @@ func drawCodes(space *loop.Space, r *Renderer, random *rand.Rand, want planted, 
 				codes[f] = loop.Code(factor.Level(name))
 				continue
 			}
+
 			x := random.Float64()
 			for l := range factor.Levels {
 				if x -= factor.Levels[l].Target; x < 0 || l == len(factor.Levels)-1 {
@@ -49,6 +50,7 @@ func drawCodes(space *loop.Space, r *Renderer, random *rand.Rand, want planted, 
 				}
 			}
 		}
+
 		if sliceOf(r, codes) == want {
 			return codes
 		}
@@ -86,6 +88,7 @@ var plantedConditions = func() map[planted]map[string]string {
 func TestContactSheet(t *testing.T) {
 	space, r := newRenderer(t, World{})
 	random := rand.New(rand.NewPCG(1, 2))
+
 	const zoom, each, gap = 4, 4, 2
 	cell := Side*zoom + gap
 	rows := []planted{ordinary, ordinary, ordinary, mirrored, mirrored, tipped, tipped, strobed, strobed, heated, heated, saturated}
@@ -96,6 +99,7 @@ func TestContactSheet(t *testing.T) {
 			for k, v := range plantedConditions[in] {
 				fixed[k] = v
 			}
+
 			codes := drawCodes(space, r, random, in, fixed)
 			p, _ := mustRender(t, r, codes, random.Uint64())
 			for y := range Side * zoom {
@@ -106,6 +110,7 @@ func TestContactSheet(t *testing.T) {
 			}
 		}
 	}
+
 	path := filepath.Join(t.ArtifactDir(), "contact-sheet.png")
 	var b bytes.Buffer
 	if err := png.Encode(&b, sheet); err != nil {
@@ -134,6 +139,7 @@ func TestGolden(t *testing.T) {
 			h.Write(p[:])
 		}
 	}
+
 	if got := hex.EncodeToString(h.Sum(nil)); got != want {
 		t.Errorf("pictures changed: %s, want %s", got, want)
 	}
@@ -150,9 +156,11 @@ func TestSpoiledSeeds(t *testing.T) {
 			spoiled++
 		}
 	}
+
 	if spoiled < 60 || spoiled > 140 {
 		t.Errorf("%d of %d pictures have one value, want about %d", spoiled, n, n/corruptOneIn)
 	}
+
 	// A gate can distinguish a saturated image from a blank one.
 	for seed := range uint64(2000) {
 		codes := drawCodes(space, r, random, saturated, plantedConditions[saturated])
@@ -205,6 +213,7 @@ func TestNullWorld(t *testing.T) {
 				differ++
 			}
 		}
+
 		if (in == ordinary) != (differ == 0) {
 			t.Errorf("slice %d: %d of 50 pictures differ from the null world's", in, differ)
 		}
@@ -224,12 +233,14 @@ func TestOccluderSide(t *testing.T) {
 		p, _ := mustRender(t, r, codes, 12)
 		seen[p] = true
 	}
+
 	codes[at] = loop.Absent
 	p, _ := mustRender(t, r, codes, 12)
 	seen[p] = true
 	if len(seen) != 5 {
 		t.Errorf("%d different pictures for four sides and none, want 5", len(seen))
 	}
+
 	codes[space.Factor("occlusion")] = 0
 	absent, _ := mustRender(t, r, codes, 12)
 	codes[at] = 1
@@ -244,11 +255,13 @@ func TestRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, codes := range [][]loop.Code{nil, make([]loop.Code, 3), {99, 0, 0, 0, 0, 0, 0, 0, 0}, {loop.Unknown, 0, 0, 0, 0, 0, 0, 0, 0}} {
 		if _, _, err := r.Render(codes, 1); err == nil {
 			t.Errorf("codes %v were rendered", codes)
 		}
 	}
+
 	for name, change := range map[string]func(*loop.Space){
 		"unknown level":  func(s *loop.Space) { s.Factors[1].Levels[2].Name = "water" },
 		"missing factor": func(s *loop.Space) { s.Factors[0].Name = "turn" },

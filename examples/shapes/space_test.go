@@ -32,23 +32,28 @@ func TestSpace(t *testing.T) {
 		}
 		return m
 	}
+
 	combinations := 1
 	for f := range space.Factors {
 		if space.Factors[f].When == nil {
 			combinations *= len(space.Factors[f].Levels)
 		}
 	}
+
 	if combinations != 460_800 {
 		t.Errorf("%d combinations of the unconditional factors, want 460,800", combinations)
 	}
+
 	for in, want := range map[planted]float64{saturated: .0255, mirrored: .0200, tipped: .0100, strobed: .0077, heated: .0051} {
 		if got := mass(in.named()); got < want-.0002 || got > want+.0002 {
 			t.Errorf("%v has mass %.5f of the target, want %.4f", in.named(), got, want)
 		}
 	}
+
 	if len(space.Constraints) != 1 || len(space.Risks) != 1 {
 		t.Fatalf("%d constraints and %d risk weights, want one of each", len(space.Constraints), len(space.Risks))
 	}
+
 	free := *space
 	free.Constraints = nil
 	slice, err := spec.SliceOf(&free, map[string]string{"background": "foliage", "occluder_side": "bottom"})
@@ -58,6 +63,7 @@ func TestSpace(t *testing.T) {
 	if forbidden, err := free.Mass(slice); err != nil || forbidden <= 0 || forbidden >= .005 {
 		t.Errorf("the constraint forbids %.4f of the target (%v), want less than .005", forbidden, err)
 	}
+
 	for in := saturated; in <= heated; in++ {
 		for _, p := range slice {
 			if level, ok := in.named()[space.Factors[p.Factor].Name]; ok && level == space.Factors[p.Factor].Levels[p.Level].Name {

@@ -65,6 +65,7 @@ func newScript(t *testing.T) *script {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			name := loop.Name{Round: round, Component: component, Index: uint64(i)}
 			entries, digest, err := loop.AppendSample(nil, name.Key(), members)
 			if err != nil {
@@ -76,6 +77,7 @@ func newScript(t *testing.T) *script {
 			})
 		}
 	}
+
 	for n := 1; n <= s.rounds; n++ {
 		this, last := fmt.Sprintf("loop@%d", n), fmt.Sprintf("loop@%d", n-1)
 		s.datasets[this] = append(s.datasets[this], s.datasets[last]...)
@@ -83,6 +85,7 @@ func newScript(t *testing.T) *script {
 		fill(fmt.Sprintf("loop.eval@%d", n), n, 0, 20, "evaluation")
 		fill(fmt.Sprintf("loop.eval@%d", n), n, 1, 10, "evaluation")
 	}
+
 	for component, count := range []int{40, 8, 8} {
 		fill("exam.eval@1", 1, component, count, "evaluation")
 	}
@@ -116,14 +119,17 @@ func (s *script) serve() http.Handler {
 		}
 		s.answer(w, list)
 	})
+
 	mux.HandleFunc("GET /v1/campaigns/{name}/rounds/{n}", func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+
 		n, _ := strconv.Atoi(r.PathValue("n"))
 		if _, done := s.sealed[strconv.Itoa(n-1)]; r.PathValue("name") == "loop" && n > 1 && !done {
 			s.problem(w, http.StatusNotFound, "the round is not decided")
 			return
 		}
+
 		round := api.Round{Campaign: r.PathValue("name"), Round: n, State: api.RoundPublished,
 			EvalDataset: fmt.Sprintf("%s.eval@%d", r.PathValue("name"), n)}
 		if r.PathValue("name") == "loop" {
@@ -131,6 +137,7 @@ func (s *script) serve() http.Handler {
 		}
 		s.answer(w, round)
 	})
+
 	mux.HandleFunc("GET /v1/datasets/{name}/{version}/manifest", func(w http.ResponseWriter, r *http.Request) {
 		rows, ok := s.datasets[r.PathValue("name")+"@"+r.PathValue("version")]
 		if !ok {
@@ -143,14 +150,17 @@ func (s *script) serve() http.Handler {
 			_ = encoder.Encode(row)
 		}
 	})
+
 	mux.HandleFunc("POST /v1/samples", func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+
 		var wanted api.Wanted
 		if err := json.NewDecoder(r.Body).Decode(&wanted); err != nil || len(wanted.Digests) > api.MaxWanted {
 			s.problem(w, http.StatusBadRequest, "bad digests")
 			return
 		}
+
 		var body []byte
 		for _, digest := range wanted.Digests {
 			s.fetched[digest]++
@@ -159,6 +169,7 @@ func (s *script) serve() http.Handler {
 		w.Header().Set("Content-Type", "application/x-tar")
 		_, _ = w.Write(loop.AppendEnd(body))
 	})
+
 	mux.HandleFunc("POST /v1/outcomes", s.takeOutcomes)
 	mux.HandleFunc("POST /v1/models/{line}/{version}/trained-on", func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
@@ -168,17 +179,21 @@ func (s *script) serve() http.Handler {
 		s.trainedOn[r.PathValue("version")] = training.Datasets
 		s.answer(w, training)
 	})
+
 	mux.HandleFunc("POST /v1/models/{line}/{version}/seal", func(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
+
 		var seal api.Seal
 		_ = json.NewDecoder(r.Body).Decode(&seal)
+
 		counted := int64(0)
 		for _, p := range s.posts {
 			if p.model == r.PathValue("line")+"@"+r.PathValue("version") {
 				counted += p.rows
 			}
 		}
+
 		if _, again := s.sealed[r.PathValue("version")]; again || counted != seal.Rows {
 			s.problem(w, http.StatusConflict, fmt.Sprintf("%d rows, not %d, or sealed already", counted, seal.Rows))
 			return
@@ -186,17 +201,20 @@ func (s *script) serve() http.Handler {
 		s.sealed[r.PathValue("version")] = counted
 		s.answer(w, api.Model{ModelLine: r.PathValue("line"), Version: r.PathValue("version"), Rows: counted, Sealed: true})
 	})
+
 	return mux
 }
 
 func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		s.problem(w, http.StatusBadRequest, err.Error())
 		return
 	}
+
 	key := r.Header.Get("Idempotency-Key")
 	if before, ok := s.posts[key]; ok {
 		if !bytes.Equal(before.body, body) || before.query != r.URL.RawQuery {
@@ -206,6 +224,7 @@ func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 		s.answer(w, api.Posted{DuplicateOf: 1})
 		return
 	}
+
 	p := post{body: body, query: r.URL.RawQuery, model: r.URL.Query().Get("model")}
 	reader, err := ipc.NewReader(bytes.NewReader(body))
 	if err != nil {
@@ -213,6 +232,7 @@ func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer reader.Release()
+
 	evalSet := r.URL.Query().Get("eval_set")
 	for reader.Next() {
 		batch := reader.RecordBatch()
@@ -222,6 +242,7 @@ func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 			if at < 0 || slices.Contains(p.samples, sample) {
 				s.t.Fatalf("%s: row %d is of %s, which is not in it or came before", evalSet, p.rows, sample)
 			}
+
 			// Only the round's new training samples are unseen.
 			is := s.datasets[evalSet][at]
 			if unseen := batch.Column(5).(*array.Boolean).Value(row); unseen != (is.Split == "train") || unseen && p.model != fmt.Sprint("net@", is.Round) {
@@ -230,10 +251,12 @@ func (s *script) takeOutcomes(w http.ResponseWriter, r *http.Request) {
 			if loss := batch.Column(4).(*array.Float64).Value(row); !(loss >= 0 && loss <= loop.MaxLoss) {
 				s.t.Errorf("%s: loss %v", evalSet, loss)
 			}
+
 			p.samples = append(p.samples, sample)
 			p.rows++
 		}
 	}
+
 	if r.URL.Query().Get("space") != "shapes" || r.URL.Query().Get("task") != Task || r.Header.Get("Content-Type") != api.Arrow {
 		s.t.Errorf("posted as %s, %s", r.URL.RawQuery, r.Header.Get("Content-Type"))
 	}
@@ -349,6 +372,7 @@ func TestTrainerKnowsNothing(t *testing.T) {
 		}
 		return f
 	}
+
 	secret := map[string]string{}
 	for _, name := range []string{"world.go", "render.go", "generator.go", "space.go"} {
 		for _, d := range parse(name).Decls {
@@ -371,10 +395,12 @@ func TestTrainerKnowsNothing(t *testing.T) {
 			}
 		}
 	}
+
 	delete(secret, "_")
 	if secret["kappa"] == "" || secret["Renderer"] == "" {
 		t.Fatal("the world has moved: name its files here")
 	}
+
 	for _, name := range []string{"trainer.go", "outcomes.go", "learner.go", "network.go", "exam.go", "picture.go"} {
 		f := parse(name)
 		local := map[*ast.Ident]bool{} // fields, methods and packages' names
@@ -396,14 +422,17 @@ func TestTrainerKnowsNothing(t *testing.T) {
 			case *ast.FuncDecl:
 				local[n.Name] = true
 			}
+
 			return true
 		})
+
 		ast.Inspect(f, func(n ast.Node) bool {
 			if id, ok := n.(*ast.Ident); ok && !local[id] && secret[id.Name] != "" {
 				t.Errorf("%s uses %s of %s", name, id.Name, secret[id.Name])
 			}
 			return true
 		})
+
 		for _, i := range f.Imports {
 			if path := strings.Trim(i.Path.Value, `"`); strings.HasPrefix(path, "hone/") && path != "hone/api" && path != "hone/loop" {
 				t.Errorf("%s imports %s", name, path)

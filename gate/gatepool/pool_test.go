@@ -24,10 +24,12 @@ func TestMachineJudgesLikeTheServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	inline.Bytes, err = io.ReadAll(in)
 	if err := errors.Join(err, in.Close(), w.lake.Sweep(t.Context(), "w1", inline.Unit.ID())); err != nil {
 		t.Fatal(err)
 	}
+
 	want := w.judge(staged, inline)
 	for _, j := range want {
 		for i := range j.Samples {
@@ -35,6 +37,7 @@ func TestMachineJudgesLikeTheServer(t *testing.T) {
 		}
 		j.Rejected[0].Judge = "m1"
 	}
+
 	w.start("m1", 2, &textGate{})
 	if got := w.judge(staged, inline); !reflect.DeepEqual(got, want) { //nolint:govet // all errors are nil
 		t.Errorf("got  %+v\nwant %+v", got, want)
@@ -48,6 +51,7 @@ func TestWhereSamplesAreJudged(t *testing.T) {
 	if why := w.Describe(nil).Pool.Machines[0].Why; why != "it has text@1, but the server has text@2" {
 		t.Errorf("the mismatch is shown as %q", why)
 	}
+
 	stop := w.start("new", 3, &textGate{version: "2"})
 	w.expect("1+0 by new", w.deliver("a"))
 	if c := w.Capacity([]string{"text"}, "g"); c.Machines != 1 || c.Slots != 3 || c.Interval <= 0 || c.Missing != "" {
@@ -111,10 +115,12 @@ func TestGateThatOnlyMachinesHave(t *testing.T) {
 	if err := w.CheckGates(text); err == nil {
 		t.Error("an unknown gate can be named")
 	}
+
 	w.used = text
 	if err, pinned := w.CheckGates(text), pin(`{"limit":1}`); err != nil || pinned == nil {
 		t.Errorf("a gate that another campaign names: %v; with parameters that nobody declared: %v", err, pinned)
 	}
+
 	w.used = nil
 	w.start("m1", 1, &configurable{})()
 	w.await("m1", "absent")
@@ -140,6 +146,7 @@ func TestInvalidResponses(t *testing.T) {
 			j.Samples[i].Address.Key = j.Packs[0].Key
 		}
 	}
+
 	for name, tamper := range map[string]func(j *loop.Judged){
 		"a missing verdict":        func(j *loop.Judged) { j.Verdicts = j.Verdicts[1:] },
 		"another sample's verdict": func(j *loop.Judged) { j.Verdicts[0].Index += 9 },
@@ -259,6 +266,7 @@ func TestLenientMachineIsHeld(t *testing.T) {
 	for range 4 {
 		w.expect("500+0 by lenient", w.deliver(strings.Repeat("a ", 500)))
 	}
+
 	w.start("m1", 8, &textGate{})
 	w.start("m2", 6, &textGate{})
 	w.expect("2+1 by m1", w.deliver("a bad c"))
@@ -304,6 +312,7 @@ func TestStoppingMachineFinishesItsBatch(t *testing.T) {
 	if c := w.Capacity([]string{"text"}, "g"); c.Slots > 0 {
 		t.Errorf("a draining machine counts: %+v", c)
 	}
+
 	close(proceed)
 	running.Wait()
 }
@@ -320,6 +329,7 @@ func TestRepack(t *testing.T) {
 	if err != nil || g.calls.Load() != calls {
 		t.Fatalf("%v, after %d more calls of the gate", err, g.calls.Load()-calls)
 	}
+
 	for i, j := range after {
 		if summary(j) != summary(before[i]) || !strings.HasPrefix(j.Samples[0].Address.Key, "packs/4/") {
 			t.Errorf("%s in %v, want %s", summary(j), j.Packs, summary(before[i]))
@@ -331,6 +341,7 @@ func TestRepack(t *testing.T) {
 func TestWantedSlots(t *testing.T) {
 	w, text := newWorld(t, 0), []string{"text"}
 	w.start("m1", 4, &textGate{})
+
 	now := time.Now()
 	w.costs[keyOf(text, "g")] = &cost{gates: text, perSample: 200 * time.Millisecond, batches: 1, busy: 4, at: now}
 	for _, c := range []struct {
@@ -342,6 +353,7 @@ func TestWantedSlots(t *testing.T) {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}
+
 	// A first batch that waited a minute for its gate to load does not inflate the demand of the queue.
 	w.account(w.sessions["m1"], &job{gates: text}, []loop.Judged{{Verdicts: make([]loop.Verdict, 1)}}, time.Minute, false)
 	if got, _ := w.wantedSlots([]loop.GateQueue{{Gates: text, Samples: 750}}, now.Add(10*time.Minute)); got != 0 {

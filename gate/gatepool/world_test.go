@@ -149,6 +149,7 @@ func (w *world) run(m *Machine) (stop func()) {
 			w.t.Error(err)
 		}
 	})
+
 	stop = func() { cancel(); running.Wait() }
 	w.t.Cleanup(stop)
 	w.await(m.o.Name, "")
@@ -163,12 +164,14 @@ func (w *world) startFaulty(name string, tamper func(*response) bool) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+
 	_ = answer.Body.Close()
 	s := &socket{conn: conn}
 	var running sync.WaitGroup
 	w.t.Cleanup(running.Wait)
 	running.Go(func() {
 		defer s.close()
+
 		for err := s.send(&frame{Hello: &m.hello}); err == nil; {
 			var f *frame
 			if f, err = s.receive(); err == nil && f.Request != nil {
@@ -199,6 +202,7 @@ func (w *world) deliver(words string) loop.Delivery {
 	texts := strings.Fields(words)
 	d := loop.Delivery{Worker: "w1", Unit: loop.Unit{Campaign: "loop", Domain: loop.Train, Round: 1, First: w.next, Count: len(texts)}, Generator: loop.Generator{Name: "g", Version: "1"}}
 	w.next += uint64(len(texts))
+
 	var bundle []byte
 	for i, text := range texts {
 		longer, digest, err := loop.AppendSample(bundle, d.Unit.Name(i).Key(), []loop.Member{{Ext: "txt", Bytes: []byte(text)}})
@@ -208,6 +212,7 @@ func (w *world) deliver(words string) loop.Delivery {
 		d.Samples = append(d.Samples, loop.Staged{Index: d.Unit.Name(i).Index, Digest: digest, Offset: int64(len(bundle)), Length: int64(len(longer) - len(bundle))})
 		bundle = longer
 	}
+
 	if _, err := w.lake.Stage(w.t.Context(), d.Worker, d.Unit.ID(), loop.Bundle, bytes.NewReader(loop.AppendEnd(bundle))); err != nil {
 		w.t.Fatal(err)
 	}

@@ -70,6 +70,7 @@ func (s *server) use(t *testing.T, c *Cache, letters string) string {
 		return ""
 	}
 	defer release()
+
 	for i, assets := range local {
 		if b, err := os.ReadFile(assets["item"].Path); err != nil || string(b) != strings.Repeat(letters[i:i+1], assetBytes) {
 			t.Errorf("asset %c: %.10q, %v", letters[i], b, err)
@@ -100,6 +101,7 @@ func TestUnitsShareASmallDisk(t *testing.T) {
 		for _, letters := range []string{"abc", "cde", "ab", "fg", "a", "gha", "ee", "hb"} {
 			units.Go(func() { s.use(t, c, letters) })
 		}
+
 		units.Wait()
 		if n, err := c.Fit(s.samples("abacde")); n != 4 || err != nil {
 			t.Errorf("%d samples fit: %v", n, err)
@@ -129,8 +131,10 @@ func TestBadContentLeavesNothing(t *testing.T) {
 	if err := errors.Join(out.WriteHeader(&tar.Header{Name: "../a.txt"}), out.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	damaged := s.add("intact", 1)
 	s.contents.Store(damaged.Digest, "broken")
+
 	c := s.open(t, dir, 2)
 	for want, a := range map[string]loop.ListedAsset{"damaged": damaged, "not a path inside": s.add(archive.String(), 2)} {
 		_, _, err := c.Acquire(t.Context(), [][]loop.ListedAsset{{a}})
@@ -149,6 +153,7 @@ func TestDropC35(t *testing.T) {
 	if err := c.Drop(map[loop.Digest]bool{s.samples("a")[0][0].Digest: true}); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, stays := range map[string]bool{withdrawn: false, other: true} {
 		if _, err := os.Stat(path); (err == nil) != stays {
 			t.Errorf("%s must stay: %t; %v", path, stays, err)

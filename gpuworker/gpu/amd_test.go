@@ -22,6 +22,7 @@ func amdSMI(t *testing.T, layout, uuid string, nodes ...int) {
 		metric = append(metric, fmt.Sprintf(`{"gpu": %d, "usage": {"gfx_activity": {"value": 88, "unit": "%%"}}, "power": {"socket_power": {"value": 501, "unit": "W"}},
 			"temperature": {"hotspot": {"value": %d, "unit": "C"}}, "mem_usage": {"used_vram": "N/A"}, "ecc": {"total_uncorrectable_count": 0}}`, n, 60+at))
 	}
+
 	script := `case "$OLD$*" in 1*" -e "*) echo '{"error": "Parameter -e is invalid.", "code": -2}'; exit ;; esac; case $1 in` + "\n"
 	for command, entries := range map[string][]string{"list": list, "static": static, "metric": metric} {
 		script += command + ") echo '" + fmt.Sprintf(layout, strings.Join(entries, ",\n")) + "' ;;\n"
@@ -48,6 +49,7 @@ func TestOutputsOfAMD(t *testing.T) {
 			t.Errorf("%s: %+v, %v", layout, readings, err)
 		}
 	}
+
 	t.Setenv("OLD", "1")
 	if cards := find(t); len(cards) != 1 {
 		t.Errorf("without -e: %+v", cards)
@@ -74,6 +76,7 @@ func TestVisibleAMD(t *testing.T) {
 			name, value, _ := strings.Cut(pair, "=")
 			t.Setenv(name, value)
 		}
+
 		var got []string
 		for _, c := range find(t) {
 			env := c.Environment()
@@ -82,6 +85,7 @@ func TestVisibleAMD(t *testing.T) {
 				t.Errorf("%s: %q", environment, env)
 			}
 		}
+
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %q, want %s", environment, got, want)
 		}
@@ -96,6 +100,7 @@ func TestIdentityOfAMD(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", uuid, err)
 		}
+
 		amdSMI(t, "[%s]", uuid, 2, 0, 4)
 		r, err := Read(t.Context(), cards)
 		if err != nil || len(r) != 3 || r[0].Celsius != 60 || r[1].Fault == "" || r[2].Celsius != 62 {

@@ -16,6 +16,7 @@ func driver(t *testing.T, name, script string) {
 	if err := os.WriteFile(filepath.Join(folder, name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
 	for _, name := range []string{cudaVisible, hipVisible, rocrVisible, cudaOrder} {
 		t.Setenv(name, "") // restores it after the test
@@ -60,6 +61,7 @@ func TestNVIDIAGPUs(t *testing.T) {
 	if c := cards[2]; c.Name != "NVIDIA A100-SXM4-80GB MIG 3g.40gb" || c.Index != 1 || c.Memory != -1 || c.Environment()[0] != "CUDA_VISIBLE_DEVICES=MIG-3adbed3a-d03d-549f-a016-ba1fd7359f23" {
 		t.Errorf("%+v", c)
 	}
+
 	readings, err := Read(t.Context(), cards)
 	if err != nil || len(readings) != 3 {
 		t.Fatalf("%v: %+v", err, readings)
@@ -78,6 +80,7 @@ func TestChoose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for which, want := range map[string]string{
 		"all": "0 1 1", "0": "0", "1": "1 1", "1,0": "1 1 0", "GPU-1aa": "0", "mig-3adb": "1", " 0 , MIG-09": "0 1",
 		"2":        `--gpus: there is no GPU "2" (all, or some of 0 (NVIDIA H100`,
@@ -90,6 +93,7 @@ func TestChoose(t *testing.T) {
 		for _, c := range chosen {
 			got += string(rune('0'+c.Index)) + " "
 		}
+
 		if err != nil {
 			got = err.Error()
 		}
@@ -97,6 +101,7 @@ func TestChoose(t *testing.T) {
 			t.Errorf("%q: %s, want %s", which, got, want)
 		}
 	}
+
 	if _, err := Choose(nil, "all"); err == nil || !strings.Contains(err.Error(), "none is listed by nvidia-smi") {
 		t.Errorf("%v", err)
 	}
@@ -120,6 +125,7 @@ func TestMachinesWithoutGPUs(t *testing.T) {
 	if _, why := Choose(cards, "all"); err != nil || why == nil || !strings.Contains(why.Error(), "neither nvidia-smi nor amd-smi is in PATH=") {
 		t.Errorf("%v, %v", err, why)
 	}
+
 	for script, want := range map[string]string{
 		"echo 'NVIDIA-SMI has failed because it could not communicate with the NVIDIA driver.'; exit 9": "could not communicate",
 		"echo 'Failed to initialize NVML: Driver/library version mismatch' >&2; exit 18":                "version mismatch",
@@ -149,6 +155,7 @@ func TestFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kept := kernelLog
 	t.Cleanup(func() { kernelLog = kept })
 	kernelLog = filepath.Join(t.TempDir(), "kmsg")
@@ -163,13 +170,16 @@ func TestFaults(t *testing.T) {
 		readings, _ := Read(t.Context(), cards)
 		return readings
 	}
+
 	var harmless []string
 	for _, n := range []string{"31", "63", "68", "92", "109"} {
 		harmless = append(harmless, "(PCI:0000:18:00): "+n+", pid=4711, name=python3, Ch 00000008")
 	}
+
 	if r := read(append(harmless, "(PCI:0000:3b:00 GPU-I:05): 94, pid=7194, Contained: CE User Channel (0x9)")...); r[0].Fault != "" || !strings.HasPrefix(r[1].Fault, "Xid 94") {
 		t.Errorf("%+v", r)
 	}
+
 	driver(t, "nvidia-smi", "echo 'Failed to initialize NVML: Unknown Error'; exit 255")
 	readings := read("(PCI:0000:3b:00): 79, pid='<unknown>', name=<unknown>, GPU has fallen off the bus.",
 		"(PCI:0000:3b:00): 154, GPU recovery action changed from 0x0 (None) to 0x2 (Node Reboot Required)")

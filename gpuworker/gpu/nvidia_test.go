@@ -70,11 +70,13 @@ func TestOneBadGPU(t *testing.T) {
 		if len(cards) != 3 || cards[0] != before[0] || cards[2] != before[2] || cards[1].Index != 1 || !says(cards[1].Fault, fault) {
 			t.Fatalf("%s: found %+v", state, cards)
 		}
+
 		for _, which := range []string{"0,1", "GPU-0,GPU-1"} {
 			if chosen, err := Choose(cards, which); err != nil || !slices.Equal(chosen, cards[:2]) {
 				t.Errorf("%s: %s chooses %+v, %v", state, which, chosen, err)
 			}
 		}
+
 		r, _ := Read(t.Context(), before)
 		if len(r) != 3 || r[0].Celsius != 40 || r[2].Celsius != 42 || r[0].Fault+r[2].Fault != "" || !says(r[1].Fault, fault) {
 			t.Errorf("%s: read %+v", state, r)
@@ -82,6 +84,7 @@ func TestOneBadGPU(t *testing.T) {
 		if bad, good := CheckUsable(t.Context(), &before[1]), CheckUsable(t.Context(), &before[2]); (bad == nil) != (fault == "") || good != nil {
 			t.Errorf("%s: gone: %v, and %v", state, bad, good)
 		}
+
 		// These use only graphics, so --query-compute-apps would not list them.
 		if got, err := Processes(t.Context(), before); err != nil || !slices.Contains(got, Process{PID: 72, DeviceID: "GPU-2", Memory: 349}) {
 			t.Errorf("%s: processes %+v, %v", state, got, err)
@@ -101,14 +104,17 @@ func TestDetailsOfNVIDIA(t *testing.T) {
 	if c := cards[2]; c.Memory != 46068-609 || !slices.Equal(c.Environment(), want) {
 		t.Errorf("%d MiB, %q", c.Memory, c.Environment())
 	}
+
 	t.Setenv("STATE", "brake")
 	if r, err := Read(t.Context(), cards); err != nil || r[1].Throttled != "its power supply" {
 		t.Errorf("%+v, %v", r, err)
 	}
+
 	t.Setenv("STATE", "mig")
 	if cards := find(t); !says(cards[1].Fault, "no instance") || cards[0].Fault != "" {
 		t.Errorf("%+v", cards)
 	}
+
 	t.Setenv("STATE", "mixed")
 	t.Setenv(cudaVisible, "0")
 	if cards, err := Find(t.Context()); len(cards) != 1 || err == nil || !strings.Contains(err.Error(), cudaOrder) {
@@ -140,11 +146,13 @@ func TestMIG(t *testing.T) {
 		device(0, 2, 0, 71424, 13600)+device(1, 2, 1, 71424, 13600)+device(2, 3, 0, 33280, 2230)+device(3, 9, 0, 16384, 15)+
 		`</mig_devices><uuid>GPU-a</uuid><processes>`+process(11, 2, 1, 13526)+process(12, 3, 0, 2194)+`</processes></gpu></nvidia_smi_log>' ;;
 esac`)
+
 	cards := find(t)
 	readings, err := Read(t.Context(), cards)
 	if err != nil || len(readings) != 4 {
 		t.Fatalf("%+v, %v", readings, err)
 	}
+
 	for i, want := range [][2]int64{{35712, -1}, {35712, -1}, {33280, 2230}, {16384, 15}} {
 		if got := [2]int64{cards[i].Memory, readings[i].Used}; got != want || cards[i].Fault != "" {
 			t.Errorf("%+v: size and use %v, want %v", cards[i], got, want)
@@ -164,6 +172,7 @@ func TestJetson(t *testing.T) {
 *memory.total*) echo '0, THE_ID, Orin (nvgpu), [N/A], 540.4.0, [N/A]' ;;
 *utilization*) echo 'THE_ID, [N/A], [N/A], 51, [N/A], [N/A], [N/A]' ;;
 esac`, "THE_ID", uuid))
+
 		cards := find(t)
 		if len(cards) != 1 || cards[0].Fault != "" || !strings.HasPrefix(cards[0].ID, host) || cards[0].Environment()[0] != "CUDA_VISIBLE_DEVICES=0" {
 			t.Fatalf("%s: %+v", uuid, cards)

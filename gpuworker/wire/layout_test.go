@@ -20,6 +20,7 @@ func TestLayout(t *testing.T) {
 				samples[i].Digest[k] = byte(random.Uint32())
 			}
 		}
+
 		stream, err := EncodeRows(samples)
 		if err != nil {
 			t.Fatal(err)
@@ -34,6 +35,7 @@ func TestLayout(t *testing.T) {
 		if n > 7 {
 			continue
 		}
+
 		for at := range stream {
 			other := bytes.Clone(stream)
 			other[at] ^= 1 << random.IntN(8)
@@ -47,6 +49,7 @@ func TestLayout(t *testing.T) {
 			}
 		}
 	}
+
 	for _, n := range []int{-1, 0, loop.MaxUnit + 1} {
 		if layoutOf(n) != nil {
 			t.Errorf("a layout of %d rows", n)
@@ -66,6 +69,7 @@ func TestEncodeRowsEqualsArrow(t *testing.T) {
 		if got, err := EncodeRows(samples); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%d rows: the bytes differ (%v)", n, err)
 		}
+
 		next := loop.Staged{Index: random.Uint64(), Offset: random.Int64(), Length: random.Int64()}
 		for k := range next.Digest {
 			next.Digest[k] = byte(random.Uint32())
@@ -79,6 +83,7 @@ func BenchmarkDecodeRows(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	for name, decode := range map[string]func([]byte, int) ([]loop.Staged, error){"layout": decodeRows, "arrow": readRows} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -44,9 +44,11 @@ func arrowStream(t testing.TB, schema *arrow.Schema, fill func(*array.RecordBuil
 	t.Helper()
 	b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
 	defer b.Release()
+
 	fill(b)
 	batch := b.NewRecordBatch()
 	defer batch.Release()
+
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, append(options, ipc.WithSchema(schema))...)
 	if err := errors.Join(w.Write(batch), w.Write(batch), w.Close()); err != nil {
@@ -69,6 +71,7 @@ func TestRowsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		b    []byte
 		n    int
@@ -99,6 +102,7 @@ func TestRowsRefused(t *testing.T) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
 	}
+
 	if got, err := decodeRows(arrowStream(t, rowSchema, fillRows), 200); err != nil || len(got) != 200 {
 		t.Errorf("two batches: %d rows, %v", len(got), err)
 	}
@@ -120,6 +124,7 @@ func FuzzRows(f *testing.F) {
 		}
 		f.Add(b, n-1)
 	}
+
 	f.Add(arrowStream(f, rowSchema, fillRows), 199)
 	f.Add(arrowStream(f, rowSchema, fillRows, ipc.WithZstd()), 199)
 	f.Fuzz(func(t *testing.T, b []byte, n int) {

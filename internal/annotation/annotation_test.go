@@ -54,16 +54,19 @@ func TestRead(t *testing.T) {
 			}
 			members = append(members, loop.Member{Ext: files[i], Bytes: content})
 		}
+
 		p, err := Read(members)
 		if err = cmp.Or(err, CheckAll(members)); err != nil {
 			return problemOf(err)
 		}
+
 		out := p.Class
 		for _, o := range p.Objects {
 			out += fmt.Sprintf("%s%v%v ", o.Class, o.Box, o.Runs)
 		}
 		return strings.TrimSpace(out)
 	}
+
 	boxes := `[{"class":"nut","box":[1,0,2,2.5]},{"class":"bolt","box":[0,0,1,1],"seen":0.5}]`
 	for _, c := range []struct {
 		files []string
@@ -130,6 +133,7 @@ func FuzzRead(f *testing.F) {
 			}
 			return
 		}
+
 		for _, o := range p.Objects {
 			if o.Class == "" || !(o.Box.X >= 0 && o.Box.Y >= 0 && o.Box.X+o.Box.Width <= 4 && o.Box.Y+o.Box.Height <= 3) {
 				t.Errorf("%+v", o)

@@ -24,6 +24,7 @@ func TestEveryPlantIsNoticed(t *testing.T) {
 			noticed[plant] = true
 		}
 	}
+
 	if got, want := slices.Sorted(maps.Keys(noticed)), slices.Sorted(maps.Keys(fault.Plants)); !slices.Equal(got, want) {
 		t.Errorf("there are tests for %q, but the bugs are %q", got, want)
 	}

@@ -23,19 +23,23 @@ func TestPointsAreMarked(t *testing.T) {
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
+
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
+
 		ast.Inspect(file, func(n ast.Node) bool {
 			call, ok := n.(*ast.CallExpr)
 			if !ok || len(call.Args) != 1 {
 				return true
 			}
+
 			f, ok := call.Fun.(*ast.SelectorExpr)
 			if !ok || marked[f.Sel.Name] == nil {
 				return true
 			}
+
 			if from, ok := f.X.(*ast.Ident); ok && from.Name == "fault" {
 				if place, ok := call.Args[0].(*ast.BasicLit); ok {
 					text, _ := strconv.Unquote(place.Value)
@@ -46,11 +50,13 @@ func TestPointsAreMarked(t *testing.T) {
 			}
 			return true
 		})
+
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for kind, known := range map[string]map[string]string{"Point": fault.Points, "Planted": fault.Plants} {
 		got, want := slices.Sorted(maps.Keys(marked[kind])), slices.Sorted(maps.Keys(known))
 		if !slices.Equal(got, want) {

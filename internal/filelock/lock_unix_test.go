@@ -24,6 +24,7 @@ func TestLockExcludesOthersUntilClosed(t *testing.T) {
 			if err := lock(first); err != nil {
 				t.Fatal(err)
 			}
+
 			if err := TryLock(second); !errors.Is(err, ErrLocked) {
 				t.Fatalf("while the lock is taken: %v, want ErrLocked", err)
 			}

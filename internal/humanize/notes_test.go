@@ -19,6 +19,7 @@ func TestNotes(t *testing.T) {
 			t.Errorf("%q, want %q", shown[i], want)
 		}
 	}
+
 	if got := Notes(stored, false); !slices.Equal(got, stored) || stored[0] == shown[0] {
 		t.Errorf("without a tilt: %q", got)
 	}

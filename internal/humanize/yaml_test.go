@@ -52,16 +52,19 @@ func TestYAMLReadsBack(t *testing.T) {
 			return rapid.SliceOfN(rapid.Deferred(func() *rapid.Generator[any] { return value }), 0, 3).Draw(t, "list")
 		}
 	})
+
 	rapid.Check(t, func(t *rapid.T) {
 		in := value.Draw(t, "value")
 		var b bytes.Buffer
 		if err := WriteYAML(&b, in); err != nil {
 			t.Fatal(err)
 		}
+
 		var out any
 		if err := yaml.Unmarshal(b.Bytes(), &out); err != nil {
 			t.Fatalf("%v in\n%s", err, &b)
 		}
+
 		// Both by way of JSON, where all numbers are alike.
 		if want, got := alike(t, in), alike(t, out); !reflect.DeepEqual(want, got) {
 			t.Fatalf("%#v came back as %#v from\n%s", want, got, &b)

@@ -51,6 +51,7 @@ func ordinary(t testing.TB) map[string][]byte {
 		}
 		files[name] = b.Bytes()
 	}
+
 	return files
 }
 
@@ -62,11 +63,13 @@ func tiffOf(order binary.AppendByteOrder, big bool, more map[uint16]uint16) []by
 	if order == binary.BigEndian {
 		b = []byte("MM")
 	}
+
 	if big {
 		b, word = order.AppendUint64(order.AppendUint64(order.AppendUint16(order.AppendUint16(order.AppendUint16(b, 43), 8), 0), 16), uint64(len(tags))), 8
 	} else {
 		b = order.AppendUint16(order.AppendUint32(order.AppendUint16(b, 42), 8), uint16(len(tags)))
 	}
+
 	for _, tag := range slices.Sorted(maps.Keys(tags)) {
 		if b = order.AppendUint16(order.AppendUint16(b, tag), 3); big {
 			b = order.AppendUint64(b, 1)
@@ -95,6 +98,7 @@ func TestEveryFormatGivesTheSamePixels(t *testing.T) {
 		} else if black, white := grey(img, 4, 8), grey(img, 28, 8); img.Bounds() != halves().Bounds() || black > 2 || white < 253 {
 			t.Errorf("%s: %v, black is %d and white %d", name, img.Bounds(), black, white)
 		}
+
 		if _, err := Open(content, 511); err == nil || !strings.Contains(err.Error(), "has 32 x 16 pixels") {
 			t.Errorf("%s over the limit: %v", name, err)
 		}
@@ -114,6 +118,7 @@ func TestOrientation(t *testing.T) {
 			if err := errors.Join(unread, err); err != nil {
 				t.Fatal(err)
 			}
+
 			img = Upright(img, content)
 			at := map[string]image.Point{"right": {28, 8}, "left": {4, 8}, "bottom": {8, 28}, "top": {8, 4}}[want]
 			if img.Bounds().Size() != image.Pt(f.Width, f.Height) || grey(img, at.X, at.Y) < 253 || Orientation(WithoutOrientation(content)) != 1 {
@@ -121,6 +126,7 @@ func TestOrientation(t *testing.T) {
 			}
 		}
 	}
+
 	deep := image.NewGray16(image.Rect(0, 0, 1, 2))
 	deep.SetGray16(0, 0, color.Gray16{Y: 1001})
 	if got := Upright(deep, tiffOf(binary.BigEndian, false, map[uint16]uint16{tagOrientation: 6})).At(1, 0); got != (color.Gray16{Y: 1001}) {
@@ -132,6 +138,7 @@ func TestAVariantHasASizeAndIsNotCalledDamaged(t *testing.T) {
 	if _, err := Decode(tiffOf(binary.BigEndian, false, nil), 512); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, content := range map[string][]byte{
 		"32-bit integers":    tiffOf(binary.BigEndian, false, map[uint16]uint16{258: 32}),
 		"signed integers":    tiffOf(binary.LittleEndian, false, map[uint16]uint16{339: 2}),
@@ -151,6 +158,7 @@ func TestAVariantHasASizeAndIsNotCalledDamaged(t *testing.T) {
 			t.Errorf("%s cut short: %v", name, err)
 		}
 	}
+
 	arithmetic := bytes.Replace(ordinary(t)["jpeg"], []byte("\xff\xc0"), []byte("\xff\xc9"), 1)
 	if _, err := Open(arithmetic, 512); !errors.Is(err, ErrVariant) {
 		t.Errorf("arithmetic coding: %v", err)
@@ -161,6 +169,7 @@ func FuzzDecode(f *testing.F) {
 	for _, content := range ordinary(f) {
 		f.Add(content)
 	}
+
 	f.Add(tiffOf(binary.BigEndian, true, map[uint16]uint16{tagOrientation: 6}))
 	f.Add(withOrientation(ordinary(f)["jpeg"], binary.LittleEndian, 8))
 	f.Fuzz(func(t *testing.T, content []byte) {

@@ -26,6 +26,7 @@ func TestLists(t *testing.T) {
 			t.Errorf("%s is forbidden and allowed: %v, want %v", expression, got, want)
 		}
 	}
+
 	if CheckList("list", list) != nil || CheckList("list", []string{"CC-BY-NC"}) == nil || CheckList("list", []string{"MIT OR ISC"}) == nil {
 		t.Error("a list holds identifiers and patterns, and nothing else")
 	}

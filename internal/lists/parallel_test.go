@@ -16,6 +16,7 @@ func TestParallelForRunsEachPartOnceWithinItsLimit(t *testing.T) {
 			done[part].Add(1)
 			running.Add(-1)
 		})
+
 		for part := range done {
 			if n := done[part].Load(); n != 1 {
 				t.Errorf("part %d of %d was done %d times", part, parts, n)

@@ -46,12 +46,14 @@ func TestBackoff(t *testing.T) {
 				t.Errorf("waited %v, want half to all of %d s", d, bound)
 			}
 		}
+
 		b.Reset()
 		began := time.Now()
 		b.Wait(t.Context())
 		if d := time.Since(began); d > time.Second {
 			t.Errorf("waited %v after a reset", d)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if b.Wait(ctx) {

@@ -23,9 +23,11 @@ func BenchmarkDecide(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	budget.Number = 2
 	b.ReportAllocs()
 	b.ResetTimer()
+
 	for range b.N {
 		if _, err := Decide(s, policy(), &first, e, budget, 1); err != nil {
 			b.Fatal(err)
@@ -45,6 +47,7 @@ func BenchmarkDecideMany(b *testing.B) {
 			s.Factors[f].Levels[l] = space.Level{Name: fmt.Sprint("l", l), Target: .2}
 		}
 	}
+
 	for name, versions := range map[string]int{"once": 1, "answered by three": 3} {
 		b.Run(name, func(b *testing.B) {
 			rng, e := rand.New(rand.NewPCG(1, 1)), &evidence.Evidence{}
@@ -53,6 +56,7 @@ func BenchmarkDecideMany(b *testing.B) {
 				for range s.Factors {
 					l.Codes = append(l.Codes, space.Code(rng.IntN(5)))
 				}
+
 				for version := range versions {
 					if l.Failures = int64(rng.IntN(20) / 19); l.Codes[3] == 1 && l.Codes[7] == 2 {
 						l.Failures = int64(rng.IntN(2))
@@ -63,6 +67,7 @@ func BenchmarkDecideMany(b *testing.B) {
 					e.Append(l)
 				}
 			}
+
 			e.Sort()
 			for b.Loop() {
 				r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 100_000}, 1)

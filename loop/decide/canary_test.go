@@ -32,11 +32,13 @@ func TestArmsAreTwoRoundsInOne(t *testing.T) {
 		tried.Version = 2
 		drawOverrides(t, s, tried)
 		tried.Value.Time = rapid.Bool().Draw(t, "timed")
+
 		for _, p := range []*Policy{arms.Stable, tried} {
 			if rapid.IntRange(0, 3).Draw(t, "covers") == 0 {
 				p.Coverage = Coverage{Order: 1, Samples: 2, Share: .2}
 			}
 		}
+
 		var previous *space.Round
 		always := true
 		for number := 1; number <= 3; number++ {
@@ -44,10 +46,12 @@ func TestArmsAreTwoRoundsInOne(t *testing.T) {
 			if rapid.IntRange(0, 3).Draw(t, "trial") > 0 {
 				arms.Canary = tried
 			}
+
 			e, b := vary(t, s, drawEvidence(t, s, 400)), drawBudget(t, s, number)
 			if arms.Stable.Coverage.Order+tried.Coverage.Order > 0 {
 				b.Train = min(b.Train, 1500) // a coverage draws again what was drawn before
 			}
+
 			before := canonicalOrNil(previous)
 			r, err := arms.Decide(s, previous, e, b, 42)
 			if err != nil {
@@ -56,12 +60,14 @@ func TestArmsAreTwoRoundsInOne(t *testing.T) {
 				}
 				return
 			}
+
 			if !bytes.Equal(before, canonicalOrNil(previous)) {
 				t.Fatal("the previous round was changed")
 			}
 			if again, err := arms.Decide(s, previous, e, b, 42); err != nil || !bytes.Equal(again.Canonical(), r.Canonical()) {
 				t.Fatalf("I4: decided again, the round differs (%v)", err)
 			}
+
 			if arms.Canary == nil || b.Train < 2 {
 				alone, err := Decide(s, arms.Stable, previous.Arm(false), e, b, 42)
 				if err != nil || !bytes.Equal(alone.Canonical(), r.Canonical()) || strings.Contains(string(r.Canonical()), "canary") {
@@ -76,6 +82,7 @@ func TestArmsAreTwoRoundsInOne(t *testing.T) {
 				if r.Canary.Curriculum != nil {
 					curricula++
 				}
+
 				for _, c := range r.Components {
 					switch {
 					case c.Canary && c.Domain == sample.Train && len(c.Slice) > 0:
@@ -85,11 +92,13 @@ func TestArmsAreTwoRoundsInOne(t *testing.T) {
 					}
 				}
 			}
+
 			if b.Train > 0 {
 				previous, always = &r, always && r.Canary != nil
 			}
 		}
 	})
+
 	if (canaries == 0 || bases == 0 || curricula == 0 || boosts == 0 || covers == 0) && !testing.Short() {
 		t.Errorf("%d canaries, %d bases and %d curricula of their own, %d boosts, %d coverages: nothing was checked", canaries, bases, curricula, boosts, covers)
 	}
@@ -107,10 +116,12 @@ func canonicalOrNil(r *space.Round) []byte {
 func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *evidence.Evidence, b space.Budget, always bool) {
 	t.Helper()
 	text := string(r.Canonical())
+
 	// The twins: each policy alone, with its part of the samples.
 	n := max(1, b.Train*uint64(a.Share)/evidence.MicroUnits)
 	stable, canary := b, b
 	stable.Train, canary.Train, canary.Evaluation = b.Train-n, n, space.EvaluationPlan{}
+
 	var twins [2]space.Round
 	var samplers [2]*space.Sampler
 	for i, p := range []*Policy{a.Stable, a.Canary} {
@@ -120,6 +131,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 		if twins[i], err = Decide(s, p, before, p.evidenceFor(e), own, 42); err != nil {
 			t.Fatal(err)
 		}
+
 		// A canary that began beside the stable arm is on its way from another policy's
 		// mixture to its own.
 		if p.Coverage.Order == 0 && (i == 0 || always) {
@@ -131,6 +143,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 			t.Fatal(err)
 		}
 	}
+
 	part := [2]float64{float64(b.Train-n) / float64(b.Train), float64(n) / float64(b.Train)}
 	var shares, quota, mixture, tried uint64
 	var at [2]int
@@ -139,11 +152,13 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 		if c.Number != number[c.Domain] {
 			t.Fatalf("components are not in order: %s", text)
 		}
+
 		number[c.Domain]++
 		i := 0
 		if c.Canary {
 			i = 1
 		}
+
 		switch {
 		case c.Domain == sample.Train:
 			shares += c.Share
@@ -162,6 +177,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 			t.Fatalf("the canary has evaluation samples of source %s", c.Source)
 		}
 	}
+
 	if shares != space.Whole || quota != b.Train || mixture != b.Evaluation.Mixture || tried != canarySamples(mixture, a.Share) || twins[0].Quota(sample.Train) != b.Train-n || twins[1].Quota(sample.Train) != n {
 		t.Fatalf("shares %d, quotas %d and %d of %+v: %s", shares, quota, mixture, b, text)
 	}
@@ -174,10 +190,12 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 	if d := r.ShareDistance(r); d != 0 {
 		t.Fatalf("it is %v from itself: %s", d, text)
 	}
+
 	sampler, err := space.NewSampler(s, r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	slack := float64(len(r.Components)) / space.Whole
 	for _, c := range r.Components {
 		for index := range min(c.Quota, 5) {
@@ -191,6 +209,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 			}
 		}
 	}
+
 	// An arm is drawn as the round draws it, and is as dense as its twin.
 	for i, canary := range []bool{false, true} {
 		view := r.Arm(canary)
@@ -198,6 +217,7 @@ func checkArms(t rapid.TB, s *space.Space, a Arms, previous, r *space.Round, e *
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range view.Components {
 			x, _ := own.Scenario(c.Domain, c.Number, 0)
 			same, _ := sampler.Scenario(c.Domain, c.Number, 0)
@@ -220,6 +240,7 @@ func TestCanaryGoesOnFromItsOwnArm(t *testing.T) {
 	careful, bold := policy(), policy()
 	careful.Shares.TrustRegion, bold.Shares.TrustRegion, bold.Version = .001, .004, 2
 	careful.Damping.Samples, bold.Damping.Samples = 1e9, 1e9
+
 	arms := Arms{Stable: careful, Canary: bold, Share: evidence.MicroUnits / 10}
 	var previous *space.Round
 	var shares [2][]uint64 // of the boost in the stable arm, and in the canary
@@ -233,10 +254,12 @@ func TestCanaryGoesOnFromItsOwnArm(t *testing.T) {
 		case 5:
 			arms.Canary = bold // begun again
 		}
+
 		r, err := arms.Decide(s, previous, evidence, space.Budget{Campaign: "c", Number: number, Train: 10_000, Evaluation: space.EvaluationPlan{Target: 10, Mixture: 100}}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i, canary := range []bool{false, true} {
 			share := uint64(0)
 			if b := boostOf(r.Arm(canary), failing); b != nil {
@@ -244,11 +267,13 @@ func TestCanaryGoesOnFromItsOwnArm(t *testing.T) {
 			}
 			shares[i] = append(shares[i], share)
 		}
+
 		if (r.Canary != nil) != (number != 4) {
 			t.Errorf("round %d: canary %+v", number, r.Canary)
 		}
 		previous = &r
 	}
+
 	stable, canary := shares[0], shares[1]
 	if !(stable[1] < stable[2] && stable[2] < stable[3] && canary[1] < canary[2] && canary[2] > stable[2]) {
 		t.Errorf("the arms do not each go their way: %v, %v", stable, canary)
@@ -271,12 +296,14 @@ func TestCanaryReplacesAnother(t *testing.T) {
 		p.Version, p.Damping.Samples = i+1, 1e9
 		p.Shares.TrustRegion = []float64{.001, .01, .001}[i]
 	}
+
 	var previous *space.Round
 	for number := 1; number <= 4; number++ {
 		arms := Arms{Stable: stable, Canary: first, Share: evidence.MicroUnits / 10}
 		if number == 4 {
 			arms.Canary = second
 		}
+
 		evidence := e
 		if number == 1 {
 			evidence = nil
@@ -287,6 +314,7 @@ func TestCanaryReplacesAnother(t *testing.T) {
 		}
 		previous = &r
 	}
+
 	if of, tried := float64(boostOf(previous.Arm(false), failing).Share), float64(boostOf(previous.Arm(true), failing).Share); math.Abs(tried/of-1) > 1e-6 {
 		t.Errorf("with the stable policy's settings and its past it has %g, not %g", tried, of)
 	}
@@ -297,17 +325,20 @@ func TestCanaryReplacesAnother(t *testing.T) {
 func TestCanaryRefused(t *testing.T) {
 	s, e, _ := press(.01)
 	s.Protected = nil
+
 	b := space.Budget{Campaign: "c", Number: 1, Train: 100}
 	for _, share := range []uint32{0, LeastCanary - 1, MostCanary + 1, math.MaxUint32} {
 		if _, err := (Arms{policy(), policy(), share}).Decide(s, nil, e, b, 1); err == nil || !strings.Contains(err.Error(), "0.1% to 50%") {
 			t.Errorf("%d: %v", share, err)
 		}
 	}
+
 	lost := policy()
 	lost.Bans = []space.Override{{Slice: map[string]string{"nothing": "such"}}}
 	if _, err := (Arms{policy(), lost, MostCanary}).Decide(s, nil, e, b, 1); err == nil || !strings.Contains(err.Error(), `the canary: space "press" has no factor "nothing"`) {
 		t.Error(err)
 	}
+
 	r, err := Decide(s, policy(), nil, e, b, 1)
 	if err != nil {
 		t.Fatal(err)
@@ -335,12 +366,14 @@ func TestArmIsDecidedByWhatItAskedFor(t *testing.T) {
 		}
 		return boostOf(r.Arm(canary), dear).Share
 	}
+
 	untimed := *e
 	untimed.Made = []evidence.Made{{Accepted: 1000}, {Slice: dear, Accepted: 1000}}
 	alone, err := Decide(s, plain, nil, &untimed, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want := boostOf(&alone, dear).Share
 	for _, a := range []Arms{{plain, thrifty, MostCanary}, {thrifty, plain, MostCanary}} {
 		if got := share(a, a.Canary == plain); got != want {
@@ -350,6 +383,7 @@ func TestArmIsDecidedByWhatItAskedFor(t *testing.T) {
 			t.Errorf("who asked for it gives %d of what is dear, not less than %d", got, want)
 		}
 	}
+
 	if e.Made[1].Millis != 8000 {
 		t.Error("the evidence was changed")
 	}
@@ -379,6 +413,7 @@ func TestCanaryIsWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var read space.Round
 	if err := json.Unmarshal(r.Canonical(), &read); err != nil || !bytes.Equal(read.Canonical(), r.Canonical()) || read.Canary.Base == nil {
 		t.Errorf("%v: %s", err, read.Canonical())
@@ -409,6 +444,7 @@ func TestContrast(t *testing.T) {
 			t.Errorf("the other way round it is %+v", o)
 		}
 	}
+
 	if i := evidence.Contrast(0, 0, 1, 2); i.Lower != -1 || i.Upper != 1 {
 		t.Errorf("of nothing it is %+v", i)
 	}

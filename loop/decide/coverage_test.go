@@ -24,22 +24,26 @@ func TestCoverageOfRounds(t *testing.T) {
 	s.Protected = []space.Protected{{Slice: glare, Share: .25}}
 	p := policy()
 	p.Coverage.Order = 2
+
 	for _, by := range []string{"", "shape"} {
 		var previous *space.Round
 		counts, err := newCombinationCounts(s, 2, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		covered := 0
 		for number := 1; number <= 20 && covered == 0; number++ {
 			r, err := Decide(s, p, previous, nil, space.Budget{Campaign: "c", Number: number, Train: 200, QuotaBy: by, Evaluation: space.EvaluationPlan{Mixture: 100}}, 5)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			sampler, err := space.NewSampler(s, &r)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			var share, rows uint64
 			protected := 0.0
 			for i := range r.Components {
@@ -47,6 +51,7 @@ func TestCoverageOfRounds(t *testing.T) {
 				if c.Domain != sample.Train {
 					continue
 				}
+
 				share += c.Share
 				rows += uint64(len(c.Cover))
 				for index := range c.Quota {
@@ -65,6 +70,7 @@ func TestCoverageOfRounds(t *testing.T) {
 					}
 					counts.add(x.Codes)
 				}
+
 				switch {
 				case len(c.Cover) > 0:
 					if c.Quota != uint64(len(c.Cover)) || c.Reason == nil || c.Reason.Sentence == "" {
@@ -76,6 +82,7 @@ func TestCoverageOfRounds(t *testing.T) {
 					protected += float64(c.Share) / space.Whole * space.LevelShare(r.Base[3], 4)
 				}
 			}
+
 			if share != space.Whole || r.Quota(sample.Train) != 200 || rows > 10 {
 				t.Fatalf("round %d: %d of 2^32, %d samples, %d rows", number, share, r.Quota(sample.Train), rows)
 			}
@@ -90,9 +97,11 @@ func TestCoverageOfRounds(t *testing.T) {
 			}
 			previous = &r
 		}
+
 		if covered < 3 {
 			t.Errorf("quota by %q: nothing was asked for from round %d on", by, covered)
 		}
+
 		// Only the combinations that foliage forbids, below and above, may lack samples.
 		if lacking := counts.numUncovered(5); lacking > 6 {
 			t.Errorf("quota by %q: %d combinations lack samples after %d rounds", by, lacking, covered)
@@ -109,6 +118,7 @@ func TestCoverageDensity(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		base := space.BaseMarginals(s, .3)
 		rows, err := c.coveringArray(space.NewFeasibility(s), base, 2, 6, -1)
 		if err != nil {
@@ -117,6 +127,7 @@ func TestCoverageDensity(t *testing.T) {
 		if len(rows) == 0 {
 			return
 		}
+
 		drawn++
 		r := &space.Round{Campaign: "c", Number: 1, Base: base, Target: base,
 			Components: []space.Component{{Over: space.OverBase, Cover: rows, Share: space.Whole, Quota: uint64(len(rows))}}}
@@ -124,6 +135,7 @@ func TestCoverageDensity(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		total := 0.0
 		for _, x := range looptest.Enumerate(s, base) {
 			if space.Feasible(s, x.Codes) {
@@ -134,6 +146,7 @@ func TestCoverageDensity(t *testing.T) {
 			t.Fatalf("the density sums to %v", total)
 		}
 	})
+
 	if drawn < 10 {
 		t.Errorf("only %d spaces had anything to cover", drawn)
 	}
@@ -153,6 +166,7 @@ func TestCoverageRefusals(t *testing.T) {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
+
 	p := policy()
 	p.Coverage = Coverage{}
 	if err := p.Validate(); err != nil {
@@ -175,15 +189,18 @@ func TestCoverageBesideAProtectedSliceOfTheBase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s.Protected = []space.Protected{{Slice: glare, Share: base - 1e-4}}
 	r, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 1000}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkFloors(t, s, &r, 1e-8)
 	if boostOf(&r, glare) == nil {
 		t.Error("the protected slice has no component, and less than its share")
 	}
+
 	for _, note := range r.Notes {
 		if strings.Contains(note, "without a component") {
 			t.Errorf("it has one, but: %s", note)
@@ -201,23 +218,28 @@ func TestCoverageBesidePins(t *testing.T) {
 			if pinned+protected > .85 && protected > 0 {
 				continue
 			}
+
 			s := looptest.Shapes()
 			s.Factors = s.Factors[:7] // every scenario is looked at
 			if protected > 0 {
 				s.Protected = []space.Protected{{Slice: looptest.Slice(t, s, "light", "low"), Share: protected}}
 			}
+
 			p := policy()
 			if pinned > .9 {
 				p.Shares.Base = .001
 			}
+
 			p.Coverage.Order = 2
 			p.Pins = []space.Override{{Slice: map[string]string{"light": "glare"}, Share: pinned}}
+
 			var previous *space.Round
 			for number := 1; number <= 3; number++ {
 				r, err := Decide(s, p, previous, nil, space.Budget{Campaign: "c", Number: number, Train: train}, 1)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				previous = &r
 				if number != 2 { // it looks at every scenario
 					checkFloors(t, s, &r, 1e-8)
@@ -226,6 +248,7 @@ func TestCoverageBesidePins(t *testing.T) {
 				if got := float64(pin.Share) / space.Whole; math.Abs(got-pinned) > 1e-8 || math.Abs(float64(pin.Quota)-float64(train)*pinned) > 1 {
 					t.Errorf("pinned at %v: %v and %d samples", pinned, got, pin.Quota)
 				}
+
 				covering := false
 				for _, c := range r.Components {
 					if rows := len(c.Cover); rows > 0 {
@@ -235,6 +258,7 @@ func TestCoverageBesidePins(t *testing.T) {
 						}
 					}
 				}
+
 				if number == 1 && !covering {
 					t.Errorf("pinned at %v: no coverage", pinned)
 				}
@@ -247,6 +271,7 @@ func TestCoverageBesidePins(t *testing.T) {
 func TestCoverageOutlivesASmallRound(t *testing.T) {
 	s, p := looptest.Shapes(), policy()
 	p.Coverage.Order = 2
+
 	var previous *space.Round
 	for number, train := range []uint64{1000, 5, 0, 5} {
 		r, err := Decide(s, p, previous, nil, space.Budget{Campaign: "c", Number: number + 1, Train: train}, 1)
@@ -273,10 +298,12 @@ func TestCoverageOfVeryManyFactors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sampler, err := space.NewSampler(s, &r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows := 0
 	for i := range r.Components {
 		c := &r.Components[i]
@@ -291,6 +318,7 @@ func TestCoverageOfVeryManyFactors(t *testing.T) {
 			}
 		}
 	}
+
 	if rows != 100 || r.Quota(sample.Train) != 1000 {
 		t.Errorf("%d rows, %d samples", rows, r.Quota(sample.Train))
 	}

@@ -25,15 +25,18 @@ func TestCoverage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		rows, err := c.coveringArray(x, base, least, 1<<20, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		counts := map[string]int{}
 		for _, row := range rows {
 			if ok, err := x.Drawable(base, row); err != nil || !ok {
 				t.Fatalf("%s cannot be drawn: %v", s.Describe(row), err)
 			}
+
 			for _, set := range c.sets {
 				var cell space.Slice
 				for _, p := range set {
@@ -46,6 +49,7 @@ func TestCoverage(t *testing.T) {
 				}
 			}
 		}
+
 		for set := range c.sets {
 			for cell := c.firstCell[set]; cell < len(c.count) && (set+1 == len(c.firstCell) || cell < c.firstCell[set+1]); cell++ {
 				slice := c.slice(set, cell)
@@ -59,6 +63,7 @@ func TestCoverage(t *testing.T) {
 				}
 			}
 		}
+
 		if c.numUncovered(least) != 0 {
 			t.Fatalf("%d cells are said to lack samples", c.numUncovered(least))
 		}
@@ -76,11 +81,13 @@ func TestCoverageKnowsWhatIsThere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r := &space.Round{Number: 1, Seed: 7, Base: space.BaseMarginals(s, .2), Target: space.TargetMarginals(s), Components: []space.Component{{Share: space.Whole, Over: space.OverBase}}}
 	sampler, err := space.NewSampler(s, r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range uint64(400) {
 		x, err := sampler.Scenario(sample.Train, 0, i)
 		if err != nil {
@@ -88,6 +95,7 @@ func TestCoverageKnowsWhatIsThere(t *testing.T) {
 		}
 		c.add(x.Codes)
 	}
+
 	lacking := c.numUncovered(5)
 	rows, err := c.coveringArray(space.NewFeasibility(s), r.Base, 5, 75, -1)
 	if err != nil {
@@ -109,6 +117,7 @@ func TestCoverageIsSmall(t *testing.T) {
 		}
 		s.Factors = append(s.Factors, factor)
 	}
+
 	c, err := newCombinationCounts(s, 2, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -117,6 +126,7 @@ func TestCoverageIsSmall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Logf("%d rows have all %d pairs of 20 factors of 20 levels, at least 400 are needed", len(rows), len(c.count))
 	if len(rows) > 1000 || slices.Contains(c.count, 0) {
 		t.Errorf("%d rows", len(rows))

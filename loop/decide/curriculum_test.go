@@ -45,9 +45,11 @@ func TestCurriculumKeepsThePromises(t *testing.T) {
 				s.Protected = nil
 			}
 		}
+
 		p.Shares.TrustRegion = rapid.SampledFrom([]float64{1, .001, .05}).Draw(t, "trust region")
 		p.Shares.Base = rapid.SampledFrom([]float64{.35, .05}).Draw(t, "base")
 		p.Shares.Boosted = .5
+
 		var previous *space.Round
 		for number := 1; number <= 4; number++ {
 			*w = proposal{curriculum: rapid.SampledFrom([]float64{0, .2, .5, 1}).Draw(t, "curriculum")}
@@ -59,11 +61,13 @@ func TestCurriculumKeepsThePromises(t *testing.T) {
 					}
 				}
 			}
+
 			if slice := looptest.DrawSlice(t, s, 2); rapid.Bool().Draw(t, "boost") && s.ValidateSlice("", slice) == nil {
 				if ok, err := space.NewFeasibility(s).Drawable(space.BaseMarginals(s, p.Floor), slice); ok && err == nil {
 					w.boosts = []mixturePart{{cell: evidence.Cell{Slice: slice, N: 100, K: 50}, share: .1, reason: &space.Reason{Value: 1, P: 1, Q: 1}}}
 				}
 			}
+
 			b := drawBudget(t, s, number)
 			b.Train = max(b.Train, 1)
 			r, err := Decide(s, p, previous, nil, b, 42)
@@ -73,6 +77,7 @@ func TestCurriculumKeepsThePromises(t *testing.T) {
 				}
 				return
 			}
+
 			checkRound(t, s, p, previous, &r, b)
 			checkCurriculum(t, s, &r)
 			if r.Curriculum != nil {
@@ -87,6 +92,7 @@ func TestCurriculumKeepsThePromises(t *testing.T) {
 			previous = &r
 		}
 	})
+
 	if (tilted == 0 || held == 0) && !testing.Short() {
 		t.Errorf("%d rounds with a curriculum, %d held back: nothing was checked", tilted, held)
 	}
@@ -105,9 +111,11 @@ func checkCurriculum(t rapid.TB, s *space.Space, r *space.Round) {
 			mixture += c.Quota
 		}
 	}
+
 	if (train > 0) != (r.Curriculum != nil) || mixture > 0 && train == 0 {
 		t.Fatalf("a share of %d, %d evaluation rows, of the curriculum %v", train, mixture, r.Curriculum)
 	}
+
 	for f := range s.Factors {
 		if pin := s.Factors[f].Pin; pin != nil && r.Curriculum != nil && space.LevelMass(r.Curriculum[f], *pin) != space.Whole {
 			t.Fatalf("the curriculum leaves the pin of %s: %v", s.Factors[f].Name, r.Curriculum[f])
@@ -132,6 +140,7 @@ func TestCurriculumMovesByTheTrustRegion(t *testing.T) {
 		}
 		return share, first
 	}
+
 	for number := 1; number <= 20; number++ {
 		switch number {
 		case 6:
@@ -139,10 +148,12 @@ func TestCurriculumMovesByTheTrustRegion(t *testing.T) {
 		case 15:
 			w.curriculum = 0
 		}
+
 		r, err := Decide(s, p, previous, nil, space.Budget{Campaign: "c", Number: number, Train: 1000, Evaluation: space.EvaluationPlan{Mixture: 100}}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		checkCurriculum(t, s, &r)
 		share, first := shares(&r)
 		switch number {
@@ -163,6 +174,7 @@ func TestCurriculumMovesByTheTrustRegion(t *testing.T) {
 				t.Errorf("there still is %v of it", share)
 			}
 		}
+
 		if previous != nil {
 			if kl := divergence(t, s, &r, previous); kl > .0101 || math.Abs(kl-r.KL) > 2e-4 {
 				t.Errorf("round %d: divergence %v, said to be %v", number, kl, r.KL)

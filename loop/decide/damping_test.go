@@ -21,10 +21,12 @@ func playDamping(t *testing.T, rounds int, rate func(round int) float64) (last s
 		if number > 1 {
 			e = sized(t, s, 6000, .04, map[string]float64{"light=glare scale=near": rate(number)})
 		}
+
 		r, err := Decide(s, policy(), previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		share := 0.0
 		if c := boostOf(&r, slice); c != nil {
 			share = float64(c.Share) / space.Whole
@@ -32,6 +34,7 @@ func playDamping(t *testing.T, rounds int, rate func(round int) float64) (last s
 		shares = append(shares, share)
 		previous, last = &r, r
 	}
+
 	return last, shares
 }
 
@@ -66,6 +69,7 @@ func TestHopelessSliceIsQuarantined(t *testing.T) {
 		!strings.Contains(strings.Join(last.Notes, "\n"), "it is quarantined") {
 		t.Errorf("notes %q", last.Notes)
 	}
+
 	// A fiftieth of what it would have is left.
 	if trickle := shares[len(shares)-1]; shares[1] < .1 || trickle < .002 || trickle > .0031 {
 		t.Errorf("shares %v", shares)
@@ -73,6 +77,7 @@ func TestHopelessSliceIsQuarantined(t *testing.T) {
 	if c := boostOf(&last, slice); c == nil || !strings.Contains(c.Reason.Sentence, "is in quarantine until round 9; a trickle of") {
 		t.Errorf("the trickle is %+v", c)
 	}
+
 	for _, c := range last.Components {
 		if len(c.Slice) > 0 && !c.Slice.Equal(slice) {
 			t.Errorf("boosts %s still", s.Describe(c.Slice))
@@ -90,6 +95,7 @@ func TestQuarantineEnds(t *testing.T) {
 	if m := findMemoryEntry(&hopeless.Memory, slice); m == nil || !m.Quarantined || shares[8] < .02 || shares[8] > .045 || shares[10] > .0076 {
 		t.Errorf("memory %+v, shares %v", m, shares)
 	}
+
 	improved, shares := playDamping(t, 11, func(round int) float64 { return map[bool]float64{true: .8, false: .3}[round < 9] })
 	if m := findMemoryEntry(&improved.Memory, slice); m == nil || m.Quarantined || !m.Improved || m.Damping < .5 || shares[10] <= shares[8] {
 		t.Errorf("memory %+v, shares %v", m, shares)
@@ -144,6 +150,7 @@ func TestDampingFollowsRealRows(t *testing.T) {
 		if got.Damping != test.want || !strings.Contains(got.Sentence, test.says) || (test.says == "") != (got.Sentence == "") {
 			t.Errorf("%s: %+v", name, got)
 		}
+
 		if test.realRows == 0 && (got.RealRows != 100 || got.RealFailures != 80) {
 			t.Errorf("%s: the real anchor is %v of %v", name, got.RealFailures, got.RealRows)
 		}
@@ -182,6 +189,7 @@ func TestJudge(t *testing.T) {
 		m := space.Memory{Slices: []space.Remembered{{Slice: slice, Round: 1, AnchorRows: test.anchorRows, AnchorFailures: test.anchorFailures,
 			Samples: test.samples, Judged: test.judged, Damping: test.before}}}
 		e := &evidence.Evidence{}
+
 		// Older versions and other slices do not count.
 		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Rows: test.rows, Failures: test.failures})
 		e.Append(evidence.Line{Codes: []space.Code{1}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1000, Failures: 1000})
@@ -198,6 +206,7 @@ func TestJudge(t *testing.T) {
 		if got.Damping != test.want || got.Quarantined != test.quarantined {
 			t.Errorf("%s: damping %v, quarantined %v; want %v, %v", name, got.Damping, got.Quarantined, test.want, test.quarantined)
 		}
+
 		if (got.Sentence != "") != (test.want < test.before || test.quarantined) {
 			t.Errorf("%s: sentence %q", name, got.Sentence)
 		}
@@ -215,6 +224,7 @@ func TestJudge(t *testing.T) {
 func TestQuarantineSparesImprovingSubSlices(t *testing.T) {
 	s := looptest.OneFactor(2)
 	s.Factors = append(s.Factors, space.Factor{Name: "g", Kind: space.Categorical, Levels: []space.Level{{Name: "a", Target: .5}, {Name: "b", Target: .5}}})
+
 	wide := space.Slice{{Factor: 0, Level: 0}}
 	narrow, beside := wide.With(space.Predicate{Factor: 1, Level: 0}), space.Slice{{Factor: 1, Level: 0}}
 	for name, test := range map[string]struct {
@@ -231,6 +241,7 @@ func TestQuarantineSparesImprovingSubSlices(t *testing.T) {
 		for _, codes := range [][]space.Code{{0, 0}, {0, 1}, {1, 0}} {
 			e.Append(evidence.Line{Codes: codes, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 100, Failures: 40})
 		}
+
 		e.Sort()
 		d := &decision{space: s, policy: policy(), evidence: e, round: &space.Round{Memory: m}, budget: space.Budget{Number: 9}}
 		objectives := d.objectives()
@@ -238,11 +249,13 @@ func TestQuarantineSparesImprovingSubSlices(t *testing.T) {
 		if got := m.Slices[0]; !got.Quarantined || got.Damping != .25 || got.Sentence == "" {
 			t.Errorf("%s: %+v", name, got)
 		}
+
 		for _, counted := range []bool{false, true} {
 			tally := evidence.CountSlices(s, d.policy.Search, evidence.NewWeightedLines(objectives[0].evidence, 1, 1), nil)
 			if counted {
 				tally.Significant(.4, 0)
 			}
+
 			tally.Remove(wide, d.improvingInside(wide)...)
 			if all := tally.CountSlice(nil); all.N != test.left {
 				t.Errorf("%s, counted %v: %v rows are left, want %v", name, counted, all.N, test.left)
@@ -262,6 +275,7 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 	glare, low := looptest.Slice(t, s, "light", "glare", "scale", "near"), looptest.Slice(t, s, "light", "low")
 	p := policy()
 	p.Damping.Reopen = 0
+
 	previous := &space.Round{Campaign: "c", Number: 1, SpaceVersion: s.Version, Memory: space.Memory{Slices: []space.Remembered{
 		{Slice: low, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 500, Judged: 500, Damping: .25, Quarantined: true, Sentence: "it is quarantined"},
 		{Slice: glare, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 500, Judged: 500, Damping: .5, Sentence: "it was damped in round 1"}}}}
@@ -270,6 +284,7 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		m := findMemoryEntry(&r.Memory, glare)
 		if kept := number-1 <= maxIdleRounds; (m != nil) != kept || kept && (m.Idle != number-1 || m.Damping != .5) {
 			t.Fatalf("round %d remembers %+v", number, m)
@@ -277,6 +292,7 @@ func TestIdleSlicesAreForgotten(t *testing.T) {
 		if findMemoryEntry(&r.Memory, low) == nil {
 			t.Fatalf("round %d has forgotten what is in quarantine", number)
 		}
+
 		// A measure in force is noted in every round, and an action only once.
 		if text := strings.Join(r.Notes, "\n"); text != "it is quarantined" {
 			t.Errorf("round %d notes %q", number, text)

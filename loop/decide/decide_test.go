@@ -59,6 +59,7 @@ func vary(t *rapid.T, s *space.Space, e *evidence.Evidence) *evidence.Evidence {
 	if rapid.Bool().Draw(t, "plain") {
 		return e
 	}
+
 	seed := rapid.Uint64().Draw(t, "variety")
 	draw := func(n uint64) uint64 { seed = sample.Mix64(seed); return seed % n }
 	out := &evidence.Evidence{}
@@ -68,6 +69,7 @@ func vary(t *rapid.T, s *space.Space, e *evidence.Evidence) *evidence.Evidence {
 	if draw(2) == 0 {
 		out.Severity, out.Squares = []int64{}, []int64{}
 	}
+
 	for i := range e.Len() {
 		l := evidence.LineAt(e, i)
 		l.From = uint8(draw(uint64(max(1, len(out.Learned)))))
@@ -76,11 +78,13 @@ func vary(t *rapid.T, s *space.Space, e *evidence.Evidence) *evidence.Evidence {
 		if draw(5) == 0 {
 			l.Source = space.SourceProbe
 		}
+
 		l.Loss = int64(draw(1000)) - 500
 		l.Severity = int64(draw(uint64(l.Rows*evidence.MicroUnits) + 1))
 		l.Squares = l.Severity / int64(1+draw(3))
 		out.Append(l)
 	}
+
 	out.Sort()
 	out.Made = []evidence.Made{{Accepted: int64(draw(100)), Rejected: int64(draw(100)), Millis: int64(draw(1e6))}}
 	for l := range s.Factors[0].Levels {
@@ -100,6 +104,7 @@ func drawBudget(t *rapid.T, s *space.Space, number int) space.Budget {
 	if b.Train == 0 {
 		b.Evaluation.Mixture = 0
 	}
+
 	if rapid.Bool().Draw(t, "split") {
 		f := rapid.IntRange(0, len(s.Factors)-1).Draw(t, "quota_by")
 		if s.Factors[f].When == nil {
@@ -134,6 +139,7 @@ func keepsPromises(t *testing.T, onReal bool) {
 				s.Risks = append(s.Risks, space.Risk{Slice: slice, Weight: rapid.SampledFrom([]float64{.1, 3, 1e6}).Draw(t, "risk")})
 			}
 		}
+
 		for range rapid.IntRange(0, 3).Draw(t, "protected") {
 			before := s.Protected
 			s.Protected = append(slices.Clone(before), space.Protected{Slice: looptest.DrawSlice(t, s, 3),
@@ -142,14 +148,17 @@ func keepsPromises(t *testing.T, onReal bool) {
 				s.Protected = before
 			}
 		}
+
 		p := drawPolicy(t)
 		p.Coverage.Order = rapid.SampledFrom([]int{0, 0, 1, 2}).Draw(t, "coverage")
 		p.Coverage.Share = rapid.SampledFrom([]float64{.05, .5}).Draw(t, "coverage share")
 		if onReal {
 			p.Strategy = StrategyHone
 		}
+
 		drawOverrides(t, s, p)
 		pinned += len(p.Pins)
+
 		accumulate := onReal && rapid.Bool().Draw(t, "accumulate")
 		var previous *space.Round
 		for number := 1; number <= 4; number++ {
@@ -164,13 +173,16 @@ func keepsPromises(t *testing.T, onReal bool) {
 				e.Sort()
 				drawScores(t, s, e)
 			}
+
 			if p.Coverage.Order > 0 {
 				b.Train = min(b.Train, 3000) // every sample of the round before is drawn
 			}
+
 			var before []byte
 			if previous != nil {
 				before = previous.Canonical()
 			}
+
 			r, err := Decide(s, p, previous, e, b, 42)
 			if err != nil {
 				if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" && refused.Field != "quota_by" {
@@ -178,10 +190,12 @@ func keepsPromises(t *testing.T, onReal bool) {
 				}
 				return
 			}
+
 			decided++
 			if previous != nil && !bytes.Equal(before, previous.Canonical()) {
 				t.Fatal("the previous round was changed")
 			}
+
 			for _, c := range r.Components {
 				if c.Domain == sample.Train && len(c.Slice) > 0 {
 					boosted++
@@ -194,10 +208,12 @@ func keepsPromises(t *testing.T, onReal bool) {
 					replayed++
 				}
 			}
+
 			if r.Tilt != nil {
 				tilted++
 				checkDensity(t, s, &r)
 			}
+
 			checkRound(t, s, p, previous, &r, b)
 			kept, err := evidence.DecodeEvidence(e.Encode())
 			if err != nil {
@@ -206,6 +222,7 @@ func keepsPromises(t *testing.T, onReal bool) {
 			if again, err := Decide(s, p, previous, &kept, b, 42); err != nil || !bytes.Equal(again.Canonical(), r.Canonical()) {
 				t.Fatalf("I4: decided again from the evidence object, the round differs (%v)", err)
 			}
+
 			var stored space.Round
 			if err := json.Unmarshal(r.Canonical(), &stored); err != nil || !bytes.Equal(stored.Canonical(), r.Canonical()) {
 				t.Fatalf("I4: read back, the round differs (%v): %s", err, r.Canonical())
@@ -215,6 +232,7 @@ func keepsPromises(t *testing.T, onReal bool) {
 			}
 		}
 	})
+
 	if (decided == 0 || boosted == 0 || sheltered == 0 || pinned == 0 || covered == 0 || onReal && (tilted == 0 || replayed == 0)) && !testing.Short() {
 		t.Errorf("%d rounds decided with %d boosts, %d protected and %d pinned slices, %d rows of coverage, %d tilts, %d replays: nothing was checked",
 			decided, boosted, sheltered, pinned, covered, tilted, replayed)
@@ -227,6 +245,7 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 	if strings.Contains(text, "NaN") || strings.Contains(text, "%!") {
 		t.Fatalf("the round reads %s", text)
 	}
+
 	// One unit of 2^-32 per component is rounding.
 	unit := float64(len(r.Components)) / space.Whole
 	var shares, quota, target, mixture, probe, pinned, base uint64
@@ -236,10 +255,12 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 		if c.Number != number[c.Domain] || i > 0 && c.Domain < r.Components[i-1].Domain {
 			t.Fatalf("components are not ordered by domain and number: %s", text)
 		}
+
 		number[c.Domain]++
 		if c.Share == 0 || c.Share > space.Whole {
 			t.Fatalf("component %d has share %d", i, c.Share)
 		}
+
 		switch {
 		case c.Domain == sample.Train:
 			shares += c.Share
@@ -271,6 +292,7 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 			t.Fatalf("component %d has no source", i)
 		}
 	}
+
 	if quota != b.Train || target+probe != b.Evaluation.Target+b.Evaluation.Probe || probe > b.Evaluation.Probe || mixture != b.Evaluation.Mixture || pinned != 0 {
 		t.Fatalf("quotas %d %d %d %d for %+v", quota, target, mixture, pinned, b)
 	}
@@ -283,22 +305,28 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 	if shares != space.Whole {
 		t.Fatalf("shares sum to %d", shares)
 	}
+
 	if p.Strategy == StrategyUniform && len(boosts) > 0 && previous == nil {
 		t.Fatal("a uniform policy boosts")
 	}
+
 	checkOverrides(t, s, p, r)
+
 	// The policy's shares are of what protected slices leave, all of it taken from
 	// what is not pinned.
 	loose, free, others := 1., 1., 0.
 	for _, pin := range p.Pins {
 		loose -= pin.Share
 	}
+
 	for _, protected := range s.Protected {
 		free -= protected.Share / loose
 	}
+
 	for _, share := range boosts {
 		others += float64(share) / space.Whole
 	}
+
 	// Beside a coverage, protected slices have more of their own than without it: the
 	// trust region takes that back step by step.
 	beside := 1.
@@ -309,29 +337,34 @@ func checkRound(t rapid.TB, s *space.Space, p *Policy, previous, r *space.Round,
 			}
 		}
 	}
+
 	if float64(base)/space.Whole < beside*free*p.Shares.Base-unit {
 		t.Fatalf("the base has %v, less than %v of %v", float64(base)/space.Whole, p.Shares.Base, free)
 	}
 	if others > p.Shares.Boosted+unit {
 		t.Fatalf("the boosts have %v, more than %v", others, p.Shares.Boosted)
 	}
+
 	checkFloors(t, s, r, unit)
 	for slice, share := range boosts {
 		if float64(share)/space.Whole > p.Shares.Cap+unit {
 			t.Fatalf("%s has %v, more than %v", slice, float64(share)/space.Whole, p.Shares.Cap)
 		}
 	}
+
 	for i, m := range r.Memory.Slices {
 		if !(m.Damping >= p.Damping.Least && m.Damping <= 1) || i > 0 && space.CompareSlices(r.Memory.Slices[i-1].Slice, m.Slice) >= 0 {
 			t.Fatalf("memory %+v", r.Memory)
 		}
 	}
+
 	if !(r.Step >= 0 && r.Step <= 1) || !(r.KL >= 0 && r.KL <= p.Shares.TrustRegion) {
 		t.Fatalf("step %v, divergence %v, allowed %v", r.Step, r.KL, p.Shares.TrustRegion)
 	}
 	if b.QuotaBy != "" {
 		checkSplit(t, s, r, b)
 	}
+
 	covers := func(c space.Component) bool { return len(c.Cover) > 0 } // outside the trust region
 	if previous != nil && !r.Tilted() && !previous.Tilted() && !slices.ContainsFunc(r.Components, covers) && !slices.ContainsFunc(previous.Components, covers) {
 		kl := divergence(t, s, r, previous)
@@ -349,23 +382,27 @@ func checkFloors(t rapid.TB, s *space.Space, r *space.Round, unit float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	has := make([]float64, len(s.Protected))
 	for _, x := range looptest.Enumerate(s, r.Base) {
 		if !looptest.Allowed(s, x.Codes) {
 			continue
 		}
+
 		q := sampler.Density(x.Codes)
 		for i, p := range s.Protected {
 			if p.Slice.Matches(x.Codes) {
 				has[i] += q
 			}
 		}
+
 		for _, pin := range space.PinnedLevels(s) {
 			if code := x.Codes[pin.Factor]; code.IsLevel() && int(code) != pin.Level && q+sampler.Target(x.Codes) > 0 {
 				t.Fatalf("%v has a density, but %s is pinned", x.Codes, s.Describe(space.Slice{pin}))
 			}
 		}
 	}
+
 	for i, p := range s.Protected {
 		if has[i] < p.Share-unit {
 			t.Fatalf("the mixture has %v of %s, which is promised %v: %s", has[i], s.Describe(p.Slice), p.Share, r.Canonical())
@@ -393,10 +430,12 @@ func divergence(t rapid.TB, s *space.Space, r, previous *space.Round) float64 {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := space.NewSampler(s, previous)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kl := 0.0
 	for _, x := range looptest.Enumerate(s, r.Base) {
 		if !looptest.Allowed(s, x.Codes) {
@@ -418,6 +457,7 @@ func TestDecideBoostsWhatFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	c := boostOf(&r, slice)
 	if c == nil {
 		t.Fatalf("not boosted: %s", r.Canonical())
@@ -425,11 +465,13 @@ func TestDecideBoostsWhatFails(t *testing.T) {
 	if share := float64(c.Share) / space.Whole; share < .1 || share > .15 {
 		t.Errorf("share %v", share)
 	}
+
 	for _, want := range []string{"background=metal ∧ light=low", "of deployment", "samples"} {
 		if !strings.Contains(c.Reason.Sentence, want) {
 			t.Errorf("the sentence %q does not say %q", c.Reason.Sentence, want)
 		}
 	}
+
 	// v = risk · π(s)^(1-b) · (rate - target rate) · damping; all rows are the target's.
 	prevalence, err := s.Mass(slice)
 	if err != nil || !looptest.Near(c.Reason.Prevalence, prevalence) || !looptest.Near(c.Reason.Value, math.Pow(prevalence, .3)*(c.Reason.Rate-r.FailureRate)) {
@@ -451,10 +493,12 @@ func TestDecideIgnoresTheOrderOfArrival(t *testing.T) {
 		for i := range order {
 			order[i] = i
 		}
+
 		slices.SortFunc(order, func(a, b int) int {
 			x, y := sample.Mix64(shuffle<<32|uint64(a)), sample.Mix64(shuffle<<32|uint64(b))
 			return int(int64(x>>1) - int64(y>>1)>>62)
 		})
+
 		for _, i := range order {
 			l := evidence.LineAt(e, i)
 			for range l.Rows { // one line per row: Sort merges them again
@@ -464,6 +508,7 @@ func TestDecideIgnoresTheOrderOfArrival(t *testing.T) {
 				shuffled.Append(one)
 			}
 		}
+
 		shuffled.Sort()
 		r, err := Decide(s, policy(), nil, shuffled, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
 		if err != nil {
@@ -491,6 +536,7 @@ func TestRiskRaisesTheShare(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		if c := boostOf(&r, metal); c != nil {
 			if c.Reason.Risk != weight {
 				t.Errorf("risk %v in the reason, want %v", c.Reason.Risk, weight)
@@ -517,6 +563,7 @@ func TestEvaluationIsTheMixture(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var train, mixture []space.Component
 		for _, c := range r.Components {
 			switch c.Source {
@@ -534,9 +581,11 @@ func TestEvaluationIsTheMixture(t *testing.T) {
 				train = append(train, c)
 			}
 		}
+
 		if len(mixture) != len(train) {
 			t.Fatalf("%d parts for %d", len(mixture), len(train))
 		}
+
 		for i, c := range mixture {
 			if !c.Fixed().Equal(train[i].Fixed()) || c.Share != train[i].Share || c.Over != train[i].Over ||
 				math.Abs(float64(c.Quota)-1000*float64(c.Share)/space.Whole) >= 1 {
@@ -556,15 +605,18 @@ func TestQuotaByIsExactPerLevel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b.QuotaBy = "shape"
 	split, err := Decide(s, policy(), nil, e, b, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sampler, err := space.NewSampler(s, &split)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	factor := s.Factor("shape")
 	for _, c := range whole.Components {
 		quota, share := uint64(0), uint64(0)
@@ -572,11 +624,13 @@ func TestQuotaByIsExactPerLevel(t *testing.T) {
 			if !part.Slice.Equal(c.Slice) {
 				continue
 			}
+
 			quota, share = quota+part.Quota, share+part.Share
 			want := float64(c.Quota) * space.LevelShare(split.Base[factor], part.By.Level)
 			if math.Abs(float64(part.Quota)-want) >= 1 {
 				t.Errorf("%s, shape %d: %d samples, want %.2f", s.Describe(c.Slice), part.By.Level, part.Quota, want)
 			}
+
 			for index := range part.Quota {
 				x, err := sampler.Scenario(sample.Train, part.Number, index)
 				if err != nil || int(x.Codes[factor]) != part.By.Level {
@@ -584,6 +638,7 @@ func TestQuotaByIsExactPerLevel(t *testing.T) {
 				}
 			}
 		}
+
 		if quota != c.Quota || share != c.Share {
 			t.Errorf("%s: %d samples of share %d after the split, %d of %d before", s.Describe(c.Slice), quota, share, c.Quota, c.Share)
 		}

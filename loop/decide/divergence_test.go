@@ -22,9 +22,11 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	base := space.BaseMarginals(s, .01)
 	even := space.ApplyTilt(s, base, space.RecoverTilt(s, base, space.BaseMarginals(s, 1)))
 	slice := space.Slice{{Factor: 1, Level: 0}}
+
 	parts := []mixturePart{{over: space.OverBase}, {over: space.OverBase, cell: evidence.Cell{Slice: slice}}, {over: space.OverCurriculum}}
 	for name, to := range map[string]mixture{
 		"a curriculum": {shares: []float64{.38, 0, .62}, curriculum: even},
@@ -39,10 +41,12 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 			if to.curriculum == nil {
 				parts, to.shares, from.shares = parts[:2], to.shares[:2], from.shares[:2]
 			}
+
 			k, err := d.newDivergence(parts, from, to)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			previous, next := *r, *r
 			previous.Components, next.Curriculum = []space.Component{{Share: space.Whole}}, to.curriculum
 			thresholds := space.Quantise(to.shares)
@@ -51,6 +55,7 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 					next.Components = append(next.Components, space.Component{Number: i, Over: parts[i].over, Slice: parts[i].cell.Slice, Share: share})
 				}
 			}
+
 			want := divergence(t, s, &next, &previous)
 			if got, err := k.divergence(to); err != nil || math.Abs(got-want) > 1e-8 {
 				t.Errorf("%s, seed %d: divergence %v (%v), by enumeration %v", name, seed, got, err, want)
@@ -66,11 +71,13 @@ func TestDivergenceOfStickySpaces(t *testing.T) {
 	e := sized(t, s, 6000, .04, map[string]float64{"background=metal light=low": .7})
 	p := policy()
 	p.Shares.TrustRegion = .02
+
 	kl := map[int]float64{}
 	for _, sticky := range []int{0, space.MaxSticky} {
 		for f := range s.Factors {
 			s.Factors[f].Sticky = sticky
 		}
+
 		first, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 1500}, 1)
 		if err != nil {
 			t.Fatal(err)
@@ -79,12 +86,14 @@ func TestDivergenceOfStickySpaces(t *testing.T) {
 		if err != nil || second.Step == 1 {
 			t.Fatalf("step %v: %v", second.Step, err)
 		}
+
 		third, err := Decide(s, p, &second, e, space.Budget{Campaign: "c", Number: 3, Train: 1500}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		kl[sticky] = third.Step
 	}
+
 	if kl[0] != kl[space.MaxSticky] {
 		t.Errorf("the third round's step is %v, and %v where all is sticky", kl[0], kl[space.MaxSticky])
 	}

@@ -27,6 +27,7 @@ func TestDecideAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if !bytes.Equal(results[0], results[1]) {
 		t.Errorf("sequential: %s\nconcurrent: %s", results[0], results[1])
 	}

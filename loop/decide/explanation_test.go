@@ -41,6 +41,7 @@ func TestExplain(t *testing.T) {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}
+
 	if got := explain(s, &space.Component{}); got != "" {
 		t.Errorf("the base is explained by %q", got)
 	}

@@ -36,8 +36,10 @@ func TestDecideAtTheExtremes(t *testing.T) {
 			if err := test.space.Validate(); err != nil {
 				t.Fatal(err)
 			}
+
 			p := policy()
 			p.MinimumRows = 1
+
 			var previous *space.Round
 			for number := 1; number <= 2; number++ {
 				b := space.Budget{Campaign: "c", Number: number, Train: 1500}
@@ -60,6 +62,7 @@ func TestDecideAtTheExtremes(t *testing.T) {
 func TestDecideOnLevelsWithoutTarget(t *testing.T) {
 	s := looptest.OneFactor(4)
 	s.Factors[0].Levels[0].Target, s.Factors[0].Levels[1].Target = 0, .5
+
 	e := uniformEvidence(4, 3000, func(l int) int64 { return []int64{2900, 30, 30, 30}[l] })
 	for _, floor := range []float64{0, .2} {
 		for _, quotaBy := range []string{"", "f"} {
@@ -85,6 +88,7 @@ func TestDecideOnInfeasibleEvidence(t *testing.T) {
 	s := looptest.OneFactor(20)
 	s.Factors = append(s.Factors, looptest.Categorical("g", "no", .5, "yes", .5), looptest.Categorical("h", "a", .5, "b", .5))
 	s.Factors[2].When = &space.LevelSet{Factor: 1, Levels: []int{1}}
+
 	// Level 0 of f only ever with level 0 of k, which has next to no share.
 	s.Factors = append(s.Factors, looptest.Categorical("k", "rare", .0005, "common", .9995))
 	s.Constraints = []space.Constraint{
@@ -94,6 +98,7 @@ func TestDecideOnInfeasibleEvidence(t *testing.T) {
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	e := &evidence.Evidence{}
 	add := func(rows, failures int64, codes ...space.Code) {
 		e.Append(evidence.Line{Codes: codes, Source: space.SourceTarget, Origin: evidence.Real, Rows: rows, Failures: failures})
@@ -101,6 +106,7 @@ func TestDecideOnInfeasibleEvidence(t *testing.T) {
 	for l := range space.Code(20) {
 		add(300, 3, l, 0, space.Absent, 1)
 	}
+
 	add(400, 390, 0, space.Unknown, space.Unknown, space.Unknown) // all but forbidden
 	add(400, 390, 1, 1, 0, 1)                                     // forbidden
 	add(400, 390, 5, 0, 1, 1)                                     // impossible: h is absent where g is no
@@ -112,12 +118,14 @@ func TestDecideOnInfeasibleEvidence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkRound(t, s, p, nil, &r, b)
 	for _, c := range r.Components {
 		if l := c.Slice.Level(0); l == 0 || l == 1 && c.Slice.Level(1) == 1 {
 			t.Errorf("boosts %s", s.Describe(c.Slice))
 		}
 	}
+
 	// quota_by on it is refused by name: the base cannot give level 0 a quota.
 	b.QuotaBy = "f"
 	var refused *invalid.Error
@@ -135,6 +143,7 @@ func TestDecideAfterTheSpaceChanged(t *testing.T) {
 	if err != nil || len(first.Components) < 3 {
 		t.Fatalf("%v, %d components", err, len(first.Components))
 	}
+
 	for name, change := range map[string]func(s *space.Space){
 		"slice forbidden": func(s *space.Space) {
 			s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{Factor: 1, Levels: []int{4}}, {Factor: 3, Levels: []int{0}}}})
@@ -151,11 +160,13 @@ func TestDecideAfterTheSpaceChanged(t *testing.T) {
 		if err := changed.Validate(); err != nil {
 			t.Fatal(err)
 		}
+
 		r, err := Decide(changed, policy(), &first, nil, space.Budget{Campaign: "c", Number: 2, Train: 1500}, 1)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
+
 		for _, c := range r.Components {
 			if c.Slice.Level(1) == 4 {
 				t.Errorf("%s: %+v is still there", name, c)
@@ -172,15 +183,18 @@ func TestDecideForgetsSlicesThatAreGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	previous.Memory.Slices = []space.Remembered{
 		{Slice: space.Slice{{Factor: 0, Level: 1}}, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 1000, Damping: .25, Quarantined: true, Until: 9, Sentence: "one"},
 		{Slice: space.Slice{{Factor: 0, Level: 7}}, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 1000, Damping: .25, Quarantined: true, Until: 9, Sentence: "a level gone"},
 		{Slice: space.Slice{{Factor: 4, Level: 0}}, Round: 1, AnchorRows: 100, AnchorFailures: 50, Samples: 1000, Damping: 1, Sentence: "a factor gone"},
 	}
+
 	r, err := Decide(s, policy(), &previous, e, space.Budget{Campaign: "c", Number: 2, Train: 1500}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, m := range r.Memory.Slices {
 		if s.ValidateSlice("", m.Slice) != nil {
 			t.Errorf("remembers %v", m.Slice)
@@ -198,6 +212,7 @@ func TestDecideOnScenariosTooRareForANumber(t *testing.T) {
 		factor.Name = fmt.Sprint("f", f)
 		s.Factors = append(s.Factors, factor)
 	}
+
 	p := policy()
 	p.Pins = []space.Override{{Slice: map[string]string{"f0": "l0"}, Share: .2}}
 	var previous *space.Round
@@ -217,6 +232,7 @@ func TestDecideRefusals(t *testing.T) {
 	bad.Failures[3] = bad.Rows[3] + 1
 	spoilt := policy()
 	spoilt.Shares.Base = 0
+
 	for name, test := range map[string]struct {
 		policy   *Policy
 		evidence *evidence.Evidence
@@ -239,6 +255,7 @@ func TestDecideRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want a refusal of %s", name, err, test.field)
 		}
 	}
+
 	// A base that the constraints all but forbid is refused by the setting that
 	// makes it so.
 	narrow := looptest.OneFactor(2)
@@ -247,9 +264,11 @@ func TestDecideRefusals(t *testing.T) {
 		narrow.Factors = append(narrow.Factors, looptest.Categorical(fmt.Sprint("x", i), "a", 1., "b", 0., "c", 0., "d", 0.))
 		narrow.Constraints = append(narrow.Constraints, space.Constraint{Then: []space.LevelSet{{Factor: i + 1, Levels: []int{0}}}})
 	}
+
 	if err := narrow.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	uniform := policy()
 	uniform.Strategy = StrategyUniform
 	var refused *invalid.Error
@@ -282,6 +301,7 @@ func TestEverythingAtTheExtremes(t *testing.T) {
 		for _, strategy := range Strategies() {
 			p := policy()
 			p.Strategy, p.MinimumRows, p.Curriculum.Share = strategy, 1, .3
+
 			var previous, base *space.Round
 			for number := 1; number <= 2; number++ {
 				b := space.Budget{Campaign: "c", Number: number, Train: 1500, Evaluation: space.EvaluationPlan{Target: 50, Mixture: 50, Probe: 50}}
@@ -294,14 +314,17 @@ func TestEverythingAtTheExtremes(t *testing.T) {
 					base = &r
 				}
 			}
+
 			outcomes, err := NewOffPolicy(test.space, test.evidence, nil)
 			if err != nil {
 				t.Fatalf("%s, %s: %v", name, strategy, err)
 			}
+
 			m := NewSimulation(test.space)
 			if err := m.Add(outcomes, nil, []*space.Round{previous}, []*space.Round{base}); err != nil {
 				t.Fatalf("%s, %s: %v", name, strategy, err)
 			}
+
 			for _, round := range m.Rounds {
 				numbers := []float64{round.KL, round.Beyond, round.Candidate.Effective, round.Current.Effective}
 				for _, y := range round.Yields {
@@ -309,6 +332,7 @@ func TestEverythingAtTheExtremes(t *testing.T) {
 						numbers = append(numbers, y.Candidate.Rate.Lower, y.Candidate.Rate.Expected, y.Candidate.Rate.Upper)
 					}
 				}
+
 				for _, x := range numbers {
 					if math.IsNaN(x) || math.IsInf(x, 0) || x < 0 {
 						t.Errorf("%s, %s: %v", name, strategy, numbers)

@@ -37,6 +37,7 @@ func newCourse(t *testing.T, policy string, samples uint64) *course {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p, err := spec.ParsePolicy([]byte("{name: p, " + policy + "}"))
 	if err != nil {
 		t.Fatal(err)
@@ -78,6 +79,7 @@ func (c *course) test(model func(drawnPoint) (value, spread float64)) {
 	for i := range columns {
 		columns[i] = loop.SampleScores{Model: c.policy.Objective, View: evidence.Measured, Codes: make([][]loop.Code, 3), Positions: make([][]uint8, 3)}
 	}
+
 	for _, p := range c.drawn {
 		value, spread := model(p)
 		for i, v := range []float64{value, spread, p.weight, 0} {
@@ -88,6 +90,7 @@ func (c *course) test(model func(drawnPoint) (value, spread float64)) {
 			}
 		}
 	}
+
 	for i, older := range c.evidence.Scores {
 		for _, v := range older.Values {
 			columns[i].Values = append(columns[i].Values, v+float64(i/3)) // the last column is the age
@@ -97,6 +100,7 @@ func (c *course) test(model func(drawnPoint) (value, spread float64)) {
 			columns[i].Positions[f] = append(columns[i].Positions[f], older.Positions[f]...)
 		}
 	}
+
 	c.evidence.Scores = columns
 	c.decide()
 }
@@ -202,6 +206,7 @@ func TestWeightsUndoTheFocus(t *testing.T) {
 			total += p.weight / 10_000
 			mean += p.weight * p.y / 10_000
 		}
+
 		if math.Abs(total-1) > 0.04 || math.Abs(mean-0.5) > 0.03 {
 			t.Errorf("quota_by %q: the mean weight is %v, and the weighted mean of y %v", quotaBy, total, mean)
 		}
@@ -240,6 +245,7 @@ func TestTailRecognisesANoisyLevelInSmallRounds(t *testing.T) {
 			return (0.05 + p.y) / float64(round+1), -1
 		})
 	}
+
 	c.expectShare("the noisy quarter", 0, 0.3, noisy)
 	c.expectNote("cannot learn yet", "size=xl")
 }

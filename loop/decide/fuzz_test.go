@@ -37,12 +37,14 @@ func FuzzDecodeEvidence(f *testing.F) {
 			}
 			return
 		}
+
 		if got := e.Encode(); !bytes.Equal(got, b) {
 			t.Fatalf("%x decodes to what encodes as %x", b, got)
 		}
 		if e.Validate(s) != nil {
 			return
 		}
+
 		p := policy()
 		p.MinimumRows = 1
 		r, err := Decide(s, p, nil, &e, space.Budget{Campaign: "fuzz", Number: 1, Train: 100}, 1)

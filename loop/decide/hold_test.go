@@ -18,6 +18,7 @@ func TestHoldFixesTrainingSamplesOnly(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, p := looptest.DrawValid(t, 4, 4), drawPolicy(t)
 		p.Strategy = rapid.SampledFrom(Strategies()).Draw(t, "strategy")
+
 		f := rapid.IntRange(0, len(s.Factors)-1).Draw(t, "factor")
 		held := space.Predicate{Factor: f, Level: rapid.IntRange(0, len(s.Factors[f].Levels)-1).Draw(t, "level")}
 		var previous *space.Round
@@ -27,6 +28,7 @@ func TestHoldFixesTrainingSamplesOnly(t *testing.T) {
 			if err != nil {
 				return
 			}
+
 			b.Hold = space.Slice{held}
 			r, err := Decide(s, p, previous, e, b, 42)
 			if refused, ok := err.(*invalid.Error); ok && (refused.Field == "hold" || refused.Field == "floor") {
@@ -34,6 +36,7 @@ func TestHoldFixesTrainingSamplesOnly(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
+
 			scenarios := func(r *space.Round, domain sample.Domain) (all []space.Scenario) {
 				sampler, err := space.NewSampler(s, r)
 				for _, c := range r.Components {
@@ -42,11 +45,13 @@ func TestHoldFixesTrainingSamplesOnly(t *testing.T) {
 						all[len(all)-1], err = sampler.Scenario(domain, c.Number, i)
 					}
 				}
+
 				if err != nil {
 					t.Fatal(err)
 				}
 				return all
 			}
+
 			for _, scenario := range scenarios(&r, sample.Train) {
 				if code := scenario.Codes[f]; code != space.Absent && !held.Holds(code) {
 					t.Fatalf("round %d has a training sample with level %d", number, code)

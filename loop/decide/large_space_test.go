@@ -31,6 +31,7 @@ func woven(classes int) *space.Space {
 	if classes > 0 {
 		s.Classes = shares(7, classes)
 	}
+
 	for f := 1; f < len(s.Factors); f++ {
 		g := &space.Given{Factor: f - 1}
 		rows := 20
@@ -40,9 +41,11 @@ func woven(classes int) *space.Space {
 			}
 			g.Factor, rows = space.Hidden, min(classes, 100)
 		}
+
 		for r := range rows {
 			g.Rows = append(g.Rows, shares(uint64(1000*f+r), 20))
 		}
+
 		for l := range max(20, classes) {
 			if g.Factor != space.Hidden && l == 20 || g.Factor == space.Hidden && l == classes {
 				break
@@ -54,6 +57,7 @@ func woven(classes int) *space.Space {
 			s.Factors[f].Levels[l].Target = 0
 		}
 	}
+
 	return s
 }
 
@@ -101,6 +105,7 @@ func TestLargeTablesAreCheap(t *testing.T) {
 	if _, err := s.Census(); err != nil {
 		t.Fatal(err)
 	}
+
 	p := policy()
 	p.Shares.TrustRegion = .01 // the steps are compared with one another
 	for _, share := range []float64{0, .5} {
@@ -108,6 +113,7 @@ func TestLargeTablesAreCheap(t *testing.T) {
 			// A curriculum has a density at each of thousands of points.
 			s = looptest.Joint(looptest.Effort(space.MaxClasses/10, space.MaxClasses))
 		}
+
 		var previous *space.Round
 		for number := 1; number <= 2; number++ {
 			p.Curriculum.Share = share * float64(number)
@@ -131,6 +137,7 @@ func TestScenariosTooRareForANumber(t *testing.T) {
 		if err := s.Validate(); err != nil {
 			t.Fatal(err)
 		}
+
 		p.Shares.TrustRegion, p.Search.Order = .05, 1
 		e := sized(t, s, 2500, .05, map[string]float64{"f0=l19": .9})
 		var previous *space.Round
@@ -138,10 +145,12 @@ func TestScenariosTooRareForANumber(t *testing.T) {
 			if number == 2 {
 				e = sized(t, s, 2500, .05, map[string]float64{"f3=l2": .9})
 			}
+
 			r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			r.Canonical() // panics on a NaN
 			sampler, err := space.NewSampler(s, &r)
 			if err != nil {
@@ -153,6 +162,7 @@ func TestScenariosTooRareForANumber(t *testing.T) {
 			if number > 1 && (r.Step == 1 || math.Abs(r.KL-.05) > .001) {
 				t.Errorf("%d classes, round %d: a step of %v, divergence %v", classes, number, r.Step, r.KL)
 			}
+
 			sum := 0.0
 			for index := range uint64(400) {
 				x, err := sampler.Scenario(sample.Train, 0, index)
@@ -162,11 +172,13 @@ func TestScenariosTooRareForANumber(t *testing.T) {
 				if q := sampler.Density(x.Codes); q > 1e-300 {
 					t.Fatalf("a density of %v: the space is not wide enough to tell anything", q)
 				}
+
 				w := sampler.Weight(sample.Train, 0, x.Codes)
 				if sum += w; !(w > 0) || math.IsInf(w, 0) {
 					t.Fatalf("a weight of %v", w)
 				}
 			}
+
 			outcomes, err := NewOffPolicy(s, e, []*space.Sampler{sampler})
 			if err != nil {
 				t.Fatal(err)

@@ -42,6 +42,7 @@ func TestRunIsSplit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var quotas []uint64
 	for _, c := range r.Components {
 		if l := c.Fixed().Level(2); l != c.By.Level || l != 1+len(quotas) {
@@ -49,6 +50,7 @@ func TestRunIsSplit(t *testing.T) {
 		}
 		quotas = append(quotas, c.Quota)
 	}
+
 	if len(quotas) != 3 || quotas[0]+quotas[1]+quotas[2] != 31 || slices.Max(quotas)-slices.Min(quotas) > 1 {
 		t.Errorf("quotas %v", quotas)
 	}

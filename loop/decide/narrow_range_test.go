@@ -48,10 +48,12 @@ func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect 
 		if number == 4 {
 			return out
 		}
+
 		sampler, err := space.NewSampler(s, &r)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range r.Components {
 			for i := range c.Quota {
 				x, err := sampler.Scenario(sample.Train, c.Number, i)
@@ -61,6 +63,7 @@ func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect 
 				made = append(made, x)
 			}
 		}
+
 		scores := evidence.SampleScores{Model: "m@1", Scored: int64(len(made)), Codes: make([][]space.Code, len(s.Factors))}
 		for _, x := range made {
 			for f, code := range x.Codes {
@@ -69,6 +72,7 @@ func adviceByRound(t *testing.T, s *space.Space, p *Policy, seed uint64, effect 
 			value, _ := s.Value(2, x)
 			scores.Values = append(scores.Values, effect(x.Codes[0], value)+.3*float64(x.Codes[1])+random.NormFloat64())
 		}
+
 		scores.Sort()
 		e = &evidence.Evidence{Scores: []evidence.SampleScores{scores}}
 	}
@@ -102,6 +106,7 @@ func TestNarrowRangesHaveFewFalseAlarms(t *testing.T) {
 					advised += len(advice)
 				}
 			}
+
 			t.Logf("advice in %d of %d rounds", advised, 3*seeds)
 			if rate := float64(advised) / (3 * seeds); rate < c.least || rate > c.most {
 				t.Errorf("a rate of %.3f, want %v to %v", rate, c.least, c.most)
@@ -117,6 +122,7 @@ func TestNarrowRanges(t *testing.T) {
 			s.Constraints = []space.Constraint{{When: []space.LevelSet{{Factor: 0, Levels: classes}, {Factor: 2, Levels: []int{level}}}}}
 		}
 	}
+
 	for name, c := range map[string]struct {
 		change    func(*space.Space, *Policy)
 		effect    func(space.Code, float64) float64
@@ -149,6 +155,7 @@ func TestNarrowRanges(t *testing.T) {
 		if c.change != nil {
 			c.change(s, p)
 		}
+
 		rounds := adviceByRound(t, s, p, 1, c.effect)
 		switch got := rounds[len(rounds)-1]; {
 		case c.says == "" && len(slices.Concat(rounds...)) > 0:

@@ -28,6 +28,7 @@ func twoLines(t testing.TB, s *space.Space, importance float64) *evidence.Eviden
 			e.Append(l)
 		}
 	}
+
 	e.Sort()
 	return e
 }
@@ -46,6 +47,7 @@ func TestSeveralLinesAreCombined(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, slice := range []space.Slice{own, other, both} {
 			c := boostOf(&r, slice)
 			if c == nil {
@@ -57,6 +59,7 @@ func TestSeveralLinesAreCombined(t *testing.T) {
 				t.Errorf("memory %+v", m)
 			}
 		}
+
 		if c := boostOf(&r, both); strings.Join(c.Reason.LearnedFrom, ",") != "detect of m,pose by error of m" || !strings.Contains(c.Reason.Sentence, "So say detect of m and pose by error of m.") {
 			t.Errorf("reason %+v", c.Reason)
 		}
@@ -71,6 +74,7 @@ func TestSeveralLinesAreCombined(t *testing.T) {
 			t.Errorf("notes %q", text)
 		}
 	}
+
 	// v = Σ importance·v / Σ importance: from 1/2 to 4/5 of it, from 1/2 to 1/5.
 	if !looptest.Near(values[4][0]/values[1][0], 8./5) || !looptest.Near(values[4][1]/values[1][1], 2./5) || values[1][2] < values[1][0] {
 		t.Errorf("values %v", values)
@@ -87,6 +91,7 @@ func TestCountIsWorthLess(t *testing.T) {
 		}
 		e.Append(l)
 	}
+
 	e.Sort()
 	d := decision{space: looptest.OneFactor(2), policy: policy(), evidence: e, round: &space.Round{}}
 	c := d.objectives()[0].count(space.Slice{{Factor: 0, Level: 0}}, nil)
@@ -126,6 +131,7 @@ func TestCost(t *testing.T) {
 			t.Errorf("%s: cost %v though the policy does not ask", name, got)
 		}
 	}
+
 	s := looptest.Shapes()
 	e := sized(t, s, 4000, .04, map[string]float64{"background=metal light=low": .5})
 	cheap, dear := e, *e
@@ -174,6 +180,7 @@ func TestAnchorsCountGroups(t *testing.T) {
 	for group := range uint32(40) {
 		e.Append(evidence.Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: evidence.Real, Group: group + 1, Rows: 10, Failures: 10 * int64(group%2)})
 	}
+
 	e.Sort()
 	d := &decision{evidence: e, policy: policy()}
 	l := d.objectives()[0]
@@ -210,6 +217,7 @@ func TestObjectivesOfTwoEvalSets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	own, other := looptest.Slice(t, s, "background", "metal", "light", "low"), looptest.Slice(t, s, "light", "glare", "scale", "near")
 	for name, slice := range map[string]space.Slice{"detect of m on warehouse": own, "detect of m on street": other} {
 		if c := boostOf(&r, slice); c == nil || strings.Join(c.Reason.LearnedFrom, ",") != name {
@@ -219,9 +227,11 @@ func TestObjectivesOfTwoEvalSets(t *testing.T) {
 			t.Errorf("%s: %+v", name, m)
 		}
 	}
+
 	if said := strings.Join(r.Notes, " "); !strings.Contains(said, "detect of m on warehouse (importance 1) and detect of m on street (importance 1)") {
 		t.Errorf("notes: %s", said)
 	}
+
 	objectives := (&decision{space: s, policy: p, evidence: e}).objectives()
 	for of, want := range map[string]int{"detect of m on street": 1, "detect of m on warehouse": 0, "detect of m": 0, "": 0} {
 		if got := objectiveOf((&space.Remembered{Of: of}), objectives); got != objectives[want] {

@@ -29,6 +29,7 @@ func TestPinHolds(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
+
 		for _, strategy := range []string{StrategyHone, StrategyUniform} {
 			p := policy()
 			p.Strategy = strategy
@@ -36,10 +37,12 @@ func TestPinHolds(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%s: %v", name, err)
 			}
+
 			sampler, err := space.NewSampler(s, &r)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, c := range r.Components {
 				for index := range c.Quota {
 					x, err := sampler.Scenario(c.Domain, c.Number, index)
@@ -54,6 +57,7 @@ func TestPinHolds(t *testing.T) {
 				}
 			}
 		}
+
 		combinations := 0
 		for _, x := range looptest.Enumerate(s, space.BaseMarginals(s, 1)) {
 			if x.P > 0 {
@@ -77,6 +81,7 @@ func TestPinnedEvidence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	found := false
 	for _, c := range r.Components {
 		found = found || c.Slice.Equal(looptest.Slice(t, s, "rotation", "r225", "occlusion", "strong"))
@@ -84,12 +89,14 @@ func TestPinnedEvidence(t *testing.T) {
 			t.Errorf("boosts %s", s.Describe(c.Slice))
 		}
 	}
+
 	if !found {
 		t.Errorf("what fails at the pinned level is not boosted: %s", r.Canonical())
 	}
 	if r.EvidenceRows != e.TotalRows() || r.Evidence != e.Digest() {
 		t.Error("the round does not name all of its evidence")
 	}
+
 	// It is the decision on the rows at the pinned level and no others.
 	var kept evidence.Evidence
 	for i := range e.Len() {
@@ -97,6 +104,7 @@ func TestPinnedEvidence(t *testing.T) {
 			kept.Append(evidence.LineAt(e, i))
 		}
 	}
+
 	alone, err := Decide(s, policy(), nil, &kept, b, 1)
 	if err != nil {
 		t.Fatal(err)
@@ -116,11 +124,13 @@ func TestPinAfterABoost(t *testing.T) {
 	if err != nil || boostOf(&first, looptest.Slice(t, s, "background", "metal", "light", "low")) == nil {
 		t.Fatalf("no boost to begin with (%v)", err)
 	}
+
 	s = looptest.PinnedSpace(looptest.Shapes(), "light", "glare")
 	r, err := Decide(s, policy(), &first, e, space.Budget{Campaign: "c", Number: 2, Train: 1500, QuotaBy: "light"}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range r.Components {
 		if c.Slice.Level(3) >= 0 || c.By == nil || c.By.Level != 4 {
 			t.Errorf("component %+v", c)

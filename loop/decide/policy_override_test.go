@@ -26,6 +26,7 @@ func drawOverrides(t *rapid.T, s *space.Space, p *Policy) {
 		_, err := Decide(s, p, nil, nil, space.Budget{Campaign: "random", Number: 1, Train: 10}, 42)
 		return err == nil
 	}
+
 	for range rapid.IntRange(0, 3).Draw(t, "pins") {
 		before := p.Pins
 		p.Pins = append(slices.Clone(before), space.Override{Slice: s.Names(looptest.DrawSlice(t, s, 3)), Author: "ann",
@@ -34,6 +35,7 @@ func drawOverrides(t *rapid.T, s *space.Space, p *Policy) {
 			p.Pins = before
 		}
 	}
+
 	for range rapid.IntRange(0, 2).Draw(t, "bans") {
 		before := p.Bans
 		p.Bans = append(slices.Clone(before), space.Override{Slice: s.Names(looptest.DrawSlice(t, s, 2)), Reason: "it is broken"})
@@ -52,6 +54,7 @@ func checkOverrides(t rapid.TB, s *space.Space, p *Policy, r *space.Round) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		share := uint64(0)
 		for _, c := range r.Components {
 			if c.Domain == sample.Train && c.Slice.Equal(slice) {
@@ -61,15 +64,18 @@ func checkOverrides(t rapid.TB, s *space.Space, p *Policy, r *space.Round) {
 				}
 			}
 		}
+
 		if off := math.Abs(float64(share) - p.Pins[i].Share*space.Whole); off > 1 {
 			t.Fatalf("%s is pinned at %v and has %v, %v of 2^-32 off: %s", s.Describe(slice), p.Pins[i].Share, float64(share)/space.Whole, off, r.Canonical())
 		}
 	}
+
 	for i := range p.Bans {
 		ban, err := p.Bans[i].Resolve(s, "")
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range r.Components {
 			for _, row := range c.Cover {
 				if banned([]space.Slice{ban}, row) {
@@ -93,6 +99,7 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 	p := policy()
 	p.Shares.TrustRegion = .01
 	pin := space.Override{Slice: map[string]string{"hand": "bare"}, Share: .25, Author: "ann", Reason: "hands are new", Expires: "2030-01-31"}
+
 	ban := space.Override{Slice: map[string]string{"light": "low"}, Reason: "the lamp is broken"}
 	lastDay, _ := space.LastDay(&pin)
 	var previous *space.Round
@@ -105,10 +112,12 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 		case 6:
 			p.Bans = []space.Override{ban}
 		}
+
 		r, err := Decide(s, p, previous, e, b, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		own, boosted := boostOf(&r, hand), boostOf(&r, failing)
 		switch {
 		case number < 3 && (own != nil || boosted == nil), number >= 6 && boosted != nil:
@@ -124,6 +133,7 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 		case number == 9 && (own == nil || own.Share == 0 || own.Reason.Pin != nil || !strings.Contains(own.Reason.Sentence, "is no longer protected or pinned")):
 			t.Errorf("round %d, the day after: %+v", number, own)
 		}
+
 		notes := strings.Join(r.Notes, "\n")
 		if over := strings.Contains(notes, "The pin of hand=bare by ann (hands are new), until 2030-01-31 is over"); over != (number > 8) {
 			t.Errorf("round %d notes %q", number, notes)
@@ -134,9 +144,11 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 		if r.KL > p.Shares.TrustRegion {
 			t.Errorf("round %d: divergence %v", number, r.KL)
 		}
+
 		rounds = append(rounds, r)
 		previous = &rounds[number]
 	}
+
 	if a, b := boostOf(&rounds[9], hand), boostOf(&rounds[12], hand); b != nil && b.Share >= a.Share {
 		t.Errorf("what was pinned had %d and has %d", a.Share, b.Share)
 	}
@@ -146,6 +158,7 @@ func TestOverridesHoldAtOnce(t *testing.T) {
 func TestPinIsTakenFromTheBase(t *testing.T) {
 	s, e, _ := press(.01)
 	s.Protected = nil
+
 	failing := looptest.Slice(t, s, "light", "low", "part", "gear")
 	var without uint64
 	for _, share := range []float64{0, .1, .6} {
@@ -153,10 +166,12 @@ func TestPinIsTakenFromTheBase(t *testing.T) {
 		if share > 0 {
 			p.Pins = []space.Override{{Slice: map[string]string{"hand": "bare"}, Share: share}}
 		}
+
 		r, err := Decide(s, p, nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		checkOverrides(t, s, p, &r)
 		boosted, base := boostOf(&r, failing), boostOf(&r, nil)
 		switch share {
@@ -183,6 +198,7 @@ func TestBanLeavesItsShareToOthers(t *testing.T) {
 			e.Failures[i] = 200
 		}
 	}
+
 	p := policy()
 	p.Shares.Cap = 1
 	low, glare := looptest.Slice(t, s, "light", "low", "part", "gear"), looptest.Slice(t, s, "hand", "bare", "light", "glare")
@@ -190,11 +206,13 @@ func TestBanLeavesItsShareToOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p.Bans = []space.Override{{Slice: map[string]string{"part": "gear", "light": "low"}}}
 	banned, err := Decide(s, p, nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkOverrides(t, s, p, &banned)
 	if notes := strings.Join(banned.Notes, "\n"); strings.Contains(notes, "all but forbid") {
 		t.Errorf("it is a ban that keeps the slice from being boosted: %s", notes)
@@ -218,6 +236,7 @@ func TestOverridesAreRefused(t *testing.T) {
 		}
 		return out
 	}
+
 	for name, test := range map[string]struct {
 		change func(p *Policy, s *space.Space)
 		field  string
@@ -296,6 +315,7 @@ func TestPinsAndProtectedSlices(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		checkOverrides(t, s, p, &r)
 		checkFloors(t, s, &r, 1e-8)
 		if own := boostOf(&r, s.Protected[0].Slice); (own != nil) != (share < .29) {
@@ -310,6 +330,7 @@ func TestOverrideIsDescribed(t *testing.T) {
 	if got, want := o.Describe(), "arm=bent ∧ light=low by ann (why not), until 2030-01-31"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	day, refused := space.LastDay(&o)
 	if refused != nil || o.Expired(0) || o.Expired(day) || !o.Expired(day+1) {
 		t.Errorf("day %d, %v", day, refused)

@@ -14,6 +14,7 @@ func TestPolicyRefusals(t *testing.T) {
 	if err := policy().Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, test := range map[string]struct {
 		spoil func(p *Policy)
 		field string
@@ -38,6 +39,7 @@ func TestPolicyRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want a refusal of %s", name, err, test.field)
 		}
 	}
+
 	for field, value := range map[string]func(p *Policy) *float64{
 		"floor":                  func(p *Policy) *float64 { return &p.Floor },
 		"memory":                 func(p *Policy) *float64 { return &p.Memory },

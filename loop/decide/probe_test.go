@@ -23,19 +23,23 @@ func probes(t testing.TB, s *space.Space, e *evidence.Evidence, r *space.Round, 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out := &evidence.Evidence{}
 	for i := range e.Len() {
 		out.Append(evidence.LineAt(e, i))
 	}
+
 	for _, c := range r.Components {
 		if c.Source != space.SourceProbe {
 			continue
 		}
+
 		for index := range c.Quota {
 			x, err := sampler.Scenario(sample.Evaluation, c.Number, index)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			l, p := evidence.Line{Codes: x.Codes, Source: space.SourceProbe, Origin: evidence.Synthetic, Rows: 1, Weight: 1000}, rate
 			if slice.Matches(x.Codes) {
 				p = worse
@@ -46,6 +50,7 @@ func probes(t testing.TB, s *space.Space, e *evidence.Evidence, r *space.Round, 
 			out.Append(l)
 		}
 	}
+
 	out.Sort()
 	return out
 }
@@ -61,6 +66,7 @@ func TestProbesConfirm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var own *space.Component
 	total, most, least := uint64(0), uint64(0), uint64(1000)
 	for i := range first.Components {
@@ -71,6 +77,7 @@ func TestProbesConfirm(t *testing.T) {
 			}
 		}
 	}
+
 	if own == nil || total != 305 || most > least+1 || boostOf(&first, slice) != nil {
 		t.Fatalf("%d probes, of it %+v: %s", total, own, first.Canonical())
 	}
@@ -80,6 +87,7 @@ func TestProbesConfirm(t *testing.T) {
 	if text := strings.Join(first.Notes, "\n"); !strings.Contains(text, "which may be chance among so many slices: evaluation samples of it are made to tell.") {
 		t.Errorf("notes %q", text)
 	}
+
 	b.Number, b.Evaluation.Probe = 2, 0
 	for _, test := range []struct {
 		rate  float64
@@ -89,6 +97,7 @@ func TestProbesConfirm(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c := boostOf(&r, slice)
 		if (c != nil) != test.boost {
 			t.Errorf("at %v: %+v", test.rate, c)
@@ -96,6 +105,7 @@ func TestProbesConfirm(t *testing.T) {
 		if c != nil && (c.Reason.Q > .05 || c.Reason.Value == 0 || c.Reason.Rows > 60) {
 			t.Errorf("reason %+v", c.Reason)
 		}
+
 		text := strings.Join(r.Notes, "\n")
 		if strings.Contains(text, s.Describe(slice)+" is confirmed by its probes") != test.boost || strings.Contains(text, s.Describe(slice)+" is not confirmed") == test.boost {
 			t.Errorf("notes %q", text)
@@ -103,12 +113,14 @@ func TestProbesConfirm(t *testing.T) {
 		if len(r.Memory.Probed) > 0 {
 			t.Errorf("a plan without probes has %+v", r.Memory.Probed)
 		}
+
 		for _, c := range r.Components {
 			if c.Domain == sample.Train && len(c.Slice) > 0 && !c.Slice.Equal(slice) {
 				t.Errorf("boosts %s", s.Describe(c.Slice))
 			}
 		}
 	}
+
 	// A ban holds for probes as well.
 	p := policy()
 	p.Bans = []space.Override{{Slice: map[string]string{"occlusion": "strong"}}}
@@ -117,6 +129,7 @@ func TestProbesConfirm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range banned.Components {
 		if c.Source == space.SourceProbe && c.Slice.Level(s.Factor("occlusion")) == slice.Level(s.Factor("occlusion")) {
 			t.Errorf("%s is probed though banned", s.Describe(c.Slice))

@@ -17,6 +17,7 @@ func press(share float64) (*space.Space, *evidence.Evidence, func(t testing.TB) 
 	s := &space.Space{Name: "press", Version: 1, Factors: []space.Factor{
 		looptest.Categorical("hand", "none", .96, "bare", .04), looptest.Categorical("light", "low", .2, "day", .5, "glare", .3), looptest.Categorical("part", "bolt", .5, "gear", .5)}}
 	s.Protected = []space.Protected{{Slice: space.Slice{{Factor: 0, Level: 1}}, Share: share, Reason: "a hand must be seen before the press closes"}}
+
 	e := &evidence.Evidence{}
 	for hand := range space.Code(2) {
 		for light := range space.Code(3) {
@@ -29,6 +30,7 @@ func press(share float64) (*space.Space, *evidence.Evidence, func(t testing.TB) 
 			}
 		}
 	}
+
 	e.Sort()
 	return s, e, func(t testing.TB) space.Slice { return looptest.Slice(t, s, "hand", "bare") }
 }
@@ -43,23 +45,27 @@ func TestProtectedSliceIsToppedUp(t *testing.T) {
 			if err := s.Validate(); err != nil {
 				t.Fatal(err)
 			}
+
 			p := policy()
 			p.Strategy = strategy
 			r, err := Decide(s, p, nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			own, boosted, rest := boostOf(&r, hand), 0.0, 0.0
 			for _, c := range r.Components {
 				if len(c.Slice) > 0 && !c.Slice.Equal(hand) {
 					boosted += float64(c.Share) / space.Whole
 				}
 			}
+
 			// The other draws have hands as often as the base has.
 			base := space.LevelShare(r.Base[0], 1)
 			if own != nil {
 				rest = float64(own.Share) / space.Whole
 			}
+
 			got := rest + (1-rest-boosted)*base // what the boosts have of it does not count
 			enough := (1-boosted)*base >= share
 			switch {
@@ -77,6 +83,7 @@ func TestProtectedSliceIsToppedUp(t *testing.T) {
 			case own.Reason.Rows != 2400 || own.Reason.Failures != 340 || own.Reason.Value != 0:
 				t.Errorf("%s, %v: the reason is %+v", strategy, share, own.Reason)
 			}
+
 			if strategy == StrategyHone && share < .9 && boosted == 0 {
 				t.Errorf("%v: nothing is left for what fails: %s", share, r.Canonical())
 			}
@@ -96,15 +103,18 @@ func TestProtectedSlicesShare(t *testing.T) {
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "c", Number: 1, Train: 10_000}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkFloors(t, s, &r, 1e-8)
 	both, first, gear := boostOf(&r, s.Protected[1].Slice), boostOf(&r, s.Protected[0].Slice), boostOf(&r, s.Protected[2].Slice)
 	if both == nil || first == nil || gear == nil {
 		t.Fatalf("components are missing: %s", r.Canonical())
 	}
+
 	// The narrower slice counts towards the wider one; .3 is what both have.
 	if own := float64(first.Share+both.Share) / space.Whole; own > .3 {
 		t.Errorf("hands have %v of their own", own)
@@ -124,6 +134,7 @@ func TestProtectionHoldsAtOnce(t *testing.T) {
 	hand := named(t)
 	p := policy()
 	p.Shares.TrustRegion = .001
+
 	protected := s.Protected
 	s.Protected = nil
 	var previous *space.Round
@@ -134,10 +145,12 @@ func TestProtectionHoldsAtOnce(t *testing.T) {
 		case 7:
 			s.Protected = nil
 		}
+
 		r, err := Decide(s, p, previous, e, space.Budget{Campaign: "c", Number: number, Train: 10_000}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		own := boostOf(&r, hand)
 		switch {
 		case number < 3 && own != nil:
@@ -152,6 +165,7 @@ func TestProtectionHoldsAtOnce(t *testing.T) {
 				t.Errorf("round %d: %+v", number, own)
 			}
 		}
+
 		if findMemoryEntry(&r.Memory, hand) != nil {
 			t.Errorf("round %d: damping remembers what never failed", number)
 		}
@@ -170,13 +184,16 @@ func TestProtectedSliceThatTheBaseForbids(t *testing.T) {
 		s.Factors = append(s.Factors, looptest.Categorical("x"+string(rune('a'+i)), "a", 1., "b", 0., "c", 0., "d", 0.))
 		forbidden = append(forbidden, space.LevelSet{Factor: i + 1, Levels: []int{0}})
 	}
+
 	for _, set := range forbidden { // level 0 of f only where every x is a
 		s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{Factor: 0, Levels: []int{0}}}, Then: []space.LevelSet{set}})
 	}
+
 	s.Protected = []space.Protected{{Slice: space.Slice{{Factor: 0, Level: 0}}, Share: .1}}
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	_, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 100}, 1)
 	if refused, ok := err.(*invalid.Error); !ok || refused.Field != "floor" || !strings.Contains(refused.Problem, "the protected slice f=l0") {
 		t.Errorf("got %v", err)
@@ -203,9 +220,11 @@ func TestSmallSharesOfAProtectedSlice(t *testing.T) {
 				e.Append(l)
 			}
 		}
+
 		e.Sort()
 		return e
 	}
+
 	p := policy()
 	p.Shares.Smallest, p.Shares.TrustRegion, p.Damping.Samples = .04, .003, 1e12
 	var previous *space.Round
@@ -215,14 +234,17 @@ func TestSmallSharesOfAProtectedSlice(t *testing.T) {
 		if number > 4 {
 			failures = 16
 		}
+
 		r, err := Decide(s, p, previous, evidence(failures), space.Budget{Campaign: "c", Number: number, Train: 10_000}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		checkFloors(t, s, &r, 1e-8)
 		if c := boostOf(&r, inside); c != nil && float64(c.Share)/space.Whole < p.Shares.Smallest {
 			small++
 		}
+
 		if previous != nil {
 			if kl := divergence(t, s, &r, previous); math.Abs(kl-r.KL) > 2e-4 {
 				t.Errorf("round %d: a step of %v, said to be %v", number, kl, r.KL)
@@ -230,6 +252,7 @@ func TestSmallSharesOfAProtectedSlice(t *testing.T) {
 		}
 		previous = &r
 	}
+
 	if small == 0 {
 		t.Error("no round kept a small boost for the sake of the slice around it")
 	}

@@ -22,6 +22,7 @@ func TestAllocate(t *testing.T) {
 		for i := range shares {
 			components = append(components, space.Component{Share: space.LevelMass(shares, i)})
 		}
+
 		new(decision).allocate(components, n)
 		sum, leastUp, mostDown := uint64(0), uint64(space.Whole), uint64(0)
 		for _, c := range components {
@@ -30,6 +31,7 @@ func TestAllocate(t *testing.T) {
 			if c.Share == space.Whole {
 				floor, rest = n, 0
 			}
+
 			switch c.Quota {
 			case floor:
 				mostDown = max(mostDown, rest)
@@ -40,6 +42,7 @@ func TestAllocate(t *testing.T) {
 			}
 			sum += c.Quota
 		}
+
 		if sum != n || leastUp < mostDown {
 			t.Fatalf("%d of %d; rounded up from %d, down from %d", sum, n, leastUp, mostDown)
 		}
@@ -55,6 +58,7 @@ func TestSplitKeepsSharesPositive(t *testing.T) {
 	for l := range space.Code(4) {
 		e.Append(evidence.Line{Codes: []space.Code{l, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 1000, Failures: []int64{10, 10, 60, 10}[l]})
 	}
+
 	p := policy()
 	p.Floor = 0
 	b := space.Budget{Campaign: "c", Number: 1, Train: 1500, QuotaBy: "class"}
@@ -62,6 +66,7 @@ func TestSplitKeepsSharesPositive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	checkRound(t, s, p, nil, &r, b)
 	if len(r.Components) != 6 {
 		t.Errorf("%d components, want base and one boost by three classes: %+v", len(r.Components), r.Components)
@@ -79,11 +84,13 @@ func TestSplitOfTheLeastShare(t *testing.T) {
 	p := policy()
 	p.Pins = []space.Override{{Slice: map[string]string{"f": "l1"}, Share: space.MinShare}}
 	p.Coverage = Coverage{Order: 1, Samples: 1, Share: .5}
+
 	for _, train := range []uint64{1, 100, 1e6, sample.MaxQuota - 1} {
 		r, err := Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: train, QuotaBy: "class"}, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var share, quota, pinned uint64
 		for _, c := range r.Components {
 			if share, quota = share+c.Share, quota+c.Quota; c.Share == 0 || c.Share > space.Whole || len(c.Cover) > 0 && c.Quota != uint64(len(c.Cover)) {
@@ -93,6 +100,7 @@ func TestSplitOfTheLeastShare(t *testing.T) {
 				pinned += c.Share
 			}
 		}
+
 		if share != space.Whole || quota != train || math.Abs(float64(pinned)-space.MinShare*space.Whole) > 1 {
 			t.Errorf("%d samples: shares of %d, %d samples, %d of 2^32 pinned", train, share, quota, pinned)
 		}

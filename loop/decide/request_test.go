@@ -27,12 +27,14 @@ func drawRequests(t *rapid.T, s *space.Space) []space.Request {
 				slice = append(slice, looptest.DrawPredicate(t, s, f))
 			}
 		}
+
 		ok, err := x.Drawable(target, slice)
 		if err != nil || !ok || space.ValidatePredicates(s, "where", slice) != nil {
 			slice = nil
 		}
 		requests = append(requests, space.Request{Slice: slice, Count: rapid.Uint64Range(1, 40).Draw(t, "count")})
 	}
+
 	return requests
 }
 
@@ -45,6 +47,7 @@ func TestMakeKeepsItsPromises(t *testing.T) {
 		if by := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "quota by"); by >= 0 && s.Factors[by].When == nil {
 			b.QuotaBy = s.Factors[by].Name
 		}
+
 		r, err := Decide(s, nil, nil, nil, b, 7)
 		if refusal := new(invalid.Error); errors.As(err, &refusal) && refusal.Field == "quota_by" {
 			t.Skip("the constraints all but forbid a level")
@@ -55,21 +58,25 @@ func TestMakeKeepsItsPromises(t *testing.T) {
 		if again, err := Decide(s, nil, nil, nil, b, 7); err != nil || again.Digest() != r.Digest() {
 			t.Fatalf("decided again it is another round: %v", err)
 		}
+
 		checkRequests(t, s, &r, b)
 		sampler, err := space.NewSampler(s, &r)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var covered, mean float64
 		for _, x := range looptest.Enumerate(s, r.Target) {
 			if !looptest.Allowed(s, x.Codes) {
 				continue
 			}
+
 			pi, q := sampler.Target(x.Codes), sampler.Density(x.Codes)
 			inside := false
 			for _, request := range b.Make {
 				inside = inside || request.Slice.Matches(x.Codes)
 			}
+
 			if inside {
 				covered += pi
 			}
@@ -78,6 +85,7 @@ func TestMakeKeepsItsPromises(t *testing.T) {
 			}
 			mean += q * sampler.Weight(sample.Train, 0, x.Codes)
 		}
+
 		if math.Abs(mean-covered) > 1e-9 {
 			t.Fatalf("weights average to %v, the requests cover %v of deployment", mean, covered)
 		}
@@ -90,6 +98,7 @@ func checkRequests(t *rapid.T, s *space.Space, r *space.Round, b space.Budget) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	at, made, shares := 0, uint64(0), uint64(0)
 	for i := range r.Components {
 		c := &r.Components[i]
@@ -105,6 +114,7 @@ func checkRequests(t *rapid.T, s *space.Space, r *space.Round, b space.Budget) {
 		if !c.Slice.Equal(b.Make[at].Slice) {
 			t.Fatalf("component %d is of %v; request %d, of %v, has %d of %d", i, c.Slice, at, b.Make[at].Slice, made, b.Make[at].Count)
 		}
+
 		made += c.Quota
 		shares += c.Share
 		for index := range min(c.Quota, 3) {
@@ -117,6 +127,7 @@ func checkRequests(t *rapid.T, s *space.Space, r *space.Round, b space.Budget) {
 			}
 		}
 	}
+
 	if at != len(b.Make)-1 || made != b.Make[at].Count || shares != space.Whole {
 		t.Fatalf("%d of request %d made, of %d; shares sum to %d", made, at, b.Make[at].Count, shares)
 	}
@@ -132,6 +143,7 @@ func TestMakeRefusals(t *testing.T) {
 	for i := range many {
 		many[i].Count = 1
 	}
+
 	for _, c := range []struct {
 		name     string
 		requests []space.Request
@@ -160,10 +172,12 @@ func BenchmarkMake(b *testing.B) {
 	for range 9 {
 		s.Factors = append(s.Factors, looptest.Categorical("f"+string(rune('a'+len(s.Factors))), "a", .5, "b", .25, "c", .25))
 	}
+
 	requests := make([]space.Request, space.MaxRequests)
 	for i := range requests {
 		requests[i] = space.Request{Slice: space.Slice{{Factor: 1, Level: i % 3}, {Factor: 2, Level: i / 3 % 3}, {Factor: 3, Level: i / 9 % 3}, {Factor: 4, Level: i / 27 % 3}}, Count: 1}
 	}
+
 	for b.Loop() {
 		if _, err := Decide(s, nil, nil, nil, space.Budget{Campaign: "c", Number: 1, Make: requests}, 1); err != nil {
 			b.Fatal(err)
@@ -181,9 +195,11 @@ func TestNeverMade(t *testing.T) {
 			Levels: []space.Level{{Name: "usual", Target: 1 - 1e-9}, {Name: "rare", Target: 1e-9}}})
 		rare = append(rare, space.Predicate{Factor: f, Level: 1})
 	}
+
 	pinned := *s
 	pinned.Factors = slices.Clone(s.Factors)
 	pinned.Factors[0].Pin = new(int)
+
 	for _, test := range []struct {
 		space *space.Space
 		slice space.Slice
@@ -195,6 +211,7 @@ func TestNeverMade(t *testing.T) {
 		if err := test.space.Validate(); err != nil {
 			t.Fatal(err)
 		}
+
 		made := space.Budget{Campaign: "c", Number: 1, Make: []space.Request{{Slice: test.slice, Count: 3}}}
 		r, err := Decide(test.space, nil, nil, nil, made, 7)
 		if test.want != "" {
@@ -203,6 +220,7 @@ func TestNeverMade(t *testing.T) {
 			}
 			continue
 		}
+
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -210,11 +228,13 @@ func TestNeverMade(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		x, err := sampler.Scenario(sample.Train, 0, 0)
 		if w := sampler.Weight(sample.Train, 0, x.Codes); err != nil || !(w > 0) || !test.slice.Matches(x.Codes) {
 			t.Errorf("%d predicates: weight %v, %v", len(test.slice), w, err)
 		}
 	}
+
 	shown := space.EvaluationPlan{Pinned: []space.Pinned{{Slice: rare[:1], Count: 3}}}
 	if err := space.ValidateEvaluationPlan(&shown, &pinned); err == nil || !strings.Contains(err.Error(), "the space pins f0=usual") {
 		t.Errorf("a pinned set: %v", err)
@@ -229,6 +249,7 @@ func TestMakeLosesNoLevel(t *testing.T) {
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	b := space.Budget{Campaign: "c", Number: 1, QuotaBy: "weather", Make: []space.Request{{Slice: looptest.Slice(t, s, "light", "low"), Count: 100_000}}}
 	if _, err := Decide(s, nil, nil, nil, b, 7); err == nil || !strings.Contains(err.Error(), "of light=low ∧ weather=fog") {
 		t.Errorf("decided: %v", err)

@@ -18,6 +18,7 @@ func TestDecideAfterRetarget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	next := *sp
 	next.Version++
 	next.Factors = append([]space.Factor(nil), sp.Factors...)
@@ -25,11 +26,13 @@ func TestDecideAfterRetarget(t *testing.T) {
 	for l := range next.Factors[0].Levels {
 		next.Factors[0].Levels[l].Target = .3 / 59
 	}
+
 	next.Factors[0].Levels[0].Target = .7
 	second, err := Decide(&next, p, &first, bad, space.Budget{Campaign: "c", Number: 2, Train: 1000}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	floor := p.Floor
 	if got, want := space.LevelShare(second.Base[0], 0), (1-floor)*.7+floor/60; math.Abs(got-want) > 1e-6 {
 		t.Errorf("the base draws the first level with %v, want %v", got, want)

@@ -26,6 +26,7 @@ func TestSchedules(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			got := 0.0
 			if c := boostOf(&r, slice); c != nil {
 				got = float64(c.Share) / space.Whole
@@ -45,6 +46,7 @@ func TestCurriculumTilts(t *testing.T) {
 	for l := range space.Code(4) { // the version before: level 2 has got better, 3 worse
 		e.Append(evidence.Line{Codes: []space.Code{l}, Age: 1, Source: space.SourceTarget, Origin: evidence.Synthetic, Rows: 2000, Failures: []int64{100, 400, 300, 40}[l]})
 	}
+
 	p := policy()
 	p.Floor, p.Search.Slices = 0, 0
 	p.Curriculum.Share = .2
@@ -54,6 +56,7 @@ func TestCurriculumTilts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c := r.Find(sample.Train, 1)
 		if c == nil || c.Over != space.OverCurriculum || math.Abs(float64(c.Share)/space.Whole-.2) > 1e-6 {
 			t.Fatalf("%s: components %+v", schedule, r.Components)
@@ -61,6 +64,7 @@ func TestCurriculumTilts(t *testing.T) {
 		if !(r.Effective > .5 && r.Effective < 1) {
 			t.Errorf("%s: a sample is worth %v", schedule, r.Effective)
 		}
+
 		for l := range 4 {
 			out = append(out, space.LevelShare(r.Curriculum[0], l))
 		}
@@ -83,6 +87,7 @@ func TestEffective(t *testing.T) {
 	if err != nil || math.Abs(r.Effective-1) > 1e-9 {
 		t.Errorf("the target is worth %v (%v)", r.Effective, err)
 	}
+
 	p.Floor = .6
 	if r, err = Decide(s, p, nil, nil, space.Budget{Campaign: "c", Number: 1, Train: 100}, 1); err != nil {
 		t.Fatal(err)
@@ -91,6 +96,7 @@ func TestEffective(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sum := 0.0
 	for _, x := range looptest.Enumerate(s, r.Base) {
 		if looptest.Allowed(s, x.Codes) {
@@ -99,6 +105,7 @@ func TestEffective(t *testing.T) {
 			}
 		}
 	}
+
 	if math.Abs(r.Effective*sum-1) > .01 || r.Effective > .95 {
 		t.Errorf("a sample is worth %v, by enumeration %v", r.Effective, 1/sum)
 	}

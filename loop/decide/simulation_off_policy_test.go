@@ -34,6 +34,7 @@ func mixtureOf(t testing.TB, s *space.Space, floor float64, boosts ...share) *sp
 		weights[0] -= b.share
 		weights = append(weights, b.share)
 	}
+
 	r := &space.Round{Number: 1, Seed: 5, Base: space.BaseMarginals(s, floor), Target: space.TargetMarginals(s)}
 	shares := space.Quantise(weights)
 	for i := range weights {
@@ -43,6 +44,7 @@ func mixtureOf(t testing.TB, s *space.Space, floor float64, boosts ...share) *sp
 		}
 		r.Components = append(r.Components, c)
 	}
+
 	sampler, err := space.NewSampler(s, r)
 	if err != nil {
 		t.Fatal(err)
@@ -83,10 +85,12 @@ func (g *ground) rows(t testing.TB, random *rand.Rand, n, m, group int) *evidenc
 		for ; u >= space.RoundOf(from).Components[number].Share; number++ {
 			u -= space.RoundOf(from).Components[number].Share
 		}
+
 		x, err := from.Scenario(sample.Train, number, uint64(random.Uint32()>>1))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		l := evidence.Line{Codes: x.Codes, Source: source, Origin: evidence.Synthetic, Weight: evidence.MicroUnits, Rows: int64(max(1, group))}
 		if source == space.SourceMixture {
 			l.Weight = int64(math.Round(max(1, from.Target(x.Codes)/from.Density(x.Codes)*evidence.MicroUnits)))
@@ -94,6 +98,7 @@ func (g *ground) rows(t testing.TB, random *rand.Rand, n, m, group int) *evidenc
 		if group > 0 {
 			l.Group = uint32(e.Len() + 1)
 		}
+
 		p := g.fails(x.Codes)
 		together := random.Float64() < p
 		for range l.Rows {
@@ -107,9 +112,11 @@ func (g *ground) rows(t testing.TB, random *rand.Rand, n, m, group int) *evidenc
 		}
 		e.Append(l)
 	}
+
 	for range n {
 		draw(target, space.SourceTarget)
 	}
+
 	for range m {
 		draw(g.made, space.SourceMixture)
 	}
@@ -138,6 +145,7 @@ func TestYieldCoverage(t *testing.T) {
 			return p
 		}
 	}
+
 	for name, x := range map[string]struct {
 		ground
 		n, m, group int
@@ -168,11 +176,13 @@ func TestYieldCoverage(t *testing.T) {
 				if o.pools[0].rows.Used != e.TotalRows() {
 					t.Fatalf("used %+v of %d", o.pools[0].rows, e.TotalRows())
 				}
+
 				y, err := o.Yield(0, x.candidate)
 				if err != nil {
 					refused++
 					continue
 				}
+
 				z, err := o.Yield(0, x.made)
 				if err != nil {
 					t.Fatal(err)
@@ -183,10 +193,12 @@ func TestYieldCoverage(t *testing.T) {
 				if d := y.Above(z); d.Lower <= truth-before && truth-before <= d.Upper {
 					heldDiff++
 				}
+
 				for _, k := range y.Slices {
 					if k.Rate == nil {
 						continue
 					}
+
 					slicesSeen++
 					part := mixtureOf(t, s, .2)
 					if len(k.Slice) > 0 {
@@ -196,9 +208,11 @@ func TestYieldCoverage(t *testing.T) {
 						heldSlice++
 					}
 				}
+
 				width += y.Rate.Upper - y.Rate.Lower
 				ess += y.Effective
 				mse += (y.Rate.Expected - truth) * (y.Rate.Expected - truth)
+
 				p := &o.pools[0]
 				sw, swe := 0.0, 0.0
 				for i := range p.lines {
@@ -209,9 +223,11 @@ func TestYieldCoverage(t *testing.T) {
 				}
 				mseSnips += (swe/sw - truth) * (swe/sw - truth)
 			}
+
 			if refused > 0 {
 				t.Errorf("%d of %d refused", refused, runs)
 			}
+
 			for _, x := range []struct {
 				what        string
 				held, tried int
@@ -223,6 +239,7 @@ func TestYieldCoverage(t *testing.T) {
 					t.Errorf("the 95%% interval of a %s holds the truth in %.1f%% of runs", x.what, 100*rate)
 				}
 			}
+
 			// The stratified estimate is no worse than the plain one (here: rare failures,
 			// by a fortieth), and up to twice as good.
 			if ours, plain := math.Sqrt(mse/float64(runs)), math.Sqrt(mseSnips/float64(runs)); ours > 1.05*plain {
@@ -233,6 +250,7 @@ func TestYieldCoverage(t *testing.T) {
 				float64(heldDiff)/n, float64(heldSlice)/float64(slicesSeen), width/n, ess/n, math.Sqrt(mse/n), math.Sqrt(mseSnips/n))
 		})
 	}
+
 	for what := range held {
 		// All shapes together tell it to about a point, and whether intervals are too wide.
 		if rate := float64(held[what]) / float64(tried[what]); rate < .93 || rate > .98 {

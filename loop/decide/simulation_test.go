@@ -41,6 +41,7 @@ func TestReplayOfTheSamePolicy(t *testing.T) {
 	t.Parallel()
 	s, p := skewed(4), policy()
 	p.MinimumRows = 200
+
 	ev := []*evidence.Evidence{nil,
 		sized(t, s, 3000, .05, map[string]float64{"a=z b=y": .8, "c=z": .3}),
 		sized(t, s, 2900, .05, map[string]float64{"a=z b=y": .5, "c=z": .3}),
@@ -57,6 +58,7 @@ func TestReplayOfTheSamePolicy(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		rounds, err := chain.Decide(views, space.Budget{Campaign: "c", Number: n + 1, Train: 1500})
 		if err != nil {
 			t.Fatal(err)
@@ -64,11 +66,13 @@ func TestReplayOfTheSamePolicy(t *testing.T) {
 		if !bytes.Equal(rounds[0].Canonical(), actual[n].Canonical()) {
 			t.Fatalf("round %d, replayed, differs from what was decided", n+1)
 		}
+
 		chain.Last = rounds[:1]
 		if err := m.Add(outcomes, nil, rounds, append([]*space.Round{actual[n]}, rounds[1:]...)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	boosted := 0
 	for _, r := range m.Rounds {
 		one, _ := json.Marshal(r.Candidate)
@@ -77,12 +81,14 @@ func TestReplayOfTheSamePolicy(t *testing.T) {
 		if r.KL > 1e-12 || r.Beyond != 0 || !bytes.Equal(one, other) {
 			t.Errorf("round %d: %s is not %s; KL %v, beyond %v", r.Number, one, other, r.KL, r.Beyond)
 		}
+
 		for _, y := range r.Yields {
 			if y.Refused != nil || y.Above == nil || math.Abs(y.Above.Upper-y.Above.Lower) > 1e-9 {
 				t.Errorf("round %d: the two yields are the same, but the difference is %+v (%v)", r.Number, y.Above, y.Refused)
 			}
 		}
 	}
+
 	if boosted == 0 {
 		t.Error("no round boosts a slice: nothing was tested")
 	}
@@ -105,6 +111,7 @@ func TestSimulatedRoundsDampNothing(t *testing.T) {
 	if damped := next(last[0], 2).Memory.Slices[0].Damping; damped >= 1 {
 		t.Fatalf("damping is %v of a slice that did not get better: nothing was tested", damped)
 	}
+
 	chain := Chain{Space: s, Policy: p, Seed: 7, Last: last}
 	for number := 2; number < 6; number++ {
 		rounds, err := chain.Decide(e.Views(), space.Budget{Campaign: "c", Number: number, Train: 1500})
@@ -127,6 +134,7 @@ func TestProfileCountsSamples(t *testing.T) {
 		if err != nil {
 			return // no mixture, no profile
 		}
+
 		// A sample takes 10 ms, because every other attempt is rejected, and three times as long in the first slice.
 		made := []evidence.Made{{Accepted: 10, Rejected: 10, Millis: 50}}
 		for _, c := range r.Components {
@@ -134,6 +142,7 @@ func TestProfileCountsSamples(t *testing.T) {
 				made = append(made, evidence.Made{Slice: c.Slice, Accepted: 10, Millis: 300})
 			}
 		}
+
 		m := NewSimulation(s)
 		if err := m.Add(nil, made, []*space.Round{&r}, []*space.Round{&r}); err != nil {
 			t.Fatal(err)
@@ -142,11 +151,13 @@ func TestProfileCountsSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := m.Rounds[0].Candidate
 		levels, spent, total := make([][]float64, len(s.Factors)), make([][]float64, len(s.Factors)), 0.0
 		for f := range levels {
 			levels[f], spent[f] = make([]float64, len(s.Factors[f].Levels)), make([]float64, len(s.Factors[f].Levels))
 		}
+
 		type pair struct{ f, l, g, k int }
 		pairs := map[pair]int{}
 		in := make([]float64, len(got.Slices))
@@ -155,15 +166,18 @@ func TestProfileCountsSamples(t *testing.T) {
 			if len(made) > 1 && c.Slice.Equal(made[1].Slice) {
 				seconds = .03
 			}
+
 			for index := range c.Quota {
 				if c.Domain != sample.Train {
 					continue
 				}
+
 				total += seconds
 				x, err := sampler.Scenario(sample.Train, c.Number, index)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for f, code := range x.Codes {
 					if !code.IsLevel() {
 						continue
@@ -176,6 +190,7 @@ func TestProfileCountsSamples(t *testing.T) {
 						}
 					}
 				}
+
 				for i := range got.Slices {
 					if got.Slices[i].Slice.Matches(x.Codes) {
 						in[i]++
@@ -183,6 +198,7 @@ func TestProfileCountsSamples(t *testing.T) {
 				}
 			}
 		}
+
 		for f := range levels {
 			if !slices.Equal(levels[f], got.Levels[f]) {
 				t.Fatalf("factor %d: %v samples by level, counted %v", f, got.Levels[f], levels[f])
@@ -193,25 +209,30 @@ func TestProfileCountsSamples(t *testing.T) {
 				}
 			}
 		}
+
 		if math.Abs(got.Seconds-total) > 1e-9 {
 			t.Fatalf("%v seconds, counted %v", got.Seconds, total)
 		}
+
 		for _, of := range got.Slices {
 			if want := .01 * float64(of.Quota); len(made) > 1 && of.Slice.Equal(made[1].Slice) && math.Abs(of.Seconds-3*want) > 1e-9 {
 				t.Fatalf("%v takes %v seconds, not %v", of.Slice, of.Seconds, 3*want)
 			}
 		}
+
 		for i := range in {
 			if in[i] != got.Slices[i].Samples {
 				t.Fatalf("slice %v: %v samples, counted %v", got.Slices[i].Slice, got.Slices[i].Samples, in[i])
 			}
 		}
+
 		covered := 0
 		for _, n := range pairs {
 			if n >= 5 {
 				covered++
 			}
 		}
+
 		// A pair can occur if some scenario that is allowed has it, under a base that
 		// leans all the way.
 		can := map[pair]bool{}
@@ -227,6 +248,7 @@ func TestProfileCountsSamples(t *testing.T) {
 				}
 			}
 		}
+
 		count, _, ok, err := m.Pairs()
 		if want := (Pairs{Possible: len(can), Covered: covered, Never: len(can) - len(pairs)}); err != nil || !ok || count != want {
 			t.Fatalf("pairs: %+v, counted %+v (%v)", count, want, err)
@@ -249,6 +271,7 @@ func TestRowsWithoutDensity(t *testing.T) {
 		}
 		return l
 	}
+
 	e := &evidence.Evidence{}
 	for _, l := range []evidence.Line{
 		line(space.SourceTarget, nil, 0, 0, 0), line(space.SourceTarget, nil, 0, space.Unknown, 0), line(space.SourceProbe, nil, 0, 0, 1),
@@ -258,15 +281,18 @@ func TestRowsWithoutDensity(t *testing.T) {
 	} {
 		e.Append(l)
 	}
+
 	e.Sort()
 	o, err := NewOffPolicy(s, e, []*space.Sampler{older, newer})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &o.pools[0]
 	if want := (YieldRows{Used: 4, Unknown: 1, Unplaced: 1, Probes: 1}); p.rows != want || p.rows.Total() != 7 {
 		t.Errorf("%+v, want %+v", p.rows, want)
 	}
+
 	// The pool's density is that of one row of the target, one of the older and two of
 	// the newer mixture.
 	for _, l := range p.lines {
@@ -319,14 +345,17 @@ func TestYieldIsAProbability(t *testing.T) {
 		if err != nil {
 			return
 		}
+
 		o, err := NewOffPolicy(s, e, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		m := NewSimulation(s)
 		if err := m.Add(o, nil, rounds, rounds); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, y := range m.Rounds[0].Yields {
 			if y.Refused != nil {
 				continue
@@ -338,6 +367,7 @@ func TestYieldIsAProbability(t *testing.T) {
 			}
 		}
 	})
+
 	if estimated == 0 {
 		t.Error("everything was refused: nothing was tested")
 	}
@@ -353,12 +383,14 @@ func TestViews(t *testing.T) {
 		if len(views) != evidence.MaxFolds+1 || views[0] != e {
 			t.Fatalf("%d views", len(views))
 		}
+
 		newest, rows, failures := int64(0), int64(0), int64(0)
 		for i := range e.Len() {
 			if e.Age[i] == 0 {
 				newest += e.Rows[i]
 			}
 		}
+
 		for _, v := range views[1:] {
 			if err := v.Validate(s); err != nil {
 				t.Fatal(err)
@@ -371,6 +403,7 @@ func TestViews(t *testing.T) {
 				failures -= v.Failures[i]
 			}
 		}
+
 		for i := range e.Len() {
 			if e.Age[i] == 0 {
 				failures -= e.Failures[i]

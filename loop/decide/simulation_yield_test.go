@@ -25,9 +25,11 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 		}
 		return .1
 	}}
+
 	random := rand.New(rand.NewPCG(3, 4))
 	p := policy()
 	p.MinimumRows = 500
+
 	runs := looptest.Effort(90, 150)
 	one := 1 / float64(runs)
 	var held, naive, difference, bias, flattered float64
@@ -38,6 +40,7 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		mixtures, err := NewSimulation(s).samplers(rounds)
 		if err != nil {
 			t.Fatal(err)
@@ -46,6 +49,7 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		y, err := o.Yield(0, mixtures[0], mixtures[1:]...)
 		if err != nil {
 			t.Fatal(err)
@@ -54,10 +58,12 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		made, err := o.Yield(0, g.made)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		truth := expect(s, mixtures[0].Density, g.fails)
 		before := expect(s, g.made.Density, g.fails)
 		count := func(in *float64, of evidence.Interval, truth float64) {
@@ -71,6 +77,7 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 		bias += (y.Rate.Expected - truth) * one
 		flattered += (plain.Rate.Expected - truth) * one
 	}
+
 	t.Logf("held %.3f, difference %.3f, bias %+.4f; uncorrected %.3f, %+.4f", held, difference, bias, naive, flattered)
 	if held < .9 || difference < .9 || math.Abs(bias) > flattered/3 {
 		t.Errorf("the 95%% interval of a yield holds the truth in %.1f%% of runs, of a difference in %.1f%%; the bias is %.4f, and %.4f without a correction",

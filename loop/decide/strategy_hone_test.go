@@ -20,6 +20,7 @@ func demoEvidence(t testing.TB, s *space.Space) (rows []evidence.Line) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	e, err := evidence.DecodeEvidence(object)
 	if err != nil {
 		t.Fatal(err)
@@ -27,6 +28,7 @@ func demoEvidence(t testing.TB, s *space.Space) (rows []evidence.Line) {
 	if err := e.Validate(s); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range e.Len() {
 		l := evidence.LineAt(&e, i)
 		for range l.Rows {
@@ -51,15 +53,18 @@ func TestNullEvidenceBoostsNothing(t *testing.T) {
 				j := int(sample.Mix64(uint64(n)<<32|uint64(i)) % uint64(i+1))
 				order[i], order[j] = order[j], i
 			}
+
 			e := &evidence.Evidence{}
 			fails := make([]int64, len(rows))
 			for _, i := range order[:int(math.Round(rate*float64(len(rows))))] {
 				fails[i] = 1
 			}
+
 			for i, l := range rows {
 				l.Failures = fails[i]
 				e.Append(l)
 			}
+
 			e.Sort()
 			r, err := Decide(s, policy(), nil, e, space.Budget{Campaign: "null", Number: 1, Train: 1500}, 1)
 			if err != nil {
@@ -70,6 +75,7 @@ func TestNullEvidenceBoostsNothing(t *testing.T) {
 				slices += found
 			}
 		}
+
 		t.Logf("failure rate %v: %d of %d decisions boosted %d slices", rate, boosted, permutations, slices)
 		if float64(boosted) > .05*float64(permutations) {
 			t.Errorf("failure rate %v: %d of %d decisions boosted something", rate, boosted, permutations)

@@ -24,6 +24,7 @@ func TestStrategiesKeepThePromises(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
 				s, p := looptest.DrawValid(t, 4, 4), drawPolicy(t)
 				p.Strategy = name
+
 				var previous *space.Round
 				for number := 1; number <= 3; number++ {
 					e := drawEvidence(t, s, 200)
@@ -34,6 +35,7 @@ func TestStrategiesKeepThePromises(t *testing.T) {
 							e.Source[i] = space.SourceProbe
 						}
 					}
+
 					e.Sort()
 					b := drawBudget(t, s, number)
 					r, err := Decide(s, p, previous, e, b, 42)
@@ -43,6 +45,7 @@ func TestStrategiesKeepThePromises(t *testing.T) {
 						}
 						return
 					}
+
 					checkRound(t, s, p, previous, &r, b)
 					again, err := Decide(s, p, previous, e, b, 42)
 					if err != nil || again.Digest() != r.Digest() {
@@ -63,6 +66,7 @@ func by(t *testing.T, strategy string, s *space.Space, e *evidence.Evidence, rou
 	p := policy()
 	p.Strategy = strategy
 	p.Shares.TrustRegion = 100 // as far as the strategy wants
+
 	var out []space.Round
 	var previous *space.Round
 	for number := 1; number <= rounds; number++ {
@@ -84,6 +88,7 @@ func levelShare(t *testing.T, s *space.Space, r *space.Round, factor, level stri
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f := s.Factor(factor)
 	has, total := 0.0, 0.0
 	for _, c := range r.Components {
@@ -98,6 +103,7 @@ func levelShare(t *testing.T, s *space.Space, r *space.Round, factor, level stri
 			}
 		}
 	}
+
 	return has / total
 }
 
@@ -140,6 +146,7 @@ func TestFailure(t *testing.T) {
 	if tilted[day] >= tilted[low] || !strings.Contains(strings.Join(r.Notes, " "), "light=low is raised most") {
 		t.Errorf("day %v, low %v; %q", tilted[day], tilted[low], r.Notes)
 	}
+
 	// The same failures, seen where low light was evaluated four times as often.
 	often := &evidence.Evidence{}
 	for i := range e.Len() {
@@ -149,6 +156,7 @@ func TestFailure(t *testing.T) {
 		}
 		often.Append(l)
 	}
+
 	often.Sort()
 	again := by(t, StrategyFailure, s, often, 1)[0]
 	for g := range s.Factors {
@@ -166,6 +174,7 @@ func TestLearnability(t *testing.T) {
 	half := looptest.Slice(t, s, "background", "metal", "light", "low")
 	always := looptest.Slice(t, s, "background", "stripes", "light", "glare")
 	e := sized(t, s, 5000, .02, map[string]float64{"background=metal light=low": .5, "background=stripes light=glare": 1})
+
 	rounds := by(t, StrategyLearnability, s, e, 3)
 	for _, r := range rounds {
 		best, replays := boostOf(&r, half), 0
@@ -177,6 +186,7 @@ func TestLearnability(t *testing.T) {
 				}
 			}
 		}
+
 		if replays < 10 || replays > maxReplayedPairs || boostOf(&r, always) != nil && boostOf(&r, always).Reason.Value > best.Reason.Value/4 {
 			t.Errorf("%d pairs are replayed; always failing: %+v", replays, boostOf(&r, always))
 		}
@@ -184,10 +194,12 @@ func TestLearnability(t *testing.T) {
 			t.Errorf("score %v, want %v", best.Reason.Value, want)
 		}
 	}
+
 	memory := rounds[2].Memory.Scores
 	if len(memory) == 0 || !slices.IsSortedFunc(memory, func(a, b space.Scored) int { return space.CompareSlices(a.Slice, b.Slice) }) {
 		t.Errorf("memory %+v", memory)
 	}
+
 	// A pair that ranks below all that are replayed, and was drawn 1000 rounds ago.
 	stale := rounds[2]
 	stale.Memory.Scores = []space.Scored{{Slice: looptest.Slice(t, s, "shape", "disc", "scale", "near"), Round: 1}}
@@ -214,6 +226,7 @@ func TestPairs(t *testing.T) {
 		if shown == nil {
 			return
 		}
+
 		want := map[string]float64{}
 		for i := range e.Len() {
 			for f := range s.Factors {
@@ -224,15 +237,18 @@ func TestPairs(t *testing.T) {
 				}
 			}
 		}
+
 		got := shown.pairs(s, 0)
 		if len(got) != len(want) {
 			t.Fatalf("%d pairs, want %d", len(got), len(want))
 		}
+
 		for _, p := range got {
 			if !looptest.Near(p.observed.weight, want[s.Describe(p.slice)]) {
 				t.Fatalf("%s: %v, want %v", s.Describe(p.slice), p.observed.weight, want[s.Describe(p.slice)])
 			}
 		}
+
 		for f := range s.Factors {
 			for g := f + 1; g < len(s.Factors); g++ {
 				columns := len(s.Factors[g].Levels)
@@ -255,22 +271,26 @@ func TestDoReMi(t *testing.T) {
 	low := s.Factors[f].Level("low")
 	e := sized(t, s, 6000, .05, map[string]float64{"light=low": .8})
 	rounds := by(t, StrategyDoReMi, s, e, 3)
+
 	// exp(η·n·excess) against levels that do not exceed, but for the smoothing.
 	rate := rounds[0].Memory.Scores
 	at := slices.IndexFunc(rate, func(x space.Scored) bool { return x.Slice.Equal(space.Slice{{Factor: f, Level: low}}) })
 	if at < 0 || rate[at].Value < .5 || rate[at].Value > .8 {
 		t.Fatalf("steps %+v", rate)
 	}
+
 	odds := func(r *space.Round) float64 {
 		day := s.Factors[f].Level("day")
 		tilted, base := s.Shares(r.Curriculum)[f], s.Shares(r.Base)[f]
 		return math.Log(tilted[low] / base[low] / (tilted[day] / base[day]))
 	}
+
 	for i, r := range rounds {
 		if want := rate[at].Value * float64(i+1); math.Abs(odds(&r)-want) > .01 {
 			t.Errorf("round %d: log odds %v, want %v", i+1, odds(&r), want)
 		}
 	}
+
 	other := rounds[2]
 	other.Strategy = StrategyODM
 	p := policy()
@@ -298,6 +318,7 @@ func TestODM(t *testing.T) {
 	if last[low] < 1.05/levels {
 		t.Errorf("the twelfth round has %v of what pays, the first %v", last[low], first[low])
 	}
+
 	for turns, want := range map[float64]float64{1: .25, 5: .25, 100: math.Sqrt(math.Log(4) / 400)} {
 		arms := odmProbabilities([][]float64{{0, 0, 0, 1e9}}, turns)[0]
 		if !looptest.Near(arms[0], want) || !looptest.Near(arms[0]+arms[1]+arms[2]+arms[3], 1) {

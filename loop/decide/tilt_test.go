@@ -24,6 +24,7 @@ func scored(t rapid.TB, s *space.Space, n int, seed uint64, score func(codes []s
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	random := rand.New(rand.NewPCG(seed, 1))
 	scores := evidence.SampleScores{Model: "m@1", Scored: int64(n), Codes: make([][]space.Code, len(s.Factors))}
 	for _, x := range scenarios {
@@ -32,6 +33,7 @@ func scored(t rapid.TB, s *space.Space, n int, seed uint64, score func(codes []s
 		}
 		scores.Values = append(scores.Values, score(x.Codes)+random.NormFloat64())
 	}
+
 	scores.Sort()
 	return &evidence.Evidence{Scores: []evidence.SampleScores{scores}}
 }
@@ -62,6 +64,7 @@ func drawnShare(t testing.TB, s *space.Space, r *space.Round, slice space.Slice)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := 0
 	for _, c := range r.Components {
 		for i := uint64(0); i < c.Quota && c.Domain == sample.Train; i++ {
@@ -93,6 +96,7 @@ func TestScoresTiltWithinClasses(t *testing.T) {
 		if r.Tilt == nil || r.Tilt.By == nil || r.Evidence.IsZero() {
 			t.Fatalf("quota_by %q: %s", quotaBy, r.Canonical())
 		}
+
 		for _, c := range []struct {
 			slice     []string
 			low, high float64
@@ -120,6 +124,7 @@ func TestTiltFollowsRanksAtOnce(t *testing.T) {
 	for i, v := range e.Scores[0].Values {
 		e.Scores[0].Values[i] = 1e9 * math.Exp(3*v)
 	}
+
 	p.Shares.TrustRegion = 1e-3
 	bound := nextRound(t, s, p, nextRound(t, s, p, nil, nil, "class"), e, "class")
 	own := looptest.Slice(t, s, "class", "2", "font", "2")
@@ -140,6 +145,7 @@ func TestNoiseIsNotTilted(t *testing.T) {
 			noted(t, r, "permutation test")
 		}
 	}
+
 	if tilted > 6 {
 		t.Errorf("%d of 200 rounds were tilted by noise", tilted)
 	}
@@ -213,6 +219,7 @@ func TestTenThousandLevels(t *testing.T) {
 	if own := drawnShare(t, s, r, looptest.Slice(t, s, "class", "2", "font", "2")); own < .15 || len(r.Canonical()) > 1<<20 {
 		t.Errorf("the class's own font has %v; the round has %d bytes", own, len(r.Canonical()))
 	}
+
 	for _, l := range r.Tilt.Levels(s, r.Base) {
 		if l.Factor == 3 && l.To > 3*l.From {
 			t.Fatalf("%+v", l)
@@ -229,6 +236,7 @@ func TestTiltKeepsStickyBlocks(t *testing.T) {
 	if err != nil || r.Tilt == nil || r.Tilt.By == nil {
 		t.Fatal(err, r.Tilt)
 	}
+
 	for i := range uint64(400) {
 		x, _ := sampler.Scenario(sample.Train, 0, i)
 		if first, _ := sampler.Scenario(sample.Train, 0, i/8*8); x.Codes[2] != first.Codes[2] {
@@ -260,10 +268,12 @@ func checkDensity(t rapid.TB, s *space.Space, r *space.Round) {
 	for i := range big.Components {
 		big.Components[i].Quota = big.Components[i].Share + 100 // so that no component is drawn
 	}
+
 	sampler, err := space.NewSampler(s, &big)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	levels := s.EachLevel()
 	total, shares := 0.0, make([]float64, len(levels))
 	for _, x := range looptest.Enumerate(s, r.Base) {
@@ -278,10 +288,12 @@ func checkDensity(t rapid.TB, s *space.Space, r *space.Round) {
 			}
 		}
 	}
+
 	requested, err := sampler.Requested(levels)
 	if err != nil || math.Abs(total-1) > 1e-6 {
 		t.Fatalf("the density sums to %v (%v): %s", total, err, r.Canonical())
 	}
+
 	for i := range levels {
 		if math.Abs(requested[i]/space.Whole-shares[i]) > 1e-4 {
 			t.Fatalf("%s is requested with %v, and has the density %v", s.Describe(levels[i]), requested[i]/space.Whole, shares[i])

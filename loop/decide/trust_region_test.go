@@ -21,6 +21,7 @@ func TestTrustRegionBindsAndIsUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	held := 0
 	share := func(r *space.Round) float64 {
 		if c := boostOf(r, space.Slice{{Factor: 0, Level: 59}}); c != nil {
@@ -28,11 +29,13 @@ func TestTrustRegionBindsAndIsUsed(t *testing.T) {
 		}
 		return 0
 	}
+
 	for number := 2; number <= 20; number++ {
 		e := bad
 		if number > 10 {
 			e = good
 		}
+
 		r, err := Decide(s, p, &previous, e, space.Budget{Campaign: "c", Number: number, Train: 1500}, 1)
 		if err != nil {
 			t.Fatal(err)
@@ -41,12 +44,14 @@ func TestTrustRegionBindsAndIsUsed(t *testing.T) {
 		if kl > 1.02*.02 {
 			t.Errorf("round %d: divergence %v", number, kl)
 		}
+
 		if r.Step < 1 {
 			held++
 			if math.Abs(kl-.02) > .0005 {
 				t.Errorf("round %d: a step of %v uses %v of .02", number, r.Step, kl)
 			}
 		}
+
 		switch {
 		case number == 2 && !(share(&r) > .01 && share(&r) < .1):
 			t.Errorf("the first step goes to %v", share(&r))
@@ -57,6 +62,7 @@ func TestTrustRegionBindsAndIsUsed(t *testing.T) {
 		}
 		previous = r
 	}
+
 	if held < 4 {
 		t.Errorf("the trust region held %d steps back", held)
 	}
@@ -75,6 +81,7 @@ func TestDivergenceEqualsAnEnumeration(t *testing.T) {
 	for i := range slices {
 		slices[i].over = space.OverBase
 	}
+
 	tilting := append([]mixturePart{}, slices...)
 	tilting = append(tilting, mixturePart{over: space.OverCurriculum})
 	for name, test := range map[string]struct {
@@ -91,6 +98,7 @@ func TestDivergenceEqualsAnEnumeration(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		round := func(m mixture) *space.Round {
 			r := *r
 			r.Components, r.Curriculum = nil, m.curriculum
@@ -123,6 +131,7 @@ func TestStepIsCertified(t *testing.T) {
 	for i := range parts {
 		parts[i].over = space.OverBase
 	}
+
 	from, to := mixture{shares: []float64{.8, .15, .05, 0}}, mixture{shares: []float64{.4, .05, .25, .3}}
 	r := &space.Round{Number: 1, Seed: 3, Base: space.BaseMarginals(s, .2), Target: space.TargetMarginals(s), Components: []space.Component{{}}}
 	d := decision{space: s, policy: p, round: r, feasibility: space.NewFeasibility(s)}
@@ -130,16 +139,19 @@ func TestStepIsCertified(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all, err := k.divergence(to)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, part := range []float64{.9, .5, .1, .01} {
 		p.Shares.TrustRegion = part * all
 		certified := mixture{shares: make([]float64, len(parts))}
 		for i := range parts {
 			certified.shares[i] = (1-part)*from.shares[i] + part*to.shares[i]
 		}
+
 		if kl, err := k.divergence(certified); err != nil || kl > p.Shares.TrustRegion {
 			t.Errorf("the certified step of %v diverges by %v of %v (%v)", part, kl, p.Shares.TrustRegion, err)
 		}

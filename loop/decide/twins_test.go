@@ -35,12 +35,14 @@ func TestTwinTest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	probed := slices.ContainsFunc(first.Components, func(c space.Component) bool {
 		return c.Source == space.SourceProbe && c.Slice.Equal(slice) && c.Quota == 60
 	})
 	if len(first.Twins) != 1 || first.Twins[0].Verdict != space.TwinUntested || !probed || boostOf(&first, slice) == nil {
 		t.Fatalf("%s", first.Canonical())
 	}
+
 	for _, c := range []struct {
 		source   space.Source
 		failures int64
@@ -53,6 +55,7 @@ func TestTwinTest(t *testing.T) {
 		if len(r.Twins) != 1 || r.Twins[0].Verdict != c.want || r.Twins[0].RealRate != .6 || r.Twins[0].SyntheticRate != float64(c.failures)/60 {
 			t.Fatalf("%+v: %+v", c, r.Twins)
 		}
+
 		share := drawnShare(t, s, r, slice)
 		if c.want == space.TwinNotReproduced {
 			noted(t, r, "the generator does not reproduce this failure")
@@ -93,6 +96,7 @@ func TestTwinTestComparesRowsOfTheSameModel(t *testing.T) {
 		e.Sort()
 		return e
 	}
+
 	learned, before := evidence.Line{Codes: []space.Code{1, 0, 2, 0}, Rows: 200, Failures: 4}, evidence.Line{Codes: []space.Code{1, 0, 2, 0}, Age: 1, Rows: 60, Failures: 36}
 	if r := nextRound(t, glyphs(), policy(), nil, ev(learned), ""); len(r.Twins) > 0 {
 		t.Errorf("no model has both kinds of rows: %+v", r.Twins)
@@ -115,6 +119,7 @@ func TestFailuresAreReplayed(t *testing.T) {
 	e.Append(evidence.Line{Codes: []space.Code{1, space.Unknown, 2, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 100, Failures: 100})
 	e.Append(evidence.Line{Codes: []space.Code{3, space.Unknown, 2, space.Unknown}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 400})
 	e.Append(evidence.Line{Codes: []space.Code{space.Unknown, space.Unknown, space.Unknown, 4}, Source: space.SourceTarget, Origin: evidence.Real, Rows: 50, Failures: 50})
+
 	for _, quotaBy := range []string{"class", ""} {
 		r := nextRound(t, s, policy(), nil, e, quotaBy)
 		hard, own := drawnShare(t, s, r, looptest.Slice(t, s, "class", "1", "blur", "2")), drawnShare(t, s, r, looptest.Slice(t, s, "class", "1", "font", "1", "blur", "2"))

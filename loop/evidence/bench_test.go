@@ -20,6 +20,7 @@ func BenchmarkSort(b *testing.B) {
 		e.Weight, e.Group = append(e.Weight, MicroUnits+int64(rng.IntN(1000))), append(e.Group, 0)
 		e.Rows, e.Failures, e.Loss = append(e.Rows, 1), append(e.Failures, int64(rng.IntN(10)/9)), append(e.Loss, 0)
 	}
+
 	for b.Loop() {
 		b.StopTimer()
 		c := e

@@ -24,14 +24,17 @@ func TestEvidenceRoundTrip(t *testing.T) {
 			e.Weight[i] = rapid.Int64Range(1, MaxLineWeight).Draw(t, "weight")
 			e.Group[i] = rapid.Uint32().Draw(t, "group")
 		}
+
 		if rapid.Bool().Draw(t, "graded") {
 			e.grade()
 		}
+
 		if rapid.Bool().Draw(t, "more") {
 			e.Learned = []space.Learned{{ModelLine: "m", Task: "detect", Metric: "error", Unit: "mm", Better: space.Lower, Cap: 14.5, Importance: 2}, {Importance: 1}}
 			e.Made = []Made{{Accepted: 7, Rejected: 1, Millis: 900}, {Slice: space.Slice{{Factor: 0, Level: 1}}, Abandoned: 3},
 				{Slice: space.Slice{{Factor: 0, Level: 1, Run: 2}, {Factor: 3, Level: space.MaxLevels - 2, Run: 1}}, Accepted: 2}}
 		}
+
 		back, err := DecodeEvidence(e.Encode())
 		if err != nil {
 			t.Fatal(err)
@@ -66,16 +69,19 @@ func TestSortIsCanonical(t *testing.T) {
 			}
 			lines = append(lines, l)
 		}
+
 		shuffled := &Evidence{}
 		if len(lines) > 0 {
 			for _, l := range rapid.Permutation(lines).Draw(t, "order") {
 				shuffled.Append(l)
 			}
 		}
+
 		shuffled.Sort()
 		if !bytes.Equal(shuffled.Encode(), e.Encode()) {
 			t.Fatalf("sorted to %+v, want %+v", shuffled, e)
 		}
+
 		if e.Len() > 0 {
 			if err := e.Validate(s); err != nil {
 				t.Fatal(err)
@@ -132,12 +138,14 @@ func TestEvidenceRefusals(t *testing.T) {
 		if err := e.Validate(s); err != nil {
 			t.Fatal(err)
 		}
+
 		test.spoil(e)
 		var refused *invalid.Error
 		if err := e.Validate(s); !errors.As(err, &refused) || refused.Field != test.field {
 			t.Errorf("%s: %v, want a refusal of %s", name, err, test.field)
 		}
 	}
+
 	empty := Evidence{Codes: make([][]space.Code, 300)}
 	if err := empty.Validate(s); err != nil {
 		t.Errorf("evidence without a line: %v", err)
@@ -166,6 +174,7 @@ func TestWrittenBeforeRuns(t *testing.T) {
 	if b := made(space.Predicate{Factor: 3, Level: 4, Run: 1}); !bytes.Equal(b[at:at+3], []byte{3, 0x95, 0x4e}) {
 		t.Errorf("a run is written %v", b[at:]) // 10,005: above every level
 	}
+
 	r := space.Round{Components: []space.Component{{Slice: space.Slice{{Factor: 3, Level: 4}}}}}
 	if text := string(r.Canonical()); !strings.Contains(text, `"slice":[{"factor":3,"level":4}]`) {
 		t.Errorf("a slice reads %s", text)

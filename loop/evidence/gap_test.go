@@ -27,6 +27,7 @@ func gapCounts(observed, made, evaluated [4]float64) (all []space.Represented) {
 		}
 		return p
 	}
+
 	for light := -1; light < 2; light++ {
 		for ground := -1; ground < 2; ground++ {
 			var slice space.Slice
@@ -41,6 +42,7 @@ func gapCounts(observed, made, evaluated [4]float64) (all []space.Represented) {
 			}
 		}
 	}
+
 	return all
 }
 
@@ -67,6 +69,7 @@ func TestUnderrepresented(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var names []string
 		for _, f := range found {
 			names = append(names, gapSpace().Describe(f.Slice))
@@ -91,6 +94,7 @@ func TestBreakingAndCostly(t *testing.T) {
 		e.Append(Line{Codes: codes, Source: space.SourceTarget, Origin: Real, Rows: rows, Failures: failures})
 		e.Append(Line{Codes: codes, Age: 1, Source: space.SourceTarget, Origin: Real, Rows: rows, Failures: rows}) // an older model
 	}
+
 	e.Sort()
 	survey, err := e.Breaking(sp, 0)
 	if err != nil {
@@ -102,6 +106,7 @@ func TestBreakingAndCostly(t *testing.T) {
 	if rate := survey.Findings[0].Rate; rate < .45 || rate > .55 {
 		t.Errorf("of the rows that were looked at %v fail", rate)
 	}
+
 	each, all := e.Costs(sp, 0, []space.Slice{survey.Findings[0].Slice, {{Factor: 0, Level: 1}}}, []float64{.06, .8})
 	costly := Costly(each, &all)
 	if len(costly) != 1 || costly[0].Risk != 5 || costly[0].PerThousand != 1000*.06*.5*5 {

@@ -24,12 +24,14 @@ func gloves(r *rand.Rand, s *space.Space, clips, rows int, correlation, more flo
 		if clip%3 == 0 {
 			glove, rate = space.Unknown, .2+more
 		}
+
 		together := r.Float64() < rate
 		for range rows {
 			l := Line{Codes: make([]space.Code, len(s.Factors)), Source: space.SourceMixture, Origin: Synthetic, Rows: 1, Group: uint32(clip + 1), Weight: MicroUnits * (1 + r.Int64N(2))}
 			for f := range s.Factors {
 				l.Codes[f] = space.Code(r.IntN(len(s.Factors[f].Levels)))
 			}
+
 			l.Codes[0] = glove
 			failed := r.Float64() < rate
 			if r.Float64() < math.Sqrt(correlation) {
@@ -44,6 +46,7 @@ func gloves(r *rand.Rand, s *space.Space, clips, rows int, correlation, more flo
 			e.Append(l)
 		}
 	}
+
 	e.Sort()
 	return e
 }
@@ -66,12 +69,14 @@ func TestKnownHoldsItsLevelInGroups(t *testing.T) {
 		if k.Differs {
 			told++
 		}
+
 		clear(e.Group)
 		e.Sort()
 		if e.Known(s)[0].P < .05 {
 			naive++
 		}
 	}
+
 	t.Logf("P < .05 in %d of %d null runs, without groups in %d; told in %d", below, runs, naive, told)
 	if below > runs*8/100 || told > runs*2/100 || naive < runs/3 {
 		t.Errorf("P < .05 in %d of %d null runs, without groups in %d; told in %d", below, runs, naive, told)
@@ -95,6 +100,7 @@ func TestKnownIsItsFormula(t *testing.T) {
 	if want := math.Erfc(z / math.Sqrt2); math.Abs(k.P-want) > 1e-12 || k.Rows != 500 || k.Known != 400 || k.Rate != .1 || k.Unknown != .18 || k.Differs {
 		t.Errorf("%+v, want P=%v", k, want)
 	}
+
 	for f := 1; f < len(s.Factors); f++ {
 		if k := e.Known(s)[f]; k.Known != k.Rows || k.P != 1 || k.Differs {
 			t.Errorf("a factor that is always known: %+v", k)
@@ -107,6 +113,7 @@ func TestKnownIsItsFormula(t *testing.T) {
 func TestKnownSentence(t *testing.T) {
 	s := looptest.Shapes()
 	r := rand.New(rand.NewPCG(7, 8))
+
 	e := gloves(r, s, 3000, 1, 0, .2)
 	name := s.Factors[0].Name
 	for _, x := range []struct {
@@ -125,6 +132,7 @@ func TestKnownSentence(t *testing.T) {
 			t.Errorf("%+v\nwant %s", k, x.want)
 		}
 	}
+
 	if text := (&space.Learned{}).Describe(); text != "correctness" {
 		t.Error(text)
 	}
@@ -139,14 +147,17 @@ func TestKnownOfAnything(t *testing.T) {
 			e.Weight[i] = rapid.Int64Range(1, MaxLineWeight).Draw(t, "weight")
 			e.Group[i] = rapid.Uint32Range(0, 3).Draw(t, "group")
 		}
+
 		if rapid.Bool().Draw(t, "graded") {
 			e.grade()
 		}
+
 		e.Sort()
 		all := e.Known(s)
 		if e.Len() > 0 && len(all) != len(s.Factors) {
 			t.Fatalf("%d reports of %d factors", len(all), len(s.Factors))
 		}
+
 		for f, k := range all {
 			if !(k.P >= 0 && k.P <= 1 && k.Rate >= 0 && k.Rate <= 1+1e-9 && k.Unknown >= 0 && k.Unknown <= 1+1e-9) || k.Known < 0 || k.Known > k.Rows || k.Factor != f {
 				t.Fatalf("%+v", k)

@@ -15,9 +15,11 @@ func TestInDeployment(t *testing.T) {
 	add := func(code space.Code, source space.Source, weight float64, group uint32, rows, failures int64) {
 		e.Append(Line{Codes: []space.Code{0, code}, Source: source, Origin: Synthetic, Weight: int64(weight * MicroUnits), Group: group, Rows: rows, Failures: failures})
 	}
+
 	// Deployment: a tenth is bad and fails half, the rest fails one in twenty.
 	add(0, space.SourceTarget, 1, 0, 100, 50)
 	add(1, space.SourceTarget, 1, 0, 900, 45)
+
 	// The mixture: nine tenths are bad.
 	add(0, space.SourceMixture, 1./9, 0, 900, 450)
 	add(1, space.SourceMixture, 9, 0, 100, 5)
@@ -28,6 +30,7 @@ func TestInDeployment(t *testing.T) {
 	if want := (1000*.095 + mixture*.095) / (1000 + mixture); math.Abs(got.Rate-want) > 1e-6 || math.Abs(got.Effective-1000-mixture) > .1 {
 		t.Errorf("%+v, want %v of %v", got, want, 1000+mixture)
 	}
+
 	// In the bad part all weigh the same, and none of the 900 rows is lost.
 	if got := e.InDeployment(space.Slice{{Factor: 1, Level: 0}}, 0, 0); math.Abs(got.Rate-.5) > 1e-6 || math.Abs(got.Effective-1000) > .1 {
 		t.Errorf("the bad part: %+v", got)
@@ -35,6 +38,7 @@ func TestInDeployment(t *testing.T) {
 	if got := e.InDeployment(space.Slice{{Factor: 1, Level: 7}}, 0, 0); got != (Proportion{}) {
 		t.Errorf("no row: %+v", got)
 	}
+
 	clips := &Evidence{}
 	for g := range uint32(20) {
 		clips.Append(Line{Codes: []space.Code{0}, Source: space.SourceTarget, Origin: Real, Group: g + 1, Rows: 10, Failures: int64(g % 2 * 10)})
@@ -69,6 +73,7 @@ func TestGroupedRateCoverage(t *testing.T) {
 			}
 			return g.Rate()
 		}
+
 		// A row fails with its group in 3 of 10 cases, or by itself.
 		truth := func(p float64) float64 { return .3*p + p - .3*p*p }
 		const runs = 500
@@ -82,10 +87,12 @@ func TestGroupedRateCoverage(t *testing.T) {
 				difference++
 			}
 		}
+
 		if held < 465 || held > 490 || difference < 465 || difference > 490 {
 			t.Errorf("%d groups of up to %d rows that fail %v: %d of %d intervals hold the truth, and %d of differences", x.groups, x.size, x.p, held, runs, difference)
 		}
 	}
+
 	if (Grouped{}).Rate() != (Interval{Upper: 1}) {
 		t.Error("no row says something")
 	}

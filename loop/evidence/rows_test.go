@@ -21,6 +21,7 @@ func TestEvidenceOfRows(t *testing.T) {
 			levels = append(levels, len(s.Factors[f].Levels))
 			numbers = append(numbers, levels[f]+2)
 		}
+
 		var words int
 		rows.Places, words = PlaceCodes(numbers)
 		rows.Codes = make([][]uint64, words)
@@ -34,29 +35,35 @@ func TestEvidenceOfRows(t *testing.T) {
 				l.Group = rapid.SampledFrom([]uint32{0, 1, 1 << 31}).Draw(t, "group")
 				rows.Group = append(rows.Group, l.Group)
 			}
+
 			if alone {
 				l.Rows, l.Failures = 1, min(1, l.Failures)
 			} else {
 				rows.Rows = append(rows.Rows, l.Rows)
 			}
+
 			if lossless {
 				l.Loss = 0
 			} else {
 				rows.Loss = append(rows.Loss, l.Loss)
 			}
+
 			got.Append(l)
 			source, origin := uint8(0), uint8(0)
 			for rows.Sources[source] != l.Source {
 				source++
 			}
+
 			if l.Origin == Synthetic {
 				origin = 1
 			}
+
 			rows.Kinds = append(rows.Kinds, KindOf(l.From, l.Age, source, origin, l.Weight))
 			rows.Failures = append(rows.Failures, l.Failures)
 			for word := range rows.Codes {
 				rows.Codes[word] = append(rows.Codes[word], 0)
 			}
+
 			for f, code := range l.Codes {
 				number := uint64(code)
 				if !code.IsLevel() {
@@ -65,6 +72,7 @@ func TestEvidenceOfRows(t *testing.T) {
 				rows.Codes[rows.Places[f].Word][i] |= number << rows.Places[f].Shift
 			}
 		}
+
 		if want.Len() == 0 {
 			return
 		}
@@ -90,12 +98,15 @@ func TestSortOfMany(t *testing.T) {
 			}
 			e.Append(l)
 		}
+
 		for i := range e.Len() {
 			back.Append(LineAt(&e, e.Len()-1-i))
 		}
+
 		rows := e.TotalRows()
 		e.Sort()
 		back.Sort()
+
 		for i := range e.Len() {
 			if i > 0 && e.compare(i-1, i) >= 0 {
 				t.Fatalf("line %d is out of order", i)

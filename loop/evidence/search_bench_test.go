@@ -16,6 +16,7 @@ func BenchmarkCover(b *testing.B) {
 	for i := range effects {
 		effects[i] = .3 * rng.NormFloat64()
 	}
+
 	r := clips(rng, 30_000, 1, 13, 8, func(codes []space.Code, _ float64) float64 {
 		x := -2.
 		for f, code := range codes {
@@ -24,12 +25,14 @@ func BenchmarkCover(b *testing.B) {
 		return bernoulli(rng, 1/(1+math.Exp(-x)))
 	})
 	r.Group = nil
+
 	for name, shrinks := range map[string]bool{"by standard score": false, "by what to expect": true} {
 		b.Run(name, func(b *testing.B) {
 			c, err := r.Count(DefaultSearch())
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			c.counter.shrinks, c.counter.restorable = shrinks, true
 			found := len(c.counter.Cover(restFailsLess, nil))
 			c.counter.restore()

@@ -28,9 +28,11 @@ func drawRows(t *rapid.T) *Rows {
 			r.Error[i] = rng.ExpFloat64()
 		}
 	}
+
 	if factors > 2 && rapid.Bool().Draw(t, "repeat") {
 		copy(r.Codes[1], r.Codes[0])
 	}
+
 	for _, column := range r.Codes {
 		for i := range column {
 			if rng.IntN(20) == 0 {
@@ -38,6 +40,7 @@ func drawRows(t *rapid.T) *Rows {
 			}
 		}
 	}
+
 	// In no order of groups.
 	rng.Shuffle(len(r.Error), func(i, j int) {
 		for _, column := range r.Codes {
@@ -46,6 +49,7 @@ func drawRows(t *rapid.T) *Rows {
 		r.Error[i], r.Error[j] = r.Error[j], r.Error[i]
 		r.Group[i], r.Group[j] = r.Group[j], r.Group[i]
 	})
+
 	if rapid.Bool().Draw(t, "alone") {
 		r.Group = nil
 	}
@@ -78,6 +82,7 @@ func (e *Evidence) outcomes(memory float64, window int) []outcome {
 			}
 		}
 	}
+
 	return out
 }
 
@@ -87,6 +92,7 @@ func drawOutcomes(t *rapid.T) (*space.Space, []outcome) {
 	r := drawRows(t)
 	rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "weights"), 0))
 	weights := rapid.SampledFrom([][]float64{{1}, {1, .5, .25}, {19. / 64, 1, 3.5}, {2}}).Draw(t, "weight")
+
 	graded := slices.ContainsFunc(r.Error, func(e float64) bool { return e != 0 && e != 1 })
 	alone := rapid.Bool().Draw(t, "some alone")
 	discounts := rapid.SampledFrom([][]float64{{1}, {1, .5}, {.25, 1, 1}}).Draw(t, "discounts")
@@ -100,6 +106,7 @@ func drawOutcomes(t *rapid.T) (*space.Space, []outcome) {
 		if graded {
 			o.err = math.Round(64*min(1, o.err/3)) / 64
 		}
+
 		for f := range r.Codes {
 			o.codes = append(o.codes, r.Codes[f][i])
 		}
@@ -108,6 +115,7 @@ func drawOutcomes(t *rapid.T) (*space.Space, []outcome) {
 		}
 		out[i] = o
 	}
+
 	return r.Space, out
 }
 
@@ -122,6 +130,7 @@ func linesOf(s *space.Space, rows []outcome, merge bool) *WeightedLines {
 		if merge {
 			key = fmt.Sprint(o.codes, o.weight, o.group, o.stratum)
 		}
+
 		if _, ok := at[key]; !ok {
 			at[key] = len(l.errors)
 			for f := range l.codes {
@@ -131,11 +140,13 @@ func linesOf(s *space.Space, rows []outcome, merge bool) *WeightedLines {
 			l.errors, l.squares = append(l.errors, 0), append(l.squares, 0)
 			l.stratum, l.discount[o.stratum] = append(l.stratum, uint16(o.stratum)), o.discount
 		}
+
 		line := at[key]
 		l.rows[line]++
 		l.errors[line] += o.err
 		l.squares[line] += o.err * o.err
 	}
+
 	if !grouped {
 		l.group = nil
 	}
@@ -167,8 +178,10 @@ func newNaive(s *space.Space, settings Search, rows []outcome, without []space.S
 			n.rows = append(n.rows, o)
 		}
 	}
+
 	n.gone = n.gone[:len(n.rows)]
 	n.groups = slices.ContainsFunc(n.rows, func(o outcome) bool { return o.group != 0 })
+
 	all := make(map[string][]int)
 	named := make(map[string]space.Slice)
 	for i, o := range n.rows {
@@ -184,6 +197,7 @@ func newNaive(s *space.Space, settings Search, rows []outcome, without []space.S
 		}
 		walk(0, nil)
 	}
+
 	var repeats func(slice space.Slice) bool
 	repeats = func(slice space.Slice) bool {
 		for i := range slice {
@@ -194,15 +208,18 @@ func newNaive(s *space.Space, settings Search, rows []outcome, without []space.S
 		}
 		return false
 	}
+
 	n.kept = make([][]Cell, settings.Order)
 	for name, slice := range named {
 		together := make(map[string]float64)
 		for _, i := range all[name] {
 			together[n.groupOf(i)]++
 		}
+
 		if len(slice) == 0 || float64(len(all[name])) < settings.MinimumSupport || repeats(slice) || n.grouped() && len(together) < minSliceGroups {
 			continue
 		}
+
 		c := Cell{Slice: slice, groupSize: 1}
 		if n.grouped() {
 			c.groupSize = 0
@@ -213,6 +230,7 @@ func newNaive(s *space.Space, settings Search, rows []outcome, without []space.S
 		}
 		n.kept[len(slice)-1] = append(n.kept[len(slice)-1], c)
 	}
+
 	for _, cells := range n.kept {
 		slices.SortFunc(cells, func(a, b Cell) int { return space.CompareSlices(a.Slice, b.Slice) })
 	}
@@ -249,6 +267,7 @@ func (n *naive) remove(slice space.Slice) {
 func (n *naive) count(slice space.Slice) (c Cell, scale map[int]float64) {
 	scale = make(map[int]float64)
 	even := 0.0
+
 	var strata [16]struct{ rows, weight, fails, squares, discount float64 }
 	for i, o := range n.rows {
 		if !n.gone[i] && slice.Matches(o.codes) {
@@ -260,6 +279,7 @@ func (n *naive) count(slice space.Slice) (c Cell, scale map[int]float64) {
 			s.discount = o.discount
 		}
 	}
+
 	for i, s := range strata {
 		if s.rows > 0 {
 			scale[i] = s.discount * (s.weight / s.squares)
@@ -281,6 +301,7 @@ func (n *naive) anova() groupVariance {
 			weights, squares = weights+a[i], squares+a[i]*a[i]
 		}
 	}
+
 	c := groupVariance{scale: weights / squares}
 	type group struct{ rows, weight, square, errors float64 }
 	groups := make(map[string]*group)
@@ -289,6 +310,7 @@ func (n *naive) anova() groupVariance {
 		if n.gone[i] {
 			continue
 		}
+
 		name := n.groupOf(i)
 		if groups[name] == nil {
 			groups[name] = &group{}
@@ -298,6 +320,7 @@ func (n *naive) anova() groupVariance {
 		g.rows, g.weight, g.square, g.errors = g.rows+1, g.weight+w, g.square+w*w, g.errors+w*o.err
 		c.rows += w
 	}
+
 	mates := 0.0
 	for _, name := range names {
 		g := groups[name]
@@ -306,6 +329,7 @@ func (n *naive) anova() groupVariance {
 		mates += g.weight * g.weight / c.rows
 		c.between += g.weight * (g.errors/g.weight - mean) * (g.errors/g.weight - mean)
 	}
+
 	for i, o := range n.rows {
 		if !n.gone[i] {
 			g := groups[n.groupOf(i)]
@@ -326,12 +350,14 @@ func (n *naive) cover() (found []Cell) {
 		if all.rows == 0 || rate <= 0 || rate >= 1 {
 			break
 		}
+
 		squares := 0.0
 		for i, o := range n.rows {
 			if !n.gone[i] {
 				squares += scale[o.stratum] * o.weight * (o.err - rate) * (o.err - rate)
 			}
 		}
+
 		binary := !slices.ContainsFunc(n.rows, func(o outcome) bool { return o.err != 0 && o.err != 1 })
 		tester := &SliceCounts{Settings: n.settings, grouped: n.grouped(), graded: !binary, dispersion: 1, rows: all.rows}
 		if !binary {
@@ -340,6 +366,7 @@ func (n *naive) cover() (found []Cell) {
 		if n.grouped() {
 			tester.clusters = n.anova()
 		}
+
 		var significant []Cell
 		var candidates []*Cell
 		tests, runTests, families := 0, 0, [][][]Cell{n.kept, n.withRuns}
@@ -349,6 +376,7 @@ func (n *naive) cover() (found []Cell) {
 			if at >= len(n.kept) {
 				part = runFDRShare
 			}
+
 			for _, c := range kept {
 				s, _ := n.count(c.Slice)
 				c.rows, c.N, c.K, c.skew, c.P = s.rows, s.N, s.K, s.skew, 1
@@ -356,12 +384,14 @@ func (n *naive) cover() (found []Cell) {
 				if n.grouped() {
 					design += tester.clusters.correlation(0, 0) * max(0, c.groupSize-1)
 				}
+
 				c.Effective, c.design = c.N/design, design*tester.dispersion
 				c.adjustedDesign = c.design
 				if s.rows > 0 && c.Effective >= n.settings.MinimumSupport {
 					supported = append(supported, &c)
 				}
 			}
+
 			for _, c := range supported {
 				if c.N/c.design < math.Log(part*n.settings.FalseDiscovery/float64(len(supported)))/math.Log(rate) {
 					continue
@@ -369,6 +399,7 @@ func (n *naive) cover() (found []Cell) {
 				if tester.test(c, rate); c.Z >= n.settings.MinimumZ {
 					candidates = append(candidates, c)
 				}
+
 				if at < len(n.kept) {
 					tests++
 				} else {
@@ -376,6 +407,7 @@ func (n *naive) cover() (found []Cell) {
 				}
 			}
 		}
+
 		// counts is how many tests a p-value stands against: those of its family, over
 		// the family's part of the false discoveries.
 		counts := func(c *Cell) float64 {
@@ -388,6 +420,7 @@ func (n *naive) cover() (found []Cell) {
 			}
 			return c.P * float64(tests)
 		}
+
 		for _, c := range candidates {
 			c.Q = 1
 			for _, other := range candidates {
@@ -402,16 +435,20 @@ func (n *naive) cover() (found []Cell) {
 				}
 				c.Q = min(c.Q, counts(other)/float64(rank+len(found)))
 			}
+
 			if c.Q <= n.settings.FalseDiscovery {
 				significant = append(significant, *c)
 			}
 		}
+
 		if len(significant) == 0 {
 			break
 		}
+
 		slices.SortFunc(significant, func(a, b Cell) int {
 			return cmp.Or(-cmp.Compare(a.Z, b.Z), space.CompareSlices(a.Slice, b.Slice))
 		})
+
 		best := significant[0]
 		if n.shrinks {
 			prior = n.expect(tester, rate, len(found), prior)
@@ -423,6 +460,7 @@ func (n *naive) cover() (found []Cell) {
 				return cmp.Or(-cmp.Compare(score(&a), score(&b)), space.CompareSlices(a.Slice, b.Slice))
 			})
 		}
+
 		runs := func(slice space.Slice) bool {
 			return slices.ContainsFunc(slice, func(p space.Predicate) bool { return p.Run > 0 })
 		}
@@ -432,6 +470,7 @@ func (n *naive) cover() (found []Cell) {
 			}
 			return 0
 		}
+
 		for _, c := range significant { // the greatest score first; with a prior the best need not have it
 			inside := len(c.Slice) == len(best.Slice) && !runs(c.Slice) && runs(best.Slice) && best.Z*best.Z-c.Z*c.Z < 5.99 && c.Z > 0
 			for _, p := range c.Slice {
@@ -442,6 +481,7 @@ func (n *naive) cover() (found []Cell) {
 				best = c
 			}
 		}
+
 		for {
 			var children []Cell
 			for _, c := range significant {
@@ -450,6 +490,7 @@ func (n *naive) cover() (found []Cell) {
 					q := c.Slice.Of(p.Factor)
 					inside = inside && q != nil && (*q == p || q.Run == 0 && p.Holds(space.Code(q.Level)))
 				}
+
 				for _, q := range c.Slice {
 					inside = inside && (q.Run == 0 || slices.Contains(best.Slice, q))
 				}
@@ -457,6 +498,7 @@ func (n *naive) cover() (found []Cell) {
 					children = append(children, c)
 				}
 			}
+
 			if len(children) == 0 {
 				break
 			}
@@ -465,9 +507,11 @@ func (n *naive) cover() (found []Cell) {
 			})
 			best = children[0]
 		}
+
 		found = append(found, best)
 		n.remove(best.Slice)
 	}
+
 	return found
 }
 
@@ -483,11 +527,13 @@ func (n *naive) expect(tester *SliceCounts, rate float64, found int, last *stati
 		if s.rows == 0 || s.N/design < n.settings.MinimumSupport {
 			continue
 		}
+
 		design *= tester.dispersion
 		at := [2]int{logBucket(s.N / design), logBucket(s.K / design)}
 		a := alike[at]
 		alike[at] = statistics.Cells{Count: a.Count + 1, N: a.N + s.N/design, K: a.K + s.K/design}
 	}
+
 	var all []statistics.Cells
 	for _, at := range slices.SortedFunc(maps.Keys(alike), func(a, b [2]int) int { return cmp.Or(a[0]-b[0], a[1]-b[1]) }) {
 		a := alike[at]
@@ -521,15 +567,18 @@ func compareCovers(t rapid.TB, s *space.Space, settings Search, rows []outcome, 
 			want = twin.cover()
 			naive[how.shrinks] = want
 		}
+
 		tally := CountSlices(s, settings, linesOf(s, rows, how.merge), backwards)
 		tally.shrinks = how.shrinks
 		for _, slice := range without {
 			tally.Remove(slice)
 		}
+
 		got = tally.Cover(nil, nil)
 		if len(got) != len(want) {
 			t.Fatalf("found %+v, want %+v", got, want)
 		}
+
 		for i := range got {
 			a, b := got[i], want[i]
 			if !a.Slice.Equal(b.Slice) || a.rows != b.rows || !looptest.Near(a.N, b.N) || !looptest.Near(a.K, b.K) || !looptest.Near(a.Effective, b.Effective) || !looptest.Near(a.Z, b.Z) || !looptest.Near(a.P, b.P) || !looptest.Near(a.Q, b.Q) {
@@ -537,6 +586,7 @@ func compareCovers(t rapid.TB, s *space.Space, settings Search, rows []outcome, 
 			}
 		}
 	}
+
 	return got
 }
 
@@ -554,6 +604,7 @@ func TestCoverEqualsItsTwin(t *testing.T) {
 		} else {
 			s, rows = drawOutcomes(t)
 		}
+
 		settings := DefaultPolicySearch()
 		settings.Order = rapid.IntRange(1, 4).Draw(t, "order")
 		settings.MinimumSupport = rapid.SampledFrom([]float64{1, 4, 12}).Draw(t, "support")
@@ -566,6 +617,7 @@ func TestCoverEqualsItsTwin(t *testing.T) {
 		}
 		found += len(compareCovers(t, s, settings, rows, without...))
 	})
+
 	if found == 0 && !testing.Short() {
 		t.Error("no drawn evidence had anything to find")
 	}
@@ -597,14 +649,17 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 						compared++
 					}
 				}
+
 				if len(want) > 0 {
 					t.Fatalf("%v is not counted", want[0].Slice)
 				}
 			}
+
 			all, _ := twin.count(nil)
 			if rate, worth := tally.Rate(); !looptest.Near(worth, all.N) || worth > 0 && !looptest.Near(rate, all.K/all.N) {
 				t.Fatalf("rate %v of %v, want %+v", rate, worth, all)
 			}
+
 			if c := tally.clusters; tally.grouped && all.K > 0 && all.K < all.N {
 				if w := twin.anova(); !looptest.Near(c.groups, w.groups) || !looptest.Near(c.groupSize, w.groupSize) || c.groups > 1.01 && !looptest.Near(c.size, w.size) || math.Abs(c.between-w.between) > 1e-9*w.rows || math.Abs(c.within-w.within) > 1e-9*w.rows {
 					t.Fatalf("%+v, want %+v", c, w)
@@ -612,6 +667,7 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 			}
 		}
 		check()
+
 		for range rapid.IntRange(0, 2).Draw(t, "removals") {
 			slice := space.Slice{}
 			for f := range s.Factors {
@@ -619,6 +675,7 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 					slice = append(slice, space.Predicate{Factor: f, Level: rapid.IntRange(0, 1).Draw(t, "level")})
 				}
 			}
+
 			if len(slice) == 0 {
 				continue
 			}
@@ -628,6 +685,7 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 			check()
 		}
 	})
+
 	if compared == 0 || removals == 0 {
 		t.Errorf("%d cells compared, %d removals", compared, removals)
 	}

@@ -20,17 +20,20 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 			f := space.Factor{Kind: space.Categorical, Levels: make([]space.Level, 1+rng.IntN(5))}
 			s.Factors = append(s.Factors, f)
 		}
+
 		n := 1 + rng.IntN(6000)
 		l := &WeightedLines{codes: make([][]space.Code, len(s.Factors)), errors: make([]float64, n)}
 		if rng.IntN(2) == 0 {
 			l.rows, l.weight = make([]int64, n), make([]float64, n)
 		}
+
 		for i := range n {
 			rows := 1
 			if l.rows != nil {
 				rows = rng.IntN(3)
 				l.rows[i], l.weight[i] = int64(rows), []float64{.5, 1}[rng.IntN(2)]
 			}
+
 			l.errors[i] = float64(rng.IntN(rows + 1))
 			for f := range s.Factors {
 				code := space.Code(min(rng.IntN(len(s.Factors[f].Levels)), rng.IntN(6)))
@@ -40,6 +43,7 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 				l.codes[f] = append(l.codes[f], code)
 			}
 		}
+
 		settings := DefaultSearch()
 		settings.Order = 1 + rng.IntN(4)
 		tally := CountSlices(s, settings, l, backwards)
@@ -56,22 +60,26 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 							sums.Add(many*w, l.errors[line]*w, many*w*w)
 						}
 					}
+
 					if worth, fails := sums.effectiveCounts(1); c.rows != rows || !looptest.Near(c.N, worth) || !looptest.Near(c.K, fails) {
 						t.Fatalf("%v has %v rows worth %v, of which %v fail, want %v, %v and %v", slice, c.rows, c.N, c.K, rows, worth, fails)
 					}
 				}
 			}
 		}
+
 		again := CountSlices(s, settings, l, nil)
 		again.indexLevels()
 		prefixes := []*cellTable{again.root}
 		again.markWanted(prefixes)
+
 		wanted := 0
 		for _, yes := range again.root.wanted {
 			if yes {
 				wanted++
 			}
 		}
+
 		for _, c := range again.planCubes(prefixes, again.batches) {
 			read, _ := again.columns(again.batches[0], &c)
 			columns[min(5, len(read))]++
@@ -80,10 +88,12 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 				t.Fatalf("a cube of %v has %d cells, of %d lines", c.factors, c.cells, n)
 			}
 		}
+
 		if wanted < 0 {
 			t.Fatalf("%d tables are in several cubes", -wanted)
 		}
 	}
+
 	for _, n := range []int{1, 2, 3, 4, 5} {
 		if columns[n] == 0 || tuples == 0 {
 			t.Errorf("cubes by how many columns they read, up to 5 and more: %v; %d factors beyond that", columns, tuples)
@@ -99,12 +109,14 @@ func TestManyLevelsGetNoCube(t *testing.T) {
 		for f := range c.levels {
 			c.levels[f] = make([]int, test.levels)
 		}
+
 		prefix := c.root
 		for f := 0; f < test.factors-2; f++ {
 			prefix.next = make([]*cellTable, test.factors)
 			prefix.next[f] = &cellTable{prefix: prefix, factor: f, order: f + 1}
 			prefix = prefix.next[f]
 		}
+
 		prefix.wanted = make([]bool, test.factors)
 		for f := max(0, test.factors-2); f < test.factors; f++ {
 			prefix.wanted[f] = true

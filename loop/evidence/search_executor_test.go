@@ -19,6 +19,7 @@ func TestSearchAtOnce(t *testing.T) {
 		}
 		return bernoulli(rng, .1)
 	})
+
 	var results [2][]byte
 	for i, each := range []Executor{nil, looptest.Together} {
 		rows.Each = each
@@ -33,6 +34,7 @@ func TestSearchAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if !bytes.Equal(results[0], results[1]) {
 		t.Errorf("sequential: %s\nconcurrent: %s", results[0], results[1])
 	}

@@ -19,6 +19,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		for range 3 + rng.IntN(4) {
 			s.Factors = append(s.Factors, space.Factor{Kind: space.Categorical, Levels: make([]space.Level, 2+rng.IntN(3))})
 		}
+
 		n, size, scenes := 2000+rng.IntN(2000), 2+rng.IntN(40), 1+int(seed%4)
 		l := &WeightedLines{codes: make([][]space.Code, len(s.Factors)), errors: make([]float64, n), rows: make([]int64, n),
 			group: make([]uint32, n), stratum: make([]uint16, n), discount: []float64{1, .5, 0}}
@@ -29,6 +30,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 			if rng.IntN(9) > 0 {
 				l.group[i] = uint32(1 + rng.IntN(n/size))
 			}
+
 			scene := rng.IntN(scenes)
 			for f := range s.Factors {
 				of := [3]int{int(l.group[i]), scene, f}
@@ -42,15 +44,18 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 				l.codes[f] = append(l.codes[f], code)
 			}
 		}
+
 		settings := DefaultSearch()
 		settings.Order = 3
 		tally, twin := CountSlices(s, settings, l, nil), CountSlices(s, settings, l, nil)
 		twin.tables = [][]*cellTable{} // so that it makes no group terms, and looks at each line
+
 		for order := 1; order <= settings.Order; order++ {
 			got, want := tally.count(order), twin.count(order)
 			if len(got) != len(want) {
 				t.Fatalf("%d: %d tables of %d factors, want %d", seed, len(got), order, len(want))
 			}
+
 			for i, o := range got {
 				if w := want[i]; !slices.Equal(o.keys, w.keys) || !slices.Equal(o.sums, w.sums) || !slices.Equal(o.groupSize, w.groupSize) {
 					t.Fatalf("%d: table %d of %d factors has\n%v %v %v, want\n%v %v %v", seed, i, order, o.keys, o.sums, o.groupSize, w.keys, w.sums, w.groupSize)
@@ -62,10 +67,12 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 				}
 			}
 		}
+
 		slice := space.Slice{{Factor: 0}}
 		if n := len(tally.linesIn(slice)[0].lines); n >= minCubeRemovalLines*len(s.Factors) {
 			removed++
 		}
+
 		tally.Remove(slice)
 		for _, o := range slices.Concat(tally.tables...) {
 			for i := range o.keys {
@@ -76,15 +83,18 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 				}
 			}
 		}
+
 		if tally.groupTerms == nil {
 			t.Fatalf("%d: the cubes have no scenes", seed)
 		}
+
 		if tally.mixedGroups {
 			several++
 		} else {
 			same++
 		}
 	}
+
 	if same == 0 || several == 0 || unsure == 0 || removed == 0 {
 		t.Errorf("%d times groups showed one scenario and %d times several; of %d cells it was not sure how many groups they have; cubes took %d slices away", same, several, unsure, removed)
 	}

@@ -20,6 +20,7 @@ func (n *naive) keepRuns() {
 	if n.settings.Runs < 2 {
 		return
 	}
+
 	in := func(slice space.Slice) (rows []int) {
 		for i, o := range n.rows {
 			if looptest.InSlice(slice, o.codes) {
@@ -37,6 +38,7 @@ func (n *naive) keepRuns() {
 			for _, i := range in(slice) {
 				together[n.groupOf(i)]++
 			}
+
 			if n.grouped() {
 				c.groupSize = 0
 				for _, m := range together {
@@ -44,10 +46,12 @@ func (n *naive) keepRuns() {
 				}
 				c.groupSize = float64(float32(c.groupSize / rows(slice)))
 			}
+
 			if !n.grouped() || len(together) >= minSliceGroups {
 				n.withRuns[len(slice)-1] = append(n.withRuns[len(slice)-1], c)
 			}
 		}
+
 		for f := from; f < len(n.space.Factors) && len(slice) < min(2, n.settings.Order); f++ {
 			factor := &n.space.Factors[f]
 			for first := 0; first < len(factor.Levels) && factor.Pin == nil; first++ {
@@ -73,6 +77,7 @@ func (n *naive) tells(slice space.Slice, rows func(space.Slice) float64) bool {
 	if all < n.settings.MinimumSupport {
 		return false
 	}
+
 	for i, p := range slice {
 		wider := slices.Delete(slices.Clone(slice), i, i+1)
 		if len(wider) == 0 {
@@ -81,6 +86,7 @@ func (n *naive) tells(slice space.Slice, rows func(space.Slice) float64) bool {
 		if all >= redundantShare*rows(wider) {
 			return false
 		}
+
 		if p.Run > 0 {
 			for _, end := range []int{p.Level, p.Last()} {
 				if all-rows(slice.With(space.Predicate{Factor: p.Factor, Level: end})) >= redundantShare*all {
@@ -89,6 +95,7 @@ func (n *naive) tells(slice space.Slice, rows func(space.Slice) float64) bool {
 			}
 		}
 	}
+
 	return true
 }
 
@@ -108,6 +115,7 @@ func TestRunsCoverEqualsItsTwin(t *testing.T) {
 				s.Factors[f].Kind = rapid.SampledFrom([]space.Kind{space.Ordinal, space.Numeric, space.Categorical}).Draw(t, "kind")
 			}
 		}
+
 		if bad := looptest.DrawSlice(t, s, 2); rapid.Bool().Draw(t, "planted") {
 			for i := range rows {
 				if bad.Matches(rows[i].codes) {
@@ -115,6 +123,7 @@ func TestRunsCoverEqualsItsTwin(t *testing.T) {
 				}
 			}
 		}
+
 		settings := DefaultPolicySearch()
 		settings.Order = rapid.IntRange(1, 2).Draw(t, "order")
 		settings.Runs = rapid.IntRange(2, 5).Draw(t, "runs")
@@ -140,6 +149,7 @@ func ordered(seed uint64, rows int, bad space.Slice, inside, outside float64) *R
 		}
 		return bernoulli(rng, outside)
 	})
+
 	for f := range r.Space.Factors {
 		r.Space.Factors[f].Kind = space.Ordinal
 	}
@@ -152,6 +162,7 @@ func TestPlantedRunsCoverEqualsItsTwin(t *testing.T) {
 	t.Parallel()
 	settings := DefaultPolicySearch()
 	settings.Order, settings.Runs, settings.Slices = 2, 4, 3
+
 	for _, bad := range []space.Slice{{{Factor: 2, Level: 4, Run: 2}}, {{Factor: 0, Level: 1}, {Factor: 2, Level: 3, Run: 3}}} {
 		r := ordered(3, looptest.Effort(400, 1000), bad, .7, .05)
 		rows := make([]outcome, len(r.Error))
@@ -161,6 +172,7 @@ func TestPlantedRunsCoverEqualsItsTwin(t *testing.T) {
 				rows[i].codes = append(rows[i].codes, r.Codes[f][i])
 			}
 		}
+
 		if found := compareCovers(t, r.Space, settings, rows); len(found) == 0 || !found[0].Slice.Equal(bad) {
 			t.Errorf("%s is not what was found first: %+v", r.Space.Describe(bad), found)
 		}
@@ -188,6 +200,7 @@ func TestSurveyFindsRuns(t *testing.T) {
 		if !slices.ContainsFunc(survey.Findings, func(f Finding) bool { return f.Slice.Equal(c.bad) }) {
 			t.Errorf("%s: %s is not among %v", name, r.Space.Describe(c.bad), survey.Findings)
 		}
+
 		for f := range r.Space.Factors {
 			r.Space.Factors[f].Kind = space.Categorical
 		}
@@ -195,6 +208,7 @@ func TestSurveyFindsRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		search.Runs = 0
 		if plain, err := r.Survey(search); err != nil || len(plain.Findings) != len(without.Findings) || !slices.Equal(plain.Tested, without.Tested) {
 			t.Errorf("%s: %v, %v: without an order %v", name, plain, err, without)
@@ -219,6 +233,7 @@ func TestRunsOfAddedRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	counted.Survey()
 	if err := counted.Add(part(7000, 9000)); err != nil {
 		t.Fatal(err)
@@ -230,6 +245,7 @@ func TestRunsOfAddedRows(t *testing.T) {
 	if !slices.ContainsFunc(want.Findings, func(f Finding) bool { return f.Slice.Equal(bad) }) {
 		t.Errorf("found %v", want.Findings)
 	}
+
 	for range 2 {
 		if got := counted.Survey(); !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, want %+v", got, want)
@@ -249,6 +265,7 @@ func TestRunsAreBounded(t *testing.T) {
 		return f
 	}
 	s := &space.Space{Factors: []space.Factor{long("a", space.MaxLevels), long("b", 64), long("c", 64), long("d", 2)}}
+
 	rng := rand.New(rand.NewPCG(1, 1))
 	r := &Rows{Space: s, Codes: make([][]space.Code, 4)}
 	for range 5000 {
@@ -262,9 +279,11 @@ func TestRunsAreBounded(t *testing.T) {
 			r.Codes[f] = append(r.Codes[f], space.Code(code))
 		}
 	}
+
 	search := DefaultSearch()
 	search.Runs = 64
 	tally := CountSlices(s, search, &WeightedLines{codes: r.Codes, errors: r.Error}, nil)
+
 	runs := tally.countRuns()
 	boxes, longest := map[int]int{}, map[int]int{}
 	for _, o := range runs.tables {
@@ -274,6 +293,7 @@ func TestRunsAreBounded(t *testing.T) {
 			t.Errorf("%v is a pair of a factor of %d levels", o.factors, space.MaxLevels)
 		}
 	}
+
 	if longest[1] != 64 || longest[2] < 2 || longest[2] > 40 || boxes[1]+boxes[2] > 2*maxBoxes {
 		t.Errorf("longest runs %v, boxes %v", longest, boxes)
 	}
@@ -281,6 +301,7 @@ func TestRunsAreBounded(t *testing.T) {
 	if err != nil || len(survey.Findings) == 0 || survey.Findings[0].Slice[0].Factor != 0 || survey.Findings[0].Slice[0].Run < 32 {
 		t.Errorf("%v, %v", survey.Findings, err)
 	}
+
 	many := &space.Space{}
 	for f := range space.MaxFactors {
 		many.Factors = append(many.Factors, long(fmt.Sprint("f", f), space.MaxLevels))
@@ -318,6 +339,7 @@ func TestRunsKeepTheirNames(t *testing.T) {
 		}
 		return found[0].Slice
 	}
+
 	wider, elsewhere, other := space.Slice{{Factor: 0, Level: 5, Run: 3}}, space.Slice{{Factor: 0, Level: 7, Run: 2}}, space.Slice{{Factor: 1, Level: 5, Run: 2}}
 	for _, c := range []struct {
 		remembered []space.Slice

@@ -23,6 +23,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 		for range 5 {
 			s.Factors = append(s.Factors, space.Factor{Kind: space.Categorical, Levels: make([]space.Level, 6)})
 		}
+
 		l := &WeightedLines{codes: make([][]space.Code, 5), errors: make([]float64, 8000)}
 		for i := range l.errors {
 			for f := range l.codes {
@@ -35,6 +36,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 			}
 			l.errors[i] = bernoulli(rng, p)
 		}
+
 		settings := DefaultSearch()
 		settings.MinimumZ = []float64{0, 1, 2.5}[seed%3]
 		settings.FalseDiscovery = []float64{.05, .2}[seed%2]
@@ -42,6 +44,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 		tally := CountSlices(s, settings, l, nil)
 		all, _ := tally.Rate()
 		got, tested := tally.Significant(all, already)
+
 		// The twin: every cell that has the score is tested, and ranked.
 		var cells []Cell
 		tests := lists.Sum(tested)
@@ -50,8 +53,10 @@ func TestPromisingHitsSuffice(t *testing.T) {
 			_, _, least := tally.testable(order, all)
 			cells = append(cells, slices.DeleteFunc(found, func(c Cell) bool { return c.N/c.design < least })...)
 		}
+
 		ranked := slices.Clone(cells)
 		slices.SortStableFunc(ranked, func(a, b Cell) int { return cmp.Compare(a.P, b.P) })
+
 		want := make(map[string]float64)
 		for i := range ranked {
 			q := 1.0
@@ -62,14 +67,17 @@ func TestPromisingHitsSuffice(t *testing.T) {
 				want[fmt.Sprint(tally.Slice(&ranked[i]))] = q
 			}
 		}
+
 		if len(got) != len(want) {
 			t.Errorf("seed %d: %d significant, want %d", seed, len(got), len(want))
 		}
+
 		for _, c := range got {
 			if q, ok := want[fmt.Sprint(c.Slice)]; !ok || q != c.Q {
 				t.Errorf("seed %d: %v has q = %v, want %v", seed, c.Slice, c.Q, q)
 			}
 		}
+
 		var every []promisingCell
 		for order := 1; order <= settings.Order; order++ {
 			found, _, _ := tally.testable(order, all)
@@ -78,6 +86,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 		left += len(every) - len(tally.pruneHits(slices.Clone(every), tests, already))
 		significant += len(got)
 	}
+
 	if left == 0 || significant == 0 {
 		t.Errorf("%d hits left out, %d significant", left, significant)
 	}
@@ -94,10 +103,12 @@ func TestScoresBoundTails(t *testing.T) {
 			for k := uint64(0); k <= n; k += 1 + n/64 {
 				o.keys, o.sums = append(o.keys, uint32(k)), append(o.sums, n<<rowShift|k)
 			}
+
 			hits, supported := tally.newScoreFilter(rate).hits(o)
 			if supported != len(o.keys) {
 				t.Fatalf("%d of %d cells have support", supported, len(o.keys))
 			}
+
 			for _, h := range hits {
 				p := statistics.BinomialTail(float64(o.sums[h.cell]&(1<<rowShift-1)), float64(n), rate)
 				if normal := math.Erfc(h.z/math.Sqrt2) / 2; p < normal*(1-1e-6)-1e-300 {
@@ -109,6 +120,7 @@ func TestScoresBoundTails(t *testing.T) {
 			}
 		}
 	}
+
 	if bounds == 0 {
 		t.Error("no bound was tested")
 	}

@@ -19,6 +19,7 @@ func TestCoverOfPlantedSlices(t *testing.T) {
 	s := looptest.Shapes()
 	e := sized(t, s, looptest.Effort(3000, 6000), .04, map[string]float64{"background=metal light=low": .9, "occlusion=strong rotation=r225": .9,
 		"background=stripes light=day blur=motion": 1})
+
 	// At half the rows failing, small cells can never be significant (Tarone).
 	even := sized(t, s, looptest.Effort(1000, 4000), .5, map[string]float64{"background=metal light=low": 1, "occlusion=strong rotation=r225": 1})
 	small := DefaultPolicySearch()
@@ -26,6 +27,7 @@ func TestCoverOfPlantedSlices(t *testing.T) {
 	if got := compareCovers(t, s, small, even.outcomes(.5, 3)); len(got) == 0 {
 		t.Error("nothing found where half of the rows fail")
 	}
+
 	got := compareCovers(t, s, DefaultPolicySearch(), e.outcomes(.5, 3))
 	for _, planted := range []space.Slice{looptest.Slice(t, s, "background", "metal", "light", "low"), looptest.Slice(t, s, "occlusion", "strong", "rotation", "r225"),
 		looptest.Slice(t, s, "background", "stripes", "light", "day", "blur", "motion")} {
@@ -54,17 +56,20 @@ func TestBenjaminiHochberg(t *testing.T) {
 		for _, p := range rapid.SliceOfN(rapid.Float64Range(0, .2), 0, 20).Draw(t, "p") {
 			cells = append(cells, Cell{P: math.Round(p*50) / 50})
 		}
+
 		tests := len(cells) + rapid.IntRange(0, 30).Draw(t, "more")
 		level := rapid.Float64Range(.001, .5).Draw(t, "level")
 		already := rapid.IntRange(0, 5).Draw(t, "already")
 		sorted := slices.Clone(cells)
 		slices.SortFunc(sorted, func(a, b Cell) int { return cmp.Compare(a.P, b.P) })
+
 		cut := -1.0
 		for rank, c := range sorted {
 			if c.P*float64(tests)/float64(rank+1+already) <= level {
 				cut = c.P
 			}
 		}
+
 		for _, c := range benjaminiHochberg(cells, tests, already) {
 			if (c.Q <= level) != (c.P <= cut) {
 				t.Fatalf("p %v has q %v at level %v, the step-up cut is %v", c.P, c.Q, level, cut)

@@ -14,6 +14,7 @@ import (
 func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	s := &space.Space{Name: "two", Version: 1, Factors: []space.Factor{looptest.Categorical("a", "l0", .25, "l1", .25, "l2", .25, "l3", .25), looptest.Categorical("b", "l0", .9, "l1", .1)}}
 	child, parent := space.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}, space.Slice{{Factor: 0, Level: 0}}
+
 	// Half of the mixture is the child, which fails half of the time; all else fails
 	// 5 %.
 	r := &space.Round{Number: 1, Seed: 5, Base: space.BaseMarginals(s, 0), Target: space.TargetMarginals(s),
@@ -22,6 +23,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	e, plain := &Evidence{}, &Evidence{}
 	for component := range 2 {
 		for i := range uint64(4000) {
@@ -29,6 +31,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			l := Line{Codes: x.Codes, Source: space.SourceMixture, Origin: Synthetic, Rows: 1}
 			if p := map[bool]float64{true: .5, false: .05}[child.Matches(x.Codes)]; float64(sample.Mix64(i^uint64(component)<<40)>>11)/(1<<53) < p {
 				l.Failures = 1
@@ -38,6 +41,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 			e.Append(l)
 		}
 	}
+
 	e.Sort()
 	plain.Sort()
 	rate := func(e *Evidence, slice space.Slice) (float64, float64) {
@@ -54,9 +58,11 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	if weighted, _ := rate(e, parent); math.Abs(weighted-.095) > .02 {
 		t.Errorf("the parent fails %v, in deployment .095", weighted)
 	}
+
 	if raw, _ := rate(plain, parent); raw < .3 {
 		t.Errorf("unweighted it fails %v: nothing is tested here", raw)
 	}
+
 	// A slice that was boosted as a whole loses no effective sample size, and the overall rate is that of deployment.
 	if weighted, n := rate(e, child); math.Abs(weighted-.5) > .03 || n < 4000 {
 		t.Errorf("the child fails %v in %v rows", weighted, n)

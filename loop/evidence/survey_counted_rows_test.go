@@ -27,6 +27,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 				}
 			}
 		}
+
 		n := len(r.Error)
 		from := rapid.IntRange(n/2, n).Draw(t, "from")
 		part := func(from, to int) *Rows {
@@ -34,6 +35,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 			for _, column := range r.Codes {
 				p.Codes = append(p.Codes, column[from:to:to])
 			}
+
 			if r.Group != nil {
 				p.Group = make([]uint32, 0, to-from)
 				for _, g := range r.Group[from:to] {
@@ -42,6 +44,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 			}
 			return p
 		}
+
 		search := DefaultSearch()
 		search.MinimumSupport = rapid.SampledFrom([]float64{1, 3}).Draw(t, "support")
 		search.MinimumZ = 0
@@ -51,10 +54,12 @@ func TestAddedRowsAreCounted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		before := counted.Survey()
 		if again := counted.Survey(); !reflect.DeepEqual(before, again) {
 			t.Fatalf("%+v, then %+v", before, again)
 		}
+
 		tally := counted.counter
 		if err := counted.Add(second); err != nil {
 			t.Fatal(err)
@@ -62,6 +67,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 		if tally == counted.counter && n > from {
 			quick++
 		}
+
 		all := &Rows{Space: r.Space, Error: r.Error, Codes: r.Codes}
 		if r.Group != nil {
 			all.Group = append(append([]uint32{}, first.Group...), second.Group...)
@@ -71,6 +77,7 @@ func TestAddedRowsAreCounted(t *testing.T) {
 			t.Fatalf("%v: %+v, want %+v", err, got, want)
 		}
 	}
+
 	for range 10 { // one check may draw no rows that can be added incrementally
 		if rapid.Check(t, property); quick > 0 {
 			return
@@ -87,6 +94,7 @@ func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 	for _, levels := range []int{2, 2, 4, 2, 4, 2, 4, 2} {
 		s.Factors = append(s.Factors, space.Factor{Kind: space.Categorical, Levels: make([]space.Level, levels)})
 	}
+
 	all := &Rows{Space: s, Codes: make([][]space.Code, len(s.Factors))}
 	const first, more = 40_000, 10
 	for i := range first + more {
@@ -99,6 +107,7 @@ func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 		}
 		all.Error = append(all.Error, bernoulli(rng, rate))
 	}
+
 	all.Codes[1][first] = space.Unknown
 	part := func(from, to int) *Rows {
 		p := &Rows{Space: s, Error: all.Error[from:to]}
@@ -107,12 +116,14 @@ func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 		}
 		return p
 	}
+
 	search := DefaultSearch()
 	search.Runs = 0
 	counted, err := part(0, first).Count(search)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	counted.Survey()
 	tally := counted.counter
 	if err := counted.Add(part(first, first+more)); err != nil || counted.counter != tally {
@@ -121,6 +132,7 @@ func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 	if len(tally.cachedLines) == 0 || len(tally.cachedLines[0].lines) < minCubeRemovalLines*len(s.Factors) {
 		t.Fatal("no large slice was taken away")
 	}
+
 	want, err := all.Survey(search)
 	if got := counted.Survey(); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%v: %+v, want %+v", err, got, want)
@@ -140,6 +152,7 @@ func TestRowsInAnyOrder(t *testing.T) {
 	if err != nil || len(want.Findings) == 0 || want.Groups != 60 {
 		t.Fatalf("%v %+v", err, want)
 	}
+
 	order := rng.Perm(len(r.Error))
 	shuffled := &Rows{Space: r.Space, Error: Gather(r.Error, order), Group: Gather(r.Group, order)}
 	for _, column := range r.Codes {

@@ -44,6 +44,7 @@ func TestTreeOfIndependentFactors(t *testing.T) {
 					}
 				}
 			}
+
 			draft := r.Draft()
 			tree, order := r.Tree(&draft)
 			for f, d := range tree {
@@ -55,6 +56,7 @@ func TestTreeOfIndependentFactors(t *testing.T) {
 				}
 			}
 		}
+
 		if found > 1 { // in 10 tables of 66 pairs, with odds of .01 each
 			t.Errorf("%+v: %d dependences in 10 tables without any", c, found)
 		}
@@ -66,6 +68,7 @@ func TestTreeOfIndependentFactors(t *testing.T) {
 func TestTreeIsFound(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	r := independent(rng, 20_000, 7, 4)
+
 	// 0 ─ 3 ─ 2, 3 ─ 5 with half of its values unknown; 6 is there where 2 is 1 or 3,
 	// and goes with 0; 1 and 4 stand for themselves.
 	follow := func(child, parent space.Code) space.Code {
@@ -74,6 +77,7 @@ func TestTreeIsFound(t *testing.T) {
 		}
 		return child
 	}
+
 	for i := range r.Error {
 		r.Codes[3][i] = follow(r.Codes[3][i], r.Codes[0][i])
 		r.Codes[2][i] = follow(r.Codes[2][i], r.Codes[3][i])
@@ -86,19 +90,23 @@ func TestTreeIsFound(t *testing.T) {
 			r.Codes[6][i] = space.Unknown
 		}
 	}
+
 	draft := r.Draft()
 	if w := draft.When[6]; w == nil || w.Factor != 2 {
 		t.Fatalf("condition %+v", w)
 	}
+
 	tree, order := r.Tree(&draft)
 	for f, on := range []int{-1, -1, 3, 0, -1, 3, 0} {
 		if (tree[f] == nil) != (on < 0) || on >= 0 && tree[f].On != on {
 			t.Errorf("factor %d: %+v, want it to depend on %d", f, tree[f], on)
 		}
 	}
+
 	if want := []int{0, 1, 3, 2, 4, 5, 6}; !equal(order, want) {
 		t.Errorf("order %v, want %v", order, want)
 	}
+
 	// p(3 = l | 0 = l) is half, and half of what 3 has by itself.
 	for l, row := range tree[3].Rows {
 		alone := math.Pow(float64(l+1)/4, 1/1.5) - math.Pow(float64(l)/4, 1/1.5)
@@ -135,12 +143,14 @@ func TestTreeMakesASpace(t *testing.T) {
 				}
 			}
 		}
+
 		draft := r.Draft()
 		tree, order := r.Tree(&draft)
 		place := make([]int, len(order))
 		for i, f := range order {
 			place[f] = i
 		}
+
 		s := &space.Space{Name: "fitted", Factors: make([]space.Factor, len(order))}
 		for f, at := range place {
 			factor := space.Factor{Name: "f" + string(rune('a'+f)), Kind: space.Categorical}
@@ -154,9 +164,11 @@ func TestTreeMakesASpace(t *testing.T) {
 				}
 				factor.Levels = append(factor.Levels, level)
 			}
+
 			if when := draft.When[f]; when != nil {
 				factor.When = &space.LevelSet{Factor: place[when.Factor], Levels: when.Levels}
 			}
+
 			if d := tree[f]; d != nil {
 				found++
 				factor.Given = &space.Given{Factor: place[d.On]}
@@ -171,10 +183,12 @@ func TestTreeMakesASpace(t *testing.T) {
 			}
 			s.Factors[at] = factor
 		}
+
 		if err := s.Validate(); err != nil {
 			t.Fatalf("%v\n%+v", err, s)
 		}
 	})
+
 	if found == 0 {
 		t.Error("nothing depends on anything in any rows")
 	}

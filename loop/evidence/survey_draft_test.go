@@ -25,6 +25,7 @@ func TestDraftFindsConditions(t *testing.T) {
 		}
 		r.Codes[4][i] = (r.Codes[2][i] + space.Code(rng.IntN(2))) % 4 // goes with the third
 	}
+
 	d := r.Draft()
 	if w := d.When[0]; w == nil || w.Factor != 3 || !slices.Equal(w.Levels, []int{1, 3}) {
 		t.Errorf("condition %+v", d.When[0])
@@ -38,10 +39,12 @@ func TestDraftFindsConditions(t *testing.T) {
 	if len(d.Associations) != 1 || d.Associations[0].A != 2 || d.Associations[0].B != 4 || d.Associations[0].Strength < .5 {
 		t.Errorf("associations %+v", d.Associations)
 	}
+
 	// Of the third's level 0 the fifth is 0 or 1, never 2 or 3.
 	if len(d.Gaps) == 0 || !slices.ContainsFunc(d.Gaps, func(g Gap) bool { return g.Slice.Equal(space.Slice{{Factor: 2, Level: 0}, {Factor: 4, Level: 3}}) }) {
 		t.Errorf("gaps %+v", d.Gaps)
 	}
+
 	for _, g := range d.Gaps {
 		if g.Slice[0].Factor != 2 || g.Slice[1].Factor != 4 || g.Expected < minGapRows {
 			t.Errorf("gap %+v", g)
@@ -63,6 +66,7 @@ func TestShares(t *testing.T) {
 					known++
 				}
 			}
+
 			shares := r.Shares(f)
 			if known == 0 {
 				if shares != nil {
@@ -70,6 +74,7 @@ func TestShares(t *testing.T) {
 				}
 				continue
 			}
+
 			sum := 0.0
 			for l, share := range shares {
 				sum += share
@@ -77,6 +82,7 @@ func TestShares(t *testing.T) {
 					t.Fatalf("share %v of %v in %v", share, counts[l], known)
 				}
 			}
+
 			if math.Abs(sum-1) > 1e-9 {
 				t.Fatalf("shares sum to %v", sum)
 			}

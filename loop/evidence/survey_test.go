@@ -27,6 +27,7 @@ func clips(rng *rand.Rand, groups, size, factors, levels int, draw func(codes []
 		}
 		r.Space.Factors = append(r.Space.Factors, factor)
 	}
+
 	codes := make([]space.Code, factors)
 	for g := range groups {
 		clip := rng.Float64()
@@ -89,6 +90,7 @@ func TestClipsAreNotSlices(t *testing.T) {
 				if len(s.Findings) > 0 {
 					some++
 				}
+
 				if seed < 5 {
 					r.Group = nil
 					s, err := r.Survey(DefaultSearch())
@@ -98,6 +100,7 @@ func TestClipsAreNotSlices(t *testing.T) {
 					naive += len(s.Findings)
 				}
 			}
+
 			t.Logf("%d of %d surveys found something; taking rows for independent finds %.1f slices each", some, repetitions, float64(naive)/5)
 			if float64(some) > .16*float64(repetitions) {
 				t.Errorf("%d of %d surveys of nothing found something", some, repetitions)
@@ -131,16 +134,19 @@ func TestSlicesOfClipsAreFound(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				at := slices.IndexFunc(s.Findings, func(f Finding) bool { return f.Slice.Equal(planted) })
 				if at < 0 {
 					continue
 				}
+
 				found++
 				f := s.Findings[at]
 				if !(f.Effective < float64(f.Rows)) || !(f.Lower < f.Rate && f.Rate < f.Upper) || f.Lift < 2 || f.Q > .05 {
 					t.Errorf("%+v", f)
 				}
 			}
+
 			t.Logf("found in %d of %d", found, repetitions)
 			if found < 7 {
 				t.Errorf("found in %d of %d", found, repetitions)
@@ -177,6 +183,7 @@ func TestShuffledErrorsAreNotSlices(t *testing.T) {
 					some++
 				}
 			}
+
 			t.Logf("%s: %d of %d surveys found something", name, some, repetitions)
 			if float64(some) > .16*float64(repetitions) {
 				t.Errorf("%d of %d surveys of nothing found something", some, repetitions)
@@ -190,6 +197,7 @@ func TestShuffledErrorsAreNotSlices(t *testing.T) {
 func TestDetectableSlicesAreDetected(t *testing.T) {
 	t.Parallel()
 	const rate, levels = .05, 40
+
 	// A factor of one planted level, of so many rows, among others.
 	plant := func(rng *rand.Rand, rows, inside int, lift float64) *Rows {
 		r := clips(rng, rows, 1, 6, 5, func([]space.Code, float64) float64 { return bernoulli(rng, rate) })
@@ -198,6 +206,7 @@ func TestDetectableSlicesAreDetected(t *testing.T) {
 		for l := range levels {
 			factor.Levels = append(factor.Levels, space.Level{Name: fmt.Sprint(l)})
 		}
+
 		r.Space.Factors = append(r.Space.Factors, factor)
 		column := make([]space.Code, rows)
 		for i := range column {
@@ -206,14 +215,17 @@ func TestDetectableSlicesAreDetected(t *testing.T) {
 				r.Error[i] = bernoulli(rng, lift*rate)
 			}
 		}
+
 		r.Codes = append(r.Codes, column)
 		return r
 	}
+
 	const rows = 10_000
 	s, err := plant(rand.New(rand.NewPCG(1, 1)), rows, 0, 1).Survey(DefaultSearch())
 	if err != nil || len(s.Detectable) != 2 || s.More < rows || s.More > 2*rows {
 		t.Fatalf("%v: %+v", err, s)
 	}
+
 	for _, d := range s.Detectable {
 		for _, test := range []struct{ rows, inside int }{{rows, d.Rows}, {rows + s.More, d.Rows}} {
 			repetitions := looptest.Effort(16, 40)
@@ -228,6 +240,7 @@ func TestDetectableSlicesAreDetected(t *testing.T) {
 					found++
 				}
 			}
+
 			t.Logf("lift %v, %d of %d rows: found in %d of %d", d.Lift, test.inside, test.rows, found, repetitions)
 			if float64(found) < .6*float64(repetitions) {
 				t.Errorf("lift %v, %d of %d rows: found in %d of %d", d.Lift, test.inside, test.rows, found, repetitions)
@@ -253,6 +266,7 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 						effects[f] = append(effects[f], .3*rng.NormFloat64())
 					}
 				}
+
 				chance := func(codes []space.Code, clip float64) float64 {
 					x := -2 + map[bool]float64{true: 2 * (clip - .5)}[size > 1]
 					for f, code := range codes {
@@ -264,12 +278,14 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 				if size == 1 {
 					r.Group = nil
 				}
+
 				// A much larger sample serves as the ground truth.
 				more := clips(rng, 40_000, 1, factors, levels, chance)
 				s, err := r.Survey(DefaultSearch())
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				for _, f := range s.Findings {
 					truth, n := 0.0, 0.0
 					for i, p := range more.Error {
@@ -277,6 +293,7 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 							truth, n = truth+p, n+1
 						}
 					}
+
 					truth /= n
 					all++
 					excess += f.Rate - truth
@@ -288,6 +305,7 @@ func TestWhatIsExpectedHolds(t *testing.T) {
 					}
 				}
 			}
+
 			t.Logf("%d findings, %d of whose intervals hold the truth, and %d of those of what was counted, which is %.3f too high", all, inside, naive, excess/float64(all))
 			if part := float64(inside) / float64(all); all < 50 || part < .9 || part > .99 {
 				t.Errorf("%d of %d intervals hold the truth", inside, all)
@@ -324,6 +342,7 @@ func TestSurveyAtTheExtremes(t *testing.T) {
 		r.Unfit()
 		r.Draft()
 	}
+
 	bad := DefaultSearch()
 	bad.Order = space.MaxOrder + 1
 	for name, test := range map[string]struct {
@@ -352,6 +371,7 @@ func TestUnfitFactors(t *testing.T) {
 		r.Codes[1][i] = space.Code(e)           // the outcome
 		r.Codes[3][i] = (r.Codes[2][i] + 1) % 3 // the third one by other names
 	}
+
 	unfit := r.Unfit()
 	if len(unfit) != 2 || unfit[1] == "" || unfit[3] != "it says the same as f2" {
 		t.Errorf("%v", unfit)
@@ -360,6 +380,7 @@ func TestUnfitFactors(t *testing.T) {
 	if len(rest.Codes) != 2 || rest.Space.Factors[1].Name != "f2" || len(r.Space.Factors) != 4 {
 		t.Errorf("%d columns, %+v", len(rest.Codes), rest.Space.Factors)
 	}
+
 	s, err := rest.Survey(DefaultSearch())
 	if err != nil || len(s.Findings) != 1 || !s.Findings[0].Slice.Equal(space.Slice{{Factor: 0, Level: 1}}) {
 		t.Errorf("%v: %+v", err, s.Findings)
@@ -379,6 +400,7 @@ func TestUncertainSlicesAreListedApart(t *testing.T) {
 		case 7:
 			rows, failures = 40, 8
 		}
+
 		for i := range rows {
 			r.Codes[0] = append(r.Codes[0], space.Code(level))
 			r.Error = append(r.Error, 0)
@@ -387,6 +409,7 @@ func TestUncertainSlicesAreListedApart(t *testing.T) {
 			}
 		}
 	}
+
 	s, err := r.Survey(DefaultSearch())
 	if err != nil || len(s.Findings) != 1 || len(s.Uncertain) != 1 {
 		t.Fatalf("%v: %+v, uncertain %+v", err, s.Findings, s.Uncertain)

@@ -15,6 +15,7 @@ func columnsOf(names []string, rows int, draw func(i int) (values []string, fail
 	for _, name := range names {
 		r.Space.Factors = append(r.Space.Factors, space.Factor{Name: name, Kind: space.Categorical})
 	}
+
 	for i := range rows {
 		values, failed := draw(i)
 		r.Error = append(r.Error, map[bool]float64{true: 1}[failed])
@@ -55,6 +56,7 @@ func TestTautologies(t *testing.T) {
 			return append([]string{map[bool]string{true: "low", false: "day"}[low]}, others...), failed
 		})
 	}
+
 	wrong := func(rng *rand.Rand, low bool) bool {
 		return rng.Float64() < map[bool]float64{true: .3, false: .05}[low]
 	}

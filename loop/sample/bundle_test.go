@@ -22,6 +22,7 @@ func TestAppendSampleGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// Both are contracts: digests stand in manifests, packs are named by their bytes.
 	if got, want := digest.String(), "sha256:0ea50240ce326634ab239d63aaf808570d9614166792b513d3abd1842e558d90"; got != want {
 		t.Errorf("digest %s, want %s", got, want)
@@ -37,6 +38,7 @@ func TestAppendSampleIsUSTAR(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var want bytes.Buffer
 	w := tar.NewWriter(&want)
 	for _, m := range []Member{shape[1], shape[0]} {
@@ -48,6 +50,7 @@ func TestAppendSampleIsUSTAR(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -63,12 +66,14 @@ func TestSampleRoundTrip(t *testing.T) {
 		for _, ext := range exts {
 			members = append(members, Member{ext, rapid.SliceOfN(rapid.Byte(), 0, 1200).Draw(t, "bytes")})
 		}
+
 		key := rapid.StringMatching(`[a-zA-Z0-9_-]{1,64}`).Draw(t, "key")
 		prefix := []byte("before")
 		b, wrote, err := AppendSample(bytes.Clone(prefix), key, members)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		gotKey, got, read, err := ReadSample(b[len(prefix):], MaxSampleBytes)
 		if err != nil {
 			t.Fatal(err)
@@ -76,15 +81,18 @@ func TestSampleRoundTrip(t *testing.T) {
 		if gotKey != key || read != wrote || len(got) != len(members) {
 			t.Fatalf("read %q %v with %d members, wrote %q %v with %d", gotKey, read, len(got), key, wrote, len(members))
 		}
+
 		byExt := map[string][]byte{}
 		for _, m := range got {
 			byExt[m.Ext] = m.Bytes
 		}
+
 		for _, m := range members {
 			if b, ok := byExt[m.Ext]; !ok || !bytes.Equal(b, m.Bytes) {
 				t.Fatalf("member %q changed", m.Ext)
 			}
 		}
+
 		// The digest is of the content alone: neither key nor order matters.
 		members[0], members[len(members)-1] = members[len(members)-1], members[0]
 		if again, err := SampleDigest(members); err != nil || again != wrote {
@@ -116,6 +124,7 @@ func TestAppendSampleRefuses(t *testing.T) {
 	for i := range many {
 		many[i].Ext = fmt.Sprint("m", i)
 	}
+
 	for name, c := range map[string]struct {
 		key     string
 		members []Member
@@ -146,6 +155,7 @@ func TestAppendSampleRefuses(t *testing.T) {
 func tarOf(t testing.TB, headers ...tar.Header) []byte {
 	t.Helper()
 	var b bytes.Buffer
+
 	w := tar.NewWriter(&b)
 	for _, h := range headers {
 		h.Mode = 0o644
@@ -156,6 +166,7 @@ func tarOf(t testing.TB, headers ...tar.Header) []byte {
 			t.Fatal(err)
 		}
 	}
+
 	if err := w.Flush(); err != nil {
 		t.Fatal(err)
 	}
@@ -171,6 +182,7 @@ func hostileSamples(t testing.TB) map[string][]byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mutate := func(f func(b []byte) []byte) []byte { return f(bytes.Clone(good)) }
 	file := func(name string, size int64) tar.Header {
 		return tar.Header{Typeflag: tar.TypeReg, Name: name, Size: size, Format: tar.FormatUSTAR}
@@ -216,6 +228,7 @@ func TestReadSampleRefuses(t *testing.T) {
 			t.Errorf("%s: a refusal came with a sample", name)
 		}
 	}
+
 	good, _, _ := AppendSample(nil, "k", shape)
 	if _, _, _, err := ReadSample(good, len(good)-1); err == nil {
 		t.Error("a sample above the limit was read")
@@ -223,6 +236,7 @@ func TestReadSampleRefuses(t *testing.T) {
 	if _, _, _, err := ReadSample(good, len(good)); err != nil {
 		t.Errorf("a sample at the limit: %v", err)
 	}
+
 	many := []byte(nil)
 	for i := range MaxMembers + 1 {
 		many = appendHeader(many, fmt.Sprintf("k.m%03d", i), 0)
@@ -238,12 +252,14 @@ func FuzzReadSample(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(good)
 	for _, b := range hostileSamples(f) {
 		if len(b) < 1<<16 {
 			f.Add(b)
 		}
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		key, members, digest, err := ReadSample(b, 1<<20)
 		if err != nil {

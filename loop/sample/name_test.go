@@ -29,6 +29,7 @@ func TestUnitIDRoundTrip(t *testing.T) {
 		if err != nil || back != u {
 			t.Fatalf("%+v has ID %s, which is %+v (%v)", u, u.ID(), back, err)
 		}
+
 		if strings.ContainsAny(u.ID(), `/\ :`) {
 			t.Fatalf("%s is not a path element", u.ID())
 		}
@@ -59,6 +60,7 @@ func FuzzParseUnit(f *testing.F) {
 	for _, id := range spoiltUnits {
 		f.Add(id)
 	}
+
 	f.Fuzz(func(t *testing.T, id string) {
 		u, err := sample.ParseUnit(id)
 		if err != nil {
@@ -76,6 +78,7 @@ func FuzzParseDigest(f *testing.F) {
 	for _, s := range []string{"", "sha256:", "sha256:" + strings.Repeat("A", 64), "sha256:" + strings.Repeat("g", 64), strings.Repeat("0", 64), "md5:" + strings.Repeat("0", 64)} {
 		f.Add(s)
 	}
+
 	f.Fuzz(func(t *testing.T, s string) {
 		d, err := sample.ParseDigest(s)
 		if err != nil {
@@ -85,6 +88,7 @@ func FuzzParseDigest(f *testing.F) {
 			}
 			return
 		}
+
 		if d.String() != s {
 			t.Fatalf("%q is read as %s", s, d)
 		}
@@ -99,6 +103,7 @@ func TestDomainsInJSON(t *testing.T) {
 			t.Errorf("%v: %s (%v), back %v", d, b, err, back)
 		}
 	}
+
 	var d sample.Domain
 	if err := json.Unmarshal([]byte(`"training"`), &d); err == nil {
 		t.Error(`"training" is a domain`)

@@ -51,6 +51,7 @@ func TestSeedIsWhatTheRuleSays(t *testing.T) {
 		} {
 			message = append(message, v.FillBytes(make([]byte, 8))...)
 		}
+
 		sum := sha256.Sum256(message)
 		if got, want := sample.SampleSeed(campaign, name), binary.BigEndian.Uint64(sum[:8]); got != want {
 			t.Fatalf("SampleSeed(%d, %+v) = %d, want %d", campaign, name, got, want)

@@ -25,6 +25,7 @@ func TestAcceptanceEqualsItsTwin(t *testing.T) {
 				if got := space.Feasible(s, x.Codes); got != looptest.Allowed(s, x.Codes) {
 					t.Fatalf("feasible(%v) = %v", x.Codes, got)
 				}
+
 				if looptest.Allowed(s, x.Codes) {
 					want += x.P
 					if slice.Matches(x.Codes) != looptest.InSlice(slice, x.Codes) {
@@ -35,10 +36,12 @@ func TestAcceptanceEqualsItsTwin(t *testing.T) {
 					}
 				}
 			}
+
 			got, err := space.NewFeasibility(s).Acceptance(marginals)
 			if err != nil || !looptest.Near(got, want) {
 				t.Fatalf("acceptance %v (%v), want %v", got, err, want)
 			}
+
 			mass, err := space.NewFeasibility(s).Mass(marginals, slice)
 			if want == 0 {
 				inside, want = 0, 1
@@ -66,12 +69,15 @@ func TestAcceptanceOfLargeSpaces(t *testing.T) {
 			}
 		})
 	}
+
 	s := looptest.Chained(20, 20, func(i int) (int, int) { return i, i + 1 })
+
 	// ways[l] is the mass of the feasible prefixes that end in level l.
 	ways := make([]float64, 20)
 	for l := range ways {
 		ways[l] = 1. / 20
 	}
+
 	for i := range 19 {
 		next := make([]float64, 20)
 		for a, p := range ways {
@@ -88,6 +94,7 @@ func TestAcceptanceOfLargeSpaces(t *testing.T) {
 		}
 		ways = next
 	}
+
 	want := 0.0
 	for _, p := range ways {
 		want += p
@@ -110,6 +117,7 @@ func TestEntangledSpaceIsRefused(t *testing.T) {
 		}
 		s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{a, []int{i % 20}}, {b, []int{(i + 7) % 20}}, {c, []int{(i + 11) % 20}}}})
 	}
+
 	err := s.Validate()
 	var refused *invalid.Error
 	if !errors.As(err, &refused) || refused.Field != "constraints" || refused.Remedy == "" {
@@ -129,6 +137,7 @@ func TestInfeasibleSpaceIsRefused(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	s := looptest.Rig()
 	s.Factors[1].Levels[0].Target, s.Factors[1].Levels[1].Target = .9999, .0001
 	s.Constraints = []space.Constraint{{Then: []space.LevelSet{{1, []int{1}}}}}

@@ -46,18 +46,21 @@ func TestDeriveEqualsItsTwin(t *testing.T) {
 		s := looptest.DrawSpace(t, 4, 3)
 		s.Derived = []space.Derived{drawDerived(t, s), drawDerived(t, s)}
 		all := looptest.Enumerate(s, space.BaseMarginals(s, 1))
+
 		x := all[rapid.IntRange(0, len(all)-1).Draw(t, "scenario")].Codes
 		for i, got := range s.Derive(x) {
 			if want := naiveLabel(&s.Derived[i], x); got != want {
 				t.Fatalf("label %d of %v is %d, want %d", i, x, got, want)
 			}
 		}
+
 		seen := slices.Clone(x)
 		for f := range seen {
 			if rapid.Bool().Draw(t, "unknown") {
 				seen[f] = space.Unknown
 			}
 		}
+
 		for i, got := range s.Derive(seen) {
 			possible := map[space.Code]bool{}
 			for _, y := range all {
@@ -65,6 +68,7 @@ func TestDeriveEqualsItsTwin(t *testing.T) {
 					possible[naiveLabel(&s.Derived[i], y.Codes)] = true
 				}
 			}
+
 			if got == space.Unknown {
 				unknown++
 				if len(s.Derived[i].Levels) == 1 {
@@ -72,12 +76,14 @@ func TestDeriveEqualsItsTwin(t *testing.T) {
 				}
 				continue
 			}
+
 			known++
 			if len(possible) != 1 || !possible[got] {
 				t.Fatalf("label %d of %v is %d, but may be %v", i, seen, got, possible)
 			}
 		}
 	})
+
 	if (known == 0 || unknown == 0) && !testing.Short() {
 		t.Errorf("%d known and %d unknown labels", known, unknown)
 	}
@@ -91,9 +97,11 @@ func TestDerive(t *testing.T) {
 		{Name: "same", Levels: []string{"a", "b"}, Rules: []space.DerivedRule{
 			{When: []space.LevelSet{{2, []int{0}}}, Level: 1}, {When: []space.LevelSet{{3, []int{1}}}, Level: 1}}, Otherwise: 1},
 	}
+
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, test := range []struct {
 		glove, colour, stripe space.Code
 		want                  []space.Code

@@ -21,6 +21,7 @@ func followed(t *testing.T, s *space.Space, count func(codes []space.Code) float
 			}
 		}
 	}
+
 	drift, err := s.Drift(single)
 	if err != nil {
 		t.Fatal(err)
@@ -29,6 +30,7 @@ func followed(t *testing.T, s *space.Space, count func(codes []space.Code) float
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	next, left, err := s.RetargetPairs(&drift, pairs)
 	if err != nil {
 		t.Fatal(err)
@@ -44,11 +46,13 @@ func TestRetargetFitsDependence(t *testing.T) {
 		if constrained {
 			s.Constraints = []space.Constraint{{When: []space.LevelSet{{0, []int{1}}, {1, []int{2}}}}}
 		}
+
 		observed := [][]float64{{0, 600, 400}, {950, 50, 0}, {10, 190, 800}}
 		next, left := followed(t, s, func(codes []space.Code) float64 { return observed[codes[0]][codes[1]] })
 		if len(left) > 0 || next.SameButTarget(s) || !next.SameButDependence(s) || s.Factors[1].Given != nil {
 			t.Errorf("left %v, next %+v", left, next)
 		}
+
 		for digit, row := range observed {
 			for width, n := range row {
 				if mass, _ := next.Mass(space.Slice{{Factor: 0, Level: digit}, {Factor: 1, Level: width}}); math.Abs(mass-n/3000) > .005 {

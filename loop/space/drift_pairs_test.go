@@ -20,6 +20,7 @@ func pairsSeen(sp *space.Space, r *rand.Rand, things int, counts map[[4]int]floa
 		}
 		return 0
 	}
+
 	for range things {
 		codes := []int{draw(0), draw(1), draw(2), draw(3)}
 		by(codes)
@@ -29,6 +30,7 @@ func pairsSeen(sp *space.Space, r *rand.Rand, things int, counts map[[4]int]floa
 			}
 		}
 	}
+
 	for g := range 4 {
 		for f := range g {
 			for a := range sp.Factors[f].Levels {
@@ -47,6 +49,7 @@ func driftedPairs(t *testing.T, space *space.Space, seen []space.PairSighting) (
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, p := range all {
 		if p.Drifted {
 			pairs = append(pairs, p)
@@ -71,6 +74,7 @@ func TestPairsDrift(t *testing.T) {
 	if len(found) != 1 || found[0].Factors != [2]int{0, 2} || found[0].Cells[0].Levels[0] != 0 {
 		t.Errorf("metal in the dark is %+v", found)
 	}
+
 	over := func(codes []int) {
 		if r.Float64() < .5 {
 			codes[0] = 0
@@ -87,6 +91,7 @@ func TestNothingTogetherNoAlarm(t *testing.T) {
 	t.Parallel()
 	sp := driftSpace()
 	sp.Factors = sp.Factors[:4]
+
 	slice := space.Slice{{Factor: 0, Level: 0}, {Factor: 1, Level: 1}}
 	alarms := 0
 	for seed := range 300 {
@@ -101,10 +106,12 @@ func TestNothingTogetherNoAlarm(t *testing.T) {
 			}
 			found = found || len(driftedPairs(t, sp, seen)) > 0 || slices[0].Drifted
 		}
+
 		if found {
 			alarms++
 		}
 	}
+
 	if alarms > 3 {
 		t.Errorf("a drift in %d of 300 streams without any", alarms)
 	}

@@ -24,25 +24,30 @@ func TestRetarget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	shares, err := next.TargetShares()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for l, want := range []float64{.5, .2, .3} {
 		if math.Abs(shares[0][l]-want) > .001 {
 			t.Errorf("level %d has the share %.4f, want %.1f", l, shares[0][l], want)
 		}
 	}
+
 	sum := 0.0
 	for _, level := range next.Factors[0].Levels {
 		sum += level.Target
 	}
+
 	if math.Abs(sum-1) > 1e-12 || next.Factors[1].Levels[0] != sp.Factors[1].Levels[0] || sp.Factors[0].Levels[0].Target != .2 {
 		t.Errorf("shares sum to %v; before %+v, then %+v", sum, sp.Factors, next.Factors)
 	}
 	if !sp.SameButTarget(next) || !next.SameButTarget(sp) {
 		t.Error("a new target is another space")
 	}
+
 	other := *next
 	other.Constraints = nil
 	if sp.SameButTarget(&other) {
@@ -60,6 +65,7 @@ func retargeted(t *testing.T, name string, space *space.Space, seen []space.Sigh
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
+
 	next, err := space.Retarget(&d)
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
@@ -108,6 +114,7 @@ func TestRetargetClasses(t *testing.T) {
 		}
 		return all
 	}
+
 	for name, rows := range map[string][][][]float64{
 		"a joint table": {{{1, 0}, {0, 1}}, {{1, 0}, {0, 1}}},
 		"classes":       {{{.8, .2}, {.3, .7}}, {{.9, .1}, {.5, .5}}},
@@ -119,10 +126,12 @@ func TestRetargetClasses(t *testing.T) {
 		if err := sp.Validate(); err != nil {
 			t.Fatal(err)
 		}
+
 		before, err := sp.TargetShares()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		odds := func(s *space.Space) float64 {
 			var mass [4]float64
 			for i := range mass {
@@ -132,6 +141,7 @@ func TestRetargetClasses(t *testing.T) {
 			}
 			return mass[0] * mass[3] / (mass[1] * mass[2])
 		}
+
 		next, shares := retargeted(t, name, sp, []space.Sighting{{0, "low", 80_000}, {0, "day", 20_000}, {1, "nut", 100_000 * before[1][0]}, {1, "bolt", 100_000 * before[1][1]}})
 		if math.Abs(shares[0][0]-.8) > .002 || math.Abs(shares[1][0]-before[1][0]) > .002 {
 			t.Errorf("%s: %v, want 0.8 of low light, and %v of nuts as before", name, shares, before[1][0])

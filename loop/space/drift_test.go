@@ -48,10 +48,12 @@ func (d *stream) see() {
 			d.counts = append(d.counts, make([]float64, len(f.Levels)))
 		}
 	}
+
 	first := make([]int, len(d.counts))
 	for f := range first {
 		first[f] = d.draw(f)
 	}
+
 	for f := range d.counts {
 		if d.space.Factors[f].When != nil && first[4] == 0 {
 			continue
@@ -85,6 +87,7 @@ func alarms(t *testing.T, target, deployed *space.Space, streams, things, group 
 			if d.see(); n != next && n != things {
 				continue
 			}
+
 			next = n + n/6 + 1
 			drift, err := target.Drift(d.sightings())
 			if err != nil {
@@ -96,6 +99,7 @@ func alarms(t *testing.T, target, deployed *space.Space, streams, things, group 
 			}
 		}
 	}
+
 	return found
 }
 
@@ -147,6 +151,7 @@ func TestDriftSays(t *testing.T) {
 	if low := d.Factors[0].Levels[0]; math.Abs(low.Observed-.8) > 1e-9 || math.Abs(low.Next-10./20) > 1e-9 {
 		t.Errorf("ten things move the target to %+v", low)
 	}
+
 	for name, c := range map[string]struct {
 		seen []space.Sighting
 		want string

@@ -17,6 +17,7 @@ func BenchmarkDensity(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			x, err := sampler.Scenario(sample.Train, 0, 1)
 			if err != nil {
 				b.Fatal(err)

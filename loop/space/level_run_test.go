@@ -21,6 +21,7 @@ func TestRunsAreSpelt(t *testing.T) {
 	if err := s.Validate(); err != nil {
 		t.Fatal(err)
 	}
+
 	rain, speed := 1, 2
 	for _, c := range []struct {
 		Categorical int
@@ -47,6 +48,7 @@ func TestRunsAreSpelt(t *testing.T) {
 			t.Errorf("%q is spelt %q", c.text, spelt)
 		}
 	}
+
 	for _, c := range []struct {
 		Categorical  int
 		text         string
@@ -67,6 +69,7 @@ func TestRunsAreSpelt(t *testing.T) {
 			t.Errorf("%q: %v", c.text, err)
 		}
 	}
+
 	// A gap, or names of the user's own: the edges, as numbers.
 	odd := space.Factor{Kind: space.Numeric, Levels: []space.Level{{Name: "slow", Low: -1.5, High: 2}, {Name: "[2,3.0)", Low: 2, High: 3}, {Name: "[5,7)", Low: 5, High: 7}, {Name: "x", Low: 7, High: 8}}}
 	if got := odd.Spell(space.Predicate{Run: 1}); got != "[-1.5,3.0)" {
@@ -94,9 +97,11 @@ func TestRunsAreValidated(t *testing.T) {
 			t.Errorf("%v: %v, want %q", slice, err, text)
 		}
 	}
+
 	if err := s.ValidateSlice("slice", space.Slice{{Factor: 1, Level: 2, Run: 1}, {Factor: 3, Level: 0, Run: 1}}); err != nil {
 		t.Errorf("partly present: %v", err)
 	}
+
 	// Levels that are named as runs of others: what could be misread is no slice.
 	s.Factors[1].Levels[4].Name = "none..1..5"
 	if err := s.ValidateSlice("slice", space.Slice{{Factor: 1, Level: 0, Run: 2}}); err == nil || !strings.Contains(err.Error(), "more than one range") {
@@ -121,6 +126,7 @@ func TestRunsEqualTheirTwin(t *testing.T) {
 				}
 			}
 		}
+
 		inside := true
 		for _, q := range b {
 			for l := range s.Factors[q.Factor].Levels {
@@ -128,6 +134,7 @@ func TestRunsEqualTheirTwin(t *testing.T) {
 				inside = inside && p != nil && (!looptest.InSlice(space.Slice{*p}, at1(q.Factor, l)) || looptest.InSlice(space.Slice{q}, at1(q.Factor, l)))
 			}
 		}
+
 		if a.Within(b) != inside {
 			t.Fatalf("%v within %v: %v", a, b, a.Within(b))
 		}
@@ -137,6 +144,7 @@ func TestRunsEqualTheirTwin(t *testing.T) {
 		if (space.CompareSlices(a, b) == 0) != a.Equal(b) || space.CompareSlices(a, b) > 0 != (space.CompareSlices(b, a) < 0) {
 			t.Fatalf("%v and %v: %d and %d", a, b, space.CompareSlices(a, b), space.CompareSlices(b, a))
 		}
+
 		for _, p := range a {
 			if back, err := s.Predicate("", p.Factor, s.Factors[p.Factor].Spell(p)); err != nil || back != p {
 				t.Fatalf("%v is spelt %q, which reads %v, %v", p, s.Factors[p.Factor].Spell(p), back, err)
@@ -158,15 +166,18 @@ func TestRunKeepsTheProportionsOfTheBase(t *testing.T) {
 	for l, share := range []float64{.4, .3, .15, .1, .05} {
 		s.Factors[1].Levels[l].Target = share
 	}
+
 	slice := space.Slice{{Factor: 1, Level: 1, Run: 2}}
 	scenarios, err := s.Draw(slice, 11_000, 7)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	counts := make([]int, 5)
 	for _, x := range scenarios {
 		counts[x.Codes[1]]++
 	}
+
 	for l, want := range []int{0, 6000, 3000, 2000, 0} {
 		if off := counts[l] - want; off < -3 || off > 3 {
 			t.Errorf("level %d has %d of 11,000, want %d", l, counts[l], want)

@@ -19,6 +19,7 @@ func checkQuantised(t rapid.TB, weights []float64) {
 	if !space.ValidMarginal(m) {
 		t.Fatalf("quantise(%v) = %v", weights, m)
 	}
+
 	total, positive := 0.0, 0
 	for _, w := range weights {
 		total += w
@@ -26,6 +27,7 @@ func checkQuantised(t rapid.TB, weights []float64) {
 			positive++
 		}
 	}
+
 	sum := uint64(0)
 	for l, w := range weights {
 		sum += space.LevelMass(m, l)
@@ -36,6 +38,7 @@ func checkQuantised(t rapid.TB, weights []float64) {
 			t.Fatalf("weight %v of %v has mass %d, off by %v", w, total, space.LevelMass(m, l), off)
 		}
 	}
+
 	if sum != space.Whole {
 		t.Fatalf("masses sum to %d", sum)
 	}
@@ -47,10 +50,12 @@ func TestQuantise(t *testing.T) {
 	for l := range many {
 		many[l] = 1 / float64(len(many))
 	}
+
 	checkQuantised(t, many)
 	for l := range many {
 		many[l] = 1e-200
 	}
+
 	many[0] = 1
 	checkQuantised(t, many) // a run of minimal masses at the end
 	many[0], many[space.MaxLevels-1] = 1e-200, 1
@@ -71,6 +76,7 @@ func TestMarginalAt(t *testing.T) {
 		if space.LevelMass(m, l) == 0 {
 			return
 		}
+
 		low := m[l] - space.LevelMass(m, l)
 		for _, offset := range []uint64{0, space.LevelMass(m, l) / 2, space.LevelMass(m, l) - 1} {
 			level, fraction := space.InverseCDF(m, uint32(low+offset))
@@ -96,6 +102,7 @@ func TestRestrict(t *testing.T) {
 				total += space.LevelMass(m, l)
 			}
 		}
+
 		got := space.RestrictMarginal(m, &set)
 		if (got == nil) != (total == 0) {
 			t.Fatalf("restrict gave %v of mass %d", got, total)
@@ -106,6 +113,7 @@ func TestRestrict(t *testing.T) {
 		if !space.ValidMarginal(got) {
 			t.Fatalf("restrict gave %v", got)
 		}
+
 		for l := range m {
 			in := set.Contains(l)
 			if (space.LevelMass(got, l) > 0) != (in && space.LevelMass(m, l) > 0) {
@@ -132,6 +140,7 @@ func TestConditionEqualsItsTwin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawSpace(t, 5, 4)
 		marginals := space.BaseMarginals(s, rapid.SampledFrom([]float64{0, .3}).Draw(t, "floor"))
+
 		slice := looptest.DrawSlice(t, s, 3)
 		want := 0.0
 		all := looptest.Enumerate(s, marginals)
@@ -140,6 +149,7 @@ func TestConditionEqualsItsTwin(t *testing.T) {
 				want += x.P
 			}
 		}
+
 		out, mass := space.ConditionOn(s, marginals, slice)
 		if (out == nil) != (want == 0) || out != nil && !looptest.Near(mass, want) {
 			t.Fatalf("mass of %s: %v, want %v", s.Describe(slice), mass, want)
@@ -147,6 +157,7 @@ func TestConditionEqualsItsTwin(t *testing.T) {
 		if out == nil {
 			return
 		}
+
 		inside := 0.0
 		conditional := looptest.Enumerate(s, out)
 		for i, x := range all {
@@ -159,6 +170,7 @@ func TestConditionEqualsItsTwin(t *testing.T) {
 				t.Fatalf("%v has probability %v in %s, want %v", x.Codes, conditional[i].P, s.Describe(slice), want)
 			}
 		}
+
 		if !looptest.Near(inside, 1) {
 			t.Fatalf("conditional probabilities sum to %v", inside)
 		}

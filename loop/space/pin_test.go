@@ -35,6 +35,7 @@ func TestPinRefusals(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	s := looptest.PinnedSpace(looptest.Rig(), "glove", "no")
 	plan := space.EvaluationPlan{Pinned: []space.Pinned{{Slice: space.Slice{{Factor: 1, Level: 1}}, Count: 5}}}
 	if err := space.ValidateEvaluationPlan(&plan, s); err == nil {

@@ -44,6 +44,7 @@ func TestDensityEqualsItsTwins(t *testing.T) {
 		if want := min(space.MaxDensityRatio, ratio); want > 1e-290 && math.Abs(got-want) > 1e-13*want || got > space.MaxDensityRatio {
 			t.Fatalf("a quotient is %v, want %v", got, want)
 		}
+
 		if min(plainA, plainB) > 1e-290 && plainA/plainB < space.MaxDensityRatio && got != plainA/plainB {
 			t.Fatalf("a quotient is %v, want %v to the bit", got, plainA/plainB)
 		}
@@ -68,15 +69,18 @@ func TestDensitiesAtOnce(t *testing.T) {
 			}
 		}
 	}
+
 	rapid.Check(t, func(t *rapid.T) {
 		s := looptest.DrawValid(t, 5, 4)
 		for len(s.Classes) == 0 {
 			s = looptest.DrawValid(t, 5, 4)
 		}
+
 		sampler, err := space.NewSampler(s, drawRound(t, s))
 		if err != nil {
 			t.Skip(err)
 		}
+
 		var scenarios [][]space.Code
 		for _, x := range looptest.Enumerate(s, space.RoundOf(sampler).Base) {
 			scenarios = append(scenarios, x.Codes)
@@ -85,12 +89,14 @@ func TestDensitiesAtOnce(t *testing.T) {
 			check(t, s, &space.ComponentSamplers(sampler)[i], scenarios)
 		}
 	})
+
 	for _, factors := range []int{3, 37, space.MaxFactors} {
 		s := looptest.Wide(factors, 6)
 		sampler, err := space.NewSampler(s, vectorRound(s, .2, space.Component{Share: space.Whole}))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var scenarios [][]space.Code
 		for index := range uint64(3*space.MixedBatchSize + 1) {
 			x, err := sampler.Scenario(sample.Train, 0, index)
@@ -101,6 +107,7 @@ func TestDensitiesAtOnce(t *testing.T) {
 		}
 		check(t, s, &space.ComponentSamplers(sampler)[0], scenarios)
 	}
+
 	if mixed < 10 {
 		t.Errorf("only %d parts had classes", mixed)
 	}

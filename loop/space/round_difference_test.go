@@ -37,6 +37,7 @@ func TestDifferences(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			other := looptest.ReplayedRound()
 			x.change(&other)
+
 			var fields []string
 			for _, d := range r.Differences(&other, 9) {
 				fields = append(fields, d.Field)
@@ -44,6 +45,7 @@ func TestDifferences(t *testing.T) {
 					t.Errorf("%+v", d)
 				}
 			}
+
 			if !slices.Equal(fields, x.fields) {
 				t.Errorf("differs in %v, want %v", fields, x.fields)
 			}

@@ -17,15 +17,18 @@ func TestRequestedIsTheMixture(t *testing.T) {
 		for i := range r.Components {
 			r.Components[i].Quota = r.Components[i].Share
 		}
+
 		sampler, err := space.NewSampler(s, r)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		levels := s.EachLevel()
 		got, err := sampler.Requested(levels)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := make([]float64, len(levels))
 		for _, x := range looptest.Enumerate(s, r.Base) {
 			if !looptest.Allowed(s, x.Codes) {
@@ -37,6 +40,7 @@ func TestRequestedIsTheMixture(t *testing.T) {
 				}
 			}
 		}
+
 		for i := range levels {
 			if !looptest.Near(got[i]/space.Whole, want[i]) {
 				t.Errorf("%s: %v of the mixture, not %v", s.Describe(levels[i]), got[i]/space.Whole, want[i])
@@ -54,10 +58,12 @@ func TestRequestedOfFewSamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := sampler.Requested(s.EachLevel())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sum := 0.0
 	for _, n := range got[:len(s.Factors[0].Levels)] {
 		if n != float64(int(n)) {
@@ -65,6 +71,7 @@ func TestRequestedOfFewSamples(t *testing.T) {
 		}
 		sum += n
 	}
+
 	if sum != 5 {
 		t.Errorf("%v samples of 5", sum)
 	}

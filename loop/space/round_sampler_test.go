@@ -21,6 +21,7 @@ func drawRound(t *rapid.T, s *space.Space) *space.Round {
 	if accepted, _ := x.Acceptance(base); accepted < space.MinAcceptance {
 		t.Skip("the base cannot be drawn")
 	}
+
 	components := []space.Component{{}}
 	var weights = []float64{1}
 	for range rapid.IntRange(0, 3).Draw(t, "boosts") {
@@ -30,9 +31,11 @@ func drawRound(t *rapid.T, s *space.Space) *space.Round {
 			weights = append(weights, rapid.Float64Range(.01, .5).Draw(t, "share"))
 		}
 	}
+
 	for i, shares := 0, space.Quantise(weights); i < len(weights); i++ {
 		components[i].Share = space.LevelMass(shares, i)
 	}
+
 	for _, c := range slices.Clone(components) {
 		c.Domain, c.Source = sample.Evaluation, space.SourceMixture
 		components = append(components, c)
@@ -51,6 +54,7 @@ func TestDensitiesSumToOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		q, pi, w, e := 0.0, 0.0, 0.0, 0.0
 		for _, x := range looptest.Enumerate(s, r.Base) {
 			if !looptest.Allowed(s, x.Codes) {
@@ -62,6 +66,7 @@ func TestDensitiesSumToOne(t *testing.T) {
 			w += d * sampler.Weight(sample.Train, 0, x.Codes)
 			e += d * sampler.Weight(sample.Evaluation, 0, x.Codes)
 		}
+
 		if !looptest.Near(q, 1) || !looptest.Near(pi, 1) || !looptest.Near(w, 1) || !looptest.Near(e, 1) {
 			t.Fatalf("Σq = %v, Σπ = %v, E[w] = %v, %v", q, pi, w, e)
 		}
@@ -80,6 +85,7 @@ func TestScenariosFollowTheirDensity(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		all := looptest.Enumerate(s, r.Base)
 		for i := range r.Components {
 			c := &r.Components[i]
@@ -88,6 +94,7 @@ func TestScenariosFollowTheirDensity(t *testing.T) {
 			for f := range s.Factors {
 				stride = max(stride, uint64(s.Factors[f].Sticky))
 			}
+
 			counts := make(map[string]int)
 			for index := range uint64(n) {
 				x, err := sampler.Scenario(c.Domain, c.Number, index*stride)
@@ -97,6 +104,7 @@ func TestScenariosFollowTheirDensity(t *testing.T) {
 				if !looptest.Allowed(s, x.Codes) || !c.Fixed().Matches(x.Codes) {
 					t.Fatalf("%s: drew %v", s.Describe(c.Slice), x.Codes)
 				}
+
 				for f, code := range x.Codes {
 					present := true
 					if when := s.Factors[f].When; when != nil {
@@ -108,6 +116,7 @@ func TestScenariosFollowTheirDensity(t *testing.T) {
 				}
 				counts[looptest.Key(x.Codes)]++
 			}
+
 			seen := 0
 			for _, x := range all {
 				if !looptest.Allowed(s, x.Codes) {
@@ -120,6 +129,7 @@ func TestScenariosFollowTheirDensity(t *testing.T) {
 					t.Fatalf("%v was drawn %d times of %d, density %v", x.Codes, got, n, p)
 				}
 			}
+
 			if seen != n {
 				t.Fatalf("%d of %d draws are known scenarios", seen, n)
 			}
@@ -142,6 +152,7 @@ func TestWeightBySource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	x, err := sampler.Scenario(sample.Train, 1, 7)
 	if err != nil {
 		t.Fatal(err)
@@ -150,6 +161,7 @@ func TestWeightBySource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pi, q := sampler.Target(x.Codes), sampler.Density(x.Codes)
 	for _, test := range []struct {
 		domain sample.Domain
@@ -195,10 +207,12 @@ func TestSamplerRefusals(t *testing.T) {
 			t.Errorf("%s: %v is not a refusal", name, err)
 		}
 	}
+
 	sampler, err := space.NewSampler(s, good())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, test := range []struct {
 		domain sample.Domain
 		number int
@@ -217,6 +231,7 @@ func BenchmarkScenario(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	b.ReportAllocs()
 	for i := range b.N {
 		if _, err := sampler.Scenario(sample.Train, 0, uint64(i)); err != nil {

@@ -21,12 +21,14 @@ func TestListEqualsItsTwin(t *testing.T) {
 		if err != nil {
 			t.Skip(err)
 		}
+
 		want := map[string]bool{}
 		for _, x := range looptest.Enumerate(s, r.Base) {
 			if x.P > 0 && looptest.Allowed(s, x.Codes) {
 				want[looptest.Key(x.Codes)] = true
 			}
 		}
+
 		listed := p.Enumerate(math.MaxInt)
 		got := map[string]bool{}
 		for _, codes := range listed {
@@ -39,6 +41,7 @@ func TestListEqualsItsTwin(t *testing.T) {
 				got[name] = true
 			}
 		}
+
 		if len(got) != len(want) {
 			t.Fatalf("%d scenarios are listed, want %d", len(got), len(want))
 		}
@@ -52,6 +55,7 @@ func TestListEqualsItsTwin(t *testing.T) {
 			t.Fatal("what is forbidden is listed")
 		}
 	})
+
 	if several < 20 {
 		t.Errorf("only %d spaces have several scenarios", several)
 	}

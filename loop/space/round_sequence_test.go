@@ -60,6 +60,7 @@ func TestAlignedBlocksAreStratified(t *testing.T) {
 		for index := range uint32(1 << j) {
 			counts[uint64(point(key, first+index))>>(32-j)]++
 		}
+
 		for bin, n := range counts {
 			if n != 1 {
 				t.Fatalf("key %d, indices %d..: bin %d of %d has %d points", key, first, bin, len(counts), n)
@@ -100,6 +101,7 @@ func TestFactorsAreUnconfounded(t *testing.T) {
 			for l := range weights {
 				weights[l] = 1
 			}
+
 			even := Quantise(weights)
 			cells := test.levels * test.levels
 			want := n / float64(cells)
@@ -114,14 +116,17 @@ func TestFactorsAreUnconfounded(t *testing.T) {
 					y, _ := InverseCDF(even, point(b, index))
 					table[x*test.levels+y]++
 				}
+
 				for cell, c := range table {
 					pooled[cell] += c
 					sum += (c - want) * (c - want) / want
 				}
 			}
+
 			if mean := sum / keys; mean > float64(cells-1) {
 				t.Errorf("chi-square %.2f on average, independent draws have %d", mean, cells-1)
 			}
+
 			for cell, c := range pooled {
 				if math.Abs(c-want*keys) > 5*math.Sqrt(want*keys) {
 					t.Errorf("cell %d has %.0f points over all keys, want about %.0f", cell, c, want*keys)
@@ -140,6 +145,7 @@ func TestPointIsUniformOverKeys(t *testing.T) {
 		for i := range uint64(keys) {
 			counts[point(sample.Mix64(i), index)>>26]++
 		}
+
 		chi := 0.0
 		for _, c := range counts {
 			chi += (c - 400) * (c - 400) / 400

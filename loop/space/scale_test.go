@@ -15,6 +15,7 @@ func drawBins(t *rapid.T) *Factor {
 	if f.Scale == Log {
 		edge = math.Exp(edge / 1e5)
 	}
+
 	bins := rapid.IntRange(1, 8).Draw(t, "bins")
 	for range bins {
 		next := edge + rapid.Float64Range(1, 1e6).Draw(t, "width")
@@ -42,7 +43,9 @@ func TestValueAndFractionAreInverse(t *testing.T) {
 				if code, ok := f.Code(x); !ok || int(code) != l {
 					t.Fatalf("%v is in bin %d (%v), want %d", x, code, ok, l)
 				}
+
 				back := f.Fraction(Code(l), x)
+
 				// Steps of less than an ulp share a value.
 				apart := f.Scale != Log && (level.High-level.Low)/Whole > 2*(math.Nextafter(math.Abs(x), math.Inf(1))-math.Abs(x))
 				if again, _ := f.Value(Code(l), back); again != x || apart && back != fraction {
@@ -59,6 +62,7 @@ func TestCodeEqualsItsTwin(t *testing.T) {
 		f := drawBins(t)
 		low, high := f.Levels[0].Low, f.Levels[len(f.Levels)-1].High
 		at := rapid.Float64Range(-3, 4).Draw(t, "at")
+
 		value := low + at*(high-low)
 		want, ok := Unknown, false
 		for turn := -5.; turn <= 5; turn++ {
@@ -66,6 +70,7 @@ func TestCodeEqualsItsTwin(t *testing.T) {
 			if f.Scale != Circular && turn != 0 {
 				continue
 			}
+
 			for l, level := range f.Levels {
 				top := l == len(f.Levels)-1 && f.Scale != Circular && x == level.High // the last bin has its upper edge
 				if x >= level.Low && x < level.High || top {
@@ -79,6 +84,7 @@ func TestCodeEqualsItsTwin(t *testing.T) {
 				}
 			}
 		}
+
 		if got, held := f.Code(value); got != want || held != ok {
 			t.Fatalf("%v is in bin %d (%v), want %d (%v)", value, got, held, want, ok)
 		}
@@ -108,6 +114,7 @@ func TestObservedValues(t *testing.T) {
 			t.Errorf("%s %v: bin %d (%v), want %d (%v)", test.Categorical.Scale, test.value, got, ok, test.want, test.ok)
 		}
 	}
+
 	// A wrapped angle lies in the range, in the bin of its code.
 	for value, want := range map[float64]float64{350: -10, -45: -45, 315: -45, 100: 100, 460: 100, -45 - 1e-9: 315} {
 		if got := angle.Wrap(value); math.Abs(got-want) > 1e-9 || got < -45 || got >= 315 {

@@ -42,6 +42,7 @@ func TestScenarioVectors(t *testing.T) {
 		Round   *space.Round `json:"round"`
 		Vectors []vector     `json:"vectors"`
 	}
+
 	s, r := looptest.Shapes(), looptest.Rig()
 	worlds := []world{
 		{Space: s, Round: vectorRound(s, .2,
@@ -59,11 +60,13 @@ func TestScenarioVectors(t *testing.T) {
 		)},
 		{Space: r, Round: vectorRound(r, 1, space.Component{Share: space.Whole})},
 	}
+
 	for w := range worlds {
 		sampler, err := space.NewSampler(worlds[w].Space, worlds[w].Round)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range worlds[w].Round.Components {
 			for _, index := range []uint64{0, 1, 2, 3, 4, 5, 6, 7, 63, 64, 999, 65_536, 1_000_000, sample.MaxQuota - 1} {
 				x, err := sampler.Scenario(c.Domain, c.Number, index)
@@ -94,6 +97,7 @@ func TestValue(t *testing.T) {
 			t.Errorf("level %d, fraction %d: %v %v, want %v %v", test.level, test.fraction, got, ok, test.want, test.ok)
 		}
 	}
+
 	if v, ok := s.Value(0, space.Scenario{Codes: []space.Code{2}, Fractions: []uint32{1<<32 - 1}}); !ok || v >= 25 {
 		t.Errorf("the last fraction gives %v, which is not below the upper edge", v)
 	}

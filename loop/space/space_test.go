@@ -133,6 +133,7 @@ func TestSpaceRefusals(t *testing.T) {
 		if err := s.Validate(); err != nil {
 			t.Fatal(err)
 		}
+
 		test.spoil(s)
 		var refused *invalid.Error
 		if err := s.Validate(); !errors.As(err, &refused) || refused.Field != test.field {
@@ -148,16 +149,20 @@ func TestLargestSpace(t *testing.T) {
 	for l := range levels {
 		levels[l] = space.Level{Name: fmt.Sprint("l", l), Target: 1. / space.MaxLevels}
 	}
+
 	for f := range 20 {
 		s.Factors = append(s.Factors, space.Factor{Name: fmt.Sprint("f", f), Kind: space.Ordinal, Levels: levels})
 	}
+
 	half := make([]int, space.MaxLevels/2)
 	for i := range half {
 		half[i] = 2 * i
 	}
+
 	for i := range 100 {
 		s.Constraints = append(s.Constraints, space.Constraint{When: []space.LevelSet{{i % 20, half}}, Then: []space.LevelSet{{(i + 1) % 20, half[:len(half)-i]}}})
 	}
+
 	if err := s.Validate(); err != nil && err.(*invalid.Error).Field != "constraints" {
 		t.Error(err)
 	}
@@ -186,6 +191,7 @@ func TestSlices(t *testing.T) {
 	if b := a.With(space.Predicate{Factor: 0, Level: 5}); !b.Equal(space.Slice{{Factor: 0, Level: 5}, {Factor: 1, Level: 4}, {Factor: 3, Level: 0}}) || len(a) != 2 {
 		t.Errorf("with another predicate: %v, and the first is %v", b, a)
 	}
+
 	codes := []space.Code{0, 4, 0, 0, 0, 0, space.Absent, 0, 0}
 	if !a.Matches(codes) || (space.Slice{{Factor: 6, Level: 0}}).Matches(codes) || !(space.Slice{}).Matches(codes) {
 		t.Error("matches")
@@ -194,6 +200,7 @@ func TestSlices(t *testing.T) {
 	if a.Matches(codes) {
 		t.Error("an unknown value matches")
 	}
+
 	order := []space.Slice{{{Factor: 0, Level: 7}}, {{Factor: 2, Level: 0}}, {{Factor: 0, Level: 7}, {Factor: 1, Level: 5}}, {{Factor: 0, Level: 6}, {Factor: 2, Level: 0}}, {{Factor: 0, Level: 7}, {Factor: 2, Level: 0}}, {{Factor: 0, Level: 0}, {Factor: 1, Level: 0}, {Factor: 2, Level: 0}}}
 	for i := range order {
 		for j := range order {
@@ -216,6 +223,7 @@ func FuzzSpaceValidate(f *testing.F) {
 		f.Add([]byte(strings.ReplaceAll(string(b), `"target":0.`, `"target":1e300,"low":0.`)))
 		f.Add([]byte(strings.ReplaceAll(string(b), `"factor":1`, `"factor":-1`)))
 	}
+
 	f.Add([]byte(`{"name":"x","factors":[{"name":"a","kind":"ordinal","levels":[{"name":"l","target":1}],"when":{"factor":0,"levels":[0]}}]}`))
 	f.Add([]byte(`{"name":"x","factors":[{"name":"a","kind":"ordinal","levels":[{"name":"l","target":1}]}],"constraints":[{"when":[{"factor":0,"levels":[0]}]}]}`))
 	f.Add([]byte(`{"name":"x","factors":[{"name":"a","kind":"ordinal","levels":[{"name":"l","target":1},{"name":"m","target":5e-324}]}],"constraints":[{}]}`))
@@ -245,6 +253,7 @@ func checkSpace(t rapid.TB, s *space.Space) {
 		}
 		return
 	}
+
 	p := decide.DefaultPolicy()
 	p.Name = "default"
 	r, err := decide.Decide(s, &p, nil, nil, space.Budget{Campaign: "fuzz", Number: 1, Train: 100, Evaluation: space.EvaluationPlan{Target: 5}}, 1)
@@ -255,10 +264,12 @@ func checkSpace(t rapid.TB, s *space.Space) {
 		}
 		return
 	}
+
 	sampler, err := space.NewSampler(s, &r)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for index := range uint64(8) {
 		x, err := sampler.Scenario(sample.Train, 0, index)
 		if err != nil {

@@ -29,6 +29,7 @@ func TestTasks(t *testing.T) {
 	for _, m := range s.Metrics() {
 		names += m.Name + " "
 	}
+
 	if names != "error pck iou " {
 		t.Errorf("metrics are %s", names)
 	}

@@ -21,6 +21,7 @@ func TestSharesEqualTheirTwin(t *testing.T) {
 		for f := range s.Factors {
 			want[f], census[f] = make([]float64, len(s.Factors[f].Levels)), make([]float64, len(s.Factors[f].Levels))
 		}
+
 		for _, x := range looptest.Enumerate(s, base) {
 			for f, code := range x.Codes {
 				if code.IsLevel() {
@@ -29,6 +30,7 @@ func TestSharesEqualTheirTwin(t *testing.T) {
 				}
 			}
 		}
+
 		for _, x := range looptest.Enumerate(s, space.TargetMarginals(s)) {
 			if !looptest.Allowed(s, x.Codes) {
 				continue
@@ -40,11 +42,13 @@ func TestSharesEqualTheirTwin(t *testing.T) {
 				}
 			}
 		}
+
 		got := s.Shares(base)
 		c, err := s.Census()
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for f := range want {
 			for l := range want[f] {
 				if p := want[f][l] / present[f]; present[f] > 0 && math.Abs(got[f][l]-p) > 1e-7 {
@@ -71,14 +75,17 @@ func TestBaseLeansEveryRow(t *testing.T) {
 			}
 		}
 	}
+
 	for k, p := range s.Classes {
 		if got, want := space.LevelShare(base[space.HiddenNode(s)], k), .8*p+.2/2; math.Abs(got-want) > 1e-9 {
 			t.Errorf("class %d: %v, want %v", k, got, want)
 		}
 	}
+
 	if uniform := space.BaseMarginals(s, 1); len(uniform[light]) != 3 {
 		t.Errorf("a uniform base has %d thresholds of 3 levels", len(uniform[light]))
 	}
+
 	pin := 1
 	s.Factors[light].Pin = &pin
 	if got := space.BaseMarginals(s, .2)[light]; len(got) != 3 || space.LevelShare(got, 1) != 1 {
@@ -160,6 +167,7 @@ func TestGivenRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want a refusal of %s", name, err, test.field)
 		}
 	}
+
 	s := dependent()
 	s.Factors[0].Sticky, s.Factors[1].Sticky, s.Factors[2].Sticky, s.Factors[5].Sticky = 20, 10, 5, 15
 	if err := s.Validate(); err != nil {

@@ -20,20 +20,24 @@ func TestTreeVectors(t *testing.T) {
 		Density float64 `json:"density"`
 		Target  float64 `json:"target"`
 	}
+
 	type world struct {
 		Space   *space.Space `json:"space"`
 		Round   *space.Round `json:"round"`
 		Vectors []vector     `json:"vectors"`
 	}
+
 	given, mixture := dependent(), dependent()
 	given.Name, mixture.Name = "given", "mixture"
 	given.Classes = nil
+
 	for _, f := range []int{2, 5} { // given factors alone
 		for l, share := range given.Factors[f].Given.Rows[0] {
 			given.Factors[f].Levels[l].Target = share
 		}
 		given.Factors[f].Given = nil
 	}
+
 	var worlds []world
 	for _, s := range []*space.Space{given, mixture} {
 		if err := s.Validate(); err != nil {
@@ -45,11 +49,13 @@ func TestTreeVectors(t *testing.T) {
 			space.Component{Share: space.Whole / 4, Slice: looptest.Slice(t, s, "stripe", "on", "tool", "tongs")},
 		)})
 	}
+
 	for w := range worlds {
 		sampler, err := space.NewSampler(worlds[w].Space, worlds[w].Round)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, c := range worlds[w].Round.Components {
 			for _, index := range []uint64{0, 1, 2, 3, 5, 8, 13, 999, 1<<31 + 7} {
 				x, err := sampler.Scenario(c.Domain, c.Number, index)

@@ -35,6 +35,7 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 		}
 		return sum
 	}
+
 	skills := [2][]float64{}
 	for side, n := range p.runs {
 		truth := 0.0
@@ -43,6 +44,7 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 			skills[side] = append(skills[side], skill)
 			truth += fails(skill) / float64(n)
 		}
+
 		d.Runs[side] = make([]Count, n)
 		sign := float64(2*side - 1)
 		models += sign * truth
@@ -50,6 +52,7 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 			data += sign * fails(float64(side)*p.effect+p.spread*x) / float64(len(normal))
 		}
 	}
+
 	draw := func(sides ...int) {
 		for range p.groups {
 			var of [4]float64
@@ -67,11 +70,13 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 					}
 				}
 			}
+
 			for i := range of {
 				for j := range of {
 					d.Products[i][j] += of[i] * of[j]
 				}
 			}
+
 			for _, side := range sides {
 				d.Groups[side]++
 				d.N[side] += of[2*side]
@@ -79,6 +84,7 @@ func (p *played) play(r *rand.Rand) (d Difference, models, data float64) {
 			}
 		}
 	}
+
 	if p.paired {
 		draw(0, 1)
 	} else {
@@ -117,6 +123,7 @@ func TestDifferenceHolds(t *testing.T) {
 				holds++
 			}
 		}
+
 		if share := float64(holds) / plays; share < x.least || share > x.most {
 			t.Errorf("%s: the interval holds in %.3f of plays, want %v to %v", x.name, share, x.least, x.most)
 		}
@@ -154,6 +161,7 @@ func TestDiscoveries(t *testing.T) {
 			d, _, _ := p.play(r)
 			all = append(all, d)
 		}
+
 		alpha := Discoveries(all)
 		for i := range all {
 			if lower, _, upper := all[i].Interval(alpha); lower > 0 || upper < 0 {
@@ -163,6 +171,7 @@ func TestDiscoveries(t *testing.T) {
 			}
 		}
 	}
+
 	if found-wrong < plays*differ*95/100 || wrong*20 > found {
 		t.Errorf("%d of %d differences found, %d wrong ones", found-wrong, plays*differ, wrong)
 	}

@@ -32,6 +32,7 @@ func TestEffectsRecoversWhatWasPlanted(t *testing.T) {
 		terms[0].Cell, terms[1].Cell, terms[2].Cell = append(terms[0].Cell, bystander), append(terms[1].Cell, cause), append(terms[2].Cell, int32(i))
 		values[i] = float64(cause) - .5 + random.NormFloat64()
 	}
+
 	effects, explained := Effects(terms, values)
 	if math.Abs(effects[1][1]-effects[1][0]-1) > .1 || math.Abs(effects[0][1]-effects[0][0]) > .1 || effects[2][0] != 0 || math.Abs(explained-.25) > .05 {
 		t.Errorf("effects %v and %v, explained %v", effects[0], effects[1], explained)

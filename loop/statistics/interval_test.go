@@ -30,6 +30,7 @@ func TestAlwaysValid(t *testing.T) {
 			t.Errorf("%v of %v: %v to %v, want %v to %v", test.k, test.n, lower, upper, test.lower, test.upper)
 		}
 	}
+
 	const runs, looks, every = 600, 40, 30
 	for _, p := range []float64{.02, .1, .5} {
 		missed, fixed := 0, 0
@@ -47,6 +48,7 @@ func TestAlwaysValid(t *testing.T) {
 					outFixed = outFixed || p < lower || p > upper
 				}
 			}
+
 			if out {
 				missed++
 			}
@@ -54,6 +56,7 @@ func TestAlwaysValid(t *testing.T) {
 				fixed++
 			}
 		}
+
 		t.Logf("p = %v: %d of %d runs ever exclude it, %d by the fixed interval", p, missed, runs, fixed)
 		if missed > runs/20 || fixed < runs/10 {
 			t.Errorf("p = %v: %d of %d runs ever exclude it, %d by the fixed interval", p, missed, runs, fixed)

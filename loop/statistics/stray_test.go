@@ -11,6 +11,7 @@ func TestStrayHoldsAtAllTimes(t *testing.T) {
 	if never := Stray(planned, planned, .05, planned); never > 1e-200 {
 		t.Errorf("a level of one in twenty is all that is seen, which is said to happen in %v", never)
 	}
+
 	for _, p := range []float64{.05, .4, .9} {
 		r := rand.New(rand.NewPCG(1, uint64(100*p)))
 		var enough [3*planned + 1]float64 // successes that are too many, by draws
@@ -19,6 +20,7 @@ func TestStrayHoldsAtAllTimes(t *testing.T) {
 				enough[n] = float64(int(enough[n]) + 1)
 			}
 		}
+
 		strayed := 0
 		for range streams {
 			successes := 0.0
@@ -32,6 +34,7 @@ func TestStrayHoldsAtAllTimes(t *testing.T) {
 				}
 			}
 		}
+
 		if rate := float64(strayed) / streams; rate > least || rate < least/10 {
 			t.Errorf("p = %v: %v of the streams stray by what is said to happen in %v", p, rate, least)
 		}

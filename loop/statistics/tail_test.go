@@ -22,9 +22,11 @@ func TestBinomialTail(t *testing.T) {
 			}
 			sum.Add(sum, term)
 		}
+
 		f, _ := sum.Float64()
 		return f
 	}
+
 	for _, n := range []int{1, 2, 5, 12, 30, 80} {
 		for k := 0; k <= n; k += 1 + n/9 {
 			for _, p := range []*big.Rat{big.NewRat(1, 100), big.NewRat(1, 16), big.NewRat(1, 2), big.NewRat(19, 20)} {
@@ -36,12 +38,14 @@ func TestBinomialTail(t *testing.T) {
 			}
 		}
 	}
+
 	// Between integers it falls.
 	for k := 1.; k < 11.75; k += .25 {
 		if !(BinomialTail(k, 12, .1) > BinomialTail(k+.25, 12, .1)) {
 			t.Errorf("the tail does not fall at %v", k)
 		}
 	}
+
 	// Where the normal tail takes over, there is no step.
 	for _, z := range []float64{0, 2.5, 4, 6} {
 		below, above := .999e6/(.06*.94), 1.001e6/(.06*.94)
@@ -51,6 +55,7 @@ func TestBinomialTail(t *testing.T) {
 			t.Errorf("at z = %v the tail steps from %v to %v", z, a, b)
 		}
 	}
+
 	// However far out, it is a probability.
 	for _, n := range []float64{1e6, 1e9, 1e12} {
 		for _, rate := range []float64{1e-9, .06, .5, 1 - 1e-9} {

@@ -52,6 +52,7 @@ func newCampaign(t *testing.T, seed uint64) *campaign {
 			{Name: "[0.5,1)", Target: 0.5, Low: 0.5, High: 1},
 		}})
 	}
+
 	c := &campaign{
 		t:      t,
 		space:  s,
@@ -189,6 +190,7 @@ func TestTiltConvergesToTheRealDistributionInsideABin(t *testing.T) {
 				c.expect("the share within half of one", 0.25, 0.55, between(light, 0.27, 0.33))
 			}
 		}
+
 		c.expect("a factor without an effect", 0.42, 0.58, value(idle))
 		c.expect("the class", 0.5, 0.5, value(class))
 	}
@@ -204,6 +206,7 @@ func TestMeaninglessScoresRarelyTiltInTenRounds(t *testing.T) {
 			tilted++
 		}
 	}
+
 	if tilted > 2 {
 		t.Errorf("%d of 30 campaigns are tilted", tilted)
 	}
@@ -307,6 +310,7 @@ func TestWorseRealOutcomesDropAFirstStepAndHalveLaterOnes(t *testing.T) {
 	for steps, want := range map[int][2]float64{1: {0.48, 0.52}, 2: {0.2, 0.33}} {
 		c := newCampaign(t, 1)
 		c.run(steps, darkAndSmall)
+
 		e := &evidence.Evidence{Scores: []evidence.SampleScores{c.measured("m@2", darkAndSmall)}}
 		for age, failures := range []int64{400, 300} {
 			e.Append(evidence.Line{
@@ -318,6 +322,7 @@ func TestWorseRealOutcomesDropAFirstStepAndHalveLaterOnes(t *testing.T) {
 				Failures: failures,
 			})
 		}
+
 		c.decide(e)
 		c.expect("the light", want[0], want[1], value(light))
 		c.expectNote("may be harmful")

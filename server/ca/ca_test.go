@@ -60,6 +60,7 @@ func TestTheFileIsTheWholeAuthority(t *testing.T) {
 	if announcing := must(ca.Parse(append(bytes.Clone(a.File()), other.PEM()...))); len(announcing.Pins()) != 2 || announcing.Pins()[1] != other.Pins()[0] || announcing.Key("x") != a.Key("x") {
 		t.Errorf("with a successor: %v", announcing.Pins())
 	}
+
 	for name, file := range map[string][]byte{"empty": nil, "no key": a.PEM(), "truncated": a.File()[:len(a.File())-40], "another key": append(other.PEM(), a.File()...)} {
 		if _, err := ca.Parse(file); err == nil {
 			t.Errorf("%s: accepted", name)
@@ -75,6 +76,7 @@ func TestCertificatesRenewThemselves(t *testing.T) {
 		if err := errors.Join(first[0].VerifyHostname("n1.example.com"), first[0].VerifyHostname("10.0.0.1")); err != nil {
 			t.Error(err)
 		}
+
 		for day := range 200 {
 			if err := api.VerifyPinned(chainOf(must(identity.Certificate())), a.Pins(), time.Now().AddDate(0, 0, 59)); err != nil {
 				t.Fatalf("day %d: %v", day, err)
@@ -95,6 +97,7 @@ func TestAClientTrustsOnlyItsPinsC34(t *testing.T) {
 		received.Store(r.Header.Get("Authorization"))
 		_, _ = io.WriteString(w, "{}")
 	}
+
 	// The CA's certificate is public, so a foreign server can append it to its chain.
 	borrowed := *must(other.Identity("n1").Certificate())
 	borrowed.Certificate = [][]byte{borrowed.Certificate[0], must(own.Identity("n1").Certificate()).Certificate[1]}
@@ -105,6 +108,7 @@ func TestAClientTrustsOnlyItsPinsC34(t *testing.T) {
 			http.Redirect(w, r, to+r.URL.Path, http.StatusTemporaryRedirect)
 		})
 	}
+
 	for name, c := range map[string]struct {
 		server  string
 		pins    []api.CAPin
@@ -126,6 +130,7 @@ func TestAClientTrustsOnlyItsPinsC34(t *testing.T) {
 		if strings.HasPrefix(name, "a redirect") { // the others must fail without retrying
 			client.Patience = 0
 		}
+
 		client.Waiting = func(err error) { t.Errorf("%s: retried after %v", name, err) }
 		_, err := client.Node(t.Context())
 		if c.problem == "" && (err != nil || received.Load() != "Bearer "+token.Encode()) {
@@ -142,6 +147,7 @@ func TestPeersAuthenticateEachOtherC34(t *testing.T) {
 	own := must(ca.New())
 	listener := ca.NewListener(must(net.Listen("tcp", "127.0.0.1:0")), own.Identity("n1").PeerConfig(), false)
 	defer listener.Close()
+
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			_, _ = io.WriteString(conn, "welcome")
@@ -149,6 +155,7 @@ func TestPeersAuthenticateEachOtherC34(t *testing.T) {
 		}
 	}()
 	defer must(net.Dial("tcp", listener.Addr().String())).Close()
+
 	foreign := must(ca.New()).Identity("n2").PeerConfig()
 	foreign.VerifyConnection = nil
 	for name, config := range map[string]*tls.Config{"node": own.Identity("n2").PeerConfig(), "another CA": foreign, "no certificate": {InsecureSkipVerify: true}, "plaintext": nil} {
@@ -184,6 +191,7 @@ func TestAPublicCertificate(t *testing.T) {
 			t.Helper()
 			near, far := net.Pipe()
 			defer near.Close()
+
 			go func() { _ = tls.Server(far, config).Handshake() }()
 			client := tls.Client(near, &tls.Config{ServerName: host, NextProtos: protocols, InsecureSkipVerify: true})
 			if err := client.Handshake(); err != nil {

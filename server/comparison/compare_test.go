@@ -21,6 +21,7 @@ func simulate(random *rand.Rand, groups, seeds int, spread float64) (d statistic
 			rates[side] = append(rates[side], .3-.05*float64(side)+spread*(random.Float64()-random.Float64()))
 		}
 	}
+
 	for range groups {
 		var group [4]float64
 		difficulty := [3]float64{random.Float64()}
@@ -35,6 +36,7 @@ func simulate(random *rand.Rand, groups, seeds int, spread float64) (d statistic
 					if draw < rate {
 						failed = 1
 					}
+
 					group[2*side] += 1 / float64(seeds)
 					group[2*side+1] += failed / float64(seeds)
 					d.Runs[side][seed].N++
@@ -42,17 +44,20 @@ func simulate(random *rand.Rand, groups, seeds int, spread float64) (d statistic
 				}
 			}
 		}
+
 		for i := range group {
 			for j := range group {
 				d.Products[i][j] += group[i] * group[j]
 			}
 		}
+
 		for side := range rates {
 			d.Groups[side]++
 			d.N[side] += group[2*side]
 			d.K[side] += group[2*side+1]
 		}
 	}
+
 	return d
 }
 
@@ -76,6 +81,7 @@ func TestCoverage(t *testing.T) {
 				missed++
 			}
 		}
+
 		if missed > trials/20 {
 			t.Errorf("%+v: the interval misses the gain in %d of %d trials", c, missed, trials)
 		}

@@ -84,6 +84,7 @@ func TestPower(t *testing.T) {
 				found++
 			}
 		}
+
 		t.Logf("%+v: %d of %d", c, found, trials)
 		if found < c.least {
 			t.Errorf("%+v: the gain is found in %d of %d trials", c, found, trials)
@@ -103,6 +104,7 @@ func TestTheEstimatedSeedsUsuallyDecide(t *testing.T) {
 			}
 		}
 	}
+
 	t.Logf("%d of %d", decided, advised)
 	if advised < 300 || decided < advised*7/10 || decided > advised*95/100 {
 		t.Errorf("the estimate decides %d of %d comparisons", decided, advised)

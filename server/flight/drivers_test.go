@@ -30,20 +30,24 @@ func TestWideRows(t *testing.T) {
 			lists.Append(true)
 			lists.ValueBuilder().(*array.StringBuilder).AppendValues([]string{fmt.Sprint(i), strings.Repeat("x", width)}, nil)
 		}
+
 		want := b.NewRecordBatch()
 		var stream bytes.Buffer
 		if err := ipc.NewWriter(&stream, ipc.WithSchema(want.Schema())).Write(want); err != nil {
 			t.Fatal(err)
 		}
+
 		answers.Store(name, stream.Bytes())
 		from, err := c.Execute(t.Context(), name)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r, err := c.DoGet(t.Context(), from.Endpoint[0].Ticket)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		rows, batches := int64(0), 0
 		for ; r.Next(); batches++ {
 			got := r.RecordBatch()
@@ -52,6 +56,7 @@ func TestWideRows(t *testing.T) {
 			}
 			rows += got.NumRows()
 		}
+
 		if r.Err() != nil || rows != want.NumRows() || batches > 12 {
 			t.Errorf("%s: %d rows in %d batches, %v", name, rows, batches, r.Err())
 		}
@@ -108,6 +113,7 @@ func TestSessionOptions(t *testing.T) {
 			t.Errorf("%s=%v: %v, %v", x.name, x.value, got, err)
 		}
 	}
+
 	if got, err := c.GetSessionOptions(t.Context(), &flight.GetSessionOptionsRequest{}); err != nil || got.GetSessionOptions()["catalog"].GetStringValue() != "hone" {
 		t.Errorf("%v, %v", got, err)
 	}

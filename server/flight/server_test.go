@@ -46,6 +46,7 @@ func (numbers) Shapes(_ context.Context, queries []string) (all, parameters []*a
 
 func (n numbers) Records(ctx context.Context, query string, parameters []byte, to io.Writer) (err error) {
 	defer func() { n.ended <- err }()
+
 	if query == "wrong" {
 		return &loop.Error{Field: "query", Problem: "it is wrong"}
 	}
@@ -56,11 +57,14 @@ func (n numbers) Records(ctx context.Context, query string, parameters []byte, t
 		_, err := to.Write(parameters)
 		return err
 	}
+
 	b := array.NewRecordBuilder(memory.DefaultAllocator, columns)
 	defer b.Release()
+
 	b.Field(0).(*array.Int64Builder).AppendValues(make([]int64, 10_000), nil)
 	batch := b.NewRecordBatch()
 	defer batch.Release()
+
 	out := ipc.NewWriter(to, ipc.WithSchema(columns))
 	for rows := 0; ctx.Err() == nil; rows++ {
 		if err := out.Write(batch); err != nil {
@@ -79,6 +83,7 @@ func serve(t *testing.T, idle time.Duration) (*flightsql.Client, numbers) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	n := numbers{make(chan error, 10)}
 	ctx, stop := context.WithCancel(context.Background())
 	stopped := make(chan error, 1)
@@ -87,6 +92,7 @@ func serve(t *testing.T, idle time.Duration) (*flightsql.Client, numbers) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		_ = client.Close()
 		stop()
@@ -118,14 +124,17 @@ func TestClientThatStopsReading(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r, err := c.DoGet(t.Context(), from.Endpoint[0].Ticket)
 	if err != nil || !r.Next() {
 		t.Fatal(err)
 	}
 	defer r.Release()
+
 	if err := <-n.ended; err == nil {
 		t.Error("the query was told nothing")
 	}
+
 	for r.Next() {
 	}
 	if err := r.Err(); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), "the client read no results") {
@@ -140,6 +149,7 @@ func TestClientThatLeaves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, leave := context.WithCancel(t.Context())
 	r, err := c.DoGet(ctx, from.Endpoint[0].Ticket)
 	if err != nil || !r.Next() {
@@ -162,6 +172,7 @@ func TestWhatIsWrong(t *testing.T) {
 			t.Errorf("%s: %v", query, err)
 		}
 	}
+
 	if _, err := c.ExecuteUpdate(t.Context(), "insert"); !strings.Contains(fmt.Sprint(err), "nothing can be written") {
 		t.Errorf("an update: %v", err)
 	}
@@ -182,10 +193,12 @@ func TestPreparedElsewhere(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	row, _, err := array.RecordFromJSON(memory.DefaultAllocator, p.ParameterSchema(), strings.NewReader(`[{"n": 7}]`))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p.SetParameters(row)
 	from, err := p.Execute(t.Context())
 	if err != nil {

@@ -31,6 +31,7 @@ func TestRoutes(t *testing.T) {
 		w.View.Set(func(v *coordinatortest.View) { v.Tables = map[string]api.Table{"_tallies": {}} })
 		digest := coordinatortest.SampleDigest("c", loop.Name{Round: 1, Index: 17})
 		other := coordinatortest.SampleDigest("c", loop.Name{Round: 1, Index: 3})
+
 		unknown := loop.Digest{1}
 		unit := loop.Unit{Campaign: "c", Round: 1, First: 0, Count: 10}.ID()
 		wanted := func(digests ...loop.Digest) string {
@@ -171,6 +172,7 @@ func TestRoutes(t *testing.T) {
 				t.Errorf("%s: %d %.400s\nwant %d with %s", name, answer.Code, answer.Body, c.status, c.want)
 				continue
 			}
+
 			kind := answer.Header().Get("Content-Type")
 			if c.status == 200 {
 				if strings.HasPrefix(kind, api.ProblemType) {
@@ -178,11 +180,13 @@ func TestRoutes(t *testing.T) {
 				}
 				continue
 			}
+
 			var p api.Problem
 			if err := json.Unmarshal(answer.Body.Bytes(), &p); err != nil || kind != api.ProblemType || p.Status != c.status || p.Detail == "" {
 				t.Errorf("%s: %s %s", name, kind, answer.Body)
 			}
 		}
+
 		if log := w.Log.String(); !strings.Contains(log, "on fire") || strings.Contains(log, "error=<nil>") {
 			t.Errorf("the log has the cause of each 500, and of nothing else:\n%s", log)
 		}
@@ -207,6 +211,7 @@ func TestContentTypes(t *testing.T) {
 				t.Errorf("%s is sent as %q, want %q", path, got, want)
 			}
 		}
+
 		// JSON is YAML; what else it is called does not matter.
 		for _, kind := range []string{"application/yaml", "application/json", "text/plain", ""} {
 			if answer := w.Request("POST", "/v1/policies", `{"name":"plain","strategy":"uniform"}`, "Content-Type", kind); answer.Code != 200 {
@@ -238,6 +243,7 @@ func TestRoundWait(t *testing.T) {
 		if r := <-answer; r.Code != 200 || !strings.Contains(r.Body.String(), `"state":"open"`) || time.Since(began) != 30*time.Second {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
 		}
+
 		answer, began = poll(1, "1h")
 		if r := <-answer; r.Code != 200 || time.Since(began) != route.MaxWait {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
@@ -246,12 +252,14 @@ func TestRoundWait(t *testing.T) {
 		if r := <-answer; r.Code != 404 || !strings.Contains(r.Body.String(), "no round 2 yet") || time.Since(began) != 10*time.Second {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
 		}
+
 		answer, began = poll(1, "30s")
 		w.Settle()
 		w.Work(w.Join("ann"), "ann")
 		if r := <-answer; r.Code != 200 || !strings.Contains(r.Body.String(), `"eval_dataset":"c.eval@1"`) || time.Since(began) > 2*time.Second {
 			t.Errorf("after %v: %d %s", time.Since(began), r.Code, r.Body)
 		}
+
 		// A server that stops does not wait for its pollers.
 		answer, _ = poll(2, "1m")
 		w.Settle()
@@ -279,9 +287,11 @@ func TestOpenAPI(t *testing.T) {
 		if err := json.Unmarshal([]byte(w.Must("GET", "/openapi.json", "")), &document); err != nil {
 			t.Fatal(err)
 		}
+
 		if !strings.HasPrefix(document.OpenAPI, "3.1") {
 			t.Errorf("OpenAPI %s", document.OpenAPI)
 		}
+
 		want := map[string][]string{
 			"/v1/spaces": {"get", "post"}, "/v1/spaces/{name}": {"get"}, "/v1/spaces/{name}/drift": {"get"}, "/v1/campaigns/{name}/gaps": {"get"}, "/v1/spaces/{name}/retarget": {"post"}, "/v1/campaigns/{name}/space": {"post"}, "/v1/policies": {"get", "post"}, "/v1/policies/{name}": {"get"},
 			"/v1/policies/{name}/history": {"get"}, "/v1/policies/{name}/diff": {"get"}, "/v1/policies/{name}/rollback": {"post"}, "/v1/policies/{name}/canary": {"get"}, "/v1/policies/{name}/promote": {"post"}, "/v1/policies/{name}/withdraw": {"post"}, "/v1/policies/{name}/pin": {"post"},
@@ -319,6 +329,7 @@ func TestOpenAPI(t *testing.T) {
 			"/v1/staging/{worker}/{unit}/{name}/content": {"get"},
 			"/v1/operations": {"get", "post"}, "/v1/operations/{id}": {"get"},
 		}
+
 		ids := map[string]bool{}
 		for path, methods := range want {
 			for _, method := range methods {
@@ -326,10 +337,12 @@ func TestOpenAPI(t *testing.T) {
 				if !ok || o.Summary == "" || o.OperationID == "" || ids[o.OperationID] {
 					t.Errorf("%s %s is described as %+v", method, path, o)
 				}
+
 				ids[o.OperationID] = true
 				if _, ok := o.Responses["200"]; !ok {
 					t.Errorf("%s %s: no 200", method, path)
 				}
+
 				statuses := []string{"500"}
 				if strings.Contains(path, "{") {
 					statuses = append(statuses, "404", "422")
@@ -337,6 +350,7 @@ func TestOpenAPI(t *testing.T) {
 				if method != "get" {
 					statuses = append(statuses, "400", "409", "413", "422", "503")
 				}
+
 				for _, status := range statuses {
 					if !strings.Contains(string(o.Responses[status]), api.ProblemType) {
 						t.Errorf("%s %s: %s is described as %s", method, path, status, o.Responses[status])
@@ -348,6 +362,7 @@ func TestOpenAPI(t *testing.T) {
 				}
 			}
 		}
+
 		for path, methods := range document.Paths {
 			for method := range methods {
 				if !slices.Contains(want[path], method) {

@@ -24,6 +24,7 @@ func TestMachines(t *testing.T) {
 		machines(`"wanted":{"own":0,"spot":1},"there":{"own":0,"spot":0},"cost_per_hour":1.5`)
 		w.Must("POST", "/v1/campaigns/c/pause", "")
 		machines(`"wanted":{"own":0,"spot":0}`)
+
 		for query, want := range map[string]string{
 			"pool=spot,cost:1":               "unknown key",
 			"pool=spot":                      "count",

@@ -143,9 +143,11 @@ func TestLoweredBudgetKeepsUrgentAndOlderCampaigns(t *testing.T) {
 			w.Must("POST", "/v1/campaigns", priced(name, 100, learning+"money: 30"))
 			w.Pass(time.Second)
 		}
+
 		w.Must("POST", "/v1/campaigns/urgent/priority", `{"priority":"high"}`)
 		w.setBudget("", 60)
 		w.Pass(6 * time.Second)
+
 		for name, want := range map[string]string{"old": api.CampaignRunning, "new": api.CampaignPaused, "urgent": api.CampaignRunning} {
 			if got := w.Show(name).State; got != want {
 				t.Errorf("%s is %s", name, got)
@@ -161,6 +163,7 @@ func TestCampaignsUnderABudgetNeedItsCurrency(t *testing.T) {
 		if b := asked[api.BudgetList](w, "GET", "/v1/budgets", "").Budgets[0]; !slices.Equal(b.Uncounted, []string{"c"}) {
 			t.Errorf("%+v", b)
 		}
+
 		unpriced, _, _ := strings.Cut(priced("d", 20, ""), "price:")
 		w.Refused(422, "has no price", "POST", "/v1/campaigns/c/extend", `{"samples":200,"rounds":2}`)
 		w.Refused(422, "has no price", "POST", "/v1/campaigns", unpriced)
@@ -170,6 +173,7 @@ func TestCampaignsUnderABudgetNeedItsCurrency(t *testing.T) {
 			w.Must("POST", "/v1/budgets", `{"limit_micros":100000000,"currency":"USD","per":"month","gpu_hour":`+price+`}`)
 			w.Must("POST", "/v1/campaigns", unpriced)
 		}
+
 		w.Steer("close", "")
 		w.generate(w.Join("gpu"), 20)
 		if b := asked[api.BudgetList](w, "GET", "/v1/budgets", "").Budgets[0]; b.Spent != 20e6 {
@@ -187,6 +191,7 @@ func TestTheBudgetsPriceIsAFloorC36(t *testing.T) {
 		for _, limit := range []string{"money: 5", "until: [{spend: {money: 5}}]"} {
 			w.Refused(422, "has no price", "POST", "/v1/campaigns", unpriced+learning+limit)
 		}
+
 		w.Must("POST", "/v1/budgets", `{"limit_micros":100000000,"currency":"USD","per":"month","gpu_hour":9}`)
 		w.Must("POST", "/v1/budgets", `{"owner":"ann","limit_micros":100000000,"currency":"USD","per":"month","gpu_hour":2}`)
 		for name, c := range map[string]struct {
@@ -237,19 +242,23 @@ func TestReplacementsPassAdmissionC36(t *testing.T) {
 				if err != nil || len(kept) != 1 {
 					t.Fatal(kept, err)
 				}
+
 				w.Propose(command(state.RevokedSample{Campaign: "c", Name: name, Reference: kept[0].Reference, Row: kept[0].Row}))
 				if failover {
 					w.Restart()
 					session = w.Join("gpu")
 					w.Pass(3 * time.Second) // the reconnect window, but not the periodic check
 				}
+
 				if units := w.Next(session, 1); len(units) > 0 {
 					t.Fatalf("%s, failover %v: %v is leased", way, failover, units)
 				}
+
 				w.Pass(10 * time.Second)
 				if c, newer := w.Show("c"), w.Show("newer"); c.State != "paused" || newer.State != "running" {
 					t.Errorf("%s: c is %s, and newer is %s", way, c.State, newer.State)
 				}
+
 				w.Refused(409, "has 0.00 USD left", "POST", "/v1/campaigns/c/resume", "")
 				w.setBudget("ann", 110)
 				w.Steer("resume", "")
@@ -269,6 +278,7 @@ func TestAttention(t *testing.T) {
 				t.Errorf("%q\nwant %q", w.attention(), want)
 			}
 		}
+
 		w.Campaign(coordinatortest.OneRound + "decide: propose\n")
 		expect("Campaign c waits for the approval of round 1.")
 		w.Rule("approve", w.Proposal(), "ann", "")
@@ -296,6 +306,7 @@ func TestNoRouteShowsAWebhooksURLOrSecretC36(t *testing.T) {
 				t.Errorf("%s: %d", body, answer.Code)
 			}
 		}
+
 		shown += w.Must("GET", "/v1/webhooks", "") + w.Must("GET", "/metrics", "") + w.Log.String()
 		if strings.Contains(shown, "hidden") || !strings.Contains(shown, `hone_webhook_failures_total{webhook="team"} 0`) {
 			t.Error(shown)

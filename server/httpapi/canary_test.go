@@ -137,6 +137,7 @@ func TestCanaryLeavesAlone(t *testing.T) {
 		if put.Canary != .1 || len(put.Campaigns) != 0 {
 			t.Errorf("%+v", put)
 		}
+
 		w.Must("POST", "/v1/campaigns", arm+"name: later\nsamples: 100\n")
 		w.Must("POST", "/v1/policies", "name: other\n")
 		w.Must("POST", "/v1/campaigns/c/policy", `{"policy":"other"}`)
@@ -145,6 +146,7 @@ func TestCanaryLeavesAlone(t *testing.T) {
 			w.Work(session, "ann")
 			w.Train(version)
 		}
+
 		if c := asked[api.Campaign](w, "GET", "/v1/campaigns/c", ""); c.Round != 4 || c.Canary != nil {
 			t.Errorf("%+v", c)
 		}
@@ -172,6 +174,7 @@ func TestCanaryIsRefused(t *testing.T) {
 		if h := asked[api.PolicyHistory](w, "GET", "/v1/policies/plain/history", ""); len(h.Versions) != 1 {
 			t.Errorf("%+v", h)
 		}
+
 		// Withdrawn it is what it was; a version that says what the canary did is no canary.
 		w.Must("POST", tenPercent, boldPolicy)
 		if end := asked[api.PolicyEdited](w, "POST", plainRoutes+"withdraw", `{"reason":"enough"}`); end.Version != 3 || end.Ended != 2 || len(end.Campaigns) != 0 {
@@ -180,6 +183,7 @@ func TestCanaryIsRefused(t *testing.T) {
 		if again := asked[api.PolicyEdited](w, "POST", plainRoutes+"withdraw", `{"reason":"enough"}`); again.Version != 3 || again.Created {
 			t.Errorf("again: %+v", again)
 		}
+
 		w.Refused(409, "is not a canary", "POST", plainRoutes+"promote", `{"reason":"enough"}`)
 		if diff := asked[api.PolicyDiff](w, "GET", "/v1/policies/plain/diff?from=1&to=3", ""); len(diff.Changes) != 0 || diff.Text != "" {
 			t.Errorf("withdrawn it differs: %+v", diff)
@@ -202,12 +206,14 @@ func TestCanaryIsProposed(t *testing.T) {
 		if before.Standing != "proposed" || before.Decision.Canary != nil {
 			t.Fatalf("%+v", before)
 		}
+
 		w.Must("POST", tenPercent, boldPolicy)
 		w.Settle()
 		tried := asked[api.Preview](w, "GET", "/v1/campaigns/c/rounds/1/preview", "")
 		if train, _ := quotas(tried.Decision); tried.Standing != "proposed" || tried.Proposal.Serial != 2 || train != [2]uint64{90, 10} {
 			t.Fatalf("%+v, %+v", tried.Proposal, tried.Decision.Canary)
 		}
+
 		w.Must("POST", "/v1/campaigns/c/rounds/1/amend", fmt.Sprintf(`{"digest":%q,"author":"ann","pins":[{"slice":{"glove":"bare"},"share":0.5}]}`, tried.Digest))
 		amended := asked[api.Preview](w, "GET", "/v1/campaigns/c/rounds/1/preview", "")
 		pinned := map[bool]uint64{}
@@ -216,9 +222,11 @@ func TestCanaryIsProposed(t *testing.T) {
 				pinned[k.Canary] += k.Quota
 			}
 		}
+
 		if pinned[false] != 45 || pinned[true] != 5 {
 			t.Errorf("the arms have %v of the pin", pinned)
 		}
+
 		w.Must("POST", plainRoutes+"withdraw", `{}`)
 		w.Settle()
 		after := asked[api.Preview](w, "GET", "/v1/campaigns/c/rounds/1/preview", "")
@@ -238,6 +246,7 @@ func TestCanaryIsRejected(t *testing.T) {
 		w.Must("POST", tenPercent, boldPolicy)
 		w.Must("POST", "/v1/campaigns", "space: lab\npolicy: plain\ngenerator: shapes\nunit_size: 10\ndecide: propose\n"+twoRounds)
 		w.Settle()
+
 		for serial, put := range []string{"", plainRoutes + "withdraw", tenPercent} {
 			switch put {
 			case "":
@@ -246,6 +255,7 @@ func TestCanaryIsRejected(t *testing.T) {
 			default:
 				w.Must("POST", put, `{}`)
 			}
+
 			w.Settle()
 			p := asked[api.Preview](w, "GET", "/v1/campaigns/c/rounds/1/preview", "")
 			if p.Standing != "proposed" || p.Proposal.Serial != serial+1 || (p.Decision.Canary != nil) != (serial != 1) {
@@ -265,15 +275,18 @@ func TestCanaryIsCompared(t *testing.T) {
 		if none := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary", ""); len(none.Campaigns) != 0 || !strings.Contains(none.Caveat, "hone experiment create") {
 			t.Errorf("%+v", none)
 		}
+
 		w.Must("POST", tenPercent, boldPolicy+"bans: [{slice: {light: low}}]\n")
 		begun := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary", "")
 		if len(begun.Campaigns) != 1 || len(begun.Campaigns[0].Rounds) != 0 || !begun.Campaigns[0].Running || begun.Campaigns[0].Canary != 2 || begun.Campaigns[0].Stable != 1 {
 			t.Errorf("%+v", begun)
 		}
+
 		for _, version := range []string{"v2", "v3"} {
 			w.Work(session, "ann")
 			w.Train(version)
 		}
+
 		w.Work(session, "ann")
 		var taken, failed [][]any
 		for _, n := range []int{3, 4} {
@@ -293,6 +306,7 @@ func TestCanaryIsCompared(t *testing.T) {
 				}
 			}
 		}
+
 		w.View.Set(func(v *coordinatortest.View) {
 			columns := []string{"round", "component", "samples", "total"}
 			v.Tables = map[string]api.Table{
@@ -301,6 +315,7 @@ func TestCanaryIsCompared(t *testing.T) {
 				"o.failed":      {Columns: columns, Rows: failed},
 			}
 		})
+
 		out := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary?campaign=c", "")
 		if len(out.Campaigns) != 1 || len(out.Campaigns[0].Rounds) != 2 {
 			t.Fatalf("%+v", out)
@@ -309,6 +324,7 @@ func TestCanaryIsCompared(t *testing.T) {
 		if last := trial.Rounds[1]; trial.Share != .1 || last.Round != 4 || fmt.Sprint(last.OnlyStable) != "[light=low]" || len(last.OnlyCanary) != 0 {
 			t.Errorf("%+v", trial)
 		}
+
 		k, s := trial.Together.Canary, trial.Together.Stable
 		if s.Samples != 360 || k.Samples != 40 || s.Accepted != 360 || k.Accepted != 40 || *k.RejectionRate != 0 || k.Cost.GPUSeconds != 2 || s.Cost.GPUSeconds != 1 || *k.Cost.Money != 2 || k.Cost.Currency != "EUR" ||
 			k.Effective <= 0 || k.Effective > 1 || math.Abs(*k.FailureRate-.9) > 1e-12 || math.Abs(*s.FailureRate-.1) > 1e-12 {
@@ -320,6 +336,7 @@ func TestCanaryIsCompared(t *testing.T) {
 		if r := trial.Rounds[0]; r.Above != nil || !strings.Contains(r.Refused, "at least 30 of each are needed") {
 			t.Errorf("of too few it says %+v, %q", r.Above, r.Refused)
 		}
+
 		// A canary that has ended can still be compared, by its version.
 		w.Must("POST", plainRoutes+"withdraw", `{}`)
 		if ended := asked[api.CanaryComparison](w, "GET", plainRoutes+"canary?version=2", ""); len(ended.Campaigns) != 1 || ended.Campaigns[0].Running || len(ended.Campaigns[0].Rounds) != 2 {

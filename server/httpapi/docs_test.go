@@ -21,16 +21,19 @@ func TestDocs(t *testing.T) {
 		if kind := answer.Header().Get("Content-Type"); answer.Code != 200 || kind != "text/html; charset=utf-8" {
 			t.Fatalf("%d %s", answer.Code, kind)
 		}
+
 		policy := answer.Header().Get("Content-Security-Policy")
 		if !strings.HasPrefix(policy, "default-src 'self';") || strings.Contains(policy, "unsafe") {
 			t.Errorf("the policy is %q", policy)
 		}
+
 		// Find everything that a browser would load or run.
 		for _, m := range regexp.MustCompile(`(?i)(?:src|srcset|action)="?|<link[^>]*href="([^"]*)"|<script|style="|\son[a-z]+="|url\(`).FindAllStringSubmatch(page, -1) {
 			if m[1] != "docs/style.css" {
 				t.Errorf("the page has %s", m[0])
 			}
 		}
+
 		var described struct {
 			Paths      map[string]map[string]struct{ OperationID, Summary string }
 			Components struct{ Schemas map[string]any }
@@ -38,6 +41,7 @@ func TestDocs(t *testing.T) {
 		if err := json.Unmarshal([]byte(w.Must("GET", "/openapi.json", "")), &described); err != nil {
 			t.Fatal(err)
 		}
+
 		for path, methods := range described.Paths {
 			for method, o := range methods {
 				if !strings.Contains(page, `<article id="`+o.OperationID+`">`) || !strings.Contains(page, "<code>"+path+"</code>") {
@@ -45,17 +49,20 @@ func TestDocs(t *testing.T) {
 				}
 			}
 		}
+
 		for name := range described.Components.Schemas {
 			if !strings.Contains(page, `<article id="type-`+name+`">`) {
 				t.Errorf("type %s is not on the page", name)
 			}
 		}
+
 		// Each link leads somewhere.
 		for _, m := range regexp.MustCompile(`href="#([^"]*)"`).FindAllStringSubmatch(page, -1) {
 			if id, err := url.PathUnescape(m[1]); err != nil || !strings.Contains(page, `id="`+id+`"`) {
 				t.Errorf("#%s leads nowhere", m[1])
 			}
 		}
+
 		if strings.Contains(page, "<h2>Other</h2>") {
 			t.Error("a route has no tag, or one that is not among the tags")
 		}
@@ -63,6 +70,7 @@ func TestDocs(t *testing.T) {
 		if css.Code != 200 || !strings.HasPrefix(css.Header().Get("Content-Type"), "text/css") || regexp.MustCompile(`@import|url\(|//`).MatchString(css.Body.String()) {
 			t.Errorf("the style: %d %v", css.Code, css.Header())
 		}
+
 		// The examples use the scheme that the caller used, also through a proxy.
 		proxied := httptest.NewRequestWithContext(t.Context(), "GET", "http://hone.test/docs", nil)
 		proxied.Header.Set("X-Forwarded-Proto", "https")
@@ -73,6 +81,7 @@ func TestDocs(t *testing.T) {
 				t.Errorf("the examples at %s do not use HTTPS", r.URL)
 			}
 		}
+
 		// The caller's name for this server is shown as text, not as markup.
 		hostile := httptest.NewRequestWithContext(t.Context(), "GET", "/docs", nil)
 		hostile.Host = "<script>alert(1)</script>"

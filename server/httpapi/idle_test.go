@@ -20,6 +20,7 @@ func TestIdleWorkers(t *testing.T) {
 				}
 			}
 		}
+
 		ann := w.Join("ann")
 		says("ann", "no campaign needs its generators: shapes")
 		w.Campaign(coordinatortest.OneRound)

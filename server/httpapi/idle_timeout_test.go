@@ -46,12 +46,14 @@ func TestBodies(t *testing.T) {
 					return nil, ctx.Err()
 				}
 			})
+
 		here, there := net.Pipe()
 		listener := make(one, 1)
 		listener <- there
 		server := &http.Server{Handler: mux, ReadHeaderTimeout: time.Second, IdleTimeout: time.Second}
 		go server.Serve(listener) //nolint:errcheck // until it is closed
 		defer server.Close()
+
 		answers := bufio.NewReader(here)
 		ask := func(pieces ...string) string {
 			t.Helper()
@@ -62,6 +64,7 @@ func TestBodies(t *testing.T) {
 					io.WriteString(here, piece)
 				}
 			}()
+
 			answer, err := http.ReadResponse(answers, nil)
 			if err != nil {
 				t.Fatal(err)
@@ -70,11 +73,13 @@ func TestBodies(t *testing.T) {
 			said, err := io.ReadAll(answer.Body)
 			return fmt.Sprint(answer.StatusCode, " ", strings.TrimSpace(string(said)), " ", err)
 		}
+
 		for _, name := range []string{"first", "second"} {
 			if got := ask(`{"Na`, `me":`, `"`+name+`"}`); got != `200 "`+name+`" <nil>` {
 				t.Errorf("the %s request: %s", name, got)
 			}
 		}
+
 		began := time.Now()
 		go fmt.Fprint(here, "POST /long HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{")
 		answer, err := http.ReadResponse(answers, nil)

@@ -34,12 +34,14 @@ func (w *world) stageImport(name string, examples ...[2]string) api.Import {
 			bundle = longer
 			fmt.Fprintf(&rows, "{\"example\":%q,\"scenario\":%s,\"digest\":%q,\"bytes\":%d}\n", x[0], x[1], digest, len(bundle)-before)
 		}
+
 		for file, content := range map[string][]byte{loop.Bundle: bundle, api.ImportRows: rows.Bytes()} {
 			w.Must("PUT", "/v1/staging/"+api.ImportWorker+"/"+u.ID()+"/"+file, string(content))
 		}
 		request.Units = append(request.Units, api.ImportUnit{Samples: len(unit), Rows: sha256.Sum256(rows.Bytes())})
 		first += uint64(len(unit))
 	}
+
 	return request
 }
 
@@ -49,6 +51,7 @@ func (w *world) importDataset(name string, request api.Import) (status int, out 
 	if err != nil {
 		w.T.Fatal(err)
 	}
+
 	r := w.Request("POST", "/v1/datasets/"+name+"/import", string(body))
 	if r.Code == 200 {
 		if err := json.Unmarshal(r.Body.Bytes(), &out); err != nil {
@@ -135,6 +138,7 @@ func TestImportMistakes(t *testing.T) {
 		for i := range many {
 			many[i] = [2]string{fmt.Sprint(i), `{"light":"dim"}`}
 		}
+
 		for name, x := range map[string]struct {
 			examples [][2]string
 			change   func(*api.Import)
@@ -164,9 +168,11 @@ func TestImportMistakes(t *testing.T) {
 				t.Errorf("%s: %s\nwant %s", name, got, x.want)
 			}
 		}
+
 		if rows := w.View.Rows(); len(rows) != 0 {
 			t.Errorf("%d samples were imported", len(rows))
 		}
+
 		w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
 		w.Must("POST", "/v1/campaigns", "name: photos\nspace: lab\npolicy: plain\ngenerator: shapes\nsamples: 1\n")
 		for _, name := range []string{"photos", "photos.eval"} {

@@ -123,11 +123,13 @@ func TestLeaderRoutingDuringSilence(t *testing.T) {
 			}
 			return strings.TrimSuffix(strings.TrimPrefix(a.Header().Get("Location"), "http://"), "/v1/spaces"), time.Since(began)
 		}
+
 		c.Network.Sever(leader, follower)
 		time.AfterFunc(250*time.Millisecond, c.Network.Heal)
 		if to, took := afterSilence(); to != leader || took < 250*time.Millisecond || took > time.Second {
 			t.Errorf("the leader %s was silent for 250 ms; the request went to %q after %v", leader, to, took)
 		}
+
 		replicatest.AdvanceClock(5 * time.Second)
 		c.Network.Partition(leader)
 		if to, took := afterSilence(); to != c.AwaitLeader(leader).Name() || took > 700*time.Millisecond {
@@ -147,6 +149,7 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 		c.AwaitLeader(alone)
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
+
 		for _, method := range []string{"GET", "POST"} {
 			ctx, stop := context.WithCancel(t.Context())
 			waiting := make(chan *httptest.ResponseRecorder, 1)
@@ -157,6 +160,7 @@ func TestLeaderRoutingOnStoppingNode(t *testing.T) {
 				t.Errorf("%s: %d %s", method, a.Code, a.Body)
 			}
 		}
+
 		unborn, answer := coordinator.New(coordinator.Options{Node: c.Follower().Node}), httptest.NewRecorder()
 		httpapi.RouteToLeader(unborn, http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequestWithContext(stopped, "POST", "/v1/spaces", nil))
 		if answer.Code != 503 {
@@ -183,6 +187,7 @@ func TestDeposedLeaderSettlesNothing(t *testing.T) {
 		if err := deliver(); err == nil || errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("a unit of no round is answered %v", err)
 		}
+
 		c.Network.Partition(old.Name())
 		if err := deliver(); !errors.Is(err, loop.ErrUnavailable) {
 			t.Errorf("cut off, the leader answers %v", err)
@@ -215,6 +220,7 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			coord := coordinator.New(coordinator.Options{Node: n})
 			front := httpapi.RouteToLeader(coord, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { n.ConfirmClock() }))
 			ctx, end := context.WithCancel(context.Background())
@@ -227,6 +233,7 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 					return context.Cause(ctx)
 				})
 			}()
+
 			if build == "2" {
 				replicatest.AdvanceClock(time.Minute)
 				answer := httptest.NewRecorder()
@@ -235,6 +242,7 @@ func TestClockIsConfirmedBeforeATerm(t *testing.T) {
 					t.Errorf("confirm-clock: %d %s", answer.Code, answer.Body)
 				}
 			}
+
 			replicatest.AdvanceClock(10 * time.Second)
 			select {
 			case <-led:

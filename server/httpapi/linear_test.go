@@ -81,9 +81,11 @@ func (s thing) step(in question, out reply) (bool, thing) {
 			}
 			return fits(is, s)
 		}
+
 		if s.state == "" {
 			return fits(reply{code: 404}, s)
 		}
+
 		to := map[string]string{"pause": "paused", "resume": "running", "close": "closed"}[in.verb]
 		switch {
 		case to == "":
@@ -91,6 +93,7 @@ func (s thing) step(in question, out reply) (bool, thing) {
 		case s.state == "closed" && to != "closed":
 			return fits(reply{code: 409}, s)
 		}
+
 		s.state = to
 		return fits(reply{code: 200}, s)
 	default: // posts under one key
@@ -157,6 +160,7 @@ func opened(c *replicatest.Cluster) *open {
 			}
 		}
 	}
+
 	c.Run = func(n *replica.Node) func(context.Context) error {
 		view := &coordinatortest.View{Node: n, Lake: store}
 		gates := &coordinatortest.Gates{Lake: store}
@@ -188,6 +192,7 @@ func post(w http.ResponseWriter, r *http.Request, to *coordinator.Coordinator, s
 			err = receipts[0].Err
 		}
 	}
+
 	problem := api.ProblemFrom(err)
 	w.WriteHeader(problem.Status)
 	json.NewEncoder(w).Encode(problem)
@@ -200,6 +205,7 @@ func (o *open) request(ctx context.Context, node, method, path, body string) (an
 		o.mu.Lock()
 		front := o.routes[node]
 		o.mu.Unlock()
+
 		front.ServeHTTP(answer, httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body)))
 		if answer.Code != http.StatusTemporaryRedirect {
 			break
@@ -210,6 +216,7 @@ func (o *open) request(ctx context.Context, node, method, path, body string) (an
 		}
 		node = to.Host
 	}
+
 	return answer, node
 }
 
@@ -217,6 +224,7 @@ func (o *open) request(ctx context.Context, node, method, path, body string) (an
 func (o *open) ask(client int, node string, in question) (by string) {
 	ctx, end := context.WithTimeout(o.T.Context(), 3*time.Second)
 	defer end()
+
 	method, path, body, read := "POST", "", "", false
 	switch in.thing[0] {
 	case 'p':
@@ -238,6 +246,7 @@ func (o *open) ask(client int, node string, in question) (by string) {
 			method, path = "GET", "/v1/models"
 		}
 	}
+
 	call := o.now.Add(1)
 	answer, by := o.request(ctx, node, method, path, body)
 	operation := porcupine.Operation{ClientId: client, Input: in, Call: call, Return: o.now.Add(1)}
@@ -251,6 +260,7 @@ func (o *open) ask(client int, node string, in question) (by string) {
 	case answer.Code == 200:
 		out = o.understood(in, answer)
 	}
+
 	operation.Output = out
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -270,6 +280,7 @@ func (o *open) understood(in question, answer *httptest.ResponseRecorder) reply 
 	if err := json.Unmarshal(answer.Body.Bytes(), &said); err != nil {
 		o.T.Errorf("%v: %s: %v", in, answer.Body, err)
 	}
+
 	switch in.verb {
 	case "put", "create":
 		out.version, out.created = said.Version, said.Created
@@ -287,6 +298,7 @@ func (o *open) understood(in question, answer *httptest.ResponseRecorder) reply 
 			out.version, out.state = said.Version, string(rune('a'+said.Owner[1]-'0'))
 		}
 	}
+
 	return out
 }
 
@@ -298,6 +310,7 @@ func (o *open) live(seed uint64, seconds int) {
 			o.T.Fatalf("%d %s", a.Code, a.Body)
 		}
 	}
+
 	end := time.Now().Add(time.Duration(seconds) * time.Second)
 	var all sync.WaitGroup
 	for client := range 6 {
@@ -316,6 +329,7 @@ func (o *open) live(seed uint64, seconds int) {
 				default:
 					in = question{fmt.Sprintf("k%d-%d", era, dice.IntN(4)), []string{"post", "rows"}[dice.IntN(2)], 1 + dice.IntN(2)}
 				}
+
 				if dice.IntN(4) > 0 {
 					node = o.ask(client, node, in)
 				} else {
@@ -325,6 +339,7 @@ func (o *open) live(seed uint64, seconds int) {
 			}
 		})
 	}
+
 	all.Go(func() { o.trouble(rand.New(rand.NewPCG(seed, 99)), end) })
 	all.Wait()
 }
@@ -337,6 +352,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 		if leader == nil {
 			continue
 		}
+
 		switch dice.IntN(4) {
 		case 0:
 			_ = leader.Transfer("") // to any node; there may be none
@@ -360,6 +376,7 @@ func (o *open) trouble(dice *rand.Rand, end time.Time) {
 			o.hung.Store(nil)
 			close(h.over)
 		}
+
 		replicatest.AdvanceClock(time.Duration(1000+dice.IntN(3000)) * time.Millisecond)
 		o.Network.Heal()
 	}
@@ -373,6 +390,7 @@ func TestLinearizable(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("HONE_HISTORIES")); err == nil {
 		seeds = n
 	}
+
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			history := lived(t, seed, 40)
@@ -383,6 +401,7 @@ func TestLinearizable(t *testing.T) {
 					t.Logf("%6d %6d  client %d: %v -> %+v", o.Call, o.Return, o.ClientId, o.Input, o.Output)
 				}
 			}
+
 			unknown := 0
 			for _, o := range history {
 				if o.Output.(reply).unknown {

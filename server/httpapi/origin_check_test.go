@@ -19,6 +19,7 @@ func enter(t *testing.T, d *httpapi.OriginGuard, method, host string, header ...
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+
 	w := httptest.NewRecorder()
 	d.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })).ServeHTTP(w, r)
 	if w.Code != http.StatusNoContent {
@@ -63,6 +64,7 @@ func TestHostCheck(t *testing.T) {
 			}
 		}
 	}
+
 	if _, p := enter(t, alone, http.MethodGet, "gpu-1.lan:7070"); !strings.Contains(p.Detail, "start the server with --host gpu-1.lan") {
 		t.Errorf("the remedy is not told: %s", p.Detail)
 	}

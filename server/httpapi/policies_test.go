@@ -94,6 +94,7 @@ func TestPoliciesAreEditedAtOnce(t *testing.T) {
 				}
 			})
 		}
+
 		editors.Wait()
 		if h := asked[api.PolicyHistory](w, "GET", "/v1/policies/plain/history", ""); len(h.Versions) != 6 {
 			t.Errorf("%d versions", len(h.Versions))
@@ -114,6 +115,7 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 		if len(pinned.Campaigns) != 1 || pinned.Campaigns[0] != (api.PolicyUser{Campaign: "c", Version: 1}) {
 			t.Errorf("behind are %+v", pinned.Campaigns)
 		}
+
 		// A mistake is reported immediately if a campaign uses the policy, and otherwise when one tries to.
 		w.Refused(422, `"slice.gloves"`, "POST", "/v1/policies/plain/pin", `{"slice":{"gloves":"bare"},"share":0.1}`)
 		w.Refused(422, `its levels are `, "POST", "/v1/policies/plain/ban", `{"slice":{"glove":"bar"}}`)
@@ -121,16 +123,19 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 		if len(slip.Campaigns) != 1 || !strings.Contains(slip.Campaigns[0].Refused, `campaign "c" cannot follow plain@3: space "lab" has no factor "gloves"`) {
 			t.Errorf("behind are %+v", slip.Campaigns)
 		}
+
 		w.Refused(422, `campaign \"c\" cannot follow plain@3: space \"lab\" has no factor \"gloves\"`, "POST", "/v1/campaigns/c/policy", `{}`)
 		w.Refused(404, "there is no version 9", "POST", "/v1/campaigns/c/policy", `{"version":9}`)
 		w.Refused(404, "there is no campaign", "POST", "/v1/campaigns/none/policy", `{"policy":"plain"}`)
 		w.Refused(409, "version", "POST", "/v1/campaigns/c/policy", `{"version":2,"expected":7}`)
+
 		for range 2 { // sent again it changes nothing
 			c := asked[api.Campaign](w, "POST", "/v1/campaigns/c/policy", `{"version":2,"author":"ann","reason":"hands"}`)
 			if c.Policy != "plain@2" || c.Version != 2 || len(c.Amendments) != 1 || c.Amendments[0].Policy != "plain@2" || c.Amendments[0].Reason != "hands" {
 				t.Fatalf("%+v", c)
 			}
 		}
+
 		w.Work(session, "ann")
 		w.Train("v2")
 		for n, version := range []int{1, 1, 2} {
@@ -138,12 +143,14 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 			if r.Decision.PolicyVersion != version {
 				t.Errorf("round %d is by version %d, want %d", n+1, r.Decision.PolicyVersion, version)
 			}
+
 			var own *api.Component
 			for i := range r.Decision.Components {
 				if k := &r.Decision.Components[i]; k.Domain == "train" && k.Name == "glove=bare" {
 					own = k
 				}
 			}
+
 			switch {
 			case (own != nil) != (version == 2):
 				t.Errorf("round %d has %+v", n+1, own)
@@ -151,6 +158,7 @@ func TestCampaignAdoptsPolicy(t *testing.T) {
 				!strings.Contains(own.Reason.Sentence, "glove=bare is pinned at 30% by ann (hands are new)")):
 				t.Errorf("the pin is %+v, %+v", own, own.Reason)
 			}
+
 			if replay := w.replay(n + 1); !replay.Identical {
 				t.Errorf("round %d replays otherwise: %+v", n+1, replay)
 			}
@@ -170,6 +178,7 @@ func TestPinExpires(t *testing.T) {
 		w.Work(session, "ann")
 		w.Pass(2 * time.Hour)
 		w.Train("v1")
+
 		for n, want := range []int{1, 0} {
 			r := asked[api.Round](w, "GET", fmt.Sprintf("/v1/campaigns/c/rounds/%d", n+1), "")
 			pins := 0
@@ -178,6 +187,7 @@ func TestPinExpires(t *testing.T) {
 					pins++
 				}
 			}
+
 			if over := strings.Contains(strings.Join(r.Decision.Notes, " "), "The pin of glove=bare, until "+last+" is over"); pins != want || over != (want == 0) {
 				t.Errorf("round %d: %d pins, %q", n+1, pins, r.Decision.Notes)
 			}
@@ -195,6 +205,7 @@ func TestBuiltInPolicies(t *testing.T) {
 		if d := asked[api.Definition](w, "GET", "/v1/policies/uniform", ""); !strings.Contains(d.Document, "strategy: uniform") {
 			t.Errorf("before its first use: %+v", d)
 		}
+
 		const own = "name: uniform\nstrategy: uniform\nowner: ours\n"
 		w.Must("POST", "/v1/policies", own)
 		for name, c := range map[string][2]string{"a": {"", "hone@1"}, "b": {"policy: hone", "hone@1"}, "c": {"policy: uniform", "uniform@1"}} {
@@ -203,6 +214,7 @@ func TestBuiltInPolicies(t *testing.T) {
 				t.Errorf("%q uses %s, want %s", c[0], got, c[1])
 			}
 		}
+
 		if d := asked[api.Definition](w, "GET", "/v1/policies/uniform", ""); d.Document != own {
 			t.Errorf("the stored policy became %+v", d)
 		}

@@ -32,6 +32,7 @@ func TestProbes(t *testing.T) {
 			nodes[n.Name()] = httpapi.RouteToLeader(coord, mux)
 			return coord.Run
 		}
+
 		var ahead atomic.Uint64
 		c.Options = func(o *replica.Options) { o.Hooks.PeerAPI = longerLogs{o.Hooks.PeerAPI, &ahead} }
 		says := func(node string) string {
@@ -43,6 +44,7 @@ func TestProbes(t *testing.T) {
 			}
 			return fmt.Sprint(codes)
 		}
+
 		c.Grow(3)
 		leader, follower := c.Leader().Name(), c.Follower().Name()
 		if got := says(leader); got != "[200 200 200 200]" {
@@ -51,14 +53,17 @@ func TestProbes(t *testing.T) {
 		if got := says(follower); got != "[200 200 503 503]" {
 			t.Errorf("a follower: %s", got)
 		}
+
 		ahead.Store(1)
 		if got := says(follower); got != "[200 503 503 503]" {
 			t.Errorf("a follower that lacks a committed entry: %s", got)
 		}
+
 		go func() { replicatest.AdvanceClock(200 * time.Millisecond); c.Put(1) }()
 		if got := says(follower); got != "[200 200 503 503]" {
 			t.Errorf("a follower that trails a busy leader: %s", got)
 		}
+
 		ahead.Store(0)
 		for node, want := range map[string][]bool{leader: {true, false, true}, follower: {false, true, false}} {
 			answer := httptest.NewRecorder()
@@ -69,6 +74,7 @@ func TestProbes(t *testing.T) {
 				}
 			}
 		}
+
 		c.Network.Partition(leader)
 		c.AwaitLeader(leader)
 		c.Await("the old leader to notice", func() bool { return says(leader) == "[200 503 503 503]" })
@@ -101,6 +107,7 @@ func TestDemand(t *testing.T) {
 				t.Errorf("%s, want %d", got, want)
 			}
 		}
+
 		w.Campaign(coordinatortest.ThreeRounds)
 		demand("shapes", 50) // 90 in three rounds, and the evaluation set
 		demand("others", 0)
@@ -109,6 +116,7 @@ func TestDemand(t *testing.T) {
 		w.Must("POST", "/v1/campaigns/c/resume", "")
 		w.Work(w.Join("ann"), "ann")
 		demand("shapes", 0) // the next round waits for a model
+
 		metrics := w.Must("GET", "/metrics", "")
 		for _, line := range []string{`hone_samples_owed{generator="shapes"} 0`, `hone_samples_committed 50`, `hone_campaigns{state="running"} 1`, `hone_workers{standing="sound"} 1`, `hone_workers{standing="held"} 0`} {
 			if !strings.Contains(metrics, "\n"+line+"\n") {
@@ -124,16 +132,19 @@ func TestEveryMetricIsDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	inWorld(t, coordinator.Options{Maintenance: coordinator.Maintenance{CollectEvery: time.Hour}}, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.ThreeRounds)
 		w.Must("POST", "/v1/budgets", `{"limit_micros":1000000,"currency":"USD","per":"month"}`)
 		w.Must("POST", "/v1/webhooks/chat", `{"url":"http://127.0.0.1:1/","secret":"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="}`)
+
 		scraped := w.Must("GET", "/metrics", "")
 		for _, m := range regexp.MustCompile(`(?m)^# TYPE (\w+) (\w+)$`).FindAllStringSubmatch(scraped, -1) {
 			if !strings.Contains(string(page), "| `"+m[1]+"` | "+m[2]+" |") {
 				t.Errorf("docs/metrics.md does not list the %s %s", m[2], m[1])
 			}
 		}
+
 		for _, name := range regexp.MustCompile(`hone_\w+`).FindAllString(string(page), -1) {
 			if !strings.Contains(scraped, "# TYPE "+name+" ") {
 				t.Errorf("the leader does not report %s", name)

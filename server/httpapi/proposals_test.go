@@ -158,12 +158,14 @@ func TestRejectedRoundIsProposedAgain(t *testing.T) {
 				if answer := w.Request("POST", "/v1/campaigns/c/propose", ""); answer.Code != 409 {
 					t.Errorf("proposed before a model was sealed: %d", answer.Code)
 				}
+
 				w.View.Set(func(v *coordinatortest.View) { v.EvidenceOf = failing(40) })
 				w.Train("v1")
 				n := len(w.Proposals())
 				if code := w.Rule("reject", w.Proposal(), "ann", ""); code != 200 {
 					t.Fatalf("reject: %d", code)
 				}
+
 				w.Pass(time.Hour)
 				w.Restart()
 				if c := w.Show("c"); c.Waiting != "new evidence, or a request for another proposal of round 2: the last was rejected by ann (because)" || len(w.Proposals()) != n {
@@ -172,6 +174,7 @@ func TestRejectedRoundIsProposedAgain(t *testing.T) {
 				if p := w.preview(2); p.Standing != "imagined" || p.Proposal == nil || p.Proposal.State != api.ProposalRejected {
 					t.Errorf("%+v", p)
 				}
+
 				x.again(w)
 				if name == "asked for" {
 					x.again(w) // as a client that heard no answer does (C10)
@@ -199,26 +202,31 @@ func TestWaitingRoundIsProposedAgain(t *testing.T) {
 		if code := w.Rule("amend", w.Proposal(), "ann", `,"pins":[{"slice":{"light":"low"},"share":0.2}]`); code != 200 {
 			t.Fatalf("amend: %d", code)
 		}
+
 		amended := w.Proposal()
 		w.Steer("pause", "")
 		if code := w.Rule("approve", amended, "ann", ""); code != 409 {
 			t.Errorf("approved while paused: %d", code)
 		}
+
 		w.Refused(409, "paused: resume it first", "POST", "/v1/campaigns/c/rounds/1/amend", `{"digest":"`+amended.Digest.String()+`","bans":[{"slice":{"glove":"worn"}}]}`)
 		w.Refused(409, "paused: resume it first", "POST", "/v1/campaigns/c/propose", "{}")
 		w.Steer("resume", "")
 		if p := w.Proposal(); p.Digest != amended.Digest || p.State != api.ProposalWaiting {
 			t.Errorf("a pause left %+v", p)
 		}
+
 		w.Steer("extend", `{"samples":400,"rounds":2}`)
 		p := w.Proposal()
 		w.Must("POST", "/v1/policies", eagerPolicy+"floor: 0.3\n")
 		w.Must("POST", "/v1/campaigns/c/policy", "{}")
+
 		if by := w.Proposal(); by.Serial != p.Serial+1 {
 			t.Errorf("another policy, and still there waits %+v", by)
 		} else if w.Proposals()[p.Serial-1].State != api.ProposalReplaced {
 			t.Error("two wait")
 		}
+
 		w.Must("POST", "/v1/policies", eagerPolicy)
 		w.Must("POST", "/v1/campaigns/c/policy", "{}")
 		if p.Serial != amended.Serial+1 || p.State != api.ProposalWaiting || p.Author != "hone" || w.Proposals()[amended.Serial-1].State != api.ProposalReplaced {
@@ -227,6 +235,7 @@ func TestWaitingRoundIsProposedAgain(t *testing.T) {
 		if code := w.Rule("approve", amended, "ann", ""); code != 409 {
 			t.Errorf("what was replaced is approved: %d", code)
 		}
+
 		p = w.Proposal()
 		if code := w.Rule("approve", p, "ann", ""); code != 200 {
 			t.Fatalf("approve: %d", code)
@@ -234,6 +243,7 @@ func TestWaitingRoundIsProposedAgain(t *testing.T) {
 		if b := w.decided(1).Budget; len(b.Pins) != 1 || b.Pins[0].Author != "ann" || b.Train != 200 {
 			t.Errorf("opened with %+v", b)
 		}
+
 		s := w.Join("ann")
 		w.Work(s, "ann")
 		w.Train("v1")
@@ -264,6 +274,7 @@ func TestProposalsWhereAnswersAreLost(t *testing.T) {
 		if code := w.Rule("amend", w.Proposal(), "ann", `,"pins":[{"slice":{"light":"low"},"share":0.2}]`); code != 200 {
 			t.Fatalf("amend: %d", code)
 		}
+
 		w.Pass(time.Minute)
 		if n := len(w.Proposals()); n != 2 {
 			t.Errorf("%d proposals", n)
@@ -271,6 +282,7 @@ func TestProposalsWhereAnswersAreLost(t *testing.T) {
 		if code := w.Rule("approve", w.Proposal(), "ann", ""); code != 200 {
 			t.Errorf("approve: %d", code)
 		}
+
 		w.Node.View(func(s *state.State) {
 			if n := len(s.Rounds("c")); n != 1 {
 				t.Errorf("%d rounds", n)
@@ -292,10 +304,12 @@ func TestPreviewOfWhatIsNotProposed(t *testing.T) {
 		if p.Standing != "imagined" || p.Proposal != nil || p.Price.Training != 100 || p.Guards == nil || len(w.Lake.Bytes) != objects || w.Show("c").Round != 2 {
 			t.Errorf("%+v; %d objects more", p, len(w.Lake.Bytes)-objects)
 		}
+
 		w.Train("v2")
 		if r := w.decided(3); r.Round.Digest() != p.Digest {
 			t.Error("the same evidence gave another round than was shown (I4)")
 		}
+
 		for path, want := range map[string]int{"/v1/campaigns/c/rounds/3/preview": 409, "/v1/campaigns/c/rounds/4/preview": 404, "/v1/campaigns/none/rounds/1/preview": 404} {
 			if answer := w.Request("GET", path, ""); answer.Code != want {
 				t.Errorf("%s: %d, want %d", path, answer.Code, want)

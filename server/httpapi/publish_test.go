@@ -122,28 +122,34 @@ func TestMakeCampaign(t *testing.T) {
 			if beside {
 				w.Must("POST", "/v1/campaigns", "name: m\nspace: lab\ngenerator: shapes\nquota_by: glove\nmake: [{where: {light: low}, count: 31}, {where: {light: high, glove: bare}, count: 4}, {count: 7}]\n")
 			}
+
 			for n := 1; n <= 3; n++ {
 				w.Work(s, "ann")
 				w.Train(fmt.Sprint(n))
 				out = append(out, w.Must("GET", fmt.Sprintf("/v1/campaigns/c/rounds/%d/canonical", n), ""))
 			}
+
 			if !beside {
 				return
 			}
+
 			w.Check(coordinatortest.Exact)
 			if c := w.Show("m"); c.State != api.CampaignDone || c.Committed != 42 || c.Policy != "" || c.Waiting != "" {
 				t.Errorf("%+v", c)
 			}
+
 			var round loop.Round
 			if err := json.Unmarshal([]byte(w.Must("GET", "/v1/campaigns/m/rounds/1/canonical", "")), &round); err != nil {
 				t.Fatal(err)
 			}
+
 			var space *loop.Space
 			w.Node.View(func(s *state.State) { v, _ := s.Space("lab", 1); space = v.Space })
 			sampler, err := loop.NewSampler(space, &round)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			keys, rows := w.rowsOfVersion("m@1")
 			low := 0
 			for i, r := range rows {
@@ -158,6 +164,7 @@ func TestMakeCampaign(t *testing.T) {
 					low++
 				}
 			}
+
 			if len(rows) != 42 || low != 31 {
 				t.Errorf("%d rows, %d of the first request", len(rows), low)
 			}
@@ -166,6 +173,7 @@ func TestMakeCampaign(t *testing.T) {
 				t.Errorf("after a restart: %+v", c)
 			}
 		})
+
 		return out
 	}
 	if alone, beside := rounds(false), rounds(true); !slices.Equal(alone, beside) {

@@ -35,6 +35,7 @@ func TestRelay(t *testing.T) {
 			}))
 			return coord.Run
 		}
+
 		silent := ""
 		httpapi.RelayBy(carrier(func(r *http.Request) (*http.Response, error) {
 			if r.URL.Host == silent {
@@ -48,6 +49,7 @@ func TestRelay(t *testing.T) {
 			nodes[r.URL.Host].ServeHTTP(answer, r)
 			return answer.Result(), nil
 		}))
+
 		ask := func(node string, headers ...string) *httptest.ResponseRecorder {
 			r := httptest.NewRequestWithContext(t.Context(), "POST", "/v1/spaces?a=%20", strings.NewReader("body"))
 			for i := 0; i < len(headers); i += 2 {
@@ -57,6 +59,7 @@ func TestRelay(t *testing.T) {
 			nodes[node].ServeHTTP(answer, r)
 			return answer
 		}
+
 		c.Grow(3)
 		leader, follower := c.Leader().Name(), c.Follower().Name()
 		for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via", "X-Real-IP"} {
@@ -64,18 +67,22 @@ func TestRelay(t *testing.T) {
 				t.Errorf("%s: %d %s", header, a.Code, a.Body)
 			}
 		}
+
 		if a := ask(follower, "X-Forwarded-For", "a", "Hone-Relayed-By", "n9"); a.Code != 503 || a.Header().Get("Retry-After") == "" {
 			t.Errorf("relayed to one that does not lead: %d %s", a.Code, a.Body)
 		}
+
 		silent = leader
 		waiting := make(chan *httptest.ResponseRecorder, 1)
 		go func() { waiting <- ask(follower, "X-Forwarded-For", "a") }()
 		replicatest.AdvanceClock(time.Minute)
+
 		select {
 		case a := <-waiting:
 			t.Errorf("a leader that is slow is waited for, not %d %s", a.Code, a.Body)
 		default:
 		}
+
 		c.Network.Partition(leader)
 		c.AwaitLeader(leader)
 		if a := <-waiting; a.Code != 503 || a.Header().Get("Retry-After") == "" || !strings.Contains(a.Body.String(), "the leader has changed") {
@@ -92,11 +99,13 @@ func TestDrain(t *testing.T) {
 		http.Error(w, "no", http.StatusForbidden)
 	})))
 	defer server.Close()
+
 	proxy, err := net.Dial("tcp", server.Listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer proxy.Close()
+
 	if _, err := io.WriteString(proxy, "POST / HTTP/1.0\r\nContent-Length: 33554432\r\n\r\n"+strings.Repeat("x", 32<<20)); err != nil {
 		t.Error(err)
 	}
@@ -105,6 +114,7 @@ func TestDrain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
+
 	if answer.StatusCode != http.StatusForbidden {
 		t.Error(answer.Status)
 	}

@@ -36,6 +36,7 @@ func TestRowsBreakOff(t *testing.T) {
 		w.Work(w.Join("ann"), "ann")
 		ctx, end := context.WithCancel(t.Context())
 		defer end()
+
 		mux := http.NewServeMux()
 		httpapi.Register(httpapi.NewAPI(mux, "test"), httpapi.Options{Coordinator: w.Coord, Objects: ending{end: end}})
 		defer func() {

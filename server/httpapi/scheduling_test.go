@@ -71,6 +71,7 @@ func TestPrioritise(t *testing.T) {
 		if u := w.Next(s, 1)[0]; u.Campaign != "c" {
 			t.Errorf("the smaller one comes first, not %s", u.ID())
 		}
+
 		w.Refused(422, "priority", "POST", "/v1/campaigns/urgent/priority", `{"priority":"most"}`)
 		for range 2 { // the same again changes nothing
 			if c := asked[api.Campaign](w, "POST", "/v1/campaigns/urgent/priority", `{"priority":"high","reason":"the demo"}`); c.Priority != "high" || c.Version != 2 || c.Amendments[0].Reason != "the demo" {

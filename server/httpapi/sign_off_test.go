@@ -56,6 +56,7 @@ func TestSignOffC32(t *testing.T) {
 			if len(all) != 1 || all[0].Round != 2 || len(all[0].Unreviewed) != 4 {
 				t.Fatalf("new slices: %+v", all)
 			}
+
 			queued := all[0].Unreviewed
 			for i, name := range queued {
 				if c := w.Show("c"); c.Round != 2 || c.Waiting != fmt.Sprintf("sign-off (slices: 1, samples to review: %d): hone review c --queue slice", 4-i) {
@@ -68,6 +69,7 @@ func TestSignOffC32(t *testing.T) {
 					w.review(name, loop.ReviewAccept)
 					continue
 				}
+
 				w.review(name, loop.ReviewWrongLabel)
 				w.Restart()
 				w.View.Set(func(v *coordinatortest.View) { v.EvidenceOf = failing(40) })
@@ -77,6 +79,7 @@ func TestSignOffC32(t *testing.T) {
 				name.Attempt++
 				w.review(name, loop.ReviewAccept)
 			}
+
 			boosts := func(number int) (boosted bool, notes string) {
 				w.Coord.Node().View(func(s *state.State) {
 					round, ok := s.Round("c", number)
@@ -92,6 +95,7 @@ func TestSignOffC32(t *testing.T) {
 			if boosted, notes := boosts(3); boosted != passes || strings.Contains(notes, "failed sign-off: 2 of 4 samples of round 2 accepted") == passes || !w.replay(3).Identical {
 				t.Errorf("with %d of 4 rejected, round 3 boosts the slice: %v; %s", rejected, boosted, notes)
 			}
+
 			w.Must("POST", "/v1/policies", policy+"pins: [{slice: {light: low}, share: 0.2}]")
 			w.Must("POST", "/v1/campaigns/c/policy", `{"policy":"plain"}`)
 			next(3)

@@ -77,6 +77,7 @@ func TestSimulateRefuses(t *testing.T) {
 		w.Must("POST", "/v1/policies", coordinatortest.PolicyDocument)
 		w.Must("POST", "/v1/campaigns", "name: new\nspace: lab\npolicy: plain\ngenerator: shapes\nsamples: 10\nlearn_from: [{model_line: net}]\n")
 		w.Must("POST", "/v1/campaigns", "name: list\nspace: lab\ngenerator: shapes\nmake: [{where: {light: low}, count: 5}]\n")
+
 		for name, x := range map[string]struct {
 			campaign, body string
 			status         int

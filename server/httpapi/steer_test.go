@@ -106,10 +106,12 @@ func TestClose(t *testing.T) {
 		if again := w.Next(s, 1); len(again) != 0 {
 			t.Fatalf("leased %v of a closed campaign", again)
 		}
+
 		w.Pass(time.Minute) // longer than the window, and as long as units are in flight
 		if c := w.Show("c"); c.Ended() || c.InFlight != 20 {
 			t.Fatalf("given up what is in flight: %+v", c.Counts)
 		}
+
 		w.Accepted(s, "ann", units[1])
 		w.Pass(time.Second)
 		w.Accepted(s, "ann", units[2])
@@ -121,10 +123,12 @@ func TestClose(t *testing.T) {
 		if len(c.Reasons) != 1 || !strings.Contains(c.Reasons[0], "50 samples abandoned: the campaign was closed") {
 			t.Errorf("reasons: %q", c.Reasons)
 		}
+
 		w.Check(coordinatortest.Exact)
 		if d := w.Must("GET", "/v1/datasets/c/1", ""); !strings.Contains(d, `"samples":30`) {
 			t.Error(d)
 		}
+
 		// A late delivery changes nothing, now or after a restart.
 		for range 2 {
 			if standing, err := w.Deliver(s, "ann", units[0]); err != nil || standing.Fresh > 0 {
@@ -138,6 +142,7 @@ func TestClose(t *testing.T) {
 			w.Restart()
 			s = w.Join("ann")
 		}
+
 		for _, verb := range []string{"pause", "resume", "extend"} {
 			body := map[string]string{"extend": `{"samples":500}`}[verb]
 			if answer := w.Request("POST", "/v1/campaigns/c/"+verb, body, "Content-Type", "application/json"); answer.Code != http.StatusConflict {
@@ -160,12 +165,14 @@ func TestCloseWithoutWorkers(t *testing.T) {
 		held := w.Next(s, 2)
 		w.Steer("close", "")
 		w.Restart()
+
 		// It comes back within the window, with one of what it held.
 		s = w.Join("ann", held[0])
 		w.Pass(3 * time.Second)
 		if c := w.Show("c"); c.Ended() || c.InFlight != 10 {
 			t.Fatalf("%+v", c.Counts)
 		}
+
 		w.Accepted(s, "ann", held[0])
 		w.Pass(time.Second)
 		if c := w.Show("c"); !c.Ended() || c.Committed != 10 || c.Requested != c.Committed+c.Abandoned || c.Requested+c.GivenUp != 400 {
@@ -175,6 +182,7 @@ func TestCloseWithoutWorkers(t *testing.T) {
 			t.Errorf("what came too late stood %+v, %v", standing, err)
 		}
 	})
+
 	inWorld(t, o, func(t *testing.T, w *world) {
 		w.Campaign(coordinatortest.FourRounds)
 		w.Next(w.Join("ann"), 2)
@@ -184,6 +192,7 @@ func TestCloseWithoutWorkers(t *testing.T) {
 			t.Fatalf("a worker that hangs holds up the end: %+v", c)
 		}
 	})
+
 	inWorld(t, o, func(t *testing.T, w *world) { // before any work has been done
 		w.Campaign(coordinatortest.FourRounds)
 		w.Steer("close", "")
@@ -203,6 +212,7 @@ func TestEndedIsPublished(t *testing.T) {
 		inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
 			w.Campaign(coordinatortest.OneRound)
 			w.FailWrites("manifests", errors.New("the disk is full"))
+
 			s := w.Join("ann")
 			if end == "done" {
 				w.Work(s, "ann")
@@ -210,6 +220,7 @@ func TestEndedIsPublished(t *testing.T) {
 				w.Accepted(s, "ann", w.Next(s, 1)[0])
 				w.Steer("close", "")
 			}
+
 			w.Pass(time.Minute)
 			if c := w.Show("c"); c.State != before || c.Ended() || c.Waiting == "" {
 				t.Errorf("ended: %+v", c)
@@ -217,6 +228,7 @@ func TestEndedIsPublished(t *testing.T) {
 			if list := w.Must("GET", "/v1/campaigns", ""); !strings.Contains(list, `"state":"`+before+`"`) {
 				t.Errorf("listed as %s", list)
 			}
+
 			w.FailWrites("manifests", nil)
 			w.Pass(time.Minute)
 			if c := w.Show("c"); c.State != end || !c.Ended() {
@@ -240,6 +252,7 @@ func TestWaitForARoundOfAClosedCampaign(t *testing.T) {
 					w.Accepted(s, "ann", u)
 				}
 			}
+
 			w.Steer("close", "")
 			begun := time.Now()
 			if answer := w.Request("GET", "/v1/campaigns/c/rounds/2?wait=1m", ""); answer.Code != http.StatusNotFound || !strings.Contains(answer.Body.String(), "was closed after 1 rounds") {
@@ -248,6 +261,7 @@ func TestWaitForARoundOfAClosedCampaign(t *testing.T) {
 			if waited := time.Since(begun); waited > time.Second {
 				t.Errorf("waited %v for a round that never comes", waited)
 			}
+
 			w.Pass(2 * time.Minute)
 			begun = time.Now()
 			round := w.Must("GET", "/v1/campaigns/c/rounds/1?wait=1m", "")
@@ -282,20 +296,24 @@ func TestExtend(t *testing.T) {
 		if c.Version != 2 || c.Requested != 1000 || c.Rounds != 4 || len(c.Amendments) != 1 || c.Amendments[0].Reason != "it learns" {
 			t.Fatalf("%+v", c)
 		}
+
 		if c = w.Steer("extend", `{"samples":1000,"version":1}`); c.Version != 2 {
 			t.Errorf("the same extension again made version %d", c.Version)
 		}
+
 		w.makes(s, "v1", 100, 300, 300, 300)
 		w.Ends("c", "done", api.Counts{Requested: 1000, Committed: 1000})
 		refused(`{"samples":1200}`, 409, "none is left to generate 200 more samples")
 		if c := w.Steer("extend", `{"samples":1100,"rounds":6}`); c.State != api.CampaignRunning || c.Version != 3 {
 			t.Fatalf("extended when done: %+v", c)
 		}
+
 		w.makes(s, "v2", 50, 50)
 		w.Ends("c", "done", api.Counts{Requested: 1100, Committed: 1100})
 		if d := w.Must("GET", "/v1/datasets/c/6", ""); !strings.Contains(d, `"samples":1100`) {
 			t.Error(d)
 		}
+
 		// The document that it was created from is still its own.
 		w.Campaign(coordinatortest.FourRounds)
 		w.Restart()
@@ -311,11 +329,13 @@ func (w *world) makes(session, version string, want ...uint64) {
 		w.Work(session, "ann")
 		w.Must("POST", "/v1/models/net/"+version+string(rune('a'+i))+"/seal", `{"rows":0}`)
 	}
+
 	var quotas []uint64
 	var rounds api.RoundList
 	if err := json.Unmarshal([]byte(w.Must("GET", "/v1/campaigns/c/rounds", "")), &rounds); err != nil {
 		w.T.Fatal(err)
 	}
+
 	for _, r := range rounds.Rounds {
 		quotas = append(quotas, r.Requested)
 	}
@@ -360,6 +380,7 @@ func TestSteeringAtOnce(t *testing.T) {
 		if c := w.Show("c"); c.Samples != 500 || c.Rounds != 6 || c.Version != 3 {
 			t.Errorf("asks for %d samples in %d rounds at version %d", c.Samples, c.Rounds, c.Version)
 		}
+
 		atOnce([2]string{"pause", ""}, [2]string{"resume", ""}, [2]string{"pause", ""})
 		w.Steer("pause", "")
 		atOnce([2]string{"close", ""}, [2]string{"close", ""})
@@ -390,6 +411,7 @@ func TestWatchCampaign(t *testing.T) {
 			w.Accepted(s, "ann", w.Next(s, 1)[0])
 			w.Idle(time.Second)
 		}
+
 		<-ended
 		var states []string
 		var last api.Campaign
@@ -404,6 +426,7 @@ func TestWatchCampaign(t *testing.T) {
 				t.Errorf("line %d does not add up: %s", i, line)
 			}
 		}
+
 		if !slices.Equal(states, []string{"running", "paused", "running", "done"}) || last.Committed != 100 || !answer.Flushed {
 			t.Errorf("told %v, in the end %+v", states, last)
 		}
@@ -434,10 +457,12 @@ func TestWhoWaitsIsWoken(t *testing.T) {
 				if err := w.Coord.Ask(s, 1); err != nil {
 					t.Fatal(err)
 				}
+
 				w.Settle()
 				if n := len(w.Box(s)); n != 0 {
 					t.Errorf("%d leases too early", n)
 				}
+
 				test.more(w, s)
 				w.Pass(time.Second)
 				if n := len(w.Box(s)); n != 1 {

@@ -89,6 +89,7 @@ func TestOutcomesOfWithdrawn(t *testing.T) {
 		if found := find(); len(found) != 0 {
 			t.Errorf("%+v is not withdrawn", found)
 		}
+
 		w.Must("POST", "/v1/samples/withdraw", fmt.Sprintf(`{"digests":[%q]}`, rows[0].Digest))
 		found := find()
 		one := found[rows[0].Digest]

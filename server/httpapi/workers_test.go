@@ -24,20 +24,24 @@ func TestWorkersAreSteered(t *testing.T) {
 		if more := w.Next(s, 1); len(more) > 0 {
 			t.Errorf("%v is leased to one that is held", more)
 		}
+
 		w.Restart()
 		w.Pass(time.Minute)
 		s = w.Join("ann")
 		if more := w.Next(s, 1); len(more) > 0 {
 			t.Errorf("after a restart %v is leased to one that is held", more)
 		}
+
 		w.Must("POST", "/v1/workers/ann/release", ``)
 		if more := w.Next(s, 1); len(more) != 1 {
 			t.Errorf("%v is leased to one that is free again", more)
 		}
+
 		w.Must("POST", "/v1/workers/ann/drain", ``)
 		if more := w.Next(s, 1); len(more) > 0 {
 			t.Errorf("%v is leased to one that drains", more)
 		}
+
 		s = w.Join("ann")
 		if more := w.Next(s, 1); len(more) != 1 {
 			t.Errorf("%v is leased to one that was drained and started again", more)
@@ -55,9 +59,11 @@ func TestTheFleetIsListedWorstFirstInPages(t *testing.T) {
 		for _, name := range []string{"bob", "cat", "dan"} {
 			w.Join(name)
 		}
+
 		w.Must("POST", "/v1/workers/dan/hold", ``)
 		w.Must("POST", "/v1/workers/cat/drain", ``)
 		w.Accepted(session, "ann", w.Next(session, 1)[0])
+
 		for query, want := range map[string]string{
 			"": "dan cat ann bob of 4", "offset=1&limit=2": "cat ann of 4", "offset=9": "of 4", "only=unhealthy": "dan cat of 2",
 			"q=AN": "dan ann of 2", "sort=-rate&limit=1": "ann of 4", "sort=-name": "dan cat bob ann of 4",
@@ -71,6 +77,7 @@ func TestTheFleetIsListedWorstFirstInPages(t *testing.T) {
 				t.Errorf("?%s lists %s with %+v, want %s", query, got, fleet.Totals, want)
 			}
 		}
+
 		if ann := coordinatortest.Asked[api.FleetWorker](w.World, "GET", "/v1/workers/ann", ""); ann.Recent <= 0 || !slices.Equal(ann.Loaded, ann.Generators) {
 			t.Errorf("after a delivery: %+v", ann)
 		}
@@ -92,6 +99,7 @@ func TestACampaignSaysWhichWorkerItLacks(t *testing.T) {
 			if got := w.Show("c").Waiting; got != api.WaitsForWorker+"shapes" {
 				t.Errorf("without workers it waits for %q", got)
 			}
+
 			w.Join("ann")
 			if got := w.Show("c").Waiting; got != want {
 				t.Errorf("pinned to version %s, it waits for %q", version, got)

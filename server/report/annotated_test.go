@@ -16,6 +16,7 @@ func TestAnnotatedThumbnail(t *testing.T) {
 	for x := 60; x < 70; x++ {
 		mask.SetGray(x, 60, color.Gray{Y: 2})
 	}
+
 	small, _, _, err := Thumbnail([]loop.Member{
 		{Ext: "boxes.json", Bytes: []byte(`[{"class":"nut","box":[10,20,30,20]},{"class":"bolt","box":[58,56,14,8]}]`)},
 		{Ext: "image.png", Bytes: encoded(t, image.NewGray(image.Rect(0, 0, 80, 80)))},
@@ -25,10 +26,12 @@ func TestAnnotatedThumbnail(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	picture, err := png.Decode(bytes.NewReader(small))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nut, bolt, black := classColour("nut"), classColour("bolt"), color.RGBA{A: 255}
 	for at, want := range map[image.Point]color.RGBA{
 		{5, 10}: nut, {19, 19}: nut, {12, 10}: nut, // the frame
@@ -40,6 +43,7 @@ func TestAnnotatedThumbnail(t *testing.T) {
 			t.Errorf("pixel %v is %v, want %v", at, got, want)
 		}
 	}
+
 	if nut == bolt {
 		t.Error("nuts and bolts look alike")
 	}

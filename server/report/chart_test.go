@@ -20,14 +20,17 @@ func TestChartsStayInside(t *testing.T) {
 			p.Lower, p.Upper = wilson(p.Accuracy, float64(p.Rows))
 			s.Campaign = append(s.Campaign, p)
 		}
+
 		if random.IntN(2) == 0 {
 			s.Control = slices.Clone(s.Campaign)
 		}
+
 		low, high := accuracyRange(&s)
 		c := newLineChart(&s, 300, 150, low, high, "control")
 		if len(c.YTicks) < 2 || len(c.YTicks) > 8 {
 			t.Fatalf("%d ticks from %v to %v", len(c.YTicks), low, high)
 		}
+
 		for _, segment := range slices.Concat(c.Segments, c.ControlSegments) {
 			for point := range strings.FieldsSeq(segment.Line + " " + segment.Band) {
 				m := pair.FindStringSubmatch(point)
@@ -59,6 +62,7 @@ func TestNoTrendAcrossExamples(t *testing.T) {
 		for i, hash := range examples {
 			s.Campaign = append(s.Campaign, AccuracyPoint{Samples: int64(i), Rows: 100, Accuracy: .9 - .1*float64(i), Examples: string(hash)})
 		}
+
 		p := newPage(&Numbers{Accuracy: []SliceAccuracy{s, s}})
 		if len(p.Overall.Segments) != want.segments || !strings.HasPrefix(p.Headline, want.headline) {
 			t.Errorf("%s: %d segments, %q; want %+v", examples, len(p.Overall.Segments), p.Headline, want)

@@ -25,16 +25,19 @@ func TestCoverageStaysSmall(t *testing.T) {
 		}
 		space.Factors = append(space.Factors, factor)
 	}
+
 	space.Factors[5].When = &loop.LevelSet{Factor: 3, Levels: []int{0}}
 	n := &Numbers{Accuracy: []SliceAccuracy{{}, {slice: loop.Slice{{Factor: 3, Level: 9_876}, {Factor: 5, Level: 19}, {Factor: 7}}}}}
 	pairs := choosePairs(space, n)
 	if len(pairs) != maxPairs || pairs[0] != [2]int{3, 5} {
 		t.Fatalf("pairs %v", pairs)
 	}
+
 	drawn, err := space.Draw(nil, 2000, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, p := range pairs {
 		c := PairCoverage{}
 		for side, f := range p {
@@ -48,6 +51,7 @@ func TestCoverageStaysSmall(t *testing.T) {
 				}
 			}
 		}
+
 		c.estimateTarget(space, p, drawn)
 		sum := 0.0
 		for _, row := range c.Cells {
@@ -55,6 +59,7 @@ func TestCoverageStaysSmall(t *testing.T) {
 				sum += cell.Target
 			}
 		}
+
 		if math.Abs(sum-1) > 1e-9 {
 			t.Errorf("pair %v: the target sums to %v", p, sum)
 		}
@@ -68,6 +73,7 @@ func TestPagesReachEveryLevelAndStartWithThoseThatMatter(t *testing.T) {
 		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: name, Target: 0.001})
 		base.Levels = append(base.Levels, api.MarginalLevel{Level: name, Share: 0.001, Target: 0.001})
 	}
+
 	tilt := &api.Tilt{Levels: []api.TiltedLevel{{Factor: "part", Level: "Part 700", From: 0.001, To: 0.01}}}
 	n := &Numbers{Accuracy: []SliceAccuracy{{slice: loop.Slice{{Level: 800}}}}, latest: &api.Decision{Base: []api.Marginal{base}, Tilt: tilt}}
 	q := &CoverageQuery{Missing: []Missing{{Codes: []loop.Code{900}, Samples: 1, Abandoned: true}, {Codes: []loop.Code{950}, Samples: 5}}}
@@ -75,12 +81,14 @@ func TestPagesReachEveryLevelAndStartWithThoseThatMatter(t *testing.T) {
 	if want := []string{"Part 7", "Part 700", "Part 800", "Part 900", OtherLevels}; !slices.Equal(first.names[7:], want) || first.others != 989 {
 		t.Errorf("the first page is %+v", first)
 	}
+
 	seen := map[string]bool{}
 	for q.Page = range first.pages + 1 { // a page beyond the last repeats it
 		for _, name := range shownLevels(space, 0, n, q).names {
 			seen[name] = true
 		}
 	}
+
 	if len(seen) != 1001 {
 		t.Errorf("%d pages have %d rows", first.pages, len(seen))
 	}

@@ -23,9 +23,11 @@ func TestExcerpt(t *testing.T) {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
+
 	if files := Preview([]loop.Member{chat, label}).Files; len(files[0].Turns) != 2 || files[0].Text != "" || files[0].Truncated || files[1].Text != `{"a":1}` {
 		t.Errorf("%+v", files)
 	}
+
 	var page bytes.Buffer
 	sheet := ContactSheet{Samples: []Contact{{Text: Excerpt([]loop.Member{chat}, 100)}}}
 	if err := sheet.WriteHTML(&page); err != nil || !strings.Contains(page.String(), "&lt;b&gt;No.") || strings.Contains(page.String(), "no image") {

@@ -20,6 +20,7 @@ func TestTheWorstSlice(t *testing.T) {
 			t.Errorf("the worst is %s, control %s; want %s", f.Worst.Name, f.ControlWorst.Name, want)
 		}
 	}
+
 	if f := KeyFigures([]api.SliceCurves{{}, {}}); f != (Figures{}) {
 		t.Errorf("without outcomes: %+v", f)
 	}

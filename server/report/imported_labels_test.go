@@ -14,6 +14,7 @@ func TestLabelsOfImportedPhotographsAreDrawn(t *testing.T) {
 	if err := jpeg.Encode(&photo, image.NewGray(image.Rect(0, 0, 40, 20)), nil); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, c := range map[string]struct {
 		label loop.Member
 		boxes int
@@ -27,6 +28,7 @@ func TestLabelsOfImportedPhotographsAreDrawn(t *testing.T) {
 		if preview := Preview(members); len(preview.Objects) != c.boxes || preview.Problem != "" {
 			t.Errorf("%s: the preview is %+v", name, preview)
 		}
+
 		drawn, err := Draw(members, Drawing{Size: 40})
 		if err != nil {
 			t.Fatal(err)

@@ -39,6 +39,7 @@ func TestGapClosesOnlyIfSamplesComeNearer(t *testing.T) {
 			t.Errorf("%s: %+v, closed %v", name, g, g.Interval)
 		}
 	}
+
 	if g := measureGap(units, heldOut, striped(random, 40, 2), striped(random, 400, 2), real); g.Closed != nil {
 		t.Errorf("without a gap, %v of it closed: %+v", *g.Closed, g)
 	}

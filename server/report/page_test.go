@@ -52,6 +52,7 @@ func hostileNumbers() *Numbers {
 		pictures: []sliceGallery{{Name: hostile, Missing: hostile}, {Name: hostile, Pictures: []inlineImage{{Source: pngDataURI([]byte("png")), Title: hostile, Small: true}}}},
 		failures: []sliceGallery{{Name: hostile, Sentence: hostile, Examples: forecast.Examples}},
 	}
+
 	for round := 1; round <= maxRounds; round++ {
 		b := RoundBudget{Round: round, Samples: 100, Parts: []BudgetShare{{Name: "everything", Samples: 60, Share: .6}}}
 		for i := range 20 {
@@ -72,6 +73,7 @@ func TestPage(t *testing.T) {
 			if err := n.WriteHTML(&out); err != nil {
 				t.Fatal(err)
 			}
+
 			reporttest.CheckPage(t, out.Bytes())
 			if bytes.Contains(out.Bytes(), []byte(hostile)) || name == "hostile" && !bytes.Contains(out.Bytes(), []byte("&lt;script&gt;alert(1)&lt;/script&gt;")) {
 				t.Error("the hostile text is not there as text")
@@ -89,15 +91,18 @@ func TestLinks(t *testing.T) {
 	if err := hostileNumbers().WriteHTML(&out); err != nil {
 		t.Fatal(err)
 	}
+
 	page := out.String()
 	if links := strings.Count(page, "<a "); links != 1 || !strings.Contains(page, `<a href="https://host/a?b=%3cscript%3e`) {
 		t.Errorf("%d links, not the one to the web", links)
 	}
+
 	for _, text := range []string{" javascript:alert(1) ", " s3://b/c.png "} {
 		if !strings.Contains(page, text) {
 			t.Errorf("%q is not there to be read", text)
 		}
 	}
+
 	for _, uri := range []string{"", "javascript:alert(1)", "JavaScript://host/%0aalert(1)", "//host/a", "/data/a.png", "s3://b/a", "file:///etc/passwd", "https:", "data:text/html,x", "http://[", "\x00https://host"} {
 		if got := webLink(uri); got != "" {
 			t.Errorf("%q is no link to the web, but %q", uri, got)

@@ -48,6 +48,7 @@ func TestPreview(t *testing.T) {
 	if len(got.Objects) != 1 || got.Objects[0].Count != 2 || got.Files[0].Text != "" || got.Files[1].Text != string(boxes.Bytes) || got.Problem != "" {
 		t.Errorf("%+v", got)
 	}
+
 	got = Preview([]loop.Member{{Ext: "text.txt", Bytes: []byte(strings.Repeat("∧", previewBytes))}})
 	if file := got.Files[0]; got.Image != nil || !file.Truncated || len(file.Text) > previewBytes || !utf8.ValidString(file.Text) {
 		t.Errorf("a long text has %d bytes", len(file.Text))

@@ -56,11 +56,13 @@ func TestNoQueryRunsWhileNothingChanges(t *testing.T) {
 				}
 			})
 		}
+
 		pages.Wait()
 		q.poll(t, 3600, func(int) Revision { return Revision{Inputs: "a", Sequence: 1} })
 		if q.runs.Load() != 1 {
 			t.Errorf("%d queries", q.runs.Load())
 		}
+
 		// Changes elsewhere cause one query per recheckAfter.
 		if q.poll(t, 200, func(s int) Revision { return Revision{Inputs: "a", Sequence: uint64(2 + s)} }); q.runs.Load() != 2 {
 			t.Errorf("%d queries", q.runs.Load())
@@ -79,6 +81,7 @@ func TestAChangingResultIsRefreshedWithoutWaiting(t *testing.T) {
 		if got, _ := q.ask(t.Context(), "k", Revision{Inputs: "x", Sequence: 500}, 500); got != 500 {
 			t.Errorf("at_least 500 got sequence %d", got)
 		}
+
 		time.Sleep(time.Minute)
 		if got, _ := q.ask(t.Context(), "k", Revision{Inputs: "y", Sequence: 600}, 0); got != 600 {
 			t.Errorf("after a minute without requests, got sequence %d", got)
@@ -105,15 +108,18 @@ func TestAComputationOutlivesItsRequest(t *testing.T) {
 		var q slowQuery
 		gone, cancel := context.WithCancel(t.Context())
 		cancel()
+
 		for i := range maxComputing + 5 {
 			if _, err := q.ask(gone, fmt.Sprint(i), Revision{Inputs: "a", Sequence: 1}, 0); !errors.Is(err, loop.ErrUnavailable) {
 				t.Fatal(err)
 			}
 		}
+
 		time.Sleep(2 * time.Second)
 		if got, err := q.ask(t.Context(), "0", Revision{Inputs: "a", Sequence: 1}, 0); got != 1 || err != nil || q.runs.Load() != maxComputing {
 			t.Errorf("%d, %v, after %d queries", got, err, q.runs.Load())
 		}
+
 		for i := range 2 * maxResults {
 			_, _ = q.ask(t.Context(), fmt.Sprint(i), Revision{Inputs: "a", Sequence: 1}, 0)
 		}
@@ -131,6 +137,7 @@ func TestAFailedQueryIsRetriedLater(t *testing.T) {
 				t.Fatalf("%v after %d queries", err, q.runs.Load())
 			}
 		}
+
 		q.err = nil
 		time.Sleep(refreshAfter + staleGrace)
 		if _, err := q.ask(t.Context(), "k", Revision{Inputs: "a", Sequence: 1}, 0); err != nil {

@@ -64,6 +64,7 @@ func (f *fixture) wants(in api.SignOn, want string) {
 	} else if person != nil {
 		got = fmt.Sprintf("%s is %q of %v", person.Name, person.Role, person.Owners)
 	}
+
 	if !strings.Contains(got, want) {
 		f.t.Errorf("got %s\nwant %s", got, want)
 	}
@@ -143,6 +144,7 @@ func TestTheDeviceFlowWaitsForThePerson(t *testing.T) {
 		f.Visit(step.URL + "&error=" + code)
 		f.wants(poll, want)
 	}
+
 	f.Visit(step.URL)
 	f.wants(poll, ann)
 	f.wants(poll, "invalid_grant")

@@ -23,6 +23,7 @@ func TestAssets(t *testing.T) {
 			return api.AssetsWithdrawn{Samples: 3}
 		},
 	})
+
 	withdraw := "/assets/" + digest.String() + "/withdraw"
 	expect(t, visit(h, "/assets", nil), http.StatusOK, "&lt;script&gt;chair", "!<script>chair", "material=oak", "CC0-1.0", "/thumbnail", withdraw, "!"+loop.Digest{2}.String())
 	visit(h, withdraw, url.Values{"reason": {"a bad scan"}})

@@ -30,6 +30,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		samples   api.SampleList
 		overrides []string
 	)
+
 	for i := range n {
 		level := fmt.Sprintf("level-%d", i)
 		slice, name := map[string]string{"part": level}, "part="+level
@@ -40,16 +41,19 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		preview.Slices = append(preview.Slices, api.ShareChange{Name: name, Slice: slice, To: 0.1})
 		curve = append(curve, api.AccuracyPoint{ModelVersion: fmt.Sprint(i), Round: i + 1, Samples: int64(1000 * i), Rows: 100, Accuracy: float64(i+1) / float64(n+1), Upper: 1})
 		proposals.Proposals = append(proposals.Proposals, api.Proposal{Round: 1, State: api.ProposalRejected, Ruling: &api.Ruling{}})
+
 		if key := fmt.Sprintf("r1-t0-i%d-a0", i); i < galleryPage {
 			samples.Samples = append(samples.Samples, api.ListedSample{Sample: key, Levels: slice})
 			queue.Items = lists.Head(append(queue.Items, api.ReviewItem{Sample: key}), reviewPage)
 			overrides = append(overrides, fmt.Sprintf("{slice: {part: %s}, author: ann, reason: broken}", level))
 		}
 	}
+
 	for i := range min(n, 13) {
 		rate := &api.FailureRate{Rows: 10, Rate: 0.5, Upper: 1}
 		accuracy.Slices = append(accuracy.Slices, api.SliceCurves{Name: preview.Slices[i].Name, Slice: preview.Slices[i].Slice, Campaign: curve, Control: curve, Real: rate, Synthetic: rate})
 	}
+
 	coverage := api.Coverage{Rows: "part", Columns: "light"}
 	for i := range min(n, 12) {
 		coverage.RowLevels, coverage.ColumnLevels = append(coverage.RowLevels, fmt.Sprint("level-", i)), append(coverage.ColumnLevels, fmt.Sprint("light-", i))
@@ -59,6 +63,7 @@ func newCampaignUI(n int) (*Handler, *fakeAPI) {
 		}
 		coverage.Cells = append(coverage.Cells, row)
 	}
+
 	const route = "GET /v1/campaigns/c"
 	return newUI(map[string]any{
 		route: api.Campaign{Name: "c", State: api.CampaignRunning, Owner: "vision", Space: "s@1", Policy: "p@1", Round: 1, Rounds: 3, Sequence: 7,
@@ -130,13 +135,16 @@ func TestAnAssignedOwnerIsOfferedTheActions(t *testing.T) {
 		campaign := f.responses["GET /v1/campaigns/c"].(api.Campaign)
 		campaign.Owner = ""
 		f.set("GET /v1/campaigns/c", campaign)
+
 		for _, route := range []string{"GET /v1/spaces/s", "GET /v1/policies/p"} {
 			definition := f.responses[route].(api.Definition)
 			definition.Owner = ""
 			f.set(route, definition)
 		}
+
 		f.set("GET /v1/owners", api.OwnershipList{Owners: []api.Ownership{
 			{Kind: "campaign", Name: "c", Owner: "vision"}, {Kind: "model", Name: "p", Owner: "speech"}, {Kind: "policy", Name: "p", Owner: "vision"}, {Kind: "space", Name: "s", Owner: "vision"}}})
+
 		body := complete(h, "/decisions")
 		for _, action := range campaignViews["/decisions"] {
 			if strings.Contains(body, action) != want {
@@ -173,6 +181,7 @@ func TestTheFirstPaintDoesNotWaitForSQL(t *testing.T) {
 				}
 			})
 		}
+
 		for path := range campaignViews {
 			began := time.Now()
 			w := visit(h, "/campaigns/c"+path, nil)
@@ -183,6 +192,7 @@ func TestTheFirstPaintDoesNotWaitForSQL(t *testing.T) {
 				expect(t, w, http.StatusOK, "Loading…", "!still computing", "!/approve")
 			}
 		}
+
 		time.Sleep(time.Minute)
 		for range 3 {
 			expect(t, visit(h, "/campaigns/c/decisions", nil), http.StatusOK, "!Loading…", "/approve")
@@ -225,6 +235,7 @@ func TestQuotaByKeepsAReplayApartFromTheBase(t *testing.T) {
 		d.Components = append(d.Components, api.Component{Domain: "train", Name: "part=" + part, By: by, Quota: 30},
 			api.Component{Domain: "train", Name: api.ReplayName, Replay: true, By: by, Quota: 20}, api.Component{Domain: "train", Name: "coverage", Rows: 3, By: by, Quota: 3})
 	}
+
 	got := map[string]uint64{}
 	for _, p := range (&campaignFrame{}).parts(&d) {
 		got[p.Name] = p.Samples

@@ -34,6 +34,7 @@ func TestViewsOfALargeInstallationAreSmall(t *testing.T) {
 	for i := range cards {
 		cards[i] = loop.Card{Busy: 100, Memory: 81_559, Used: 70_000, Celsius: 91, Slowed: "heat"}
 	}
+
 	h, _ := newUI(map[string]any{
 		"GET /v1/gates": api.GateList{Pool: api.GatePool{Machines: make([]api.GateMachine, 1000)}},
 		"GET /v1/fleet": limited(10_000, func(i int) api.FleetWorker {
@@ -50,11 +51,13 @@ func TestViewsOfALargeInstallationAreSmall(t *testing.T) {
 			return api.Attention{ID: strconv.Itoa(i), Kind: api.AttentionStalled, Campaign: "c", Summary: why}
 		}, func(page []api.Attention) any { return api.AttentionList{Items: page, Total: 11_000} }),
 	})
+
 	static, _ := staticFiles()
 	shared := 0
 	for name := range static {
 		shared += visit(h, staticURL(name), nil, "Accept-Encoding", "gzip").Body.Len()
 	}
+
 	for target, pager := range map[string]string{"/": "1–25 of 1,000", "/fleet?offset=25": "26–50 of 10,000", "/attention": "1–25 of 11,000"} {
 		w := visit(h, target, nil)
 		expect(t, w, http.StatusOK, pager)

@@ -20,6 +20,7 @@ func TestTheOverviewDefersAccuracy(t *testing.T) {
 			"GET /v1/campaigns": limited(100, func(i int) api.CampaignSummary { return api.CampaignSummary{Name: fmt.Sprint("c", i)} },
 				func(page []api.CampaignSummary) any { return api.CampaignList{Campaigns: page, Total: 100} }),
 		}
+
 		var requests atomic.Int64
 		for i := range 100 {
 			routes[fmt.Sprintf("GET /v1/campaigns/c%d/accuracy", i)] = func(_ http.ResponseWriter, r *http.Request) any {
@@ -32,12 +33,14 @@ func TestTheOverviewDefersAccuracy(t *testing.T) {
 				}
 			}
 		}
+
 		h, _ := newUI(routes)
 		began := time.Now()
 		expect(t, visit(h, "/", nil), http.StatusOK, "c24", "!91.2%")
 		if waited, n := time.Since(began), requests.Swap(0); waited > firstPaintTimeout || n != overviewQueries {
 			t.Errorf("the first paint took %s, and made %d requests", waited, n)
 		}
+
 		time.Sleep(time.Minute)
 		expect(t, visit(h, "/?wait=1", nil), http.StatusOK, "91.2%", "85.0%")
 		if n := requests.Load(); n != pageSize {

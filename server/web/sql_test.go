@@ -23,6 +23,7 @@ func newSQLUI(tables int, respond func(*http.Request) any) (h *Handler, f *fakeA
 		columns := []any{map[string]any{"name": fmt.Sprintf("column_%d_", i), "type": "VARCHAR", "comment": nil}}
 		schema.Rows = append(schema.Rows, []any{map[string]any{"name": fmt.Sprintf("s%d.samples", i), "comment": nil, "columns": columns}})
 	}
+
 	queries = new([]api.Query)
 	h, f = newUI(map[string]any{"POST /v1/sql": func(_ http.ResponseWriter, r *http.Request) any {
 		var q api.Query

@@ -79,6 +79,7 @@ func TestOpenPagesShareOneSnapshotASecond(t *testing.T) {
 		for i := range 20 {
 			watch(ctx, h, "/datasets", fmt.Sprint("visitor=", i))
 		}
+
 		time.Sleep(5500 * time.Millisecond)
 		closePages()
 		time.Sleep(time.Minute)
@@ -101,6 +102,7 @@ func TestRolesDoNotShareSnapshots(t *testing.T) {
 		for _, r := range f.calls("/v1/datasets")[2:] {
 			callers = append(callers, r.Header.Get("Cookie"))
 		}
+
 		if slices.Sort(callers); !slices.Equal(callers, []string{"operator", "viewer"}) {
 			t.Errorf("one tick called the API as %v", callers)
 		}
@@ -113,6 +115,7 @@ func TestAStreamSendsChangesAndProblems(t *testing.T) {
 		v := watch(t.Context(), h, "/datasets", "")
 		time.Sleep(time.Second / 2)
 		v.seen()
+
 		for _, step := range []struct {
 			what, route string
 			response    any
@@ -168,6 +171,7 @@ func TestExpensiveUpdatesBecomeLessFrequent(t *testing.T) {
 			if got := len(strings.Fields(v.seen())); got != want {
 				t.Errorf("%d updates in 70 s that take %v each, want %d", got, cost, want)
 			}
+
 			closePage()
 			time.Sleep(time.Second)
 		})

@@ -37,6 +37,7 @@ func (f *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.requests = append(f.requests, r)
 	response, ok := f.responses[r.Method+" "+r.URL.Path]
 	f.mu.Unlock()
+
 	if !ok {
 		response = api.NewProblem(http.StatusNotFound, "there is no "+r.URL.Path)
 	}
@@ -75,6 +76,7 @@ func visit(h http.Handler, target string, form url.Values, headers ...string) *h
 		r = httptest.NewRequest(http.MethodPost, target, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
@@ -157,6 +159,7 @@ func TestAVisitorWithoutATokenSignsInAndKeepsTheLink(t *testing.T) {
 	expect(t, visit(h, "/login?next=/fleet", nil), http.StatusOK, `name="next" value="/fleet"`, "!Overview")
 	expect(t, visit(h, "/", nil), http.StatusOK, "Sign in") // for load balancers
 	expect(t, visit(h, "/login", url.Values{"code": {"wrong"}}), http.StatusUnauthorized, "The token is unknown.", "!wrong")
+
 	for next, want := range map[string]string{"/cluster?x=1": "./cluster?x=1", "": "./", "//example.com/a": "./a", `/\example.com`: "./%5Cexample.com", "javascript:x": "./"} {
 		w := visit(h, "/login", url.Values{"code": {"right"}, "next": {next}})
 		if to := w.Header().Get("Location"); to != want || w.Header().Get("Set-Cookie") != "session=ann" {

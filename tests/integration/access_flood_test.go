@@ -32,6 +32,7 @@ func BenchmarkWrongTokens(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	serve := exec.CommandContext(b.Context(), filepath.Join(dir, "hone"), "serve", "--secure", "--listen", "127.0.0.1:0", "--data", dir)
 	log, err := serve.StderrPipe()
 	if err == nil {
@@ -40,6 +41,7 @@ func BenchmarkWrongTokens(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	b.Cleanup(func() { _ = serve.Wait() }) // the context has killed it
 	for lines := bufio.NewScanner(log); lines.Scan() && !strings.Contains(lines.Text(), "operator's token"); {
 	}
@@ -47,6 +49,7 @@ func BenchmarkWrongTokens(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	valid := strings.TrimSpace(string(text))
 	client := api.NewWithToken("", valid)
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: client.TLSConfig(), MaxIdleConnsPerHost: 64}}
@@ -59,12 +62,14 @@ func BenchmarkWrongTokens(b *testing.B) {
 			return nil
 		}
 		defer response.Body.Close()
+
 		body, err := io.ReadAll(response.Body)
 		if err != nil || response.StatusCode != status {
 			b.Error(response.Status, err)
 		}
 		return body
 	}
+
 	serverCPU := func() float64 {
 		seconds, _ := strconv.ParseFloat(string(regexp.MustCompile(`\nprocess_cpu_seconds_total (\S+)`).FindSubmatch(get("/metrics", valid, 200))[1]), 64)
 		return seconds
@@ -84,12 +89,14 @@ func BenchmarkWrongTokens(b *testing.B) {
 					}
 				})
 			}
+
 			var took []time.Duration
 			for pace := time.Tick(5 * time.Millisecond); b.Loop(); <-pace {
 				sent := time.Now()
 				get("/v1/campaigns", valid, 200)
 				took = append(took, time.Since(sent))
 			}
+
 			stop()
 			flood.Wait()
 			slices.Sort(took)

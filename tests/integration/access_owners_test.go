@@ -44,6 +44,7 @@ func foreignChanges(digest string) map[string][]attempt {
 		"POST /v1/samples/withdraw":      {{body: `{"digests":["` + digest + `"],"reason":"mine"}`}},
 		"POST /v1/observations":          {{query: "?space=shapes", body: `[{"light":"low"}]`}},
 	}
+
 	add := func(a attempt, prefix, suffixes string) {
 		for suffix := range strings.SplitSeq(suffixes, " ") {
 			changes[prefix+suffix] = append(changes[prefix+suffix], a)
@@ -57,6 +58,7 @@ func foreignChanges(digest string) map[string][]attempt {
 		add(attempt{name: line}, "POST /v1/models/{line}/{version}/", "seal unseal trained-on")
 		add(attempt{query: "?space=shapes&model=" + line + "@1", body: oneOutcome}, "POST /v1/", "outcomes scores")
 	}
+
 	add(attempt{query: "?space=shapes&model=new@1&observed_by=field", body: oneOutcome}, "POST /v1/", "outcomes")
 	for _, name := range []string{"photos", "field", "c", "c.eval", "c.revised", "c.eval.revised"} {
 		publish := `{"name":"` + name + `","sources":["photos@1"]}`
@@ -125,6 +127,7 @@ func tryWithOtherOwners(t *testing.T, g *guarded, routes map[string][]api.Role) 
 		if strings.HasPrefix(route, "GET ") || slices.Contains(roles, api.RoleAnyone) {
 			continue
 		}
+
 		before := lastIndex()
 		attempts, covered := foreign[route]
 		if !slices.ContainsFunc(roles, api.RoleTuner.Includes) {
@@ -132,11 +135,13 @@ func tryWithOtherOwners(t *testing.T, g *guarded, routes map[string][]api.Role) 
 		} else if !covered {
 			t.Errorf("%s is not tried with another owner's token: add it to foreignChanges", route)
 		}
+
 		for _, a := range attempts {
 			g.wants(403, bob, a.request(route), a.body, "may change only what belongs to speech")
 			g.wants(403, viewer, a.request(route), a.body)
 			g.wants(401, "", a.request(route), a.body)
 		}
+
 		for _, a := range invalidChanges[route] {
 			if response, text := g.send(ann, a.request(route), a.body); !slices.Contains([]int{404, 409, 422}, response.StatusCode) {
 				t.Errorf("%s: %d %s", a.request(route), response.StatusCode, text)

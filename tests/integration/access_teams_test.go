@@ -66,6 +66,7 @@ func TestTeamsOnOneServerC33(t *testing.T) {
 		t.Log(step.name)
 		step.run(g, ann, bob)
 	}
+
 	if log := g.logOf("server"); strings.Contains(log, api.TokenPrefix) {
 		t.Errorf("the log has a token:\n%s", log)
 	}
@@ -154,6 +155,7 @@ func protectedRecordsAreForGates(g *guarded, ann, _ string) {
 	if err := os.WriteFile(folder+"/a.txt", []byte("a patient's record"), 0o644); err != nil {
 		g.t.Fatal(err)
 	}
+
 	g.output(ann, "import", folder, "--space", "shapes", "--name", "patients", "--protected")
 	judges := g.token("judges", api.RoleGate)
 	for token, status := range map[string]int{ann: 403, readOnlyForm(g.client.Token): 403, judges: 200, readOnlyForm(judges): 200, g.client.Token: 200} {
@@ -162,6 +164,7 @@ func protectedRecordsAreForGates(g *guarded, ann, _ string) {
 		g.wants(status, token, "GET /v1/datasets/c/1/diff?with=patients@1", "")
 		g.wants(status, token, "POST /v1/samples", `{"dataset":"patients@1","rows":[0]}`)
 	}
+
 	text, _ := os.ReadFile(g.data("server/audit.jsonl"))
 	if file := string(text); !regexp.MustCompile(`"event":"read","author":"judges",.*"kind":"dataset","name":"patients"`).MatchString(file) ||
 		strings.Contains(file, `"event":"read","author":"ann"`) {
@@ -227,6 +230,7 @@ func flightTakesATokenAsPassword(g *guarded, ann, _ string) {
 		g.t.Fatal(err)
 	}
 	defer client.Close()
+
 	if _, err := client.Client.AuthenticateBasicToken(g.ctx, "ann", "secret"); status.Code(err) != codes.Unauthenticated {
 		g.t.Errorf("a wrong password: %v", err)
 	}
@@ -234,10 +238,12 @@ func flightTakesATokenAsPassword(g *guarded, ann, _ string) {
 	if err != nil {
 		g.t.Fatal(err)
 	}
+
 	info, err := client.Execute(signedIn, "SELECT 1")
 	if err != nil {
 		g.t.Fatal(err)
 	}
+
 	for ctx, want := range map[context.Context]codes.Code{signedIn: codes.OK, g.ctx: codes.Unauthenticated} {
 		if _, err := client.Execute(ctx, "SELECT 1"); status.Code(err) != want {
 			g.t.Errorf("a unary call: %v, want %v", err, want)
@@ -278,6 +284,7 @@ func revokingClosesConnections(g *guarded, _, bob string) {
 		g.t.Fatal(watch, err)
 	}
 	defer watch.Body.Close()
+
 	workers := func() int {
 		status, err := g.client.Status(g.ctx)
 		if err != nil {
@@ -288,14 +295,17 @@ func revokingClosesConnections(g *guarded, _, bob string) {
 	if workers() != 1 {
 		g.t.Fatal("the worker is not connected")
 	}
+
 	g.mu.Lock()
 	g.mourned["w"] = true
 	g.mu.Unlock()
+
 	for _, name := range []string{"bob", "gpus"} {
 		if _, err := g.client.RevokeToken(g.ctx, name, api.Steer{}); err != nil {
 			g.t.Fatal(err)
 		}
 	}
+
 	if _, err := io.Copy(io.Discard, watch.Body); err == nil || g.ctx.Err() != nil {
 		g.t.Errorf("the stream of a revoked token was not cut: %v", err)
 	}

@@ -32,6 +32,7 @@ func newGuarded(t *testing.T, flags ...string) *guarded {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
+
 	address := freeAddress(t)
 	g := &guarded{crew: crewOf(t, patient(t), "https://"+address), flight: freeAddress(t)}
 	g.commands["server"] = func() *exec.Cmd {
@@ -43,6 +44,7 @@ func newGuarded(t *testing.T, flags ...string) *guarded {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	g.client = api.NewWithToken("", strings.TrimSpace(string(token)))
 	g.web = &http.Client{Transport: &http.Transport{TLSClientConfig: g.client.TLSConfig()}}
 	t.Cleanup(g.web.CloseIdleConnections)
@@ -95,17 +97,20 @@ func (g *guarded) send(credential, request, body string) (responseHead, string) 
 	if err != nil {
 		g.t.Fatal(err)
 	}
+
 	r.Header.Set("Content-Type", "application/json")
 	if api.IsToken(credential) {
 		r.Header.Set("Authorization", "Bearer "+credential)
 	} else if credential != "" {
 		r.Header.Set("Cookie", credential)
 	}
+
 	response, err := g.web.Do(r)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	text, err := io.ReadAll(response.Body)
 	if err != nil {
 		g.t.Fatal(err)
@@ -139,10 +144,12 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 	if err := json.Unmarshal([]byte(g.wants(200, "", "GET /openapi.json", "")), &document); err != nil {
 		t.Fatal(err)
 	}
+
 	tokens := map[api.Role]string{api.RoleAnyone: ""}
 	for _, role := range api.Roles() {
 		tokens[role] = g.token("a-"+string(role), role)
 	}
+
 	declared := map[string][]api.Role{}
 	routes := map[string][]string{} // by the roles that are served
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
@@ -152,6 +159,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 			if method == "get" {
 				body = ""
 			}
+
 			serves := func(token string, refusal int) bool {
 				response, text := g.send(token, pathParameter.ReplaceAllString(route, "x"), body)
 				refused := response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden
@@ -160,6 +168,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 				}
 				return !refused
 			}
+
 			var served []string
 			for _, role := range api.Roles() {
 				if serves(tokens[role], http.StatusForbidden) {
@@ -169,6 +178,7 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 					}
 				}
 			}
+
 			who := strings.Join(served, ", ")
 			if len(served) == len(api.Roles()) {
 				who = "every role"
@@ -184,17 +194,20 @@ func TestEveryRouteWithEveryRoleC33(t *testing.T) {
 			}
 		}
 	}
+
 	tryWithOtherOwners(t, g, declared)
 	routes["every role"] = append([]string{"every `GET` that no other row lists"}, routes["every role"]...)
 	table := "| allowed | routes |\n| --- | --- |\n"
 	for _, who := range slices.Sorted(maps.Keys(routes)) {
 		table += fmt.Sprintf("| %s | %s |\n", who, strings.Join(routes[who], "<br>"))
 	}
+
 	const path = "../../docs/security.md"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	documented := regexp.MustCompile(`\| allowed \| routes \|\n(\|.*\n)*`).FindString(string(page))
 	if *update {
 		err = os.WriteFile(path, []byte(strings.Replace(string(page), documented, table, 1)), 0o644)

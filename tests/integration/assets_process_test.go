@@ -25,6 +25,7 @@ func assetBatch(t *testing.T, content string) (loop.Asset, string) {
 	a := loop.Asset{Name: "seed", Digest: sha256.Sum256([]byte(content)), Bytes: int64(len(content)), Kind: "text", File: "seed.txt", Files: 1, License: "CC0-1.0"}
 	list, _ := json.Marshal([]loop.Asset{a})
 	var body bytes.Buffer
+
 	out := tar.NewWriter(&body)
 	for _, entry := range [][2]string{{api.AssetBatchList, string(list)}, {"0", content}, {"0.jpg", "a thumbnail"}} {
 		if err := out.WriteHeader(&tar.Header{Name: entry[0], Size: int64(len(entry[1]))}); err != nil {
@@ -32,6 +33,7 @@ func assetBatch(t *testing.T, content string) (loop.Asset, string) {
 		}
 		_, _ = out.Write([]byte(entry[1]))
 	}
+
 	if err := out.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -69,6 +71,7 @@ func (r assetRun) seen(dataset string) map[string][]string {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+
 	var listed []api.Row
 	var numbers []int64
 	for row, err := range rows {
@@ -77,6 +80,7 @@ func (r assetRun) seen(dataset string) map[string][]string {
 		}
 		listed, numbers, digests, names = append(listed, row), append(numbers, int64(len(numbers))), append(digests, row.Digest), append(names, "c/"+row.Key)
 	}
+
 	byAsset, i := map[string][]string{}, 0
 	for first := 0; first < len(listed); first += api.MaxWanted {
 		last := min(first+api.MaxWanted, len(listed))
@@ -92,6 +96,7 @@ func (r assetRun) seen(dataset string) map[string][]string {
 			i++
 		}
 	}
+
 	return byAsset
 }
 
@@ -108,6 +113,7 @@ func writeModels(t *testing.T, dir string, n int) (table string) {
 		files[material+"/look.mtl"] = "# " + material + "\n"
 		fmt.Fprintf(&rows, "%s.obj,%s,CC-BY-4.0,Studio %d\n", name, material, i)
 	}
+
 	files["assets.csv"] += rows.String()
 	for name, content := range files {
 		path := filepath.Join(dir, name)
@@ -255,6 +261,7 @@ func (r assetRun) rank(failing, helpful string) {
 		}
 		r.expect("outcomes push "+file+" --space s --model net@1 "+flags, 0)
 	}
+
 	var got assetcmd.Ranking
 	if _, out := r.hone("asset", "rank", "c", "--output", "json"); json.Unmarshal([]byte(out), &got) != nil ||
 		len(got.Failing) != 1 || got.Failing[0].Name != failing || len(got.Helpful) != 1 || got.Helpful[0].Name != helpful {

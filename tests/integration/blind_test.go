@@ -92,6 +92,7 @@ gates: [format, blank]
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		return func() {
 			if err := os.WriteFile(path, before, 0o644); err != nil {
 				t.Fatal(err)

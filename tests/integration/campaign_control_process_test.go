@@ -39,6 +39,7 @@ func (c *crew) expect(command string, code int, want ...string) {
 	if got != code {
 		c.t.Errorf("hone %s: exit code %d, want %d\n%s", command, got, code, text)
 	}
+
 	for _, part := range want {
 		if !strings.Contains(flat, part) {
 			c.t.Errorf("hone %s prints\n%s\nwithout %q", command, text, part)

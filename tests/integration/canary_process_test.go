@@ -101,6 +101,7 @@ func TestCanaryByCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		correct := !arm[row.Component]
 		if row.Index%10 == 0 {
 			correct = !correct
@@ -108,6 +109,7 @@ func TestCanaryByCommands(t *testing.T) {
 		if !correct && row.Component > 0 {
 			failed[arm[row.Component]]++
 		}
+
 		for range 2 {
 			fmt.Fprintf(&outcomes, "{\"sample\":%q,\"correct\":%t}\n", row.Digest, correct)
 			rows++

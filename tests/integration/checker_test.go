@@ -78,6 +78,7 @@ func newChecker(t faults, lake string, history *history) *checker {
 			if err != nil || entry.IsDir() {
 				return err
 			}
+
 			key, err := filepath.Rel(c.lake, name)
 			if err != nil {
 				return err
@@ -86,6 +87,7 @@ func newChecker(t faults, lake string, history *history) *checker {
 			if err != nil {
 				return err
 			}
+
 			c.object(filepath.ToSlash(key), b)
 			return nil
 		})
@@ -93,6 +95,7 @@ func newChecker(t faults, lake string, history *history) *checker {
 			t.Fatal(err)
 		}
 	}
+
 	return c
 }
 
@@ -108,9 +111,11 @@ func (c *checker) campaign(name string, canonical [][]byte) {
 			canonical = append(canonical, rounds[i].Canonical())
 		}
 	}
+
 	if len(rounds) != len(canonical) || len(rounds) == 0 {
 		c.t.Fatalf("%s: the log has %d rounds, the server told of %d", name, len(rounds), len(canonical))
 	}
+
 	var before []byte // the rows of the training version before
 	seen := map[index]bool{}
 	for i := range rounds {
@@ -118,6 +123,7 @@ func (c *checker) campaign(name string, canonical [][]byte) {
 		if !bytes.Equal(round.Canonical(), canonical[i]) {
 			c.t.Errorf("%s: round %d in the log is not the one that the server told of", name, i+1)
 		}
+
 		train, evaluation := fmt.Sprintf("%s@%d", name, i+1), fmt.Sprintf("%s.eval@%d", name, i+1)
 		if round.Quota(loop.Train) > 0 {
 			m := c.version(train, name)
@@ -128,9 +134,11 @@ func (c *checker) campaign(name string, canonical [][]byte) {
 			c.rows(name, train, loop.Train, rounds[:i+1], m.rows[bytes.Count(before, []byte("\n")):], seen)
 			before = rows
 		}
+
 		if round.Quota(loop.Evaluation) > 0 {
 			c.rows(name, evaluation, loop.Evaluation, rounds[i:i+1], c.version(evaluation, name+".eval").rows, seen)
 		}
+
 		for k := range round.Components {
 			component := &round.Components[k]
 			count := uint64(0)
@@ -139,12 +147,14 @@ func (c *checker) campaign(name string, canonical [][]byte) {
 					count++
 				}
 			}
+
 			if count != component.Quota {
 				c.t.Errorf("%s, round %d, %s component %d: %d samples, the quota is %d", name, round.Number, component.Domain, component.Number, count, component.Quota)
 				c.lost += max(component.Quota, count) - count
 			}
 		}
 	}
+
 	for at, s := range c.history.samples {
 		if at.campaign == name && s.committed != seen[at] {
 			c.t.Errorf("%+v: committed is %t, published is %t", at, s.committed, seen[at])
@@ -162,6 +172,7 @@ func (c *checker) version(version, name string) manifest {
 	if !ok {
 		c.t.Fatalf("%s was not published", version)
 	}
+
 	m, ok := c.manifests[published.Manifest.Key]
 	if !ok {
 		c.t.Fatalf("%s: there is no manifest %s", version, published.Manifest.Key)
@@ -172,6 +183,7 @@ func (c *checker) version(version, name string) manifest {
 	if digest := loop.Digest(sha256.Sum256(m.bytes)); published.Base != 0 && digest != published.Manifest.Digest {
 		c.t.Errorf("%s: the delta expands to %s, not to %s", version, digest, published.Manifest.Digest)
 	}
+
 	_, addresses := c.lines(published.Addresses.Key)
 	row := 0
 	for _, line := range addresses {
@@ -183,6 +195,7 @@ func (c *checker) version(version, name string) manifest {
 		c.lies(version, m.rows[row].Digest, pack, offset, length)
 		row++
 	}
+
 	if row != len(m.rows) {
 		c.t.Errorf("%s: %d addresses of %d rows", version, row, len(m.rows))
 	}
@@ -197,6 +210,7 @@ func (c *checker) lies(what, digest, pack string, offset, length int) *members {
 		c.t.Errorf("%s: %d+%d is beyond pack %s (%d bytes)", what, offset, length, pack, len(b))
 		return nil
 	}
+
 	samples, err := untar(b[offset : offset+length])
 	if err != nil || len(samples) != 1 || samples[0].digest() != digest {
 		c.t.Errorf("%s: at %d+%d of %s lies not %s: %v", what, offset, length, pack, digest, err)
@@ -217,10 +231,12 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	renderer, err := shapes.NewRenderer(c.history.space, shapes.World{})
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	seed := c.history.campaigns[campaign].Seed
 	for i, row := range rows {
 		at := index{campaign, domain, row.Round, row.Component, row.Index}
@@ -232,11 +248,13 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 			c.t.Errorf("%s is there twice", what)
 			c.duplicated++
 		}
+
 		seen[at] = true
 		key := fmt.Sprintf("r%d-%c%d-i%d-a%d", row.Round, row.Split[0], row.Component, row.Index, row.Attempt)
 		if !slices.ContainsFunc(c.places[row.Digest], func(place string) bool { return path.Base(place) == key }) {
 			c.t.Errorf("%s: no pack has %s as %s, but %v", what, row.Digest, key, c.places[row.Digest])
 		}
+
 		c.committed(what, at, &row, seedOf(seed, domain, &row, row.Attempt))
 		if i%drawnAgain != 0 && row.Attempt == 0 {
 			continue
@@ -248,6 +266,7 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 		if w := sampler.Weight(domain, row.Component, scenario.Codes); w != row.Weight {
 			c.t.Errorf("%s: weight %v, want %v", what, row.Weight, w)
 		}
+
 		// Attempts before the committed one were blank images.
 		for attempt := range row.Attempt {
 			picture, _, err := renderer.Render(scenario.Codes, seedOf(seed, domain, &row, attempt))
@@ -258,10 +277,12 @@ func (c *checker) rows(campaign, version string, domain loop.Domain, rounds []lo
 				c.t.Errorf("%s: attempt %d was good, and yet there is another (C4)", what, attempt)
 			}
 		}
+
 		drawn, err := renderer.Members(scenario.Codes, seedOf(seed, domain, &row, row.Attempt))
 		if err != nil {
 			c.t.Fatal(err)
 		}
+
 		again := &members{of: map[string][]byte{}}
 		for _, m := range drawn {
 			again.of[m.Ext] = m.Bytes
@@ -292,24 +313,28 @@ func (c *checker) committed(what string, at index, row *manifestRow, seed uint64
 		c.t.Errorf("%s: the log has it as %+v", what, s)
 		return
 	}
+
 	p, i := c.standsIn(at, s)
 	if p == nil {
 		c.t.Errorf("%s: part %s has no row %d, and no other has it", what, s.part, s.row)
 		c.lost++
 		return
 	}
+
 	for column, want := range map[string]any{"digest": row.Digest, "campaign": at.campaign, "domain": row.Split, "round": int64(row.Round),
 		"component": int64(row.Component), "index": int64(row.Index), "attempt": int64(row.Attempt), "seed": seed, "importance_weight": row.Weight} {
 		if got := p[column][i]; got != want {
 			c.t.Errorf("%s: %s is %v in row %d of %s, want %v", what, column, got, i, s.part, want)
 		}
 	}
+
 	pack, _ := p["pack"][i].(string)
 	offset, _ := p["offset"][i].(int64)
 	length, _ := p["length"][i].(int64)
 	if !c.history.packs[pack] {
 		c.t.Errorf("%s: pack %s is in no commit", what, pack)
 	}
+
 	if m := c.lies(what, row.Digest, pack, int(offset), int(length)); m != nil {
 		if key := fmt.Sprintf("r%d-%c%d-i%d-a%d", row.Round, row.Split[0], row.Component, row.Index, row.Attempt); m.key != key {
 			c.t.Errorf("%s lies under the key %s", what, m.key)
@@ -327,6 +352,7 @@ func (c *checker) standsIn(at index, s *standing) (part, int) {
 		}
 		return nil, 0
 	}
+
 	if c.merged == nil {
 		c.merged = map[string]place{}
 		for key, p := range c.parts {
@@ -341,6 +367,7 @@ func (c *checker) standsIn(at index, s *standing) (part, int) {
 			}
 		}
 	}
+
 	there := c.merged[joined(at.campaign, at.domain, at.round, at.component, at.index, s.attempt)]
 	return there.part, there.row
 }
@@ -382,30 +409,36 @@ func (c *checker) posts(receipts []receipt, posters int) {
 			unknown++
 			continue
 		}
+
 		var got []postedRow
 		for k, want := range r.Rows {
 			rows, i := c.parts[p.part], p.first+k
 			if rows == nil {
 				rows, i = c.posted(&r, want.Example)
 			}
+
 			if k >= p.rows || i >= len(rows["example"]) {
 				c.t.Errorf("post %s: part %s has no row %d, and no other has it", key, p.part, i)
 				c.lost++
 				continue
 			}
+
 			sample, _ := rows["sample"][i].(string)
 			got = append(got, postedRow{Example: rows["example"][i].(string), Sample: sample,
 				Correct: rows["correct"][i].(bool), Loss: rows["loss"][i].(int64)})
+
 			for column, want := range map[string]any{"model_line": r.Line, "model_version": r.Version, "eval_set": r.EvalSet, "run": r.Run} {
 				if rows[column][i] != want {
 					c.t.Errorf("post %s: %s is %v in row %d of %s", key, column, rows[column][i], i, p.part)
 				}
 			}
 		}
+
 		if !r.same(got) {
 			c.t.Errorf("post %s: its rows are not those that were sent", key)
 		}
 	}
+
 	for key := range acknowledged {
 		if live[key] != 1 {
 			c.t.Errorf("post %s was acknowledged and counts %d times", key, live[key])
@@ -416,6 +449,7 @@ func (c *checker) posts(receipts []receipt, posters int) {
 			}
 		}
 	}
+
 	if unknown > posters {
 		c.t.Errorf("%d posts count, but were never acknowledged", unknown)
 	}
@@ -436,10 +470,12 @@ func (c *checker) tidy(workers ...string) {
 			c.t.Error(err)
 		}
 	}
+
 	published := map[string]bool{}
 	for _, p := range c.history.published {
 		published[path.Base(p.Manifest.Key)] = true
 	}
+
 	for key := range c.manifests {
 		// It may be there twice: put under an epoch that closed, and again (C18).
 		if !published[path.Base(key)] {

@@ -173,16 +173,19 @@ func TestGolden(t *testing.T) {
 			if name == "outcomes-push" {
 				stdin = "example,light,correct\na,low,yes\nb,high,no\n"
 			}
+
 			code, stdout, stderr := hone(t, stdin, append(strings.Fields(line), "--server", s.URL)...)
 			if code != 0 {
 				t.Fatalf("exit code %d: %s", code, stderr)
 			}
+
 			path := filepath.Join("testdata", name+".golden")
 			if *update {
 				if err := os.WriteFile(path, []byte(stdout), 0o644); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			want, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
@@ -203,6 +206,7 @@ func TestCampaignShowWords(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"name", "state", "requested", "committed", "rejected", "replaced", "abandoned", "in_flight", "pending", "round"} {
 		if _, ok := got[name]; !ok {
 			t.Errorf("%q is missing in %s", name, stdout)
@@ -218,6 +222,7 @@ func TestExitCodes(t *testing.T) {
 	s.answer("POST /v1/models/learner/4/seal", api.NewProblem(409, "3000 rows were posted, not 1"))
 	s.answer("GET /v1/spaces/bad", api.NewProblem(422, "it cannot be", api.Mistake{Location: "factors[0]", Message: "no levels"}))
 	s.answer("GET /v1/spaces/broken", api.NewProblem(500, "the server failed"))
+
 	file := filepath.Join(t.TempDir(), "x")
 	for _, c := range []struct {
 		line   string
@@ -278,6 +283,7 @@ func TestFlagsAnywhere(t *testing.T) {
 			t.Errorf("%s: exit code %d, %s%s", line, code, stderr, stdout)
 		}
 	}
+
 	t.Setenv("HONE_SERVER", s.URL)
 	if code, _, stderr := hone(t, "", "status"); code != 0 {
 		t.Errorf("HONE_SERVER: exit code %d, %s", code, stderr)
@@ -293,6 +299,7 @@ func TestPush(t *testing.T) {
 	if err := os.WriteFile(file, []byte(table), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	same := func() bool {
 		var got, want any
 		return json.Unmarshal(s.body, &got) == nil && json.Unmarshal([]byte(row), &want) == nil && reflect.DeepEqual(got, want)
@@ -305,6 +312,7 @@ func TestPush(t *testing.T) {
 	if got, want := s.last.URL.RawQuery, "eval_set=field%403&model=learner%403&run=r&space=shapes&task=detect"; got != want {
 		t.Errorf("query is %s, want %s", got, want)
 	}
+
 	if got := s.last.Header.Get("Content-Type") + " " + s.last.Header.Get("Idempotency-Key"); got != api.NDJSON+" k" {
 		t.Errorf("type and key are %q", got)
 	}
@@ -327,6 +335,7 @@ func TestInterrupted(t *testing.T) {
 	}))
 	defer server.Close()
 	defer close(leave)
+
 	go func() { <-asked; cancel() }()
 	var out, errs bytes.Buffer
 	if code := honecli.Run(ctx, []string{"hone", "status", "--server", server.URL}, nil, &out, &errs); code != 130 || out.Len()+errs.Len() > 0 {
@@ -344,21 +353,26 @@ func TestHelp(t *testing.T) {
 		if code != 0 || !strings.Contains(stdout, line) {
 			t.Errorf("%s --help: exit code %d, %s", line, code, stdout)
 		}
+
 		for _, sub := range c.Subcommands {
 			visit(path, sub)
 		}
+
 		if len(c.Subcommands) > 0 {
 			return
 		}
+
 		for _, want := range []string{"Example", "\n      " + line, "--output"} {
 			if !strings.Contains(stdout, want) {
 				t.Errorf("%s --help lacks %q:\n%s", line, want, stdout)
 			}
 		}
 	}
+
 	for _, c := range honecli.NewApp(nil, io.Discard, io.Discard).Commands {
 		visit([]string{"hone"}, c)
 	}
+
 	if code, stdout, _ := hone(t, "", "gaps", "loop", "--help"); code != 0 || !strings.Contains(stdout, "hone gaps") {
 		t.Errorf("hone gaps loop --help: %d %s", code, stdout)
 	}
@@ -441,6 +455,7 @@ func TestVerify(t *testing.T) {
 			if c.spoil != nil {
 				c.spoil(p)
 			}
+
 			s := p.serve(t)
 			if c.after != nil {
 				c.after(p)
@@ -451,6 +466,7 @@ func TestVerify(t *testing.T) {
 			}
 		})
 	}
+
 	p := publish(t)
 	code, stdout, _ := hone(t, "", "dataset", "verify", "loop", "--server", p.serve(t).URL)
 	if code != 0 || !strings.Contains(stdout, "3 of 3 hashed again, 12 bytes") {

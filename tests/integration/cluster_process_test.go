@@ -27,6 +27,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 	for range 3 {
 		addresses = append(addresses, freeAddress(t))
 	}
+
 	c = crewOf(t, ctx, strings.Join(addresses, ","))
 	for i, address := range addresses {
 		name := fmt.Sprintf("n%d", i+1)
@@ -35,6 +36,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 		if i > 0 {
 			args = append(args, "--join", addresses[0])
 		}
+
 		c.commands[name] = func() *exec.Cmd { return exec.Command(honeBinary(t), args...) }
 		c.start(name)
 		c.await(name+" to vote", func() bool {
@@ -42,6 +44,7 @@ func threeServers(t *testing.T, ctx context.Context, lake string) (c *crew, addr
 			return i == 0 || err == nil && slices.ContainsFunc(cluster.Members, func(m api.Member) bool { return m.Name == name && m.Role == "voter" })
 		})
 	}
+
 	return c, addresses
 }
 
@@ -50,6 +53,7 @@ func TestStoppedLeaderHandsOver(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three servers")
 	}
+
 	// Not parallel: the transfer has a deadline, which the servers miss on a busy machine.
 	c, addresses := threeServers(t, patient(t), filepath.Join(t.TempDir(), "lake"))
 	stopped := c.up["n1"]
@@ -59,15 +63,18 @@ func TestStoppedLeaderHandsOver(t *testing.T) {
 	if code := stopped.wait(c.ctx, t); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
+
 	for _, address := range addresses[1:] {
 		if about, err := api.New("http://" + address).Node(c.ctx); err != nil || about.Leader == "n1" || about.Leader == "" {
 			t.Errorf("after n1 has stopped %s follows %q; %v", address, about.Leader, err)
 		}
 		keepsOut(t, address)
 	}
+
 	if info, err := os.Stat(c.data("n1")); err != nil || info.Mode().Perm() != 0o700 {
 		t.Errorf("what n1 keeps: %v, %v", info, err)
 	}
+
 	// The new leader's answers go on to be new: the start of its term is the least that they have seen.
 	for n := range 2 {
 		document := bytes.Replace(shapes.SpaceDocument, []byte("name: shapes"), fmt.Appendf(nil, "name: shapes%d", n), 1)
@@ -89,6 +96,7 @@ func keepsOut(t *testing.T, address string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r.Host = "evil.example"
 		answer, err := http.DefaultClient.Do(r)
 		if err != nil {
@@ -107,6 +115,7 @@ func TestClusterSharesABucket(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and a worker")
 	}
+
 	bucket, files := laketest.Bucket(t)
 	c, addresses := threeServers(t, patient(t), bucket+"/lake")
 	c.worker("w1", 2)
@@ -125,10 +134,12 @@ func TestClusterSharesABucket(t *testing.T) {
 	if code, text := c.hone("dataset", "verify", "one", "--output", "json"); code != cmdutil.ExitOK || json.Unmarshal([]byte(text), &v) != nil || v.Samples != 1500 {
 		t.Errorf("verify: exit code %d: %s", code, text)
 	}
+
 	now, err := c.client.SQL(c.ctx, "SELECT 1", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, address := range addresses[1:] {
 		client := api.New("http://" + address)
 		client.Stale = true
@@ -137,6 +148,7 @@ func TestClusterSharesABucket(t *testing.T) {
 			t.Errorf("%s: %s, %v", address, got, err)
 		}
 	}
+
 	c.kill("w1", "n2", "n3")
 	newChecker(t, filepath.Join(files, "lake"), readHistory(t, c.data("n2"))).campaign("one", nil)
 }

@@ -22,6 +22,7 @@ func TestViewsAfterCompaction(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three servers and a worker")
 	}
+
 	t.Parallel()
 	r := newRack(t, patient(t))
 	var samples, outcomes, scores atomic.Int64 // how often they were merged
@@ -36,6 +37,7 @@ func TestViewsAfterCompaction(t *testing.T) {
 			scores.Add(1)
 		}
 	}
+
 	rounds := 0
 	work := func() { // makes a part each of samples, outcomes and scores
 		t.Helper()
@@ -48,6 +50,7 @@ func TestViewsAfterCompaction(t *testing.T) {
 		if err := errors.Join(err1, err2, err3); err != nil {
 			t.Fatal(err)
 		}
+
 		var body strings.Builder
 		for row, err := range r.client.Manifest(r.ctx, name, 1) {
 			if err != nil {
@@ -55,10 +58,12 @@ func TestViewsAfterCompaction(t *testing.T) {
 			}
 			fmt.Fprintf(&body, "{\"sample\":%q,\"score\":%d}\n", row.Digest, rounds)
 		}
+
 		if _, err := r.client.PostScores(r.ctx, api.OutcomesOptions{Space: "shapes", Model: "net@1"}, strings.NewReader(body.String())); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	r.found()
 	r.put(shapes.SpaceDocument, []string{"name: flat\nstrategy: uniform\n"}, nil)
 	leader, _ := r.leader()
@@ -76,17 +81,20 @@ func TestViewsAfterCompaction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, k := range collected.Kinds {
 		if k.Kind == "parts" && k.Objects < 32 { // 16 of each
 			t.Errorf("%d parts were deleted", k.Objects)
 		}
 	}
+
 	r.start(away.name)
 	work()
 	of := r.views()
 	if sum, err := r.client.SQL(r.ctx, "SELECT sum(score)::INT FROM shapes.scores", 0); err != nil || fmt.Sprint(sum.Rows) != fmt.Sprintf("[[%d]]", 5*rounds*(rounds+1)/2) {
 		t.Errorf("the scores of %d rounds add up to %v, %v", rounds, sum.Rows, err)
 	}
+
 	for _, n := range r.nodes {
 		got := of[n.name]
 		if len(got.samples) != rounds || !slices.Equal(got.samples, of[leader.name].samples) || !slices.Equal(got.outcomes, []string{joined("net", 1, rounds)}) {

@@ -30,6 +30,7 @@ func newTrial(t *testing.T) *trial {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
+
 	c := newCrew(t, patient(t))
 	c.start("server")
 	c.put([]byte(`{name: lab, factors: [{name: light, levels: [low, high]}],
@@ -38,6 +39,7 @@ func newTrial(t *testing.T) *trial {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(c.ctx)
 	done := make(chan error)
 	go func() { done <- agent.Run(ctx) }()
@@ -76,6 +78,7 @@ func (c *trial) post(model, task, set string, first, last int, row func(i int) [
 			c.posted[model]++
 		}
 	}
+
 	if _, err := c.client.PostOutcomes(c.ctx, api.OutcomesOptions{Space: "lab", Model: model, Task: task, EvalSet: set}, strings.NewReader(body.String())); err != nil {
 		c.t.Fatal(err)
 	}
@@ -126,6 +129,7 @@ func (c *trial) compare(pairs []comparison.Pair, asked, set string, gain float64
 	for i := range warnings {
 		ok = ok && strings.Contains(r.Warnings[i], warnings[i])
 	}
+
 	if !ok {
 		c.t.Errorf("%v on %q: %s\n%s %q, %v\nwant %v on %d examples of %s, and the warnings %q", pairs, asked, r.Sentence("it", "control"), r.Scope(), r.Warnings, err, gain, examples, set, warnings)
 	}
@@ -217,6 +221,7 @@ func TestComparisonPairsExamples(t *testing.T) {
 		c.scoreSamples(model, "x.hone", 1, 0, `,"unseen":true`)
 		c.score(model, "tasks", failed)
 		c.post(model, "find", "tasks", 0, 100, failing(50))
+
 		// Both detectors find every object. In 50 images, one has 10 false detections, and the other 30.
 		c.post(model, "find", "boxes", 0, 50, func(i int) []string {
 			rows := []string{fmt.Sprintf(`"example":"e%d","object":"true:nut:0","correct":true`, i)}
@@ -287,6 +292,7 @@ func (c *trial) page(path string, want ...string) {
 		c.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	body, _ := io.ReadAll(response.Body)
 	for _, part := range want {
 		if !strings.Contains(html.UnescapeString(string(body)), part) {

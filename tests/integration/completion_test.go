@@ -38,6 +38,7 @@ func TestComplete(t *testing.T) {
 			t.Errorf("%q: %q, want %q", c.line, got, c.want)
 		}
 	}
+
 	if got := cli.Complete(app.Commands, nil); !slices.Contains(got, "demo") || slices.Contains(got, "words") {
 		t.Errorf("the commands are %q", got)
 	}
@@ -46,16 +47,19 @@ func TestComplete(t *testing.T) {
 // The scripts are run by the shells that they are for, where those are installed.
 func TestCompletionScripts(t *testing.T) {
 	dir := t.TempDir()
+
 	// The shell calls hone by that name: a script that hands over to this binary.
 	fake := filepath.Join(dir, "hone")
 	if err := os.WriteFile(fake, []byte("#!/bin/sh\n[ \"$1 $2\" = \"completion words\" ] && printf 'show\\nshut\\n'\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	ask := map[string]string{
 		"bash": "COMP_WORDS=(hone campaign sh); COMP_CWORD=2; _hone; printf '%s\\n' \"${COMPREPLY[@]}\"",
 		"fish": "complete -C 'hone campaign sh'",
 		"zsh":  "print defined: $+functions[_hone]",
 	}
+
 	want := map[string]string{"bash": "show\nshut\n", "fish": "show\nshut\n", "zsh": "defined: 1\n"}
 	for shell, question := range ask {
 		t.Run(shell, func(t *testing.T) {
@@ -63,6 +67,7 @@ func TestCompletionScripts(t *testing.T) {
 			if err != nil {
 				t.Skipf("%s is not installed", shell)
 			}
+
 			code, script, _ := hone(t, "", "completion", shell)
 			if code != cmdutil.ExitOK {
 				t.Fatalf("exit code %d", code)
@@ -70,6 +75,7 @@ func TestCompletionScripts(t *testing.T) {
 			if shell == "zsh" {
 				script = "compdef() {}\n" + script
 			}
+
 			command := exec.CommandContext(t.Context(), path, "-c", script+"\n"+question)
 			command.Env = append(os.Environ(), "PATH="+dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 			out, err := command.CombinedOutput()

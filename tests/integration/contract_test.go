@@ -56,6 +56,7 @@ func newContract(t *testing.T, document []byte) *contract {
 	if err := c.compiler.AddResource(contractURL, value); err != nil {
 		t.Fatal(err)
 	}
+
 	described := struct{ Paths any }{&c.paths}
 	if err := json.Unmarshal(document, &described); err != nil {
 		t.Fatal(err)
@@ -74,11 +75,13 @@ func (c *contract) hold(operation string, status int, contentType string, body [
 		c.t.Errorf("%s answers %s, which is not described: %.300s", operation, code, body)
 		return
 	}
+
 	if status < 400 {
 		c.succeeded[operation] = true
 	} else {
 		c.refused[operation] = true
 	}
+
 	if len(response.Content) == 0 && len(body) == 0 {
 		return
 	}
@@ -90,16 +93,19 @@ func (c *contract) hold(operation string, status int, contentType string, body [
 	if !strings.HasSuffix(kind, "json") || content.Schema["type"] == "string" {
 		return // bytes, of which the tests of their formats know more
 	}
+
 	escape := strings.NewReplacer("~", "~0", "/", "~1", "{", "%7B", "}", "%7D")
 	at := contractURL + "#/paths/" + escape.Replace(path) + "/" + strings.ToLower(method) + "/responses/" + code + "/content/" + escape.Replace(kind) + "/schema"
 	schema, err := c.compiler.Compile(at)
 	if err != nil {
 		c.t.Fatalf("%s: %v", at, err)
 	}
+
 	parts := [][]byte{body}
 	if kind == api.NDJSON {
 		parts = bytes.Split(bytes.TrimSpace(body), []byte("\n"))
 	}
+
 	for _, part := range parts {
 		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(part))
 		if err == nil {
@@ -183,11 +189,13 @@ func TestContract(t *testing.T) {
 		if kind != "" {
 			request.Header.Set("Content-Type", kind)
 		}
+
 		answer, err := http.DefaultClient.Do(request)
 		if err != nil {
 			t.Fatalf("%s %s: %v", method, path, err)
 		}
 		defer answer.Body.Close()
+
 		text, err := io.ReadAll(answer.Body)
 		if err != nil {
 			t.Fatalf("%s %s: %v", method, path, err)

@@ -60,6 +60,7 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 		for _, route := range []string{"GET /v1/campaigns/a", "GET /v1/campaigns/a/", "GET /v1/spaces/a", "/v1/spaces/a/"} {
 			s.answer(route, api.NewProblem(http.StatusConflict, "the request was about a"))
 		}
+
 		for _, line := range []string{"campaign show", "campaign forecast", "campaign watch", "space show", "space drift", "round list", "round explain", "round approve", "round approve 2", "review", "review list", "review show r1-t0-i0-a0", "gaps", "make --generator g -n 5"} {
 			want, text := cmdutil.ExitUsage, "the server has 0"
 			switch len(names) {
@@ -72,6 +73,7 @@ func TestOnlyCampaignAndSpace(t *testing.T) {
 				t.Errorf("hone %s with %q: exit code %d, %q; want %d and %q", line, names, code, stderr, want, text)
 			}
 		}
+
 		for _, line := range []string{"campaign pause", "campaign delete", "outcomes delete --where x", "review r1-t0-i0-a0 --verdict accept",
 			"review list a r1-t0-i0-a0 --verdict accept", "review show r1-t0-i0-a0 --verdict accept"} {
 			if code, _, stderr := hone(t, "", strings.Fields(line+" --server "+s.URL)...); code != cmdutil.ExitUsage || !strings.Contains(stderr, " needs ") {
@@ -89,10 +91,12 @@ func TestOneDocumentedName(t *testing.T) {
 			aliases = append(aliases, "hone "+path)
 			continue
 		}
+
 		texts["the help of "+path] = c.Usage + "\n" + c.Description + "\n"
 		for _, alias := range c.Aliases {
 			aliases = append(aliases, "hone "+strings.TrimSuffix(path, c.Name)+alias)
 		}
+
 		for _, f := range c.Flags {
 			for _, alias := range f.Names()[1:] {
 				if len(alias) > 1 {
@@ -101,9 +105,11 @@ func TestOneDocumentedName(t *testing.T) {
 			}
 		}
 	}
+
 	if !slices.Contains(aliases, "hone observe") || !slices.Contains(aliases, "--exam") {
 		t.Fatalf("the aliases are only %q", aliases)
 	}
+
 	pages, _ := filepath.Glob("../../docs/*.md")
 	for _, page := range append(pages, "../../README.md") {
 		text, err := os.ReadFile(page)
@@ -112,6 +118,7 @@ func TestOneDocumentedName(t *testing.T) {
 		}
 		texts[page] = string(text)
 	}
+
 	for _, alias := range aliases {
 		word := regexp.MustCompile(regexp.QuoteMeta(alias) + `[^\w-]`)
 		for where, text := range texts {
@@ -129,6 +136,7 @@ func TestShortOutputFlag(t *testing.T) {
 		if len(c.Subcommands) > 0 {
 			continue
 		}
+
 		format := "csv"
 		if path == "sql" {
 			format = "xml"
@@ -203,6 +211,7 @@ func TestListsAndDefaults(t *testing.T) {
 		s.answer("GET /v1/campaigns/"+campaign+"/review", api.ReviewQueue{Pending: 5 + i})
 		s.answer("GET /v1/campaigns/"+campaign+"/review/r1-t0-i0-a0", api.ReviewItem{Sample: "of " + campaign})
 	}
+
 	for _, c := range []struct {
 		line string
 		code int

@@ -28,6 +28,7 @@ func TestNoCommandPassesOnCredentialsC34(t *testing.T) {
 		for _, word := range words[2:] {
 			args = append(args, strings.Replace(word, "PROGRAM", `sh -c 'printf %s "$HONE_TOKEN,$AWS_SECRET_ACCESS_KEY,$AWS_REGION" >`+record+`'`, 1))
 		}
+
 		cmd := withToken(token.Encode(), honeBinary(t), args...)
 		cmd.Env = append(cmd.Env, "AWS_REGION=region")
 		out, _ := cmd.CombinedOutput() // the program does not follow the protocol

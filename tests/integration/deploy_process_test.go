@@ -30,15 +30,18 @@ func newSite(t *testing.T, programs ...string) *site {
 	if testing.Short() {
 		t.Skip("starts a batch system")
 	}
+
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip(err)
 		}
 	}
+
 	net, err := newNetwork(t)
 	if err != nil {
 		t.Skipf("it needs a network of its own: %v", err)
 	}
+
 	net.host("box")
 	s := &site{crew: crewOf(t, patient(t), "http://127.0.0.1:7070"), net: net}
 	bin := s.data("bin")
@@ -48,6 +51,7 @@ func newSite(t *testing.T, programs ...string) *site {
 	if err := os.Symlink(honeBinary(t), filepath.Join(bin, "hone")); err != nil {
 		t.Fatal(err)
 	}
+
 	s.write("bin/nvidia-smi", 0o755, "#!/bin/sh\ncase \"$*\" in *query-gpu*) printf '0, GPU-a, NVIDIA L4, 23034, 550.54.15, 0\\n' ;; esac\n")
 	s.write("space.yaml", 0o644, string(shapes.SpaceDocument))
 	s.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HONE_SERVER="+s.server, "HOME="+s.dir)

@@ -18,6 +18,7 @@ func TestSlurmNames(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	start := func(folder string, job int, live string) string {
 		cmd := exec.CommandContext(t.Context(), "bash", "../../deploy/slurm/workers.sbatch")
 		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "HONE_WORKERS="+folder, "LIVE="+live,

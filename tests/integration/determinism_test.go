@@ -59,6 +59,7 @@ func (c *crew) courseOf(campaign string, rounds int) course {
 		}
 		out.canonical = append(out.canonical, canonical)
 	}
+
 	for _, set := range []string{campaign, campaign + ".eval"} {
 		versions, err := c.client.DatasetVersions(c.ctx, set)
 		if err != nil {
@@ -78,6 +79,7 @@ func (c course) differs(from course) (where []string) {
 			where = append(where, fmt.Sprintf("round %d", i+1))
 		}
 	}
+
 	for version, digest := range c.manifests {
 		if from.manifests[version] != digest {
 			where = append(where, version)
@@ -96,11 +98,13 @@ func undisturbed(t *testing.T, seed, workers, slots int) course {
 	c := newCrew(t, patient(t))
 	names := []string{"trainer"}
 	c.trainer("trainer", "three", rounds, false)
+
 	for i := range workers {
 		name := fmt.Sprintf("w%d", i+1)
 		c.worker(name, slots)
 		names = append(names, name)
 	}
+
 	c.start("server")
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{fmt.Sprintf(threeRoundsDocument, seed)})
 	c.start(names...)
@@ -109,6 +113,7 @@ func undisturbed(t *testing.T, seed, workers, slots int) course {
 	if seed == courseSeed && workers == 1 {
 		c.simulates("three", rounds)
 	}
+
 	c.kill(append(names, "server")...)
 	return out
 }
@@ -135,11 +140,13 @@ func TestTheSeedDecidesEverything(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and workers")
 	}
+
 	t.Parallel()
 	one := referenceCourse(t)
 	if len(one.manifests) != 2*rounds {
 		t.Fatalf("%d versions: %v", len(one.manifests), one.manifests)
 	}
+
 	// Else there would be little to compare.
 	if !bytes.Contains(one.canonical[rounds-1], []byte(`"reason"`)) {
 		t.Errorf("nothing was boosted: %s", one.canonical[rounds-1])
@@ -147,6 +154,7 @@ func TestTheSeedDecidesEverything(t *testing.T) {
 	if where := undisturbed(t, courseSeed, 3, 2).differs(one); len(where) > 0 {
 		t.Errorf("one worker or three with two slots: not the same in %v", where)
 	}
+
 	// Round 1 and all that is made differ with the seed.
 	if where := undisturbed(t, courseSeed+1, 2, 1).differs(one); len(where) != 3*rounds {
 		t.Errorf("another seed: not the same in %v only", where)

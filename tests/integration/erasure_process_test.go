@@ -36,6 +36,7 @@ func (notes) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []loo
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	for _, s := range w.Samples {
 		text := fmt.Sprint("note ", u.Campaign, s.Name.Key())
 		if s.Name.Index == 1 && u.Attempt == 0 {
@@ -70,6 +71,7 @@ func (e erasing) send(method, path, body string) string {
 	response, err := http.DefaultClient.Do(request)
 	noError(e.t, err)
 	defer response.Body.Close()
+
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode >= 500 {
 		e.t.Fatalf("%s %s: %s, %v: %s", method, path, response.Status, err, text)
@@ -81,6 +83,7 @@ func (e erasing) send(method, path, body string) string {
 func (e erasing) routesWith(text, name, digest string) (found []string) {
 	e.t.Helper()
 	sample, campaign := "/v1/samples/"+digest, "/v1/campaigns/"+name
+
 	paths := []string{sample, sample + "/why", sample + "/preview?campaign=" + name, sample + "/thumbnail?campaign=" + name,
 		campaign, campaign + "/rounds/1", campaign + "/samples", campaign + "/pass-rates", campaign + "/review?status=all", campaign + "/review/r1-t0-i1-a0", campaign + "/review/r1-t0-i1-a0/files",
 		"/v1/status", "/v1/attention", "/v1/staging/lost/" + e.firstUnit(name) + "/samples.tar/content", "/v1/staging/" + api.ImportWorker + "/" + e.firstUnit(name) + "/samples.tar/content",
@@ -94,6 +97,7 @@ func (e erasing) routesWith(text, name, digest string) (found []string) {
 			}
 		}
 	}
+
 	for _, path := range paths {
 		if strings.Contains(e.send(http.MethodGet, path, ""), text) {
 			found = append(found, path)
@@ -188,6 +192,7 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
+
 	for _, by := range []string{"digest", "condition"} {
 		t.Run(by, func(t *testing.T) {
 			t.Parallel()
@@ -195,6 +200,7 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 			for _, state := range sampleStates {
 				state.prepare(e, state.name)
 			}
+
 			files := func(name string) []string {
 				return filesWith(t, markerOf(name), e.data("server"), e.data("server")+".log")
 			}
@@ -203,20 +209,24 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 					t.Fatalf("%s: the search finds no file before the erasure", state.name)
 				}
 			}
+
 			if !slices.ContainsFunc(files("reference"), func(path string) bool { return strings.Contains(path, "/programs/") }) {
 				t.Fatalf("the gate has no copy of its reference: %q", files("reference"))
 			}
+
 			if by == "condition" {
 				e.try("", cmdutil.ExitNotFound, "no samples", "sample", "erase", "--space", "people", "--where", "light > 'dusk'", "--dry-run")
 				e.try("", cmdutil.ExitFailure, "its worker is no longer known", "sample", "erase", "--space", "people", "--where", "worker = 'another'", "--dry-run")
 			} else {
 				e.try("", cmdutil.ExitNotFound, "there is no sample", "sample", "erase", digestOfMarker("nobody"), "--dry-run")
 			}
+
 			for _, state := range sampleStates {
 				name, digest := state.name, digestOfMarker(state.name)
 				if served := e.routesWith(markerOf(name), name, digest); state.unserved != (len(served) == 0) {
 					t.Errorf("%s: before the erasure, these routes have it: %q", name, served)
 				}
+
 				e.stageCopies(name)
 				selection := []string{digest}
 				if by == "condition" && !state.onlyDigest {
@@ -228,9 +238,11 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 					t.Errorf("%s: after the erasure, these routes have it: %q", name, served)
 				}
 			}
+
 			e.try("", 0, "", "lake", "gc")
 			ctx, cancel := context.WithTimeout(e.ctx, 2*time.Minute) // the view and the gates follow the purge
 			defer cancel()
+
 			for _, state := range sampleStates {
 				var left []string
 				e.await("the purge", func() bool {
@@ -241,10 +253,12 @@ func TestErasureReachesEveryStateC35(t *testing.T) {
 					t.Errorf("%s: after garbage collection, these files have it: %q", state.name, left)
 				}
 			}
+
 			for version, want := range map[string]string{"published@1": "3 of 4", "subset@1": "3 of 4", "withdrawn@1": "3 of 4", "mixture@1": "5 of 7", "replaced-in-mixture.revised@1": "4 of 4",
 				"imported@1": "2 of 3", "imported-withdrawn@1": "2 of 3", "protected@1": "2 of 3", "rejected@1": "4 of 4"} {
 				e.expect("dataset verify "+version, 0, want, "verdict good")
 			}
+
 			for digest := range strings.Lines(e.query("SELECT digest FROM people.samples WHERE campaign LIKE 'open%%'")) {
 				if text := e.send(http.MethodGet, "/v1/samples/"+strings.TrimSpace(digest), ""); !strings.Contains(text, "note open") {
 					t.Errorf("the unpublished sample %s is damaged: %q", digest, text)

@@ -65,6 +65,7 @@ func TestEraseBehindASlowGateC35(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and workers")
 	}
+
 	for _, name := range []string{"inline", "staged", "restarted"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -71,6 +71,7 @@ func TestExperiment(t *testing.T) {
 		if err != nil || r.Dataset != "trial."+arm+"@1" {
 			t.Fatalf("%+v, %v", r, err)
 		}
+
 		for row, err := range c.client.Manifest(c.ctx, "trial."+arm+".eval", 1) {
 			if err != nil {
 				t.Fatal(err)
@@ -81,6 +82,7 @@ func TestExperiment(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if _, err := c.client.SealModel(c.ctx, "net."+arm, "1", 40); err != nil {
 			t.Fatal(err)
 		}
@@ -165,12 +167,14 @@ func TestExperimentOnFidelity(t *testing.T) {
 		if _, err := c.client.Round(c.ctx, "x."+arm, 1, time.Minute); err != nil {
 			t.Fatal(err)
 		}
+
 		var outcomes strings.Builder
 		for set, finalIfLow := range map[string]bool{"x." + arm: arm == "dark", "x." + arm + ".eval": true} {
 			_, rows, err := c.client.Rows(c.ctx, set, 1, 0)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for row, err := range rows {
 				low := row.Scenario["light"] == "low"
 				if want := map[bool]string{false: "fidelity=draft", true: "fidelity=final"}[low && finalIfLow]; err != nil || row.Settings != want || low && set == "x.bright" {
@@ -181,6 +185,7 @@ func TestExperimentOnFidelity(t *testing.T) {
 				}
 			}
 		}
+
 		if _, err := c.client.PostOutcomes(c.ctx, api.OutcomesOptions{Space: "lab", Model: "net." + arm + "@1", EvalSet: "x." + arm + ".eval@1"}, strings.NewReader(outcomes.String())); err != nil {
 			t.Fatal(err)
 		}

@@ -23,6 +23,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 	t.Helper()
 	header := api.RowsHeader{Hone: api.RowsFormat, Dataset: "loop@2", Samples: 7, Campaign: "loop", Space: "lab@1", Labels: []string{"visible"},
 		Factors: []api.RowFactor{{Name: "light", Kind: loop.Categorical}, {Name: "distance", Kind: loop.Numeric}, {Name: "colour", Kind: loop.Ordinal}}}
+
 	manifest := bytes.NewBufferString("{\"hone\":\"manifest/1\",\"name\":\"loop\",\"rows\":7}\n")
 	samples := map[loop.Digest][]byte{}
 	var listed []api.Row
@@ -33,6 +34,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 		if i%2 == 0 {
 			row.Scenario["colour"], row.Scenario["distance"], row.Levels = "red", 1.5+float64(i), map[string]string{"distance": "[0,5)"}
 		}
+
 		members := []loop.Member{{Ext: "image.png", Bytes: []byte{0, byte(i)}}, {Ext: "label.json", Bytes: []byte("{}")}}
 		if i >= 5 {
 			members = append(members, loop.Member{Ext: "mask.png", Bytes: []byte{1, byte(i)}})
@@ -41,12 +43,14 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		row.ManifestRow = api.ManifestRow{Round: 1, Component: name.Component, Index: name.Index, Digest: digest, Weight: 1 / (1 + float64(i)), Split: "train"}
 		samples[digest], listed = entries, append(listed, row)
 		if err := json.NewEncoder(manifest).Encode(row.ManifestRow); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	header.Manifest = sha256.Sum256(manifest.Bytes())
 	s := newService(t)
 	s.answer("GET /v1/datasets/loop/2", api.Dataset{Name: "loop", Version: 2, Samples: 7, Manifest: header.Manifest, Campaign: "loop", Split: "train"})
@@ -58,6 +62,7 @@ func newVersion(t *testing.T) (*service, []api.Row) {
 			_ = json.NewEncoder(w).Encode(row)
 		}
 	})
+
 	s.mux.HandleFunc("POST /v1/samples", func(w http.ResponseWriter, r *http.Request) {
 		var wanted api.Wanted
 		_ = json.NewDecoder(r.Body).Decode(&wanted)
@@ -80,11 +85,13 @@ func TestExportedTableInDuckDB(t *testing.T) {
 	if shards, _ := filepath.Glob(filepath.Join(dir, "*.parquet")); len(shards) != 3 {
 		t.Errorf("shards %v", shards)
 	}
+
 	db, err := sql.Open("duckdb", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	table := `read_parquet('` + filepath.Join(dir, "*.parquet") + `', union_by_name = true)`
 	rows, err := db.QueryContext(t.Context(), `SELECT digest, key, round, component, "index", attempt, seed, importance_weight, split,
 		light, distance, distance__level, colour, visible, image_png, encode(label_json::VARCHAR), mask_png FROM `+table+` ORDER BY component, "index"`)
@@ -92,6 +99,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer rows.Close()
+
 	n := 0
 	for ; rows.Next(); n++ {
 		var r api.Row
@@ -104,6 +112,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if r.Digest, err = loop.ParseDigest(digest); err != nil {
 			t.Fatal(err)
 		}
+
 		want := listed[n]
 		members := []loop.Member{{Ext: "image.png", Bytes: image}, {Ext: "label.json", Bytes: label}}
 		if mask != nil {
@@ -112,6 +121,7 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if d, err := loop.SampleDigest(members); err != nil || d != want.Digest {
 			t.Errorf("row %d: its members hash to %s, %v", n, d, err)
 		}
+
 		wantColour, wantLevel := "absent", "absent"
 		if c, ok := want.Scenario["colour"]; ok {
 			wantColour = c.(string)
@@ -119,12 +129,14 @@ func TestExportedTableInDuckDB(t *testing.T) {
 		if l, ok := want.Levels["distance"]; ok {
 			wantLevel = l
 		}
+
 		x, there := want.Scenario["distance"].(float64)
 		if r.ManifestRow != want.ManifestRow || r.Key != want.Key || r.Seed != want.Seed || light != want.Scenario["light"] || colour != wantColour || level != wantLevel ||
 			visible != "no" || distance.Valid != there || distance.Float64 != x {
 			t.Errorf("row %d is %+v %s %s %v %s, want %+v", n, r, light, colour, distance, level, want)
 		}
 	}
+
 	if err := rows.Err(); err != nil || n != 7 {
 		t.Errorf("%d rows, %v", n, err)
 	}
@@ -142,6 +154,7 @@ func TestExportIntoABucket(t *testing.T) {
 		}
 		return stderr
 	}
+
 	here := filepath.Join(t.TempDir(), "loop")
 	export(here, cmdutil.ExitOK)
 	same := func(when string) {
@@ -153,6 +166,7 @@ func TestExportIntoABucket(t *testing.T) {
 			}
 		}
 	}
+
 	export(url+"/sets/loop", cmdutil.ExitOK)
 	same("exported")
 	export(url+"/sets/loop/", cmdutil.ExitOK)
@@ -163,15 +177,18 @@ func TestExportIntoABucket(t *testing.T) {
 	if stderr := export(url+"/sets/loop", cmdutil.ExitOK); !strings.Contains(stderr, "loop-000001.parquet is damaged or gone") {
 		t.Error(stderr)
 	}
+
 	same("mended")
 	if stderr := export(url+"/sets", cmdutil.ExitConflict); !strings.Contains(stderr, "is not empty") {
 		t.Error(stderr)
 	}
+
 	for _, to := range []string{"gs://hone/loop", "s3://hone", "https://example.com/x"} {
 		if stderr := export(to, cmdutil.ExitUsage); !strings.Contains(stderr, "--to is a directory, or s3://BUCKET/PREFIX") {
 			t.Error(stderr)
 		}
 	}
+
 	if err := os.RemoveAll(bucket); err != nil {
 		t.Fatal(err)
 	}

@@ -60,6 +60,7 @@ func (h *house) lead() {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+
 	judges := gateStage{Stage: gate.New(gate.Options{Lake: h.store})}
 	coord := coordinator.New(coordinator.Options{Node: node, Gates: judges, Schedule: schedule.Options{NoSpeculation: true},
 		Parts: parts{h.store}, Staging: h.store, Collection: h.store, View: blank{node: node}, Logger: log})
@@ -73,6 +74,7 @@ func (h *house) lead() {
 	server := &http.Server{Handler: httpapi.RouteToLeader(coord, mux)}
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = server.Serve(newExchange(h.calls)) })
+
 	for _, run := range []func(context.Context) error{hub.Run, coord.Run} {
 		wg.Go(func() {
 			if err := run(ctx); err != nil {
@@ -80,6 +82,7 @@ func (h *house) lead() {
 			}
 		})
 	}
+
 	<-coord.Ready()
 	h.stop = func() {
 		cancel()
@@ -134,6 +137,7 @@ func (h *house) worker(name string) (die func()) {
 	if err != nil {
 		h.t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -142,6 +146,7 @@ func (h *house) worker(name string) (die func()) {
 			h.t.Error(err)
 		}
 	}()
+
 	return func() {
 		cancel()
 		<-done
@@ -162,11 +167,13 @@ func (g slowly) Make(ctx context.Context, w gpuworker.Work, emit func(uint64, []
 	i := len(g.h.made)
 	g.h.made = append(g.h.made, begun{g.name, w.Unit, time.Now(), false})
 	g.h.mu.Unlock()
+
 	select {
 	case <-time.After(unitTime):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	for _, s := range w.Samples {
 		if err := emit(s.Name.Index, []loop.Member{{Ext: "txt", Bytes: fmt.Append(nil, s.Seed)}}); err != nil {
 			return err
@@ -229,6 +236,7 @@ func TestLeasesSurviveTheLeader(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer store.Close()
+
 				h := &house{t: t, dir: dir, store: store, calls: make(chan net.Conn)}
 				h.lead()
 				transport := &http.Transport{DialContext: h.dial}
@@ -240,6 +248,7 @@ func TestLeasesSurviveTheLeader(t *testing.T) {
 				if err := errors.Join(err1, err2, err3); err != nil {
 					t.Fatal(err)
 				}
+
 				ann, bob, dan := h.worker("ann"), h.worker("bob"), h.worker("dan")
 				time.Sleep(unitTime + unitTime/2) // each is in its second pair of units
 				h.stop()
@@ -249,6 +258,7 @@ func TestLeasesSurviveTheLeader(t *testing.T) {
 				h.lead()
 				led := time.Now()
 				eve := h.worker("eve") // has nothing to do
+
 				for {
 					c, err := client.Campaign(t.Context(), "c")
 					if err != nil {
@@ -262,6 +272,7 @@ func TestLeasesSurviveTheLeader(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 				}
+
 				for _, die := range []func(){ann, bob, eve} {
 					die()
 				}
@@ -277,10 +288,12 @@ func TestLeasesSurviveTheLeader(t *testing.T) {
 func (h *house) judge(lost, led time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	makers := map[loop.Unit][]begun{}
 	for _, m := range h.made {
 		makers[m.unit] = append(makers[m.unit], m)
 	}
+
 	again := 0
 	for u, m := range makers {
 		done := slices.ContainsFunc(m, func(m begun) bool { return m.done })
@@ -297,6 +310,7 @@ func (h *house) judge(lost, led time.Time) {
 			h.t.Errorf("%s was made %d times: %+v", u.ID(), len(m), m)
 		}
 	}
+
 	over := slices.ContainsFunc(h.made, func(m begun) bool {
 		return m.worker != "dan" && m.at.Before(lost) && m.at.Add(unitTime).After(lost) && m.done
 	})

@@ -58,16 +58,19 @@ func newFigures(t *testing.T) figures {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, stop := context.WithCancel(c.ctx)
 	done := make(chan error)
 	go func() { done <- agent.Run(ctx) }()
 	t.Cleanup(func() { stop(); <-done })
+
 	const pins = "{slice: {light: low}, share: 0.1, author: ann, reason: dark}, {slice: {light: high}, share: 0.1, author: ann, reason: bright}"
 	for _, policy := range []string{"{name: even, strategy: uniform}", "{name: pinned, pins: [" + pins + "]}"} {
 		if _, err := c.client.PutPolicy(c.ctx, []byte(policy), api.Because{}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, keys := range []string{
 		"name: tilted, policy: pinned, generator: steady, samples: 400, rounds: 2, decide: propose, learn_from: [{model_line: tilted, eval_set: pool}]",
 		"name: uniform, policy: even, generator: steady, samples: 400, rounds: 2, learn_from: [{model_line: uniform, eval_set: pool}]",
@@ -79,6 +82,7 @@ func newFigures(t *testing.T) figures {
 			t.Fatal(err)
 		}
 	}
+
 	c.await("the first proposal", func() bool { return c.look("tilted").Proposal != nil })
 	c.expect("round approve tilted 1", cmdutil.ExitOK)
 	c.await("the first rounds", func() bool {
@@ -86,17 +90,21 @@ func newFigures(t *testing.T) figures {
 		_, other := c.client.Dataset(c.ctx, "uniform", 1)
 		return err == nil && other == nil
 	})
+
 	scores := filepath.Join(t.TempDir(), "scores.csv")
 	if err := os.WriteFile(scores, []byte("sample,worth\n"+c.signals.query("SELECT digest, (light = 'high')::INT + hash(digest) %% 100 / 200 FROM lab.samples WHERE campaign = 'tilted'")), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	c.expect("outcomes push "+scores+" --space lab --model tilted@1 --score worth", cmdutil.ExitOK)
+
 	// Of 20 held-out examples in each light, tilted fails in 6 and 1, and its control in 3 and 9.
 	for model, failed := range map[string][2]int{"tilted@1": {6, 1}, "uniform@1": {3, 9}} {
 		c.score(model, "pool", 40)
 		c.post(model, "count", "test", 0, 40, func(i int) []string { return failing(2 * failed[i%2])(i) })
 		c.seal(model)
 	}
+
 	c.await("the end of the campaigns", func() bool {
 		for _, name := range []string{"uniform", "priced", "short"} {
 			if now := c.look(name); !now.Ended() {
@@ -173,11 +181,13 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 			(shown.Halt != "") != (want.word == "stalled") || (shown.Cost == nil) != (want.seconds == 0) || want.cost != "" && shown.Cost.Text() != want.cost {
 			t.Errorf("%s as JSON: %s", name, text)
 		}
+
 		if shown.Halt != "" {
 			if _, status := c.hone("status"); strings.Count(status, shown.Halt) != 1 {
 				t.Errorf("status must state %q once:\n%s", shown.Halt, status)
 			}
 		}
+
 		c.signals.holds("state = '%s' AND seconds = %v AND coalesce(spent = 0.005, false) = %t FROM campaigns WHERE campaign = '%s'", want.state, want.seconds, want.cost != "", name)
 		show, report, page := c.signals.printed("campaign show "+name), c.report(name), c.web("/campaigns/"+name)
 		_, row, _ := strings.Cut(c.web("/"), "ETA Cost ")
@@ -187,6 +197,7 @@ func TestFiguresAgreeEverywhere(t *testing.T) {
 		c.states("report", report, ", "+want.word+".")
 		c.states("page", page, name+" "+badge+" ")
 		c.states("overview", row, " "+badge+" ")
+
 		switch {
 		case want.cost != "":
 			c.states("campaign show", show, "took "+want.time, "cost "+want.cost)

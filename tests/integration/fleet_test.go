@@ -32,6 +32,7 @@ func TestFleetSimulate(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &got); code != cmdutil.ExitOK || err != nil || len(got) != 3 {
 		t.Fatalf("exit code %d, %v: %s%s", code, err, text, problem)
 	}
+
 	for i, want := range []struct {
 		name string
 		late bool
@@ -40,6 +41,7 @@ func TestFleetSimulate(t *testing.T) {
 			t.Errorf("%+v; want %+v", got[i], want)
 		}
 	}
+
 	code, text, _ = simulateFleet(t, smallFleet)
 	for _, want := range []string{"as it is", "twice", "1 of 1", "0 of 1", "LATE", "█", "of 4", "CPU is not counted"} {
 		if code != cmdutil.ExitOK || !strings.Contains(text, want) {

@@ -30,11 +30,13 @@ func askAsToolsDo(t *testing.T, address string) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		r, err := c.DoGet(ctx, from.Endpoint[0].Ticket)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer r.Release()
+
 		var text strings.Builder
 		for r.Next() {
 			if err := array.RecordToJSON(r.RecordBatch(), &text); err != nil {

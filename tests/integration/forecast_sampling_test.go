@@ -18,6 +18,7 @@ func TestForecastEstimatesAgainstExactCounts(t *testing.T) {
 	db, err := duck.Open("", "threads=1")
 	noError(t, err)
 	defer db.Close()
+
 	// Each of two rounds has a base of 150,000 samples, and 50 components of 200. A level has half a percent of the samples.
 	// One component lacks its first indices.
 	_, err = db.ExecContext(t.Context(), `CREATE SCHEMA s;
@@ -34,14 +35,17 @@ CREATE TABLE campaign_models AS SELECT 'c' AS campaign, 0 AS entry, '1' AS model
 		space.Factors[0].Levels = append(space.Factors[0].Levels, loop.Level{Name: fmt.Sprint("l", i)})
 		slices = append(slices, loop.Slice{{Factor: 0, Level: i}})
 	}
+
 	exact := make([]float64, len(slices))
 	for i, slice := range slices {
 		noError(t, db.QueryRowContext(t.Context(), "SELECT count(*) FROM s.samples WHERE "+api.InSlice(space, slice)).Scan(&exact[i]))
 	}
+
 	// At half a percent of 50,000, the relative standard error is 6%.
 	for sampling, allowed := range map[campaigns.Sampling]float64{{}: 0, campaigns.NewSampling(total, 150_000): .08} {
 		rows, err := db.QueryContext(t.Context(), sampling.Query(space, slices, &api.JudgedBy{Schema: "s", Campaign: &loop.Campaign{Name: "c"}, Where: "true"}))
 		noError(t, err)
+
 		counts := make([]float64, len(slices))
 		for rows.Next() {
 			var slice, n, latest int
@@ -49,6 +53,7 @@ CREATE TABLE campaign_models AS SELECT 'c' AS campaign, 0 AS entry, '1' AS model
 			noError(t, rows.Scan(&slice, &version, &n, &latest))
 			counts[slice] += float64(n)
 		}
+
 		noError(t, rows.Err())
 		noError(t, rows.Close())
 		squares := 0.0

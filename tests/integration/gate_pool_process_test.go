@@ -127,6 +127,7 @@ func roundSizes(t *testing.T, c *crew, dataset string) (n int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var digests []loop.Digest
 	for row, err := range c.client.Manifest(c.ctx, dataset, latest.Version) {
 		if err != nil {
@@ -134,6 +135,7 @@ func roundSizes(t *testing.T, c *crew, dataset string) (n int) {
 		}
 		digests = append(digests, row.Digest)
 	}
+
 	for sample, err := range c.client.Samples(c.ctx, digests) {
 		if err != nil {
 			t.Fatal(err)

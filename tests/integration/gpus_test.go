@@ -16,7 +16,9 @@ case "$*" in *query-gpu*) printf '0, GPU-a, NVIDIA L4, 23034, 550.54.15, 0\n1, G
 	if err := os.WriteFile(filepath.Join(folder, "nvidia-smi"), []byte(driver), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("PATH", folder+":/bin:/usr/bin")
+
 	// Each stops before it connects: the last flag is wrong, or the folder no directory.
 	for flags, want := range map[string]string{
 		"--gpus 2":                 `there is no GPU "2" (all, or some of 0 (NVIDIA L4, GPU-a), 1 (NVIDIA L4, GPU-b))`,

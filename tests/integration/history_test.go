@@ -70,6 +70,7 @@ func readHistory(t faults, dir string) *history {
 	if snapshots, err := os.ReadDir(filepath.Join(dir, "raft", "snapshots")); err != nil || len(snapshots) > 0 {
 		t.Fatalf("%d snapshots, %v: the log is not all of the history", len(snapshots), err)
 	}
+
 	h := newHistory(t)
 	next := uint64(1)
 	if err := replica.ReadLog(filepath.Join(dir, "raft"), func(entry *raft.Log) error {
@@ -85,6 +86,7 @@ func readHistory(t faults, dir string) *history {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	return h
 }
 
@@ -112,6 +114,7 @@ func (h *history) admits(objects ...*loop.Object) bool {
 			return false
 		}
 	}
+
 	for _, o := range objects {
 		if o != nil {
 			h.named[o.Key] = true
@@ -194,12 +197,15 @@ func (h *history) commit(c *state.Commit) {
 			return
 		}
 	}
+
 	if !h.admits(c.Samples, c.Verdicts) {
 		return
 	}
+
 	for _, pack := range c.Packs {
 		h.packs[pack.Key] = true
 	}
+
 	for i := range c.Deliveries {
 		d := &c.Deliveries[i]
 		row := int(d.FirstRow)
@@ -213,6 +219,7 @@ func (h *history) commit(c *state.Commit) {
 			}
 			row++
 		}
+
 		for _, rejected := range d.Rejected {
 			if s := h.fresh(d.Unit, int(rejected.Offset)); s != nil {
 				if s.attempt++; s.attempt >= h.campaigns[d.Unit.Campaign].MaxAttempts {
@@ -241,10 +248,12 @@ func (h *history) fresh(u loop.Unit, offset int) *standing {
 	if name.Round > len(h.rounds[u.Campaign]) {
 		return nil
 	}
+
 	c := h.rounds[u.Campaign][name.Round-1].Find(name.Domain, name.Component)
 	if c == nil || name.Index >= c.Quota {
 		return nil
 	}
+
 	at := index{u.Campaign, name.Domain, name.Round, name.Component, name.Index}
 	s := h.samples[at]
 	if s == nil {
@@ -261,6 +270,7 @@ func (h *history) append(c *state.Append) {
 	if !h.admits(&c.Part) {
 		return
 	}
+
 	for _, p := range c.Posts {
 		key := postKey{p.Post.Space, p.Post.ModelLine, p.Post.Version, p.Post.Run, p.Post.Key}
 		model := p.Post.ModelLine + "@" + p.Post.Version

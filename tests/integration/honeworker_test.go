@@ -15,6 +15,7 @@ func TestHoneworker(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "honeworker")
 	build := exec.Command("go", "build", "-trimpath", "-ldflags", "-s -w", "-o", program, "hone/cmd/honeworker")
@@ -25,6 +26,7 @@ func TestHoneworker(t *testing.T) {
 	if file, err := os.Stat(program); err != nil || file.Size() > 40<<20 {
 		t.Errorf("%v, %d bytes", err, file.Size())
 	}
+
 	c := newCrew(t, patient(t))
 	c.start("server")
 	c.put(shapes.SpaceDocument, nil, nil)

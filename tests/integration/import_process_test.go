@@ -115,6 +115,7 @@ func TestImportKilled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := light(n0)
 		if want == "candle" {
 			want = "<nil>"
@@ -178,6 +179,7 @@ func queried(t *testing.T, query string) string {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	row := make([]any, 5)
 	into := make([]any, len(row))
 	for i := range row {

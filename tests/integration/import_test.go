@@ -44,11 +44,13 @@ func TestImportSendsWhatIsLacking(t *testing.T) {
 		}
 		json.NewEncoder(w).Encode(api.Staged{Digest: digest})
 	})
+
 	s.mux.HandleFunc("PUT /v1/staging/", func(w http.ResponseWriter, r *http.Request) {
 		staged[r.URL.Path] = sha256.Sum256(s.body)
 		sent = append(sent, path.Base(path.Dir(r.URL.Path)))
 		io.WriteString(w, "{}")
 	})
+
 	const units = 3
 	dies := true // the leader, once, with what was staged first
 	s.mux.HandleFunc("POST /v1/operations", func(w http.ResponseWriter, _ *http.Request) {
@@ -62,10 +64,12 @@ func TestImportSendsWhatIsLacking(t *testing.T) {
 		}
 		json.NewEncoder(w).Encode(done)
 	})
+
 	table := "example,light\n"
 	for n := range loop.MaxUnit*(units-1) + 1 {
 		table += fmt.Sprintf("%d,low\n", n)
 	}
+
 	for _, x := range []struct {
 		what string
 		sent int
@@ -97,9 +101,11 @@ func TestImportOfTables(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
+
 		io.WriteString(w, "{}")
 		mu.Lock()
 		defer mu.Unlock()
+
 		for line := range strings.Lines(string(body)) {
 			var row api.ImportRow
 			if json.Unmarshal([]byte(line), &row) == nil && row.Example != "" {
@@ -108,6 +114,7 @@ func TestImportOfTables(t *testing.T) {
 			}
 		}
 	})
+
 	dir := t.TempDir()
 	for name, x := range map[string]struct{ content, rows, refusal string }{
 		"t.parquet": {"select '1.png' as image, 'one' as example, 'low' as light, 0.5::float as distance, 'nan'::double as x", `one {"distance":0.5,"light":"low"}`, ""},
@@ -123,15 +130,18 @@ func TestImportOfTables(t *testing.T) {
 		} else if err := os.WriteFile(path, []byte(x.content), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := os.WriteFile(filepath.Join(dir, "1.png"), []byte("P"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		rows = nil
 		code, _, stderr := hone(t, "", "import", path, "--space", "lab", "--name", "eval", "--server", s.URL)
 		if got := strings.Join(rows, "\n"); got != x.rows || (code == cmdutil.ExitOK) != (x.refusal == "") || !strings.Contains(stderr, x.refusal) {
 			t.Errorf("%s: exit code %d, rows %s, want %s\n%s", name, code, got, x.rows, stderr)
 		}
 	}
+
 	if code, _, stderr := hone(t, "", "import", dir, "--space", "lab", "--name", "eval", "--root", dir, "--server", s.URL); code != cmdutil.ExitUsage || !strings.Contains(stderr, "hone: --root applies to a table, and ") {
 		t.Errorf("--root of a folder: exit code %d: %s", code, stderr)
 	}

@@ -19,11 +19,13 @@ func TestInit(t *testing.T) {
 	if code != cmdutil.ExitOK || !strings.Contains(stdout, "hone space check space.yaml") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
+
 	for _, what := range []string{"space", "policy", "campaign"} {
 		text, err := os.ReadFile(filepath.Join(dir, what+".yaml"))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		line, rest, _ := strings.Cut(string(text), "\n")
 		schema := strings.TrimPrefix(line, "# yaml-language-server: $schema=")
 		if kept, err := os.ReadFile(filepath.Join(dir, schema)); err != nil || !bytes.Equal(kept, spacecmd.Schemas[what]()) {
@@ -33,6 +35,7 @@ func TestInit(t *testing.T) {
 			t.Errorf("%s.yaml speaks of %s", what, spacecmd.ExamplePath)
 		}
 	}
+
 	if code, stdout, _ := hone(t, "", "space", "check", filepath.Join(dir, "space.yaml")); code != cmdutil.ExitOK {
 		t.Errorf("exit code %d, %s", code, stdout)
 	}
@@ -40,6 +43,7 @@ func TestInit(t *testing.T) {
 	if err != nil || !slices.Contains(before, "hone/__init__.py") || !slices.Contains(before, "generator.py") {
 		t.Fatalf("%q, %v", before, err)
 	}
+
 	// A file that the user has changed is kept.
 	if err := os.WriteFile(filepath.Join(dir, "space.yaml"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
@@ -80,6 +84,7 @@ func TestInitExamples(t *testing.T) {
 			}
 		}
 	}
+
 	if code, _, stderr := hone(t, "", "init", "--example", "nonsuch", t.TempDir()); code != cmdutil.ExitUsage || !strings.Contains(stderr, "handwriting") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}

@@ -72,6 +72,7 @@ func plan(random *rand.Rand) []*moment {
 		{what: "the server as it publishes or is about to", after: committed("three", perRound*between(1, rounds+1)-between(0, perRound/7)), delay: later(40 * time.Millisecond), victims: []string{"server"}},
 		{what: "the server as it decides", after: line("trainer", fmt.Sprintf("seals %d", between(1, rounds))), delay: later(30 * time.Millisecond), victims: []string{"server"}},
 	}
+
 	may := []*moment{
 		{what: "the server between two versions", after: line("server", fmt.Sprintf("dataset=three@%d", between(1, rounds+1))), victims: []string{"server"}},
 		{what: "the server as it publishes the only round", after: committed("one", 1750), delay: later(40 * time.Millisecond), victims: []string{"server"}},
@@ -101,6 +102,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts, kills and starts again servers, workers and training jobs")
 	}
+
 	t.Parallel()
 	runs, first := 1, rand.Uint64N(1e6)
 	if n, err := strconv.Atoi(os.Getenv("HONE_KILLS")); err == nil {
@@ -109,6 +111,7 @@ func TestKilledAtAnyMoment(t *testing.T) {
 	if n, err := strconv.ParseUint(os.Getenv("HONE_KILL_SEED"), 10, 64); err == nil {
 		first = n
 	}
+
 	expected := referenceCourse(t)
 	for i := range uint64(runs) {
 		t.Run(fmt.Sprintf("HONE_KILL_SEED=%d", first+i), func(t *testing.T) {
@@ -224,6 +227,7 @@ func (k *killer) run() (stop func()) {
 			}
 		}
 	})
+
 	return func() {
 		cancel()
 		watching.Wait()
@@ -237,6 +241,7 @@ func (k *killer) poll(ctx context.Context) {
 	client.Patience = 0
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
+
 	for {
 		s := seen{committed: map[string]uint64{}}
 		for _, name := range []string{"one", "three"} {
@@ -244,6 +249,7 @@ func (k *killer) poll(ctx context.Context) {
 				s.committed[name] = now.Committed + now.Evaluation.Committed
 			}
 		}
+
 		k.tell(s)
 		select {
 		case <-tick.C:
@@ -261,17 +267,21 @@ func (k *killer) strike(ctx context.Context, m *moment) {
 	case <-ctx.Done():
 		return
 	}
+
 	k.turn.Lock()
 	defer k.turn.Unlock()
+
 	if ctx.Err() != nil {
 		return
 	}
+
 	var victims []string
 	for _, name := range m.victims {
 		if !slices.Contains(k.gone, name) && !k.ended(name) {
 			victims = append(victims, name)
 		}
 	}
+
 	k.t.Logf("%s: %v (after %v)", m.what, victims, m.delay)
 	k.kill(victims...)
 	if m.forget {
@@ -279,10 +289,12 @@ func (k *killer) strike(ctx context.Context, m *moment) {
 			k.t.Error(err)
 		}
 	}
+
 	if m.forever {
 		k.gone = append(k.gone, victims...)
 		return
 	}
+
 	k.start(victims...)
 	if m.again > 0 {
 		<-time.After(m.again)

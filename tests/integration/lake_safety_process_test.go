@@ -24,6 +24,7 @@ func serverOn(t *testing.T, lake string) signals {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
+
 	c := newCrew(t, patient(t))
 	plain := c.commands["server"]
 	c.commands["server"] = func() *exec.Cmd {

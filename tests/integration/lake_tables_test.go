@@ -21,6 +21,7 @@ func TestLakeByItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	space := &loop.Space{Name: "parts", Version: 1, Factors: []loop.Factor{{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low", Target: .5}, {Name: "day", Target: .5}}}}}
 	part := func(void []uint32, examples ...string) loop.Added {
 		var rows []loop.Outcome
@@ -36,6 +37,7 @@ func TestLakeByItself(t *testing.T) {
 	if err := l.WriteTables(t.Context(), 7, []loop.Added{part([]uint32{1}, "a", "b", "c"), part(nil, "d"), part([]uint32{0, 2}, "a", "b", "c")}); err != nil {
 		t.Fatal(err)
 	}
+
 	text, err := os.ReadFile(filepath.Join(dir, "tables.sql"))
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +47,7 @@ func TestLakeByItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
+
 	// The test cannot go to the folder, as others run beside it.
 	if _, err := db.ExecContext(t.Context(), strings.ReplaceAll(string(text), "'parts/", "'"+dir+"/parts/")); err != nil {
 		t.Fatalf("%v\n%s", err, text)
@@ -54,6 +57,7 @@ func TestLakeByItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer rows.Close()
+
 	var got []string
 	for rows.Next() {
 		var row string
@@ -62,6 +66,7 @@ func TestLakeByItself(t *testing.T) {
 		}
 		got = append(got, row)
 	}
+
 	if want := []string{"a low 0.5", "b low 0.5", "c low 0.5", "d low 0.5"}; rows.Err() != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v; want %q\n%s", got, rows.Err(), want, text)
 	}

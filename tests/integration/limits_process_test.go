@@ -52,12 +52,14 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 	if err := json.Unmarshal(openAPI(t), &document); err != nil {
 		t.Fatal(err)
 	}
+
 	values := map[string]string{"name": "parts", "space": "parts", "model": "m@1", "worker": "nobody", "unit": "never.1-t0-0-0-50"}
 	for path, methods := range document.Paths {
 		for method, o := range methods {
 			if o.RequestBody == nil {
 				continue
 			}
+
 			target, query := path, url.Values{}
 			for _, p := range o.Parameters {
 				value, known := values[p.Name]
@@ -68,6 +70,7 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 					query.Set(p.Name, value)
 				}
 			}
+
 			kind := "document"
 			if _, rows := o.RequestBody.Content[api.NDJSON]; rows {
 				kind = "rows"
@@ -78,11 +81,13 @@ func bodyRoutes(t *testing.T) (routes []bodyRoute) {
 			} else if path == "/v1/session" || path == "/v1/sso" {
 				kind = "sign-in"
 			}
+
 			for contentType := range o.RequestBody.Content {
 				routes = append(routes, bodyRoute{strings.ToUpper(method), target + "?" + query.Encode(), contentType, kind})
 			}
 		}
 	}
+
 	return routes
 }
 
@@ -108,6 +113,7 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 		}
 		return b.Bytes()
 	}
+
 	// Members of gzip follow one another, so this is 300 MiB.
 	bomb := func(name, head, unit, says string) costlyBody {
 		content := append(compress(head), bytes.Repeat(compress(strings.Repeat(unit, 1<<20/len(unit))), 300)...)
@@ -117,6 +123,7 @@ func costlyBodies(t *testing.T) map[string][]costlyBody {
 	for i := range 3000 {
 		fmt.Fprintf(&keys, `"k%d":1,`, i)
 	}
+
 	endless := costlyBody{name: "no length", content: bytes.Repeat([]byte(" "), 4<<20+1), chunked: true, says: "limit is 4 MiB"}
 	const longRow, tooMuch = "more than 1048576 bytes", "of the server's memory"
 	return map[string][]costlyBody{
@@ -184,6 +191,7 @@ func TestEveryBodyIsLimited(t *testing.T) {
 		if len(costly) == 0 {
 			t.Errorf("%v: add bodies of this type to costlyBodies", route)
 		}
+
 		for _, b := range costly {
 			for range max(b.times, 1) {
 				requests.Go(func() error { check(b, int64(len(b.content))); return nil })
@@ -215,6 +223,7 @@ func (r bodyRoute) send(ctx context.Context, over http.RoundTripper, server stri
 		if b.gzipped {
 			request.Header.Set("Content-Encoding", "gzip")
 		}
+
 		var answer *http.Response
 		if answer, err = over.RoundTrip(request); err != nil {
 			return 0, nil, err
@@ -223,6 +232,7 @@ func (r bodyRoute) send(ctx context.Context, over http.RoundTripper, server stri
 		text, err = io.ReadAll(io.LimitReader(answer.Body, 1<<20))
 		answer.Body.Close()
 	}
+
 	return status, text, err
 }
 
@@ -232,6 +242,7 @@ func capMemory(t *testing.T, p *process, limit int64) (stop func()) {
 	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		return func() {}
 	}
+
 	peak := func() (bytes int64) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 		if found := regexp.MustCompile(`VmHWM:\s*(\d+) kB`).FindSubmatch(status); found != nil {
@@ -239,9 +250,11 @@ func capMemory(t *testing.T, p *process, limit int64) (stop func()) {
 		}
 		return bytes << 10
 	}
+
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
+
 		for tick, last := time.Tick(50*time.Millisecond), false; ; {
 			if took := peak(); took > limit {
 				t.Errorf("%s took %d MiB, and has %d", p.name, took>>20, limit>>20)
@@ -251,6 +264,7 @@ func capMemory(t *testing.T, p *process, limit int64) (stop func()) {
 				t.Logf("%s took at most %d MiB", p.name, took>>20)
 				return
 			}
+
 			select {
 			case <-tick:
 			case <-done:
@@ -258,5 +272,6 @@ func capMemory(t *testing.T, p *process, limit int64) (stop func()) {
 			}
 		}
 	}()
+
 	return func() { close(done); <-ended }
 }

@@ -116,6 +116,7 @@ func TestMakeLikeRefusesBeforeItCreatesAnything(t *testing.T) {
 	s := newMaker(t)
 	s.answer("GET /v1/datasets/real/2", api.Dataset{Name: "real", Version: 2})
 	s.answer("GET /v1/datasets/", api.NewProblem(http.StatusNotFound, "there is no dataset"))
+
 	for args, says := range map[string]string{
 		"-n 500 --like " + t.TempDir():                 "at least 20 distinct images are needed, but it has 0",
 		"-n 500 --like ./missing":                      "neither a folder nor a dataset (name a folder with at least 20",

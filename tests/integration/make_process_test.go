@@ -122,6 +122,7 @@ func files(t *testing.T, dir string) map[string][sha256.Size]byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	out := map[string][sha256.Size]byte{}
 	for _, e := range entries {
 		if e.IsDir() { // the links to a table's shards

@@ -74,6 +74,7 @@ func TestMakeLikeInAProject(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v: %s", err, &notes)
 		}
+
 		noError(t, json.Unmarshal(out, &made))
 		return made, notes.String()
 	}

@@ -41,6 +41,7 @@ func TestMakeRequest(t *testing.T) {
 	if err := os.WriteFile(list, []byte("light,background,count\nlow,metal,7\nday,,3\nlow,metal,1\n"), 0o666); err != nil {
 		t.Fatal(err)
 	}
+
 	posted := func(args ...string) (document string, stderr string) {
 		t.Helper()
 		code, _, stderr := hone(t, "", append([]string{"make", "--server", s.URL, "--space", "shapes", "--generator", "shapes"}, args...)...)
@@ -54,6 +55,7 @@ func TestMakeRequest(t *testing.T) {
 	if !strings.HasSuffix(first, want) || !strings.HasPrefix(first, `{"name":"make-shapes-`) {
 		t.Errorf("%s\nwant ...%s", first, want)
 	}
+
 	// 4 samples per second, of which 1 in 5 is rejected: 3.2 per slot.
 	for _, says := range []string{"5,000 samples of background=metal ∧ light=low, from space shapes, by generator shapes, gates: none.",
 		"It takes about 9 minutes on the 3 slots that are connected", "3.2 accepted samples per second and slot (1,000 measured, 20.0% rejected)", "It costs about 3.12: 0.434 slot hours at 7.2."} {
@@ -61,9 +63,11 @@ func TestMakeRequest(t *testing.T) {
 			t.Errorf("%s\nwant %s", stderr, says)
 		}
 	}
+
 	if again, _ := posted("-n", "5000", "--where", "background=metal ∧ light=low", "--yes"); again != first {
 		t.Errorf("the same again: %s", again)
 	}
+
 	names := map[string]bool{name(t, first): true}
 	for _, other := range [][]string{{"-n", "5001", "--where", "light=low & background=metal"}, {"-n", "5000", "--where", "light=low"}, {"-n", "5000"},
 		{"-n", "5000", "--where", "light=low & background=metal", "--seed", "0"}, {"-n", "5000", "--where", "light=low & background=metal", "--gates", "format, blank"},
@@ -75,6 +79,7 @@ func TestMakeRequest(t *testing.T) {
 			names[n] = true
 		}
 	}
+
 	table, _ := posted("--scenarios", list, "--name", "mine", "--gates", "format, blank", "--unit-size", "5", "--seed", "9")
 	if want := `{"name":"mine","space":"shapes","generator":"shapes","seed":9,"make":[{"where":{"background":"metal","light":"low"},"count":8},{"where":{"light":"day"},"count":3}],"gates":["format","blank"],"unit_size":5}`; table != want {
 		t.Errorf("%s\nwant %s", table, want)
@@ -96,6 +101,7 @@ func TestMakeRefusesOnTheCommandLine(t *testing.T) {
 	if err := os.WriteFile(list, []byte("- {light: low}\n- {light: lo}\n"), 0o666); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		args []string
 		code int

@@ -34,6 +34,7 @@ func TestModelsShareAGPU(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	for name, text := range map[string]string{"models/taken/none": "", "model.sh": model, "bin/nvidia-smi": cardOf80000,
@@ -43,6 +44,7 @@ func TestModelsShareAGPU(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	c.commands["worker"] = func() *exec.Cmd {
 		args := []string{"work", "--server", c.server, "--name", "worker", "--gpus", "all", "--data", c.data("worker"), "--verbose", "--generator-cmd", "huge=sh '" + c.data("huge.sh") + "'"}
 		for name, takes := range map[string]int{"small": 20_000, "middle": 30_000, "large": 70_000} {
@@ -52,6 +54,7 @@ func TestModelsShareAGPU(t *testing.T) {
 		cmd.Env = append(os.Environ(), "PATH="+c.data("bin")+":"+os.Getenv("PATH"), "HONE_TEST_MODELS="+c.data("models"))
 		return cmd
 	}
+
 	campaign := func(generator string) string {
 		return fmt.Sprintf("name: of-%s\nspace: parts\npolicy: eager\ngenerator: %[1]s\nsamples: 100\nunit_size: 10\n", generator)
 	}
@@ -63,6 +66,7 @@ func TestModelsShareAGPU(t *testing.T) {
 			})
 		}
 	}
+
 	loads := func() (n int) {
 		text, _ := os.ReadFile(c.data("models/loads"))
 		return strings.Count(string(text), "\n")
@@ -78,12 +82,14 @@ func TestModelsShareAGPU(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), `"huge" needs 200000 MiB of GPU memory, but no worker with this generator has more than 80000 MiB`) {
 		t.Errorf("%v", err)
 	}
+
 	before := loads()
 	c.put([]byte(greySpace), nil, []string{campaign("small"), campaign("middle")})
 	done("small", "middle")
 	if n := loads() - before; n > 2 {
 		t.Errorf("two models that fit together were loaded %d times", n)
 	}
+
 	before = loads()
 	c.put([]byte(greySpace), nil, []string{campaign("large")})
 	done("large")

@@ -44,6 +44,7 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")
@@ -53,7 +54,9 @@ func TestTwoServersOnOneDirectory(t *testing.T) {
 	if _, err := c.client.ShowSpace(c.ctx, "shapes", 1); err != nil {
 		t.Errorf("the first server has suffered: %v", err)
 	}
+
 	c.check()
+
 	// The lock goes with its owner, however that ends.
 	c.kill("server")
 	c.start("server")
@@ -68,6 +71,7 @@ func TestTerm(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server and a worker")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	connected := make(chan struct{}, 100)
@@ -76,6 +80,7 @@ func TestTerm(t *testing.T) {
 			connected <- struct{}{}
 		}
 	}
+
 	working := func() {
 		t.Helper()
 		select {
@@ -84,6 +89,7 @@ func TestTerm(t *testing.T) {
 			t.Fatal("the worker did not connect")
 		}
 	}
+
 	c.worker("w1", 2)
 	c.start("server")
 	c.put(shapes.SpaceDocument, []string{eagerPolicy}, []string{strings.Replace(oneRoundDocument, "samples: 1500", "samples: 200000", 1)})
@@ -94,6 +100,7 @@ func TestTerm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	go func() {
 		answer, err := http.DefaultClient.Do(request)
 		if err == nil {
@@ -101,6 +108,7 @@ func TestTerm(t *testing.T) {
 		}
 		polled <- err
 	}()
+
 	c.await("samples", func() bool {
 		now, err := c.client.Campaign(c.ctx, "one")
 		return err == nil && now.Committed >= 200
@@ -112,8 +120,10 @@ func TestTerm(t *testing.T) {
 	if code := c.up["server"].wait(c.ctx, t); code != cmdutil.ExitOK {
 		t.Errorf("the server: exit code %d", code)
 	}
+
 	t.Logf("the server stopped after %v", time.Since(began).Round(time.Millisecond))
 	<-polled // whatever it heard, it does not hang
+
 	// Acknowledged samples are there when the server is back. The worker reconnects by itself, delivers its units, and
 	// ends too.
 	c.start("server")
@@ -121,6 +131,7 @@ func TestTerm(t *testing.T) {
 	if err != nil || now.Committed < 200 {
 		t.Errorf("started again: %d committed, %v", now.Committed, err)
 	}
+
 	working()
 	began = time.Now()
 	if err := c.up["w1"].cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -129,6 +140,7 @@ func TestTerm(t *testing.T) {
 	if code := c.up["w1"].wait(c.ctx, t); code != cmdutil.ExitOK {
 		t.Errorf("the worker: exit code %d", code)
 	}
+
 	t.Logf("the worker stopped after %v", time.Since(began).Round(time.Millisecond))
 	if held, err := os.ReadDir(filepath.Join(c.data("w1"), "held")); err != nil || len(held) > 0 {
 		t.Errorf("the worker holds %v, %v", held, err)
@@ -154,6 +166,7 @@ func TestDemoInterrupted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts demos")
 	}
+
 	t.Parallel()
 	for _, when := range []string{"", "Hone runs on", "samples generated", "LOOP ROUND", "uniform, round 1"} {
 		t.Run(strings.Trim("after "+when, " "), func(t *testing.T) {
@@ -161,6 +174,7 @@ func TestDemoInterrupted(t *testing.T) {
 			if when == "" && signal.Ignored(os.Interrupt) {
 				t.Skip("interrupts are ignored here, as in a shell's background, until a program listens to them")
 			}
+
 			dir := t.TempDir()
 			cmd := tinyDemoCommand(t)
 			cmd.Env = append(cmd.Env, "TMPDIR="+dir)
@@ -172,6 +186,7 @@ func TestDemoInterrupted(t *testing.T) {
 					once.Do(func() { close(now) })
 				}
 			})
+
 			if when != "" {
 				select {
 				case <-now:
@@ -179,11 +194,14 @@ func TestDemoInterrupted(t *testing.T) {
 					t.Fatalf("the demo ended before: exit code %d", p.code)
 				}
 			}
+
 			if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGINT); err != nil {
 				t.Fatal(err)
 			}
+
 			began := time.Now()
 			code := p.wait(patient(t), t)
+
 			// Before the program has come to itself, the signal just ends it.
 			ended := p.cmd.ProcessState.Sys().(syscall.WaitStatus)
 			if code != cmdutil.ExitInterrupted && !(when == "" && ended.Signaled() && ended.Signal() == syscall.SIGINT) {
@@ -285,11 +303,13 @@ func (c *crew) simulates(campaign string, rounds int) {
 	if len(same.Rounds) != rounds || len(same.Total.Slices) == 0 {
 		c.t.Errorf("%d rounds of %d, with %d slices", len(same.Rounds), rounds, len(same.Total.Slices))
 	}
+
 	for _, k := range append(same.Total.Slices, api.SimulatedSlice{Quota: same.Total.Samples}) {
 		if k.Quota.From != k.Quota.To {
 			c.t.Errorf("replayed by the same policy, %s moves from %v to %v", k.Name, k.Quota.From, k.Quota.To)
 		}
 	}
+
 	less := simulate("name: less\nstrategy: uniform\n", "--rounds", "1")
 	for _, y := range less.Rounds[0].Yields {
 		if y.Refused != "" || y.Rows.Used != y.Rows.Total() || y.Difference == nil || y.Difference.Expected >= 0 {
@@ -312,6 +332,7 @@ func (c *crew) replays(campaign string, rounds int) {
 	if code != cmdutil.ExitOK || len(list.Replays) != rounds {
 		c.t.Errorf("%s: exit code %d, %d rounds of %d: %s", campaign, code, len(list.Replays), rounds, text)
 	}
+
 	for i, r := range list.Replays {
 		if intact := map[bool]string{false: api.EvidenceNone, true: api.EvidenceIntact}[i > 0]; r.Round != i+1 || !r.Identical || r.Evidence != intact {
 			c.t.Errorf("%s: %+v", campaign, r)
@@ -332,6 +353,7 @@ func decided(t *testing.T, dir string) (names []string) {
 			names = append(names, filepath.Base(path))
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }
@@ -344,6 +366,7 @@ func TestStopWithUnusedConnections(t *testing.T) {
 		h := &house{calls: make(chan net.Conn)}
 		served := make(chan error, 1)
 		go func() { served <- server.RunHTTP(ctx, newExchange(h.calls), http.NotFoundHandler(), func() {}) }()
+
 		var conns []net.Conn
 		for range 3 {
 			conn, err := h.dial(ctx, "", "")
@@ -352,6 +375,7 @@ func TestStopWithUnusedConnections(t *testing.T) {
 			}
 			conns = append(conns, conn)
 		}
+
 		synctest.Wait() // the server knows of them
 		began := time.Now()
 		stop()
@@ -361,6 +385,7 @@ func TestStopWithUnusedConnections(t *testing.T) {
 		if took := time.Since(began); took >= server.ShutdownGrace {
 			t.Errorf("stopping took %v", took)
 		}
+
 		for _, conn := range conns {
 			if _, err := conn.Read(make([]byte, 1)); err == nil {
 				t.Error("a connection is open still")

@@ -48,6 +48,7 @@ func newNetwork(t *testing.T) (*network, error) {
 	if _, err := exec.LookPath("nsenter"); err != nil {
 		return nil, err
 	}
+
 	t.Cleanup(n.remove)
 	return n, errors.Join(
 		ip("link", "add", n.prefix, "type", "bridge", "forward_delay", "0"),
@@ -71,6 +72,7 @@ func (n *network) host(name string) string {
 	n.t.Helper()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	space, address := n.space(name), fmt.Sprintf("%s%d", n.subnet, len(n.hosts)+1)
 	near, far := n.prefix+"-"+name, "eth0"
 	err := ip("netns", "add", space)
@@ -86,6 +88,7 @@ func (n *network) host(name string) string {
 			err = ip(args...)
 		}
 	}
+
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -108,9 +111,11 @@ func (n *network) join(from, to string) { n.set(from, to, false) }
 func (n *network) set(from, to string, cut bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if from == to || n.cuts[[2]string{from, to}] == cut {
 		return
 	}
+
 	n.cuts[[2]string{from, to}] = cut
 	args := []string{"-n", n.space(from), "neigh", "replace", n.hosts[to], "dev", "eth0", "lladdr", nobody, "nud", "permanent"}
 	if !cut {
@@ -139,6 +144,7 @@ func (n *network) heal() {
 		}
 	}
 	n.mu.Unlock()
+
 	for _, link := range cuts {
 		n.join(link[0], link[1])
 	}
@@ -158,6 +164,7 @@ func TestNetworkCuts(t *testing.T) {
 	if err != nil {
 		t.Skip("no network namespaces here: ", err)
 	}
+
 	a, b := n.host("a"), n.host("b")
 	reaches := func(from, to string) bool {
 		// A reply would take the opposite route, so the test sends one packet and the receiver reports it.
@@ -172,20 +179,24 @@ func TestNetworkCuts(t *testing.T) {
 		}
 		defer func() { _ = listener.Wait() }()
 		defer func() { _ = listener.Process.Kill() }()
+
 		said := make([]byte, 1)
 		if _, err := out.Read(said); err != nil { // it listens
 			t.Fatal(err)
 		}
+
 		sender := n.on(map[string]string{a: "a", b: "b"}[from], exec.Command(os.Args[0]))
 		sender.Env = append(os.Environ(), datagramEnv+"=>"+to+":4000")
 		if out, err := sender.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
+
 		heard := make(chan bool, 1)
 		go func() {
 			_, err := out.Read(said)
 			heard <- err == nil
 		}()
+
 		select {
 		case ok := <-heard:
 			return ok
@@ -193,6 +204,7 @@ func TestNetworkCuts(t *testing.T) {
 			return false
 		}
 	}
+
 	want := func(what string, ab, ba bool) {
 		t.Helper()
 		if got := reaches(a, b); got != ab {
@@ -238,11 +250,13 @@ func datagram(what string) error {
 		}
 		return errors.Join(err, conn.Close())
 	}
+
 	conn, err := net.ListenPacket("udp", what)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+
 	fmt.Print("L")
 	if _, _, err := conn.ReadFrom(make([]byte, 16)); err != nil {
 		return err

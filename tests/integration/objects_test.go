@@ -33,6 +33,7 @@ func (c *checker) object(key string, b []byte) {
 	if name != digits || path.Base(path.Dir(key)) != digits[:2] {
 		c.t.Errorf("%s has the digest %s (C16)", key, digits)
 	}
+
 	switch ext {
 	case "tar":
 		c.packs[key] = b
@@ -55,14 +56,17 @@ func (c *checker) lines(key string) (header map[string]any, rows []string) {
 	if err != nil {
 		c.t.Fatalf("there is no manifest or address object: %v", err)
 	}
+
 	lines := strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 	if err := json.Unmarshal([]byte(lines[0]), &header); err != nil {
 		c.t.Fatalf("%s: %v", key, err)
 	}
+
 	var base, packs []string
 	if of, ok := header["base"].(string); ok {
 		_, base = c.lines(of)
 	}
+
 	for _, line := range lines[1:] {
 		var object struct {
 			Pack string
@@ -80,6 +84,7 @@ func (c *checker) lines(key string) (header map[string]any, rows []string) {
 			rows = append(rows, line)
 		}
 	}
+
 	return header, rows
 }
 
@@ -96,6 +101,7 @@ func (m *members) digest() string {
 	slices.Sort(m.exts)
 	h := sha256.New()
 	io.WriteString(h, "hone/sample/1")
+
 	for _, ext := range m.exts {
 		for _, b := range [][]byte{[]byte(ext), m.of[ext]} {
 			var n [8]byte
@@ -118,6 +124,7 @@ func untar(b []byte) (samples []*members, err error) {
 		if err != nil {
 			return samples, err
 		}
+
 		key, ext, _ := strings.Cut(header.Name, ".")
 		content, err := io.ReadAll(in)
 		if err != nil {
@@ -126,6 +133,7 @@ func untar(b []byte) (samples []*members, err error) {
 		if len(samples) == 0 || samples[len(samples)-1].key != key {
 			samples = append(samples, &members{key: key, of: map[string][]byte{}})
 		}
+
 		m := samples[len(samples)-1]
 		if m.of[ext] != nil {
 			return samples, fmt.Errorf("%s is there twice", header.Name)
@@ -143,6 +151,7 @@ func (c *checker) readPack(key string, b []byte) {
 	if len(samples) == 0 || len(samples) > loop.MaxUnit {
 		c.t.Errorf("%s has %d samples", key, len(samples))
 	}
+
 	for _, m := range samples {
 		digest := m.digest()
 		c.places[digest] = append(c.places[digest], key+"/"+m.key)
@@ -159,6 +168,7 @@ func (c *checker) readManifest(key string, b []byte) (m manifest) {
 	if !lines.Scan() || json.Unmarshal(lines.Bytes(), &header) != nil || header.Hone != "manifest/1" {
 		c.t.Errorf("%s: %q is not a header", key, lines.Text())
 	}
+
 	m.name = header.Name
 	for lines.Scan() {
 		var row manifestRow
@@ -167,6 +177,7 @@ func (c *checker) readManifest(key string, b []byte) (m manifest) {
 		}
 		m.rows = append(m.rows, row)
 	}
+
 	if len(m.rows) != header.Rows {
 		c.t.Errorf("%s has %d rows, its header says %d", key, len(m.rows), header.Rows)
 	}
@@ -180,6 +191,7 @@ func (c *checker) readPart(key string, b []byte) part {
 		c.t.Fatalf("%s: %v", key, err)
 	}
 	defer reader.Close()
+
 	in, err := pqarrow.NewFileReader(reader, pqarrow.ArrowReadProperties{}, memory.DefaultAllocator)
 	if err != nil {
 		c.t.Fatalf("%s: %v", key, err)
@@ -189,6 +201,7 @@ func (c *checker) readPart(key string, b []byte) part {
 		c.t.Fatalf("%s: %v", key, err)
 	}
 	defer table.Release()
+
 	out := part{}
 	for i := range int(table.NumCols()) {
 		column := table.Column(i)
@@ -199,6 +212,7 @@ func (c *checker) readPart(key string, b []byte) part {
 					values = append(values, nil)
 					continue
 				}
+
 				switch a := chunk.(type) {
 				case *array.String:
 					values = append(values, strings.Clone(a.Value(row)))
@@ -219,5 +233,6 @@ func (c *checker) readPart(key string, b []byte) part {
 		}
 		out[column.Name()] = values
 	}
+
 	return out
 }

@@ -45,6 +45,7 @@ func readPage(t *testing.T, path string) page {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := page{path: path}
 	unchecked, fenced, answers := "", false, false
 	for i, line := range strings.Split(strings.TrimSpace(string(text)), "\n") {
@@ -74,6 +75,7 @@ func readPage(t *testing.T, path string) page {
 			answers = false
 		}
 	}
+
 	if fenced {
 		t.Errorf("%s: a block does not end", path)
 	}

@@ -23,6 +23,7 @@ func TestObjectsOutliveLossOfPower(t *testing.T) {
 	if err := powerloss.Supported(); err != nil {
 		t.Skip(err)
 	}
+
 	for _, plant := range []string{"", "forget a sync"} {
 		t.Run("planted: "+plant, func(t *testing.T) {
 			fault.Plant(plant)
@@ -46,20 +47,24 @@ func objectsLost(t *testing.T, random *rand.Rand) (lost int) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	at := filepath.Join(dir, "disk")
 	defer func() {
 		if err := disk.Unmount(); err != nil {
 			t.Error(err)
 		}
 	}()
+
 	with := func(do func(ctx context.Context, l *lake.Lake)) {
 		if err := disk.Mount(at); err != nil {
 			t.Fatal(err)
 		}
+
 		l, err := lake.Open(lake.Options{Dir: at})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		do(t.Context(), l)
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
@@ -68,6 +73,7 @@ func objectsLost(t *testing.T, random *rand.Rand) (lost int) {
 			t.Fatal(err)
 		}
 	}
+
 	var put []loop.Object
 	with(func(ctx context.Context, l *lake.Lake) {
 		for i := range 20 {
@@ -81,6 +87,7 @@ func objectsLost(t *testing.T, random *rand.Rand) (lost int) {
 			put = append(put, object)
 		}
 	})
+
 	torn := random
 	if random.IntN(2) == 0 {
 		torn = nil
@@ -88,6 +95,7 @@ func objectsLost(t *testing.T, random *rand.Rand) (lost int) {
 	if _, err := disk.Lose(torn); err != nil {
 		t.Fatal(err)
 	}
+
 	with(func(ctx context.Context, l *lake.Lake) {
 		for _, object := range put {
 			if b, err := l.ReadRange(ctx, object.Key, 0, object.Bytes); err != nil || sha256.Sum256(b) != object.Digest {

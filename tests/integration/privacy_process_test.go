@@ -27,6 +27,7 @@ func (s signals) importImages(from string, first, end int, name, flags string, a
 		noError(s.t, err)
 		digests = append(digests, row.Digest)
 	}
+
 	for sample, err := range s.client.Samples(s.ctx, digests[first:end]) {
 		noError(s.t, err)
 		picture, err := png.Decode(bytes.NewReader(sample.Members[0].Bytes))
@@ -113,12 +114,14 @@ func TestAlignmentReport(t *testing.T) {
 			img.Pix[i] = v - v/3
 		}
 	})
+
 	s.expect("policy pin p --where light=low --share 50% --reason night", 0)
 	for reference, differs := range map[string]bool{"real": false, "darker": true} {
 		name := "like-" + reference
 		if code, out := s.create(name, "policy: p, samples: 300, gates: [{alignment: {reference: "+reference+"}}]"); code != 0 {
 			t.Fatal(out)
 		}
+
 		s.await("the dataset", func() bool { _, err := s.client.Dataset(s.ctx, name, 1); return err == nil })
 		s.holds("avg((light = 'low')::INT) > 0.5 FROM shapes.samples WHERE campaign = '%s'", name)
 		var numbers report.Numbers

@@ -53,6 +53,7 @@ func newTeam(g *guarded, prefix, owner, visibility string) *team {
 	if _, err := api.NewWithToken("", x.token).PutSpace(g.ctx, []byte(x.space(visibility))); err != nil {
 		g.t.Fatal(err)
 	}
+
 	g.wants(200, g.client.Token, "POST /v1/budgets", fmt.Sprintf(`{"owner":%q,"limit_micros":77000000,"currency":"USD","per":"month","gpu_hour":1}`, owner))
 	post("/v1/policies", `{"name":"~policy","strategy":"uniform"}`)
 	const campaign = `{"name":"~%s","space":"~space","policy":"~policy","generator":%q,"samples":8,"rounds":%d,"learn_from":[{"model_line":"~net"}]%s}`
@@ -109,6 +110,7 @@ func findsNothing(g *guarded, outsider string, private, public *team) {
 				break
 			}
 		}
+
 		if response.StatusCode == http.StatusInternalServerError {
 			g.t.Errorf("%s: %s", request, text)
 		}
@@ -199,6 +201,7 @@ func flown(g *guarded, token, query string) string {
 	client, err := flightsql.NewClient(g.flight, nil, nil, grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{RootCAs: roots})))
 	noError(g.t, err)
 	defer client.Close()
+
 	ctx := metadata.AppendToOutgoingContext(g.ctx, "authorization", "Bearer "+token)
 	var text strings.Builder
 	read := func(info *flight.FlightInfo, err error) {

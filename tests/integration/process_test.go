@@ -34,16 +34,19 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(cli.Main())
 	}
+
 	for variable, play := range roles {
 		if text := os.Getenv(variable); text != "" {
 			os.Exit(play(text))
 		}
 	}
+
 	// Tests with processes mostly wait for them.
 	flag.Parse()
 	if !slices.ContainsFunc(os.Args, func(a string) bool { return strings.Contains(a, "test.parallel") }) {
 		_ = flag.Set("test.parallel", "6")
 	}
+
 	code := m.Run()
 	if link.dir != "" {
 		_ = os.RemoveAll(link.dir)
@@ -77,6 +80,7 @@ func honeBinary(t *testing.T) string {
 		}
 		link.err = err
 	})
+
 	if link.err != nil {
 		t.Fatal(link.err)
 	}
@@ -103,6 +107,7 @@ func launch(t *testing.T, dir, name string, cmd *exec.Cmd, told func(line string
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &process{name: name, cmd: cmd, done: make(chan struct{})}
 	log := &lineWriter{to: file, told: func(line string) {
 		// A killed process cannot report a failure by its exit code.
@@ -117,6 +122,7 @@ func launch(t *testing.T, dir, name string, cmd *exec.Cmd, told func(line string
 	if err := cmd.Start(); err != nil {
 		t.Fatalf("start %s: %v", name, err)
 	}
+
 	go func() {
 		_ = cmd.Wait() // the code says it
 		p.code = cmd.ProcessState.ExitCode()
@@ -170,6 +176,7 @@ type lineWriter struct {
 func (w *lineWriter) Write(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.rest = append(w.rest, b...)
 	for {
 		line, rest, whole := bytes.Cut(w.rest, []byte("\n"))
@@ -233,6 +240,7 @@ func crewOf(t *testing.T, ctx context.Context, server string) *crew {
 			t.Fatal(err)
 		}
 	}
+
 	c := &crew{t: t, ctx: ctx, dir: dir, server: server, client: api.New(server),
 		commands: map[string]func() *exec.Cmd{}, up: map[string]*process{}, mourned: map[string]bool{}}
 	t.Cleanup(func() {
@@ -257,6 +265,7 @@ func freeAddress(t *testing.T) string {
 			return address
 		}
 	}
+
 	t.Fatal("there is no free port")
 	return ""
 }
@@ -286,6 +295,7 @@ func (c *crew) start(names ...string) {
 		})
 		c.up[name] = p
 		c.mu.Unlock()
+
 		go func() {
 			<-p.done
 			c.mu.Lock()
@@ -315,6 +325,7 @@ func (c *crew) await(what string, holds func() bool) {
 	c.t.Helper()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
+
 	for !holds() {
 		c.check()
 		select {
@@ -358,6 +369,7 @@ func (c *crew) put(space []byte, policy, campaigns []string) {
 		_, e := c.client.PutPolicy(c.ctx, []byte(document), api.Because{})
 		err = errors.Join(err, e)
 	}
+
 	for _, document := range campaigns {
 		_, e := c.client.CreateCampaign(c.ctx, []byte(document))
 		err = errors.Join(err, e)

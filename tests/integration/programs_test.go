@@ -199,10 +199,12 @@ func TestGeneratorAndGateCheck(t *testing.T) {
 			t.Errorf("%q ends with %d:\n%s", args, code, out)
 		}
 	}
+
 	code, out, errs := hone(t, "", "generator", "check", "echo", "Loading  model", "--output", "table")
 	if code != cmdutil.ExitFailure || !strings.Contains(out, "FAIL") || !strings.Contains(out, "Loading  model") || !strings.Contains(errs, "1 of 1 checks failed") {
 		t.Errorf("what prints garbage: %d\n%s%s", code, out, errs)
 	}
+
 	for _, c := range []struct {
 		says string
 		args []string

@@ -60,11 +60,13 @@ func TestProvenanceOutlastsRevocation(t *testing.T) {
 	s.expect("review c r1-t0-i1-a0 --verdict reject --reason blurred", 0)
 	s.expect("sample erase "+digests[2]+" --reason requested --yes", 0)
 	s.expect("sample why "+digests[1], 0, want.Generator, want.Gates)
+
 	for _, name := range []string{"c", "mix"} {
 		p, err := s.client.Provenance(s.ctx, name, 1, false)
 		if err != nil || !slices.Equal(p.Made, []api.MadeCount{{MadeBy: want, Samples: 6}}) {
 			t.Errorf("%s@1: %+v, %v", name, p.Made, err)
 		}
+
 		_, rows, err := s.client.Rows(s.ctx, name, 1, 0)
 		noError(t, err)
 		for row, err := range rows {
@@ -103,6 +105,7 @@ func cocoObjects(t *testing.T, path string) (objects []string, ids map[string]in
 			Name string
 		}
 	}
+
 	text, err := os.ReadFile(path)
 	if err == nil {
 		err = json.Unmarshal(text, &file)
@@ -110,10 +113,12 @@ func cocoObjects(t *testing.T, path string) (objects []string, ids map[string]in
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	names, ids := map[int]string{}, map[string]int{}
 	for _, c := range file.Categories {
 		names[c.ID], ids[c.Name] = c.Name, c.ID
 	}
+
 	for _, a := range file.Annotations {
 		numbers := slices.Concat(a.BBox, a.Keypoints)
 		for i := range numbers {
@@ -121,6 +126,7 @@ func cocoObjects(t *testing.T, path string) (objects []string, ids map[string]in
 		}
 		objects = append(objects, fmt.Sprint(names[a.Category], numbers))
 	}
+
 	slices.Sort(objects)
 	return objects, ids
 }
@@ -141,6 +147,7 @@ func TestLabelsRoundTrip(t *testing.T) {
 			}
 			categories = append(categories, category)
 		}
+
 		for i := range 6 {
 			w, h, name := 20+rng.IntN(200), 20+rng.IntN(200), fmt.Sprintf("%d.png", i)
 			var encoded bytes.Buffer
@@ -150,6 +157,7 @@ func TestLabelsRoundTrip(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, name), encoded.Bytes(), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			images = append(images, object{"id": i, "file_name": `export\` + name, "width": w, "height": h})
 			for range i % 4 {
 				x, y := rng.IntN(w-10), rng.IntN(h-10)
@@ -160,10 +168,12 @@ func TestLabelsRoundTrip(t *testing.T) {
 				annotations = append(annotations, a)
 			}
 		}
+
 		text, _ := json.Marshal(object{"images": images, "annotations": annotations, "categories": categories})
 		if err := os.WriteFile(filepath.Join(dir, "_annotations.coco.json"), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		want, _ := cocoObjects(t, filepath.Join(dir, "_annotations.coco.json"))
 		for step, format := range []string{"coco", "yolo", "yolo", "coco"} {
 			name, to := fmt.Sprintf("set-%d-%d", seed, step), filepath.Join(t.TempDir(), format)
@@ -172,10 +182,12 @@ func TestLabelsRoundTrip(t *testing.T) {
 			if dir = to; format != "coco" {
 				continue
 			}
+
 			got, ids := cocoObjects(t, filepath.Join(to, "annotations.json"))
 			if !slices.Equal(got, want) {
 				t.Fatalf("seed %d, step %d:\n%q, want\n%q", seed, step, got, want)
 			}
+
 			for class, id := range ids {
 				if before, ok := numbers[class]; ok && before != id {
 					t.Errorf("class %s was %d, and is %d in %s", class, before, id, name)

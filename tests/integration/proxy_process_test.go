@@ -25,17 +25,20 @@ func (c *crew) nginx(token string, servers []string) (asPage, byDefault string) 
 	if err := installed.Run(); err != nil {
 		t.Skip("there is no nginx; .ci/tool nginx -v installs it")
 	}
+
 	var text string
 	for _, b := range readPage(t, "docs/behind-a-proxy.md").blocks {
 		if b.file() == "nginx.conf" {
 			text = strings.Join(b.lines, "\n")
 		}
 	}
+
 	asPage, byDefault = freeAddress(t), freeAddress(t)
 	own := "http {\n"
 	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		own += fmt.Sprintf("%s_temp_path %s;\n", kind, filepath.Join(dir, kind))
 	}
+
 	own += fmt.Sprintf("access_log off; server { listen %s; if ($http_authorization != \"Bearer %s\") { return 401; } location / { proxy_pass http://hone; proxy_set_header Host $host; } }\n", byDefault, token)
 	for old, now := range map[string]string{"http {\n": own, "127.0.0.1:8080": asPage, "127.0.0.1:7070": servers[0], "127.0.0.1:7080": servers[1], "127.0.0.1:7090": servers[2]} {
 		if strings.Count(text, old) != 1 {
@@ -43,10 +46,12 @@ func (c *crew) nginx(token string, servers []string) (asPage, byDefault string) 
 		}
 		text = strings.Replace(text, old, now, 1)
 	}
+
 	file := filepath.Join(dir, "nginx.conf")
 	if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	p := launch(t, dir, "nginx", exec.Command("../../.ci/tool", "nginx", "-p", dir, "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid nginx.pid;"), nil)
 	c.await("nginx", func() bool {
 		if !p.alive() {

@@ -74,10 +74,12 @@ func newRack(t *testing.T, ctx context.Context) *rack {
 		r.without = append(r.without, fmt.Sprintf("the network, which takes network namespaces: %v", err))
 		r.net = nil
 	}
+
 	power := powerloss.Supported()
 	if power != nil {
 		r.without = append(r.without, power.Error())
 	}
+
 	var servers []string
 	for i := range 3 {
 		n := &node{name: fmt.Sprintf("n%d", i+1), founder: i == 0, host: fmt.Sprintf("127.0.0.%d", i+11)}
@@ -89,6 +91,7 @@ func newRack(t *testing.T, ctx context.Context) *rack {
 		servers = append(servers, n.client.Servers.String())
 		r.nodes = append(r.nodes, n)
 	}
+
 	r.crew = crewOf(t, ctx, strings.Join(servers, ","))
 	r.client.Patience = time.Minute
 	for _, n := range r.nodes {
@@ -97,6 +100,7 @@ func newRack(t *testing.T, ctx context.Context) *rack {
 		n.disk = r.disk(n.name, power == nil, diskBytes)
 		r.commands[n.name] = func() *exec.Cmd { return r.serve(n) }
 	}
+
 	r.lake = r.disk("lake", power == nil, 0)
 	return r
 }
@@ -111,6 +115,7 @@ func (r *rack) disk(name string, power bool, size int64) *disk {
 		}
 		return d
 	}
+
 	err := os.MkdirAll(d.store, 0o755)
 	if err == nil && size > 0 {
 		err = syscall.Mount("tmpfs", d.store, "tmpfs", 0, fmt.Sprintf("size=%d", size))
@@ -125,6 +130,7 @@ func (r *rack) disk(name string, power bool, size int64) *disk {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+
 	r.t.Cleanup(func() {
 		if err := d.power.Unmount(); err != nil {
 			r.t.Error(err)
@@ -167,9 +173,11 @@ func (r *rack) serve(n *node) *exec.Cmd {
 			}
 		}
 	}
+
 	cmd := r.program(n.name, n.name, args...)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	cmd.Env = append(cmd.Env, "HONE_NUMBERS="+numbers, "HONE_CLOCK="+n.clock, "HONE_FAULT="+n.fault)
 	n.fault = ""
 	return cmd
@@ -226,6 +234,7 @@ func (r *rack) leader() (n *node, ok bool) {
 func (n *node) about(ctx context.Context) (about api.Node, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.host+":"+httpPort+"/v1/node", nil)
 	if err != nil {
 		return about, err
@@ -266,6 +275,7 @@ func (r *rack) lose(random *rand.Rand, disks ...*disk) (lost powerloss.Loss) {
 			lost.Names += loss.Names
 			lost.Bytes += loss.Bytes
 		}
+
 		if err == nil {
 			err = d.power.Mount(d.at)
 		}
@@ -273,6 +283,7 @@ func (r *rack) lose(random *rand.Rand, disks ...*disk) (lost powerloss.Loss) {
 			r.t.Fatal(err)
 		}
 	}
+
 	return lost
 }
 

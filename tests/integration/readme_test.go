@@ -38,6 +38,7 @@ func newReader(t *testing.T) *reader {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("python3 is not installed")
 	}
+
 	binary, address := honeBinary(t), freeAddress(t)
 	r := &reader{t: t, dir: t.TempDir(), url: "http://" + address, answers: map[string]echoed{}, servers: map[string]*process{},
 		here: strings.NewReplacer("127.0.0.1:7070", address, "localhost:7070", address, "127.0.0.1:7080", freeAddress(t), "127.0.0.1:7090", freeAddress(t))}
@@ -87,11 +88,13 @@ func (r *reader) types(path, line string) string {
 		return before.text
 	}
 	defer func() { r.t.Logf("%s: $ %s\n%s", path, line, r.answers[key].text) }()
+
 	words := strings.Fields(line)
 	if _, err := exec.LookPath("curl"); err != nil && words[0] == "curl" {
 		r.answers[key] = echoed{path, noCurl}
 		return noCurl
 	}
+
 	switch {
 	case words[0] == "cd":
 		r.dir = filepath.Join(r.dir, words[1])
@@ -105,7 +108,9 @@ func (r *reader) types(path, line string) string {
 		r.answers[key] = echoed{path, "in a terminal of its own"}
 		return ""
 	}
+
 	r.settled()
+
 	// A pipe or a redirection is the shell's affair.
 	c := r.command(line)
 	var out bytes.Buffer
@@ -114,6 +119,7 @@ func (r *reader) types(path, line string) string {
 	if err := c.Run(); err != nil {
 		r.t.Fatalf("%s: $ %s\n%v\n%s", path, line, err, &out)
 	}
+
 	r.answers[key] = echoed{path, out.String()}
 	if line == "hone init task" {
 		r.shorten(filepath.Join(r.dir, "task", "campaign.yaml"))
@@ -129,17 +135,20 @@ func (r *reader) serves(line string, words []string) {
 	if i := slices.Index(words, "--node"); i > 0 {
 		name = words[i+1]
 	}
+
 	if before := r.servers[name]; before != nil {
 		if err := before.cmd.Process.Signal(os.Interrupt); err != nil {
 			r.t.Fatal(err)
 		}
 		<-before.done
 	}
+
 	r.servers[name] = launch(r.t, r.t.TempDir(), "serve", r.command("exec "+line), nil)
 	if slices.Contains(words, "--join") {
 		r.joined++
 		return
 	}
+
 	client := api.New(r.url)
 	client.Patience = time.Hour
 	if _, err := client.Status(patient(r.t)); err != nil {
@@ -164,11 +173,13 @@ func (r *reader) leader(voters int) string {
 	ctx := patient(r.t)
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
+
 	for ; ctx.Err() == nil; <-tick.C {
 		cluster, err := client.Cluster(ctx)
 		if err != nil {
 			r.t.Fatal(err)
 		}
+
 		well := 0
 		for _, m := range cluster.Members {
 			if m.Healthy && (m.Role == "leader" || m.Role == "voter") {
@@ -179,6 +190,7 @@ func (r *reader) leader(voters int) string {
 			return cluster.Leader
 		}
 	}
+
 	r.t.Fatalf("in vain: %d healthy nodes", voters)
 	return ""
 }
@@ -190,6 +202,7 @@ func (r *reader) shorten(campaign string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+
 	for whole, less := range map[string]string{"samples: 900 ": "samples: 600 "} {
 		if !bytes.Contains(text, []byte(whole)) {
 			r.t.Fatalf("%s has no %q", campaign, whole)
@@ -224,12 +237,14 @@ func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs servers, workers and a training job in Python")
 	}
+
 	t.Parallel()
 	pages := documentation(t)
 	for _, first := range pages {
 		if first.needsSetup || first.path == clusterPage || len(first.commands()) == 0 {
 			continue
 		}
+
 		t.Run(filepath.Base(first.path), func(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
@@ -237,6 +252,7 @@ func TestPages(t *testing.T) {
 			if first.path != setupPage {
 				return
 			}
+
 			project := r.dir
 			for _, next := range pages {
 				if next.needsSetup {
@@ -244,6 +260,7 @@ func TestPages(t *testing.T) {
 					r.reads(next)
 				}
 			}
+
 			// The starter's README contains the setup's commands, which are not run again. It comes last, so
 			// that no guide can depend on it.
 			r.dir = project
@@ -257,6 +274,7 @@ func TestOperations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs three servers and a worker")
 	}
+
 	t.Parallel()
 	r := newReader(t)
 	r.reads(readPage(t, clusterPage))
@@ -274,6 +292,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 	if len(first) != 2 || !strings.HasSuffix(first[0], "hone run examples/handwriting --seeds 7") {
 		t.Errorf("README.md must open with two commands, of which the first ends with a verdict: %q", first)
 	}
+
 	for command, run := range map[string]struct{ by, as string }{
 		"pip install . -r examples/handwriting/requirements.txt": {".ci/install", `(?m)^"\$\{pip\[@\]\}" wheel .* \.$`},
 		"hone run examples/handwriting":                          {".ci/install", `(?m)^verdict wheel 7 better hone$`},
@@ -290,6 +309,7 @@ func TestReadmeCommandsAreRun(t *testing.T) {
 			t.Errorf("%s does not run %q", run.by, command)
 		}
 	}
+
 	script, err := os.ReadFile("../../.ci/run")
 	if err != nil || !regexp.MustCompile(`(?m)^stage_install\(\) .* \.ci/install;`).Match(script) {
 		t.Errorf(".ci/run does not run .ci/install (%v)", err)

@@ -16,11 +16,13 @@ func records(t faults, dir, place string, each func(index uint64, b []byte)) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range files {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		const head = 16
 		for len(b) >= head {
 			length := int(binary.BigEndian.Uint32(b[8:]))
@@ -50,6 +52,7 @@ func applied(t faults, dir string) *history {
 		entries[index] = string(b)
 		last = max(last, index)
 	})
+
 	h := newHistory(t)
 	for i := range last + 1 {
 		if b, ok := entries[i]; ok { // what is not a command of ours is none here

@@ -23,6 +23,7 @@ func TestCLIPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got, err := os.ReadFile(page); err != nil || string(got) != want {
 		t.Errorf("docs/cli.md is outdated (%v). Regenerate it and review the diff:\n\tgo test -tags duckdb_arrow ./tests/integration -run TestCLIPage -update", err)
 	}
@@ -96,6 +97,7 @@ func cliPage() string {
 		"This page lists every command and flag of `hone`. `hone help COMMAND` prints the same text.\n" +
 		"See [commands.md](commands.md) for output formats, exit codes and other conventions.\n\n" +
 		"| group | command | summary |\n| --- | --- | --- |\n")
+
 	for _, g := range honecli.CommandGroups() {
 		title := g.Title
 		for _, c := range g.Commands {
@@ -103,9 +105,11 @@ func cliPage() string {
 			title = ""
 		}
 	}
+
 	b.WriteString("\n## Global flags\n\nThese flags may appear anywhere on the command line. " +
 		"`--server` and `--stale` apply only to commands that contact a server.\n")
 	writeFlagTable(&b, honecli.CommonFlags())
+
 	for _, g := range honecli.CommandGroups() {
 		fmt.Fprintf(&b, "\n## %s\n", g.Title)
 		for _, c := range g.Commands {
@@ -119,11 +123,13 @@ func writeCommandReference(b *strings.Builder, heading, parent string, c *cli.Co
 	if c.Hidden || isAlias(c) {
 		return
 	}
+
 	path := parent + " " + c.Name
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", heading, path, markdown(strings.ToUpper(c.Usage[:1])+c.Usage[1:]))
 	if len(c.Subcommands) == 0 {
 		fmt.Fprintf(b, "\nUsage: `%s`\n", strings.TrimSpace(path+" [flags] "+c.ArgsUsage))
 	}
+
 	writeDescription(b, c.Description)
 	writeFlagTable(b, slices.DeleteFunc(slices.Clone(c.Flags), func(f cli.Flag) bool {
 		_, global := honecli.LookupFlag(honecli.CommonFlags(), f.Names()[0])
@@ -147,6 +153,7 @@ func writeDescription(b *strings.Builder, text string) {
 				prose += markdown(line)
 			}
 		}
+
 		if prose != "" {
 			b.WriteString("\n" + prose)
 		}
@@ -163,17 +170,20 @@ func writeFlagTable(b *strings.Builder, flags []cli.Flag) {
 	if len(flags) == 0 {
 		return
 	}
+
 	b.WriteString("\n| flag | description |\n| --- | --- |\n")
 	for _, f := range flags {
 		if b, ok := f.(*cli.BoolFlag); ok {
 			b.DisableDefaultText = true
 		}
+
 		names, description, _ := strings.Cut(f.String(), "\t")
 		names, _, _ = strings.Cut(names, " [ ") // the library repeats the names of a repeatable flag
 		names = strings.Join(slices.DeleteFunc(strings.Split(names, ", "), func(name string) bool {
 			alias, _, _ := strings.Cut(name, " ")
 			return strings.HasPrefix(alias, "--") && alias != "--"+f.Names()[0]
 		}), ", ")
+
 		// The page must not depend on the machine that generates it.
 		if s, ok := f.(*cli.StringFlag); ok && s.Name == "name" && s.Value != "" {
 			description = defaultNote.ReplaceAllString(description, " (default: the hostname)")

@@ -56,6 +56,7 @@ func offered() (lines []string) {
 			}
 		}
 	}
+
 	var walk func(path string, all []*cli.Command)
 	walk = func(path string, all []*cli.Command) {
 		for _, c := range all {
@@ -64,6 +65,7 @@ func offered() (lines []string) {
 			walk(here, c.Subcommands)
 		}
 	}
+
 	app := honecli.NewApp(nil, io.Discard, io.Discard)
 	add("", app.Flags)
 	walk("", app.Commands)
@@ -77,6 +79,7 @@ func TestReleasedFlags(t *testing.T) {
 	if len(promised) < 500 {
 		t.Fatalf("only %d lines are promised", len(promised))
 	}
+
 	for _, line := range promised {
 		command, rest, _ := strings.Cut(line, "\t")
 		name, kind, _ := strings.Cut(rest, "\t")
@@ -85,6 +88,7 @@ func TestReleasedFlags(t *testing.T) {
 				"hide it from the help (Hidden: true), and have it do its work and say on stderr what to type instead", command, err)
 		}
 	}
+
 	if *release && !t.Failed() {
 		all := slices.Compact(slices.Sorted(slices.Values(append(offered(), promised...))))
 		if err := os.WriteFile(filepath.Join(promises, "flags.tsv"), []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
@@ -105,6 +109,7 @@ func stillParses(command, name, kind string) error {
 		}
 		level, flags = c.Subcommands, c.Flags
 	}
+
 	if name == "" {
 		return nil
 	}
@@ -112,11 +117,13 @@ func stillParses(command, name, kind string) error {
 	if i < 0 {
 		return fmt.Errorf("--%s is gone", name)
 	}
+
 	set := flag.NewFlagSet(command, flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	if err := flags[i].Apply(set); err != nil {
 		return err
 	}
+
 	line := []string{"--" + name, values[kind], "argument"}
 	if kind == "bool" {
 		line = slices.Delete(line, 1, 2)

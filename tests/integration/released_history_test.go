@@ -23,6 +23,7 @@ func TestReleasedHistory(t *testing.T) {
 	if !*release {
 		t.Skip("writes what a release keeps, and is run by `just release`")
 	}
+
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)
 	c.trainer("job", "first", 2, false)
@@ -31,6 +32,7 @@ func TestReleasedHistory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	live := exec.CommandContext(c.ctx, "/bin/sh", filepath.Join(history, "history.sh"))
 	live.Dir = t.TempDir()
 	live.Env = append(os.Environ(), "PATH="+filepath.Dir(honeBinary(t))+string(os.PathListSeparator)+os.Getenv("PATH"),
@@ -38,9 +40,11 @@ func TestReleasedHistory(t *testing.T) {
 	if out, err := live.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+
 	for _, name := range []string{"w1", "job", "server"} {
 		c.stop(name)
 	}
+
 	// The responses are recorded without workers, because the test that opens the data has none either.
 	c.start("server")
 	questions, err := os.ReadFile(filepath.Join(history, "questions.txt"))
@@ -50,12 +54,14 @@ func TestReleasedHistory(t *testing.T) {
 	if _, err := c.client.Status(c.ctx); err != nil {
 		t.Fatal(err)
 	}
+
 	var answers bytes.Buffer
 	for line := range strings.Lines(string(questions)) {
 		words := strings.Fields(line)
 		if query, ok := strings.CutPrefix(line, "sql "); ok {
 			words = []string{"sql", strings.TrimSpace(query)}
 		}
+
 		got, err := ask(c.ctx, c.server, words)
 		if err != nil {
 			t.Fatal(err)
@@ -66,14 +72,17 @@ func TestReleasedHistory(t *testing.T) {
 		}
 		answers.Write(append(text, '\n'))
 	}
+
 	if err := os.WriteFile(c.data("answers.ndjson"), answers.Bytes(), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(t, 0, "wrote", "cluster", "snapshot", "--to", c.data("snapshot"), "--server", c.server)
 	c.stop("server")
 	if err := os.Rename(c.data("server"), c.data("data")); err != nil {
 		t.Fatal(err)
 	}
+
 	// The commit is part of the name, so that an earlier release with the same encoding version keeps its archive.
 	commit, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()
 	if err != nil {
@@ -92,12 +101,14 @@ func pack(archive, dir string, names ...string) error {
 	if err != nil {
 		return err
 	}
+
 	files := tar.NewWriter(packed)
 	for _, name := range names {
 		err := filepath.WalkDir(filepath.Join(dir, name), func(path string, entry os.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
+
 			// Analysts query a copy of the view.
 			if strings.HasPrefix(entry.Name(), "_copy") {
 				return nil
@@ -106,6 +117,7 @@ func pack(archive, dir string, names ...string) error {
 			if err != nil {
 				return err
 			}
+
 			h, err := tar.FileInfoHeader(info, "")
 			if err != nil {
 				return err
@@ -116,6 +128,7 @@ func pack(archive, dir string, names ...string) error {
 			if err := files.WriteHeader(h); err != nil || entry.IsDir() {
 				return err
 			}
+
 			file, err := os.Open(path)
 			if err != nil {
 				return err
@@ -128,6 +141,7 @@ func pack(archive, dir string, names ...string) error {
 			return err
 		}
 	}
+
 	if err := files.Close(); err != nil {
 		return err
 	}

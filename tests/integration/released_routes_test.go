@@ -18,12 +18,14 @@ func TestReleasedRoutes(t *testing.T) {
 	const program = "../../.ci/tool"
 	installed := exec.Command(program, "oasdiff", "--version")
 	installed.Env = append(os.Environ(), "HONE_INSTALLED_ONLY=1")
+
 	if out, err := installed.CombinedOutput(); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		t.Skipf("OpenAPI documents are compared by oasdiff: %s", out)
 	}
+
 	promised, err := gzip.NewReader(bytes.NewReader(released.Routes))
 	if err != nil {
 		t.Fatal(err)
@@ -32,16 +34,19 @@ func TestReleasedRoutes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	before, now := filepath.Join(t.TempDir(), "released.json"), openAPI(t)
 	if err := os.WriteFile(before, text, 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	compare := exec.CommandContext(t.Context(), program, "oasdiff", "breaking", "--fail-on", "ERR", "--color", "never", before, "-")
 	compare.Stdin = bytes.NewReader(now)
 	if out, err := compare.CombinedOutput(); err != nil {
 		t.Fatalf("programs that were written for a release fail at this build: keep what is gone, mark it as deprecated, "+
 			"and say in its description what replaces it (%v)\n%s", err, out)
 	}
+
 	if *release {
 		var packed bytes.Buffer
 		w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)

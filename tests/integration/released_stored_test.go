@@ -32,6 +32,7 @@ func TestReleasedData(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
+
 	archives, err := released.Stored.ReadDir("testdata/stored")
 	if err != nil {
 		t.Fatal(err)
@@ -41,6 +42,7 @@ func TestReleasedData(t *testing.T) {
 		t.Errorf("nobody will notice when data of encoding version %d can no longer be opened: `just release` writes some into tests/released/testdata/stored",
 			state.LatestVersion)
 	}
+
 	for _, a := range archives {
 		t.Run(a.Name(), func(t *testing.T) {
 			t.Parallel()
@@ -49,6 +51,7 @@ func TestReleasedData(t *testing.T) {
 			if err := os.Rename(c.data("data"), c.data("server")); err != nil {
 				t.Fatal(err)
 			}
+
 			c.start("server")
 			c.answersAsRecorded("the directory")
 			c.stop("server")
@@ -79,11 +82,13 @@ func (c *crew) answersAsRecorded(of string) {
 	if _, err := c.client.Status(c.ctx); err != nil { // waits until it serves
 		c.t.Fatalf("%s does not open: %v", of, err)
 	}
+
 	for line := range bytes.Lines(text) {
 		var r answer
 		if err := exactly(line, &r); err != nil {
 			c.t.Fatal(err)
 		}
+
 		got, err := ask(c.ctx, c.server, r.Ask)
 		if err != nil {
 			c.t.Errorf("%s: %v", of, err)
@@ -93,6 +98,7 @@ func (c *crew) answersAsRecorded(of string) {
 			c.t.Errorf("%s: hone %s: %s", of, strings.Join(r.Ask, " "), d)
 		}
 	}
+
 	if c.t.Failed() {
 		c.t.Error("Whoever upgrades loses what is gone here: have this build read what the older one wrote, or migrate it when it is opened. " +
 			"Where the old answer was wrong, replace it in the archive's answers.ndjson")
@@ -150,6 +156,7 @@ func differences(old, new any, at string) (out []string) {
 			return nil
 		}
 	}
+
 	return []string{fmt.Sprintf("%s is %.300s, and was %.300s", at, asJSON(new), asJSON(old))}
 }
 
@@ -193,16 +200,19 @@ func unpack(t *testing.T, archive, dir string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	packed, err := zstd.NewReader(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer packed.Close()
+
 	for files := tar.NewReader(packed); ; {
 		h, err := files.Next()
 		if err == io.EOF {
 			return
 		}
+
 		if err == nil && h.Typeflag == tar.TypeDir {
 			err = os.MkdirAll(filepath.Join(dir, h.Name), 0o700)
 		} else if err == nil {
@@ -220,6 +230,7 @@ func writeSparse(path string, from io.Reader, size int64) error {
 		return err
 	}
 	defer to.Close()
+
 	block, empty := make([]byte, 64<<10), make([]byte, 64<<10)
 	for at := int64(0); at < size; {
 		n, err := io.ReadFull(from, block[:min(int64(len(block)), size-at)])

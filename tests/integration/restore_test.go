@@ -22,6 +22,7 @@ func TestRestore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.start("server")
@@ -30,26 +31,32 @@ func TestRestore(t *testing.T) {
 		strings.NewReader(`{"example":"e","scenario":{"light":"low"},"correct":true,"origin":"real"}`)); err != nil {
 		t.Fatal(err)
 	}
+
 	saved, lake := c.data("saved"), c.data("server/lake")
+
 	// A user who forgot --join can add it: the failed start leaves no state behind.
 	refused(t, cmdutil.ExitConflict, "join that cluster with --join", "serve", "--data", c.data("second"), "--lake", lake, "--listen", "127.0.0.1:0")
 	if _, err := os.Stat(filepath.Join(c.data("second"), "raft")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%v", err)
 	}
+
 	refused(t, 0, "wrote "+saved, "cluster", "snapshot", "--to", saved, "--server", c.server)
 	restore := []string{"cluster", "restore", saved, "--data", c.data("restored"), "--lake"}
 	refused(t, cmdutil.ExitConflict, "is still running", append(restore, lake)...)
 	if _, err := c.client.PutPolicy(c.ctx, []byte(eagerPolicy), api.Because{}); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(t, cmdutil.ExitConflict, "in use", "cluster", "snapshot", "--data", c.data("server"), "--to", saved)
 	c.kill("server")
+
 	// The dead node's last state is on its disk.
 	refused(t, cmdutil.ExitNotFound, "no node", "cluster", "snapshot", "--data", c.data("nowhere"), "--to", saved)
 	stranger := c.data("stranger")
 	if err := errors.Join(os.MkdirAll(filepath.Join(stranger, "raft", "log"), 0o755), os.WriteFile(filepath.Join(stranger, "raft", "cluster"), []byte("of-others joined\n"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(t, cmdutil.ExitNotFound, "has heard nothing", "cluster", "snapshot", "--data", stranger, "--to", saved)
 	refused(t, 0, "of a log that ends with term", "cluster", "snapshot", "--data", c.data("server"), "--to", saved)
 	refused(t, cmdutil.ExitConflict, "check that the volume is mounted", "serve", "--data", c.data("server"), "--lake", c.data("unmounted"), "--listen", "127.0.0.1:0")
@@ -57,15 +64,18 @@ func TestRestore(t *testing.T) {
 	if _, err := os.Stat(c.data("nowhere")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a mistyped name made a lake: %v", err)
 	}
+
 	refused(t, cmdutil.ExitConflict, "--lake", append(restore, t.TempDir())...)
 	parts, away := filepath.Join(lake, "parts"), c.data("parts")
 	if err := os.Rename(parts, away); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(t, cmdutil.ExitConflict, "the lake no longer has parts/", append(restore, lake)...)
 	if err := os.Rename(away, parts); err != nil {
 		t.Fatal(err)
 	}
+
 	refused(t, 0, "created node n1", append(restore, lake)...)
 	address := freeAddress(t)
 	c.commands["restored"] = func() *exec.Cmd {
@@ -79,6 +89,7 @@ func TestRestore(t *testing.T) {
 	if _, err := c.client.ShowPolicy(c.ctx, "eager", 1); err != nil {
 		t.Errorf("what came after the first snapshot: %v", err)
 	}
+
 	refused(t, cmdutil.ExitConflict, "it is the lake of cluster", "serve", "--data", c.data("server"), "--listen", "127.0.0.1:0")
 	c.check()
 }

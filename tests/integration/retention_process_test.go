@@ -42,6 +42,7 @@ func filesWith(t *testing.T, text string, dirs ...string) (found []string) {
 			return nil
 		}))
 	}
+
 	return found
 }
 
@@ -71,12 +72,14 @@ func TestErasedPersonIsInNoFileC35(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts servers and a worker")
 	}
+
 	t.Run("one node and a directory", func(t *testing.T) {
 		t.Parallel()
 		c := newCrew(t, patient(t))
 		c.start("server")
 		erasePerson(signals{c}, filepath.Join(c.data("server"), "lake"), map[string]string{"server": c.server})
 	})
+
 	t.Run("three nodes and a bucket", func(t *testing.T) {
 		bucket, files := laketest.Bucket(t)
 		c, addresses := threeServers(t, patient(t), bucket)
@@ -277,6 +280,7 @@ func TestCollectionCountsARewrittenPack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
+
 	t.Parallel()
 	s := signals{newCrew(t, patient(t))}
 	s.start("server")

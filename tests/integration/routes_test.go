@@ -189,6 +189,7 @@ func TestEveryBodyMayBeJSON(t *testing.T) {
 	if err := json.Unmarshal(openAPI(t), &document); err != nil {
 		t.Fatal(err)
 	}
+
 	for path, methods := range document.Paths {
 		for method, o := range methods {
 			if o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil && !strings.HasPrefix(path, "/v1/staging/") && path != "/v1/assets" {

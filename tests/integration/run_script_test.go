@@ -112,6 +112,7 @@ func TestRunScriptFormats(t *testing.T) {
 			if format == "jsonl" {
 				generator = "generator: echo {seed} > {dir}/note.txt\n"
 			}
+
 			dir := scriptProject(t, map[string]string{
 				"space.yaml": `{name: s, factors: [{name: kind, levels: [a, b]}],
   tasks: [{name: t, metrics: [{name: map, better: higher}], verdict: {metric: map, whole_set: true}}]}`,

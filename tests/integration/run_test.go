@@ -48,6 +48,7 @@ func smallProject(t *testing.T, changes map[string]string) string {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("python3 is not installed")
 	}
+
 	files := map[string]string{
 		"space.yaml":    "{name: s, factors: [{name: kind, levels: [a, b]}]}",
 		"campaign.yaml": "{name: c, space: s, generator: g, samples: 40, rounds: 2, seed: 7}",
@@ -59,6 +60,7 @@ func smallProject(t *testing.T, changes map[string]string) string {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range files {
 		if text != "" {
 			writeProjectFile(t, dir, name, text)
@@ -129,6 +131,7 @@ func TestRunStarter(t *testing.T) {
 	if code, _, stderr := hone(t, "", "init", dir); code != cmdutil.ExitOK {
 		t.Fatal(stderr)
 	}
+
 	result, _ := verdictOf(t, dir)
 	if result.EvalSet != "held-out" || !result.HeldOut || result.Gain < .02 || len(result.Warnings) > 0 {
 		t.Errorf("%+v", result)
@@ -150,12 +153,14 @@ func TestRunResumesAndRepeats(t *testing.T) {
 				holding <- pid
 			}
 		})
+
 		var child int
 		select {
 		case child = <-holding:
 		case <-p.done:
 			t.Fatalf("exit code %d before the second round", p.code)
 		}
+
 		if code, _, stderr := runProject(t, dir); code != cmdutil.ExitConflict || !strings.Contains(stderr, "another hone run") {
 			t.Errorf("a second run: exit code %d, %s", code, stderr)
 		}
@@ -227,11 +232,13 @@ func TestRunOnASharedServer(t *testing.T) {
 	if _, err := client.Status(patient(t)); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{"c.hone", "c-2.hone"} {
 		if result, _ := verdictOf(t, smallProject(t, nil), "--server", address); result.Campaign != want || result.EvalSet != "test" {
 			t.Errorf("%+v, want campaign %s", result, want)
 		}
 	}
+
 	first, err := client.Campaign(t.Context(), "c.control")
 	second, _ := client.Campaign(t.Context(), "c-2.control")
 	if err != nil || !strings.HasPrefix(first.Policy, "run.target.") || first.Committed != 40 || first.Generator == second.Generator || first.GeneratorVersion != "1" {
@@ -240,6 +247,7 @@ func TestRunOnASharedServer(t *testing.T) {
 	if _, stdout, _ := hone(t, "", "--server", address, "report", "c.hone", "--output", "json"); !strings.Contains(stdout, "c.hone 80.0 %, c.control 60.0 %") {
 		t.Errorf("the report of an arm lacks the verdict: %.300s", stdout)
 	}
+
 	dir := smallProject(t, map[string]string{"train.py": "", "hone.yaml": "setup: hone campaign list > seen",
 		"campaign.yaml": "{name: batch, space: s, generator: g, make: [{count: 5}]}"})
 	result, _ := verdictOf(t, dir, "--server", address)
@@ -255,6 +263,7 @@ func TestRunFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() { busy.Close() })
 	generator := func(line string) string {
 		return strings.Replace(smallGenerator, "    return", "    "+line+"\n    return", 1)

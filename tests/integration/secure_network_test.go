@@ -44,6 +44,7 @@ func TestSetupOnASecureCluster(t *testing.T) {
 			c.start(node)
 			operator, join = c.operatorToken("n1", i+1), " --join "+address+":7070"
 		}
+
 		c.client = api.NewWithToken("", operator)
 		c.awaitVoters()
 		user = create("ann", "tuner")
@@ -54,6 +55,7 @@ func TestSetupOnASecureCluster(t *testing.T) {
 		if b.language != "sh" || b.unchecked != "" {
 			continue
 		}
+
 		for _, line := range b.commands() {
 			switch {
 			case strings.HasPrefix(line, "cd "):
@@ -76,6 +78,7 @@ func TestSetupOnASecureCluster(t *testing.T) {
 					}
 					c.kill(killed)
 				}
+
 				if code := p.wait(c.ctx, t); code != 0 {
 					t.Fatalf("$ %s: exit code %d", line, code)
 				}

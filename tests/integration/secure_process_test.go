@@ -128,6 +128,7 @@ func TestSecureClusterC34(t *testing.T) {
 		if x.token != "" {
 			r.Header.Set("Authorization", "Bearer "+x.token)
 		}
+
 		answer, err := generic.Do(r)
 		if err != nil {
 			t.Fatal(err)

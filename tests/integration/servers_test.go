@@ -16,11 +16,13 @@ func TestServers(t *testing.T) {
 	follower.mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, leader.URL+r.RequestURI, http.StatusTemporaryRedirect)
 	})
+
 	for _, servers := range []string{follower.URL, "127.0.0.1:1," + follower.URL, leader.URL + "," + follower.URL} {
 		if code, out, errs := hone(t, "", "status", "--server", servers); code != cmdutil.ExitOK || !strings.Contains(out, "n2 (leader)") || errs != "" {
 			t.Errorf("%s: exit %d\n%s%s", servers, code, out, errs)
 		}
 	}
+
 	t.Setenv("HONE_SERVER", "127.0.0.1:1,"+follower.URL)
 	if code, out, _ := hone(t, "", "status"); code != cmdutil.ExitOK || !strings.Contains(out, "n2 (leader)") {
 		t.Errorf("HONE_SERVER: exit %d\n%s", code, out)
@@ -43,6 +45,7 @@ func TestStaleFlag(t *testing.T) {
 		}
 		w.Write([]byte(`{"node":"n3","role":"follower"}`))
 	})
+
 	code, out, errs := hone(t, "", "status", "--stale", "--server", s.URL)
 	if code != cmdutil.ExitOK || !strings.Contains(out, "n3 (follower)") || errs != "stale: read from one node's local state, up to sequence 41\n" {
 		t.Errorf("exit %d\n%s%s", code, out, errs)

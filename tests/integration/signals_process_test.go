@@ -28,6 +28,7 @@ func newSignalsOn(t *testing.T, space, policy, campaign string) signals {
 	if testing.Short() {
 		t.Skip("starts a server and a worker")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	c.worker("w1", 2)
@@ -53,10 +54,12 @@ func (s signals) query(format string, args ...any) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	answer, err := s.client.SQL(s.ctx, fmt.Sprintf(format, args...), status.Sequence)
 	if err != nil {
 		s.t.Fatal(err)
 	}
+
 	var lines []string
 	for _, row := range answer.Rows {
 		cells := make([]string, len(row))
@@ -232,33 +235,39 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 	s.score(1, "depth", "true")
 	s.seal(1, 0)
 	s.published(2)
+
 	// Values rise inside the last bin too, whose middle is 0.225.
 	s.holds("avg(depth) > 0.24 FROM shapes.samples WHERE split = 'train' AND round = 2 AND depth >= 0.1")
 	round, err := s.client.Round(s.ctx, "c", 2, 0)
 	if err != nil || round.Decision.Advice == nil || len(round.Decision.Advice.Narrow) != 1 || len(round.Decision.Advice.Narrow[0].Edits) == 0 {
 		t.Fatalf("%+v, %v", round.Decision, err)
 	}
+
 	narrow, lines := round.Decision.Advice.Narrow[0], strings.Split(space, "\n")
 	for _, e := range narrow.Edits {
 		key, _, _ := strings.Cut(e.Text, ":")
 		indent, _, _ := strings.Cut(lines[e.Line-1], key+":")
 		lines[e.Line-1] = indent + e.Text
 	}
+
 	edited, report := filepath.Join(s.dir, "space.yaml"), filepath.Join(s.dir, "report.html")
 	if err := os.WriteFile(edited, []byte(strings.Join(lines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s.expect("space put "+edited, 0, "shapes@2")
 	s.expect("round explain c 2", 0, "The range of depth may be too narrow", "edges: [-0.1, 0.1, 0.35, 0.8]", "target: [0.6, 0.2, 0.2]", "hone space put")
 	s.expect("report c --to "+report, 0)
 	if page, err := os.ReadFile(report); err != nil || !strings.Contains(string(page), narrow.Edits[0].Text) {
 		t.Errorf("the report lacks the edit: %v", err)
 	}
+
 	response, err := http.Get(s.server + "/campaigns/c")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	if page, err := io.ReadAll(response.Body); err != nil || !strings.Contains(string(page), narrow.Edits[0].Text) {
 		t.Errorf("the campaign's page lacks the edit: %v", err)
 	}
@@ -269,16 +278,19 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 func TestRetargetFollowsDependence(t *testing.T) {
 	s := newSignals(t, ", strategy: target", "samples: 1600, rounds: 2, follow_target: true")
 	s.published(1)
+
 	rows := "background,light,count\nmetal,low,1300\nmetal,day,240\n"
 	for background, share := range map[string]int{"plain": 240, "gradient": 200, "stripes": 160, "checker": 150, "foliage": 96} {
 		for light, of := range map[string]int{"dusk": 2000, "overcast": 2000, "day": 2760, "glare": 1700} {
 			rows += fmt.Sprintf("%s,%s,%d\n", background, light, share*of/846)
 		}
 	}
+
 	field := filepath.Join(s.dir, "field.csv")
 	if err := os.WriteFile(field, []byte(rows), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	s.expect("observe push "+field+" --space shapes --source line", 0)
 	s.expect("space drift shapes", 1, "how background and light depend on each other", "Follow it: hone space retarget shapes")
 	s.expect("space retarget shapes", 0, "space shapes@2 created")

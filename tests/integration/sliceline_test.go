@@ -24,6 +24,7 @@ func TestSliceLineOfATable(t *testing.T) {
 	if code != 0 || !strings.Contains(stderr, "SliceLine's score (alpha 0.9, support 50)") {
 		t.Fatalf("code %d: %s", code, stderr)
 	}
+
 	var got []analysiscmd.ScoredSlice
 	if err := json.Unmarshal([]byte(stdout), &got); err != nil {
 		t.Fatal(err)
@@ -33,10 +34,12 @@ func TestSliceLineOfATable(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+
 	table, err := csv.NewReader(f).ReadAll()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows, all := table[1:], 0.0
 	sums := map[string][2]float64{} // rows and errors, by slice
 	for _, r := range rows {
@@ -49,6 +52,7 @@ func TestSliceLineOfATable(t *testing.T) {
 			sums[key] = [2]float64{sums[key][0] + 1, sums[key][1] + e}
 		}
 	}
+
 	n := float64(len(rows))
 	score := func(s [2]float64) float64 { return alpha*(s[1]/s[0]/(all/n)-1) - (1-alpha)*(n/s[0]-1) }
 	var best []string
@@ -57,10 +61,12 @@ func TestSliceLineOfATable(t *testing.T) {
 			best = append(best, key)
 		}
 	}
+
 	slices.SortFunc(best, func(a, b string) int { return cmp.Compare(score(sums[b]), score(sums[a])) })
 	if len(best) < 2 || len(got) != min(3, len(best)) {
 		t.Fatalf("%d slices, want %v", len(got), best)
 	}
+
 	for i, s := range got {
 		var parts []string
 		for _, factor := range []string{"glove", "light"} {
@@ -93,6 +99,7 @@ func TestObjectiveRefusals(t *testing.T) {
 			t.Errorf("%v: code %d, %q, want %q", args, code, stderr, want)
 		}
 	}
+
 	code, stdout, _ := hone(t, "", "slices", file, "--error", "correct = false", "--objective", "sliceline", "--support", "9000")
 	if code != cmdutil.ExitOK || stdout != "No slice of at least 9000 rows has a score above 0.\n" {
 		t.Errorf("code %d: %q", code, stdout)

@@ -74,11 +74,13 @@ func TestPlantedSliceInEveryNotation(t *testing.T) {
 			return fmt.Sprintf("%s;%v", either(in, inside, outside[i/3%len(outside)]), correct)
 		}), "\n")
 	}
+
 	objects := func(format string, inside string, outside ...string) []string {
 		return plantedRows(.7, func(i int, in, correct bool) string {
 			return fmt.Sprintf(format, i, either(in, inside, outside[i%2]), correct)
 		})
 	}
+
 	for name, c := range map[string]struct {
 		file, text string
 		flags      []string
@@ -130,6 +132,7 @@ func TestMergedCells(t *testing.T) {
 		}
 	}
 	must(book.SetSheetRow("Sheet1", "A1", &[]any{"correct", "shift"}))
+
 	for block, shift := range []string{"early", "night", "late"} {
 		first := 2 + 100*block
 		for row := first; row < first+100; row++ {
@@ -138,6 +141,7 @@ func TestMergedCells(t *testing.T) {
 		must(book.SetCellValue("Sheet1", fmt.Sprint("B", first), shift))
 		must(book.MergeCell("Sheet1", fmt.Sprint("B", first), fmt.Sprint("B", first+99)))
 	}
+
 	file := filepath.Join(t.TempDir(), "t.xlsx")
 	must(book.SaveAs(file))
 	if found, notes := findingsOf(t, file); len(found) != 1 || found[0].Name != "shift=night" || found[0].N != 100 {
@@ -154,6 +158,7 @@ func TestPossibleLeakageIsReportedFirst(t *testing.T) {
 		broken, far := i%4 == 0, i%50 == 1
 		text += fmt.Sprintf("%s,%s,%v\n", either(broken, "av1", "h264"), either(far, "far", "near"), !broken && rng.Float64() > either(far, .3, .003))
 	}
+
 	file := saved(t, "t.csv", text)
 	if found, notes := findingsOf(t, file); len(found) != 2 || found[0].Name != "codec=av1" || found[0].Kind != "possible_leakage" || found[1].Name != "site=far" {
 		t.Errorf("%+v\n%s", found, notes)
@@ -174,6 +179,7 @@ func TestRepeatedExamples(t *testing.T) {
 			text += fmt.Sprintf("doc-%d,%s,b%d,%s,%v\n", doc, either(hard, "law", "art"), batch, prompt, known != (rng.Float64() < .05))
 		}
 	}
+
 	file := saved(t, "t.csv", text)
 	for _, flags := range [][]string{nil, {"--group", "doc_id"}} {
 		if found, notes := findingsOf(t, append(flags, file)...); len(found) != 1 || found[0].Name != "subject=law" || !strings.Contains(notes, "400 groups") {
@@ -195,6 +201,7 @@ func TestCompare(t *testing.T) {
 		long += fmt.Sprintf("e%d,a,%s,%v\ne%[1]d,b,%[2]s,%[4]v\n", i, lang, old, now)
 		wide += fmt.Sprintf("%s,%v,%v\n", lang, old, now)
 	}
+
 	for _, args := range [][]string{
 		{saved(t, "after.csv", after), "--compare", saved(t, "before.csv", before)},
 		{saved(t, "long.csv", long), "--compare", "model=a,b"},

@@ -21,16 +21,19 @@ func evaluations(t *testing.T) string {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var b strings.Builder
 	b.WriteString("image,clip,light,glove,glove_colour,distance,people,camera model,correct\n")
+
 	for i := range 3000 {
 		light := []string{"day", "day", "dusk", "low"}[rng.IntN(4)]
 		glove, colour := "no", ""
 		if rng.IntN(3) == 0 {
 			glove, colour = "yes", []string{"blue", "red"}[rng.IntN(2)]
 		}
+
 		distance := fmt.Sprintf("%.2f", 10*rng.Float64()*rng.Float64())
 		if rng.IntN(8) == 0 {
 			distance = ""
 		}
+
 		rate := .06
 		if light == "low" && glove == "yes" {
 			rate = .35
@@ -38,6 +41,7 @@ func evaluations(t *testing.T) string {
 		fmt.Fprintf(&b, "%05d.png,clip-%d,%s,%s,%s,%s,%d,%s,%t\n", i, i/20, light, glove, colour, distance, rng.IntN(4),
 			[]string{"A 1", "B"}[rng.IntN(2)], rng.Float64() > rate)
 	}
+
 	// The test runs in a folder of its own, so that what is printed names no path.
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("evals.csv", []byte(b.String()), 0o600); err != nil {
@@ -52,6 +56,7 @@ func TestGoldenSlices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file := evaluations(t)
 	if err := os.WriteFile("field.csv", []byte("light,distance\n"+strings.Repeat("day,3\nlow,9.9\nfog,1\nday,0.5\n", 25)), 0o600); err != nil {
 		t.Fatal(err)
@@ -59,6 +64,7 @@ func TestGoldenSlices(t *testing.T) {
 	if err := os.WriteFile("night.csv", []byte("people,glove,light\n"+strings.Repeat("1,no,day\n2,no,day\n0,yes,low\n2,yes,dusk\n3,no,dusk\n1,yes,low\n1,,day\n", 40)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, args := range map[string][]string{
 		"space-init-dependence": {"space", "init", "--from", file, "--field", "night.csv", "--error", "correct = false", "--dependence"},
 
@@ -72,16 +78,19 @@ func TestGoldenSlices(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("%s: exit code %d: %s", name, code, stderr)
 		}
+
 		got := stdout
 		if stderr != "" {
 			got += "--- notes\n" + stderr
 		}
+
 		path := filepath.Join(testdata, name+".golden")
 		if *update {
 			if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		want, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -100,10 +109,12 @@ func TestSlicesWords(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &got); err != nil || len(got) == 0 {
 		t.Fatalf("%v: %s", err, stdout)
 	}
+
 	names := fmt.Sprint(got[0]["slice"])
 	if len(got[0]) != 17 || names != "map[glove:yes light:low]" {
 		t.Errorf("%v", got[0])
 	}
+
 	for _, key := range []string{"n", "effective_n", "failures", "rate", "expected", "lower", "upper", "lift", "q", "again"} {
 		if _, ok := got[0][key].(float64); !ok {
 			t.Errorf("%s is %v", key, got[0][key])
@@ -122,19 +133,23 @@ func TestHostileTables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	header, _, _ := strings.Cut(string(whole), "\n")
 	var distinct, wide strings.Builder
 	distinct.WriteString("label,correct\n")
 	for i := range 20_000 {
 		fmt.Fprintf(&distinct, "name %d,%t\n", i%10_000, i%3 > 0)
 	}
+
 	wide.WriteString("correct")
 	for i := range 600 {
 		fmt.Fprintf(&wide, ",c%d", i)
 	}
+
 	for range 40 {
 		wide.WriteString("\ntrue" + strings.Repeat(",1", 600))
 	}
+
 	for name, content := range map[string]string{
 		"empty.csv": "", "header.csv": header + "\n", "ragged.csv": string(whole) + "a,b\n", "cut.parquet": "PAR1\x00\x00 cut off", "cut.arrow": "ARROW1\x00\x00 cut off",
 		"cut.arrows": "\xff\xff\xff\xff\xff\xff\xff\x7f", "cut.ndjson": `{"correct": true}` + "\n" + `{"correct": fal`, "binary": "\x00\x01\x02", "one.csv": "correct\ntrue\nfalse\n",
@@ -146,9 +161,11 @@ func TestHostileTables(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if err := os.Mkdir("dir", 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for line, want := range map[string]struct {
 		code  int
 		words string
@@ -219,6 +236,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 					levels[i] = append(levels[i], values[rng.IntN(len(values))])
 				}
 			}
+
 			if rng.IntN(3) == 0 { // numbers of any size
 				scale := []float64{1e-9, 1, 1e12, 1e300}[rng.IntN(4)]
 				for l := range levels[i] {
@@ -226,6 +244,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 				}
 			}
 		}
+
 		var b strings.Builder
 		for range 60 + rng.IntN(200) {
 			row := make(map[string]any)
@@ -235,16 +254,19 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 					row[name] = n * (1 + rng.Float64())
 				}
 			}
+
 			line, err := json.Marshal(row)
 			if err != nil {
 				t.Fatal(err)
 			}
 			b.Write(append(line, '\n'))
 		}
+
 		file := fmt.Sprintf("t%d.ndjson", seed)
 		if err := os.WriteFile(file, []byte(b.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		code, stdout, stderr := hone(t, "", "space", "init", "--from", file)
 		if code != 0 {
 			if !strings.Contains(stderr, "no column is usable as a factor") {
@@ -252,6 +274,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 			}
 			continue
 		}
+
 		space, err := spec.ParseSpace([]byte(stdout))
 		if err != nil {
 			t.Errorf("seed %d: %v\n%s", seed, err, stdout)
@@ -260,6 +283,7 @@ func TestSpaceInitWritesSpaces(t *testing.T) {
 		if !strings.HasPrefix(stdout, "# yaml-language-server: $schema=") {
 			t.Errorf("seed %d: no schema:\n%s", seed, stdout)
 		}
+
 		// The suggestions in comments parse too, whether or not they can be satisfied.
 		suggested := strings.ReplaceAll(strings.ReplaceAll(stdout, "\n#constraints:", "\nconstraints:"), "\n#  - forbid", "\n  - forbid")
 		if _, err := spec.ParseSpace([]byte(suggested)); err != nil && !strings.Contains(err.Error(), "feasible") {
@@ -278,6 +302,7 @@ func TestSpaceInitFindsConditions(t *testing.T) {
 	if err != nil || stdout != "" {
 		t.Fatal(err, stdout, stderr)
 	}
+
 	space, err := spec.ParseSpace(text)
 	if err != nil {
 		t.Fatal(err)

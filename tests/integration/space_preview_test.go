@@ -79,16 +79,19 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	page := filepath.Join(dir, "sheet.html")
 	code, stdout, stderr := hone(t, "", "space", "preview", filepath.Join(dir, "space.yaml"), "--generator-cmd", filepath.Join(dir, "generator.sh"), "--to", page)
 	if code != cmdutil.ExitOK || !strings.Contains(stdout, "shows 20 samples of all of deployment") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
+
 	html, err := os.ReadFile(page)
 	if err != nil || bytes.Contains(html, []byte("<script>")) || !bytes.Contains(html, []byte("&lt;script&gt;")) ||
 		bytes.Count(html, []byte(`<div class="text">`)) != 20 || !bytes.Contains(html, []byte("note.txt 7 bytes")) {
 		t.Errorf("%v: the sheet is\n%.2000s", err, html)
 	}
+
 	before, _ := filepath.Glob(filepath.Join(os.TempDir(), "hone-preview-*"))
 	for line, want := range map[string]struct {
 		code int
@@ -108,6 +111,7 @@ func TestSpacePreviewOfAProgram(t *testing.T) {
 			t.Errorf("%s: exit code %d, %s", line, code, stderr)
 		}
 	}
+
 	if after, _ := filepath.Glob(filepath.Join(os.TempDir(), "hone-preview-*")); len(after) > len(before) {
 		t.Errorf("left behind: %s", after)
 	}

@@ -82,6 +82,7 @@ func TestSingleSignOnC33(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
+
 		t.Cleanup(func() { _ = cmd.Process.Kill() })
 		page, err := bufio.NewReader(printed).ReadString('\n')
 		return func() {

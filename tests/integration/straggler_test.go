@@ -20,6 +20,7 @@ func TestStragglerRunsSpeculatively(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+
 	t.Parallel()
 	c := newCrew(t, patient(t))
 	for name, generator := range map[string]string{"stuck": stuckGenerator, "quick": exampleGenerator} {
@@ -27,6 +28,7 @@ func TestStragglerRunsSpeculatively(t *testing.T) {
 			return exec.Command(honeBinary(t), "work", "--server", c.server, "--name", name, "--data", c.data(name), "--generator-cmd", "grey="+generator)
 		}
 	}
+
 	c.start("server", "stuck")
 	c.put([]byte(greySpace), []string{eagerPolicy}, []string{`name: grey
 space: parts
@@ -35,6 +37,7 @@ generator: grey
 samples: 200
 unit_size: 20
 `})
+
 	c.await("a unit that comes to no end", func() bool { return c.look("grey").InFlight > 0 })
 	c.start("quick")
 	c.await("the campaign's end", func() bool { return c.look("grey").State == api.CampaignDone })

@@ -82,6 +82,7 @@ gates: [format, blank]
 			fmt.Fprintf(&pose, "{\"sample\":%q,\"error\":null,\"correct\":true}\n", rows[i].Digest)
 			continue
 		}
+
 		fmt.Fprintf(&pose, "{\"sample\":%q,\"error\":%v,\"correct\":%t}\n", rows[i].Digest, 100*x*x, x < .9)
 		measured++
 		loss += int64(math.Round(100 * x * x * loop.MicroUnits))

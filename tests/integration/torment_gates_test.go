@@ -57,8 +57,10 @@ func (m *tormentor) misjudge() {
 		return m.on(labHost, cmd)
 	}
 	m.mu.Unlock()
+
 	m.start(name)
 	m.await(name, func() bool { return count(func(g api.GateMachine) bool { return g.Name == name }) > 0 })
+
 	// The other campaigns may have ended.
 	m.put(shapes.SpaceDocument, nil, []string{fmt.Sprintf("{name: %s, space: shapes, policy: eager, generator: shapes, samples: 50, gates: [format, blank]}", name)})
 	m.await(name+" to be held", func() bool {
@@ -96,6 +98,7 @@ func harshMachineMain(text string) (code int) {
 	if err == nil {
 		err = machine.Run(context.Background())
 	}
+
 	fmt.Fprintln(os.Stderr, err)
 	return 1
 }

@@ -162,6 +162,7 @@ func (m *tormentor) killAtPoint() {
 		slices.Sort(m.points)
 		m.random.Shuffle(len(m.points), func(i, j int) { m.points[i], m.points[j] = m.points[j], m.points[i] })
 	}
+
 	point := m.points[0]
 	n := m.follower(m.random)
 	m.kill(n.name)
@@ -169,11 +170,13 @@ func (m *tormentor) killAtPoint() {
 	n.fault = fmt.Sprintf("%s=kill@%d", point, 1+m.random.IntN(8))
 	m.say("%s, %s", n.name, n.fault)
 	n.mu.Unlock()
+
 	m.start(n.name)
 	m.excuse(n)
 	m.mu.Lock()
 	armed := m.up[n.name]
 	m.mu.Unlock()
+
 	limit := time.Now().Add(15 * time.Second)
 	for asked := false; armed.alive() && time.Now().Before(limit) && m.ctx.Err() == nil; {
 		if !asked {
@@ -184,6 +187,7 @@ func (m *tormentor) killAtPoint() {
 		}
 		m.pause(100 * time.Millisecond)
 	}
+
 	if !armed.alive() {
 		m.points = m.points[1:]
 		m.reached[point]++
@@ -241,6 +245,7 @@ func (m *tormentor) killTrainers() {
 		}
 		m.mu.Unlock()
 	}
+
 	m.say("%v", names)
 	for _, name := range names {
 		m.kill(name)
@@ -263,6 +268,7 @@ func (m *tormentor) transfer() {
 func (m *tormentor) replace() {
 	n := m.follower(m.random)
 	m.excuse(n) // it stops when it hears of it
+
 	var err error
 	for range 50 {
 		if _, err = m.client.RemoveMember(m.ctx, n.name); err == nil {
@@ -270,11 +276,13 @@ func (m *tormentor) replace() {
 		}
 		m.pause(200 * time.Millisecond) // it is refused while another node is not well
 	}
+
 	m.say("%s: %v", n.name, err)
 	if err != nil {
 		m.revive(n)
 		return
 	}
+
 	m.kill(n.name)
 	err = n.disk.power.Unmount()
 	if err == nil {
@@ -286,6 +294,7 @@ func (m *tormentor) replace() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
+
 	m.start(n.name)
 	m.await(n.name+" to vote again", func() bool { return m.votes(n) })
 }
@@ -302,6 +311,7 @@ func (m *tormentor) jump() {
 	if m.random.IntN(2) == 0 {
 		off /= 30 // what C24 allows
 	}
+
 	m.say("%s by %v", n.name, off.Round(time.Second))
 	if err := os.WriteFile(n.clock, []byte(off.String()), 0o644); err != nil {
 		m.t.Fatal(err)
@@ -326,6 +336,7 @@ func (m *tormentor) partition(cut func(leader *node, others []string)) {
 			others = append(others, n.name)
 		}
 	}
+
 	d := m.between(time.Second, 15*time.Second)
 	m.say("%s for %v", leader.name, d.Round(time.Millisecond))
 	cut(leader, others)
@@ -341,6 +352,7 @@ func (m *tormentor) flap() {
 			others = append(others, other.name)
 		}
 	}
+
 	times := 3 + m.random.IntN(10)
 	m.say("%s, %d times", n.name, times)
 	for range times {
@@ -358,15 +370,18 @@ func (m *tormentor) powerLoss(nodes ...*node) {
 	for _, n := range nodes {
 		disks = append(disks, n.disk)
 	}
+
 	if len(nodes) == len(m.nodes) {
 		disks = append(disks, m.lake)
 		m.kill(gateMachines...) // they have the lake open
 		defer m.start(gateMachines...)
 	}
+
 	var torn *rand.Rand
 	if m.random.IntN(2) == 0 {
 		torn = m.random
 	}
+
 	lost := m.lose(torn, disks...)
 	m.say("%v, some of it written: %t; lost %+v", nodeNames(nodes), torn != nil, lost)
 	for _, n := range nodes {
@@ -398,6 +413,7 @@ func (m *tormentor) fill() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
+
 	// All of it, or all but a little; the node takes of it meanwhile.
 	spared := int64(m.random.IntN(2) * m.random.IntN(1<<20))
 	for err = syscall.ENOSPC; err == syscall.ENOSPC; spared += 1 << 16 {
@@ -406,9 +422,11 @@ func (m *tormentor) fill() {
 			err = syscall.Fallocate(int(file.Fd()), 0, 0, max(1, int64(s.Bavail)*s.Bsize-spared))
 		}
 	}
+
 	if err = errors.Join(err, file.Close()); err != nil {
 		m.t.Fatal(err)
 	}
+
 	d := m.between(2*time.Second, 12*time.Second)
 	m.pause(d)
 	if err := os.Remove(ballast); err != nil {

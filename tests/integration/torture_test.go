@@ -70,10 +70,12 @@ func TestTorture(t *testing.T) {
 	if os.Getenv("CI") == "" && os.Getenv("HONE_TORTURE") == "" {
 		t.Skip("tortures a cluster of three servers and ten workers: CI does, and `just torture`")
 	}
+
 	seed := rand.Uint64N(1e6)
 	if n, err := strconv.ParseUint(os.Getenv("HONE_TORTURE_SEED"), 10, 64); err == nil {
 		seed = n
 	}
+
 	length, err := time.ParseDuration(os.Getenv("HONE_TORTURE"))
 	if err != nil {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -83,6 +85,7 @@ func TestTorture(t *testing.T) {
 		total.report(t)
 		return
 	}
+
 	expected := referenceCourse(t)
 	total := tally{torments: map[string]int{}, points: map[string]int{}}
 	for end := time.Now().Add(length); time.Now().Before(end); seed++ {
@@ -98,6 +101,7 @@ func TestTorture(t *testing.T) {
 			break
 		}
 	}
+
 	t.Log("in all:")
 	total.report(t)
 }
@@ -142,6 +146,7 @@ func tortured(t *testing.T, random *rand.Rand, length time.Duration, choose func
 			if time.Now().After(end) && choose == nil {
 				break
 			}
+
 			at := time.Now()
 			one.do(m)
 			m.counts[one.name]++
@@ -236,6 +241,7 @@ func (r *rack) hire() (names []string) {
 		r.worker(name, host, 1+i%2)
 		names = append(names, name)
 	}
+
 	if r.net != nil {
 		r.net.host(labHost)
 	}
@@ -274,12 +280,14 @@ func (w *work) begin() (stop func()) {
 					name, document, of = "three", fmt.Sprintf(threeRoundsDocument, courseSeed), rounds
 				}
 				w.mu.Unlock()
+
 				if !w.campaign(name, document, of) || !w.long {
 					return
 				}
 			}
 		})
 	}
+
 	watching, done := context.WithCancel(w.ctx)
 	var watchers sync.WaitGroup
 	watchers.Go(func() { w.pulse(watching) })
@@ -302,15 +310,18 @@ func (w *work) campaign(name, document string, rounds int) bool {
 		}
 		return false
 	}
+
 	trainer := "trainer-" + name
 	w.crew.mu.Lock()
 	ledger := w.trainerOf(trainer, trainingJob{Campaign: name, Rounds: rounds, Field: true, Every: 200 * time.Millisecond})
 	command := w.commands[trainer]
 	w.commands[trainer] = func() (cmd *exec.Cmd) { return w.on(labHost, command()) }
 	w.crew.mu.Unlock()
+
 	w.mu.Lock()
 	w.ledgers[trainer], w.rounds[name] = ledger, rounds
 	w.mu.Unlock()
+
 	w.start(trainer)
 	return w.quietly(func() bool {
 		w.crew.mu.Lock()
@@ -346,23 +357,28 @@ func (w *work) pulse(ctx context.Context) {
 		return
 	}
 	defer ledger.Close()
+
 	w.mu.Lock()
 	w.ledgers["pulse"] = path
 	w.mu.Unlock()
+
 	for n := 0; ctx.Err() == nil; n++ {
 		r := receipt{Line: "pulse", Version: "1", EvalSet: "street@1", Key: "pulse-" + strconv.Itoa(n), Number: n,
 			Rows: []postedRow{{Example: fmt.Sprintf("p%d", n), Correct: n%2 == 0, Loss: int64(n)}}}
 		began := time.Now()
+
 		if err := post(ctx, client, ledger, r); err != nil {
 			if ctx.Err() == nil {
 				w.t.Errorf("post %s: %v", r.Key, err)
 			}
 			return
 		}
+
 		w.mu.Lock()
 		w.gaps = append(w.gaps, time.Since(began))
 		w.beats++
 		w.mu.Unlock()
+
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
@@ -380,6 +396,7 @@ func (w *work) heartbeat() time.Duration {
 		return w.beats
 	}
 	first := beats()
+
 	// The next may have been on its way already.
 	w.await("the cluster to be at work again", func() bool {
 		if time.Since(began) > stillness {
@@ -395,11 +412,13 @@ func (w *work) heartbeat() time.Duration {
 func (w *work) watch(ctx context.Context) {
 	client := api.New(w.server)
 	client.Patience = 3 * time.Minute
+
 	most := map[string]uint64{}
 	for ctx.Err() == nil {
 		w.mu.Lock()
 		campaigns := slices.Sorted(maps.Keys(w.rounds))
 		w.mu.Unlock()
+
 		for _, name := range campaigns {
 			now, err := client.Campaign(ctx, name)
 			if err != nil {
@@ -408,6 +427,7 @@ func (w *work) watch(ctx context.Context) {
 			if now.Committed < most[name] {
 				w.t.Errorf("%s: %d samples were committed, and then %d", name, most[name], now.Committed)
 			}
+
 			most[name] = now.Committed
 			for _, set := range []string{name, name + ".eval"} {
 				versions, err := client.DatasetVersions(ctx, set)
@@ -419,6 +439,7 @@ func (w *work) watch(ctx context.Context) {
 				}
 			}
 		}
+
 		select {
 		case <-time.After(200 * time.Millisecond):
 		case <-ctx.Done():
@@ -444,6 +465,7 @@ func (c *checker) told(units map[string]int) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
+
 		for i := range u.Count {
 			name := u.Name(i)
 			s := c.history.samples[index{u.Campaign, name.Domain, name.Round, name.Component, name.Index}]
@@ -459,9 +481,11 @@ func (a *tally) add(b result) {
 	for name, n := range b.torments {
 		a.torments[name] += n
 	}
+
 	for name, n := range b.points {
 		a.points[name] += n
 	}
+
 	a.entries += b.entries
 	a.commits += b.commits
 	a.posts += b.posts
@@ -478,6 +502,7 @@ func (a *tally) report(t *testing.T) {
 		t.Logf("%5d  %s", a.torments[name], name)
 		n += a.torments[name]
 	}
+
 	t.Logf("killed at %v", a.points)
 	slices.Sort(a.gaps)
 	at := func(q float64) time.Duration {
@@ -486,6 +511,7 @@ func (a *tally) report(t *testing.T) {
 		}
 		return a.gaps[int(q*float64(len(a.gaps)-1))].Round(time.Millisecond)
 	}
+
 	t.Logf("%d faults; %d entries applied, %d samples committed, %d posts acknowledged, %d versions seen; lost %d, duplicated %d",
 		n, a.entries, a.commits, a.posts, a.seen, a.lost, a.duplicated)
 	t.Logf("a post was acknowledged within %v (half), %v (99 %%), %v (all)", at(0.5), at(0.99), at(1))

@@ -72,12 +72,14 @@ func (c *crew) trainerOf(name string, job trainingJob) (ledger string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	ledger = c.data(name + ".ledger")
 	job.Server, job.Ledger = c.server, ledger
 	text, err := json.Marshal(job)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	c.commands[name] = func() *exec.Cmd {
 		cmd := exec.Command(self)
 		cmd.Env = append(os.Environ(), trainingJobEnv+"="+string(text))
@@ -118,6 +120,7 @@ func parseLedger(text []byte) (out []receipt, err error) {
 func trainingJobMain(text string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
+
 	var job trainingJob
 	err := json.Unmarshal([]byte(text), &job)
 	if err == nil {
@@ -136,11 +139,13 @@ func (j *trainingJob) run(ctx context.Context) error {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+
 	if whole := bytes.LastIndexByte(text, '\n') + 1; whole < len(text) {
 		if err := os.Truncate(j.Ledger, int64(whole)); err != nil {
 			return err
 		}
 	}
+
 	earlier, err := parseLedger(text)
 	if err != nil {
 		return err
@@ -150,21 +155,25 @@ func (j *trainingJob) run(ctx context.Context) error {
 		return err
 	}
 	defer ledger.Close()
+
 	client := api.New(j.Server)
 	client.Patience = 2 * time.Minute
 	client.Pause = 20 * time.Millisecond
 	field := make(chan error, 1)
 	fieldCtx, done := context.WithCancel(ctx)
 	defer done()
+
 	if j.Field {
 		go func() { field <- j.postField(fieldCtx, client, ledger, earlier) }()
 	}
+
 	for n := 1; n <= j.Rounds; n++ {
 		if err := j.round(ctx, client, ledger, n); err != nil {
 			return fmt.Errorf("round %d: %w", n, err)
 		}
 		fmt.Printf("sealed %d\n", n)
 	}
+
 	done()
 	if j.Field {
 		return <-field
@@ -180,12 +189,14 @@ func (j *trainingJob) round(ctx context.Context, client *api.Client, ledger *os.
 	if err != nil {
 		return err
 	}
+
 	fmt.Printf("published %d\n", n)
 	set, version, _ := strings.Cut(round.EvalDataset, "@")
 	number, err := strconv.Atoi(version)
 	if err != nil {
 		return err
 	}
+
 	var digests []loop.Digest
 	var rows []postedRow
 	for row, err := range client.Manifest(ctx, set, number) {
@@ -195,6 +206,7 @@ func (j *trainingJob) round(ctx context.Context, client *api.Client, ledger *os.
 		digests = append(digests, row.Digest)
 		rows = append(rows, postedRow{Sample: row.Digest.String(), Example: fmt.Sprintf("c%d-i%d", row.Component, row.Index)})
 	}
+
 	i := 0
 	for sample, err := range client.Samples(ctx, digests) {
 		if err != nil {
@@ -207,6 +219,7 @@ func (j *trainingJob) round(ctx context.Context, client *api.Client, ledger *os.
 		rows[i].Correct, rows[i].Loss = judge(sample.Digest, shapes.Classes[class])
 		i++
 	}
+
 	line, model := j.Campaign, strconv.Itoa(n)
 	total := int64(len(rows))
 	for k := 0; len(rows) > 0; k++ {
@@ -219,6 +232,7 @@ func (j *trainingJob) round(ctx context.Context, client *api.Client, ledger *os.
 		fmt.Printf("posted %d.%d\n", n, k)
 		rows = rows[some:]
 	}
+
 	fmt.Printf("seals %d\n", n)
 	_, err = client.SealModel(ctx, line, model, total)
 	return err
@@ -261,6 +275,7 @@ func post(ctx context.Context, client *api.Client, ledger *os.File, r receipt) e
 			fmt.Fprintf(out, `{"example":%q,"scenario":{"light":"low"},"correct":%t,"loss":%s,"origin":"real"}`+"\n", row.Example, row.Correct, decimal(row.Loss))
 		}
 	}
+
 	if err := out.Flush(); err != nil {
 		return err
 	}
@@ -272,6 +287,7 @@ func post(ctx context.Context, client *api.Client, ledger *os.File, r receipt) e
 	if posted.DuplicateOf == 0 && posted.Accepted != int64(len(r.Rows)) {
 		return fmt.Errorf("%d rows accepted of %d, and not a duplicate", posted.Accepted, len(r.Rows))
 	}
+
 	r.Duplicate = posted.DuplicateOf != 0
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -298,19 +314,23 @@ func (j *trainingJob) postField(ctx context.Context, client *api.Client, ledger 
 			first = max(first, r.Number+1)
 		}
 	}
+
 	tick := time.NewTicker(j.Every)
 	defer tick.Stop()
+
 	for n := first; ; n++ {
 		r := receipt{Line: fieldLine, Version: "1", EvalSet: "street@1", Key: fmt.Sprintf("%s-field-%d", j.Campaign, n), Number: n}
 		for k := range 3 {
 			r.Rows = append(r.Rows, postedRow{Example: fmt.Sprintf("x-%s-%d-%d", j.Campaign, n, k), Correct: (n+k)%2 == 0, Loss: int64(n)})
 		}
+
 		if err := post(ctx, client, ledger, r); err != nil {
 			if ctx.Err() != nil {
 				return nil
 			}
 			return err
 		}
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

@@ -114,6 +114,7 @@ func TestTwoTeamsAcrossFailovers(t *testing.T) {
 			}
 			return billed != ""
 		})
+
 		if t.Logf("%s: billed %s USD for %d attempts", x.owner, billed, made(x)); billed != fmt.Sprint(made(x)) || made(x) < samples {
 			t.Errorf("%s pays %s USD for %d attempts at 1 USD", x.owner, billed, made(x))
 		}

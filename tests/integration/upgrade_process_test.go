@@ -184,6 +184,7 @@ func (u *upgrade) builtInGates() (names []string, list string) {
 		}
 		entries = append(entries, entry)
 	}
+
 	return names, strings.Join(entries, ",")
 }
 

@@ -104,6 +104,7 @@ func deliveredBytes(t *testing.T, c *crew, route string) (bytes float64) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	text, err := io.ReadAll(response.Body)
 	found := regexp.MustCompile(`hone_delivered_bytes_total\{route="` + route + `"\} (\S+)`).FindSubmatch(text)
 	if err != nil || found == nil {

@@ -149,6 +149,7 @@ for round in hone.Client().rounds():
             answer = "cat" if os.environ["HONE_ARM"] == "hone" else label
             run.log({"example": n, "label": label, "prediction": answer}, eval_set="test")
 `})
+
 	result, _ := verdictOf(t, dir)
 	page, _ := os.ReadFile(result.Report)
 	for _, want := range []string{"label=dog, 0.0 % against 100.0 %", "moved most from the control", "kind=b, "} {

@@ -16,6 +16,7 @@ func TestVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, args := range [][]string{{"version", "--output", "json"}, {"--version", "--output", "json"}} {
 		var b buildinfo.Build
 		code, out, notes := hone(t, "", args...)
@@ -26,6 +27,7 @@ func TestVersion(t *testing.T) {
 			t.Errorf("hone %s says release %q, which the Python package is not", args, b.Version)
 		}
 	}
+
 	chart, err := os.ReadFile("../../deploy/chart/Chart.yaml")
 	if err != nil || !strings.Contains(string(chart), "\nversion: "+buildinfo.Current().Version+"\n") {
 		t.Errorf("the chart has another version: %v\n%s", err, chart)

@@ -33,16 +33,19 @@ func (n *node) ask(ctx context.Context, query string, atLeast uint64) ([]string,
 	if err != nil {
 		return nil, err
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.host+":"+httpPort+"/v1/sql?consistency=stale", bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
+
 	request.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
+
 	var table struct {
 		api.Table
 		Detail string `json:"detail"`
@@ -55,6 +58,7 @@ func (n *node) ask(ctx context.Context, query string, atLeast uint64) ([]string,
 	if response.StatusCode != http.StatusOK || response.Header.Get("Hone-Consistency") != "stale" || table.Truncated {
 		return nil, fmt.Errorf("%s: %s", response.Status, table.Detail)
 	}
+
 	var rows []string
 	for _, row := range table.Rows {
 		rows = append(rows, joined(row...))
@@ -72,6 +76,7 @@ func (r *rack) views() map[string]view {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+
 	out := map[string]view{}
 	for _, n := range r.nodes {
 		r.await(n.name+"'s view", func() bool {
@@ -99,16 +104,19 @@ func (c *checker) views(of map[string]view) {
 		if !s.committed {
 			continue
 		}
+
 		g := group{at.campaign, at.domain.String(), at.round, at.component}
 		if groups[g] == nil {
 			groups[g] = map[uint64]string{}
 		}
+
 		if p, i := c.standsIn(at, s); p == nil {
 			c.t.Errorf("%+v: there is no row %d of %s", at, s.row, s.part)
 		} else {
 			groups[g][at.index] = fmt.Sprintf("%v-%d", p["digest"][i], s.attempt)
 		}
 	}
+
 	var want view
 	for g, digests := range groups {
 		var ordered []string
@@ -118,6 +126,7 @@ func (c *checker) views(of map[string]view) {
 		sum := md5.Sum([]byte(strings.Join(ordered, ",")))
 		want.samples = append(want.samples, joined(g.campaign, g.split, g.round, g.component, len(digests), len(digests), hex.EncodeToString(sum[:])))
 	}
+
 	for model, rows := range c.history.rows {
 		if line, version, _ := strings.Cut(model, "@"); rows > 0 {
 			want.outcomes = append(want.outcomes, joined(line, version, rows))
@@ -133,11 +142,13 @@ func (c *checker) differ(what string, got, want []string) {
 	c.t.Helper()
 	slices.Sort(got)
 	slices.Sort(want)
+
 	for _, row := range got {
 		if _, ok := slices.BinarySearch(want, row); !ok {
 			c.t.Errorf("%s: DuckDB has %q, the log has not", what, row)
 		}
 	}
+
 	for _, row := range want {
 		if _, ok := slices.BinarySearch(got, row); !ok {
 			c.t.Errorf("%s: the log has %q, DuckDB has not", what, row)

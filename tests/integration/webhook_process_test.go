@@ -21,11 +21,13 @@ func TestWebhookOnASecureServerC36(t *testing.T) {
 		messages <- string(body)
 	}))
 	defer chat.Close()
+
 	operator, viewer := g.token("olga", api.RoleOperator), g.token("vera", api.RoleViewer)
 	g.wants(200, operator, "POST /v1/webhooks/team", `{"url":"`+chat.URL+`/hidden","secret":"whsec_hiddenhiddenhiddenhiddenhiddenAA","format":"slack"}`)
 	g.wants(403, viewer, "GET /v1/webhooks", "")
 	g.put([]byte("name: lab\nfactors: [{name: light, levels: [low, high]}]\n"), []string{"name: flat\nstrategy: uniform\n"}, []string{"{name: c, space: lab, policy: flat, generator: none, samples: 10}"})
 	g.wants(200, operator, "POST /v1/campaigns/c/pause", `{"reason":"lunch"}`)
+
 	select {
 	case got := <-messages:
 		if want := `{"text":"Campaign c is paused by olga: lunch. → hone campaign show c"}`; got != want {
@@ -34,6 +36,7 @@ func TestWebhookOnASecureServerC36(t *testing.T) {
 	case <-g.ctx.Done():
 		t.Fatal("nothing is announced")
 	}
+
 	audit := g.wants(200, operator, "POST /v1/sql", `{"query":"SELECT * FROM audit"}`, "put-webhook")
 	if shown := audit + g.logOf("server"); strings.Contains(shown, "hidden") || strings.Contains(shown, chat.URL) {
 		t.Error(shown)

@@ -79,10 +79,12 @@ func tree(t fataler, dir string) map[string]string {
 			out[rel] = "/"
 			return nil
 		}
+
 		b, err := os.ReadFile(name)
 		out[rel] = string(b)
 		return err
 	}))
+
 	return out
 }
 
@@ -204,6 +206,7 @@ func TestWhatIsSyncedIsKept(t *testing.T) {
 			if got := tree(t, at); !maps.Equal(got, tc.want) {
 				t.Errorf("there is %q, want %q", got, tc.want)
 			}
+
 			// The remaining data is durable: a second cut loses nothing.
 			if loss := cut(t, d, nil); loss != (Loss{}) {
 				t.Errorf("cut again, %+v is lost", loss)
@@ -236,6 +239,7 @@ func TestTornWrite(t *testing.T) {
 		loss := cut(t, d, rand.New(rand.NewPCG(seed, 0)))
 		got, err := os.ReadFile(at + "/f")
 		must(t, err)
+
 		switch len(got) {
 		case 64 * sector:
 			short++
@@ -244,6 +248,7 @@ func TestTornWrite(t *testing.T) {
 		default:
 			t.Fatalf("the file has %d bytes", len(got))
 		}
+
 		for i := 0; i < len(got); i += sector {
 			s := got[i : i+sector]
 			changed := i >= 16*sector && i < 48*sector || i >= 64*sector
@@ -251,6 +256,7 @@ func TestTornWrite(t *testing.T) {
 			if i >= 64*sector {
 				before = 0
 			}
+
 			switch {
 			case changed && bytes.Count(s, []byte("n")) == sector:
 				kept++
@@ -262,10 +268,12 @@ func TestTornWrite(t *testing.T) {
 				t.Fatalf("sector %d is neither old nor new: %q", i/sector, s)
 			}
 		}
+
 		if loss.Bytes == 0 {
 			t.Error("nothing was lost")
 		}
 	}
+
 	if kept < 100 || gone < 100 || short == 0 || long == 0 {
 		t.Errorf("%d sectors kept, %d gone, %d sizes old, %d new: too much of the same", kept, gone, short, long)
 	}
@@ -287,6 +295,7 @@ func TestTornNames(t *testing.T) {
 		cut(t, d, rand.New(rand.NewPCG(seed, 0)))
 		seen[fmt.Sprint(slices.Sorted(maps.Keys(tree(t, at))))] = true
 	}
+
 	want := []string{"[]", "[a]", "[b c]", "[b]", "[c]"}
 	if got := slices.Sorted(maps.Keys(seen)); !slices.Equal(got, want) {
 		t.Errorf("seen %v, want %v", got, want)
@@ -345,14 +354,17 @@ func TestTwin(t *testing.T) {
 	if err := Supported(); err != nil {
 		t.Skip(err)
 	}
+
 	dir := t.TempDir()
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
 		d, at := mount(t, fmt.Sprintf("%s/%d", dir, runs))
 		defer func() { must(t, d.Unmount()) }()
+
 		root := newDirectory()
 		names := rapid.SampledFrom([]string{"a", "b", "c", "d/a", "d/b", "d/e/a", "d", "e", "d/e"})
+
 		// find finds a file or directory; ok is false if there is none.
 		find := func(name string) (*node, bool) {
 			in, base := root.at(name)
@@ -370,6 +382,7 @@ func TestTwin(t *testing.T) {
 			"write": func(t *rapid.T) {
 				name := names.Draw(t, "name")
 				offset, text := rapid.IntRange(0, 9000).Draw(t, "offset"), strings.Repeat(rapid.StringMatching(`[a-z]`).Draw(t, "text"), rapid.IntRange(1, 9000).Draw(t, "times"))
+
 				in, base := root.at(name)
 				f, err := os.OpenFile(path.Join(at, name), os.O_RDWR|os.O_CREATE, 0o644)
 				if in == nil || in.now[base] != nil && in.now[base].dir {
@@ -378,6 +391,7 @@ func TestTwin(t *testing.T) {
 					}
 					return
 				}
+
 				must(t, err)
 				_, err = f.WriteAt([]byte(text), int64(offset))
 				must(t, errors.Join(err, f.Close()))
@@ -386,6 +400,7 @@ func TestTwin(t *testing.T) {
 					child = &node{}
 					in.now[base] = child
 				}
+
 				long := []byte(child.bytes + strings.Repeat("\x00", max(0, offset+len(text)-len(child.bytes))))
 				copy(long[offset:], text)
 				child.bytes = string(long)
@@ -424,11 +439,13 @@ func TestTwin(t *testing.T) {
 				if from == to || strings.HasPrefix(to, from+"/") || strings.HasPrefix(from, to+"/") {
 					return
 				}
+
 				source, old := root.at(from)
 				target, fresh := root.at(to)
 				err := os.Rename(path.Join(at, from), path.Join(at, to))
 				child, ok := find(from)
 				there, _ := find(to)
+
 				// A directory replaces none, as os.Rename has it on its own account.
 				if allowed := ok && target != nil && (there == nil || !there.dir && !child.dir); !allowed {
 					if err == nil && !(there != nil && there.dir && child.dir && len(there.now) == 0) {
@@ -439,6 +456,7 @@ func TestTwin(t *testing.T) {
 				} else {
 					must(t, err)
 				}
+
 				target.now[fresh] = child
 				delete(source.now, old)
 			},
@@ -458,6 +476,7 @@ func TestTwin(t *testing.T) {
 				root.lose()
 			},
 		})
+
 		must(t, d.Unmount())
 		for id := range d.inodes {
 			if d.inodes[id].refs <= 0 {
@@ -482,6 +501,7 @@ func TestStall(t *testing.T) {
 	go func() { done <- f.Sync() }()
 	_, err = f.WriteString("it still writes")
 	must(t, err)
+
 	select {
 	case err := <-done:
 		t.Fatalf("the sync returned %v", err)
@@ -497,11 +517,14 @@ func TestFull(t *testing.T) {
 	if err := Supported(); err != nil {
 		t.Skip(err)
 	}
+
 	dir := t.TempDir()
 	must(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=256k"))
 	defer func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
+
 	d, at := mount(t, dir)
 	defer func() { must(t, d.Unmount()) }()
+
 	write(t, at+"/before", "it was there")
 	if err := os.WriteFile(at+"/large", make([]byte, 1<<20), 0o644); !errors.Is(err, syscall.ENOSPC) {
 		t.Errorf("1 MiB on 256 KiB: %v", err)
@@ -509,7 +532,9 @@ func TestFull(t *testing.T) {
 	if b, err := os.ReadFile(at + "/before"); string(b) != "it was there" {
 		t.Errorf("what was there is %q, %v", b, err)
 	}
+
 	must(t, os.Remove(at+"/large"))
+
 	// The kernel releases a closed file asynchronously, and its space is free only after that.
 	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
 		if syncs(t, at); os.WriteFile(at+"/small", []byte("x"), 0o644) == nil {
@@ -535,6 +560,7 @@ func TestShow(t *testing.T) {
 	must(t, os.Mkdir(at+"/d", 0o755))
 	write(t, at+"/d/a", "abc")
 	must(t, d.Unmount())
+
 	for i, want := range []map[string]string{{"d": "/", "d/a": "abc"}, {}} {
 		shown := fmt.Sprintf("%s/%d", t.TempDir(), i)
 		must(t, d.Show(shown))

@@ -47,11 +47,13 @@ func keepLog(dir, forgets string) (err error) {
 	if err != nil {
 		return err
 	}
+
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
+
 	for i := first; i <= last && last > 0; i++ {
 		var entry raft.Log
 		if err := log.GetLog(i, &entry); err != nil {
@@ -61,6 +63,7 @@ func keepLog(dir, forgets string) (err error) {
 			return fmt.Errorf("entry %d has other bytes", i)
 		}
 	}
+
 	fmt.Println("has", last)
 	for {
 		batch := make([]*raft.Log, 1+last%5)
@@ -116,12 +119,14 @@ func TestLogOutlivesLossOfPower(t *testing.T) {
 			d, at := mounted(t)
 			must(t, os.Mkdir(at+"/log", 0o755))
 			syncs(t, at)
+
 			acknowledged, lost := uint64(0), false
 			for seed := range uint64(tc.cuts) {
 				var random *rand.Rand
 				if seed%2 == 1 {
 					random = rand.New(rand.NewPCG(seed, 0))
 				}
+
 				has, kept, err := runLog(t, filepath.Join(at, "log"), tc.forgets, 150)
 				if err != nil || has < acknowledged {
 					lost = true
@@ -130,9 +135,11 @@ func TestLogOutlivesLossOfPower(t *testing.T) {
 					}
 					break
 				}
+
 				acknowledged = kept
 				t.Logf("%d acknowledged, lost with the power: %+v", kept, cut(t, d, random))
 			}
+
 			if lost != tc.lost {
 				t.Errorf("lost is %t, want %t", lost, tc.lost)
 			}
@@ -149,6 +156,7 @@ func runLog(t *testing.T, dir, forgets string, batches int) (has, kept uint64, e
 	out, err := cmd.StdoutPipe()
 	must(t, err)
 	must(t, cmd.Start())
+
 	lines := bufio.NewScanner(out)
 	for batches > 0 && lines.Scan() {
 		word, number, _ := strings.Cut(lines.Text(), " ")
@@ -162,7 +170,9 @@ func runLog(t *testing.T, dir, forgets string, batches int) (has, kept uint64, e
 			batches--
 		}
 	}
+
 	_ = cmd.Process.Kill() // or it has ended already
+
 	// Entries that it acknowledged before it was killed count too.
 	for lines.Scan() {
 		if number, ok := strings.CutPrefix(lines.Text(), "kept "); ok {

@@ -31,6 +31,7 @@ func TestSimulation(t *testing.T) {
 		}
 		return
 	}
+
 	first, goes := uint64(0), func(played uint64) bool { return played < seedsInShort }
 	text := os.Getenv("HONE_SIMULATION")
 	if seeds, err := strconv.ParseUint(text, 10, 64); err == nil {
@@ -43,11 +44,13 @@ func TestSimulation(t *testing.T) {
 		until := time.Now().Add(d)
 		first, goes = uint64(time.Now().UnixNano()), func(uint64) bool { return time.Now().Before(until) }
 	}
+
 	began := time.Now()
 	sum, failure := playAll(first, goes)
 	t.Logf("%d seeds from %d on in %v: %d steps, %d entries, %d faults, %d samples committed and %d of them taken back, %d posts; %v went by",
 		sum.seeds, first, time.Since(began).Round(time.Millisecond), sum.Steps, sum.Entries, sum.Faults, sum.Committed, sum.Revoked, sum.Posted,
 		sum.Time.Round(time.Minute))
+
 	if failure == nil && text == "" {
 		for _, what := range comesAbout {
 			if sum.Met[what] == 0 {
@@ -55,6 +58,7 @@ func TestSimulation(t *testing.T) {
 			}
 		}
 	}
+
 	if failure != nil {
 		t.Fatalf("HONE_SIMULATION_SEED=%d, the %d. seed: %v", failure.Seed, failure.Seed-first+1, failure)
 	}
@@ -80,6 +84,7 @@ func playAll(first uint64, goes func(played uint64) bool) (sum sum, least *Failu
 				if failed.Load() || !goes(played) {
 					return
 				}
+
 				o, err := Run(first + played)
 				mu.Lock()
 				sum.seeds++
@@ -93,6 +98,7 @@ func playAll(first uint64, goes func(played uint64) bool) (sum sum, least *Failu
 				for what, times := range o.Met {
 					sum.Met[what] += times
 				}
+
 				if failure, is := errors.AsType[*Failure](err); is {
 					failed.Store(true)
 					if least == nil || failure.Seed < least.Seed {
@@ -103,6 +109,7 @@ func playAll(first uint64, goes func(played uint64) bool) (sum sum, least *Failu
 			}
 		})
 	}
+
 	players.Wait()
 	return sum, least
 }

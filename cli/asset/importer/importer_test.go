@@ -31,6 +31,7 @@ type server struct {
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	switch r.URL.Path {
 	case "/v1/sql":
 		for _, a := range s.assets {
@@ -58,6 +59,7 @@ func TestGatesAndRepetition(t *testing.T) {
 	for i := range 200 {
 		fmt.Fprint(&prose, "word", i*i, " ")
 	}
+
 	dir, outside := t.TempDir(), filepath.Join(t.TempDir(), "private.txt")
 	for name, content := range map[string]string{
 		"chair.obj": "mtllib chair.mtl\nv 0 0 0\nv 1 0 0", "chair.mtl": "map_Kd wood.png", "wood.png": "a part of the chair", "millimetres.obj": "v 0 0 0\nv 1800 0 0",
@@ -70,20 +72,25 @@ func TestGatesAndRepetition(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	linked := os.Symlink(outside, filepath.Join(dir, "link.txt"))
 	items, _, err := source.Folder(dir, os.DirFS(dir), false)
 	if err := errors.Join(linked, err); err != nil {
 		t.Fatal(err)
 	}
+
 	s := &server{assets: map[string]loop.Asset{}}
 	listening := httptest.NewServer(s)
 	defer listening.Close()
+
 	for i := range items {
 		items[i].Declared.License = "cc0-1.0"
 	}
+
 	for name, licence := range map[string]string{"far": "CC0-1.0", "unlicensed": "", "restricted": "CC-BY-NC-4.0"} {
 		items = append(items, source.Row("", 1, map[string]string{"name": name, "url": listening.URL + "/files/far.txt", "license": licence}))
 	}
+
 	o := &Options{Client: api.New(listening.URL), Allowed: []string{"CC0*"}, MinExtent: 0.001, MaxExtent: 1000,
 		Downloader: &source.Downloader{Client: listening.Client(), Dir: t.TempDir(), MaxBytes: 100, Timeout: time.Minute, Stall: time.Minute}}
 	rejected := map[string]string{"millimetres": GateScale, "broken": GateOpens, "link": GateOpens, "b": GateDuplicate, "c": GateDuplicate, "unlicensed": GateLicense, "restricted": GateLicense}
@@ -102,6 +109,7 @@ func TestGatesAndRepetition(t *testing.T) {
 	if chair := s.assets["chair"]; !slices.Equal(slices.Sorted(maps.Keys(s.assets)), []string{"a", "chair", "far"}) || chair.Files != 3 || chair.License != "CC0-1.0" {
 		t.Errorf("the catalogue has %+v", s.assets)
 	}
+
 	run(0, 0, 3)
 	if left, _ := os.ReadDir(o.Downloader.Dir); s.downloads != 1 || len(left) > 0 {
 		t.Errorf("%d downloads of one file, which left %v", s.downloads, left)
@@ -116,8 +124,10 @@ func TestAVariantWithoutADecoderIsImportedWithANote(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "scan.jpg"), []byte(arithmeticJPEG), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	listening := httptest.NewServer(&server{assets: map[string]loop.Asset{}})
 	defer listening.Close()
+
 	item := source.Row(dir, 1, map[string]string{"path": "scan.jpg", "license": "MIT"})
 	r, err := Import(t.Context(), []source.Item{item}, &Options{Client: api.New(listening.URL)})
 	if err != nil || r.Imported != 1 || len(r.Notes) != 1 || !strings.HasPrefix(r.Notes[0], "scan: it is a variant") {

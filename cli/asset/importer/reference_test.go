@@ -52,6 +52,7 @@ func onWorker(t *testing.T, dir, name string) string {
 	if c.gate != "" {
 		t.Fatal(c.reason)
 	}
+
 	kept, err := assetcache.Open(t.TempDir(), 1<<20, func(_ context.Context, _ loop.Digest, _ int64, to io.Writer) error { return c.writeContent(to) })
 	if err != nil {
 		t.Fatal(err)
@@ -60,6 +61,7 @@ func onWorker(t *testing.T, dir, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(release)
 	return local[0]["item"].Path
 }
@@ -128,6 +130,7 @@ func TestReferencesStayInTheImportedFolder(t *testing.T) {
 	if err := errors.Join(os.Symlink("../private.png", filepath.Join(dir, "link.png")), os.Symlink("..", filepath.Join(dir, "up"))); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, reference := range []string{"../private.png", `..\PRIVATE.png`, "../in/wood.png", "link.png", "LINK.png", "up/private.png", `C:\..\private.png`, filepath.Join(outer, "private.png"), "gone.png"} {
 		if err := os.WriteFile(filepath.Join(dir, "a.mtl"), []byte("bump "+reference+"\nmap_Kd wood.png"), 0o600); err != nil {
 			t.Fatal(err)
@@ -154,12 +157,14 @@ func TestStoredModelsKeepTheirDigests(t *testing.T) {
 	for _, reference := range []string{"maps/wood.png", `maps\wood.png`} {
 		files := map[string]string{"a.obj": "mtllib look.mtl\n" + triangle, "look.mtl": "map_Kd " + reference, "maps/wood.png": "wood"}
 		var stored bytes.Buffer
+
 		archive, inFolder := tar.NewWriter(&stored), map[string]string{}
 		for _, name := range slices.Sorted(maps.Keys(files)) {
 			_ = archive.WriteHeader(&tar.Header{Name: name, Size: int64(len(files[name])), Mode: 0o644})
 			fmt.Fprint(archive, files[name])
 			inFolder["set/"+name] = files[name]
 		}
+
 		_ = archive.Close()
 		want, dir := loop.Digest(sha256.Sum256(stored.Bytes())), writeFolder(t, inFolder)
 		catalogued, withdrawn := newImporter(), newImporter()

@@ -21,6 +21,7 @@ func flacOf(t *testing.T, declared uint64) string {
 			Subframes: []*frame.Subframe{{SubHeader: frame.SubHeader{Pred: frame.PredVerbatim}, Samples: make([]int32, 4000), NSamples: 4000}},
 		})
 	}
+
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,6 +33,7 @@ func TestAudioVariants(t *testing.T) {
 	wav := func(kind string, total uint32, chunks string, size uint32) string {
 		return string(little(kind, total, "WAVE", chunks, "data", size, "12345678"))
 	}
+
 	rifx := []byte("RIFX\x00\x00\x00\x2cWAVEfmt \x00\x00\x00\x10")
 	rifx, _ = binary.Append(rifx, binary.BigEndian, []uint16{1, 1, 0, 8, 0, 16, 2, 16})
 	ds64 := func(size uint64) string { return string(little("ds64", uint32(28), size+72, size, size/2, uint32(0))) }

@@ -28,6 +28,7 @@ func TestMeasurements(t *testing.T) {
 	const skinned = `"meshes":[{"primitives":[{"mode":5,"attributes":{"POSITION":0,"JOINTS_0":1,"WEIGHTS_0":2}}]}],
 "nodes":[{"children":[1,2]},{"mesh":0,"skin":0,"scale":[70,70,70]},{"scale":[2,2,2],"children":[3]},{"translation":[0,10,0]}]`
 	const influences = `{"bufferView":1,"componentType":5121,"count":4},{"bufferView":2,"componentType":5121,"normalized":true,"count":4}`
+
 	// The upper corners follow the second joint with a fifth of their weight.
 	joints, weights := []uint8{0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0}, []uint8{255, 0, 0, 0, 255, 0, 0, 0, 204, 51, 0, 0, 204, 51, 0, 0}
 	instanced := func(attributes string) string {

@@ -104,6 +104,7 @@ func FuzzOpen(f *testing.F) {
 	for name, x := range intact {
 		f.Add(extension(name), x.content)
 	}
+
 	f.Fuzz(func(t *testing.T, ext, content string) {
 		if _, known := formats[ext]; !known {
 			return

@@ -33,10 +33,12 @@ func TestUnpackArchivesOfDesktops(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		archive, into := filepath.Join(t.TempDir(), "a.zip"), t.TempDir()
 		if err := errors.Join(out.Close(), os.WriteFile(archive, b.Bytes(), 0o600)); err != nil {
 			t.Fatal(err)
 		}
+
 		failure := Unpack(t.Context(), archive, into)
 		var got []string
 		err := fs.WalkDir(os.DirFS(into), ".", func(name string, d fs.DirEntry, err error) error {

@@ -25,6 +25,7 @@ func TestFolder(t *testing.T) {
 	for _, name := range []string{"a/b/chair.glb", "a/b/chair.png", "sky.hdr", "README.md", ".git/x.png", "notes.xyz"} {
 		files[name] = &fstest.MapFile{}
 	}
+
 	items, unknown, err := Folder("root", files, false)
 	var got []string
 	for _, item := range items {
@@ -53,6 +54,7 @@ func TestUnpack(t *testing.T) {
 		_ = tar.NewWriter(&b).WriteHeader(&h)
 		return b.Bytes()
 	}
+
 	zipOf := func(name string, size uint64) []byte {
 		var b bytes.Buffer
 		out := zip.NewWriter(&b)
@@ -60,6 +62,7 @@ func TestUnpack(t *testing.T) {
 		_ = out.Close()
 		return b.Bytes()
 	}
+
 	for _, x := range []struct {
 		name    string
 		content []byte

@@ -117,6 +117,7 @@ func TestFoldersAreLevels(t *testing.T) {
 		{Name: "ignored", Kind: loop.Categorical, Levels: []loop.Level{{Name: "cat"}, {Name: "bird"}}},
 		{Name: "pet", Kind: loop.Categorical, Levels: []loop.Level{{Name: "dog"}, {Name: "fish"}}},
 	}}
+
 	for name, c := range map[string]struct {
 		files []string
 		want  map[string]any // of the first example
@@ -147,15 +148,18 @@ func TestCOCO(t *testing.T) {
 			t.Errorf("%.40s: %v", text, got)
 		}
 	}
+
 	c, err := ReadCOCO(strings.NewReader(coco))
 	if err != nil || c.Len() != 2 || !slices.Equal(c.Columns(), []string{"file_name", "id", "light", "annotations"}) {
 		t.Fatalf("%v, %v", c.Columns(), err)
 	}
+
 	for i, want := range []string{`[map[bbox:[1,2,3.50,4] category:"cat" category_id:2] map[caption:"a cat"]]`, "[]"} {
 		record, err := c.Record(i)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := ""
 		for _, a := range record["annotations"].([]map[string]json.RawMessage) {
 			shown := map[string]string{}
@@ -164,10 +168,12 @@ func TestCOCO(t *testing.T) {
 			}
 			got += fmt.Sprint(shown) + " "
 		}
+
 		if "["+strings.TrimSpace(got)+"]" != want || record["id"] == nil {
 			t.Errorf("%d: %s", i, got)
 		}
 	}
+
 	if _, err := ReadCOCO(strings.NewReader(`{"images":[{}],"annotations":3}`)); err == nil {
 		t.Error("a number was taken for a list")
 	}
@@ -191,15 +197,18 @@ func TestAnnotationsInAFolder(t *testing.T) {
 	if err != nil || !slices.Equal(f.COCO, []string{"annotations/val.json"}) || len(f.Examples) != 3 {
 		t.Errorf("%+v, %v", f, err)
 	}
+
 	x, err := Index(files)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, want := range map[string]string{"a.jpg": "photos/a.jpg", "photos/b.jpg": "photos/b.jpg", `C:\data\Photos\B.JPG`: "photos/b.jpg", "c.jpg": "c.jpg"} {
 		if got, err := x.Find(name, "annotations/val.json"); got != want || err != nil {
 			t.Errorf("%s: %s, %v", name, got, err)
 		}
 	}
+
 	// Of two images of one name, that beside the annotations is meant; otherwise neither is guessed.
 	if got, err := x.Find("b.jpg", "other/_annotations.coco.json"); got != "other/b.jpg" || err != nil {
 		t.Errorf("beside the annotations: %s, %v", got, err)

@@ -27,6 +27,7 @@ func TestSolve(t *testing.T) {
 			t.Errorf("%s: %v gains %v, want %v; is it the best: %v", name, x, got, c.gain, best)
 		}
 	}
+
 	endless := Programme{Objective: []float64{1}, Upper: []float64{inf}, Rows: [][]float64{{-1}}, Limits: []float64{1}}
 	if x, best := endless.Solve(100); best {
 		t.Errorf("%v is the best where the gain has no bound", x)
@@ -50,6 +51,7 @@ func TestAgainstGonum(t *testing.T) {
 		for range n {
 			p.Objective, p.Upper = append(p.Objective, r.NormFloat64()), append(p.Upper, 1+3*r.Float64())
 		}
+
 		for range m {
 			row := make([]float64, n)
 			for j := range row {
@@ -57,6 +59,7 @@ func TestAgainstGonum(t *testing.T) {
 			}
 			p.Rows, p.Limits = append(p.Rows, row), append(p.Limits, 2*r.Float64())
 		}
+
 		// Equalities for gonum: each limit and each bound has a slack.
 		a, b, c, basis := mat.NewDense(m+n, 2*n+m, nil), make([]float64, m+n), make([]float64, 2*n+m), make([]int, m+n)
 		for i := range m + n {
@@ -70,10 +73,12 @@ func TestAgainstGonum(t *testing.T) {
 			basis[i] = n + i
 			a.Set(i, basis[i], 1)
 		}
+
 		want, _, err := lp.Simplex(c, a, b, 1e-10, basis)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, steps := range []int{1, 1000} {
 			x, best := p.Solve(steps)
 			for i, row := range p.Rows {
@@ -85,6 +90,7 @@ func TestAgainstGonum(t *testing.T) {
 					t.Fatalf("%+v: %v uses %v of row %d", p, x, used, i)
 				}
 			}
+
 			if got := gain(&p, x); best && math.Abs(got+want) > 1e-4 || !best && steps > 1 {
 				t.Fatalf("%+v: %v gains %v, gonum finds %v; is it the best: %v", p, x, got, -want, best)
 			}

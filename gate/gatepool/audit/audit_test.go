@@ -37,10 +37,12 @@ func (c cluster) audit(a *Auditor, machine string, faulty []bool, now time.Time)
 	if b.Server {
 		b.ServerLimit = 8
 	}
+
 	b.Peers = slices.DeleteFunc(slices.Sorted(maps.Keys(c)), func(name string) bool { return name == machine || name == Server })
 	for _, f := range faulty {
 		b.Verdicts = append(b.Verdicts, c[machine](f))
 	}
+
 	return a.Audit(b, func(questions []Request) [][]loop.Verdict {
 		answers := make([][]loop.Verdict, len(questions))
 		for i, q := range questions {
@@ -58,6 +60,7 @@ func TestWhoIsWrong(t *testing.T) {
 			return verdict(accepts || !faulty, loop.Score{Name: "g.noise", Value: score})
 		}
 	}
+
 	calls := 0
 	flaky := func(bool) loop.Verdict { calls++; return verdict(calls != 1) }
 	for name, c := range map[string]struct {
@@ -82,6 +85,7 @@ func TestWhoIsWrong(t *testing.T) {
 		for _, f := range o.Wrong {
 			got = append(got, f.Machine)
 		}
+
 		if o.Undecided != "" {
 			got = append(got, "undecided")
 		}
@@ -106,18 +110,21 @@ func TestLenientMachineIsCaughtWhenFaultsAreRare(t *testing.T) {
 			for i := range machines {
 				c[fmt.Sprint("m", i)] = sound
 			}
+
 			const breaks = 1000
 			faulty := make([]bool, batch)
 			for n := 0; ; n++ {
 				if n == breaks {
 					c["m3"] = lenient
 				}
+
 				machine, faults := fmt.Sprint("m", n%machines), 0
 				for i := range faulty {
 					if faulty[i] = random.Float64() < rate; faulty[i] {
 						faults++
 					}
 				}
+
 				o := c.audit(a, machine, faulty, start.Add(time.Duration(n)*time.Second))
 				checked, judged = checked+o.Checked, judged+batch
 				if len(o.Wrong) > 0 {
@@ -126,6 +133,7 @@ func TestLenientMachineIsCaughtWhenFaultsAreRare(t *testing.T) {
 					}
 					break
 				}
+
 				if n >= breaks && machine == "m3" {
 					missed += faults
 				}
@@ -134,6 +142,7 @@ func TestLenientMachineIsCaughtWhenFaultsAreRare(t *testing.T) {
 				}
 			}
 		}
+
 		overhead := float64(checked) / float64(judged)
 		t.Logf("%v faulty: the machine passed %.1f faults before it was caught; %.1f %% of samples were judged twice", rate, float64(missed)/seeds, 100*overhead)
 		if missed > 10*seeds || overhead > rate+0.04 {

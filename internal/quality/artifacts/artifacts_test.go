@@ -59,6 +59,7 @@ func encodings() []encoding {
 	for v := range 256 {
 		greys = append(greys, color.Gray{Y: uint8(v)})
 	}
+
 	all := []encoding{
 		{"grey", 255, from8, func(r image.Rectangle) draw.Image { return image.NewGray(r) }, 0},
 		{"RGB", 255, from8, func(r image.Rectangle) draw.Image { return image.NewRGBA(r) }, 0},
@@ -69,6 +70,7 @@ func encodings() []encoding {
 		{"16-bit RGB", 65535, same, func(r image.Rectangle) draw.Image { return image.NewRGBA64(r) }, 0},
 		{"16-bit RGBA", 65535, same, func(r image.Rectangle) draw.Image { return image.NewNRGBA64(r) }, 0},
 	}
+
 	for _, bits := range []int{8, 10, 12, 14} {
 		white := 1<<bits - 1
 		all = append(all,

@@ -56,6 +56,7 @@ func randomChunks(t testing.TB, rng *rand.Rand) [][]byte {
 			raw = append(raw, byte(rng.IntN(spread)))
 		}
 	}
+
 	chunks := [][]byte{header(width, height, depth, colour), makeChunk("tEXt", []byte("a\x00b"))}
 	for data := range slices.Chunk(deflate(t, raw), 1+rng.IntN(200)) {
 		chunks = append(chunks, makeChunk("IDAT", data))
@@ -69,6 +70,7 @@ func agree(t *testing.T, content []byte) {
 	if config, err := png.DecodeConfig(bytes.NewReader(content)); err == nil && int64(config.Width)*int64(config.Height) > 1<<16 {
 		return
 	}
+
 	want, wantErr := png.Decode(bytes.NewReader(content))
 	f, err := Parse(content, limit)
 	if err != nil {
@@ -77,6 +79,7 @@ func agree(t *testing.T, content []byte) {
 		}
 		return
 	}
+
 	if got, err := f.Decode(); (err == nil) != (wantErr == nil) || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%x: got %v, %v; want %v, %v", content, got, err, want, wantErr)
 	}
@@ -197,6 +200,7 @@ func FuzzDecode(f *testing.F) {
 	for range 12 {
 		f.Add(assemble(randomChunks(f, rng)...))
 	}
+
 	f.Fuzz(func(t *testing.T, content []byte) {
 		agree(t, content)
 		if HasSignature(content) {

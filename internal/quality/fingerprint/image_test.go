@@ -29,6 +29,7 @@ func TestSpectrumAgreesWithTheDCT(t *testing.T) {
 	for _, size := range []image.Point{{24, 24}, {28, 51}, {64, 64}, {100, 70}, {200, 130}} {
 		img := blocky(size.X, size.Y, 1)
 		s, _ := SpectrumOf(img)
+
 		var want []float64
 		for _, low := range []bool{true, false} {
 			for f := range HashBits {
@@ -36,6 +37,7 @@ func TestSpectrumAgreesWithTheDCT(t *testing.T) {
 				if (u < lowFrequencies && v < lowFrequencies) != low {
 					continue
 				}
+
 				for i := range size.X * size.Y {
 					x, y := i%size.X, i/size.X
 					p := img.NRGBAAt(3+x, 5+y)
@@ -45,6 +47,7 @@ func TestSpectrumAgreesWithTheDCT(t *testing.T) {
 				want = append(want, sum/float64(size.X*size.Y))
 			}
 		}
+
 		var power, noise float64
 		for i, c := range s.Coefficients {
 			power, noise = power+want[i]*want[i], noise+math.Pow(float64(c)/(level<<fractionBits)-want[i], 2)
@@ -64,6 +67,7 @@ func TestHashesAreStable(t *testing.T) {
 	if got := fmt.Sprintf("%x %v %x", h, tone, text); got != want {
 		t.Errorf("got %s", got)
 	}
+
 	short, _ := HashParts([]Part{{Text: "Where is the card that I ordered two weeks ago?"}})
 	if stored := (Fingerprint{Digest: Digest{1}, Near: true, Hash: text}); !(&Fingerprint{Near: true, Hash: short, Tone: TextTone}).Matches(&stored) {
 		t.Error("a short text does not match its fingerprint from HashText")
@@ -95,6 +99,7 @@ func TestTextDistanceFollowsJaccardSimilarity(t *testing.T) {
 	for i := range letters {
 		letters[i] = 0x4e00 + random.Int32N(20_000) // Chinese has no spaces
 	}
+
 	for _, shift := range []int{0, 40, 200, 400, 800} {
 		a, _ := HashText(string(letters[:800]))
 		b, _ := HashText(string(letters[shift : 800+shift]))

@@ -44,6 +44,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 			if exact := slices.ContainsFunc(kept, func(k Fingerprint) bool { return k.Digest == f.Digest }); m.Exact != exact {
 				t.Fatalf("%+v; there is an exact copy: %v", m, exact)
 			}
+
 			if m.Found && !m.Exact {
 				found++
 			} else if !m.Found && !m.Truncated {
@@ -55,6 +56,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 			}
 		}
 	})
+
 	if found < 1000 || missed < 1000 {
 		t.Errorf("only %d searches found a near duplicate, and %d found none", found, missed)
 	}
@@ -71,9 +73,11 @@ func TestSearchIgnoresTheOrderOfInsertionC28(t *testing.T) {
 		binary.BigEndian.PutUint32(kept[i].Digest[8:], uint32(i+1))
 		a.Add(&kept[i], uint64(i))
 	}
+
 	for _, i := range random.Perm(len(kept)) {
 		b.Add(&kept[i], uint64(i))
 	}
+
 	truncated, found := 0, 0
 	for _, f := range queries {
 		f.Distance = 12
@@ -87,6 +91,7 @@ func TestSearchIgnoresTheOrderOfInsertionC28(t *testing.T) {
 			found++
 		}
 	}
+
 	if truncated < 10 || found < 10 {
 		t.Errorf("%d searches were truncated and %d found a match; the test needs both", truncated, found)
 	}

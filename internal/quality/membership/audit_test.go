@@ -28,6 +28,7 @@ func TestTheIntervalCoversTheTrueRate(t *testing.T) {
 			}
 			widest = max(widest, r.Upper-r.Lower)
 		}
+
 		if missed > 10 || widest > 0.12 {
 			t.Errorf("leak %v: %d of 200 intervals miss %v; the widest spans %v", leak, missed, truth, widest)
 		}
@@ -38,16 +39,19 @@ func TestTheFilterHidesNothing(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 2))
 	const radius = 0.5
 	inside, rim := func() float64 { return radius * random.Float64() }, func() float64 { return radius + 0.001*random.Float64() }
+
 	// The filter leaves no sample inside a member's radius, but 6 % of the holdout have one.
 	holdout := ratios(random, 2000, 0.06, inside)
 	if r := Audit(ratios(random, 2000, 0, nil), holdout, radius); r.Attack != Hole || r.Lower < 0.04 {
 		t.Errorf("the hole alone: %+v", r)
 	}
+
 	// Those 6 % use up the false positives of the attack Nearest, which then finds no copy at the rim.
 	members := ratios(random, 2000, 0.3, rim)
 	if r := Audit(members, holdout, radius); r.Attack != Rim || r.Lower < 0.25 {
 		t.Errorf("copies just outside the radius: %+v", r)
 	}
+
 	members = ratios(random, 2000, 0, nil)
 	for i := range 600 {
 		members[i].Margin = 2
@@ -69,6 +73,7 @@ func TestAHarmlessDatasetMeetsTheSmallestBound(t *testing.T) {
 				near++
 			}
 		}
+
 		if exceeded > 5 || near < 20 {
 			t.Errorf("%v: of 200 audits, %d exceed %v and %d exceed half of it", size, exceeded, bound, near)
 		}

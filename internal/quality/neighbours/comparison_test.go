@@ -88,6 +88,7 @@ func TestScoresFavourTheRealAmountOfNoise(t *testing.T) {
 		if comparisons[viewTexture].Gap == 0 {
 			t.Errorf("noise %v: the textures show no gap", noise)
 		}
+
 		for _, c := range comparisons {
 			favoursNoise := lists.Sum(c.Scores[60:]) > lists.Sum(c.Scores[:60])
 			decisive := c.View == "texture" || (c.Gap > 0 && noise == clean)

@@ -57,6 +57,7 @@ func TestBlankImageIsNotNearerThanRealOnes(t *testing.T) {
 		}
 		scenes = append(scenes, Appearance(img))
 	}
+
 	blank := image.NewGray(image.Rect(0, 0, 1, 1))
 	blank.Pix[0] = 128
 	real := NewReal(scenes)

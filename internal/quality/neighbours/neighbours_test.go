@@ -32,6 +32,7 @@ func TestThumbnailAveragesByAreaInEveryFormat(t *testing.T) {
 				want[y/size.Y*side+x/size.X] += float64(grey.GrayAt(x/side, y/side).Y) / 255 / float64(size.X*size.Y)
 			}
 		}
+
 		at := grey.Rect.Add(image.Pt(2, 3))
 		for _, img := range []draw.Image{image.NewGray(at), image.NewGray16(at), image.NewRGBA(at), image.NewNRGBA(at), image.NewNRGBA64(at)} {
 			draw.Draw(img, at, grey, image.Point{}, draw.Src)
@@ -62,6 +63,7 @@ func TestClassesAverageTheNearestFive(t *testing.T) {
 		c.Add(0, []float32{float32(8 - i)})
 		c.Add(1, []float32{float32(-2 - 2*i)})
 	}
+
 	c.Add(2, []float32{0}) // too few to count
 	if distance, ratio := c.Score(0, []float32{0}); math.Abs(distance-3) > 1e-6 || math.Abs(ratio-0.5) > 1e-6 {
 		t.Errorf("distance %v, ratio %v", distance, ratio)
@@ -83,11 +85,13 @@ func TestCopyRatioFindsAlteredCopies(t *testing.T) {
 			}
 			return NewRecord(img, RecordSide(img))
 		}
+
 		for range 60 {
 			img := blobs(random, side, side)
 			images = append(images, img)
 			set.Add(NewRecord(img, RecordSide(img)))
 		}
+
 		// A near duplicate in the set must not shrink the spacing of the first record.
 		set.Add(altered(images[0], func(x, y int) float64 { return float64(images[0].GrayAt(x, y).Y) + random.Float64()*1.1 }))
 		for _, img := range images[:5] {
@@ -101,10 +105,12 @@ func TestCopyRatioFindsAlteredCopies(t *testing.T) {
 					t.Errorf("side %d, %s: ratio %v", side, name, ratio)
 				}
 			}
+
 			if ratio := set.CopyRatio(NewRecord(blobs(random, side, side), RecordSide(img))); ratio < 0.6 {
 				t.Errorf("side %d, an independent image: ratio %v", side, ratio)
 			}
 		}
+
 		if again := NewRecord(images[3], RecordSide(images[3])); set.Add(again) || set.CopyRatio(again) != 0 {
 			t.Errorf("side %d: an equal record was added, or has a ratio", side)
 		}
@@ -113,6 +119,7 @@ func TestCopyRatioFindsAlteredCopies(t *testing.T) {
 
 func TestMMDAllowsForBoosts(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 3))
+
 	// The target has 10 % of the rare class.
 	draw := func(rare, shift float64, weighted bool) []Weighted {
 		set := make([]Weighted, 80)
@@ -128,6 +135,7 @@ func TestMMDAllowsForBoosts(t *testing.T) {
 		}
 		return set
 	}
+
 	for _, c := range []struct {
 		name        string
 		shift       float64

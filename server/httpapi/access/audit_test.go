@@ -22,6 +22,7 @@ func auditLines(t *testing.T, path string) (lines []auditLine) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for line := range bytes.Lines(text) {
 		var l auditLine
 		if json.Unmarshal(line, &l) == nil {
@@ -104,6 +105,7 @@ func TestReadsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 	guardedTest(t, false, func(t *testing.T, f *fixture) {
 		r := &request{guard: f.guard, caller: principal{Caller: api.Caller{Name: "ann"}}, client: "192.0.2.1:1234", operation: "rows"}
 		applied := f.Node.Changed()
+
 		var readers sync.WaitGroup
 		for range 4 {
 			readers.Go(func() {
@@ -112,6 +114,7 @@ func TestReadsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 				}
 			})
 		}
+
 		readers.Wait()
 		r.auditRead(route.Dataset, "patients")
 		select {
@@ -119,6 +122,7 @@ func TestReadsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 			t.Error("a read entered the Raft log")
 		default:
 		}
+
 		f.Pass(time.Minute + time.Second)
 		r.auditRead(route.Space, "lab")
 		r.auditRead(route.Space, "lab")
@@ -127,6 +131,7 @@ func TestReadsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 		for _, l := range auditLines(t, f.guard.options.AuditLog) {
 			got = append(got, fmt.Sprintf("%s %s %s %s %d", l.Event, l.Author, l.Client, l.Name, l.Requests))
 		}
+
 		const by = "read ann 192.0.2.1 "
 		if want := []string{by + "lab 1", by + "patients 1", by + "lab 999", by + "lab 1", by + "lab 1"}; !slices.Equal(got, want) {
 			t.Errorf("the file has %q, want %q", got, want)

@@ -38,6 +38,7 @@ func guardedTest(t *testing.T, logOnly bool, test func(*testing.T, *fixture)) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		f, mux, dir := &fixture{World: w}, http.NewServeMux(), t.TempDir()
 		f.guard = New(Options{Coordinator: w.Coord, Authority: authority, LogOnly: logOnly, AuditLog: dir + "/audit.jsonl", AuditPosition: dir + "/audit.position", Logger: slog.New(slog.NewTextHandler(f, nil))})
 		routes := httpapi.NewAPIWithBudget(mux, "test", httpapi.BodyMemory{Shared: 1 << 28, Single: 1 << 28}, f.guard.Authorise)
@@ -78,6 +79,7 @@ func (f *fixture) wants(status int, credential, request, body string) string {
 	method, path, _ := strings.Cut(request, " ")
 	r, w := httptest.NewRequestWithContext(f.T.Context(), method, path, strings.NewReader(body)), httptest.NewRecorder()
 	r.Header.Set("Content-Type", "application/json")
+
 	if api.IsToken(credential) {
 		r.Header.Set("Authorization", "Bearer "+credential)
 	} else if credential != "" {
@@ -98,6 +100,7 @@ func TestExpiryEndsATokenAndItsStreamsC33(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer done()
+
 		for _, step := range []struct {
 			wait   time.Duration
 			status int
@@ -143,12 +146,14 @@ func TestRefusalsAreSummedAndStayOutOfRaftC33(t *testing.T) {
 		for range 1000 {
 			f.wants(401, wrong, "POST /v1/spaces", "{}")
 		}
+
 		f.wants(200, valid, "GET /v1/spaces", "")
 		select {
 		case <-applied:
 			t.Error("a refusal entered the Raft log")
 		default:
 		}
+
 		time.Sleep(time.Minute + time.Second)
 		log := f.logged()
 		if strings.Count(log, "\n") != 2 || !strings.Contains(log, "reason=unknown_token requests=999 client=192.0.2.1\n") || f.guard.Refusals()["unknown_token"] != 1000 {
@@ -178,6 +183,7 @@ func TestLogOnlyAllowsAllButGrantingAccessC33(t *testing.T) {
 				f.wants(refusal, credential, request, "{}")
 			}
 		}
+
 		for _, want := range []string{"reason=no_token requests=1 client=192.0.2.1 operation=put-policy", "reason=role requests=1 client=192.0.2.1 token=viewer operation=put-policy"} {
 			if !strings.Contains(f.logged(), `"access would be refused" `+want) {
 				t.Errorf("the log lacks %q:\n%s", want, f.logged())
@@ -194,6 +200,7 @@ func TestANodeWithoutALeaderServesOnlyOperatorsC33(t *testing.T) {
 		if err := f.Stop(); err != nil {
 			t.Fatal(err)
 		}
+
 		f.wants(200, viewer, stale, "")
 		time.Sleep(leaderlessLimit)
 		f.wants(503, viewer, stale, "")
@@ -272,12 +279,14 @@ func TestSigningOutEndsOnlyThatSessionC33(t *testing.T) {
 			time.Sleep(time.Microsecond)
 			cookies = append(cookies, f.guard.newCookie(&principal{Caller: api.Caller{TokenID: token.ID}}).Value)
 		}
+
 		released := f.guard.sign(fmt.Sprintf("%s.false.%d", token.ID, time.Now().Add(time.Minute).Unix()))
 		for _, cookie := range []string{cookies[0], released} {
 			f.wants(200, cookie, "GET /v1/spaces", "")
 			f.wants(200, cookie, "DELETE /v1/session", "")
 			f.wants(401, cookie, "GET /v1/spaces", "")
 		}
+
 		f.wants(200, token.Encode(), "DELETE /v1/session", "") // only single sign-on's tokens end this way
 		f.wants(200, cookies[1], "GET /v1/spaces", "")
 		if err := f.Stop(); err != nil {

@@ -15,6 +15,7 @@ func TestThumbnailsStayWithinTheirMemory(t *testing.T) {
 			t.Fatalf("the thumbnail in use was dropped after %d others", i)
 		}
 	}
+
 	if kept := len(p.young) + len(p.old); kept > 2*generationBytes>>20 || p.get(key(1)) != nil {
 		t.Errorf("%d MiB are kept", kept)
 	}

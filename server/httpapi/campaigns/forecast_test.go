@@ -58,6 +58,7 @@ func TestCurves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all, slice := k.forecast(0), k.forecast(1)
 	if got := fmt.Sprint(all.Curve); got != "[{1 1000 500 500 50} {2 2000 500 500 40} {3 3000 500 400 30}]" || all.More != 1000 || all.Now == nil {
 		t.Errorf("everything: %+v", all)

@@ -30,6 +30,7 @@ func TestSpending(t *testing.T) {
 	if total == nil || total.GPUSeconds != 560 || fmt.Sprintf("%.3f", *total.Money) != "0.560" || total.Most != 50 || *total.Left != 700 || total.Binds != "samples" {
 		t.Fatalf("%+v", total)
 	}
+
 	p.campaign.Campaign.Money = 1
 	if total := p.total(); total.Binds != "money" || *total.Pays != 242 { // 0.44 EUR are 282.9 samples, of which 40 are for evaluation
 		t.Errorf("%+v, pays %d", total, *total.Pays)
@@ -40,6 +41,7 @@ func TestSpending(t *testing.T) {
 	if n, err := p.samplesFor(.0561); err != nil || n != 30 {
 		t.Errorf("0.0561 EUR buy %d samples, %v", n, err)
 	}
+
 	flat := p.flatSlices(forecastSpace(), []api.SliceForecast{{Outlook: loop.NoLongerPays}, {Outlook: loop.NoLongerPays}, {Outlook: loop.Unlearnable}}, []loop.Slice{nil, low, day})
 	if len(flat) != 2 || flat[0].Name != "light=low" || flat[0].Why != "damped to 25%" || flat[1].Why != "looks unlearnable" {
 		t.Fatalf("%+v", flat)
@@ -50,6 +52,7 @@ func TestSpending(t *testing.T) {
 	if f := flat[1]; f.Saved.GPUSeconds != 0 || f.Latest != 40 {
 		t.Errorf("%+v", f)
 	}
+
 	p.campaign.Campaign.Price, p.campaign.Campaign.Money = loop.Price{}, 0
 	if total := p.total(); total.Money != nil || total.Pays != nil || total.Binds != "" || total.Cost.Text() != "0.16 GPU hours" {
 		t.Errorf("without a price: %+v", total)

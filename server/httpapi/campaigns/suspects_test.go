@@ -22,6 +22,7 @@ func TestDamped(t *testing.T) {
 	for _, r := range damped(memory) {
 		got = append(got, r.Slice[0].Level)
 	}
+
 	if want := []int{2, 4, 3, 0, 5}; !reflect.DeepEqual(got, want) {
 		t.Errorf("levels %v, want %v: what is in quarantine, then what is damped most, then in their order", got, want)
 	}
@@ -64,12 +65,14 @@ func TestUnlearnable(t *testing.T) {
 	day := loop.Slice{{Factor: 0, Level: 1}}
 	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "2", "3", "4", "5"}}, slices: []loop.Slice{nil, day, {{Factor: 0, Level: 0}}}, sequence: 7}
+
 	var rows, samples [][]any
 	for v := 1; v <= 5; v++ {
 		version := fmt.Sprint(v)
 		rows = append(rows, []any{n(0), version, n(4000), n(4000), n(3000 / v)}, []any{n(1), version, n(2000), n(2000), n(1200 + v%2)}, []any{n(2), version, n(2000), n(2000), n(1800 / v)})
 		samples = append(samples, []any{n(0), version, n(1000), n(0)}, []any{n(1), version, n(500), n(0)}, []any{n(2), version, n(500), n(0)})
 	}
+
 	got, err := o.unlearnable(t.Context(), routetest.Tables{
 		"FILTER (failed)": {Columns: curveColumns, Rows: rows},
 		"ASOF":            {Columns: sampleCountColumns, Rows: samples},

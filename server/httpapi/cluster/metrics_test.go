@@ -23,6 +23,7 @@ func TestMetricsPage(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the page lists the process metrics of Linux")
 	}
+
 	const page = "../../../docs/metrics.md"
 	want := metricsPage(t)
 	if *update {
@@ -30,6 +31,7 @@ func TestMetricsPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if got, err := os.ReadFile(page); err != nil || string(got) != want {
 		t.Errorf("docs/metrics.md is outdated (%v). Regenerate it and review the diff:\n\t%s", err, regenerate)
 	}
@@ -44,6 +46,7 @@ Every server exposes these Prometheus metrics at /metrics. Workers have no metri
 Because only the leader reports on campaigns and workers, a sum over all nodes counts nothing twice.
 See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configuration, alert rules and a dashboard.
 `
+
 	table := func(title string, rows []string) {
 		page += "\n## " + title + "\n\n| name | type | labels | help |\n| --- | --- | --- | --- |\n" + strings.Join(rows, "")
 	}
@@ -56,6 +59,7 @@ See [Metrics and alerts](operations.md#metrics-and-alerts) for a scrape configur
 		}
 		table("Reported by "+string(by), rows)
 	}
+
 	table("Process (every node)", processRows(t))
 	table("Go runtime (every node)", runtimeRows(t))
 	return strings.Replace(page, " /metrics.", " `/metrics`.", 1)
@@ -75,6 +79,7 @@ func processRows(t *testing.T) (rows []string) {
 	descriptors := make(chan *prometheus.Desc, 100)
 	collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}).Describe(descriptors)
 	close(descriptors)
+
 	fields := regexp.MustCompile(`fqName: "(\w+)", help: "([^"]+)"`)
 	for d := range descriptors {
 		found := fields.FindStringSubmatch(d.String())
@@ -87,6 +92,7 @@ func processRows(t *testing.T) (rows []string) {
 		}
 		rows = append(rows, row(found[1], kind, nil, found[2]))
 	}
+
 	slices.Sort(rows)
 	return rows
 }
@@ -99,6 +105,7 @@ func runtimeRows(t *testing.T) (rows []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range families {
 		var labels []string
 		for _, label := range f.GetMetric()[0].GetLabel() {
@@ -133,6 +140,7 @@ func TestMonitoringFiles(t *testing.T) {
 			}
 		}
 	}
+
 	for _, alert := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(alerts, -1) {
 		if !strings.Contains(tests, "- alertname: "+alert[1]+"\n") {
 			t.Errorf("alerts_test.yaml never makes %s fire", alert[1])

@@ -82,12 +82,14 @@ func TestStalledClientsHoldBoundedMemoryAndBlockNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const clients, size = 40, 1 << 20
 		bucket := new(slowBucket)
+
 		p := newPrefetcher(bucket)
 		for range clients {
 			next, stop := iter.Pull2(p.read(t.Context(), samplesOfSize(size)))
 			defer stop()
 			next()
 		}
+
 		if got := bucket.requested.Load(); got > serverPrefetch+clients*size {
 			t.Errorf("%d MiB were read", got>>20)
 		}

@@ -19,9 +19,11 @@ func TestAPageIsAPartOfTheSortedList(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, n := range all {
 			page.Add(n)
 		}
+
 		want := slices.SortedFunc(slices.Values(all), func(a, b int) int { return cmp.Or(b%10-a%10, a-b) })
 		if want = want[min(q.Offset, len(want)):]; q.Limit > 0 {
 			want = want[:min(q.Limit, len(want))]
