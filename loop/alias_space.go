@@ -2,6 +2,8 @@ package loop
 
 import "hone/loop/space"
 
+// This file re-exports package space, so that programs need to import only package loop. Each name is documented there.
+
 // Budget is an alias of [space.Budget].
 type Budget = space.Budget
 

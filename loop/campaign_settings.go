@@ -41,6 +41,7 @@ func (s Settings) validate() error {
 	return nil
 }
 
+// checkSetting validates one setting's name and value. field is the path that an error names.
 func checkSetting(field, name, value string) error {
 	switch {
 	case !ValidName(name):
@@ -85,7 +86,7 @@ func (c Choices) Have(s Settings) bool {
 
 // Allow is like Have, but returns an error that names the generator and the first unsupported setting.
 func (c Choices) Allow(generator string, s Settings) *Error {
-	if c.Have(s) {
+	if c.Have(s) { // avoids sorting the names when there is nothing to report
 		return nil
 	}
 
@@ -108,6 +109,7 @@ func (c Choices) Allow(generator string, s Settings) *Error {
 	return nil
 }
 
+// oneOf formats at least one value as alternatives: "a, b or c".
 func oneOf(values []string) string {
 	if len(values) == 1 {
 		return values[0]

@@ -4,6 +4,10 @@ package loop
 // a part, which is an immutable Parquet file. A change's position in the log is its sequence. Each node applies the
 // changes in order to its view, a set of local SQL tables. This file defines the changes, and the query that reads a
 // decision's evidence from a view. Numbers such as C20 refer to docs/rules.md.
+//
+// The log is not append-only. Compaction merges small parts into one, and removes the changes that added them; a
+// deletion removes changes too. A model line is a series of versions of one model. A version is sealed once all its
+// outcomes have been posted.
 
 // PartKind is the type of the rows in a part, which is a Parquet file in the lake.
 type PartKind string
@@ -25,8 +29,8 @@ type Change struct {
 	// Sequence numbers the changes from 1, with gaps only where a Replace or Deleted removed changes. A part is
 	// identified by the sequence of the change that added it, never by its digest (C20).
 	Sequence uint64 `json:"sequence"`
-	// Whole is set if changes immediately before this one were removed by compaction. A view that has not
-	// applied them is incomplete until it has applied the change with sequence Whole.
+	// Whole is 0 unless changes immediately before this one were removed. It is then the sequence of the last
+	// compaction: a view that missed the removed changes is incomplete until it has applied that change.
 	Whole uint64 `json:"whole,omitempty"`
 	// At is the time of the change, in microseconds since 1970 UTC. It never decreases from one change to the
 	// next.
@@ -37,8 +41,9 @@ type Change struct {
 	// that passes changes to a view fills it in, so that the view can attribute outcomes to campaigns. It is
 	// a pointer so that changes can be compared with ==.
 	Learn *[]LearnFrom `json:"learn,omitempty"`
-	Part  *Part        `json:"part,omitempty"`
-	Void  *Void        `json:"void,omitempty"`
+	// Part adds a part, and Void invalidates rows of an earlier one.
+	Part *Part `json:"part,omitempty"`
+	Void *Void `json:"void,omitempty"`
 	// Replace substitutes one compacted part for several parts.
 	Replace *Replace `json:"replace,omitempty"`
 	// Assets imports or withdraws assets.
@@ -68,8 +73,8 @@ type Part struct {
 	Kind   PartKind `json:"kind"`
 	Space  string   `json:"space"`
 	Object Object   `json:"object"`
-	// Void lists, in ascending order, the rows that were found not to be fresh (C11). Views, compaction and
-	// exports skip them.
+	// Void lists, in ascending order, the rows that do not count because they were not fresh: duplicates, for example
+	// (see [Standing], C11). Views, compaction and exports skip them.
 	Void []uint32 `json:"void,omitempty"`
 }
 
@@ -162,7 +167,7 @@ type EvidenceQuery struct {
 	// metadata.
 	Learn  []LearnFrom
 	Models []EvidenceModel
-	// Campaign, FirstRound and LastRound select the samples that Evidence.Made describes. An empty Campaign
+	// Campaign, FirstRound and LastRound select the generated samples that Evidence.Made summarises. An empty Campaign
 	// selects none.
 	Campaign              string
 	FirstRound, LastRound int
@@ -200,8 +205,7 @@ type EvidenceModel struct {
 	// version, or NoEvalSet.
 	EvalSet string `json:"eval_set,omitempty"`
 	Task    string `json:"task,omitempty"`
-	// From is the position in EvidenceQuery.Learn, and Metric is the metric of that
-	// entry.
+	// From is the objective that the outcomes count for, as a position in EvidenceQuery.Learn. Metric is its metric.
 	From   uint8  `json:"from,omitempty"`
 	Metric string `json:"metric,omitempty"`
 }

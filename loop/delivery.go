@@ -13,6 +13,9 @@ import (
 //  3. The worker stages (uploads) the samples' bytes, and reports them in a Delivery.
 //  4. The gates (quality checks) give each sample a Verdict. The result is Judged.
 //  5. The leader commits the accepted samples, and responds with an Answer.
+//
+// A sample consists of members, which are files such as image.png. It has an index in its round, and a new attempt at
+// that index follows if it is rejected. The lake is the object store. Numbers such as C12 refer to docs/rules.md.
 
 // Generator identifies a program that generates samples.
 type Generator struct {
@@ -208,6 +211,7 @@ func (d *Delivery) Validate() error {
 			WithRemedy("every sample of a unit needs a row, even a failed one")
 	}
 
+	// end is the offset in the bundle at which the previous sample's bytes end.
 	end := int64(0)
 	for i, s := range d.Samples {
 		if want := d.Unit.First + uint64(i); s.Index != want {
@@ -251,8 +255,11 @@ type Verdict struct {
 
 // Standing counts a delivery's samples by the status that they had when the state applied them (I5).
 type Standing struct {
-	// Only a fresh sample counts: its index was open at this attempt. A duplicate was already committed at this
-	// attempt. A stale sample's index is at another attempt, and a closed one's does not exist or was abandoned (C10).
+	// Only fresh samples count (C10):
+	//   - Fresh: the sample's index was still waiting for this attempt.
+	//   - Duplicate: this attempt was already committed.
+	//   - Stale: the index is at another attempt.
+	//   - Closed: the index does not exist, or was abandoned.
 	Fresh, Duplicate, Stale, Closed int
 	// Rejected counts the fresh samples that a gate rejected.
 	Rejected int

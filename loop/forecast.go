@@ -10,7 +10,8 @@ import (
 // CurvePoint is one point of a learning curve: a model version's results on a slice after Samples training
 // samples of that slice.
 type CurvePoint struct {
-	Samples  uint64
+	Samples uint64
+	// Rows counts the evaluated examples, Groups the independent groups that they form, and Failures the failed rows.
 	Rows     int64
 	Groups   int64
 	Failures int64
@@ -88,8 +89,7 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 
 	// The functions below take the parameters of one curve: the current rate r, the floor as a fraction of r, and the
 	// exponent b. gain is how much that curve falls over more samples: the part of r above the floor, times
-	// 1 - (new total / current total)^-b.
-
+	// 1 - (new total / current total)^-b. curve.first and curve.last are the samples of the oldest and newest versions.
 	gain := func(samples uint64) func(r, floor, b float64) float64 {
 		logRatio := math.Log((curve.last + 1 + float64(samples)) / (curve.last + 1))
 		return func(r, floor, b float64) float64 { return r * (1 - floor) * -math.Expm1(-b*logRatio) }
@@ -108,6 +108,7 @@ func Extrapolate(points []CurvePoint, extraSamples uint64) Forecast {
 	})
 
 	probUnlearnable := curve.probability(func(r, floor, b float64) bool {
+		// The curve's rate at the oldest version. curve.x[0] is the logarithm of its samples relative to the newest's.
 		oldestRate := min(1, r*(floor+(1-floor)*math.Exp(-b*curve.x[0])))
 		return r >= unlearnableRate && oldestRate-r < unlearnableFall*oldestRate
 	})

@@ -10,6 +10,9 @@ import (
 // This file defines the data of manual review, in which a user inspects samples that a gate (an automatic quality
 // check) has flagged or rejected. Queries go to a view: a node's SQL tables, as of a position (sequence) in the
 // catalogue.
+//
+// A sample's place is its round, domain, component and index. Each attempt at a place is a new sample, made after a
+// gate rejected the previous one. The accepted attempt is committed to the dataset.
 
 // ReviewVerdict is a reviewer's judgement of one sample (C32).
 type ReviewVerdict string
@@ -32,9 +35,10 @@ func (v ReviewVerdict) Validate() error {
 // ParseKey is the inverse of [Name.Key]. It tries each domain, and accepts only a key that formats back to itself.
 func ParseKey(key string) (Name, error) {
 	var n Name
-	var initial rune
+	var initial rune // the domain's letter, which the comparison below checks
 	_, err := fmt.Sscanf(key, "r%d-%c%d-i%d-a%d", &n.Round, &initial, &n.Component, &n.Index, &n.Attempt)
-	if err == nil && min(n.Round-1, n.Component, n.Attempt) >= 0 {
+	inRange := min(n.Round-1, n.Component, n.Attempt) >= 0 // rounds count from 1, the others from 0
+	if err == nil && inRange {
 		for _, domain := range []Domain{Train, Probe, Evaluation} {
 			n.Domain = domain
 			if n.Key() == key {
@@ -112,19 +116,23 @@ type GateStrata struct {
 
 // ReviewRecord is a reviewer's verdict, as a row for SQL.
 type ReviewRecord struct {
-	Campaign   string    `json:"campaign"`
-	Sample     string    `json:"sample"`
-	Digest     string    `json:"digest"`
-	Round      int       `json:"round"`
-	Split      string    `json:"split"`
-	Component  int       `json:"component"`
-	Index      uint64    `json:"index"`
-	Attempt    int       `json:"attempt"`
-	Verdict    string    `json:"verdict"`
-	Author     string    `json:"author"`
-	Reason     string    `json:"reason"`
-	Queues     []string  `json:"queues"`
-	RejectedBy string    `json:"rejected_by"`
+	Campaign  string `json:"campaign"`
+	Sample    string `json:"sample"`
+	Digest    string `json:"digest"`
+	Round     int    `json:"round"`
+	Split     string `json:"split"`
+	Component int    `json:"component"`
+	Index     uint64 `json:"index"`
+	Attempt   int    `json:"attempt"`
+	Verdict   string `json:"verdict"`
+	Author    string `json:"author"`
+	Reason    string `json:"reason"`
+	// Queues lists why the sample was queued for review; it is empty if the reviewer chose it. RejectedBy is the gate
+	// that had rejected it, if any.
+	Queues     []string `json:"queues"`
+	RejectedBy string   `json:"rejected_by"`
+	// Calibrates is set if the sample's scores are passed to the gates for calibration. Overruled is set if the sample
+	// has a later review, which counts instead.
 	Calibrates bool      `json:"calibrates"`
 	Overruled  bool      `json:"overruled"`
 	At         time.Time `json:"reviewed_at"`

@@ -66,6 +66,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	}
 
 	// Count what earlier rounds have covered, and build as many rows for the rest as the share allows.
+	// protectedDeficit is the most that protected slices may need in addition to the pins' share.
 	pinned, protectedDeficit := d.protected.reservedShares()
 	unreserved := max(0, 1-pinned-protectedDeficit)
 	limit := min(maxCoverRows, int(settings.Share*unreserved*float64(d.budget.Train)))
@@ -74,6 +75,7 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 		return nil, err
 	}
 
+	// After a search the training set starts anew, so earlier samples cover nothing.
 	if !d.budget.AfterSearch {
 		if err := counts.loadPrevious(d.previous, d.space); err != nil {
 			return nil, err
@@ -81,8 +83,10 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 	}
 
 	d.round.Memory.Covered = counts.pack() // even if the round is too small for a coverage part
-	if n := counts.ban(d.protected.bans, settings.Samples); n > 0 {
-		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.", n, settings.Order)
+
+	if numBanned := counts.ban(d.protected.bans, settings.Samples); numBanned > 0 {
+		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.",
+			numBanned, settings.Order)
 	}
 
 	uncoveredBefore := counts.numUncovered(settings.Samples)
@@ -100,6 +104,8 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 		len(rows), settings.Order, uncoveredBefore, len(counts.count), settings.Samples, uncoveredAfter)
 	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: untestedReason(sentence)}
 
+	// The base (part 0) and the other unpinned parts hold 1-pinned together, and give up share of it. Protected slices
+	// first get a part each, so that enforceInPlace can top them up.
 	out := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for i := range out {
 		if i == 0 || !d.protected.hasFixedShare(&out[i]) {
@@ -115,7 +121,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		return nil
 	}
 
-	// Unpack the stored counts, two to a byte, if they are of the same combinations.
+	// Unpack the stored counts if they are of the same combinations. A byte holds two, the first in its high four bits.
 	stored := previous.Memory.Covered
 	if stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) &&
 		len(stored.Counts) == (len(c.count)+1)/2 {
@@ -124,7 +130,9 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 			if i%2 == 1 {
 				c.count[i] = stored.Counts[i/2] & 15
 			}
-			if c.count[i] == uncoverable { // the base may have changed since
+
+			// This count marks a combination that could not be drawn. Try it again, since the base may have changed.
+			if c.count[i] == uncoverable {
 				c.count[i] = 0
 			}
 		}
@@ -135,8 +143,8 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		return err
 	}
 
-	// Draw the previous round's training samples again, and count them. Components with Cover come first, because a
-	// large round is only partly counted.
+	// Draw the previous round's training samples again, and count them. A large round is only partly counted, so
+	// the components with rows (Cover) come first: their sort key is 1, and that of the others 0.
 	components := slices.Clone(previous.Components)
 	lists.SortByDescending(components, func(component space.Component) int { return min(1, len(component.Cover)) })
 
@@ -171,7 +179,8 @@ func (c *combinationCounts) pack() *space.Covered {
 	return out
 }
 
-// splitCoverage splits a coverage component by the levels of a factor, which each of its rows must fix.
+// splitCoverage splits a coverage component by the levels of a factor, which each of its rows must fix. The share is
+// divided in proportion to the rows. Shares are integers, so the last part also gets what the division leaves over.
 func splitCoverage(c *space.Component, factor, levels int) []space.Component {
 	var out []space.Component
 	shareLeft := c.Share
@@ -187,7 +196,7 @@ func splitCoverage(c *space.Component, factor, levels int) []space.Component {
 		}
 
 		part.By = &space.Predicate{Factor: factor, Level: level}
-		part.Share = shareLeft / rowsLeft * part.Quota // the last part gets the remainder
+		part.Share = shareLeft / rowsLeft * part.Quota
 		rowsLeft -= part.Quota
 		if rowsLeft == 0 {
 			part.Share = shareLeft

@@ -18,6 +18,8 @@ import (
 // densities divided by the base's. A mixture's density is the sum of its parts' densities, weighted by their shares, so
 // each point stores the density of each part. The exception is the curriculum, a part that draws from a reweighted
 // base: its weights differ from one m to the next, so its density is computed for each.
+//
+// from is the reference mixture. Throughout the file, x is the index of a point, and i that of a part.
 
 // pointsPerPart is the number of scenarios drawn per mixture part to estimate the KL divergence of two
 // mixtures. The estimate is then within .01 nats and 2 % of the exact value, the tolerance of the trust
@@ -34,8 +36,8 @@ type mixtureDivergence struct {
 	decision *decision
 	parts    []mixturePart
 	points   []samplePoint
-	codes    [][]space.Code // one per point
-	// indexOf maps a key to the index of its point. key is a scratch buffer for building keys.
+	codes    [][]space.Code // for each point, the first scenario that fell into it
+	// indexOf maps a key (see point) to the index of its point. key is a scratch buffer for building keys.
 	indexOf map[string]int
 	key     []byte
 }
@@ -45,7 +47,8 @@ type samplePoint struct {
 	// proposalDensity is the combined density of all draws, relative to the base. mass is the base probability that the
 	// point represents.
 	proposalDensity, mass float64
-	base                  space.Density
+	// base is the base's own density at the point's first scenario.
+	base space.Density
 	// within lists the parts that contain the point, and relative their densities relative to the base. The
 	// curriculum part is excluded, because its marginals are blended.
 	within   []int
@@ -59,13 +62,14 @@ type samplePoint struct {
 // parts, so that no single part's draws dominate (multiple importance sampling with the balance heuristic:
 // Veach 1997).
 func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
-	k := &mixtureDivergence{decision: d, parts: parts, indexOf: make(map[string]int)}
+	estimator := &mixtureDivergence{decision: d, parts: parts, indexOf: make(map[string]int)}
 
-	// List a sampler for each part other than the curriculum, and then one for the curriculum of each mixture.
+	// List a sampler for each part other than the curriculum, and then one for the curriculum of each mixture. The
+	// first numSlices samplers are thus those of slices, starting with the base, which is the empty slice.
 	var samplers []space.ComponentSampler
 	add := func(over space.Over, slice space.Slice, curriculum []space.Marginal) error {
-		p, err := d.newPointSampler(len(samplers), over, slice, curriculum)
-		samplers = append(samplers, p)
+		sampler, err := d.newPointSampler(len(samplers), over, slice, curriculum)
+		samplers = append(samplers, sampler)
 		return err
 	}
 
@@ -88,33 +92,34 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 	}
 
 	// Enumerated points have their exact masses. Drawn points are counted, and then weighted by importance.
-	if k.enumerate(samplers, numSlices) {
-		k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
-		return k, nil
+	if estimator.enumerate(samplers, numSlices) {
+		estimator.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
+		return estimator, nil
 	}
-	if err := k.draw(samplers, numSlices); err != nil {
+	if err := estimator.draw(samplers, numSlices); err != nil {
 		return nil, err
 	}
 
-	k.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
-	for i := range k.points {
-		k.points[i].mass /= k.points[i].proposalDensity * pointsPerPart
+	estimator.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
+	for i := range estimator.points {
+		estimator.points[i].mass /= estimator.points[i].proposalDensity * pointsPerPart
 	}
-	return k, nil
+	return estimator, nil
 }
 
-// enumerate enumerates every scenario of the base, whose support includes that of all parts. It does so only if
+// enumerate adds every scenario of the base, whose support includes that of all parts, to its point. It does so only if
 // constraints reject draws and the scenarios do not outnumber the draws, and reports whether it did.
-func (k *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
+func (estimator *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
 	rejectsDraws := func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }
 	if !slices.ContainsFunc(samplers, rejectsDraws) {
 		return false
 	}
 
+	// Enumerate returns nil if there are more scenarios than its limit. Scaled is 0 exactly where a density is 0.
 	scenarios := samplers[0].Enumerate(len(samplers) * pointsPerPart)
 	for x, base := range samplers[0].Densities(scenarios) {
 		if base.Scaled > 0 {
-			k.point(samplers, numSlices, scenarios[x]).mass += base.Float64()
+			estimator.point(samplers, numSlices, scenarios[x]).mass += base.Float64()
 		}
 	}
 	return scenarios != nil
@@ -124,14 +129,14 @@ func (k *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlic
 const acceptanceTolerance = 1e-9
 
 // draw samples points from each part. The caller must still divide their masses by the combined density.
-func (k *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices int) error {
+func (estimator *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices int) error {
 	for i := range samplers {
 		for x := range uint32(pointsPerPart) {
-			scenario, err := space.DrawScenario(k.decision.space, &samplers[i], x)
+			scenario, err := space.DrawScenario(estimator.decision.space, &samplers[i], x)
 			if err != nil {
 				return err
 			}
-			k.point(samplers, numSlices, scenario.Codes).mass++
+			estimator.point(samplers, numSlices, scenario.Codes).mass++
 		}
 	}
 	return nil
@@ -140,39 +145,41 @@ func (k *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices in
 // point returns the point that a scenario belongs to. The first numSlices samplers are those of slices, whose density
 // relative to the base is constant where it is positive. The remaining ones are those of curricula, whose relative
 // density differs for every scenario.
-func (k *mixtureDivergence) point(samplers []space.ComponentSampler, numSlices int, codes []space.Code) *samplePoint {
+func (estimator *mixtureDivergence) point(
+	samplers []space.ComponentSampler, numSlices int, codes []space.Code,
+) *samplePoint {
 	// The key says which slices contain the scenario. With a curriculum, it also holds the scenario itself.
-	k.key = k.key[:0]
+	estimator.key = estimator.key[:0]
 	for j := range samplers[:numSlices] {
 		match := byte(0)
 		if samplers[j].Fixed.Matches(codes) {
 			match = 1
 		}
-		k.key = append(k.key, match)
+		estimator.key = append(estimator.key, match)
 	}
 
 	if len(samplers) > numSlices {
 		for _, code := range codes {
-			k.key = append(k.key, byte(code), byte(code>>8))
+			estimator.key = append(estimator.key, byte(code), byte(code>>8))
 		}
 	}
 
-	at, ok := k.indexOf[string(k.key)]
+	at, ok := estimator.indexOf[string(estimator.key)]
 	if !ok {
-		at = len(k.points)
-		k.indexOf[string(k.key)] = at
-		k.points = append(k.points, samplePoint{})
-		k.codes = append(k.codes, codes)
+		at = len(estimator.points)
+		estimator.indexOf[string(estimator.key)] = at
+		estimator.points = append(estimator.points, samplePoint{})
+		estimator.codes = append(estimator.codes, codes)
 	}
-	return &k.points[at]
+	return &estimator.points[at]
 }
 
 // newPointSampler prepares a part for drawing points. Sticky factors are disabled, because points that share a
-// value would reduce the effective sample size.
+// value would reduce the effective sample size. number is the component's number, which selects its random sequence.
 func (d *decision) newPointSampler(
 	number int, over space.Over, slice space.Slice, curriculum []space.Marginal,
 ) (space.ComponentSampler, error) {
-	r := space.Round{
+	round := space.Round{
 		Number:     d.budget.Number,
 		Seed:       d.round.Seed,
 		Base:       d.round.Base,
@@ -180,15 +187,16 @@ func (d *decision) newPointSampler(
 		Curriculum: curriculum,
 	}
 
+	// Parts over the base follow the round's tilt, which d.base includes.
 	var tilted *space.Distribution
 	if over == space.OverBase && d.round.Tilt != nil {
 		tilted = d.base
 	}
 
 	component := space.Component{Domain: sample.Train, Number: number, Over: over, Slice: slice}
-	p, err := space.NewComponentSampler(d.feasibility, &r, &component, tilted)
-	p.Sticky = nil
-	return p, err
+	sampler, err := space.NewComponentSampler(d.feasibility, &round, &component, tilted)
+	sampler.Sticky = nil
+	return sampler, err
 }
 
 // computeDensities computes the densities of the parts at the points. The first of the curricula
@@ -196,30 +204,31 @@ func (d *decision) newPointSampler(
 //
 // sliceSamplers has one sampler per part other than the curriculum, in order. The loop consumes them, so
 // sliceSamplers[0] is the base's at first, and then always that of the current part.
-func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.ComponentSampler, from mixture) {
-	for x, base := range sliceSamplers[0].Densities(k.codes) {
-		k.points[x].base = base
+func (estimator *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.ComponentSampler, from mixture) {
+	for x, base := range sliceSamplers[0].Densities(estimator.codes) {
+		estimator.points[x].base = base
 	}
 
 	curriculumDensities := lists.Map(curricula, func(c space.ComponentSampler) []space.Density {
-		return c.Densities(k.codes)
+		return c.Densities(estimator.codes)
 	})
-	for i := range k.parts {
-		if k.parts[i].over == space.OverCurriculum {
-			for x := range k.points {
-				if from.curriculum != nil {
-					p := &k.points[x]
+	for i := range estimator.parts {
+		if estimator.parts[i].over == space.OverCurriculum {
+			// The curriculum is not stored in the points. Only its contribution to the reference mixture is.
+			if from.curriculum != nil {
+				for x := range estimator.points {
+					p := &estimator.points[x]
 					p.from += curriculumDensities[0][x].Scale(from.shares[i]).Div(p.base)
 				}
 			}
 			continue
 		}
 
-		for x, density := range sliceSamplers[0].Densities(k.codes) {
+		for x, density := range sliceSamplers[0].Densities(estimator.codes) {
 			if density.Scaled == 0 {
 				continue
 			}
-			p := &k.points[x]
+			p := &estimator.points[x]
 			relative := density.Div(p.base)
 			p.within = append(p.within, i)
 			p.relative = append(p.relative, relative)
@@ -231,23 +240,23 @@ func (k *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.Co
 
 	// Points were drawn from the curricula too.
 	for j := range curriculumDensities {
-		for x := range k.points {
-			k.points[x].proposalDensity += curriculumDensities[j][x].Div(k.points[x].base)
+		for x := range estimator.points {
+			estimator.points[x].proposalDensity += curriculumDensities[j][x].Div(estimator.points[x].base)
 		}
 	}
 }
 
 // divergence returns KL(m || from) in nats, or +Inf if m has a curriculum that cannot be drawn.
-func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
+func (estimator *mixtureDivergence) divergence(m mixture) (float64, error) {
 	// Prepare m's curriculum, if it has one.
 	var curriculum space.ComponentSampler
 	curriculumShare := 0.0
-	for i := range k.parts {
-		if k.parts[i].over != space.OverCurriculum || m.shares[i] == 0 {
+	for i := range estimator.parts {
+		if estimator.parts[i].over != space.OverCurriculum || m.shares[i] == 0 {
 			continue
 		}
 
-		acceptance, err := k.decision.feasibility.Acceptance(m.curriculum)
+		acceptance, err := estimator.decision.feasibility.Acceptance(m.curriculum)
 		if err != nil {
 			return 0, err
 		}
@@ -255,7 +264,7 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 			return math.Inf(1), nil
 		}
 
-		curriculum, err = k.decision.newPointSampler(0, space.OverCurriculum, nil, m.curriculum)
+		curriculum, err = estimator.decision.newPointSampler(0, space.OverCurriculum, nil, m.curriculum)
 		if err != nil {
 			return 0, err
 		}
@@ -264,12 +273,12 @@ func (k *mixtureDivergence) divergence(m mixture) (float64, error) {
 
 	var curriculumDensities []space.Density
 	if curriculumShare > 0 {
-		curriculumDensities = curriculum.Densities(k.codes)
+		curriculumDensities = curriculum.Densities(estimator.codes)
 	}
 
 	kl := 0.0
-	for x := range k.points {
-		p := &k.points[x]
+	for x := range estimator.points {
+		p := &estimator.points[x]
 		density := 0.0
 		for j, i := range p.within {
 			density += m.shares[i] * p.relative[j]

@@ -14,6 +14,7 @@ import (
 // learningObjective is one thing that a campaign learns from, such as a model line's errors on a task,
 // together with its lines of evidence and the rates computed from them.
 type learningObjective struct {
+	// learned names the objective (task, metric, model line, evaluation set) and gives its importance.
 	learned space.Learned
 	// ambiguousName is set if another objective has the same task, metric and model line.
 	ambiguousName bool
@@ -40,6 +41,8 @@ func (d *decision) objectives() []*learningObjective {
 	}
 
 	e := d.evidence
+
+	// Evidence that lists no objectives has a single, unnamed one.
 	objectives := make([]*learningObjective, max(1, len(e.Learned)))
 	for index := range objectives {
 		objective := &learningObjective{learned: space.Learned{Importance: 1}}
@@ -91,17 +94,20 @@ func (d *decision) objectives() []*learningObjective {
 }
 
 // isReal and isSynthetic select lines of the objective's evidence by their origin, for count.
-func (l *learningObjective) isReal(line int) bool { return l.evidence.Origin[line] == evidence.Real }
+func (objective *learningObjective) isReal(line int) bool {
+	return objective.evidence.Origin[line] == evidence.Real
+}
 
-func (l *learningObjective) isSynthetic(line int) bool {
-	return l.evidence.Origin[line] == evidence.Synthetic
+func (objective *learningObjective) isSynthetic(line int) bool {
+	return objective.evidence.Origin[line] == evidence.Synthetic
 }
 
 // sliceEvidence summarises an objective's evidence on one slice.
 type sliceEvidence struct {
-	// For the newest version: the raw counts of rows, groups and failures; the effective sample size in
-	// deployment and the failures among it; and the mean metric value.
-	rows, groups, failures  int64
+	// rows, groups and failures are the newest version's raw counts.
+	rows, groups, failures int64
+	// effective is the newest version's effective sample size when its rows are weighted to match deployment. failed
+	// is the failures among that size, and loss the mean metric value.
 	effective, failed, loss float64
 	// n and k are the effective rows and failures over all versions, with older ones discounted.
 	n, k float64
@@ -111,31 +117,33 @@ type sliceEvidence struct {
 func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.effective) }
 
 // count sums the evidence of the lines in a slice for which include returns true; a nil include means all.
-func (l *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
-	e := l.evidence
+func (objective *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
+	e := objective.evidence
 	var out sliceEvidence
 
 	// Sum by stratum: the failures of all versions, those of the newest version, and the newest version's losses.
-	sums := make([]evidence.Stratum, len(l.discount))
-	newest := make([]evidence.Stratum, len(l.discount))
-	losses := make([]evidence.Stratum, len(l.discount))
+	// A Stratum sums weights, weighted failures and squared weights. In losses, its field Fails holds weighted losses.
+	allVersions := make([]evidence.Stratum, len(objective.discount))
+	newest := make([]evidence.Stratum, len(objective.discount))
+	losses := make([]evidence.Stratum, len(objective.discount))
 	var groupSizes *evidence.GroupValues[float64]
 
 	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
 	sumSquaredSizes := 0.0
 	for i := range e.Len() {
-		stratum := l.strata[i]
-		tooOld := l.discount[stratum] == 0 && e.Age[i] > 0
+		stratum := objective.strata[i]
+		tooOld := objective.discount[stratum] == 0 && e.Age[i] > 0
 		if tooOld || !evidence.MatchesLine(e, slice, i) || (include != nil && !include(i)) {
 			continue
 		}
 
 		weight, fails, squares := evidence.LineSums(e, i)
-		sums[stratum].Add(weight, fails, squares)
+		allVersions[stratum].Add(weight, fails, squares)
 		if e.Age[i] > 0 {
 			continue
 		}
 
+		// The rest concerns the newest version only. Weights and losses are stored as integer millionths.
 		weightedLoss := float64(e.Weight[i]) / evidence.MicroUnits * float64(e.Loss[i]) / evidence.MicroUnits
 		newest[stratum].Add(weight, fails, squares)
 		losses[stratum].Add(weight, weightedLoss, squares)
@@ -158,22 +166,25 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 				out.groups++
 			}
 			*size = previous + rows
+
+			// Replace the square of the group's previous size by that of its new size.
 			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
 		}
 	}
 
 	// Pool the strata. Then divide by the design effect, because correlated rows of one group count for less.
-	out.n, out.k = evidence.PoolStrata(sums, l.discount)
-	undiscounted := space.Ones(len(l.discount))
+	out.n, out.k = evidence.PoolStrata(allVersions, objective.discount)
+	undiscounted := space.Ones(len(objective.discount))
 	out.effective, out.failed = evidence.PoolStrata(newest, undiscounted)
 	if out.effective > 0 {
-		// A mean loss may be negative, so it cannot use PoolStrata, which assumes failure counts.
+		// A mean loss may be negative, so it cannot use PoolStrata, which assumes failure counts. Each stratum's mean,
+		// Fails/Weight, counts by the stratum's effective size, Weight²/Squares.
 		for i := range losses {
 			if s := &losses[i]; s.Squares > 0 {
 				out.loss += s.Weight / s.Squares * s.Fails / out.effective
 			}
 		}
-		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(out.rows), l.correlation)
+		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(out.rows), objective.correlation)
 		out.effective /= designEffect
 		out.failed /= designEffect
 		out.n /= designEffect
@@ -185,40 +196,40 @@ func (l *learningObjective) count(slice space.Slice, include func(line int) bool
 
 // name returns the objective's display name: its task, metric and model line, plus its evaluation set if that
 // is needed to distinguish it from another objective.
-func (l *learningObjective) name() string {
-	if l.ambiguousName && l.learned.EvalSet != "" {
-		return l.plainName() + " on " + l.learned.EvalSet
+func (objective *learningObjective) name() string {
+	if objective.ambiguousName && objective.learned.EvalSet != "" {
+		return objective.plainName() + " on " + objective.learned.EvalSet
 	}
-	return l.plainName()
+	return objective.plainName()
 }
 
-// plainName is name without the evaluation set.
-func (l *learningObjective) plainName() string {
+// plainName is name without the evaluation set: "TASK by METRIC of LINE", omitting whichever are empty.
+func (objective *learningObjective) plainName() string {
 	join := func(separator string, parts ...string) string {
 		return strings.Join(lists.Filter(parts, func(part string) bool { return part != "" }), separator)
 	}
-	return join(" of ", join(" by ", l.learned.Task, l.learned.Metric), l.learned.ModelLine)
+	return join(" of ", join(" by ", objective.learned.Task, objective.learned.Metric), objective.learned.ModelLine)
 }
 
 // failsText formats a rate as a verb phrase: a failure frequency or, for graded metrics, a mean severity.
-func (l *learningObjective) failsText(rate float64) string {
-	if l.learned.Graded() {
+func (objective *learningObjective) failsText(rate float64) string {
+	if objective.learned.Graded() {
 		return "has a mean severity of " + display.Percent(rate)
 	}
 	return "fails " + display.Percent(rate) + " of the time"
 }
 
 // failedText is failsText in the past tense.
-func (l *learningObjective) failedText(rate float64) string {
-	if l.learned.Graded() {
+func (objective *learningObjective) failedText(rate float64) string {
+	if objective.learned.Graded() {
 		return "had a mean severity of " + display.Percent(rate)
 	}
 	return "failed " + display.Percent(rate)
 }
 
 // rowsText formats the number of rows that a rate was measured on.
-func (l *learningObjective) rowsText(c *sliceEvidence) string {
-	if l.learned.Graded() {
+func (objective *learningObjective) rowsText(c *sliceEvidence) string {
+	if objective.learned.Graded() {
 		return fmt.Sprintf("%d rows", c.rows)
 	}
 	return fmt.Sprintf("%d of %d rows", c.failures, c.rows)

@@ -11,6 +11,10 @@ import (
 	"hone/loop/space"
 )
 
+// To replay a failure is to generate training samples that resemble a real example which the model failed. (It is
+// unrelated to replaying a stored round.) The replay is one part of the mixture, and lists rows: slices that each fix
+// a few levels of one failed example.
+
 const (
 	// A round replays failures once there are minReplayFailures of them. At replayHalfSaturation failures,
 	// replay gets half of the share available to it.
@@ -34,6 +38,7 @@ type failure struct {
 // sample copies levels from one example and draws its other factors from the base. The part is funded by the
 // portion of Shares.Boosted that boosts do not use. The trust region does not apply.
 func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) {
+	// Revisions of the decision procedure before RealExamples had no replay, and their rounds must stay reproducible.
 	if d.budget.Revision < space.RealExamples || d.policy.Strategy != StrategyHone || d.budget.Train == 0 {
 		return mixture, nil
 	}
@@ -44,7 +49,7 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	}
 
 	// free is what the boosts leave of Shares.Boosted. The replay takes a part of it that grows with the number of
-	// failures, and never takes the base below its minimum.
+	// failures, and never takes the base (part 0) below its minimum. The curriculum schedule scales it like a boost.
 	pinned, protectedDeficit := d.protected.reservedShares()
 	free := d.policy.Shares.Boosted * (1 - pinned - protectedDeficit)
 	for i := 1; i < len(mixture); i++ {
@@ -77,7 +82,8 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 	out := slices.Clone(mixture)
 	out[0].share -= share
 
-	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining.
+	// Insert the new parts before the coverage part, if there is one, which must stay last: see allocateTraining. So
+	// far only that part can have rows. Clip keeps addMissingParts from appending over it.
 	end := len(out)
 	if len(out[end-1].rows) > 0 {
 		end--
@@ -88,33 +94,15 @@ func (d *decision) replayFailures(mixture []mixturePart) ([]mixturePart, error) 
 }
 
 // replayable lists and counts the failures that have at least one known level. It excludes those in slices
-// that the round already handles: boosted, pinned, banned, damped, or not reproduced by the generator.
+// that the round already handles. count is a sum of severities, so a graded failure may count as less than one.
 func (d *decision) replayable(mixture []mixturePart) (failures []failure, count float64) {
-	handled := slices.Clone(d.protected.bans)
-	for i := range mixture {
-		if slice := mixture[i].cell.Slice; len(slice) > 0 {
-			handled = append(handled, slice)
-		}
-	}
-
-	for _, m := range d.round.Memory.Slices {
-		if m.Damping < 1 {
-			handled = append(handled, m.Slice)
-		}
-	}
-
-	for _, t := range d.round.Twins {
-		if t.Verdict == space.TwinNotReproduced {
-			handled = append(handled, t.Slice)
-		}
-	}
-
-	for _, l := range d.objectives() {
-		e := l.evidence
+	handled := d.slicesExemptFromReplay(mixture)
+	for _, objective := range d.objectives() {
+		e := objective.evidence
 		for i := range e.Len() {
 			// Keep the newest version's failures on real examples, if they have a known level and lie in no handled
 			// slice.
-			if e.Age[i] > 0 || !l.isReal(i) || evidence.SeveritySum(e, i) == 0 {
+			if e.Age[i] > 0 || !objective.isReal(i) || evidence.SeveritySum(e, i) == 0 {
 				continue
 			}
 
@@ -124,13 +112,38 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 				continue
 			}
 
-			_, weight, _ := evidence.LineSums(e, i)
-			failures = append(failures, failure{e, i, weight * l.learned.Importance})
+			_, weightedFailures, _ := evidence.LineSums(e, i)
+			failures = append(failures, failure{e, i, weightedFailures * objective.learned.Importance})
 			count += evidence.SeveritySum(e, i)
 		}
 	}
 
 	return failures, count
+}
+
+// slicesExemptFromReplay lists the slices that the round already handles: banned, boosted or pinned, damped, or not
+// reproduced by the generator (the twin test).
+func (d *decision) slicesExemptFromReplay(mixture []mixturePart) []space.Slice {
+	handled := slices.Clone(d.protected.bans)
+	for i := range mixture {
+		if slice := mixture[i].cell.Slice; len(slice) > 0 {
+			handled = append(handled, slice)
+		}
+	}
+
+	for _, remembered := range d.round.Memory.Slices {
+		if remembered.Damping < 1 {
+			handled = append(handled, remembered.Slice)
+		}
+	}
+
+	for _, twin := range d.round.Twins {
+		if twin.Verdict == space.TwinNotReproduced {
+			handled = append(handled, twin.Slice)
+		}
+	}
+
+	return handled
 }
 
 // replayRows draws n failures by systematic sampling, and returns the slices of those
@@ -139,7 +152,7 @@ func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, er
 	// Lay the failures' weights end to end, and pick the failures at n evenly spaced points with one random offset.
 	total := lists.SumOf(failures, func(f failure) float64 { return f.weight })
 	key := sample.HashInts("hone/replay/1", d.round.Seed, uint64(d.budget.Number))
-	offset := float64(key>>32) / space.Whole
+	offset := float64(key>>32) / space.Whole // uniform in [0, 1), since Whole is 2^32
 	next := 0
 	cumulative := failures[0].weight
 	for i := range n {
@@ -165,7 +178,8 @@ func (d *decision) replayRows(failures []failure, n int) (rows []space.Slice, er
 }
 
 // sliceNear returns a slice around a failure: a random subset of its known levels. The quota_by factor always gets
-// a level, drawn from the base if the failure has none.
+// a level, drawn from the base if the failure has none, because quotas split the part by its rows' levels of that
+// factor (see splitCoverage).
 func (d *decision) sliceNear(f failure, random uint64) space.Slice {
 	quotaFactor := d.space.Factor(d.budget.QuotaBy)
 	var row space.Slice

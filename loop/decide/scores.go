@@ -29,6 +29,7 @@ type rankedScores struct {
 // rankScores ranks the scores within each model version and each level of factor by, or within each version if by is
 // -1.
 func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *rankedScores {
+	// Without a stratifying factor, all rows are in stratum 0.
 	r := &rankedScores{by: by, codes: make([][]space.Code, len(s.Factors)), informative: make([]bool, 1)}
 	if by >= 0 {
 		r.informative = make([]bool, space.NumLevels(s, by))
@@ -49,7 +50,8 @@ func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *ranke
 
 		for stratum, rows := range blocks {
 			ranks := evidence.Gather(scores.Values, rows)
-			if !statistics.Ranks(ranks) {
+			varies := statistics.Ranks(ranks) // replaces the scores in place
+			if !varies {
 				continue
 			}
 			r.ranks = append(r.ranks, ranks...)
@@ -120,7 +122,7 @@ func (r *rankedScores) significant(terms []statistics.Term, seed uint64) bool {
 // chooseStratifier chooses the stratifying factor of a campaign without quota_by; -1 if there
 // is none. It is the factor that has no effect of its own but changes the effects of the
 // others most clearly, as the class does when scores were ranked within classes. r must
-// have a single stratum.
+// have a single stratum. tiltable lists the factors whose shares a tilt may change.
 func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	const (
 		maxWork       = 20_000_000 // rows times pairs of factors
@@ -135,6 +137,7 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 		ranks = append(ranks, r.ranks[row])
 	}
 
+	// A factor is a candidate if its own effect, the variance between its levels, is small, and it could be quota_by.
 	// residuals are the ranks without each factor's own effect.
 	residuals := make([][]float64, len(s.Factors))
 	candidate := make([]bool, len(s.Factors))
@@ -157,7 +160,8 @@ func (r *rankedScores) chooseStratifier(s *space.Space, tiltable []int) int {
 	for _, by := range tiltable {
 		total := 0.0
 		for _, f := range tiltable {
-			if !candidate[by] || f == by || space.NumLevels(s, f)*space.NumLevels(s, by) > space.MaxTables {
+			tooManyCells := space.NumLevels(s, f)*space.NumLevels(s, by) > space.MaxTables
+			if !candidate[by] || f == by || tooManyCells {
 				continue
 			}
 			term := r.term(s, f, by, stride)

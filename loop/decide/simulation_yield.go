@@ -22,6 +22,10 @@ import (
 //  2. computeInfluences finds how much each row, or group of correlated rows, moves those rates. That gives variances.
 //  3. estimateOptimism measures by cross-validation the bias from choosing and evaluating slices on the same rows.
 //  4. combine merges the parts' confidence intervals into one.
+//
+// "Yield" always means this failure rate. A yieldPool holds the rows of one objective, divided into folds for the
+// cross-validation. Each of its lines has n rows and k failures, and group -1 if its rows are independent. A yieldPart
+// accumulates the weighted sums of one part, and a SliceYield is that part's result.
 
 // Yield is the estimated failure rate of a mixture's samples.
 type Yield struct {
@@ -50,6 +54,7 @@ type Yield struct {
 // part that completes a coverage.
 type SliceYield struct {
 	Slice space.Slice
+	// Over is the distribution that the slice is drawn from. Cover marks the coverage part.
 	Over  space.Over
 	Cover bool
 	// Replay marks the part that replays failures on real examples.
@@ -68,12 +73,13 @@ type SliceYield struct {
 // mixture was decided from the same rows, heldOut has the mixtures decided with each fold held out. Yield
 // returns an *Error if the rows are insufficient for a reliable interval.
 //
-// Each slice of the mixture has its own self-normalised estimate, Σwe/Σw with w = q_k/p, and the total is
+// Each slice of the mixture has its own self-normalised estimate, Σ(w·error)/Σw with w = q_k/p, and the total is
 // their sum weighted by share. This stratification removes the noise in how much weight falls into each
 // slice. The variance is a jackknife estimate over rows and groups, and combine computes the interval.
 func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sampler) (*Yield, error) {
-	p := &o.pools[from]
-	y := p.estimate(slices.Repeat([]*space.Sampler{mixture}, o.Folds))
+	// The estimate uses all rows: the same mixture is evaluated on every fold.
+	pool := &o.pools[from]
+	y := pool.estimate(slices.Repeat([]*space.Sampler{mixture}, o.Folds))
 	y.space = space.Of(mixture)
 	if err := y.checkEvidence(); err != nil {
 		return nil, err
@@ -85,7 +91,8 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sa
 	// Subtracting an empty Yield gives y's own interval.
 	y.Rate = y.combine(&Yield{}, y.uncorrected-y.Optimism)
 
-	// The true rate of the unobserved share could be anywhere from 0 to 1.
+	// So far the parts without rows count as never failing. Their true rate could be anywhere from 0 to 1, so the upper
+	// limit grows by their share. The expected rate assumes that they fail like the other parts.
 	coveredShare := y.coveredShare()
 	y.Rate.Lower = max(0, y.Rate.Lower)
 	y.Rate.Expected = min(1, max(0, y.Rate.Expected)/coveredShare)
@@ -116,7 +123,7 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 			weight += part.share * partWeight
 		}
 		total.add(line, weight)
-		if line.group < 0 {
+		if line.group < 0 { // rows with a group are compared below, by their group's total
 			maxWeight = max(maxWeight, weight)
 		}
 	}
@@ -165,6 +172,8 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 // decided with a fold held out, it is their yield on the rows that chose them minus their yield on the
 // held-out fold (the cross-validation estimate of optimism: Efron 1983). It is 0 if the choice does not
 // depend on individual rows.
+//
+// Optimism is subtracted from the rate, so each term's influences are added with the opposite sign.
 func (y *Yield) estimateOptimism(heldOut []*space.Sampler) {
 	onHeldOutFold := y.pool.estimate(heldOut)
 	y.Optimism -= onHeldOutFold.uncorrected
@@ -272,7 +281,7 @@ func (y *Yield) computeInfluences(parts []yieldPart) {
 			// The residual is 1-rate for a failed row, and -rate for a passed one. A line has k failed rows of n.
 			fail := part.influence(line, weight, 1-part.rate())
 			pass := part.influence(line, weight, -part.rate())
-			if line.group >= 0 {
+			if line.group >= 0 { // squared below, once the group is complete
 				part.groupInfluence[line.group] += line.k*fail + (line.n-line.k)*pass
 				continue
 			}
@@ -302,6 +311,8 @@ func (y *Yield) Above(other *Yield) evidence.Interval {
 // the slices' distances (method of variance estimates recovery, MOVER: Zou and Donner 2008). This preserves
 // their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
 // rates is added, as is half of the optimism, which is itself only an estimate.
+//
+// The interval is placed around expected.
 func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 	// add accumulates one part: its squared distances to its limits, and its variance. A negative share subtracts the
 	// part, which swaps its limits.
@@ -346,10 +357,10 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 	}
 }
 
-// matchingSlice returns the part of y that corresponds to k, or nil.
-func (y *Yield) matchingSlice(k *SliceYield) *SliceYield {
+// matchingSlice returns the part of y that corresponds to a part of another yield, or nil.
+func (y *Yield) matchingSlice(part *SliceYield) *SliceYield {
 	return lists.Find(y.Slices, func(s *SliceYield) bool {
-		return s.Over == k.Over && s.Cover == k.Cover && s.Replay == k.Replay && s.Slice.Equal(k.Slice)
+		return s.Over == part.Over && s.Cover == part.Cover && s.Replay == part.Replay && s.Slice.Equal(part.Slice)
 	})
 }
 

@@ -11,7 +11,8 @@ import (
 
 // This file implements the tilt of campaigns with Budget.Accumulate. A tilt multiplies the shares of levels in the base
 // by odds (see tilt.go). Here each round keeps the previous round's odds and moves them a step towards the levels whose
-// samples scored high; package tilting computes the step.
+// samples scored high; package tilting computes the step. A tilt may have separate odds in each stratum: each level of
+// the factor Tilt.By, typically the class.
 
 // accumulateTilt sets the round's tilt to the previous round's plus a step along the sample scores. needed are the
 // slices that must stay drawable.
@@ -26,9 +27,11 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	previous := d.previousTilt()
 	var next *space.Tilt
 	if len(d.evidence.Scores) > 0 {
-		d.noteScores(previous == nil)
+		usesStaleScores := previous == nil
+		d.noteScores(usesStaleScores)
 
-		// One bad training must not discard what several steps have found.
+		// Scores are harmful if the model has become worse on real examples since rounds were tilted; the argument
+		// begins the note that says so. One bad training must not discard what several steps have found.
 		established := previous != nil && previous.Steps > 1
 		switch {
 		case established && d.scoresAreHarmful("The tilt is halved"):
@@ -50,6 +53,8 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 			continue
 		}
 		d.capBans(t, bans)
+
+		// tryTilt either gives the round the tilt, or describes a slice that the tilt would make undrawable.
 		obstacle, err := d.tryTilt(t, needed)
 		if err != nil || obstacle == "" {
 			return err
@@ -66,6 +71,8 @@ func (d *decision) previousTilt() *space.Tilt {
 		return nil
 	}
 	t := *d.previous.Tilt
+
+	// The tilt must be valid over this round's base, and stratified by the quota_by factor if there is one.
 	if _, err := d.feasibility.Distribution(d.round.Base, &t); err != nil {
 		return nil
 	}
@@ -78,14 +85,14 @@ func (d *decision) previousTilt() *space.Tilt {
 	t.Factors = slices.Clone(t.Factors)
 	for i := range t.Factors {
 		t.Factors[i].Odds = lists.Map(t.Factors[i].Odds, slices.Clone)
-		if d.budget.WholeBins {
+		if d.budget.WholeBins { // some worker cannot draw from a shape, which tilts the values inside a bin
 			t.Factors[i].Shape = nil
 		}
 	}
 	return &t
 }
 
-// halve halves the log odds of a tilt.
+// halve halves the log odds of a tilt, by taking the square root of all its odds.
 func halve(t *space.Tilt) {
 	roots := func(row []float64) []float64 {
 		return lists.Map(row, func(odds float64) float64 { return round4(math.Sqrt(odds)) })
@@ -121,7 +128,7 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 // guessClass returns the categorical factor within which the first scores appear to be ranked, or -1.
 func (d *decision) guessClass() int {
 	scores := d.evidence.Scores[:1]
-	if scores[0].View != "" {
+	if scores[0].View != "" { // these scores compare samples with real images in one aspect, such as colour
 		return -1
 	}
 	by := rankScores(d.space, scores, -1).chooseStratifier(d.space, d.tiltable())

@@ -21,7 +21,8 @@ type Cost struct {
 const maxRareShare = .1
 
 // Costs returns the cost of failures for one objective, in each of the given slices and overall. deployment
-// holds the slices' shares of deployment.
+// holds the slices' shares of deployment. Throughout this file, from is the index of the objective, as in
+// Evidence.From, and age 0 means the newest model version. A probe is a sample drawn from a suspected slice.
 func (e *Evidence) Costs(
 	s *space.Space, from uint8, selected []space.Slice, deployment []float64,
 ) (costs []Cost, overall Cost) {
@@ -55,6 +56,7 @@ func (e *Evidence) Costs(
 // Costly returns the rare slices that cost more than 1.5 times their proportional share of the overall cost,
 // costliest first.
 func Costly(costs []Cost, overall *Cost) []Cost {
+	// A slice's proportional share is its share of deployment times the overall cost.
 	out := slices.DeleteFunc(slices.Clone(costs), func(c Cost) bool {
 		return c.Deployment > maxRareShare || c.PerThousand <= 1.5*c.Deployment*overall.PerThousand
 	})
@@ -101,14 +103,15 @@ func (e *Evidence) Breaking(s *space.Space, from uint8) (Survey, error) {
 func (e *Evidence) subsample(s *space.Space, lines []int, stride uint32) *Rows {
 	rows := &Rows{Space: s, Codes: make([][]space.Code, len(e.Codes))}
 
-	// denseGroup renumbers the kept groups from 0, as Rows requires. Each ungrouped row gets a new number.
+	// denseGroup renumbers the kept groups from 0, as Rows requires. The ID 0 means an ungrouped row, which always gets
+	// a new number. The next number is the size of the map, so such a row is stored too, under an ID from 2^31 upwards.
 	groups := make(map[uint32]uint32)
 	denseGroup := func(id uint32) uint32 {
 		n, ok := groups[id]
 		if !ok || id == 0 {
 			n = uint32(len(groups))
 			if id == 0 {
-				id = 1<<31 + n // an unused ID, so that the map grows
+				id = 1<<31 + n
 			}
 			groups[id] = n
 		}

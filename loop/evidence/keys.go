@@ -11,6 +11,8 @@ import (
 // evidenceKeys holds the sort keys of evidence lines: the columns that Evidence.compare uses, bit-packed into
 // as few words as possible in an order-preserving way. Each column takes as many bits as its largest value needs, and
 // earlier columns take the higher bits. Comparing the words of two lines therefore compares their columns in turn.
+//
+// A line is one entry of the evidence's columns. A value's number is the unsigned integer that stands for it in a key.
 type evidenceKeys struct {
 	// words[w][line] is the w-th word of the line's key.
 	words [][]uint64
@@ -24,7 +26,7 @@ type evidenceKeys struct {
 	levels  []uint64
 }
 
-// keyField locates a column's bits in the keys.
+// keyField locates a column's bits in the keys: its number is (words[word][line] >> shift) & mask.
 type keyField struct {
 	word, shift int
 	mask        uint64
@@ -58,7 +60,7 @@ func (e *Evidence) keys() evidenceKeys {
 
 // indexIn returns a function that maps a value to its index in values, which should be short.
 func indexIn[T comparable](values []T) func(T) uint64 {
-	last := 0
+	last := 0 // the previous result, which saves the search while values repeat
 	return func(v T) uint64 {
 		if v != values[last] {
 			last = slices.Index(values, v)
@@ -107,7 +109,7 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 	}
 
 	word, shift := k.addField(greatest, len(column))
-	if greatest == 0 {
+	if greatest == 0 { // the field has no bits
 		return
 	}
 	for i, v := range column {
@@ -115,15 +117,16 @@ func pack[T any](k *evidenceKeys, column []T, number func(T) uint64) {
 	}
 }
 
-// addField allocates bits in the keys for a column of numbers up to greatest.
+// addField allocates bits in the keys for a column of numbers up to greatest. It returns the word of every line that
+// has these bits, and their offset in it. A field never spans two words.
 func (k *evidenceKeys) addField(greatest uint64, lines int) (word []uint64, shift int) {
-	n := bits.Len64(greatest)
-	if n > k.freeBits {
+	width := bits.Len64(greatest)
+	if width > k.freeBits {
 		k.words = append(k.words, make([]uint64, lines))
 		k.freeBits = 64
 	}
-	k.freeBits -= n
-	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.freeBits, mask: 1<<n - 1})
+	k.freeBits -= width
+	k.fields = append(k.fields, keyField{word: len(k.words) - 1, shift: k.freeBits, mask: 1<<width - 1})
 	return k.words[len(k.words)-1], k.freeBits
 }
 
@@ -178,8 +181,8 @@ func (k *evidenceKeys) word(out []uint64, word int, lines []keyedLine) {
 	}
 }
 
-// unpackWord decodes the columns packed in one key word, starting at line from.
-func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int) {
+// unpackWord decodes the columns packed in one key word. keys has that word for the lines from firstLine on.
+func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, firstLine int) {
 	for i, f := range k.fields {
 		if f.word != word {
 			continue
@@ -188,20 +191,20 @@ func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int
 		// The fields are in the order in which Evidence.keys packs them.
 		switch i {
 		case 0:
-			unpack(e.From[from:], keys, f, func(v uint64) uint8 { return uint8(v) })
+			unpack(e.From[firstLine:], keys, f, func(v uint64) uint8 { return uint8(v) })
 		case 1:
-			unpack(e.Age[from:], keys, f, func(v uint64) uint8 { return uint8(v) })
+			unpack(e.Age[firstLine:], keys, f, func(v uint64) uint8 { return uint8(v) })
 		case 2:
-			unpack(e.Source[from:], keys, f, func(v uint64) space.Source { return k.sources[v] })
+			unpack(e.Source[firstLine:], keys, f, func(v uint64) space.Source { return k.sources[v] })
 		case 3:
-			unpack(e.Origin[from:], keys, f, func(v uint64) Origin { return k.origins[v] })
+			unpack(e.Origin[firstLine:], keys, f, func(v uint64) Origin { return k.origins[v] })
 		case 4:
-			unpack(e.Weight[from:], keys, f, func(v uint64) int64 { return int64(v) })
+			unpack(e.Weight[firstLine:], keys, f, func(v uint64) int64 { return int64(v) })
 		case 5:
-			unpack(e.Group[from:], keys, f, func(v uint64) uint32 { return uint32(v) })
+			unpack(e.Group[firstLine:], keys, f, func(v uint64) uint32 { return uint32(v) })
 		default:
 			factor := i - keyColumns
-			unpackCodes(e.Codes[factor][from:], keys, f, k.levels[factor])
+			unpackCodes(e.Codes[factor][firstLine:], keys, f, k.levels[factor])
 		}
 	}
 }
@@ -209,16 +212,16 @@ func (k *evidenceKeys) unpackWord(e *Evidence, word int, keys []uint64, from int
 // unpack writes the numbers of a field into a column.
 func unpack[T any](column []T, keys []uint64, f keyField, value func(uint64) T) {
 	for i, key := range keys {
-		column[i] = value(key >> f.shift & f.mask)
+		column[i] = value((key >> f.shift) & f.mask)
 	}
 }
 
 // unpackCodes specialises unpack for codes, which make up most of the keys.
 func unpackCodes(column []space.Code, keys []uint64, f keyField, levels uint64) {
-	column = column[:len(keys)]
+	column = column[:len(keys)] // lets the compiler drop a bounds check
 	for i, key := range keys {
 		// Masking the shift lets the compiler omit its check for shifts of 64 or more.
-		v := key >> (f.shift & 63) & f.mask
+		v := (key >> (f.shift & 63)) & f.mask
 		if v >= levels {
 			v += uint64(space.Absent) - levels // undoes the renumbering in packCodes
 		}

@@ -26,21 +26,27 @@ func (g Grouped) Rate() Interval {
 		return Interval{Lower: 0, Expected: 0, Upper: 1}
 	}
 	p := g.K / g.N
-	// This equals the jackknife variance of Σk/Σn, up to terms of order 1/groups².
+
+	// The numerator expands Σ(k - p·n)², the groups' squared residuals. With the correction for few groups, this equals
+	// the jackknife variance of Σk/Σn, up to terms of order 1/groups².
 	variance := max(0, g.KK-2*p*g.NK+p*p*g.NN) / (g.N * g.N)
 	if g.Groups > 1 {
 		variance *= g.Groups / (g.Groups - 1)
 	}
-	return IntervalFromVariance(p, variance, min(g.N, g.N*g.N/max(1, g.NN)))
+
+	// (Σn)²/Σn² is the effective number of groups (Kish).
+	effectiveGroups := min(g.N, g.N*g.N/max(1, g.NN))
+	return IntervalFromVariance(p, variance, effectiveGroups)
 }
 
 // PairedDifference returns the mean difference between two models on the same rows, with a 95 % confidence
 // interval. Here K sums the per-row differences (-1, 0 or 1). The variance is the between-group variance with
 // half a discordant pair added on each side, so that it is not 0 when the models always agree (Agresti and
-// Min 2005).
+// Min 2005). There must be at least two groups.
 func (g Grouped) PairedDifference() Interval {
 	mean := g.K / g.N
 	squares := max(0, g.KK-2*mean*g.NK+mean*mean*g.NN) * g.Groups / (g.Groups - 1)
+	// NN/N, the mean size of a row's group, is the added discordance. z975 is the normal 97.5 % quantile.
 	halfWidth := z975 * math.Sqrt(squares+g.NN/g.N) / g.N
 	return Interval{Lower: max(-1, mean-halfWidth), Expected: mean, Upper: min(1, mean+halfWidth)}
 }
@@ -67,7 +73,8 @@ func Contrast(k, n, otherK, otherN float64) Interval {
 	return Interval{lower, k / n, upper}.Above(Interval{otherLower, otherK / otherN, otherUpper})
 }
 
-// IntervalFromVariance returns the 95 % confidence interval of a rate with known variance.
+// IntervalFromVariance returns the 95 % confidence interval of a rate with known variance. effective is the effective
+// sample size: see [statistics.OfVariance].
 func IntervalFromVariance(rate, variance, effective float64) Interval {
 	lower, upper := statistics.OfVariance(rate, variance, effective)
 	return Interval{Lower: lower, Expected: rate, Upper: upper}
@@ -114,7 +121,8 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 
 		weight, fails, squares := LineSums(e, i)
 		if e.Group[i] != 0 {
-			// This adds (m+w)² - m², where m is the group's weight so far. Lines are in canonical order and
+			// A group counts as one row with its total weight, so its square must grow by (m+w)² - m², where m is
+			// the group's weight so far and w the line's. Lines are in canonical order and
 			// the map is never iterated, so the sum is deterministic.
 			c := cluster{key, e.Group[i]}
 			squares = weight * (2*groupWeights[c] + weight)
@@ -129,7 +137,7 @@ func (e *Evidence) InDeployment(slice space.Slice, from, age uint8) Proportion {
 	})
 	var effectiveRows, failures float64
 	for _, key := range keys {
-		rows, fails := strata[key].effectiveCounts(1)
+		rows, fails := strata[key].effectiveCounts(1) // 1: no discount
 		effectiveRows += rows
 		failures += fails
 	}

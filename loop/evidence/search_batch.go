@@ -15,9 +15,14 @@ import (
 //     counting a slice is integer addition. A stratum has four lanes (rows, weight, errors, squared weight) or, if its
 //     rows have equal weights, a single packed lane: rows<<rowShift | errors.
 //   - A place is a level of a factor, dictionary-encoded.
+//   - A stratum's discount is its weight, which falls with the age of its model version. At 0 its lines are ignored.
+//
+// A line has two numbers: its position in the batch, and its index in the input (see inputIndex). Lanes, places, ranges
+// and the []uint32 lists of lines all use positions.
 
 // lineBatch holds lines in the columnar form used for counting, sorted by stratum.
 type lineBatch struct {
+	// lines is the input, in its original order.
 	lines *WeightedLines
 	// order maps each position in the batch to an index into lines. It is nil if the order is the same.
 	order []uint32
@@ -25,7 +30,8 @@ type lineBatch struct {
 	// A packed stratum uses only the first lane. squaredErrors holds the squared errors of graded lines.
 	lanes         [][]uint64
 	squaredErrors []uint64
-	group         []uint32
+	// group holds each line's group of correlated rows. It is nil if the rows are independent.
+	group []uint32
 	// ranges are the ranges of lines that share a stratum. Strata with a discount factor of 0 are omitted.
 	ranges []lineRange
 	// places has a column per factor. A place is the 1-based index of the line's level among the factor's
@@ -133,12 +139,13 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 	return batch
 }
 
-// squaredErrorsOf returns the sum of a line's squared errors in fixed-point units.
+// squaredErrorsOf returns the sum of a line's squared errors in fixed-point units. line is an index in the input.
 func (batch *lineBatch) squaredErrorsOf(sc *SliceCounts, line, stratum int, weight float64) uint64 {
 	return uint64(math.Round(batch.lines.squares[line] * sc.strata[stratum].unitOfErrors(sc, weight)))
 }
 
-// unitOfErrors returns the amount that an error of 1 adds to a lane, for a row with the given weight.
+// unitOfErrors returns the amount that an error of 1 adds to a lane, for a row with the given weight. The rows of a
+// packed stratum all have the same weight, so its lane leaves the weight out.
 func (layout *stratumLanes) unitOfErrors(sc *SliceCounts, weight float64) float64 {
 	if layout.packed {
 		return sc.unit
@@ -146,7 +153,7 @@ func (layout *stratumLanes) unitOfErrors(sc *SliceCounts, weight float64) float6
 	return layout.unit * weight
 }
 
-// setLanes writes the lanes of a line.
+// setLanes writes the lanes of a line that has the given number of rows, weight per row, and sum of errors.
 func (batch *lineBatch) setLanes(sc *SliceCounts, position int, layout *stratumLanes, rows, weight, errors float64) {
 	units := layout.unitOfErrors(sc, weight)
 	if layout.packed {
@@ -169,7 +176,7 @@ func (sc *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
 	return batch.lanes
 }
 
-// rowsOf returns the number of remaining rows in the batch's i-th line.
+// rowsOf returns the number of rows in the line at position i, or 0 if the line has been removed.
 func (sc *SliceCounts) rowsOf(batch *lineBatch, i int) uint64 {
 	return batch.lanes[laneRows][i] >> sc.rowCountShift(batch.lines.stratumOf(batch.inputIndex(i)))
 }
@@ -182,7 +189,8 @@ func (sc *SliceCounts) rowCountShift(stratum int) int {
 	return 0
 }
 
-// gather copies the given lines into a new batch, for memory locality when they are used repeatedly.
+// gather copies the given lines into a new batch, for memory locality when they are used repeatedly. The copy has
+// only the lanes, places and ranges that counting needs: its positions cannot be mapped back to the input.
 func (sc *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
 	compact := &lineBatch{
 		lines:  batch.lines,
@@ -228,6 +236,8 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 	executor.run(len(found), func(chunk int) {
 		from := chunk * scanChunkLines
 		to := min(batch.len(), (chunk+1)*scanChunkLines)
+
+		// If positions equal input indices, the input's columns can be scanned directly, which is faster.
 		if batch.order == nil && len(slice) > 0 {
 			found[chunk] = linesInSlice(batch.lines.codes, slice, from, to)
 			return

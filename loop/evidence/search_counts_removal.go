@@ -13,6 +13,12 @@ import (
 // A line is one or more identical rows, and a batch holds lines in columns. A table holds the cells (slices) of one set
 // of factors. Each cell has several integer sums, called lanes, and each line has a term for each lane. A line falls
 // into the cell with the key rank·width + place: see cellTable.
+//
+// Each table extends its prefix table by one factor, starting from sc.root. rank is the 1-based position of the line's
+// cell in the prefix, and place that of its level of the added factor; 0 means none. A direct table has sums for every
+// key, and any other only for its cells. A cube is a dense table of several factors, from which smaller ones are
+// summed. A cell has sc.lanes lanes, and those of a stratum (a set of rows with separate sums) start at
+// sc.strata[stratum].lane.
 
 // sliceLines are the lines of a batch that lie in a slice.
 type sliceLines struct {
@@ -35,6 +41,7 @@ type removedLines struct {
 // Mean group sizes are not updated: they describe a whole slice, not its remainder after removals.
 func (sc *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
 	for _, found := range sc.linesIn(slice) {
+		// After restore, the next search usually removes the same slices, so keep their lines for it.
 		if sc.restorable {
 			sc.nextCachedLines = append(sc.nextCachedLines, found)
 		}
@@ -47,6 +54,8 @@ func (sc *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
 			found.compact.copyLanes(found.batch, found.lines)
 			sc.subtractFromTables(found.compact)
 		}
+
+		// Slices that span several adjacent levels are counted apart, in sc.runs. Zeroing the lines must come last.
 		sc.runs.remove(found.batch, found.lines)
 		sc.removed = append(sc.removed, sc.zeroLines(found.batch, found.lines))
 	}
@@ -65,7 +74,7 @@ func (sc *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 		}
 
 		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, sc.executor)}
-		if sc.root != nil {
+		if sc.root != nil { // tables have been counted
 			found.compact = sc.gather(batch, found.lines)
 		}
 		all = append(all, found)
@@ -129,6 +138,8 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 		return
 	}
 
+	// sc.tables has the tables of one factor, then of two, and so on. Those of each order are the prefixes of the next.
+	// sc.levels has an entry for each factor.
 	prefixes := []*cellTable{sc.root}
 	for _, tables := range sc.tables {
 		wantExistingTables(prefixes)
@@ -144,13 +155,14 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 			table.save()
 		}
 
-		keys := sc.numKeys(table.prefix, table.factor)
-		if !table.direct && sc.dense(keys) {
-			sc.subtractSummed(table, batch, ranks, make([]uint64, keys))
+		// Summing first avoids a lookup for each line, but needs an array with an entry for every key.
+		numKeys := sc.numKeys(table.prefix, table.factor)
+		if !table.direct && sc.dense(numKeys) {
+			sc.subtractSummed(table, batch, ranks, make([]uint64, numKeys))
 		} else {
 			sc.subtractLineByLine(table, batch, ranks)
 		}
-		return true
+		return true // continue with the next table
 	})
 }
 
@@ -159,11 +171,11 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 func (sc *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
 	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
-	for _, run := range batch.ranges {
-		from := run.from
-		to := run.to
-		for lane, values := range sc.lanesOf(batch, run.stratum) {
-			offset := sc.strata[run.stratum].lane + lane // of this lane within a cell
+	for _, span := range batch.ranges {
+		from := span.from
+		to := span.to
+		for lane, values := range sc.lanesOf(batch, span.stratum) {
+			offset := sc.strata[span.stratum].lane + lane // of this lane within a cell
 			if table.direct {
 				subtractFromCells(table.sums[offset:], sc.lanes,
 					ranks[from:to], width, places[from:to], values[from:to])
@@ -194,12 +206,12 @@ func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, p
 func (sc *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
 	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
-	for _, run := range batch.ranges {
-		from := run.from
-		to := run.to
-		for lane, values := range sc.lanesOf(batch, run.stratum) {
+	for _, span := range batch.ranges {
+		from := span.from
+		to := span.to
+		for lane, values := range sc.lanesOf(batch, span.stratum) {
 			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
-			offset := sc.strata[run.stratum].lane + lane
+			offset := sc.strata[span.stratum].lane + lane
 			for cell, key := range table.keys {
 				table.sums[cell*sc.lanes+offset] -= byKey[key]
 			}

@@ -12,6 +12,7 @@ import (
 // factor's frequent levels. If only levels 2 and 5 are frequent, they get places 1 and 2, and all other codes place 0.
 //
 // A line is one or more identical input rows, a batch holds lines in columns, and a cell holds the counts of a slice.
+// The codes Absent and Unknown exceed every level, so a code is a level if it is below the number of levels.
 
 // indexLevels finds the frequent levels of each factor and encodes the columns of every batch. It also creates the
 // root of the tree of tables, whose only cell is the slice of all rows.
@@ -59,10 +60,11 @@ func (sc *SliceCounts) rowsByLevel(factor int) []uint64 {
 	rows := make([]uint64, len(sc.space.Factors[factor].Levels))
 	for _, batch := range sc.batches {
 		codes := batch.column(factor)
-		for _, run := range batch.ranges {
-			shift := sc.rowCountShift(run.stratum)
-			for i, lane := range batch.lanes[laneRows][run.from:run.to] {
-				if code := codes[run.from+i]; int(code) < len(rows) {
+		for _, span := range batch.ranges {
+			// A line's first lane holds its row count, above its errors if the stratum packs both into one integer.
+			shift := sc.rowCountShift(span.stratum)
+			for i, lane := range batch.lanes[laneRows][span.from:span.to] {
+				if code := codes[span.from+i]; int(code) < len(rows) {
 					rows[code] += lane >> shift
 				}
 			}
@@ -78,6 +80,8 @@ func (sc *SliceCounts) levelsInEnoughGroups(factor int, candidates []int) []int 
 	batch := sc.batches[0]
 	levels := len(sc.space.Factors[factor].Levels)
 	codes := batch.column(factor)
+
+	// spreads counts the groups in which each level has occurred. pending marks the candidates that still lack groups.
 	spreads := make([]groupSpread, levels)
 	pending := make([]bool, levels)
 	for _, level := range candidates {

@@ -12,9 +12,17 @@ import (
 // the choice of where a run ends. A run is a predicate that spans the levels Level to Level+Run of an ordered factor,
 // such as "speed is in bins 3 to 5". Only slices of one or two factors are counted with runs (search_runs.go). Other
 // slices are found with single levels, and growRuns then extends them.
+//
+// Cover is the greedy search for failing slices (search.go). A Cell is a slice with its counts; sc.test sets its
+// z-score Z and p-value P against rate, the failure rate of the remaining rows. Its excess is its failures minus those
+// expected at that rate, and its field runs is nil unless it comes from a table with runs. Settings.Runs is the longest
+// run allowed, in levels, so a value below 2 disables runs.
 
 // weightedBenjaminiHochberg sets the q-values of slices with and without runs, giving each family its own
 // share of the false discovery rate. It scales p-values as if each family made up that share of all tests.
+//
+// tests and runTests are the numbers of tests in the two families, and numFound the number of slices already found. The
+// returned cells have their original p-values.
 func weightedBenjaminiHochberg(withoutRuns, withRuns []Cell, tests, runTests, numFound int) []Cell {
 	all := slices.Concat(withoutRuns, withRuns)
 	unscaled := make([]float64, len(all))
@@ -85,7 +93,7 @@ func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
 				sc.test(&wider, rate)
 
 				if wider.Z > c.Z {
-					wider.Q = c.Q
+					wider.Q = c.Q // only the search assigns q-values, so keep that of the slice that it found
 					c = wider
 					grown = true
 				}
@@ -96,11 +104,12 @@ func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	return c
 }
 
-// deepen is the counterpart of descend for slices that were counted with single levels only. The best
-// narrower slice may then need a run that has not been grown yet, and none of whose levels holds enough of
-// the excess alone.
+// deepen repeatedly replaces c by a narrower significant cell that keeps the fraction Settings.Descent of its excess,
+// and that rule allows, if there is a rule. descend does the same, but takes each cell as it was counted. That misses a
+// narrower slice which was counted with single levels only, and keeps enough of the excess only once its runs are
+// grown.
 func (sc *SliceCounts) deepen(c Cell, significant []Cell, rate float64, rule DescentRule) Cell {
-	for sc.Settings.Runs > 1 {
+	for sc.Settings.Runs > 1 { // the condition is constant: the loop ends by a break
 		// Find the narrower cell with the highest z-score, among those counted without runs.
 		next := -1
 		for i := range significant {
@@ -133,7 +142,7 @@ func (sc *SliceCounts) deepen(c Cell, significant []Cell, rate float64, rule Des
 
 // closeTo reports whether the cell's z-score is within sampling error of best, the best cell on the same
 // factors. The ends of a run are uncertain: squared z-scores are twice the log-likelihood ratios, and they
-// may differ by less than the 95 % quantile of χ² with two degrees of freedom.
+// may differ by less than 5.99, the 95 % quantile of χ² with two degrees of freedom (a run has two ends).
 func (c *Cell) closeTo(best *Cell) bool { return c.Z > 0 && best.Z*best.Z-c.Z*c.Z < 5.99 }
 
 // preferSingleLevels returns the best significant cell without runs that lies inside best and is close to it,
@@ -147,7 +156,7 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 	for i := range significant {
 		c := &significant[i]
 		isCandidate := c.runs == nil && len(c.Slice) == len(best.Slice) && c.Within(best.Slice) && c.closeTo(&best)
-		isFirst := out.runs != nil
+		isFirst := out.runs != nil // out is still best, the only cell with runs that it can be
 		if isCandidate && (isFirst || c.Z > out.Z) {
 			out = *c
 		}
@@ -155,9 +164,9 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 	return out
 }
 
-// preferRemembered replaces a slice with a nearly identical remembered slice: one that shares at least half
+// preferRemembered replaces a slice with a nearly identical one from earlier rounds: one that shares at least half
 // of the level combinations and has a close z-score. Otherwise noise would move the ends of a run from round
-// to round, and damping would lose track of the slice each time.
+// to round, and damping, which follows each boosted slice over the rounds, would lose track of it each time.
 func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate float64) Cell {
 	best := c
 	if sc.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
@@ -175,7 +184,10 @@ func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate f
 		}
 
 		sc.test(&previous, rate)
-		if previous.closeTo(&c) && (previous.Z > best.Z || best.Slice.Equal(c.Slice)) {
+
+		// The first close slice replaces c even with a lower z-score. Later ones must beat it.
+		isFirst := best.Slice.Equal(c.Slice)
+		if previous.closeTo(&c) && (isFirst || previous.Z > best.Z) {
 			previous.Q = c.Q
 			best = previous
 		}
@@ -186,7 +198,7 @@ func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate f
 
 // sharedLevels returns the Jaccard index of the two slices' sets of level combinations.
 func sharedLevels(a space.Slice, b space.Slice) float64 {
-	if !space.Overlaps(a, b) {
+	if !space.Overlaps(a, b) { // also if their factors differ
 		return 0
 	}
 
@@ -211,7 +223,8 @@ func (runs *runCounts) has(slice space.Slice) bool {
 	})
 }
 
-// CountSlice builds the cell of a slice by scanning all remaining lines.
+// CountSlice builds the cell of a slice by scanning all remaining lines. It adds up their lanes, the integer sums of a
+// cell. If rows have groups, it visits them group by group, so that spread can sum the squared group sizes.
 func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
 	lanes := make([]uint64, sc.lanes)
 	spread := groupSpread{}
@@ -223,9 +236,9 @@ func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
 		}
 
 		for _, i := range lines {
-			s := batch.stratumAt(i)
-			for lane, values := range sc.lanesOf(batch, s) {
-				lanes[sc.strata[s].lane+lane] += values[i]
+			stratum := batch.stratumAt(i)
+			for lane, values := range sc.lanesOf(batch, stratum) {
+				lanes[sc.strata[stratum].lane+lane] += values[i]
 			}
 			rows += sc.rowsOf(batch, int(i))
 			if sc.grouped {
@@ -234,7 +247,7 @@ func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
 		}
 	}
 
-	groupSize := 1.0
+	groupSize := 1.0 // the mean size of a row's group
 	if sc.grouped && rows > 0 {
 		groupSize = spread.squares / float64(rows)
 	}

@@ -15,7 +15,10 @@ import (
 //
 // where rank is the 1-based position of the prefix's cell (weather=fog), and place the 1-based position of the last
 // factor's level (low) among that factor's frequent levels. width is the number of those levels plus 1. A rank or a
-// place of 0 means "none", and occurs in no cell's key.
+// place of 0 means "none", and occurs in no cell's key. The tree's root, sc.root, has no factors and a single cell.
+//
+// For example, if fog is the second cell of the table {weather}, and low the first of three frequent levels of light,
+// the cell's key is 2·4 + 1. In a table of one factor every frequent level is a cell, so its ranks equal its places.
 type cellTable struct {
 	prefix *cellTable
 	// factor is the last factor, and order the number of factors.
@@ -37,6 +40,7 @@ type cellTable struct {
 	rowCounts []uint32
 	groupSize []float32
 
+	// limit and dropped serve to add lines to a counted table, which is valid only while it keeps the same cells.
 	// limit is the row count at which a cell would become redundant with a wider one. It is 0 where there is
 	// no cell, and nil if lines cannot be added. dropped is set if some cell was dropped as redundant.
 	limit   []uint32
@@ -61,7 +65,8 @@ func (table *cellTable) rank(key uint32) uint32 {
 }
 
 // buildTable builds a table of the cells that have the minimum support and are not redundant with a wider
-// cell. Both filters use row counts only, not failures, so they do not bias the tests.
+// cell. Both filters use row counts only, not failures, so they do not bias the tests. raw holds the unfiltered sums.
+// It returns nil if no cell remains.
 func (sc *SliceCounts) buildTable(prefix *cellTable, factor int, raw rawTable) *cellTable {
 	table := &cellTable{prefix: prefix, factor: factor, order: prefix.order + 1}
 	filter := cellFilter{
@@ -72,7 +77,7 @@ func (sc *SliceCounts) buildTable(prefix *cellTable, factor int, raw rawTable) *
 		support: sc.minRows(),
 	}
 
-	// Find the wider tables: those that omit one factor of the prefix.
+	// Find the wider tables: those that omit one factor of the prefix. Each ancestor skip stands for its last factor.
 	for skip := prefix; skip != sc.root; skip = skip.prefix {
 		subset := sc.tableWithout(prefix, skip)
 		filter.parentPrefixes = append(filter.parentPrefixes, subset)
@@ -88,11 +93,13 @@ func (sc *SliceCounts) buildTable(prefix *cellTable, factor int, raw rawTable) *
 			filter.keepIfValid(i, key)
 		}
 	} else {
-		for rank := range len(prefix.keys) {
-			firstKey := uint32(rank+1) * filter.width
+		for prefixCell := range len(prefix.keys) {
+			firstKey := uint32(prefixCell+1) * filter.width
 			firstIndex := firstKey
 			if raw.cube {
-				firstIndex = sc.coordinate(prefix, rank)*uint32(sc.extent(factor)) - sc.firstPlace(factor)
+				// A cube is indexed by coordinates, not by keys. It omits place 0 if no line has it: firstPlace is
+				// then 1, and extent is one less than width.
+				firstIndex = sc.coordinate(prefix, prefixCell)*uint32(sc.extent(factor)) - sc.firstPlace(factor)
 			}
 			for place := uint32(1); place < filter.width; place++ {
 				filter.keepIfValid(int(firstIndex+place), firstKey+place)
@@ -115,12 +122,14 @@ type cellFilter struct {
 	width   uint32
 	support uint64
 	// A parent of a cell is a cell with one predicate fewer. parents holds the tables that omit one of the prefix's
-	// factors, and parentPrefixes those that also omit the last factor. rank and rows describe the current prefix cell,
-	// and prefixRanks holds the ranks of the cells in parentPrefixes that contain it.
+	// factors, and parentPrefixes their prefixes. For the table {a, b, c} they are {a, c} and {b, c}, and {a} and {b}.
+	// The remaining parent table, {a, b}, is the table's own prefix.
 	parents, parentPrefixes []*cellTable
-	prefixRanks             []uint32
-	rank                    uint32
-	rows                    uint64
+	// rank and rows cache the prefix cell of the last key: its rank and row count. prefixRanks holds the rank of the
+	// cell that contains it in each of parentPrefixes.
+	prefixRanks []uint32
+	rank        uint32
+	rows        uint64
 	// rawIndices holds each kept cell's index in the raw table; limit is as in cellTable.
 	rawIndices []int
 	limit      []uint32
@@ -155,6 +164,7 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 		}
 	}
 
+	// Correlated rows must come from enough groups.
 	if filter.sc.grouped {
 		groups, squares := filter.raw.spread(i)
 		if groups < minSliceGroups {
@@ -165,7 +175,7 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 
 	table.keys = append(table.keys, key)
 	filter.rawIndices = append(filter.rawIndices, i)
-	if table.order < filter.sc.Settings.Order {
+	if table.order < filter.sc.Settings.Order { // the table will be a prefix or a parent
 		table.rowCounts = append(table.rowCounts, uint32(min(rows, math.MaxUint32)))
 	}
 	if filter.sc.extendable() {
@@ -177,10 +187,13 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 func (table *cellTable) layOut(filter *cellFilter, sc *SliceCounts) {
 	numKeys := sc.numKeys(table.prefix, table.factor)
 
-	// Index the table by key if that wastes little memory. A table that will be a prefix also gets a lookup table of
-	// ranks, unless that would be too large.
-	table.direct = numKeys <= len(table.keys)+len(table.keys)/4+1<<8
-	if table.order > 1 && table.order < sc.Settings.Order && numKeys <= max(1<<16, 8*len(table.keys)) {
+	// Index the table by key if that wastes little memory: a quarter of the cells, plus 256 entries.
+	table.direct = numKeys <= len(table.keys)+len(table.keys)/4+256
+
+	// A table that will be a prefix gets a lookup table of ranks, unless that would be both large and sparse. A table
+	// of one factor needs none, because its ranks are its places.
+	needsRanks := table.order > 1 && table.order < sc.Settings.Order
+	if needsRanks && numKeys <= max(1<<16, 8*len(table.keys)) {
 		table.ranks = make([]uint32, numKeys)
 		for i, key := range table.keys {
 			table.ranks[key] = uint32(i + 1)
@@ -249,7 +262,7 @@ func minRedundantRows(wider uint64) uint32 {
 }
 
 // minParentRows returns the smallest row count among a cell's parent cells, or fewest if that is smaller. It returns 0
-// if a parent was dropped as redundant.
+// if a parent was dropped as redundant, which makes the cell redundant too. See cellFilter for parents and prefixRanks.
 func (sc *SliceCounts) minParentRows(
 	fewest uint64, parents []*cellTable, prefixRanks []uint32, width, place uint32,
 ) uint64 {
@@ -267,7 +280,8 @@ func (sc *SliceCounts) minParentRows(
 }
 
 // project returns the rank of the cell that contains the given prefix cell in the table subset, whose factors are a
-// subset of the prefix's.
+// subset of the prefix's. cell counts from 0. It decodes the cell's key one factor at a time, from the last, skips the
+// factors that subset lacks, and encodes the others again as a key of subset.
 func (sc *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) uint32 {
 	if subset == sc.root {
 		return 1
@@ -283,5 +297,6 @@ func (sc *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) u
 	if subset.order == 1 {
 		return place
 	}
-	return subset.rank(sc.project(prefix.prefix, int(rank)-1, subset.prefix)*width + place)
+	subsetPrefixRank := sc.project(prefix.prefix, int(rank)-1, subset.prefix)
+	return subset.rank(subsetPrefixRank*width + place)
 }

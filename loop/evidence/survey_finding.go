@@ -43,6 +43,9 @@ type Finding struct {
 // findingBuilder converts the cells (tested slices) that a search found into findings, in order. The search removes
 // the rows of each slice before it looks for the next, so a cell counts only part of its slice. A finding describes the
 // whole slice, which the builder therefore counts again.
+//
+// A row's error is 0 or 1 or, if survey.Loss is set, a loss, which the search clips to survey.Cap. Where a method takes
+// groupSizes, it adds the slice's rows to it, by group.
 type findingBuilder struct {
 	*CountedRows
 	survey *Survey
@@ -59,7 +62,7 @@ type findingRows struct {
 	// failures sums the errors in the slice, and squares their squares.
 	failures, squares, outsideFailures float64
 	// byRemover splits the slice's rows by the earlier cell that removed them from the search. The last entry
-	// holds the remaining rows, on which the slice was found.
+	// holds the remaining rows, on which the slice was found. Each entry has N rows, and K is their sum of errors.
 	byRemover []statistics.Cells
 	// inFinding counts the slice's rows in each earlier finding, and repeated those in any.
 	inFinding []int
@@ -73,6 +76,7 @@ func (f *findingBuilder) newCounts() findingRows {
 	}
 }
 
+// add merges the counts of another range of rows.
 func (counts *findingRows) add(other *findingRows) {
 	counts.rows += other.rows
 	counts.known += other.known
@@ -160,6 +164,8 @@ func (f *findingBuilder) scan(r *Rows, slice space.Slice, from, to int, groupSiz
 // a direct count of the table.
 func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingRows {
 	counts := f.newCounts()
+
+	// The rows are the original table and those added since. The search has a batch for each, in the same order.
 	tables := append([]*Rows{f.rows}, f.added...)
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
@@ -174,6 +180,7 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 		return counts
 	}
 
+	// Otherwise scan all rows, in chunks that may run in parallel.
 	executor := f.rows.Each
 	if f.rows.Group != nil {
 		executor = nil // run sequentially: the chunks share groupSizes
@@ -191,7 +198,7 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 	return counts
 }
 
-// finding converts a cell into a Finding.
+// finding converts a cell into a Finding, and records the cell as an earlier one for the next call.
 func (f *findingBuilder) finding(cell *Cell) Finding {
 	survey := f.survey
 	groupSizes := make([]float64, survey.maxGroup+1)
@@ -230,6 +237,7 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 		out.Lower, out.Upper = statistics.Beta(mean, deviation*deviation)
 	}
 
+	// If no row outside fails, assume that half a row did, so that Lift stays finite.
 	halfFailure := .5
 	if survey.Loss {
 		halfFailure *= survey.Cap
@@ -262,21 +270,27 @@ const (
 // replicationProbability computes Finding.Again: the probability that the slice's rate in a new table exceeds the
 // overall rate by z95 standard errors. That rate varies with the posterior's deviation and with sampling error.
 func (f *findingBuilder) replicationProbability(mean, deviation, effectiveRows float64) float64 {
+	// dispersion is the variance of an error relative to that of a 0 or 1 with the same mean.
 	variance := func(rate float64) float64 { return rate * (1 - rate) * f.counter.dispersion }
+
+	// nullError is the standard error of the slice's rate minus the overall rate, if the slice is like the rest. The
+	// overall rate includes the slice's own rows, hence the subtracted term.
 	nullError := math.Sqrt(variance(f.rate) * max(0, 1/effectiveRows-1/float64(f.survey.Rows)))
 	score := (mean - f.rate - z95*nullError) / math.Sqrt(deviation*deviation+variance(mean)/effectiveRows)
-	return math.Erfc(-score/math.Sqrt2) / 2
+	return math.Erfc(-score/math.Sqrt2) / 2 // the standard normal CDF at score
 }
 
 // posterior returns the posterior mean and standard deviation of the slice's rate, and its observed mean.
 //
 // For rows that were removed with an earlier slice, the prior is centred on that slice's rate. That rate is
-// itself uncertain, so the result is averaged over one standard deviation below and above it.
+// itself uncertain, so the result is averaged over one standard deviation below and above it. For the remaining rows,
+// the search has already stored the posterior in cell. designEffect is the slice's rows per effective row.
 func (f *findingBuilder) posterior(
-	cell *Cell, counts *findingRows, design float64,
+	cell *Cell, counts *findingRows, designEffect float64,
 ) (mean, deviation, observed float64) {
-	// The remaining rows may all have the same loss, and so zero variance.
-	design *= max(f.counter.dispersion, 1e-6)
+	// Counts are divided by designEffect, which makes them as informative as independent rows of 0 or 1. It must stay
+	// positive, although the remaining rows may all have the same loss, and so a dispersion of 0.
+	designEffect *= max(f.counter.dispersion, 1e-6)
 	variance := 0.0
 	for i, part := range counts.byRemover {
 		if part.N == 0 {
@@ -288,9 +302,13 @@ func (f *findingBuilder) posterior(
 		if i < len(f.earlierCells) {
 			remover := f.earlierCells[i]
 			spread := math.Sqrt(remover.variance)
-			low, lowVariance := remover.prior.ExpectAround(remover.expected-spread, part.K/design, part.N/design)
-			high, highVariance := remover.prior.ExpectAround(remover.expected+spread, part.K/design, part.N/design)
+			failures := part.K / designEffect
+			rows := part.N / designEffect
+			low, lowVariance := remover.prior.ExpectAround(remover.expected-spread, failures, rows)
+			high, highVariance := remover.prior.ExpectAround(remover.expected+spread, failures, rows)
 			partMean = (low + high) / 2
+
+			// The law of total variance: the mean of the two variances, plus the variance of the two means.
 			partVariance = (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
 		}
 
@@ -328,6 +346,7 @@ func (f *findingBuilder) sentence(finding *Finding, counts *findingRows) string 
 		fmt.Fprintf(&b, ", about %.0f times the %s elsewhere.", finding.Lift, number(finding.Elsewhere))
 	}
 
+	// Mention an overlap if it is most of the slice. Name a single finding if it holds nearly all of the overlap.
 	if finding.Repeated > .5 {
 		where := "the findings above"
 		largest := slices.Index(counts.inFinding, slices.Max(counts.inFinding))

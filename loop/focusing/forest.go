@@ -20,7 +20,8 @@ const (
 	maxCandidates = 32
 )
 
-// forest predicts a number that is not negative. unit is the prediction of score 1.
+// forest predicts a number that is not negative. Its trees store predictions as integer scores, below
+// space.FocusScores. unit converts a score back: the largest target has the highest score.
 type forest struct {
 	space.Focus
 	space *space.Space
@@ -31,7 +32,7 @@ func (f *forest) predict(features []uint32) float64 {
 	return float64(f.Score(f.space, features)) * f.unit
 }
 
-// mean accumulates a weighted mean.
+// mean accumulates a weighted mean: the number of values, their total weight, and their weighted sum.
 type mean struct{ n, weight, sum float64 }
 
 func (m *mean) add(value, weight float64) {
@@ -42,7 +43,8 @@ func (m *mean) add(value, weight float64) {
 
 func (m *mean) value() float64 { return m.sum / m.weight }
 
-// leaf is a node of a growing tree, with its best split. gain is that split's reduction of the squared error.
+// leaf is a node of a growing tree, with its rows and its best split (factor and threshold). node is its index in the
+// tree. gain is the split's reduction of the squared error, or 0 if there is no split to make.
 type leaf struct {
 	node, factor int
 	rows         []int
@@ -51,10 +53,12 @@ type leaf struct {
 }
 
 // fit fits a forest that predicts targets, which has a value for each row. Some target must be positive. Each tree has
-// at most the given number of leaves.
+// at most the given number of leaves. Rows are weighted by their Discount, which depends on their age.
 func (p *Problem) fit(targets []float64, leaves int) *forest {
 	f := &forest{space: p.Space, unit: slices.Max(targets) / (space.FocusScores - 1)}
 	for range trees {
+		// The tree is parallel arrays, by node. A leaf has Child 0, and its score as its Value. An inner node has the
+		// first of its two adjacent children as its Child, and its threshold as its Value.
 		var tree space.FocusTree
 
 		// addLeaf appends a leaf that predicts the mean target of its rows, and finds that leaf's best split.
@@ -109,6 +113,8 @@ func (p *Problem) side(row, factor int, threshold uint32) int {
 // findSplit gives a leaf the best of some splits, each at the feature of a random row.
 func (p *Problem) findSplit(l *leaf, targets []float64) {
 	factors := p.Random.Perm(len(p.Space.Factors))
+
+	// Try each factor once, within the bounds. p.candidates asks for more splits; factors then repeat.
 	candidates := min(max(len(factors), minCandidates, p.candidates), maxCandidates)
 	for candidate := range candidates {
 		factor := factors[candidate%len(factors)]
@@ -120,6 +126,8 @@ func (p *Problem) findSplit(l *leaf, targets []float64) {
 			sides[p.side(i, factor, threshold)].add(targets[i], p.Rows[i].Discount)
 		}
 
+		// A split reduces the squared error by w0·w1/(w0+w1) times the squared difference of the sides' means. An empty
+		// side makes that NaN, but fails the test of minLeaf.
 		difference := sides[0].value() - sides[1].value()
 		gain := difference * difference / (1/sides[0].weight + 1/sides[1].weight)
 		if min(sides[0].n, sides[1].n) >= minLeaf && gain > l.gain {

@@ -37,12 +37,13 @@ type stratum struct {
 	untilted, tilted Histogram
 }
 
-// Fit returns the factors that a round's tilt has moved by more than noise, in any stratum.
+// Fit returns the factors that a round's tilt has moved by more than noise, in any stratum. It omits pinned factors,
+// which are fixed at one level.
 func Fit(s *space.Space, r *space.Round) ([]*Factor, error) {
 	if r.Tilt == nil {
 		return nil, nil
 	}
-	if s.Shares(r.Base) == nil {
+	if s.Shares(r.Base) == nil { // the round's marginals do not fit the space's factors
 		return nil, invalid.Errorf("round", "round %d does not belong to this version of space %s", r.Number, s.Name)
 	}
 
@@ -79,7 +80,8 @@ func (f *Factor) Stratified() bool {
 	return slices.ContainsFunc(f.strata, func(s stratum) bool { return s.tilted.distance(f.Tilted) > minDistance })
 }
 
-// fitter holds what the factors of a round share.
+// fitter holds what the factors of a round share. distribution is the tilted base: its By is the stratifying factor,
+// or -1, and its Shares are the strata's shares.
 type fitter struct {
 	space        *space.Space
 	round        *space.Round
@@ -118,6 +120,7 @@ func (x *fitter) fitStratum(tilt space.TiltedFactor, index int) stratum {
 	share := 1.0
 	var slice space.Slice
 	if stratifier := x.distribution.By; stratifier >= 0 {
+		// A factor that exists only at some levels of the stratifier is absent in the other strata.
 		when := x.space.Factors[tilt.Factor].When
 		if when != nil && when.Factor == stratifier && !when.Contains(index) {
 			return stratum{}
@@ -159,7 +162,8 @@ func (x *fitter) fitStratum(tilt space.TiltedFactor, index int) stratum {
 	}
 }
 
-// forbidden reports whether the constraints are known to exclude a slice.
+// forbidden reports whether the constraints are known to exclude a slice. After an error that is unknown, so the slice
+// counts as allowed.
 func (x *fitter) forbidden(slice space.Slice) bool {
 	drawable, err := x.feasibility.Drawable(x.round.Base, slice)
 	return err == nil && !drawable

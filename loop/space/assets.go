@@ -74,13 +74,14 @@ func (s *Space) AssetSlots(x Scenario, attempt int) (slots []AssetSlot) {
 		}
 
 		cell := s.AssetCell(f, x.Codes)
-		if cell < 0 || query.Cells[cell] == query.Cells[cell+1] {
+		if cell < 0 || query.Cells[cell] == query.Cells[cell+1] { // no cell, or an empty one
 			continue
 		}
 
 		// Scale the 32-bit fraction to the cell's n assets, and advance by one for each attempt.
 		n := uint64(query.Cells[cell+1] - query.Cells[cell])
-		offset := (uint64(x.Fractions[f])*n>>32 + uint64(attempt)) % n
+		drawn := (uint64(x.Fractions[f]) * n) >> 32
+		offset := (drawn + uint64(attempt)) % n
 		slots = append(slots, AssetSlot{f, int(query.Cells[cell]) + int(offset)})
 	}
 
@@ -116,7 +117,8 @@ func (s *Space) AssetCells(f int) int {
 // EmptyAssetCell returns a combination of levels that a round could draw, although frozen factor f has no asset for
 // it. It returns nil if there is none.
 func (s *Space) EmptyAssetCell(f int) (Slice, error) {
-	// The policy's floor gives every level a share, whatever its target.
+	// The policy's floor gives every level a share, whatever its target. So a round could draw exactly the combinations
+	// that have mass under the uniform distribution, with pins and constraints applied.
 	uniform := make([]Marginal, NumNodes(s))
 	for node := range uniform {
 		uniform[node] = Quantise(Ones(NumLevels(s, node)))
@@ -129,7 +131,7 @@ func (s *Space) EmptyAssetCell(f int) (Slice, error) {
 	query := s.Factors[f].Assets
 	for cell := range s.AssetCells(f) {
 		if query.Cells[cell] < query.Cells[cell+1] {
-			continue
+			continue // the cell has assets
 		}
 
 		// Decode the levels from the cell's number, reversing AssetCell.

@@ -15,13 +15,18 @@ import (
 //   - Factors are ordered so that partial sums can be memoized under few keys (orderFactors, indexDependencies).
 //   - Hidden classes under which a group's factors have equal distributions share one sum (findVariants).
 //
-// A factor's parents are the earlier factors that determine its presence (When) or its distribution (Given).
+// A factor's parents are the earlier factors that determine its presence (When) or its distribution (Given). A row is
+// one of a factor's conditional distributions, and Given.Of[l] is the row that level l of the parent selects.
+//
+// "Class" has two meanings here: an equivalence class is a set of levels of one factor, and the hidden class is the
+// space's latent variable. A factor's depth is its position in the order of enumeration.
 
 // constraintGroup is a connected component of constraints: they share factors, directly or through the
 // factors' ancestors. factors is in the order in which acceptanceSum enumerates them. A group is derived from
 // the space alone. The hidden class is not one of the factors: several groups may depend on it, and they are
 // conditionally independent given the class.
 type constraintGroup struct {
+	// factors and constraints are indices into the space's lists.
 	factors     []int
 	constraints []int
 	// levelClass[i][l] is the equivalence class of level l of factors[i]. Levels are equivalent if no constraint or
@@ -43,6 +48,7 @@ type constraintGroup struct {
 
 // constraintGroups partitions the constraints into groups with no factor in common, by union-find.
 func (s *Space) constraintGroups() []constraintGroup {
+	// Following root from a factor leads to the root of its group. find shortens the path as it goes.
 	root := lists.Indices(len(s.Factors))
 	find := func(f int) int {
 		for root[f] != f {
@@ -79,7 +85,8 @@ func (s *Space) constraintGroups() []constraintGroup {
 		}
 	}
 
-	// Make a group of each root, in the order of the factors. position maps a root to its index in groups.
+	// Make a group of each root, in the order of the factors. position maps a root to its index in groups. A root
+	// precedes the other factors of its group, so their group exists when they are reached.
 	var groups []constraintGroup
 	position := make([]int, len(s.Factors))
 	for f := range s.Factors {
@@ -134,13 +141,14 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 		}
 	}
 
+	// Dependent factors tell their parent's levels apart too: by being present, and by their row, in two bytes.
 	for _, child := range g.factors {
 		if when := s.Factors[child].When; when != nil {
 			mark(when)
 		}
 		if given := s.Factors[child].Given; given != nil && given.Factor != Hidden {
-			for l, r := range given.Of {
-				signatures[given.Factor][l] = append(signatures[given.Factor][l], byte(r), byte(r>>8))
+			for l, row := range given.Of {
+				signatures[given.Factor][l] = append(signatures[given.Factor][l], byte(row), byte(row>>8))
 			}
 		}
 	}
@@ -167,7 +175,8 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 
 // orderFactors chooses the variable elimination order. It greedily picks the factor that leaves the fewest
 // combinations to memoize, always placing parents before their children. Chains and stars of constraints are
-// then cheap at any length.
+// then cheap at any length. It must follow classifyLevels, and reorders factors, levelClass and reps together. Below,
+// i and j are positions in the original g.factors.
 func (g *constraintGroup) orderFactors(s *Space) {
 	position := make(map[int]int, len(g.factors))
 	for i, f := range g.factors {
@@ -197,7 +206,8 @@ func (g *constraintGroup) orderFactors(s *Space) {
 	unplaced := lists.Map(adjacent, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
 	placed := make([]bool, len(adjacent))
 
-	// logSize is the logarithm of a factor's number of cases: its equivalence classes, and being absent.
+	// logSize is the logarithm of a factor's number of cases: its equivalence classes, and being absent. The cases of
+	// the remembered factors multiply, so their logarithms add up.
 	logSize := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
 	isUnplaced := func(f int) bool { return !placed[position[f]] }
 

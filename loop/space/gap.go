@@ -10,7 +10,8 @@ import (
 // Represented compares a slice's frequency in deployment observations, training samples and evaluated
 // examples.
 type Represented struct {
-	Slice                     Slice
+	Slice Slice
+	// Observed, Made and Evaluated are those three frequencies, in that order. Each is a Count out of a total, Of.
 	Observed, Made, Evaluated Presence
 	// Deployment is the slice's estimated share of deployment: the observed share, shrunk towards the target.
 	Deployment float64
@@ -63,13 +64,14 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 			pairs = append(pairs, factors)
 			tables[factors] = &table{byLevels: make(map[[2]Code]Represented)}
 		}
-		t := tables[factors]
-		t.byLevels[levels] = c
-		t.observed = max(t.observed, c.Observed.Of)
-		t.made = max(t.made, c.Made.Of)
-		t.evaluated = max(t.evaluated, c.Evaluated.Of)
+		counted := tables[factors]
+		counted.byLevels[levels] = c
+		counted.observed = max(counted.observed, c.Observed.Of)
+		counted.made = max(counted.made, c.Made.Of)
+		counted.evaluated = max(counted.evaluated, c.Evaluated.Of)
 	}
 
+	// Draw from the whole target, with a fixed seed. Pins apply to generated samples, not to deployment.
 	drawn, err := s.unpinned().Draw(nil, gapDraws, 1)
 	if err != nil {
 		return nil, err
@@ -77,28 +79,18 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 
 	var gaps []Represented
 	for _, factors := range pairs {
-		t := tables[factors]
+		counted := tables[factors]
 
-		// Estimate the target share of each combination of the pair's levels from the drawn scenarios.
-		target := make(map[[2]Code]float64)
-		for i := range drawn {
-			codes := [2]Code{drawn[i].Codes[factors[0]]}
-			if factors[1] >= 0 {
-				codes[1] = drawn[i].Codes[factors[1]]
-			}
-			if codes[0].IsLevel() && codes[1].IsLevel() {
-				target[codes] += 1. / gapDraws
-			}
-		}
+		target := drawnPairShares(drawn, factors)
 
 		// Also examine the combinations that were counted but never drawn.
-		for codes := range t.byLevels {
-			target[codes] += 0
+		for codes := range counted.byLevels {
+			target[codes] += 0 // adds the key if it is missing
 		}
 
 		// A combination is a gap if its share falls short even of a lower confidence bound of its share of deployment.
 		for codes, share := range target {
-			r, ok := t.byLevels[codes]
+			r, ok := counted.byLevels[codes]
 			if !ok {
 				r.Slice = Slice{{Factor: factors[0], Level: int(codes[0])}}
 				if factors[1] >= 0 {
@@ -106,11 +98,13 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 				}
 			}
 
-			r.Observed.Of = t.observed
-			r.Made.Of = t.made
-			r.Evaluated.Of = t.evaluated
+			r.Observed.Of = counted.observed
+			r.Made.Of = counted.made
+			r.Evaluated.Of = counted.evaluated
 			r.Deployment = r.Deployed(share)
 
+			// As in Deployed, the target counts as targetPseudoCount further observations. Without real observations
+			// there is no sampling error, and the bound is the target share itself.
 			lowerBound := r.Deployment
 			if r.Observed.Of > 0 {
 				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share,
@@ -137,6 +131,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 		return deficit
 	}
 
+	// Levels before pairs, and then the largest shortfall first. The last comparison undoes the map's random order.
 	slices.SortFunc(gaps, func(a, b Represented) int {
 		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)),
 			CompareSlices(a.Slice, b.Slice))
@@ -153,13 +148,30 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 	return out, nil
 }
 
+// drawnPairShares returns the share of gapDraws drawn scenarios that has each combination of two factors' levels. If
+// the second factor is -1, the second code of each combination is 0.
+func drawnPairShares(drawn []Scenario, factors [2]int) map[[2]Code]float64 {
+	shares := make(map[[2]Code]float64)
+	for i := range drawn {
+		codes := [2]Code{drawn[i].Codes[factors[0]]}
+		if factors[1] >= 0 {
+			codes[1] = drawn[i].Codes[factors[1]]
+		}
+		if codes[0].IsLevel() && codes[1].IsLevel() {
+			shares[codes] += 1. / gapDraws
+		}
+	}
+	return shares
+}
+
 // Deployed estimates the slice's share of deployment from its observations, with its target share as the
 // prior.
 func (r *Represented) Deployed(target float64) float64 {
 	return (r.Observed.Count + targetPseudoCount*target) / (r.Observed.Of + targetPseudoCount)
 }
 
-// fallsShortOf reports whether p is below minPresentFraction·share and significantly below share.
+// fallsShortOf reports whether p is below minPresentFraction·share and significantly below share. The p-value is the
+// binomial probability of at most Count items: 1 minus that of at least Count+1.
 func (p Presence) fallsShortOf(share float64) bool {
 	return p.Of > 0 && p.Share() < minPresentFraction*share &&
 		1-statistics.BinomialTail(p.Count+1, p.Of, share) < gapSignificance

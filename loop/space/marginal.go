@@ -71,7 +71,7 @@ func LevelShare(m Marginal, level int) float64 { return float64(LevelMass(m, lev
 func InverseCDF(m Marginal, u uint32) (level int, fraction uint32) {
 	level = sort.Search(len(m), func(l int) bool { return uint64(u) < m[l] })
 	low := m[level] - LevelMass(m, level)
-	return level, uint32((uint64(u) - low) << 32 / LevelMass(m, level))
+	return level, uint32(((uint64(u) - low) << 32) / LevelMass(m, level))
 }
 
 // pointMass returns the point mass at one level.
@@ -93,7 +93,7 @@ func (m Marginal) restrict(set *LevelSet) Marginal {
 
 	out := make(Marginal, len(m))
 	sum := uint64(0)
-	next := 0
+	next := 0 // the position in set.Levels, which ascend
 	for l := range m {
 		if next < len(set.Levels) && set.Levels[next] == l {
 			sum += LevelMass(m, l)

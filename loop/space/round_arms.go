@@ -52,7 +52,8 @@ func (r *Round) marginalsOf(c *Component) []Marginal {
 }
 
 // TiltOf returns the tilt that a component is drawn with, or nil. A coverage component is never tilted,
-// because it must cover combinations regardless of their scores.
+// because it must cover combinations regardless of their scores. A replay of failures also lists slices in Cover, but
+// is tilted like the base.
 func (r *Round) TiltOf(c *Component) *Tilt {
 	switch {
 	case c.Over != OverBase || (len(c.Cover) > 0 && !c.Replay):
@@ -82,7 +83,7 @@ func Apportion(components []Component, share uint64) {
 
 // Arm extracts one arm as a standalone round: its training components, which keep their names and scenarios,
 // and the evaluation components of its mixture. The result is the previous round for that arm's next
-// decision. If r is nil or has no canary, Arm returns r.
+// decision. The argument selects the canary or the stable arm. If r is nil or has no canary, Arm returns r.
 func (r *Round) Arm(canary bool) *Round {
 	if r == nil || r.Canary == nil {
 		return r
@@ -91,7 +92,7 @@ func (r *Round) Arm(canary bool) *Round {
 	arm := *r
 	arm.Canary = nil
 	arm.Components = nil
-	arm.Effective = 0
+	arm.Effective = 0 // it describes both arms together
 
 	// The round's own fields describe the stable arm.
 	if canary {

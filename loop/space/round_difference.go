@@ -13,6 +13,9 @@ import (
 	"hone/loop/sample"
 )
 
+// This file compares rounds: field by field (Differences), by their components' shares (ShareDistance and Shift), and
+// by the levels of their samples (Levels).
+
 // Difference is one field in which the canonical encodings of two rounds differ.
 type Difference struct {
 	// Field is the path of the field, for example components[3].share.
@@ -127,7 +130,7 @@ func (r *Round) largestShareChange(other *Round) (largest float64) {
 		}
 
 		// The counterpart is the training component of the same arm that draws from the same distribution. Its number
-		// may differ.
+		// may differ. Fixed also includes the level by which quota_by has split the component.
 		otherShare := uint64(0)
 		for j := range other.Components {
 			candidate := &other.Components[j]
@@ -164,6 +167,8 @@ func (s *ShareChange) Of(c *Component) bool {
 // then the parts that only r has. Unchanged parts are included.
 func (r *Round) Shift(to *Round) []ShareChange {
 	var shift []ShareChange
+
+	// find returns the entry of a component's part, and adds it if it is new.
 	find := func(c *Component) *ShareChange {
 		at := slices.IndexFunc(shift, func(s ShareChange) bool { return s.Of(c) })
 		if at < 0 {
@@ -207,6 +212,7 @@ func (r *Round) Levels(s *Space, maxSamples uint64) ([][]float64, error) {
 			continue
 		}
 
+		// Draw at least one sample. Together, the component's draws weigh its share of the quotas.
 		n := min(c.Quota, c.Quota*maxSamples/total+1)
 		weight := float64(c.Quota) / float64(total) / float64(n)
 		for index := range n {

@@ -14,7 +14,8 @@ import (
 // uniform scrambling (Owen 1995). Each tree node's random bit comes from a hash of (key, node), so any point
 // can be computed directly, with integer arithmetic only.
 
-// point is the index-th point of the sequence of key, in [0, 2^32).
+// point is the index-th point of the sequence of key, in [0, 2^32). It shuffles the index, reverses its bits, which
+// gives the van der Corput sequence, and scrambles the result with a second key.
 func point(key uint64, index uint32) uint32 {
 	shuffled := scramble(key, index)
 	return scramble(sample.Mix64(key), bits.Reverse32(shuffled))
@@ -26,25 +27,29 @@ func point(key uint64, index uint32) uint32 {
 func scramble(key uint64, x uint32) uint32 {
 	flips := uint64(0)
 	for top := 0; top < 32; top += 6 {
-		// Hash the root of this subtree: the node that the top bits of x lead to, numbered as in a heap.
-		randomBits := sample.Mix64(key ^ (1<<top | uint64(x)>>(32-top)))
+		// Hash the root of this subtree: the node that the top bits of x lead to. Nodes are numbered as in a heap, by a
+		// 1 followed by the bits of their path.
+		randomBits := sample.Mix64(key ^ ((1 << top) | (uint64(x) >> (32 - top))))
 
 		// n is a 1 followed by the next six bits of x. So n>>6 to n>>1 are the six nodes on x's path through the
 		// subtree, also in heap numbering. Each node's bit of randomBits says whether to flip the bit of x below it.
 		// The loop over the six is unrolled for speed.
-		n := 1<<6 | x<<top>>26
+		n := (1 << 6) | ((x << top) >> 26)
 		flips = flips<<6 |
-			randomBits>>(n>>6&63)&1<<5 |
-			randomBits>>(n>>5&63)&1<<4 |
-			randomBits>>(n>>4&63)&1<<3 |
-			randomBits>>(n>>3&63)&1<<2 |
-			randomBits>>(n>>2&63)&1<<1 |
-			randomBits>>(n>>1&63)&1
+			flipOfNode(randomBits, n>>6)<<5 |
+			flipOfNode(randomBits, n>>5)<<4 |
+			flipOfNode(randomBits, n>>4)<<3 |
+			flipOfNode(randomBits, n>>3)<<2 |
+			flipOfNode(randomBits, n>>2)<<1 |
+			flipOfNode(randomBits, n>>1)
 	}
 
 	// Six subtrees yield 36 flips. The last subtree has only two levels, so its other four are dropped.
 	return x ^ uint32(flips>>4)
 }
+
+// flipOfNode returns a node's bit of randomBits. Nodes are below 64: the mask only saves the compiler a check.
+func flipOfNode(randomBits uint64, node uint32) uint64 { return (randomBits >> (node & 63)) & 1 }
 
 // StickyBlock describes how consecutive samples of a component share a sticky factor's value.
 type StickyBlock struct {
@@ -84,7 +89,8 @@ func (x *Feasibility) sticky() []StickyBlock {
 	return sticky
 }
 
-// sharedDraw maps a sample's index and draw number to those whose random point it uses. On each draw, all samples of a
+// sharedDraw maps a sample's index and draw number to those whose random point it uses. The draw number counts the
+// scenarios that constraints have already rejected for the sample. On each draw, all samples of a
 // block use the same point, so each sample's marginal density is exactly the same as without stickiness. A block has a
 // single value, unless constraints on this factor reject the draws of some of its samples.
 func (s StickyBlock) sharedDraw(index uint32, draw uint64) (uint32, uint64) {

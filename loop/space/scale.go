@@ -20,7 +20,8 @@ const (
 // Value returns a numeric factor's concrete value at a fractional position in a level's bin. Position one
 // half gives the arithmetic mean of the edges, or the geometric mean on a log scale. Always Low <= value <
 // High. The result is bit-identical on every machine, because it uses only +, -, *, / and square roots, with
-// no fused multiply-add. ok is false if the factor is not numeric or code is not a level.
+// no fused multiply-add. ok is false if the factor is not numeric or code is not a level. fraction is the position in
+// units of 2^-32.
 func (f *Factor) Value(code Code, fraction uint32) (value float64, ok bool) {
 	if f.Kind != Numeric || int(code) >= len(f.Levels) {
 		return 0, false
@@ -120,9 +121,9 @@ func (f *Factor) Code(value float64) (code Code, ok bool) {
 	value = f.Wrap(value)
 	l := sort.Search(len(f.Levels), func(l int) bool { return value < f.Levels[l].High })
 	if l > 0 && l == len(f.Levels) && value == f.Levels[l-1].High {
-		l--
+		l-- // the upper edge of the last bin
 	}
-	if l == len(f.Levels) || !(value >= f.Levels[l].Low) {
+	if l == len(f.Levels) || !(value >= f.Levels[l].Low) { // above all bins, NaN, or below the bin
 		return Unknown, false
 	}
 	return Code(l), true

@@ -83,8 +83,8 @@ type Factor struct {
 	// Sticky is the number of consecutive samples of a component that share one value, for a factor that is
 	// expensive to change. 0 and 1 disable sharing.
 	Sticky int `json:"sticky,omitempty"`
-	// Tilt says whether scores may change the factor's shares. If it is nil, they may unless the factor determines
-	// labels.
+	// Tilt says whether sample scores, a model's estimates of each sample's usefulness, may change the factor's shares.
+	// If it is nil, they may unless the factor determines labels.
 	Tilt *bool `json:"tilt,omitempty"`
 	// Was is the factor's name in earlier versions, so that their outcomes still count for it. It is empty if
 	// the factor was not renamed.
@@ -170,6 +170,7 @@ func (s *Space) Size() float64 {
 	below := lists.Map(s.Factors, func(f Factor) []float64 { return Ones(len(f.Levels)) })
 	size := 1.0
 	for f := len(s.Factors) - 1; f >= 0; f-- {
+		// total is the number of combinations of f and the factors below it.
 		total := 0.0
 		for l, n := range below[f] {
 			if pin := s.Factors[f].Pin; pin == nil || *pin == l {

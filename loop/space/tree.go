@@ -12,7 +12,10 @@ import (
 // entry for each node: p(level | parent's level) for each factor, and then p(class) if the space has classes.
 //
 // A row is one distribution over a node's levels. A node with a parent has its rows one after another in its Marginal,
-// and [Given.Of] says which row applies at each level of the parent.
+// and [Given.Of] says which row applies at each level of the parent, or None if the node is absent there. So a Marginal
+// that is longer than the node's number of levels has several rows. One with a single row applies at every level.
+//
+// Nodes are numbered like the factors, and s.hidden(), the number of factors, is the node of the hidden class.
 
 // MarginalRow returns row r of a marginal with the given number of levels.
 func MarginalRow(m Marginal, r, levels int) Marginal {
@@ -59,6 +62,7 @@ func (s *Space) checkMarginals(marginals []Marginal) error {
 		return invalid.Errorf("round", "%d marginals for a space of %d factors", len(marginals), len(s.Factors))
 	}
 
+	// A marginal has one row, or all the rows of its factor's Given. Each row must be a distribution.
 	for f, m := range marginals {
 		levels := NumLevels(s, f)
 		valid := len(m) == levels
@@ -85,7 +89,7 @@ func (s *Space) checkMarginals(marginals []Marginal) error {
 func TargetMarginals(s *Space) []Marginal { return BaseMarginals(s, 0) }
 
 // BaseMarginals mixes the target with the uniform distribution, in every row and for the classes:
-// (1-floor)·target + floor/L. A pinned factor has all its mass on one level, regardless of target and floor.
+// (1-floor)·target + floor/levels. A pinned factor has all its mass on one level, regardless of target and floor.
 func BaseMarginals(s *Space, floor float64) []Marginal {
 	marginals := make([]Marginal, NumNodes(s))
 	for f := range s.Factors {
@@ -168,6 +172,8 @@ func (c *conditioning) fix(p Predicate) bool {
 		c.keepLevels(p.Factor, func(l int) bool { return p.Holds(Code(l)) })
 		return true
 	}
+
+	// With a single row, restrict it to the predicate's run of adjacent levels, or to its only level.
 	if p.Run > 0 {
 		return c.restrict(p.Factor, p.set())
 	}
@@ -200,7 +206,7 @@ func (c *conditioning) propagate() bool {
 
 		parent := when.Factor
 		c.mustBePresent[parent] = true
-		if len(c.out[parent]) > len(s.Factors[parent].Levels) {
+		if len(c.out[parent]) > len(s.Factors[parent].Levels) { // several rows, as in fix
 			c.keepLevels(parent, when.Contains)
 			continue
 		}
@@ -216,14 +222,15 @@ func (c *conditioning) propagate() bool {
 	return c.absorb(s.hidden())
 }
 
-// restrict excludes all levels outside a set, for a node with a single row.
+// restrict excludes all levels outside a set, for a node with a single row. It returns false if the set has no mass.
 func (c *conditioning) restrict(node int, set *LevelSet) bool {
 	c.mass *= float64(c.out[node].massOf(set)) / Whole
 	c.out[node] = c.out[node].restrict(set)
 	return c.out[node] != nil
 }
 
-// keepLevels excludes all levels of a node for which keep returns false.
+// keepLevels excludes all levels of a node for which keep returns false. It only zeroes their likelihood, which absorb
+// applies to the rows later.
 func (c *conditioning) keepLevels(node int, keep func(l int) bool) {
 	if c.likelihood[node] == nil {
 		c.likelihood[node] = Ones(NumLevels(c.space, node))
@@ -254,7 +261,7 @@ func (c *conditioning) absorb(node int) bool {
 			weights[l] = float64(LevelShare(row, l) * likelihood[l]) // not fused: see mixUniform
 			normaliser[r] += weights[l]
 		}
-		if normaliser[r] == 0 { // the conditions exclude this row
+		if normaliser[r] == 0 { // the conditions exclude this row, so it is never drawn and can stay as it is
 			posterior = append(posterior, row...)
 			continue
 		}
@@ -303,7 +310,7 @@ func (s *Space) Shares(marginals []Marginal) [][]float64 {
 	return lists.Tabulate(len(s.Factors), func(f int) []float64 { return NodeShares(s, marginals, f) })
 }
 
-// NodeShares returns the marginal level shares of one node.
+// NodeShares returns the marginal level shares of one node where it is present. All are 0 if it never is.
 func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 	levels := NumLevels(s, node)
 	if len(marginals[node]) == levels {
@@ -327,7 +334,7 @@ func NodeShares(s *Space, marginals []Marginal, node int) []float64 {
 		}
 		row := MarginalRow(c.out[node], r, levels)
 		for l := range shares {
-			shares[l] += float64(p * LevelShare(row, l))
+			shares[l] += float64(p * LevelShare(row, l)) // not fused: see mixUniform
 		}
 	}
 	return shares

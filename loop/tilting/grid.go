@@ -15,7 +15,7 @@ import (
 // stratum, such as a class, may have odds of its own.
 
 const (
-	// minCells is the least number of cells of a numeric factor.
+	// minCells is the least number of cells of a numeric factor. More cells let a tilt follow finer effects.
 	minCells = 32
 	// minOdds bounds a level's odds relative to the best level's, and minShape a cell's relative to the mean of its
 	// bin. They let later steps undo an error, and bound the importance weights.
@@ -34,10 +34,12 @@ type grid struct {
 	base []float64
 }
 
+// newGrid divides a factor whose levels have the given shares. Cells are numbered level by level, so cell/parts is a
+// cell's level.
 func newGrid(s *space.Space, factor int, shares []float64) *grid {
 	g := &grid{Factor: &s.Factors[factor], index: factor, parts: 1}
 	if g.Kind == space.Numeric {
-		g.parts = (minCells + len(g.Levels) - 1) / len(g.Levels)
+		g.parts = (minCells + len(g.Levels) - 1) / len(g.Levels) // rounded up
 	}
 	g.base = lists.Tabulate(g.parts*len(g.Levels), func(cell int) float64 {
 		return shares[cell/g.parts] / float64(g.parts)
@@ -67,8 +69,10 @@ func (g *grid) cellOf(scores *evidence.SampleScores, row int) int {
 // table holds a number for each cell of a factor: in one row for all strata, or in a row for each.
 type table [][]float64
 
+// newTable returns one row of zeros, which as log odds means no tilt.
 func (g *grid) newTable() table { return table{make([]float64, g.cells())} }
 
+// row returns a stratum's row, or the only row if all strata share it.
 func (t table) row(stratum int) []float64 { return t[min(stratum, len(t)-1)] }
 
 // expand returns a copy with at least the given number of rows.
@@ -99,6 +103,7 @@ func (g *grid) logOdds(t *space.Tilt) table {
 
 	out := g.newTable().expand(len(f.Odds))
 	for stratum, row := range out {
+		// A shape is ignored if it was stored for another number of cells.
 		hasShape := len(f.Shape) > 0 && len(f.Shape[stratum]) == len(row)
 		for cell := range row {
 			row[cell] = math.Log(f.Odds[stratum][cell/g.parts])
@@ -114,10 +119,12 @@ func (g *grid) logOdds(t *space.Tilt) table {
 func (g *grid) tiltedFactor(logOdds table, wholeBins bool) space.TiltedFactor {
 	f := space.TiltedFactor{Factor: g.index}
 	for _, row := range logOdds {
+		// shape starts as each cell's odds. Subtracting the maximum keeps Exp from overflowing.
 		highest := slices.Max(row)
 		shape := lists.Map(row, func(x float64) float64 { return math.Exp(x - highest) })
 
-		// A level's odds are the mean of its cells. What remains of each cell is its shape.
+		// A level's odds are the mean of its cells. What remains of each cell is its shape: bin is a part of the
+		// slice shape, so the loop changes that in place.
 		var odds []float64
 		for bin := range slices.Chunk(shape, g.parts) {
 			mean := lists.Sum(bin) / float64(g.parts)

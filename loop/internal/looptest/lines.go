@@ -21,10 +21,11 @@ type Line struct {
 }
 
 // PlantedLines returns the given number of rows of the newest version, drawn from the base. They fail at the given
-// rate, except in the slices that are keys of sliceRates, such as "light=low blur=soft".
+// rate, except in the slices that are keys of sliceRates, such as "light=low blur=soft". Those must not overlap unless
+// their rates are equal, because a map has no order.
 func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRates map[string]float64) (lines []Line) {
 	t.Helper()
-	base := space.BaseMarginals(s, .2)
+	base := space.BaseMarginals(s, .2) // a fifth of the base is uniform
 	r := &space.Round{
 		Number:     1,
 		Seed:       99,
@@ -71,11 +72,12 @@ func PlantedLines(t testing.TB, s *space.Space, rows int, rate float64, sliceRat
 // DrawLines draws random lines of evidence over a space: arbitrary codes, including unknown and absent ones, several
 // model versions, and one slice with a failure rate of its own.
 func DrawLines(t *rapid.T, s *space.Space, maxLines int) (lines []Line) {
-	failing := DrawSlice(t, s, 3)
+	failing := DrawSlice(t, s, 3) // of up to three factors
 	rate := rapid.SampledFrom([]float64{0, .02, .1, .5, 1}).Draw(t, "rate")
 	sliceRate := rapid.SampledFrom([]float64{0, .3, .9, 1}).Draw(t, "worse")
 	seed := rapid.Uint64().Draw(t, "evidence")
 
+	// draw returns a pseudo-random number below n. All lines follow from the one seed.
 	draw := func(n uint64) uint64 {
 		seed = sample.Mix64(seed)
 		return seed % n

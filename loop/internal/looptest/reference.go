@@ -7,6 +7,8 @@ import (
 	"hone/loop/space"
 )
 
+// This file has slow but obvious reference implementations, with which tests compare package space.
+
 // InSlice says whether codes lie in a slice, level by level.
 func InSlice(slice space.Slice, codes []space.Code) bool {
 	for _, p := range slice {
@@ -59,6 +61,7 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 		levels := len(s.Factors[f].Levels)
 		var next []Weighted
 		for _, x := range all {
+			// A conditional factor is absent where its condition (When) does not hold.
 			if when := s.Factors[f].When; when != nil && !slices.Contains(when.Levels, int(x.Codes[when.Factor])) {
 				next = append(next, Weighted{append(slices.Clone(x.Codes), space.Absent), x.P})
 				continue
@@ -73,7 +76,8 @@ func enumerateClass(s *space.Space, marginals []space.Marginal, class int) []Wei
 				if g.Factor != space.Hidden {
 					parentLevel = int(x.Codes[g.Factor])
 				}
-				row = row[g.Of[parentLevel]*levels:][:levels]
+				start := g.Of[parentLevel] * levels
+				row = row[start : start+levels]
 			}
 
 			for l := range levels {
