@@ -73,6 +73,7 @@ func parse(doc []byte) (*node, error) {
 
 	// A document that starts with { is JSON or flow-style YAML. If it is neither, report the JSON error if its first
 	// key is quoted, and the YAML error otherwise.
+	// Parsing it as JSON again is what produces that error.
 	rest, flow := bytes.CutPrefix(bytes.TrimLeft(doc, whiteSpace), []byte("{"))
 	if flow && json.Valid(doc) {
 		return parseJSON(doc)

@@ -11,6 +11,10 @@ import (
 	"hone/loop"
 )
 
+// A fleet document is the input of capacity planning: pools of GPUs, the generators and campaigns that run on them, and
+// changes to compare (what_if). [Fleet] documents the fields and their units. The accessors are those of object.go:
+// they record errors in the document, and leave a field unchanged if its key is missing.
+
 var fleetKeys = []string{"pools", "generators", "campaigns", "gates", "what_if"}
 
 // ParseFleet reads a fleet document.
@@ -21,6 +25,8 @@ func ParseFleet(doc []byte) (Fleet, error) {
 	}
 
 	f := Fleet{Pools: d.readPools(root)}
+
+	// maxPools also bounds the generators and the entries of what_if.
 	for path, n := range root.required().items("generators", maxPools) {
 		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, path))
 	}
@@ -93,6 +99,7 @@ func (o object) numberIn(key string, low, high float64, to *float64) {
 // duration reads a duration such as 2h or 3d.
 func (o object) duration(key string, to *time.Duration) {
 	o.parse(key, func(text string) error {
+		// A deadline is a timestamp or a duration. Only a duration sets Within, in microseconds.
 		deadline, err := loop.ParseDeadline(text)
 		if err == nil && deadline.Within == 0 {
 			err = &loop.Error{Problem: "a duration is expected, not a timestamp", Remedy: "for example 2h, 1h30m, 3d"}

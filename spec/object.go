@@ -21,11 +21,17 @@ import (
 //	shares := root.section("shares", "cap", "base") // the known keys
 //	shares.number("cap", &p.Shares.Cap)             // optional
 //	shares.required().number("base", &p.Shares.Base)
+//
+// reject(node, field, remedy, format, ...) records an error at the node's position. A field is a path such as
+// shares.cap, and a remedy is advice to the user, or "". full reports that no more errors will be kept, so that callers
+// can skip Suggest, which searches for a similar known word.
 
 // document is the state of parsing one document: its tree, its errors, and the node of each field path.
 type document struct {
 	errorList
-	root       *node
+	root *node
+	// nodeByPath has each node that has been read. It gives a position to the errors of a later validation, which know
+	// only their field's path.
 	nodeByPath map[string]*node
 	// levels indexes each factor's levels by name. It is built lazily.
 	levels map[int]map[string]int
@@ -67,7 +73,7 @@ func (d *document) object(n *node, field string, known ...string) object {
 		if slices.Contains(known, k.text) || d.full() {
 			continue
 		}
-		if k.text == "version" {
+		if k.text == "version" { // not a misspelling: stored objects have one, but documents must not
 			d.reject(k, o.path(k.text), "remove it", "the server assigns a new version for every change")
 			continue
 		}
@@ -209,7 +215,7 @@ func (o object) bool(key string, to *bool) {
 }
 
 // count sets *to if the key is there: a whole number from 0 to limit, which may
-// be spelt as a float without a fraction, as some JSON writers do.
+// be spelt as a float without a fraction, as some JSON writers do. It reports whether it set *to.
 func (o object) count(key string, limit uint64, to *uint64) bool {
 	n := o.get(key)
 	if n == nil {
@@ -225,7 +231,7 @@ func (o object) count(key string, limit uint64, to *uint64) bool {
 	v, err := strconv.ParseUint(strings.TrimPrefix(n.text, "+"), 10, 64)
 	if err != nil {
 		f, floatErr := strconv.ParseFloat(n.text, 64)
-		if floatErr != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 {
+		if floatErr != nil || f != math.Trunc(f) || math.Abs(f) > 1<<53 { // a float64 is exact up to 2^53
 			o.reject(n, field, "", "%s is not a whole number, or too large", n.text)
 			return false
 		}
@@ -315,7 +321,8 @@ func (d *document) expectLevelName(n *node, field string) bool {
 	return n.isScalar() || d.expect(n, text, field, "", "the name of a level")
 }
 
-// choose sets *to if the key is there and names one of the values.
+// choose sets *to if the key is there, and records an error unless it names one of the values. noun describes them in
+// that error, as in "a scale".
 func choose[T ~string](o object, key, noun string, to *T, values ...T) {
 	n := o.get(key)
 	var name string
@@ -377,7 +384,7 @@ func (d *document) level(space *loop.Space, factor int, n *node, field string) i
 	})
 }
 
-// levelOf is like level, for a factor that is still being read.
+// levelOf is like level, for a factor that is still being read, and so is not in the space yet. It uses no index.
 func (d *document) levelOf(f *loop.Factor, n *node, field string) int {
 	return d.findLevel(f, n, field, f.Level)
 }

@@ -9,6 +9,11 @@ import (
 	"hone/loop"
 )
 
+// A space lists factors (weather), their levels (fog) and the levels' target shares. The accessors are those of
+// object.go: they record errors in the document, and leave a field unchanged if its key is missing. Entries that are
+// added to d.nodeByPath let an error of Space.Validate, which names a path in the parsed space, point into the
+// document.
+
 // ParseSpace parses a space document. Each factor's shares must sum to 1. A factor that has no shares and depends on no
 // other is uniform.
 func ParseSpace(doc []byte) (loop.Space, error) {
@@ -26,7 +31,7 @@ func ParseSpace(doc []byte) (loop.Space, error) {
 	choose(root, "visibility", "a visibility", &s.Visibility, "public", "private")
 	for i, n := range root.required().boundedList("factors", loop.MaxFactors) {
 		s.Factors = append(s.Factors, d.readFactor(&s, n, indexPath("factors", i)))
-		d.readGiven(&s, i, n)
+		d.readGiven(&s, i, n) // shares that depend on an earlier factor
 	}
 
 	if target := root.get("target"); target != nil {
@@ -101,7 +106,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 
 	choose(o, "scale", "a scale", &f.Scale, loop.Linear, loop.Log, loop.Circular)
 	o.smallCount("sticky", &f.Sticky)
-	if o.get("tilt") != nil {
+	if o.get("tilt") != nil { // nil, the default, differs from both true and false
 		f.Tilt = new(bool)
 		o.bool("tilt", f.Tilt)
 	}
@@ -140,6 +145,8 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		}
 	}
 
+	// when makes the factor exist only at some levels of one earlier factor. readSets returns a set for each valid key,
+	// and reports the other errors itself.
 	if when := o.get("when"); when != nil {
 		sets := d.readSets(s, when, o.path("when"))
 		if len(sets) == 1 {
@@ -174,6 +181,8 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	}
 
 	slices.Sort(set.Levels)
+
+	// A constraint without Then forbids its When.
 	s.Constraints = append(s.Constraints, loop.Constraint{When: []loop.LevelSet{set}})
 }
 
@@ -203,18 +212,18 @@ func (d *document) readLevels(o object, n *node) []loop.Level {
 		case item.isScalar(): // [low, day]
 			level.Name = item.text
 		default: // [{name: low, target: 0.2}, ...]
-			l := d.object(item, subfield, "name", "target", "low", "high", "was")
-			if name := l.getRequired("name"); name != nil && d.expectLevelName(name, l.path("name")) {
+			entry := d.object(item, subfield, "name", "target", "low", "high", "was")
+			if name := entry.getRequired("name"); name != nil && d.expectLevelName(name, entry.path("name")) {
 				level.Name = name.text
 			}
 
-			share = l.get("target")
+			share = entry.get("target")
 			if share != nil {
-				d.readShare(share, l.path("target"), &level.Target)
+				d.readShare(share, entry.path("target"), &level.Target)
 			}
-			l.text("was", &level.Was)
-			l.number("low", &level.Low)
-			l.number("high", &level.High)
+			entry.text("was", &level.Was)
+			entry.number("low", &level.Low)
+			entry.number("high", &level.High)
 		}
 		shareNodes = append(shareNodes, share)
 	}
@@ -230,7 +239,7 @@ func (d *document) readShare(n *node, field string, to *float64) {
 }
 
 // completeShares makes the levels uniform if none has a share. Otherwise it requires shares for all levels, summing to
-// 1.
+// 1. n has an item for each level, and shares has the node of each level's share, or nil.
 func (d *document) completeShares(n *node, field string, levels []loop.Level, shares []*node) {
 	given := lists.Count(shares, func(s *node) bool { return s != nil })
 	if given == 0 {

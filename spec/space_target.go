@@ -12,6 +12,10 @@ import (
 
 // SetTarget writes next's target shares into the document of another version of the space, and preserves every other
 // byte. The two versions may differ only in level shares and in which factors depend on another (given).
+//
+// Shares are written in three places: with a factor's levels; in its rows, one for each level of the parent factor that
+// it depends on; and under the key target, which lists hidden classes. Each edit method below returns the text edits
+// for one of these, and false if the document's layout does not allow them.
 func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	current, err := ParseSpace(doc)
 	if err != nil {
@@ -37,7 +41,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	}
 
 	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false if the layout does
-	// not allow one of them.
+	// not allow one of them, and add is then not called again. e.root is the document's tree.
 	var changes []textEdit
 	add := func(more []textEdit, editable bool) {
 		changes = append(changes, more...)
@@ -127,7 +131,7 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 		switch {
 		case list == nil && written.kind == sequence && item.isScalar():
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
-		case item.isScalar():
+		case item.isScalar(): // the item itself is replaced below
 		case child(item, "target") == nil:
 			changes = append(changes, e.addEntry(item, e.quote("target")+": "+share)...)
 			continue
@@ -144,6 +148,8 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 
 // editRows returns the changes that set a factor's conditional shares for each level of its parent.
 func (e *editor) editRows(factor *node, next *loop.Space, f int) (changes []textEdit, ok bool) {
+	// The document has given: {PARENT: {LEVEL: ROW, ...}}. g.Factor is negative if the parent is the hidden class.
+	// g.Of maps a level of the parent to its index in g.Rows, and is negative where the factor is absent.
 	given := child(factor, "given")
 	g := next.Factors[f].Given
 	if given == nil || g == nil || len(given.items) != 1 || g.Factor < 0 {
@@ -168,6 +174,7 @@ func (e *editor) editRows(factor *node, next *loop.Space, f int) (changes []text
 // editRow returns the changes that set one row of level shares, written as a mapping or a list.
 func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (changes []textEdit, ok bool) {
 	for j, item := range written.items {
+		// In a list, the position gives the level. In a mapping, the key does.
 		l := j
 		if written.keys != nil {
 			l = factor.Level(written.keys[j].text)

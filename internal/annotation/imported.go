@@ -17,7 +17,7 @@ import (
 
 // This file reads the labels of imported samples, which keep the format of their source. COCO annotations are JSON
 // objects in label.json, in pixels. YOLO labels are lines of numbers in a text file, in fractions of the image. Both
-// become [Object] values.
+// become [Object] values. A member is one file of a sample, and its Ext is the file's name, such as image.png or txt.
 
 // YOLOLabel is the metadata needed to interpret a YOLO label file. An import stores it with each sample, in the field
 // yolo of label.json.
@@ -38,6 +38,8 @@ func (y *YOLOLabel) Class(number string) loop.ObjectClass {
 	if len(c.Keypoints) != y.Shape[0] {
 		c.Keypoints = numberedNames(y.Shape[0])
 	}
+
+	// Flip lists each mirrored pair from both ends, so take it once, from the lower.
 	for i, j := range y.Flip {
 		if i < j && j < len(c.Keypoints) {
 			c.Mirror = append(c.Mirror, [2]string{c.Keypoints[i], c.Keypoints[j]})
@@ -46,6 +48,7 @@ func (y *YOLOLabel) Class(number string) loop.ObjectClass {
 	return c
 }
 
+// numberedNames returns "0", "1" and so on, for n keypoints without names.
 func numberedNames(n int) (names []string) {
 	for i := range min(n, loop.MaxKeypoints) {
 		names = append(names, strconv.Itoa(i))
@@ -53,13 +56,15 @@ func numberedNames(n int) (names []string) {
 	return names
 }
 
-// importedLabel is the label.json of an image that was imported from COCO or YOLO.
+// importedLabel is the label.json of an image that was imported from COCO or YOLO. Width and Height are raw because
+// they may be numbers or strings. Annotations is nil without COCO labels, and empty for an image without objects.
 type importedLabel struct {
 	Width, Height json.RawMessage
 	Annotations   *[]cocoObject
 	YOLO          *YOLOLabel
 }
 
+// cocoObject is one COCO annotation. The raw fields are those that may have several JSON types.
 type cocoObject struct {
 	Category     string          `json:"category"`
 	CategoryID   json.RawMessage `json:"category_id"`
@@ -74,7 +79,7 @@ type cocoObject struct {
 
 // ReadImported is [Read] for imported samples. The image member may be named just png or jpg. The labels may be COCO
 // annotations in label.json or YOLO lines in the member txt; Kinds then includes Boxes. Boxes that extend beyond the
-// image are kept, since real datasets have them.
+// image are kept, since real datasets have them. It returns nil, nil if the sample has no image.
 func ReadImported(members []loop.Member) (*Picture, error) {
 	indexOf := func(name string) int {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
@@ -95,7 +100,9 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 	members = slices.Clone(members)
 	ext := strings.TrimPrefix(members[imageIndex].Ext, "image.")
 	members[imageIndex].Ext = "image." + ext
-	if ext == "bmp" { // KindOf does not know BMP, which only imports have
+
+	// KindOf does not know BMP, which only imports have. Images are decoded by their content, so any known name serves.
+	if ext == "bmp" {
 		members[imageIndex].Ext = "image.png"
 	}
 
@@ -119,7 +126,7 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 		}
 	}
 
-	labelsIndex := max(indexOf("txt"), indexOf("labels.txt"))
+	labelsIndex := max(indexOf("txt"), indexOf("labels.txt")) // -1 if neither exists
 	switch {
 	case label.Annotations != nil:
 		err = p.addCOCO(&label)
@@ -150,7 +157,7 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 	case width == 0, height == 0: // the size is not given
 	case width == p.Width && height == p.Height:
 	case p.Orientation >= 5 && width == p.Height && height == p.Width:
-		// The orientation swaps the axes, and the labelling tool ignored it. So loaders must ignore it too.
+		// The EXIF orientations 5 to 8 swap the axes, and the labelling tool ignored that. So loaders must too.
 		p.Content = imagefile.WithoutOrientation(p.Content)
 		p.Width = width
 		p.Height = height
@@ -200,7 +207,8 @@ func (p *Picture) addCOCO(label *importedLabel) error {
 	return nil
 }
 
-// setPoints sets the keypoints from a flat list of x, y and, if stride is 3, visibility.
+// setPoints sets the keypoints from a flat list of x, y and, if stride is 3, visibility: 0 for unlabelled, 1 for
+// occluded and 2 for visible.
 func (o *Object) setPoints(names []string, values []float64, stride int) {
 	o.Order = names
 	o.Points = make(map[string]*Point, len(names))
@@ -250,13 +258,13 @@ func boundingBox(xy []float64) Box {
 // rounded removes the floating-point noise of converting normalised coordinates to pixels.
 func rounded(pixels float64) float64 { return math.Round(pixels*1e4) / 1e4 }
 
-// isAngle reports whether the value after a YOLO box is neither a confidence, from 0 to 1, nor the ID of a track.
+// isAngle reports whether the value after a YOLO box is neither a confidence, from 0 to 1, nor the ID of a track, a
+// whole number.
 func isAngle(x float64) bool { return x < 0 || (x > 1 && x != math.Trunc(x)) }
 
 // addYOLO parses YOLO label lines: a class followed by a box, a box with keypoints, or a polygon, in normalised
 // coordinates.
 func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
-	size := [2]float64{float64(p.Width), float64(p.Height)}
 	text := strings.TrimPrefix(string(file.Bytes), "\ufeff") // without a byte order mark
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 
@@ -274,7 +282,8 @@ func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 		}
 
 		// The number of values tells the form of the line. After the class come a box and keypoints (a pose), three or
-		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored.
+		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored. The class and a box make
+		// five values. points is the number of keypoints, and stride the number of values of each.
 		points := metadata.Shape[0]
 		stride := metadata.Shape[1]
 		hasKeypoints := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3)
@@ -304,38 +313,47 @@ func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 				"a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
 
-		class := metadata.Class(strconv.Itoa(int(values[0])))
-		o := Object{Class: class.Name}
-
-		// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
-		values = values[1:]
-		if polygon {
-			for i := range values {
-				values[i] = rounded(values[i] * size[i%2])
-			}
-			o.Segmentation, _ = json.Marshal([][]float64{values}) // cannot fail: the values are finite
-			o.Box = boundingBox(values)
-		} else {
-			o.Box = Box{
-				rounded((values[0] - values[2]/2) * size[0]),
-				rounded((values[1] - values[3]/2) * size[1]),
-				rounded(values[2] * size[0]),
-				rounded(values[3] * size[1]),
-			}
-		}
-
-		if pose {
-			for i := 4; i < len(values); i += stride {
-				if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
-					values[i] = rounded(values[i] * size[0])
-					values[i+1] = rounded(values[i+1] * size[1])
-				}
-			}
-			o.setPoints(class.Keypoints, values[4:], stride)
-			o.Mirror = class.Mirror
-		}
-		p.Objects = append(p.Objects, o)
+		p.Objects = append(p.Objects, p.yoloObject(values, metadata, polygon, pose))
 	}
 
 	return nil
+}
+
+// yoloObject converts the values of a valid YOLO line, which it overwrites. polygon and pose give the line's form; with
+// neither, it is a box.
+func (p *Picture) yoloObject(values []float64, metadata *YOLOLabel, polygon, pose bool) Object {
+	size := [2]float64{float64(p.Width), float64(p.Height)}
+	stride := metadata.Shape[1]
+	class := metadata.Class(strconv.Itoa(int(values[0])))
+	o := Object{Class: class.Name}
+
+	// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
+	values = values[1:]
+	if polygon {
+		for i := range values {
+			values[i] = rounded(values[i] * size[i%2])
+		}
+		o.Segmentation, _ = json.Marshal([][]float64{values}) // cannot fail: the values are finite
+		o.Box = boundingBox(values)
+	} else {
+		o.Box = Box{
+			rounded((values[0] - values[2]/2) * size[0]),
+			rounded((values[1] - values[3]/2) * size[1]),
+			rounded(values[2] * size[0]),
+			rounded(values[3] * size[1]),
+		}
+	}
+
+	// The keypoints follow the box. (-1, -1) means a missing one, and stays unscaled for setPoints to recognise.
+	if pose {
+		for i := 4; i < len(values); i += stride {
+			if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
+				values[i] = rounded(values[i] * size[0])
+				values[i+1] = rounded(values[i+1] * size[1])
+			}
+		}
+		o.setPoints(class.Keypoints, values[4:], stride)
+		o.Mirror = class.Mirror
+	}
+	return o
 }

@@ -26,6 +26,7 @@ func getenv(variable string) string {
 	return os.Getenv(variable)
 }
 
+// enabledBug is the name of the injected bug that is enabled, or "".
 var enabledBug atomic.Pointer[string]
 
 func init() {
@@ -60,7 +61,7 @@ func Point(place string) {
 	switch p.action {
 	case "kill":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // the process dies
-		select {}
+		select {}                                      // must not run on while the signal is delivered
 	case "stop":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) // returns after SIGCONT
 	case "panic":

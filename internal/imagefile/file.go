@@ -70,6 +70,7 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 		return f.readTIFFHeader(b)
 	}
 
+	// A PNG that fastpng rejects keeps that error as its Problem, and package image may still find its size.
 	if fastpng.HasSignature(b) {
 		f.png, f.Problem = fastpng.Parse(b, maxPixels)
 		if f.Problem == nil {
@@ -79,7 +80,10 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 	}
 
 	config, f.Format, err = image.DecodeConfig(bytes.NewReader(b))
-	const animated = 2 // a flag of the chunk VP8X
+
+	// A WebP file has its length at byte 4, not counting the first 8 bytes, and its first chunk's name at byte 12. If
+	// that is the extended header VP8X, its flags are at byte 20.
+	const animated = 2 // one of those flags
 	switch {
 	case err != nil:
 	case f.Format == "jpeg" && lacksEndMarker(b):
@@ -96,13 +100,15 @@ func (f *File) readHeader(b []byte, maxPixels int64) (config image.Config, err e
 // lacksEndMarker reports whether a JPEG has no end-of-image marker (FF D9). It skips the segments before the first scan
 // (FF DA), since they may hold a thumbnail with a marker of its own.
 func lacksEndMarker(file []byte) bool {
-	at := 2
+	// A segment is FF, its type, and a 16-bit length that includes itself. FF FF is padding, which has no length.
+	at := 2 // after the start-of-image marker
 	for at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda && file[at+1] != 0xff {
 		at += 2 + int(binary.BigEndian.Uint16(file[at+2:]))
 	}
 	return at > len(file) || !bytes.Contains(file[at:], []byte("\xff\xd9"))
 }
 
+// unsupported reports whether a decoder rejected a valid feature of its format, as opposed to a damaged file.
 func unsupported(err error) bool {
 	_, ok := errors.AsType[jpeg.UnsupportedError](err)
 	return ok || errors.Is(err, bmp.ErrUnsupported)
@@ -119,7 +125,7 @@ func (f *File) Memory() int64 {
 		memory = f.png.Memory()
 	}
 	if f.Orientation > 1 {
-		memory += 8 * pixels
+		memory += 8 * pixels // the upright copy, at up to four 16-bit channels
 	}
 	return memory
 }
@@ -164,6 +170,7 @@ func expandRange(img image.Image) {
 		img = &transparent.YCbCr
 	}
 
+	// expand stretches values that cover span to cover 255, and moves zero (black, or no colour) to newZero.
 	expand := func(plane []byte, zero, span, newZero float32) {
 		for i, v := range plane {
 			plane[i] = uint8(min(max((float32(v)-zero)*255/span+newZero+0.5, 0), 255))

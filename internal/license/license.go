@@ -12,6 +12,11 @@ import (
 	"hone/internal/invalid"
 )
 
+// An expression is an SPDX licence expression: identifiers joined by AND and OR, as in "MIT OR Apache-2.0". An
+// identifier may have a range, "+" or "-or-later", which admits later versions, and an exception, "WITH NAME".
+// LicenseRef-NAME is a custom licence. A list is a user's allowed or forbidden licences; each entry is an identifier,
+// or a pattern such as CC-BY-NC*.
+
 // maxLength and maxTerms bound an expression. Matching expands it, which takes exponential time.
 const (
 	maxLength = 512
@@ -35,7 +40,7 @@ func Normalise(expression string) (string, error) {
 		if len(valid) == 1 {
 			return valid[0], nil
 		}
-		if id := identify(expression); id != "" {
+		if id := identify(expression); id != "" { // a title or an address
 			return id, nil
 		}
 	}
@@ -45,17 +50,22 @@ func Normalise(expression string) (string, error) {
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
-		// An entry must be an SPDX identifier. A pattern's text before the * must start one, or be a custom reference.
+		// An entry must be an SPDX identifier. Normalise also accepts titles, so its result must be the same
+		// identifier, apart from case and equivalent spellings.
 		id, _ := Normalise(entry)
 		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
+
+		// A pattern's text before the * must start an identifier, or be a custom reference, as in LicenseRef-*.
 		lower := strings.ToLower(entry)
 		if prefix, _, isPattern := strings.Cut(lower, "*"); isPattern {
 			known := append(identifiers(), "LicenseRef", "DocumentRef")
 			valid = strings.Contains(prefix, "ref-") ||
 				slices.ContainsFunc(known, func(id string) bool { return matches(prefix+"*", id) })
 
-			// A word of a licence's title, as in *NonCommercial*, is not part of its identifier.
-			valid = valid && (prefix != "" || abbreviations.Replace(lower) == lower)
+			// A pattern that starts with * passes that test. Reject it if it has a word of a licence's title, as in
+			// *NonCommercial*, because identifiers abbreviate those words.
+			hasTitleWord := abbreviations.Replace(lower) != lower
+			valid = valid && (prefix != "" || !hasTitleWord)
 		}
 
 		_, err := path.Match(entry, "") // fails if the pattern is malformed
@@ -75,7 +85,8 @@ func Allowed(expression string, list []string) bool {
 	})
 }
 
-// Forbidden reports whether a valid expression needs a licence of the list.
+// Forbidden reports whether a valid expression needs a licence of the list: whether it cannot be satisfied with the
+// other licences alone. It matches more broadly than Allowed: see covers.
 func Forbidden(expression string, list []string) bool {
 	return len(list) > 0 && !satisfied(expression, func(id string) bool {
 		bareID := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
@@ -89,7 +100,8 @@ func Forbidden(expression string, list []string) bool {
 // term matches an operator, or a licence with its exception.
 var term = regexp.MustCompile(`([^\s()]+)( WITH [^\s()]+)?`)
 
-// satisfied evaluates a normalised expression, ignoring exceptions. Each licence is first replaced by MIT for true or
+// satisfied reports whether a normalised expression holds if exactly the usable licences count as true. It ignores
+// exceptions. The SPDX library evaluates AND and OR, but each licence is first replaced by MIT for true or
 // ISC for false, because the library would let a usable GPL-2.0-or-later stand for an unusable GPL-3.0-only.
 func satisfied(expression string, usable func(id string) bool) bool {
 	substituted := term.ReplaceAllStringFunc(expression, func(word string) string {
@@ -107,6 +119,7 @@ func satisfied(expression string, usable func(id string) bool) bool {
 	return ok
 }
 
+// matches reports whether an identifier matches a glob pattern, ignoring case.
 func matches(pattern, id string) bool {
 	ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(id))
 	return ok
@@ -149,6 +162,7 @@ var renamed = map[string]string{
 var identifierParts = regexp.MustCompile(
 	`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
 
+// parseLicence splits an identifier into its parts, after replacing a deprecated name.
 func parseLicence(id string) licence {
 	id = strings.ToLower(id)
 	m := identifierParts.FindStringSubmatch(cmp.Or(renamed[id], id))

@@ -23,7 +23,8 @@ type Image struct {
 	// level is the size of a level in units of luma. It does not depend on the pixels, so that noise is comparable
 	// between a dark image and a bright one.
 	level float64
-	// step is the size of a level in the data that the image holds, which is inferred if its bits are not given.
+	// step equals level, except in a 16-bit image whose significant bits are not given. There it is inferred from the
+	// pixels (see inferStep), so that data of a lower bit depth is judged by its own levels.
 	step float64
 }
 
@@ -81,7 +82,9 @@ func (p *Image) read(img image.Image) {
 		}
 	}
 
-	// Read the common image types directly from their bytes: img.At would allocate for every pixel.
+	// Read the common image types directly from their bytes: img.At would allocate for every pixel. RGBA types are
+	// premultiplied by alpha, and NRGBA types are not. Converting a histogram to an array drops its bounds checks.
+	const premultiplied, straight = true, false
 	var converted []byte
 	for y := b.Min.Y; y < b.Max.Y; y++ {
 		at := (y - b.Min.Y) * p.width
@@ -101,24 +104,24 @@ func (p *Image) read(img image.Image) {
 				histogram[luma[x]]++
 			}
 		case *image.RGBA:
-			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], true)
+			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], premultiplied)
 		case *image.NRGBA:
-			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], false)
+			p.read8(at, img.Pix[img.PixOffset(b.Min.X, y):], straight)
 		case *image.RGBA64:
-			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], true)
+			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], premultiplied)
 		case *image.NRGBA64:
-			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], false)
+			p.read16(at, img.Pix[img.PixOffset(b.Min.X, y):], straight)
 		case *image.Paletted:
 			converted = converted[:0]
 			for _, index := range img.Pix[img.PixOffset(b.Min.X, y):][:p.width] {
 				c := palette[index]
 				converted = append(converted, c.R, c.G, c.B, c.A)
 			}
-			p.read8(at, converted, false)
+			p.read8(at, converted, straight)
 		default: // package draw converts a JPEG's row without an allocation per pixel
 			row := image.NewRGBA(image.Rect(b.Min.X, y, b.Max.X, y+1))
 			draw.Draw(row, row.Rect, img, row.Rect.Min, draw.Src)
-			p.read8(at, row.Pix, true)
+			p.read8(at, row.Pix, premultiplied)
 		}
 	}
 }
@@ -126,7 +129,8 @@ func (p *Image) read(img image.Image) {
 // The weights of ITU-R BT.601, which sum to 65,536.
 const redWeight, greenWeight, blueWeight = 19595, 38470, 7471
 
-// read8 reads a row of 8-bit RGBA pixels, whose first has the index at.
+// read8 reads a row of 8-bit RGBA pixels, whose first has the index at. A translucent pixel's luma is multiplied by its
+// alpha, as if it lay on black, unless its colours are premultiplied already.
 func (p *Image) read8(at int, row []byte, premultiplied bool) {
 	luma := p.luma[at:][:p.width]
 	reds := (*[1 << 8]uint32)(p.histograms[0])
@@ -204,9 +208,15 @@ func inferStep(histograms [][]uint32) float64 {
 		}
 	}
 
-	// The three cases in turn: data in the low bits, data shifted to the high bits, and scaled data.
-	step := float64(int(1)<<max(8, bits.Len(uint(highest)))-1) / 255
-	step = max(step, float64(int(1)<<min(8, bits.TrailingZeros(uint(union)))))
+	// Data in the low bits: white is the largest value of as many bits as are in use.
+	usedBits := max(8, bits.Len(uint(highest)))
+	step := float64((int(1)<<usedBits)-1) / 255
+
+	// Data shifted to the high bits: the low bits of all values are 0.
+	shift := min(8, bits.TrailingZeros(uint(union)))
+	step = max(step, float64(int(1)<<shift))
+
+	// Scaled data: take the lowest depth that explains all values.
 	for depth := 8; depth <= 14; depth++ {
 		if white := 1<<depth - 1; scaledFrom(used, white) {
 			return max(step, 0xffff/float64(white))
@@ -250,6 +260,6 @@ func (p *Image) laplacian(out []int32, y int) {
 
 // abs returns the absolute value without a branch, which noise would make unpredictable.
 func abs(v int32) int32 {
-	sign := v >> 31
+	sign := v >> 31 // -1 if v is negative, and otherwise 0
 	return (v ^ sign) - sign
 }

@@ -10,6 +10,9 @@ import (
 // Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
 // concurrent use.
 //
+// A fingerprint has a digest of the content and, if Near is set, a similarity hash of four 64-bit words and a tone.
+// Near duplicates have hashes within a small Hamming distance, Fingerprint.Distance.
+//
 // Digests are in a hash table, which finds exact copies. Similarity hashes are in three binary tries, which find near
 // duplicates. There is one trie for each block, a third of a hash's first word (see [blocks]): a near duplicate must
 // differ from the query in at most one bit of some block. A trie branches on the bits of its block first, and then on
@@ -25,7 +28,7 @@ type Index struct {
 	Removed func(id uint64) bool
 
 	entries chunks[entry]
-	// digests is an open-addressing table of entry numbers. Entries are numbered from 1.
+	// digests is an open-addressing table of entry numbers. Entries are numbered from 1, so 0 is a free slot.
 	digests []uint32
 
 	roots  [blocks]link
@@ -101,6 +104,7 @@ func (x *Index) removed(e *entry) bool { return x.Removed != nil && x.Removed(e.
 // slot returns the slot that has a digest's entry, or else the free slot for it.
 func (x *Index) slot(d *Digest) *uint32 {
 	// Linear probing. The table's size is a power of two, and it is never full.
+	// The digest has 12 bytes, so two overlapping words cover it.
 	start := mix(binary.BigEndian.Uint64(d[:]) ^ binary.BigEndian.Uint64(d[4:])<<1)
 	for i := start; ; i++ {
 		slot := &x.digests[i&uint64(len(x.digests)-1)]
@@ -149,9 +153,12 @@ func (x *Index) insert(subtree *link, trie, depth int, n uint32) {
 func (e *entry) bit(trie, depth int) uint64 {
 	switch {
 	case depth < 64:
-		return e.hash[0] >> ((blockStart[trie] + depth) % 64) & 1
+		// The first word, starting at the trie's block and wrapping around.
+		return (e.hash[0] >> ((blockStart[trie] + depth) % 64)) & 1
 	case depth < HashBits:
-		return e.hash[1+(depth/64+trie)%3] >> (depth % 64) & 1
+		// The words 1 to 3, in an order that is rotated for each trie.
+		word := e.hash[1+(depth/64+trie)%3]
+		return (word >> (depth % 64)) & 1
 	}
 	return uint64(e.digest[(depth-HashBits)/8]) >> (depth % 8) & 1
 }
@@ -231,6 +238,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 			steps++
 		}
 
+		// The branch has ended in an empty subtree, or in a leaf, whose entries are compared with f.
 		if b.subtree == 0 {
 			continue
 		}
@@ -252,7 +260,7 @@ func (x *Index) descend(query *entry, branches []branch) {
 		for i := range branches {
 			b := &branches[i]
 			if bit := blockStart[b.trie] + int(b.depth); b.subtree > 0 && bit < blockStart[b.trie+1] {
-				b.subtree = x.nodes.at(uint32(b.subtree))[query.hash[0]>>bit&1]
+				b.subtree = x.nodes.at(uint32(b.subtree))[(query.hash[0]>>bit)&1]
 				b.depth++
 				b.steps++
 				moved = true
@@ -278,6 +286,8 @@ func (x *Index) nearest(f *Fingerprint, l *leaf) (best *entry, compared int) {
 		}
 
 		compared++
+
+		// Test the last word, which the leaf has, before loading the entry.
 		if bits.OnesCount64(f.Hash[3]^l.words[i]) > int(f.Distance) {
 			continue
 		}

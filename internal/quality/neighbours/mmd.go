@@ -46,7 +46,7 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 	// over its set's total, positive for a sample and negative for a reference.
 	shares := make([]float64, 0, n)
 	for k, set := range [][]Weighted{samples, reference} {
-		sign := float64(1 - 2*k)
+		sign := float64(1 - 2*k) // 1, and then -1
 		total := lists.SumOf(set, func(x Weighted) float64 { return x.Weight })
 		for _, x := range set {
 			shares = append(shares, sign*x.Weight/total)
@@ -59,7 +59,8 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 		squares += share * share
 	}
 
-	// Centre the features on the mean of both sets, and drop each vector's product with itself, which is a bias.
+	// Centre the features on the mean of both sets, in which a vector has the weight |share|/2. kernel is n x n, in
+	// row-major order.
 	rowMeans := make([]float64, n)
 	grandMean := 0.0
 	for i := range n {
@@ -69,6 +70,8 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 		grandMean += math.Abs(shares[i]) / 2 * rowMeans[i]
 	}
 
+	// Overwrite the lower triangle with each pair's term, doubled for the pair's two orders. The diagonal is left out,
+	// because a vector's product with itself is a bias.
 	for i := range n {
 		for j := range i {
 			centred := float64(kernel[i*n+j]) - rowMeans[i] - rowMeans[j] + grandMean
@@ -95,6 +98,7 @@ func MMD(samples, reference []Weighted, random *rand.Rand) Discrepancy {
 		null[b] = statistic()
 	}
 
+	// The threshold is the quantile 1-MMDLevel of the draws.
 	slices.Sort(null)
 	return Discrepancy{
 		Squared:   observed,
@@ -122,7 +126,7 @@ func gaussianKernel(all []Weighted, firstReference int) []float32 {
 		}
 	}
 
-	median := 1.0
+	median := 1.0 // a fallback, if all references are equal
 	slices.Sort(referenceDistances)
 	if len(referenceDistances) > 0 {
 		median = float64(referenceDistances[len(referenceDistances)/2])

@@ -38,7 +38,8 @@ type plane struct {
 	values []float32
 }
 
-// Describe computes the views of an image that is not empty, at the framing's resolution.
+// Describe computes the views of an image that is not empty, at the framing's resolution of f.side pixels square. It
+// works on three planes: the luma (brightness), and the red and blue colour differences, which are 0 for grey.
 func (f Framing) Describe(img image.Image) *Views {
 	if size := img.Bounds().Size(); min(size.X, size.Y) < f.side { // averaging would enlarge pixels to blocks
 		enlarged := image.NewRGBA64(image.Rect(0, 0, f.side, f.side))
@@ -65,7 +66,8 @@ func (v *Views) setMaps(luma, red, blue plane) {
 	v[viewDetail] = direction(layout.combine(layout.blur(1.0/3), subtract))
 	v[viewColourLayout] = direction(red.shrink(fine), blue.shrink(coarse))
 
-	// The orientation is the gradient with its angle doubled, so that both sides of a line agree.
+	// The orientation is the gradient with its angle θ doubled, so that both sides of a line agree. For a gradient of
+	// length r, straight is r·cos 2θ and diagonal is r·sin 2θ.
 	across, down := luma.shrink(min(luma.side, 4*fine)).gradient()
 	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / length(x, y) })
 	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / length(x, y) })
@@ -88,15 +90,17 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 	}
 	add(viewTone, math.Log(contrast/brightness))
 
+	// Colour is measured along four axes: red, blue, and the two diagonals between them.
 	magenta := red.combine(blue, func(r, b float32) float32 { return r + b })
 	for _, chroma := range []plane{red, blue, magenta, red.combine(blue, subtract)} {
-		// The lowest, median and highest value. Asinh is like a logarithm, but allows negative values.
+		// The percentiles 1, 50 and 99. Asinh is like a logarithm, but allows negative values.
 		q := chroma.quantiles()
 		for _, value := range []float64{q[0], q[2], q[4]} {
 			add(viewColour, math.Asinh(4*value/brightness))
 		}
 	}
 
+	// Texture: horizontal against vertical detail, and the fine detail of each colour relative to the contrast.
 	across, down := luma.gradient()
 	add(viewTexture, math.Log((across.deviation()+0.002)/(down.deviation()+0.002)))
 	add(viewTexture, math.Log(red.roughness()/contrast+0.01))
@@ -107,7 +111,10 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 	for luma.side >= 3 {
 		smooth := luma.blur(0.25)
 		q := luma.combine(smooth, subtract).quantiles()
-		for _, detail := range []float64{q[3] - q[1], q[2] - q[0], q[4] - q[2]} {
+		typical := q[3] - q[1]
+		darkest := q[2] - q[0]
+		brightest := q[4] - q[2]
+		for _, detail := range []float64{typical, darkest, brightest} {
 			add(viewTexture, math.Log((detail+0.001)/contrast))
 		}
 		luma = smooth.shrink(luma.side / 2)
