@@ -20,6 +20,7 @@ HALF = 0.2
 MOST_SCRAPS = {"can": 1, "bottle": 1, "carton": 1, "card": 9, "paper": 9}
 """The maximum number of objects of each kind in one image."""
 
+# The colours (red, green, blue) of an unprinted item, of printed cans and cartons, and of coloured bottles.
 PLAIN = (0.80, 0.81, 0.82)
 PRINT = ((0.62, 0.03, 0.04), (0.02, 0.16, 0.45), (0.03, 0.32, 0.12), (0.75, 0.28, 0.02), (0.25, 0.05, 0.35))
 PLASTIC = ((0.10, 0.50, 0.18), (0.15, 0.42, 0.75), (0.55, 0.27, 0.06))
@@ -31,9 +32,12 @@ class Thing:
 
     kind: str
     at: tuple[float, float, float]
+    """Along the belt, across it, and above it."""
     turn: float
+    """The rotation about the vertical."""
     colour: Colour
     roll: float = 0.0
+    """The rotation about its own x axis, which is applied before the turn."""
     size: tuple[float, float, float] = (1, 1, 1)
     model: Path | None = None
     """The GLB file of its shape; without one it has the usual shape of its kind."""
@@ -66,7 +70,9 @@ def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = 
         width = float(model.attributes["width"])
         length = float(model.attributes["length"])
 
-    reach = 0.23 * distance - 0.45 * length  # keeps nearly all of the item in the image
+    # How far the item's centre may lie from the image's, along the belt and across it. The field of view grows with the
+    # distance; reach keeps nearly all of the item in it.
+    reach = 0.23 * distance - 0.45 * length
     across = min(reach, HALF - length / 2)
     item = Thing(
         kind,
@@ -77,7 +83,7 @@ def lay(scenario: Mapping[str, Any], random: Random, model: hone.Asset | None = 
         model=model.path if model else None,
     )
 
-    # Scraps that would lie on the item are left out.
+    # Each scrap lies 4 mm above the previous one. Scraps that would lie on the item are left out.
     scraps = [scrap(0.25 * distance, 0.004 * n, random) for n in range(random.randint(0, 8))]
     clear = 0.5 * length + 0.05
     return Belt(

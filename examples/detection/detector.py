@@ -3,6 +3,9 @@
 A cell is one position of a feature map: STRIDE x STRIDE pixels. Cells are numbered row by row. For each cell, the head
 predicts a logit per class and then four numbers for the box: the offset of its centre (x, y) in quarters of its size,
 and the logarithms of its width and height in cells. The logits learn the heat, a Gaussian around each object's centre.
+
+A cell's training target has six columns: the heat, the label, and the same four numbers for the box. In a tensor named
+``rows``, a row is the number of an image. Rates, thresholds and noise levels are tuned values.
 """
 
 from __future__ import annotations
@@ -34,9 +37,9 @@ STRIDE = 8
 # The head is a perceptron that reads one cell of a feature map, and the cell's context: eight neighbours at each
 # distance, averaged over a window and reduced to their principal components. So it trains on a sample of the cells.
 RINGS = ((1, 1), (3, 3), (7, 5))  # distance and window, in cells
-COMPONENTS = 24
-HIDDEN = 96
-STEPS = 250
+COMPONENTS = 24  # principal components that are kept of each neighbour
+HIDDEN = 96  # the width of the head's hidden layers
+STEPS = 250  # of training
 IMAGES = 16  # in each step
 CELLS = 24  # of each image in a step
 
@@ -80,27 +83,31 @@ class Detector:
         self._classes = 1 + max(int(objects["labels"].max(initial=0)) for objects in boxes)
         targets = torch.from_numpy(np.stack([_targets(objects, *self._shape) for objects in boxes]))
 
-        # Two fifths of the cells are drawn near centres, equally for each class of an image, and the rest anywhere.
-        heat = targets[..., 0]
-        labels = targets[..., 1].long()
-        heat_by_class = torch.zeros(len(heat), self._classes).scatter_add_(1, labels, heat)
-        near = heat / (heat_by_class.gather(1, labels) + 1)
-        chances = 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
+        chances = _cell_chances(targets, self._classes)
 
         # In step s, the head trains on the cell cells[s, i] of the image rows[s, i], for each i.
         rows = torch.tensor(list(batches))
         cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(steps, -1)
         rows = rows.repeat_interleave(CELLS, dim=1)
 
-        # Estimate the features' scale and principal components from every eleventh of those cells.
+        self._fit_features(maps, rows, cells)
+        self._fit_head(self._tables(maps), targets, rows, cells)
+
+    def _fit_features(self, maps: Maps, rows: Any, cells: Any) -> None:
+        """Estimates the features' scale and principal components from every eleventh training cell."""
         flat = torch.from_numpy(maps).flatten(2)
         drawn = flat[rows.ravel()[::11], :, cells.ravel()[::11]].float()
         self._mean = drawn.mean(0)
         self._deviation = drawn.std(0) + 0.1 * drawn.std(0).mean() + 1e-6
         variances, axes = torch.linalg.eigh(((drawn - self._mean) / self._deviation).T.cov())
-        self._axes = axes[:, -COMPONENTS:] / (variances[-COMPONENTS:] + 1e-3).sqrt()
-        tables = self._tables(maps)
 
+        # eigh lists the largest components last. Each is scaled to variance 1.
+        self._axes = axes[:, -COMPONENTS:] / (variances[-COMPONENTS:] + 1e-3).sqrt()
+
+    def _fit_head(self, tables: tuple[Any, Any], targets: Any, rows: Any, cells: Any) -> None:
+        """Creates the head and trains it, with one step for each row of ``rows`` and ``cells``."""
+        steps = len(rows)
+        heat = targets[..., 0]
         self._head = torch.nn.Sequential(
             torch.nn.Linear(128 + 8 * len(RINGS) * COMPONENTS, HIDDEN),
             torch.nn.ReLU(),
@@ -146,7 +153,11 @@ class Detector:
         return predicted
 
     def _tables(self, maps: Maps) -> tuple[Any, Any]:
-        """Each cell's features, and the context maps: image, ring, row and column with a margin, component."""
+        """The head's inputs, precomputed: the features and the context maps.
+
+        The features have the axes (image, channel, cell). The context maps have (image, ring, y, x, component), and
+        a margin of zeros around y and x, so that every cell has all its neighbours.
+        """
         features = torch.from_numpy(np.ascontiguousarray(maps))
         margin = RINGS[-1][0]
         weights = self._axes / self._deviation[:, None]
@@ -186,6 +197,16 @@ def _offsets(height: int, width: int) -> Any:
     return torch.tensor([i * height * width + ring[0] * step for i, ring in enumerate(RINGS) for step in steps])
 
 
+def _cell_chances(targets: Any, classes: int) -> Any:
+    """For each image, the probability with which each cell is drawn for training."""
+    # Two fifths of the cells are drawn near centres, equally for each class of an image, and the rest anywhere.
+    heat = targets[..., 0]
+    labels = targets[..., 1].long()
+    heat_by_class = torch.zeros(len(heat), classes).scatter_add_(1, labels, heat)
+    near = heat / (heat_by_class.gather(1, labels) + 1)
+    return 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
+
+
 def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
     """For each cell, of the nearest object: heat (1 at its centre), label, offset of the centre, and log size."""
     targets = np.zeros((height * width, 6), np.float32)
@@ -202,7 +223,7 @@ def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
     spread = (sizes / 7).clip(0.4)
     distance = (across / spread[:, :1])[:, None] ** 2 + (down / spread[:, 1:])[..., None] ** 2
     distance = distance.reshape(len(sizes), -1)
-    heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)
+    heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)  # exactly 1 at each object's closest cell
 
     nearest = heat.argmax(axis=0)
     cells = np.arange(height * width)
@@ -225,7 +246,7 @@ def _suppress(corners: Any, labels: Any, scores: Any) -> Boxes:
     """Non-maximum suppression. A kept box becomes the weighted mean of the boxes that agree with it."""
     kept = batched_nms(corners, scores, labels, 0.4)[:100]
     agrees = (box_iou(corners[kept], corners) > 0.5) * (labels[kept, None] == labels)
-    votes = agrees * scores**2
+    votes = agrees * scores**2  # a row per kept box, and a column per box
     boxes = votes @ corners / votes.sum(dim=1, keepdim=True)
     return {"boxes": boxes.numpy(), "labels": labels[kept].numpy(), "scores": scores[kept].numpy()}
 

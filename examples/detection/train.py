@@ -20,14 +20,18 @@ from split import Split, split
 
 
 def follow(task: Split, seed: int, steered: bool) -> None:
-    """Trains a detector on each round. The control labels random images, and its policy ignores scores."""
+    """Trains a detector on each round of a campaign, and labels up to LABELS real images over all rounds.
+
+    The pool is the real images that may be labelled. All have boxes, but training sees only those of ``labelled``.
+    Unless ``steered``, the job is the experiment's control: it labels random images, and posts no scores.
+    """
     pool = task.pool
     names = pool.classes
     size = pool.size
     pool_maps = encode(pool.images)
     test_maps = encode(task.test.images)
 
-    labelled = list(task.library)
+    labelled = list(task.library)  # rows of the pool, starting with those that the generator cuts objects from
     rng = np.random.default_rng(seed)
     encoded: dict[str, tuple[Maps, Boxes]] = {}  # by digest, so that each sample is encoded once
     client = hone.Client()
@@ -53,7 +57,8 @@ def follow(task: Split, seed: int, steered: bool) -> None:
                 labelled += rng.choice(unlabelled, count, replace=False).tolist()
                 continue
 
-            # Hone chooses the images to label.
+            # Hone chooses the images to label, using the model's uncertainty. The second match adds their boxes to the
+            # targets, which describe each image's labels as numbers; without predictions it gives only those.
             real = hone.match_boxes(model(pool_maps), known(pool, labelled), classes=names, sizes=size)
             if count:
                 labelled += list(hone.to_label(pool_maps, None, count, labelled=labelled, uncertainty=real.uncertainty))

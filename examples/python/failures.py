@@ -41,7 +41,7 @@ def test_then_train(model: Model, samples: list[hone.Sample]) -> list[dict[str, 
     """Trains on new samples, chunk by chunk, and returns the outcomes from before the model had seen each."""
     outcomes: list[dict[str, object]] = []
     for chunk in range(min(CHUNKS, len(samples))):
-        if model.seen:
+        if model.seen:  # the samples trained on so far: an untrained model is not tested
             outcomes += [{**outcome, "unseen": True} for outcome in evaluate(model, samples[chunk::CHUNKS])]
         train(model, samples[chunk::CHUNKS], temper=TEMPER)
     return outcomes
@@ -67,7 +67,7 @@ def follow(campaign: str, line: str, real_name: str | None) -> None:
     client = hone.Client()  # connects to HONE_SERVER
     space = client.campaign(campaign)["space"].partition("@")[0]
     real = [hone.dataset(real_name, client=client)] if real_name else []
-    model = Model([(*read(example), 1.0) for examples in real for example in examples])
+    model = Model([(*read(example), 1.0) for examples in real for example in examples])  # picture, part and weight
 
     previous = None
     for round in client.rounds(campaign):
@@ -80,7 +80,7 @@ def follow(campaign: str, line: str, real_name: str | None) -> None:
         if client.sealed(version):
             continue
 
-        exam = []
+        exam = []  # outcomes on the round's evaluation samples, if it has any
         if round.eval_dataset:
             exam = evaluate(model, list(hone.dataset(round.eval_dataset, client=client)))
 

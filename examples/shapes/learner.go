@@ -65,7 +65,7 @@ type Judgement struct {
 // NewLearner returns an untrained learner.
 func NewLearner(options LearnerOptions) *Learner {
 	options = options.withDefaults()
-	widths := []int{Pixels, 128, 128, len(Classes)}
+	widths := []int{Pixels, 128, 128, len(Classes)} // of the layers: input, two hidden ones, output
 	stream := func() *rand.Rand { return rand.New(rand.NewPCG(options.Seed, learnerStream)) }
 	l := &Learner{options: options, random: stream()}
 	l.network = newNetwork(widths, options.Batch, l.random)
@@ -148,6 +148,7 @@ func (l *Learner) TestThenTrain(ctx context.Context, samples []Sample) ([]Tested
 	return tested, nil
 }
 
+// train is Train for a given number of steps.
 func (l *Learner) train(ctx context.Context, steps int) error {
 	if l.Len() == 0 {
 		return nil
@@ -234,7 +235,7 @@ func (l *Learner) Evaluate(pictures []Picture, classes []uint8) []Judgement {
 	return judgements
 }
 
-// intensity maps a gray value to the network's normalised input.
+// intensity maps a grey value to the network's input: its fraction of white, centred on .35 and in units of .25.
 var intensity = func() (table [256]float32) {
 	for v := range table {
 		table[v] = (float32(v)/255 - .35) / .25

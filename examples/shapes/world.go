@@ -4,6 +4,9 @@ import "math"
 
 // This file has all parameters of the world. They were fixed before any policy was tuned on it; changing them changes
 // every reported result.
+//
+// An image shows a part, whose shape is the class to predict. In a planted slice, the image shows another class at full
+// strength (the decoy), and the true class only faintly (the cue). render.go has the formulas.
 
 // World selects a world.
 type World struct {
@@ -50,7 +53,7 @@ const (
 	factors // their number
 )
 
-// Levels that the formulas refer to.
+// Levels that the formulas refer to, as positions in levelNames.
 const (
 	bgGradient = 1
 	bgStripes  = 2
@@ -109,7 +112,8 @@ var (
 	radius = [...]float64{.50, .56, .62, .68, .76}
 	// occluderEdge is the distance of the occluder's edge, in 1.6 radii.
 	occluderEdge = [...]float64{math.Inf(1), .52, .43, .34}
-	amplitude    = [...]float64{1, .86, .72, .9}
+	// amplitude is the part's relative strength at each level of contrast.
+	amplitude = [...]float64{1, .86, .72, .9}
 	// boxBlur is the blend weight of a 3x3 box blur.
 	boxBlur = [...]float64{0, .5, .8, 0}
 )
@@ -142,7 +146,7 @@ var conjunctions = [...][]struct{ factor, level int }{
 	heated:    {{background, bgChecker}, {light, lightGlare}, {contrast, contrastInfrared}},
 }
 
-// decoyOf is the offset of each slice's decoy class from the true class, which is on the other side of the part.
+// decoyOf gives each slice's decoy class as an offset: the decoy is (true class + offset) modulo the number of classes.
 var decoyOf = [...]int{mirrored: 1, tipped: 2, strobed: 4, heated: 5}
 
 // slice returns the planted slice that contains the renderer's levels, or ordinary. If several match, the first

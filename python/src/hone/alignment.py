@@ -4,6 +4,10 @@
 
 It replaces the built-in gate of that name, which compares pixels, and has the same parameters and scores. It only
 scores: Hone calibrates the thresholds. It needs the packages of :mod:`hone.tag`, whose encoder and cache it uses.
+
+The reference is a dataset of real images, and a view is a feature extractor. The score ``distance`` is an image's
+distance to the nearest references of its own class. ``label_ratio`` divides that by its distance to the nearest other
+class, so a value above 1 suggests a wrong label.
 """
 
 from __future__ import annotations
@@ -49,12 +53,14 @@ def alignment(view: View, cache: Path) -> Gate:
         cache.mkdir(parents=True, exist_ok=True)
         pictures = _reference_images(reference, factor)
         all_pictures = [picture for group in pictures.values() for picture in group]
-        rows = Folder(str(cache)).seen([view], all_pictures, lambda _: None)
+        rows = Folder(str(cache)).seen([view], all_pictures, lambda _: None)  # cached features; no progress reports
         peak = brightest(picture.path.read_bytes() for picture in all_pictures)
 
         ends = np.cumsum([len(group) for group in pictures.values()])
         return dict(zip(pictures, np.split(unit(rows[view.name]), ends[:-1]))), peak
 
+    # "class" names the factor that gives an image's class. The gate reads the share fit_share of the reference, and
+    # Hone has it score the rest for calibration.
     parameters = {"reference": Reference, "class": ""}
 
     @gate(version=f"1.{FORMAT}-{Path(view.name).name}", checks=CHECKS, fit_share=0.3, parameters=parameters)
@@ -63,7 +69,8 @@ def alignment(view: View, cache: Path) -> Gate:
         references, peak = embedded_references(candidate.parameters["reference"], factor)
         try:
             name, content = picture_of(candidate.members)
-            # A sample is taken to use at least as many bits as the reference, if that comes from a sensor.
+            # A sample is taken to use at least as many bits as the reference, if that comes from a sensor:
+            # one with at most 14 bits, whose largest value is DEPTHS[-2]. A peak of 0 means unknown.
             picture = decoded(content, name, peak=peak if peak <= DEPTHS[-2] else 0)
         except HoneError as error:
             return Verdict(False, str(error))
@@ -95,7 +102,7 @@ def _reference_images(reference: Reference, factor: str) -> dict[object, list[Pi
         for line in lines:
             sample = json.loads(line)
             label = _class_of(factor, sample.get("scenario") or {}, sample.get("levels") or {})
-            name, _ = picture_of(dict.fromkeys(sample["files"], b""))
+            name, _ = picture_of(dict.fromkeys(sample["files"], b""))  # picks the image by its name alone
             path = reference.directory / sample["files"][name]
             by_label.setdefault(label, []).append(Picture(name, path, hashlib.sha256(path.read_bytes()).hexdigest()))
 
@@ -112,6 +119,7 @@ def _reference_images(reference: Reference, factor: str) -> dict[object, list[Pi
 
 def _distance(rows: Floats, vector: Floats) -> float:
     """The mean distance to the nearest rows. All vectors have length 1."""
+    # For unit vectors, the nearest have the largest dot products, and the squared distance is 2 - 2 * product.
     nearest = np.partition(rows @ vector, -NEAREST)[-NEAREST:]
     return float(np.sqrt(np.maximum(0, 2 - 2 * nearest)).mean())
 
@@ -124,7 +132,7 @@ def main() -> None:
     parser.add_argument("--cache", type=Path, default=home / "hone" / "alignment", help="default: %(default)s")
     arguments = parser.parse_args()
     try:
-        view = views([arguments.encoder])[-1]
+        view = views([arguments.encoder])[-1]  # the encoder follows the built-in views
     except HoneError as error:
         sys.exit(f"hone: {error}")
     serve(alignment(view, arguments.cache))

@@ -3,6 +3,9 @@
 Round N+1 is decided when model version N is sealed. The stream seals that version part-way through round N, and later
 rewards go to version N+1. Sealing depends on how many problems were taken, and never waits for a reward, so a job that
 prefetches or loses problems cannot deadlock. Ranks take equally many problems, and so reach a round's end together.
+
+A problem is a training sample, and a rollout is one attempt of the model at it. To seal a version is to declare its
+outcomes complete. A rank is one process of a distributed job.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from .._utils.ranks import process
 from ..errors import HoneError, log
 from .client import Client
 
-CONFLICT = 409
+CONFLICT = 409  # the HTTP status of a seal whose row count differs from the server's
 LONG_WAIT = 30  # seconds that a job waits for a round before the reason is logged
 
 Rewards = dict[Row, list[float]]
@@ -88,7 +91,7 @@ class Problems:
         self._rewards: Rewards = {}
         self._lock = Lock()  # guards _rewards
         self._samples: Iterator[Sample] | None = None
-        self._posting: Task | None = None
+        self._posting: Task | None = None  # the latest task that posts rewards and seals their version
 
     def __iter__(self) -> Problems:
         return self
@@ -176,7 +179,7 @@ class Problems:
         client = self._client
         campaign = self._campaign
         ranks = process(*self._ranks)  # only now: a trainer may have initialized torch.distributed
-        shards = ranks.of if self._shard else 1
+        shards = ranks.of if self._shard else 1  # this process is rank ranks.number of ranks.of
 
         def fetch(number: int, taken: int, sealing: Task | None) -> object:
             """Waits for a round. Returns its size and this rank's problems, or None if the campaign has ended."""
@@ -213,14 +216,14 @@ class Problems:
             threshold = size * (1 - self._ahead)  # the version is sealed once this many problems are taken
             upcoming = None  # the task that fetches the next round
 
-            # A job may resume after the point at which it sealed the version.
+            # A job may resume after the point at which it sealed the version. seal() then only moves on to the next.
             if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
                 upcoming = seal()
 
             for sample in samples:
                 if not upcoming and self._rewards and self._taken >= threshold:
                     upcoming = seal()
-                self._taken += shards
+                self._taken += shards  # each shard takes one problem
                 yield sample
 
             fetched = receive(upcoming or seal())
@@ -243,7 +246,7 @@ class Problems:
             eval_set=data,
             trained_on=data,
             batch=FRAME,
-            queue=FRAME + len(rewards),
+            queue=FRAME + len(rewards),  # room for every outcome, beyond one batch of FRAME rows
             rank=ranks.number,
             ranks=ranks.of,
         )
@@ -285,6 +288,7 @@ class _RewardRun(Run):
                 raise
 
             # The counts differ if rows were rejected, an earlier launch posted some, or ranks shared a problem.
+            # Seal again, with the number of rows that the server has.
             for version in client.get("/v1/models")["models"]:
                 if seal and model == "{model_line}@{version}".format_map(version):
                     self.seal(version["rows"])
@@ -301,6 +305,8 @@ class _RewardRun(Run):
 def _new_problems(data: Dataset, previous: Dataset | None, seed: int) -> Dataset:
     """The samples that ``previous`` lacks, shuffled. An erasure moves none of them, so checkpoints stay valid."""
 
+    # An erasure removes samples from a published version. Rows._order lists a selection's rows by their numbers, so
+    # selecting the whole range brings the erased ones back, and the shuffle is the same as before the erasure.
     def with_erased(version: Dataset) -> Rows:
         return version.rows._with_order(range(len(version) + version.erased))
 
@@ -329,6 +335,8 @@ def _outcome(row: Row, rewards: list[float]) -> dict[str, object]:
     mean = sum(rewards) / count if len(set(rewards)) > 1 else rewards[0]
     # The population standard deviation.
     spread = math.dist(rewards, [mean] * count) / math.sqrt(count) if count > 1 else None
+
+    # An outcome needs only the sample's row, not its content. "unseen" says that the model had not trained on it yet.
     return {"sample": Sample("", {}, row), "unseen": True, "reward": mean, "reward_spread": spread}
 
 

@@ -1,4 +1,8 @@
-"""The manifest of a dataset version: a line per sample, without its bytes."""
+"""The manifest of a dataset version: a line per sample, without its bytes.
+
+Rows are stored as packed records in a spool: a byte buffer that moves to a temporary file if it is large. Slicing,
+picking and shuffling share the spool, and only select records from it. Torn is the error for a truncated response.
+"""
 
 from __future__ import annotations
 
@@ -56,9 +60,10 @@ class Rows(Sequence[Row]):
 
     def __init__(self) -> None:
         self._spool = Spool()
-        self._splits: dict[str, int] = {}
-        self._order: Sequence[int] = range(0)
-        self._numbers: Sequence[int] = range(0)  # the manifest row numbers, which differ from positions in a subset
+        self._splits: dict[str, int] = {}  # the number that stands for each split in a record
+        self._order: Sequence[int] = range(0)  # the selected records, as positions in the spool
+        # The manifest's row number of each record. It is the record's position, unless a subset has been pickled.
+        self._numbers: Sequence[int] = range(0)
 
     def append(self, row: Row) -> None:
         """Appends a row. Valid only before any selection."""
@@ -87,7 +92,7 @@ class Rows(Sequence[Row]):
             yield from RECORD.iter_unpack(self._spool.read(order[index] * size, count * size))
 
     def _digests(self) -> Iterator[bytes]:
-        return map(itemgetter(4), self._records())
+        return map(itemgetter(4), self._records())  # the fifth field of a Row
 
     def __iter__(self) -> Iterator[Row]:
         splits = list(self._splits)
@@ -176,6 +181,7 @@ class Rows(Sequence[Row]):
         return self._with_order(order)
 
     def _with_order(self, order: Sequence[int]) -> Rows:
+        """A shallow copy that selects these records of the same spool."""
         other = object.__new__(Rows)
         other.__dict__.update(self.__dict__, _order=order)
         return other
@@ -195,7 +201,7 @@ def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]
 
     The rows follow those of ``base``, and share its spool, in which it must be the last version.
     """
-    rows = base[:] if base else Rows()
+    rows = base[:] if base else Rows()  # a copy, so that base keeps its length
     hasher = hashlib.sha256()
     source = lines(body)
     expected = -1  # the number of rows, once the header in the first line has been read
@@ -215,6 +221,7 @@ def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]
                 expected = len(rows) + int(documents[0]["rows"])
                 rows._spool.expect(expected)
         except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
+            # Lines count from 1 and the first is the header, so the line after n rows is n + 2.
             where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
             raise HoneError(f"{where} is not a valid manifest line: {error}") from error
 

@@ -1,4 +1,10 @@
-"""Reads and validates the boxes and keypoints of images, in the forms that users have them. Needs numpy."""
+"""Reads and validates the boxes and keypoints of images, in the forms that users have them. Needs numpy.
+
+An entry is what the user passed for one image; ``match_boxes`` and ``match_keypoints`` list its forms. It is first
+converted to Fields, a dict with a list or array per field, and then validated into Objects. The two sides are "true",
+the labels, and "predicted". ``numbers`` maps each label and class name to its class number; None means a single class.
+The field "single" marks an entry that was one bare array of keypoints. OKS is COCO's object keypoint similarity.
+"""
 
 from __future__ import annotations
 
@@ -96,6 +102,7 @@ def class_names(classes: Any) -> tuple[list[str], dict[Any, int]]:
     elif all(isinstance(value, str) for value in values):
         labels = range(len(names))
 
+    # Names come first, so that a label wins if it equals the name of another class.
     return names, {key: number for keys in (names, labels) for number, key in enumerate(keys)}
 
 
@@ -150,6 +157,7 @@ def read_keypoints(
     placeholders: list[int] = []  # their number in each image
 
     def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
+        """The objects of one entry, or None if it is a single object without a labelled keypoint."""
         # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
         points = _points(fields["keypoints"], names)
         xy = points[..., :2].copy()
@@ -157,6 +165,7 @@ def read_keypoints(
         if np.isinf(points).any() or (not is_true and np.isnan(xy).any()):
             raise ValueError("a keypoint is NaN, infinite or missing: only true keypoints may be NaN, for unlabelled")
 
+        # Set unlabelled keypoints to NaN. The axes of xy are object, keypoint and coordinate; third may be empty.
         if is_true:
             xy[np.isnan(xy).any(axis=2) | (third <= 0).any(axis=2)] = np.nan
             is_placeholder = _find_placeholders(xy, fields, has_visibility=third.size > 0)
@@ -221,6 +230,7 @@ def _check_inside(objects: list[Objects | None], sizes: Floats) -> None:
     known = np.concatenate([np.empty((0, 2)), *relative])
     known = known[~np.isnan(known[:, 0])]
 
+    # Coordinates are now fractions of the image, so they are inside if they are within 0.5 of its centre.
     outside = int((np.abs(known - 0.5) > 0.5 + MARGIN).any(axis=1).sum())
     if 2 * outside > len(known):
         raise ValueError(
@@ -243,6 +253,7 @@ def _find_placeholders(xy: Floats, fields: Fields, *, has_visibility: bool) -> A
 
 def _entries(name: str, value: Any, count: int | None = None) -> list[Any]:
     """Converts an argument to a list with one entry per image."""
+    # A data frame has ``columns``, and would iterate over those. A tensor has ``detach``.
     if isinstance(value, (Mapping, str, bytes)) or not hasattr(value, "__iter__") or hasattr(value, "columns"):
         raise ValueError(f"{name} is a {type(value).__name__}: pass a list with one entry per image")
 
@@ -272,7 +283,9 @@ def _read_both(
         return None, objects
 
     detections: list[Objects] = _read_each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
-    # Detections must have scores in all images or in none. ``scored`` has an example image of each case.
+
+    # Detections must have scores in all images or in none. ``scored`` maps True to an image with scores, and False to
+    # one without. A single object is exempt: its scores count as missing if they look like visibility flags.
     scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
     if len(scored) > 1 and not detections[scored[False]].single:
         raise ValueError(f"predicted[{scored[False]}] has no scores, but predicted[{scored[True]}] has")
@@ -280,7 +293,11 @@ def _read_both(
 
 
 def _as_fields(entry: Any, plural: str, singular: str) -> Fields:
-    """An image's entry in torchvision's form. ``plural`` and ``singular`` are the coordinates' keys in both forms."""
+    """An image's entry in torchvision's form.
+
+    ``plural`` is the coordinates' key in that form ("boxes" or "keypoints"), and ``singular`` their key in an object
+    of a list ("box" or "points").
+    """
     if entry is None:
         raise ValueError("it is None: pass [] for an image without detections")
     if isinstance(entry, (bytes, str)):
@@ -378,7 +395,7 @@ def _build_objects(
     count = len(boxes)
     labels = np.zeros(count, np.intp)
 
-    # Labels may be omitted only if there is a single class.
+    # Labels may be omitted only if there is a single class, so that every class number is 0.
     if numbers is not None and ("labels" in fields or any(numbers.values())):
         given = _to_list(fields.get("labels", ()))
         if len(given) != count:
@@ -395,6 +412,7 @@ def _build_objects(
         labels[:] = [numbers[label] for label in given]
 
     def flags(name: str) -> Any:
+        """A boolean field, which only true objects have; False if it is missing."""
         return _column(fields, name, count) != 0 if name in fields and is_true else np.zeros(count, bool)
 
     scores = None
@@ -419,12 +437,14 @@ def _keypoint_names(given: Iterable[str] | None, entries: list[Any]) -> list[str
             raise ValueError(f"keypoints={given!r}: pass a list that names each keypoint once")
         return names
 
+    # The distinct sequences of names that the objects have.
     orders = list(dict.fromkeys(tuple(obj) for objects in entries if _has_named_points(objects) for obj in objects))
     if len(orders) > 1:
         raise ValueError(f"objects have the keypoints {orders[0]} and {orders[1]}: list all names in keypoints=")
     if orders:
         return list(orders[0])
 
+    # The keypoints are the second axis. An array with fewer axes is malformed, which _points reports later.
     for objects in entries:
         points = _floats("the keypoints", objects)
         if points.size:
@@ -458,6 +478,8 @@ def _points(objects: Any, names: list[str]) -> Floats:
 def _check_pixels(name: str, coordinates: list[Floats], sizes: Floats) -> None:
     """Rejects coordinates that are evidently fractions of the image's size."""
     largest = max((np.fmax.reduce(np.abs(values), axis=None, initial=0) for values in coordinates), default=0)
+
+    # Fractions may overshoot 1 a little. Tiny sizes, such as (1, 1), mean that the user chose that unit.
     if 0 < largest <= 1.5 and sizes.min() >= 4:
         raise ValueError(
             f"no coordinate of {name} exceeds {largest:.3g}, so they seem to be normalised: multiply them by the "

@@ -116,6 +116,7 @@ def yes_or_no(value: object) -> object:
 
 
 def _scenario(value: object) -> object:
+    """Converts a scenario, a mapping from factor to value, to a dict of JSON scalars."""
     if value is None:
         return None
     if not isinstance(value, Mapping):  # a row of pandas
@@ -131,7 +132,7 @@ def _convert_fields(members: Mapping[Any, Any], convert: Mapping[str, Callable[[
     try:
         for name, value in members.items():
             kind = type(value)
-            if kind is str or kind is bool:
+            if kind is str or kind is bool:  # a shortcut: these are JSON types already
                 line[str(name)] = value
             else:
                 line[str(name)] = convert.get(name, plain)(value)
@@ -158,6 +159,7 @@ def encode(row: object) -> bytes:
         if not isinstance(row, Mapping):
             raise HoneError(f"a row is a dict, not a {type(row).__name__}")
 
+    # A Sample is sent as its digest. It also names the example, unless the row does.
     sample = row.get("sample")
     if isinstance(sample, Sample):
         row = {"example": sample.example, **row, "sample": sample.digest}

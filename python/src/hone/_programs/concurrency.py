@@ -1,4 +1,9 @@
-"""Runs a function on many samples at a time, across requests, and responds for each as soon as it is done."""
+"""Runs a function on many samples at a time, across requests, and responds for each as soon as it is done.
+
+The function is a user's generator, which makes a sample from a draft, or a gate, which judges a candidate. Hone sends
+requests as lines on a pipe (Questions). Each gets a response per sample, and then a final one, "done" or "failed".
+Blamed wraps an exception of the user's function.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +35,7 @@ class Request:
     timed: bool = False
     """Whether the final response has the working time."""
     unanswered: int = 0
+    """How many samples have no response yet."""
     queued: int = 0
     """How many samples wait for one of the concurrent calls to end."""
     worked: float = 0.0
@@ -60,7 +66,8 @@ class Concurrent:
         loop = asyncio.get_running_loop()
         lines = asyncio.Queue[bytes | None]()
 
-        # The default executor, which asyncio.to_thread uses too, would have at most 32 threads.
+        # The default executor, which asyncio.to_thread uses too, would have at most 32 threads. Each concurrent call
+        # may need one, and the spare ones encode responses.
         loop.set_default_executor(ThreadPoolExecutor(self._concurrency + 8))
 
         def listen() -> None:
@@ -107,6 +114,7 @@ class Concurrent:
         self._send({**final, "id": request.id})
 
     async def _handle_sample(self, request: Request, sample: Any) -> None:
+        """Waits for a free slot, calls the function on one sample, and sends the response."""
         async with self._slots:
             request.queued -= 1
             backoff = Backoff()
@@ -133,6 +141,7 @@ class Concurrent:
                 await asyncio.sleep(backoff.delay(error))
 
     async def _call(self, sample: Any) -> Any:
+        """Calls the function once. It may return its result, a future or awaitable of it, or an exception to raise."""
         is_async = inspect.iscoroutinefunction(self._fn)
         result = self._fn(sample) if is_async else await asyncio.to_thread(self._fn, sample)
         if isinstance(result, Future):
@@ -145,7 +154,10 @@ class Concurrent:
         return result
 
     def _apportion_time(self) -> None:
-        """Divides the time since the last call among the unanswered samples, so that requests' times add up."""
+        """Divides the time since the last call among the unanswered samples, so that requests' times add up.
+
+        It must be called before each change in the number of unanswered samples.
+        """
         now = time.monotonic()
         samples = sum(request.unanswered for request in self._requests)
         if samples:
@@ -157,6 +169,8 @@ class Concurrent:
         """Keeps requests from timing out while they, or the calls that they are queued behind, are rate limited."""
         while True:
             await asyncio.sleep(ratelimit.REPORT_EVERY)
+
+            # The requests with a lasting rate limit. A request that only queues borrows the reason of any of them.
             reasons = {request: b.reason for request in self._requests for b in request.backoffs if b.lasts()}
             if not reasons:
                 continue

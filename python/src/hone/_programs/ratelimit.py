@@ -1,4 +1,7 @@
-"""Recognises a service's rate limit in an exception, and waits for it without failing the sample."""
+"""Recognises a service's rate limit in an exception, and waits for it without failing the sample.
+
+An error of the user's function arrives wrapped in Blamed, with the original as its ``__cause__``.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +90,7 @@ def _delay_of(source: object) -> float:
         header = str(source.headers.get("Retry-After") or "")  # type: ignore[attr-defined]
         with suppress(ValueError):
             return max(0.0, float(header))
-        return _retry_after(header)
+        return _retry_after(header)  # the header may also be a date
     return 0.0
 
 

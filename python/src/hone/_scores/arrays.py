@@ -1,4 +1,9 @@
-"""Arrays, tensors and labels as the scoring functions read them. Needs numpy."""
+"""Arrays, tensors and labels as the scoring functions read them. Needs numpy.
+
+Other libraries are recognised without importing them: a PyTorch tensor has ``detach``, and a sparse matrix of scipy
+has ``tocsr`` and ``toarray``. Embeddings have one of three shapes: (examples, channels); tokens, as (examples, tokens,
+channels); or feature maps, as (examples, channels, height, width). Pooling reduces the last two to the first.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ def array(value: Any) -> NDArray[Any]:
 
     values = np.asarray(value.toarray() if hasattr(value, "toarray") else value)
     if isinstance(value, MaskedArray) and value.mask.any():
-        is_numeric = values.dtype.kind in "biuf"
+        is_numeric = values.dtype.kind in "biuf"  # boolean, signed, unsigned or float
         return np.where(value.mask, np.nan if is_numeric else np.array(None), values)
 
     if values.dtype == object:
@@ -93,6 +98,7 @@ class Matrix:
         """The values of one example, before pooling."""
 
     def __getitem__(self, at: Indices) -> Floats:
+        """The rows at these positions, pooled and as float32. Raises ValueError unless all values are finite."""
         step = max(1, CHUNK // self.size)
         if len(at) > step:
             return np.concatenate([self[at[start : start + step]] for start in range(0, len(at), step)])
@@ -204,8 +210,8 @@ def classes(name: str, labels: Any, rows: int, known: dict[Any, int]) -> Indices
 def by_class(labels: Indices, count: int) -> list[Indices]:
     """The rows of each of the classes 0 to count - 1, ascending."""
     order = np.argsort(labels, kind="stable")
-    ends = np.searchsorted(labels[order], np.arange(count + 1))
-    return [order[ends[c] : ends[c + 1]] for c in range(count)]
+    starts = np.searchsorted(labels[order], np.arange(count + 1))
+    return [order[starts[c] : starts[c + 1]] for c in range(count)]
 
 
 def percentiles(values: Floats) -> Floats:

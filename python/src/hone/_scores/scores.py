@@ -122,7 +122,7 @@ class ScoreCheck:
 
     def __str__(self) -> str:
         verdict = "useful" if self else "not shown to be useful"
-        if ScoreCheck(self.losses, self.wins):
+        if ScoreCheck(self.losses, self.wins):  # the same test, with the halves swapped
             verdict = "harmful, perhaps with the wrong sign"
         return f"the scores are {verdict}: the high half wins on {self.wins} real examples and loses on {self.losses}"
 
@@ -165,7 +165,8 @@ def check_scores(
         ranks[rows] = percentiles(values[rows]) - 0.5
 
     # Predict the ranks from the factors. Each factor adds the mean rank of its levels, and then the mean of what
-    # remains for each pair of a level and a class.
+    # remains for each pair of a level and a class. ``cell`` has each sample's level or pair as a number. Each mean has
+    # 10 further samples of rank 0, which shrinks the effects of rare cells.
     for factor in sorted({name for sample in levels for name in sample}):
         _, level = np.unique([str(sample.get(factor)) for sample in levels], return_inverse=True)
         _, level_and_class = np.unique(level * len(class_numbers) + numbers, return_inverse=True)

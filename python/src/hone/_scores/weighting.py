@@ -1,4 +1,9 @@
-"""Weights of training samples, with a stopping rule. Needs numpy; see :func:`hone.sample_weights`."""
+"""Weights of training samples, with a stopping rule. Needs numpy; see :func:`hone.sample_weights`.
+
+There are two stages. Matching moves each class's weighted samples towards its real examples. Influence then favours the
+samples that lower a stand-in model's loss on labelled real examples. A stage is an Evaluate function, which gives each
+sample a value: _fit raises the weights of the samples whose values are high within their class.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ MATCHING = (8, 1.0)
 INFLUENCE = (12, 1.4)
 
 FEATURES = 512  # random Fourier features of the kernel regression
-RIDGE = 1 / 2000  # for each sample
+RIDGE = 1 / 2000  # the regression's L2 penalty, for each sample
 SHARPNESS = 8  # turns the regression's outputs into logits
 
 Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
@@ -32,6 +37,7 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
 
+    # Note which real examples have true labels, before guess_classes fills in the others.
     labelled = real.labels >= 0
     guess_classes(made, real, count)
     random = np.random.default_rng(0)
@@ -68,7 +74,8 @@ def _fit(
     """Fits weights by exponentiated updates, with two-fold early stopping.
 
     Each half of the real examples fits weights, which the other half evaluates. Returns the mean of the two sets of
-    weights at the step with the lowest total held-out loss.
+    weights at the step with the lowest total held-out loss. ``groups`` has the samples of each class, whose weights
+    keep the mean 1, and ``labels`` the classes of the real examples.
     """
     steps, rate = schedule
 
@@ -95,7 +102,11 @@ def _fit(
 
 
 def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
-    """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function."""
+    """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function.
+
+    That is the sample's mean kernel to the real examples minus that to the other samples: it is high where samples
+    are too scarce. The loss omits the kernel among real examples, which does not depend on the weights.
+    """
     # Each class's kernel has a row per sample, and a column per sample and then per real example.
     classes = []
     for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count)):
@@ -130,6 +141,8 @@ def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: In
     bandwidth = max(float(np.sqrt(synthetic.var(axis=0).sum())), 1e-30)
     frequencies = random.standard_normal((synthetic.shape[1], FEATURES), np.float32) / bandwidth
     phases = 2 * np.pi * random.random(FEATURES, np.float32)
+
+    # x has the features and y the one-hot labels, with a row per sample; real_x and real_y a row per real example.
     x, real_x = (np.cos((side - centre) @ frequencies + phases) * (2 / FEATURES) ** 0.5 for side in (synthetic, real))
     y, real_y = (np.equal.outer(side, np.arange(count)).astype(np.float32) for side in (labels, real_labels))
 

@@ -79,6 +79,7 @@ class _Reader(Generic[T]):
         """Queues an item, blocking while the buffer is full. Returns whether the consumer still wants more."""
         size = item[1] if isinstance(item, tuple) else 0
         with self._changed:
+            # An empty buffer takes any item, so that one larger than the limit does not block for ever.
             while not self._stopped and self._buffer and self._is_full(size):
                 self._changed.wait()
             self._buffer.append(item)

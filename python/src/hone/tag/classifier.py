@@ -32,6 +32,7 @@ class Classifier:
 
     mean: Array
     spread: Array
+    """The mean and the standard deviation of each feature, by which features are standardised."""
     weights: Array
     """One row per feature of the view, one column per level."""
     bias: Array

@@ -1,4 +1,15 @@
-"""A tagger's directory: the trained classifiers, the human labels, and cached image features."""
+"""A tagger's directory: the trained classifiers, the human labels, and cached image features.
+
+A tagger predicts the levels of factors from an image. A view is a feature extractor, and each factor has a classifier
+on each view. The directory holds:
+
+- ``tagger.json``: the dataset, space, encoders, and each factor's levels
+- ``learnt.npz``: the arrays ``FACTOR/truth`` (each training sample's level), ``FACTOR/VIEW/PART`` (the fields of a
+  classifier) and ``samples/VIEW`` (the training samples' features)
+- ``checks.ndjson``: the human labels, an answer per line
+- ``examples/``: example images of each level
+- ``seen-FORMAT/``: cached features, a file per view
+"""
 
 from __future__ import annotations
 
@@ -62,6 +73,7 @@ class Folder:
             for view, tagger in factor.taggers.items():
                 arrays |= {f"{name}/{view}/{part}": value for part, value in vars(tagger).items()}
 
+        # All factors share the samples' features, so store those of the first.
         for view, values in next(iter(learnt.factors.values())).samples.items():
             arrays[f"samples/{view}"] = values.astype(np.float32)
 
@@ -164,6 +176,7 @@ class Folder:
                 cache = dict(zip(saved["digests"].tolist(), saved["rows"]))
 
         new = [picture for picture in pictures if picture.digest not in cache]
+        # The brightest value of the whole set gives its bit depth, so that all images are scaled alike.
         peak = brightest(picture.path.read_bytes() for picture in pictures) if new else 0
         saved_at = time.monotonic()
         for number, (picture, row) in enumerate(zip(new, features(view, read(new, peak))), 1):
