@@ -116,6 +116,7 @@ func (a *Asset) Validate() error {
 		return err
 	}
 
+	// Each tag and attribute counts one byte more, so that the limit also bounds the number of empty ones.
 	textBytes := len(a.Format) + len(a.Source) + len(a.License) + len(a.Attribution) + len(a.Fingerprint)
 	for _, tag := range a.Tags {
 		textBytes += len(tag) + 1

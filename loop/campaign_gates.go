@@ -31,7 +31,8 @@ const AlignmentGate = "alignment"
 const LikenessGate = "likeness"
 
 // CanTilt reports whether gates include the one that the campaign's TiltBy needs, if it needs one. TiltBy is
-// GATE.SCORE, -GATE.SCORE or LikenessGate.
+// GATE.SCORE, -GATE.SCORE or LikenessGate. It names the gate score by which later rounds are tilted: they draw more of
+// the levels whose samples scored high or, with the minus sign, low.
 func (c *Campaign) CanTilt(gates []string) bool {
 	return c.TiltBy == "" || slices.ContainsFunc(gates, func(gate string) bool {
 		score, ok := strings.CutPrefix(strings.TrimPrefix(c.TiltBy, "-"), gate+".")

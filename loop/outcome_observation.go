@@ -22,6 +22,10 @@ const MaxObservedWeight = 1e6
 
 // ObservationColumns defines the built-in columns of observations, as OutcomeColumns does for outcomes. The
 // columns factor and level are input-only: together they give the scenario in long format.
+//
+// In an entry, Most limits a posted value, Said marks a column that is posted but not stored, and Varied a text with
+// many distinct values. Words are common names for the column in users' tables. Get reads the column from a row, and
+// Set stores a posted value; see [OutcomeColumn].
 var ObservationColumns = []OutcomeColumn{
 	{
 		Name: "source",

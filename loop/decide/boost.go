@@ -57,6 +57,7 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 		Cost:       d.cost(cell.Slice),
 	}
 
+	// current has the newest version's results on the whole slice. A quarantined slice gets no value.
 	current := objective.count(cell.Slice, nil)
 	quarantined := false
 

@@ -8,6 +8,9 @@ import (
 	"hone/loop/space"
 )
 
+// This file plans samples so that every combination of a few factors' levels occurs, as in pairwise testing. A row is
+// a row of the covering array, not of evidence: a slice that fixes many factors, and so covers many combinations.
+
 // Limits on the number of combinations whose coverage is tracked, and on the factors per combination.
 const (
 	maxCells         = 1 << 17
@@ -34,7 +37,8 @@ type combinationCounts struct {
 	bans []space.Slice
 }
 
-// Special values of a cell's count. A cell that can never be drawn is treated as covered.
+// Special values of a cell's count. uncoverable marks a cell that can never be drawn; it exceeds every real count, so
+// the cell is treated as covered.
 const (
 	maxCoverCount = 14
 	uncoverable   = 15
@@ -141,7 +145,7 @@ func (c *combinationCounts) add(codes []space.Code) {
 // most other deficits. Factors that would cover nothing more stay free and are drawn from the base.
 //
 // Each row is counted as a sample. Combinations that the constraints or the base exclude are detected along
-// the way and not tried again. Unless quotaFactor is -1, every row fixes a level of that factor.
+// the way and not tried again. quotaFactor is the campaign's quota_by factor, or -1. Every row fixes a level of it.
 func (c *combinationCounts) coveringArray(
 	feasibility *space.Feasibility, base []space.Marginal, minSamples, limit, quotaFactor int,
 ) ([]space.Slice, error) {
@@ -279,7 +283,7 @@ func (w *rowBuilder) addBestLevel(row space.Slice, f int, gains []uint64) (space
 
 		extended := row.With(space.Predicate{Factor: f, Level: best})
 		ok := !banned(w.bans, extended)
-		if ok && w.constrained[f] {
+		if ok && w.constrained[f] { // a level of any other factor needs only mass, which its gain implies
 			var err error
 			ok, err = w.feasibility.Drawable(w.base, extended)
 			if err != nil {
@@ -345,5 +349,5 @@ func (w *rowBuilder) gains(factor int) []uint64 {
 	return gains
 }
 
-// neverDrawn marks a level that has no mass in the base.
+// neverDrawn marks, within gains, a level that has no mass in the base. It exceeds every real gain.
 const neverDrawn = 1 << 60

@@ -17,7 +17,8 @@ func explain(s *space.Space, c *space.Component) string {
 	share := float64(c.Share) / space.Whole
 	name := s.Describe(c.Slice)
 
-	// A value of 0 means that the evidence does not ask for the component, so it has some other cause.
+	// Value is the slice's acquisition value (see valueSlice). If it is 0, the evidence does not ask for the component,
+	// which has another cause: a pin, a protection, a quarantine, or a share that the trust region removes gradually.
 	switch {
 	case reason.Value == 0 && reason.Pin != nil:
 		return fmt.Sprintf("%s The component gets %d samples.", explainPin(s, c.Slice, reason.Pin), c.Quota)
@@ -84,6 +85,7 @@ func explain(s *space.Space, c *space.Component) string {
 		sentence += fmt.Sprintf(" So %s %s.", verb, display.Join(reason.LearnedFrom))
 	}
 
+	// Progress is how far the rate has fallen since the round Since, so adding it gives the rate at that time.
 	if reason.Since > 0 && reason.Rows > 0 {
 		failed := "failed"
 		if reason.Graded != nil {
@@ -99,7 +101,9 @@ func explain(s *space.Space, c *space.Component) string {
 	if reason.Capped {
 		sentence += " It is worth more than the most that one slice may have."
 	}
-	if reason.Cost > 1.1 || (reason.Cost > 0 && reason.Cost < 1/1.1) { // 0 means that no cost was computed
+
+	// A cost within 10 % of the base's is not mentioned, and 0 means that no cost was computed.
+	if reason.Cost > 1.1 || (reason.Cost > 0 && reason.Cost < 1/1.1) {
 		sentence += fmt.Sprintf(" A sample of it costs %.1f times as much as one of the base.", reason.Cost)
 	}
 	if reason.Risk != 1 {

@@ -16,7 +16,7 @@ import (
 // chooseProbes picks those that this round probes, and confirmProbed tests them in the next round.
 
 // suspect is a slice that fails more than the rest, but is not significant after correcting for multiple testing.
-// The Q of its cell is an E-value: the p-value times the number of slices tested.
+// The Q of its cell is not a q-value but an E-value (expect value): the p-value times the number of slices tested.
 type suspect struct {
 	cell      evidence.Cell
 	objective *learningObjective
@@ -28,7 +28,7 @@ type suspect struct {
 const suspectPValue = .01
 
 // findSuspects lists the suspects among the rows that remain after a search, the most significant first. None
-// lies inside another.
+// lies inside another. failing holds the slices that the search found, whose rows it has removed from counts.
 func findSuspects(counts *evidence.SliceCounts, objective *learningObjective, failing []evidence.Cell) []suspect {
 	rate, _ := counts.Rate()
 	if rate <= 0 || rate >= 1 {
@@ -49,7 +49,7 @@ func findSuspects(counts *evidence.SliceCounts, objective *learningObjective, fa
 	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
 	for order := 1; order <= counts.Settings.Order; order++ {
 		addSuspicious(counts.TestCells(order, rate))
-		addSuspicious(counts.TestRuns(order, rate, 0))
+		addSuspicious(counts.TestRuns(order, rate, 0)) // 0: no minimum of rows beyond the support
 	}
 
 	// Of slices that are nested or overlap, keep the most significant.
@@ -67,7 +67,7 @@ func findSuspects(counts *evidence.SliceCounts, objective *learningObjective, fa
 }
 
 // intersectingSlices lists the cells' slices that may share scenarios with slice. If some of them lie inside
-// slice, it lists only those.
+// slice, it lists only those. The result serves only to word a suspect's note.
 func intersectingSlices(slice space.Slice, cells []evidence.Cell) (result []space.Slice) {
 	for i := range cells {
 		// Two slices are disjoint if their levels of some factor are.
@@ -118,10 +118,11 @@ func (d *decision) chooseProbes(found []suspect) error {
 			continue
 		}
 
-		// Describe the suspect. Rounds of earlier revisions keep the shorter sentence, so that they replay.
-		now := s.objective.count(s.cell.Slice, nil)
+		// Describe the suspect. Rounds from before the revision MainEffects keep the shorter sentence, because a replay
+		// must reproduce a stored round byte for byte (I4).
+		newest := s.objective.count(s.cell.Slice, nil)
 		finding := fmt.Sprintf("%s %s (%s), which may be chance among so many slices",
-			d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()), s.objective.rowsText(&now))
+			d.space.Describe(s.cell.Slice), s.objective.failsText(newest.rate()), s.objective.rowsText(&newest))
 		if len(s.outside) > 0 && d.budget.Revision >= space.MainEffects {
 			others := ""
 			if len(s.outside) > 1 {
@@ -129,8 +130,8 @@ func (d *decision) chooseProbes(found []suspect) error {
 			}
 			finding = fmt.Sprintf(
 				"%s %s (%s). It is tested without the rows of %s%s, and what remains may be chance among so many slices",
-				d.space.Describe(s.cell.Slice), s.objective.failsText(now.rate()),
-				s.objective.rowsText(&now), d.space.Describe(s.outside[0]), others)
+				d.space.Describe(s.cell.Slice), s.objective.failsText(newest.rate()),
+				s.objective.rowsText(&newest), d.space.Describe(s.outside[0]), others)
 		}
 
 		// The most significant suspects are probed, and the next few only noted.
@@ -150,7 +151,8 @@ func (d *decision) chooseProbes(found []suspect) error {
 	return nil
 }
 
-// numProbeSlices returns the number of slices that the round can probe.
+// numProbeSlices returns the number of slices that the round can probe: the policy's limit, unless the budget has fewer
+// probe samples than that.
 func (d *decision) numProbeSlices() int {
 	return int(min(uint64(d.policy.Probes.Slices), d.budget.Evaluation.Probe))
 }
@@ -162,9 +164,9 @@ const maxNotedSuspects = 3
 // drawn after the slice was chosen, so they are free of selection bias. The significance level is the
 // policy's false discovery rate divided by the number of probed slices (Bonferroni). Rows that also lie in
 // another probed slice are excluded, because they may have been drawn for that slice.
-func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
+func (d *decision) confirmProbed(objective *learningObjective) []evidence.Cell {
 	// No test is possible if all rows fail, or none.
-	if d.previous == nil || l.overallRate <= 0 || l.overallRate >= 1 {
+	if d.previous == nil || objective.overallRate <= 0 || objective.overallRate >= 1 {
 		return nil
 	}
 
@@ -172,37 +174,38 @@ func (d *decision) confirmProbed(l *learningObjective) []evidence.Cell {
 	probed := d.previous.Memory.Probed
 	for i, probe := range probed {
 		// Skip the probes of twins (see twins.go), of other objectives, and of slices that the space no longer has.
-		if probe.Twin || probe.Of != l.memoryName(d.objectives()) || d.space.ValidateSlice("", probe.Slice) != nil {
+		ofOtherObjective := probe.Of != objective.memoryName(d.objectives())
+		if probe.Twin || ofOtherObjective || d.space.ValidateSlice("", probe.Slice) != nil {
 			continue
 		}
 
-		// Count the probes' rows that lie in this probed slice and in no other. With a window of 1, only the newest
-		// version's rows count.
-		probeObjective := learningObjective{evidence: l.probes, correlation: l.correlation}
-		probeObjective.strata, probeObjective.discount = evidence.Strata(l.probes, 1, 1)
-		now := probeObjective.count(probe.Slice, func(line int) bool {
+		// Count the probes' rows that lie in this probed slice and in no other. Strata is given a memory of 1, which
+		// discounts nothing, and a window of 1, so that only the newest version's rows count.
+		probeObjective := learningObjective{evidence: objective.probes, correlation: objective.correlation}
+		probeObjective.strata, probeObjective.discount = evidence.Strata(objective.probes, 1, 1)
+		fresh := probeObjective.count(probe.Slice, func(line int) bool {
 			for j, other := range probed {
-				if j != i && evidence.MatchesLine(l.probes, other.Slice, line) {
+				if j != i && evidence.MatchesLine(objective.probes, other.Slice, line) {
 					return false
 				}
 			}
 			return true
 		})
-		cell := evidence.Cell{Slice: probe.Slice, N: now.effective, K: now.failed}
+		cell := evidence.Cell{Slice: probe.Slice, N: fresh.effective, K: fresh.failed}
 		if cell.N == 0 {
 			continue
 		}
 
 		// Test them against the overall failure rate: a z-score, a p-value, and the corrected p-value Q.
-		cell.Z = cell.Excess(l.overallRate) / math.Sqrt(cell.N*l.overallRate*(1-l.overallRate))
-		cell.P = statistics.BinomialTail(cell.K, cell.N, l.overallRate)
+		cell.Z = cell.Excess(objective.overallRate) / math.Sqrt(cell.N*objective.overallRate*(1-objective.overallRate))
+		cell.P = statistics.BinomialTail(cell.K, cell.N, objective.overallRate)
 		cell.Q = min(1, cell.P*float64(len(probed)))
-		result := fmt.Sprintf("%d of %d fresh rows fail", now.failures, now.rows)
-		if l.learned.Graded() {
-			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", now.rows, display.Percent(now.rate()))
+		result := fmt.Sprintf("%d of %d fresh rows fail", fresh.failures, fresh.rows)
+		if objective.learned.Graded() {
+			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", fresh.rows, display.Percent(fresh.rate()))
 		}
 
-		if cell.Q <= d.policy.Search.FalseDiscovery && cell.Excess(l.overallRate) > 0 {
+		if cell.Q <= d.policy.Search.FalseDiscovery && cell.Excess(objective.overallRate) > 0 {
 			d.note("%s is confirmed by its probes: %s.", d.space.Describe(probe.Slice), result)
 			out = append(out, cell)
 		} else {

@@ -24,7 +24,7 @@ func (d *decision) scheduleFraction() float64 {
 	switch settings.Schedule {
 	case ScheduleLinear:
 		return elapsed
-	case ScheduleCompetence:
+	case ScheduleCompetence: // rises as a square root, from competenceStart to 1
 		return math.Sqrt(elapsed*(1-competenceStart*competenceStart) + competenceStart*competenceStart)
 	default:
 		return 1
@@ -49,6 +49,8 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 		d.note("The schedule %q has come to %s of what the evidence asks for.",
 			settings.Schedule, display.Percent(fraction))
 	}
+
+	// The curriculum is a part that draws from the tilted base. It gets a fraction of what the boosts leave.
 	desired.curriculum = settings.Share * fraction * rest
 	if desired.curriculum == 0 {
 		return desired
@@ -128,7 +130,8 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 	e := l.evidence
 
-	// newest and before are discounts that select the strata of the newest version, and of the one before it.
+	// A stratum is the lines of one model version, source and origin, and a discount is a weight for each stratum.
+	// newest and before are discounts of 0 or 1, which select the newest version, and the one before it.
 	newest := make([]float64, len(l.discount))
 	before := make([]float64, len(l.discount))
 	hasPrevious := false
@@ -159,6 +162,7 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 			}
 		}
 
+		// PoolStrata sums a level's strata under a discount, into n rows and k failures.
 		smoothedRate := func(level int, discount []float64) float64 {
 			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
 			return (k + levelSmoothing*l.overallRate) / (n + levelSmoothing)

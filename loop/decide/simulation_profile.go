@@ -10,6 +10,9 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file serves the what-if analysis of a policy. It draws the scenarios of a round without generating them, and
+// summarises them by level, by slice and by pair of levels, so that two mixtures can be compared.
+
 // Profile describes the training samples of a round.
 type Profile struct {
 	Samples uint64
@@ -43,12 +46,13 @@ type profiler struct {
 	// maxDraws limits the scenarios drawn per round. A larger round is subsampled.
 	maxDraws uint64
 	// Counts of level pairs are kept in flat lists with cells entries. For factors g < f, the pair of their levels lg
-	// and lf is at pairs[f][g] + lf·levels(g) + lg. pairs is nil if there are too many pairs to count.
+	// and lf is at pairs[f][g] + lf·levels(g) + lg (see pairIndex). pairs is nil if there are too many pairs to count.
 	pairs [][]int
 	cells int
 }
 
 const (
+	// maxProfileDraws limits the scenarios drawn per round.
 	maxProfileDraws = 1 << 15
 	// maxProfilePairs limits the distinct level pairs that are counted, maxPairDraws the pairs visited per
 	// round, and maxPairChecks the pairs checked against the constraints.
@@ -57,6 +61,8 @@ const (
 	maxPairChecks   = 1 << 14
 )
 
+// newProfiler lays out the counts of pairs. Each draw visits fewer than n² pairs of the n factors, so a wide space gets
+// fewer draws, though at least 1024.
 func newProfiler(s *space.Space) *profiler {
 	n := len(s.Factors)
 	p := &profiler{
@@ -86,7 +92,7 @@ type drawnSample struct {
 	codes     []space.Code
 	fractions []uint32
 	weight    float64
-	part      int
+	part      int // an index into space.ComponentSamplers
 }
 
 // draw draws a round's training samples or, if there are many, a weighted subsample.
@@ -115,7 +121,8 @@ func (p *profiler) draw(sampler *space.Sampler) ([]drawnSample, error) {
 	return out, nil
 }
 
-// profile describes a round from drawn samples. reported lists the slices to include.
+// profile describes a round from drawn samples. reported lists the slices to include, among which must be those of the
+// round's training components. made has the statistics of past generation, from which times are extrapolated.
 func (p *profiler) profile(
 	sampler *space.Sampler, samples []drawnSample, reported []space.Slice, made []evidence.Made,
 ) Profile {
@@ -181,7 +188,7 @@ func (p *profiler) profile(
 // including attempts that gates rejected. The function uses past samples of the same slice if there are any,
 // otherwise those of the base, otherwise all.
 func sampleTimes(made []evidence.Made) (millisOf func(space.Slice) float64, known bool) {
-	total := Spent(made)
+	total := Spent(made) // in milliseconds
 	accepted := 0.0
 	base := 0.0
 	meanMillis := func(i int) float64 { return statistics.Ratio(Spent(made[i:i+1]), float64(made[i].Accepted)) }
@@ -214,7 +221,7 @@ func relativeEntropy(samples []drawnSample, sampler, reference *space.Sampler) (
 		p := space.MixtureDensity(sampler, drawn.codes)
 		q := space.MixtureDensity(reference, drawn.codes)
 		n += drawn.weight
-		if q.Scaled == 0 {
+		if q.Scaled == 0 { // the density is exactly 0
 			beyond += drawn.weight
 			continue
 		}
@@ -247,6 +254,11 @@ type Pairs struct {
 // minPairSamples is the number of samples that cover a pair: enough for a reviewer to notice a problem with it.
 const minPairSamples = 5
 
+// pairIndex returns the position of a pair of levels in a list of counts. Factor g must precede factor f.
+func (p *profiler) pairIndex(f, levelF, g, levelG int) int {
+	return p.pairs[f][g] + levelF*len(p.space.Factors[g].Levels) + levelG
+}
+
 // addPairs adds samples to the counts of their pairs.
 func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 	if p.pairs == nil {
@@ -260,7 +272,7 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 			}
 			for g, levelG := range drawn.codes[:f] {
 				if levelG.IsLevel() {
-					pairs[p.pairs[f][g]+int(levelF)*len(p.space.Factors[g].Levels)+int(levelG)] += drawn.weight
+					pairs[p.pairIndex(f, int(levelF), g, int(levelG))] += drawn.weight
 				}
 			}
 		}
@@ -271,7 +283,7 @@ func (p *profiler) addPairs(samples []drawnSample, pairs []float64) {
 // constraints when all levels are equally likely.
 func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 	possible := make([]bool, p.cells)
-	uniform := space.BaseMarginals(p.space, 1)
+	uniform := space.BaseMarginals(p.space, 1) // a floor of 1 gives the uniform distribution
 
 	// occurs asks the constraints about a pair. After maxPairChecks calls, it assumes that every valid pair can occur.
 	checks := 0
@@ -289,7 +301,7 @@ func (p *profiler) possible(counts ...[]float64) ([]bool, error) {
 		for g := range f {
 			for levelF := range p.space.Factors[f].Levels {
 				for levelG := range p.space.Factors[g].Levels {
-					at := p.pairs[f][g] + levelF*len(p.space.Factors[g].Levels) + levelG
+					at := p.pairIndex(f, levelF, g, levelG)
 					for _, pairs := range counts {
 						possible[at] = possible[at] || pairs[at] > 0
 					}

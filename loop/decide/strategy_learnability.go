@@ -34,13 +34,14 @@ func (learnabilityStrategy) floor(p *Policy) float64 { return p.Floor }
 type pair struct {
 	slice     space.Slice
 	observed  weightedRate
-	rate      float64
-	score     float64
-	lastRound int // the round in which it was last drawn; 0 for never
+	rate      float64 // the smoothed failure rate, p
+	score     float64 // p·(1-p)
+	lastRound int     // the round in which it was last drawn; 0 for never
 	share     float64
 }
 
 func (learnabilityStrategy) propose(d *decision) (proposal, error) {
+	// scores remembers the round in which each pair was last drawn. It is passed on even if nothing is proposed.
 	scores := d.previousScores()
 	d.round.Memory.Scores = scores
 	e := d.reweightToDeployment()
@@ -106,7 +107,7 @@ func harmonic(n int) float64 {
 	return sum
 }
 
-// replayPairs builds mixture parts for the first pairs that can be drawn.
+// replayPairs builds mixture parts for the first pairs that can be drawn. rate is the failure rate in deployment.
 func (d *decision) replayPairs(pairs []pair, rate float64) ([]mixturePart, error) {
 	var boosts []mixturePart
 	total := 0.0

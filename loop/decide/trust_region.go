@@ -36,6 +36,9 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 	// comparable previous round, and the trust region then does not apply.
 	to := mixture{shares(parts), curriculum}
 	from := mixture{shares: []float64{0}}
+
+	// The previous round is comparable if it made training samples, and its base has a marginal for each node (factor or
+	// hidden class) of the present space.
 	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
 		parts, from, to, err = d.union(parts, curriculum)
 		if err != nil {
@@ -70,14 +73,16 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 
 // proposalParts lists the parts of a proposal with their shares, and the marginals of its curriculum.
 func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curriculum []space.Marginal, err error) {
-	total := lists.Sum(shares(desired.boosts))
+	boosted := lists.Sum(shares(desired.boosts))
 
 	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
 	// base and the boosts leave.
 	available := 1 - d.policy.Shares.Base
-	share := min(desired.curriculum, available-total)
+	share := min(desired.curriculum, available-boosted)
 	if share >= d.policy.Shares.Smallest {
 		curriculum = space.ApplyTilt(d.space, d.round.Base, desired.tilt)
+
+		// The acceptance is the share of draws that satisfy the constraints.
 		acceptance, err := d.feasibility.Acceptance(curriculum)
 		if err != nil {
 			return nil, nil, err
@@ -140,6 +145,8 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 			fromShare := (1 - lambda) * from.shares[i]
 			toShare := lambda * to.shares[i]
 			m.shares[i] = fromShare + toShare
+
+			// The two curricula become one, each weighted by what it contributes to the part's share.
 			if parts[i].over == space.OverCurriculum && fromShare > 0 {
 				m.curriculum = space.Interpolate(d.space, from.curriculum, to.curriculum, toShare/(fromShare+toShare))
 			}
@@ -157,7 +164,7 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	if fullStepKL > limit {
 		low := 0.0
 		high := 1.0
-		for range 40 {
+		for range 40 { // finds λ to within 2^-40
 			middle := (low + high) / 2
 			stepKL, err := estimator.divergence(blend(middle))
 			if err != nil {
@@ -179,7 +186,7 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 	}
 
 	// Parts that became too small go back to the base, unless that makes the step too
-	// large or takes samples from a protected slice.
+	// large or takes samples from a protected slice. After a full step (λ = 1), the limit is not checked again.
 	dropped := mixture{slices.Clone(out.shares), out.curriculum}
 	for i := 1; i < len(parts); i++ {
 		droppable := to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)
@@ -198,6 +205,7 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		stepKL = droppedKL
 	}
 
+	// Record the step in the round.
 	d.round.Step = lambda
 	d.round.KL = stepKL
 	return out, nil

@@ -19,7 +19,7 @@ type Evidence struct {
 	Learned []space.Learned
 	// Made holds generation statistics per slice, sorted by slice.
 	Made []Made
-	// Scores are the sample scores of each model line that has any, in order of lines.
+	// Scores are the sample scores of each model line (a series of model versions) that has any, in their order.
 	Scores []SampleScores
 	// Labels describes the labels of some training samples, so that a tilt by Scores can protect them. Each entry has
 	// the values of one property, which its Model names.
@@ -30,7 +30,8 @@ type Evidence struct {
 	// From is the index in Learned of the line's objective.
 	From []uint8
 	// Age is the number of versions of the model line sealed after the evaluated one: 0 is the newest.
-	Age    []uint8
+	Age []uint8
+	// Source is what the line's evaluation set was drawn from: the target, a training mixture or a probed slice.
 	Source []space.Source
 	Origin []Origin
 	// Weight is the importance weight π/q of each row of the line, in micro-units, where q is the
@@ -189,8 +190,8 @@ func LineAt(e *Evidence, i int) Line {
 const (
 	MaxTotalRows  = 1 << 40
 	MaxLineWeight = 1e6 * MicroUnits
-	MaxLearned    = 64
-	maxMade       = 1 << 16
+	MaxLearned    = 64      // entries of Evidence.Learned
+	maxMade       = 1 << 16 // entries of Evidence.Made
 	// MaxMeasured bounds a measured value, so that 9 million of them sum without
 	// overflow.
 	MaxMeasured = 1e6
@@ -256,6 +257,7 @@ func (e *Evidence) Validate(s *space.Space) error {
 	return nil
 }
 
+// validateLine checks the values of line i, and that its key comes strictly after that of the previous line.
 func (e *Evidence) validateLine(i int) error {
 	field := func(name string) string { return invalid.Index("evidence", i) + "." + name }
 
@@ -346,6 +348,7 @@ func MatchesLine(e *Evidence, slice space.Slice, line int) bool {
 	return lineInSlice(e.Codes, slice, line)
 }
 
+// validateLearned checks each objective. Best and Cap are the values of its metric at which severity is 0 and 1.
 func (e *Evidence) validateLearned() error {
 	if len(e.Learned) > MaxLearned {
 		return invalid.TooMany("evidence.learned", len(e.Learned), "objectives", MaxLearned)
@@ -400,6 +403,7 @@ const MicroUnits = 1_000_000
 func (e *Evidence) withoutLines() *Evidence {
 	out := &Evidence{Learned: e.Learned, Made: e.Made, Scores: e.Scores, Labels: e.Labels}
 	if e.Graded() {
+		// Columns that are empty but not nil keep the result graded.
 		out.Severity = []int64{}
 		out.Squares = []int64{}
 	}

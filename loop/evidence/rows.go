@@ -10,7 +10,7 @@ import (
 // EvidenceRows holds the rows that a store reads to build Evidence, unsorted and unmerged. There may be more
 // than ten million, so their codes are bit-packed.
 type EvidenceRows struct {
-	// Codes holds the factors' packed codes, laid out as in Places. A level is encoded as its index; Absent
+	// Codes[word][row] holds the factors' packed codes, laid out as in Places. A level is encoded as its index; Absent
 	// and Unknown are the two numbers after the last level.
 	Codes  [][]uint64
 	Places []CodePlace
@@ -86,7 +86,8 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	}
 
 	// The rows' packed words serve as sort keys: first the kinds and the group, then the codes. Without groups, the
-	// group's field is empty.
+	// group's field is empty, and so reads as 0. keys.fields locates each column in keys.words, and pack appends a
+	// column to both.
 	keys := evidenceKeys{sources: r.Sources, origins: r.Origins}
 	if len(r.Group) == 0 {
 		keys.words = [][]uint64{r.Kinds}
@@ -106,6 +107,7 @@ func (r *EvidenceRows) Evidence(levels []int, executor Executor) Evidence {
 	}
 	keys.words = slices.Concat(keys.words, r.Codes)
 
+	// Sorting by these keys merges the rows into lines, and fills in the key columns of e.
 	*r = EvidenceRows{}
 	keys.sortInto(&e, executor)
 	return e

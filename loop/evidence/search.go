@@ -16,6 +16,10 @@ import (
 // with more predicates is narrower. A run is a predicate that spans adjacent levels. A slice's excess is its failures
 // minus those expected at the overall rate. Many slices are tested at once, so significance is controlled by the false
 // discovery rate (FDR).
+//
+// The parameter rate is always the failure rate of the remaining rows: those in no slice found so far. sc.dispersion is
+// the variance of an error relative to that of a pass-or-fail outcome at that rate. Tests proceed in stages: a scan
+// keeps the promising cells (hits), those get exact p-values (candidates), and the FDR selects the significant ones.
 
 // Cell holds the counts of one slice and the result of testing it against the failure rate of the remaining rows.
 type Cell struct {
@@ -32,7 +36,8 @@ type Cell struct {
 	Effective, design, adjustedDesign float64
 	// groupSize is the number of the cell's rows in a row's group, itself included, averaged over rows.
 	groupSize float64
-	Z         float64
+	// Z is the z-score of the excess.
+	Z float64
 	// P is the one-sided p-value. Q is the q-value: the smallest false discovery rate at which the cell is
 	// significant (Benjamini-Hochberg).
 	P, Q float64
@@ -60,6 +65,8 @@ func (c *Cell) Excess(rate float64) float64 { return c.K - c.N*rate }
 // If sc.shrinks is set, Cover ranks cells after empirical Bayes shrinkage of their rates. That favours wider
 // slices, which replicate on new rows, as surveys require. Decisions use the raw z-score, because it finds
 // small slices that fail badly, and samples of those help a model most.
+//
+// rule, unless it is nil, may veto a narrowing.
 //
 // If onFirstPass is not nil, Cover calls it once with the overall failure rate and the number of testable cells of
 // each order.
@@ -90,10 +97,11 @@ func (sc *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, te
 			best = widen(best, significant, rate, sc.Settings.Descent)
 		}
 
-		best = preferSingleLevels(best, significant)
+		best = preferSingleLevels(best, significant) // a run may include further levels by chance
 		best = descend(best, significant, rate, sc.Settings.Descent, rule)
 		best = sc.growRuns(best, rate)
-		if prior != nil {
+		if prior != nil { // only if sc.shrinks is set
+			// Try the narrower slices that qualify only once their runs have been grown.
 			best = sc.deepen(best, significant, rate, rule)
 		}
 
@@ -189,18 +197,20 @@ func (sc *SliceCounts) Significant(rate float64, numFound int) (out []Cell, test
 	minRows := make([]float64, sc.Settings.Order)
 
 	// Collect the promising cells of each order, and count the tests.
-	for order := range minRows {
-		found, numTests, rows := sc.testable(order+1, rate)
-		runs, numRunTests := sc.testableRuns(order+1, rate)
+	for i := range minRows {
+		order := i + 1
+		found, numTests, rows := sc.testable(order, rate)
+		runs, numRunTests := sc.testableRuns(order, rate)
 		hits = append(hits, found...)
 		withRuns = append(withRuns, runs...)
 		tested = append(tested, numTests+numRunTests)
 		tests += numTests
 		runTests += numRunTests
-		minRows[order] = rows
+		minRows[i] = rows
 	}
 
-	// Compute exact p-values only for the cells that may matter.
+	// Compute exact p-values only for the cells that may matter. Every slice with runs might become a discovery, so
+	// pruning counts them all as found.
 	var candidates []Cell
 	for _, h := range sc.pruneHits(hits, tests, numFound+len(withRuns)) {
 		c := sc.cell(h.table, h.cell)
@@ -249,7 +259,7 @@ func (sc *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []pr
 	for {
 		// The factor 2 is a generous margin for rounding error.
 		maxP := 2 * sc.Settings.FalseDiscovery * float64(len(hits)+numFound) / float64(max(tests, 1))
-		if maxP >= .5 {
+		if maxP >= .5 { // the z-score of such a p-value is not positive
 			break
 		}
 		minZ := statistics.NormalQuantile(maxP)
@@ -269,6 +279,8 @@ func (sc *SliceCounts) testable(order int, rate float64) (hits []promisingCell, 
 	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
 	// neither tested nor counted as a test.
 	minRows = math.Log(sc.Settings.FalseDiscovery/float64(max(lists.Sum(counts), 1))) / math.Log(rate)
+
+	// counts covers the cells with the minimum support. Count again only if minRows is the stricter requirement.
 	if minRows > sc.Settings.MinimumSupport/sc.dispersion {
 		tables := sc.count(order)
 		sc.executor.run(len(tables), func(i int) { counts[i] = sc.countLarge(tables[i], minRows) })
@@ -296,7 +308,7 @@ func (sc *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supp
 	found := make([][]promisingCell, len(tables))
 	supported = make([]int, len(tables))
 	scanTable := func(i int) { found[i], supported[i] = sc.promisingCells(tables[i], rate) }
-	if sc.unweighted() {
+	if sc.unweighted() { // a faster scan for plain row counts
 		s := sc.newScoreFilter(rate)
 		scanTable = func(i int) { found[i], supported[i] = s.hits(tables[i]) }
 	}
@@ -320,7 +332,7 @@ func (sc *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pr
 
 // countLarge counts the cells of a table that have the minimum support and an effective size of minRows or more.
 func (sc *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
-	if sc.unweighted() {
+	if sc.unweighted() { // a cell is then one packed lane, whose upper bits hold its row count
 		for i := range table.keys {
 			rows := float64(table.sums[table.position(i)] >> rowShift)
 			if rows >= sc.Settings.MinimumSupport && rows/sc.dispersion >= minRows {

@@ -23,8 +23,9 @@ type cube struct {
 	// as one column.
 	factors []int
 	tuples  [][]int
-	cells   int
-	tables  []wantedTable
+	// cells is the product of the factors' extents, and tables lists the tables to derive from the cube.
+	cells  int
+	tables []wantedTable
 }
 
 // wantedTable is a table that has yet to be counted: the one that adds factor to prefix.
@@ -47,13 +48,15 @@ const (
 // tables that it covers are no longer marked as wanted. A cube for a single table saves nothing, and is
 // skipped unless rows have groups.
 func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
+	// The first batch is the initial input. Each cell has sc.lanes sums.
 	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, sc.lanes))
 	tuples := sc.tuples(maxCells)
 
-	var factors [][]int // each set has one factor
+	// singles has a set for each factor that has frequent levels.
+	var singles [][]int
 	for f := range sc.levels {
 		if len(sc.levels[f]) > 0 {
-			factors = append(factors, []int{f})
+			singles = append(singles, []int{f})
 		}
 	}
 
@@ -63,7 +66,8 @@ func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (o
 				continue
 			}
 
-			// Start from the factors of this table.
+			// The wanted table adds factor f to prefix. Following the prefixes up to the root gives its other factors.
+			// The cube starts with all of the table's factors.
 			order := prefix.order + 1
 			c := cube{cells: sc.extent(f), factors: []int{f}, tuples: tuples}
 			for at := prefix; at != sc.root && c.cells <= maxCells; at = at.prefix {
@@ -78,7 +82,7 @@ func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (o
 			// Add whole tuples where possible, because a tuple is read as one column, and single factors otherwise.
 			slices.Sort(c.factors)
 			for grown := true; grown; {
-				grown = sc.growCube(&c, tuples, maxCells, order) || sc.growCube(&c, factors, maxCells, order)
+				grown = sc.growCube(&c, tuples, maxCells, order) || sc.growCube(&c, singles, maxCells, order)
 			}
 
 			// Claim the tables that the cube covers.
@@ -122,6 +126,7 @@ func (sc *SliceCounts) growCube(c *cube, sets [][]int, maxCells, order int) bool
 			continue
 		}
 
+		// The gain is the number of wanted tables that include a factor of the set. maxGain is that of all new tables.
 		gain := 0
 		sc.visitMarginals(factors, set, order, func(wantedTable) { gain++ })
 		if gain > bestGain {
@@ -194,13 +199,13 @@ func (sc *SliceCounts) extent(factor int) int { return sc.width(factor) - int(sc
 // tuples partitions the factors into sets of adjacent factors that a cube reads as one column. The sets are
 // sized so that four multi-factor tuples fit in a cube of maxCells cells.
 func (sc *SliceCounts) tuples(maxCells int) (tuples [][]int) {
-	cells := maxCells + 1 // of the last tuple
+	cells := maxCells + 1 // of the last tuple; too many at first, so that the first factor starts a tuple
 	for f := range sc.levels {
 		if len(sc.levels[f]) == 0 {
 			continue
 		}
 
-		// Start a new tuple once the fourth power of this one's cells would exceed maxCells.
+		// Start a new tuple once the fourth power of this one's cells would exceed maxCells. Dividing avoids overflow.
 		cells *= sc.extent(f)
 		if cells > maxCells || cells*cells > maxCells/cells/cells {
 			tuples = append(tuples, nil)
@@ -230,8 +235,8 @@ func (sc *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
 		for _, f := range tuples[i] {
 			extent := uint16(sc.extent(f))
 			first := uint16(sc.firstPlace(f))
-			for i, place := range batch.places[f] {
-				column[i] = column[i]*extent + place - first
+			for line, place := range batch.places[f] {
+				column[line] = column[line]*extent + place - first
 			}
 		}
 		batch.tuples[i] = column
@@ -244,7 +249,9 @@ type cubeColumn struct {
 	extent uint32
 }
 
-// columns returns a cube's columns, and the offset to subtract from the cell index computed from them.
+// columns returns a cube's columns, and the offset to subtract from the cell index computed from them. A factor's
+// column holds places, not coordinates; the offset subtracts firstPlace for all of them at once. A tuple's column holds
+// coordinates already.
 func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, offset uint32) {
 	for i := 0; i < len(c.factors); i++ {
 		f := c.factors[i]

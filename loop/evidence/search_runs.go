@@ -14,7 +14,8 @@ import (
 //
 // A place is an index along one side of the table: a level plus 1, or 0 for a row without a level. A table of one
 // factor has a dummy second factor with the single place 1. Each entry has several integer sums, called lanes. A line
-// is one or more identical input rows.
+// is one or more identical input rows. Unlike in the other tables, every level has a place here, however rare it is.
+// The entry of the places a and b is at a·height + b.
 
 // Limits on the search over runs of levels. If there would be more than maxBoxes slices, or counting them
 // would take more than maxRunWork additions, the maximum run length is reduced. A factor with more than
@@ -52,7 +53,8 @@ type runTable struct {
 // box is an inclusive range of places for each factor.
 type box struct {
 	first, last [2]uint16
-	groupSize   float32
+	// groupSize is as in Cell, and 1 if rows have no groups.
+	groupSize float32
 }
 
 // boxesOf returns the number of predicates on a factor (levels and runs), and the most that hold for one row.
@@ -134,6 +136,7 @@ func (sc *SliceCounts) countable(sets [][]int, maxRun int) bool {
 	return totalBoxes <= maxBoxes && work <= maxRunWork
 }
 
+// newRunTable returns an empty table of one or two factors. With one, the height of 2 is that of the dummy factor.
 func (sc *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
 	table := &runTable{
 		factors: factors,
@@ -206,6 +209,8 @@ func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 						secondPlaces[j] = batch.place(table.factors[1], int(line))
 					}
 				}
+
+				// Each stratum has its own lanes in a table, starting at strata[stratum].lane.
 				for lane := range lanes {
 					addToCells(table.sums[runs.counter.strata[stratum].lane+lane],
 						firstPlaces[:len(lines)], uint32(table.height), secondPlaces, values[lane])
@@ -215,7 +220,8 @@ func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 	})
 }
 
-// forEachChunk calls f with the lines of a batch in order, in chunks of at most countBlockLines from one stratum.
+// forEachChunk calls f with the selected lines of a batch in order, in chunks of at most countBlockLines from one
+// stratum. A nil selection means all lines.
 func (sc *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(stratum int, lines []uint32)) {
 	if selected != nil {
 		for from, to := 0, 0; from < len(selected); from = to {
@@ -265,6 +271,7 @@ func (sc *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int
 // listBoxes lists the boxes of a table that have the minimum support and are not redundant with a wider or a
 // shorter box. Both filters use row counts only, not failures, so they do not bias the tests.
 func (sc *SliceCounts) listBoxes(table *runTable) {
+	// Sum the row counts of all strata. Each is in its stratum's first lane, above the errors if that lane is packed.
 	rows := make([]uint64, table.width*table.height)
 	for s := range sc.strata {
 		for i, v := range table.sums[sc.strata[s].lane] {
@@ -288,8 +295,8 @@ func (sc *SliceCounts) listBoxes(table *runTable) {
 		return before(a1+1, b1+1) - before(a0, b1+1) - before(a1+1, b0) + before(a0, b0)
 	}
 
-	width := table.width - 1
-	height := table.height - 1
+	lastA := table.width - 1
+	lastB := table.height - 1
 	sc.forEachRun(table, 0, func(a0, a1 int) {
 		sc.forEachRun(table, 1, func(b0, b1 int) {
 			n := rowsIn(a0, a1, b0, b1)
@@ -299,10 +306,11 @@ func (sc *SliceCounts) listBoxes(table *runTable) {
 				return
 			}
 
-			// Skip a box that has nearly all rows of the slice that omits one of its predicates.
-			wider := []uint64{rowsIn(1, width, 1, height)}
+			// Skip a box that has nearly all rows of the slice that omits one of its predicates. A box of one factor is
+			// compared with the rows that have any level of it.
+			wider := []uint64{rowsIn(1, lastA, 1, lastB)}
 			if len(table.factors) > 1 {
-				wider = []uint64{rowsIn(a0, a1, 0, height), rowsIn(0, width, b0, b1)}
+				wider = []uint64{rowsIn(a0, a1, 0, lastB), rowsIn(0, lastA, b0, b1)}
 			}
 
 			for _, w := range wider {
@@ -349,15 +357,17 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 	spreads := make([]groupSpread, len(table.boxes))
 	batch := sc.batches[0]
 	for _, line := range sc.linesByGroup {
-		at := int(batch.place(table.factors[0], int(line)))*table.height + 1
+		secondPlace := 1 // of the dummy factor
 		if len(table.factors) > 1 {
-			at += int(batch.place(table.factors[1], int(line))) - 1
+			secondPlace = int(batch.place(table.factors[1], int(line)))
 		}
+		at := int(batch.place(table.factors[0], int(line)))*table.height + secondPlace
 		for _, i := range containing[at] {
 			sc.addGroupRows(&spreads[i], batch, int(line))
 		}
 	}
 
+	// The mean size of a row's group is the sum of the squared group sizes, divided by the number of rows.
 	kept := table.boxes[:0]
 	lanes := make([]uint64, sc.lanes)
 	prefix := sc.prefixSums(table)
@@ -371,7 +381,8 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 	table.boxes = kept
 }
 
-// prefixSums returns a summed-area table over the levels, for each lane.
+// prefixSums returns a summed-area table over the levels, for each lane: the entry of the places a and b sums the
+// places 1 to a and 1 to b. The entries of place 0 stay 0, so that read needs no special case for the first level.
 func (sc *SliceCounts) prefixSums(table *runTable) [][]uint64 {
 	prefix := make([][]uint64, sc.lanes)
 	for lane, sums := range table.sums {
@@ -433,7 +444,8 @@ func (table *runTable) slice(i int) space.Slice {
 	return slice
 }
 
-// testableRuns is like testable, for slices with runs.
+// testableRuns is like testable, for slices with runs. A first pass counts the tests, which gives the number of rows
+// that a slice needs to reach significance. If that is stricter than the minimum support, a second pass applies it.
 func (sc *SliceCounts) testableRuns(order int, rate float64) (found []Cell, tests int) {
 	found, tests = sc.TestRuns(order, rate, 0)
 	minRows := math.Log(runFDRShare*sc.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
@@ -461,7 +473,8 @@ func (sc *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell,
 	return slices.Concat(cells...), lists.Sum(counts)
 }
 
-// remove subtracts the given lines of a batch.
+// remove subtracts the given lines of a batch. Like restore and extend, it does nothing if runs is nil, as it is until
+// TestRuns first needs it.
 func (runs *runCounts) remove(batch *lineBatch, lines []uint32) {
 	if runs == nil {
 		return
@@ -472,7 +485,7 @@ func (runs *runCounts) remove(batch *lineBatch, lines []uint32) {
 			table.saved = lists.Map(table.sums, slices.Clone)
 		}
 	}
-	if len(lines) > 0 {
+	if len(lines) > 0 { // add would take nil to mean all lines
 		runs.add(batch, lines, true)
 	}
 }

@@ -41,6 +41,8 @@ type Gap struct {
 }
 
 const (
+	// A draft reports associations of at least minAssociation, gaps in which at least minGapRows rows were expected, and
+	// at most maxSuggested of each.
 	minAssociation = .3
 	minGapRows     = 30
 	maxSuggested   = 20
@@ -100,7 +102,8 @@ func (d *Draft) depends(child, parent int) bool {
 }
 
 // condition finds a parent factor that determines whether factor has a value: at each parent level, the value
-// is either always or never present. If several qualify, it takes the one with the fewest levels.
+// is either always or never present. If several qualify, it takes the one with the fewest levels. It returns the levels
+// at which the value is present, or nil. unknown is Draft.Unknown: a parent must be known in every row.
 func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 	var best *space.LevelSet
 	fewest := math.MaxInt
@@ -138,7 +141,8 @@ func (r *Rows) condition(factor int, unknown []float64) *space.LevelSet {
 	return best
 }
 
-// addPair adds the association and the gaps of factors a and b to the draft.
+// addPair adds the association and the gaps of factors a and b to the draft. It counts only every stride-th row, and
+// scales a gap's expected count back to all rows.
 func (d *Draft) addPair(r *Rows, a, b, stride int) {
 	table := r.crossTabulate(a, b, stride, nil)
 	n := table.total
@@ -170,12 +174,12 @@ func (d *Draft) addPair(r *Rows, a, b, stride int) {
 	}
 
 	// Compute Cramér's V, bias-corrected as in Bergsma (2013).
-	phi := max(0, chiSquare/n-(rows-1)*(columns-1)/(n-1))
+	phiSquared := max(0, chiSquare/n-(rows-1)*(columns-1)/(n-1))
 	minDimension := min(rows-(rows-1)*(rows-1)/(n-1), columns-(columns-1)*(columns-1)/(n-1)) - 1
 	if minDimension <= 0 {
 		return
 	}
-	if v := math.Sqrt(phi / minDimension); v >= minAssociation {
+	if v := math.Sqrt(phiSquared / minDimension); v >= minAssociation {
 		d.Associations = append(d.Associations, Association{a, b, min(1, v)})
 	}
 }

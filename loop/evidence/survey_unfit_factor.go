@@ -55,7 +55,7 @@ func ScreenFactors(r *Rows) (unfit map[int]string, redundant map[int]bool, leaks
 		}
 	}
 
-	// Find duplicates: first of the columns that the errors were computed from, then of earlier factors.
+	// Find duplicates: first of the columns that the errors were computed from (r.Told), then of earlier factors.
 	for f := range r.Codes {
 		for t := 0; r.Told != nil && t < len(r.Told.Codes) && unfit[f] == ""; t++ {
 			if r.duplicates(f, r.Told, t) {
@@ -143,9 +143,10 @@ func (r *Rows) explained(factor int) float64 {
 
 	totalSumOfSquares := squares - total*total/max(rows, 1)
 	if totalSumOfSquares <= 1e-12*squares || rows <= float64(levels) {
-		return 0
+		return 0 // the errors are constant up to rounding, or there are too few rows
 	}
 
+	// between is the sum of squares between the levels, as in a one-way analysis of variance.
 	between := -total * total / rows
 	occurring := 0.0
 	for l := range rowsByLevel {
@@ -162,7 +163,7 @@ func (r *Rows) explained(factor int) float64 {
 // ignored, so that rare levels that never co-occur are not mistaken for duplicates.
 func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 	levels := len(r.Space.Factors[a].Levels)
-	if levels != len(otherRows.Space.Factors[b].Levels) || levels > 1000 {
+	if levels != len(otherRows.Space.Factors[b].Levels) || levels > 1000 { // the limit bounds the table below
 		return false
 	}
 
@@ -184,7 +185,7 @@ func (r *Rows) duplicates(a int, otherRows *Rows, b int) bool {
 	}
 
 	// Match each level of a with the level of b that it occurs with most. either counts the rows that have one of the
-	// two.
+	// two, so either-row[match] counts those that disagree.
 	matched := make([]bool, levels)
 	for l := range levels {
 		if rowTotals[l] == 0 {
@@ -217,6 +218,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 		return nil
 	}
 
+	// isLeak tries the subsample first, which is cheaper, and confirms on all rows.
 	isLeak := func(set ...int) bool {
 		return !slices.ContainsFunc(set, func(f int) bool { return unfit[f] != "" }) &&
 			r.explainedJointly(subsample, set) > leakThreshold && r.explainedJointly(all, set) > leakThreshold
@@ -250,7 +252,7 @@ func (r *Rows) jointLeaks(unfit map[int]string) (leaks []Leak) {
 
 // screeningRows returns a subsample for screening, half of it failing rows if there are enough, and the full
 // list of rows. Both have at most one row per group, because a group's rows may fail together for other
-// reasons. It returns nil if too few rows fail or too few pass.
+// reasons. A row fails if its error is above the mean. It returns nil if too few rows fail or too few pass.
 func (r *Rows) screeningRows() (subsample, all []int) {
 	seen := make(map[uint32]bool)
 	var failing, others []int
@@ -276,7 +278,7 @@ func (r *Rows) screeningRows() (subsample, all []int) {
 	}
 
 	for _, rows := range [][]int{failing, others} {
-		step := 1 + 2*len(rows)/screenRows
+		step := 1 + 2*len(rows)/screenRows // takes at most screenRows/2 of each kind
 		for i := 0; i < len(rows); i += step {
 			subsample = append(subsample, rows[i])
 		}
@@ -288,7 +290,8 @@ func (r *Rows) screeningRows() (subsample, all []int) {
 type combination struct{ n, sum, squares float64 }
 
 // sumByCombination sums errors by combination of levels, over the rows in which all factors in set are known.
-// It returns nil if there are too many combinations to be informative.
+// A combination's index has the levels as its digits, in mixed radix. It returns nil if there are too many combinations
+// to be informative.
 func (r *Rows) sumByCombination(rows, set []int) []combination {
 	cells := 1
 	for _, f := range set {
@@ -353,7 +356,9 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 // A single slice that always fails also predicts failures, and finding it is the purpose of the search. So
 // the set counts as leakage only if it fails in several combinations that share no level, or if it is a
 // prediction and its label: two factors with the same level names, whose rows fail where the two differ. The
-// label is kept, and so is any factor without a level that always fails.
+// label is kept, and so is any factor without a level that always fails, except that one factor is always excluded.
+//
+// It returns the one leak to report, or none for a failing slice and for a prediction with its label.
 func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	cells := r.sumByCombination(rows, set)
 	factors := lists.Map(set, func(f int) *space.Factor { return &r.Space.Factors[f] })
@@ -376,7 +381,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 			continue
 		}
 
-		// Decode the combination's index into its levels.
+		// Decode the combination's index into its levels, and add it to the total of each.
 		levels := make([]int, len(set))
 		rest := at
 		for i := len(set) - 1; i >= 0; i-- {
@@ -388,7 +393,8 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		}
 
 		fails := c.sum/c.n > mean
-		isLabelPair = isLabelPair && fails == (factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name)
+		namesDiffer := factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name
+		isLabelPair = isLabelPair && fails == namesDiffer
 		if !fails {
 			passing++
 			continue
@@ -411,14 +417,8 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		return nil
 	}
 
-	// Exclude the prediction and keep the label. If no factor is named like a prediction, exclude the last one.
-	prediction := len(set) - 1
-	for i, f := range factors {
-		if strings.Contains(strings.ToLower(f.Name), "pred") {
-			prediction = i
-		}
-	}
-
+	// Exclude the prediction. Unless the other factor is its label, also exclude those with a level that always fails.
+	prediction := likelyPrediction(factors)
 	for i, f := range set {
 		alwaysFails := slices.ContainsFunc(sums[i], func(l combination) bool {
 			return l.n > 1 && l.sum/l.n > leakThreshold
@@ -441,4 +441,15 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		return nil
 	}
 	return []Leak{{set, r.explainedJointly(rows, set)}}
+}
+
+// likelyPrediction returns the index of the last factor that is named like a prediction, or else of the last factor.
+func likelyPrediction(factors []*space.Factor) int {
+	prediction := len(factors) - 1
+	for i, f := range factors {
+		if strings.Contains(strings.ToLower(f.Name), "pred") {
+			prediction = i
+		}
+	}
+	return prediction
 }

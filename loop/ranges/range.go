@@ -11,6 +11,9 @@ import (
 // This file suggests a new range and new bins for a numeric factor, from where the tilt (the reweighting that was
 // learned from sample scores) has moved its values. It works with positions, which are values in units of the present
 // bins: 2.5 is the middle of the third bin. A stratum is a class of samples with a tilt of its own.
+//
+// f.Untilted and f.Tilted are histograms over positions, before and after the tilt, and f.In(i) is the tilted one of
+// stratum i. Their method quantile returns a position, and Mass the share of the values between two positions.
 
 const (
 	// A narrowed range omits at most pooledTail of all tilted values at each end, and stratumTail of any stratum's.
@@ -102,9 +105,10 @@ func (f *Factor) edgeNear(position, tolerance float64) Edge {
 		return Edge{Value: bin.High, Position: float64(level + 1)}
 	}
 
+	// Value and Fraction convert between a value and its offset in the bin, in units of 1/space.Whole.
 	exact, _ := f.Value(space.Code(level), uint32((position-float64(level))*space.Whole))
 
-	// Try 0 first, and then the exact value with 1, 2, ... significant digits.
+	// Try 0 first, and then the exact value with 1, 2, ... significant digits. A float64 has at most 17.
 	rounded := 0.0
 	for digits := 1; digits <= 17; digits++ {
 		if bin.Low < rounded && rounded < bin.High {

@@ -33,7 +33,8 @@ func (s *Space) Census() (Census, error) {
 		return Census{}, err
 	}
 
-	// Mark the nodes that some constraint involves. A group has variants if it depends on the hidden class.
+	// Mark the nodes that some constraint involves. A group is a set of factors that constraints couple, and it has
+	// variants if it depends on the hidden class.
 	constrained := make([]bool, NumNodes(s))
 	for i := range feasibility.groups {
 		for _, f := range feasibility.groups[i].factors {

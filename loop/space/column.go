@@ -9,6 +9,9 @@ import (
 	"hone/internal/lists"
 )
 
+// This file names the columns in which factors appear: in SQL tables, in posted files, and in parts, which are the
+// stored files behind the tables.
+
 // Column is one factor as a column of a table.
 type Column struct {
 	Name   string
@@ -45,7 +48,8 @@ var columnPattern = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]{0,62}$`)
 // labels and metrics share this namespace.
 type columnNames map[string]string
 
-// add registers a name, or returns an error if it is not a valid column name or is already taken.
+// add registers a name, or returns an error if it is not a valid column name or is already taken. kind says what the
+// name belongs to, such as "metric".
 func (c columnNames) add(field, kind, name string) error {
 	// SQL column names are case-insensitive.
 	lower := strings.ToLower(name)

@@ -40,7 +40,7 @@ type FactorDrift struct {
 	// Evidence is an anytime-valid measure against the target: if the target is correct, the probability that
 	// any factor's Evidence ever reaches x is at most 1/x. It may be infinite.
 	Evidence float64
-	// Effect is the population stability index.
+	// Effect is the size of the drift, as the population stability index: Σ (observed - target)·ln(observed/target).
 	Effect float64
 	// Drifted reports that the drift is both statistically significant and large enough to matter.
 	Drifted bool
@@ -153,6 +153,7 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
 			hasLevel := func(v Sighting) bool { return v.Factor == f && s.Factors[f].Held(v.Value) >= 0 }
+			// pValue still applies, because it never depends on values without a level.
 			withoutNew, ratio, _ := s.driftOf(f, target[f], lists.Filter(sightings, hasLevel))
 			d.OnlyNew = withoutNew.Effect < minDriftEffect || evidence(ratio, pValue) < minEvidence
 		}
@@ -169,6 +170,9 @@ func levelAlpha(share float64) float64 {
 	const shift = .05
 	const z90 = 1.2816 // the standard normal's 90th percentile
 	const minAlpha = 1e-4
+
+	// signal is the shift in standard errors after driftHorizon units. For 90 % power, the critical value must lie z90
+	// below it; the result is the normal tail beyond that value.
 	signal := shift * math.Sqrt(driftHorizon/max(share*(1-share), 1e-9))
 	return max(minAlpha, math.Erfc((signal-z90)/math.Sqrt2)/2)
 }
@@ -204,7 +208,8 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 	}
 
 	// known counts the observations that have a level, and expected those whose level has a target share. A level
-	// without a target share is unexpected too.
+	// without a target share is unexpected too. Here expected means foreseen by the target: both expected and
+	// expectedCounts are observed counts, not means.
 	known := d.Things - unexpected
 	expected := 0.0
 	var shares, expectedCounts []float64 // of the levels with a positive target share
@@ -251,7 +256,7 @@ func (d *FactorDrift) addNew(factor *Factor, v Sighting) {
 // stabilityIndex returns the population stability index of counts against shares. One pseudo-observation distributed
 // as shares keeps the index finite for empty levels.
 func stabilityIndex(counts, shares []float64, n float64) (index float64) {
-	minShare := unexpectedShare / float64(len(shares))
+	minShare := unexpectedShare / float64(len(shares)) // keeps the index finite for a level whose share is 0
 	for l, share := range shares {
 		if observed := (counts[l] + share) / (n + 1); observed > 0 {
 			index += (observed - share) * math.Log(observed/max(share, minShare))
@@ -261,7 +266,8 @@ func stabilityIndex(counts, shares []float64, n float64) (index float64) {
 }
 
 // deviationP returns the minimum over levels of the probability of so large a deviation from the level's share,
-// divided by levelAlpha(share).
+// divided by levelAlpha(share). Multiplying by the sum of levelAlpha over all levels makes it a weighted Bonferroni
+// p-value. Stray tests for an excess only, so a level's shortfall is tested as an excess of the other levels.
 func deviationP(counts, shares []float64, n float64) float64 {
 	smallest := math.Inf(1)
 	for l, p := range shares {

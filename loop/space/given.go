@@ -176,7 +176,8 @@ func (s *Space) validateGiven(i int, field string) error {
 	for l, r := range g.Of {
 		absent := f.When != nil && f.When.Factor == g.Factor && !f.When.Contains(l)
 		hasRow := r >= 0 && r < len(g.Rows)
-		if !hasRow && (r != None || !absent) {
+		rightlyOmitted := r == None && absent
+		if !hasRow && !rightlyOmitted {
 			return invalid.Errorf(invalid.Index(field+".of", l), "factor %q has no row for level %d of %s",
 				f.Name, l, parentName)
 		}

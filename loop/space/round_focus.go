@@ -25,7 +25,8 @@ type Focus struct {
 // FocusTree is a regression tree, whose root is node 0. Each slice has an element for each node.
 type FocusTree struct {
 	// Child is the first of a node's two adjacent children, or 0 for a leaf.
-	Child  []uint16 `json:"child"`
+	Child []uint16 `json:"child"`
+	// Factor is the index of the factor that a node tests. A leaf does not use it.
 	Factor []uint16 `json:"factor"`
 	// Value is the threshold of [GoesLeft], or a leaf's score, below FocusScores.
 	Value []uint32 `json:"value"`
@@ -40,7 +41,7 @@ func Features(s *Space, x Scenario) []uint32 {
 	return lists.Tabulate(len(x.Codes), func(f int) uint32 {
 		position := uint32(128)
 		if x.Fractions != nil && s.Factors[f].Kind == Numeric && x.Codes[f].IsLevel() {
-			position = x.Fractions[f] >> 24
+			position = x.Fractions[f] >> 24 // the highest 8 of its 32 bits
 		}
 		return uint32(x.Codes[f])<<8 | position
 	})
@@ -115,7 +116,8 @@ type focusSampler struct {
 	meanKept func() float64
 }
 
-// setFocus makes a curriculum's sampler follow its arm's focus, if there is one.
+// setFocus makes a curriculum's sampler follow its arm's focus, if there is one. A round may have two arms, each with
+// its own components: the main one, and a canary.
 func (p *ComponentSampler) setFocus(r *Round) error {
 	focus := r.Focus
 	if p.Component.Canary {
@@ -152,6 +154,8 @@ func (f *focusSampler) draw(index uint32) (Scenario, error) {
 	candidates := f.unfocused
 	for {
 		x, err := DrawScenario(candidates.space, &candidates, index)
+
+		// The complemented key gives the decision to keep a sequence of its own, apart from the factors' sequences.
 		variate := int(point(^candidates.redrawKey, index) >> 24) // uniform from 0 to 255
 		if err != nil || variate < f.Kept(candidates.space, x) {
 			return x, err

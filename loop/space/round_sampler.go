@@ -18,6 +18,8 @@ import (
 //   - A component with Cover has a sub-component for each of its slices (coverParts).
 //   - A component under a stratified tilt has one for each level of the stratifying factor (strata, round_tilt.go).
 //   - A focused component keeps each draw with a probability that depends on the scenario (round_focus.go).
+//
+// Variates are 32-bit fractions of 1. A scenario's Fractions are too: each is a numeric value's position in its bin.
 
 // maxDraws limits rejection sampling for one scenario. With an acceptance rate of at least MinAcceptance, the
 // probability that all draws are rejected is at most e^-65.
@@ -52,8 +54,8 @@ type ComponentSampler struct {
 	shapes []shape
 	// focus is nil unless the component is a focused curriculum.
 	focus *focusSampler
-	// classShares are the shares of the hidden classes, in the order of classIndex; nil if nothing depends on the
-	// class.
+	// classIndex records which factors depend on the hidden class. classShares are the shares of the hidden classes, in
+	// the order of classIndex; nil if nothing depends on the class.
 	classIndex  *classDependence
 	classShares []float64
 	// keys holds the scrambling key of each factor's sequence and of the class's. redrawKey is the key for draws
@@ -83,7 +85,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		}
 	}
 
-	x := NewFeasibility(s)
+	feasibility := NewFeasibility(s)
 	sampler := &Sampler{
 		space:      s,
 		round:      r,
@@ -95,24 +97,24 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 	tilted := make(map[*Tilt]*Distribution)
 	for i := range r.Components {
 		c := &r.Components[i]
-		t := r.TiltOf(c)
-		if t != nil && tilted[t] == nil {
+		tilt := r.TiltOf(c)
+		if tilt != nil && tilted[tilt] == nil {
 			var err error
-			tilted[t], err = x.Distribution(r.marginalsOf(c), t)
+			tilted[tilt], err = feasibility.Distribution(r.marginalsOf(c), tilt)
 			if err != nil {
 				return nil, err
 			}
 		}
 
-		p, err := NewComponentSampler(x, r, c, tilted[t])
+		prepared, err := NewComponentSampler(feasibility, r, c, tilted[tilt])
 		if err == nil {
-			err = p.setFocus(r)
+			err = prepared.setFocus(r)
 		}
 		if err != nil {
 			return nil, err
 		}
 
-		sampler.components[i] = p
+		sampler.components[i] = prepared
 		name := componentName{c.Domain, c.Number}
 		if _, duplicate := sampler.indexOf[name]; duplicate {
 			return nil, invalid.Errorf("round", "two %s components have the number %d", c.Domain, c.Number)
@@ -123,7 +125,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 		}
 	}
 
-	target, err := NewComponentSampler(x, r, &Component{Domain: sample.Evaluation, Over: OverTarget}, nil)
+	target, err := NewComponentSampler(feasibility, r, &Component{Domain: sample.Evaluation, Over: OverTarget}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -160,13 +162,15 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 			c.Over)
 	}
 
-	// A tilt without strata just replaces the marginals. One with strata is applied at the end, by stratify.
+	// tilted.By is the stratifying factor, or negative, and tilted has a tree of marginals and shapes for each stratum.
+	// A tilt without strata has one of each, and just replaces the marginals. One with strata is applied by stratify.
 	var shapes []shape
 	if tilted != nil && tilted.By < 0 {
 		shapes = tilted.shapes[0]
 		over = tilted.trees[0]
 	}
 
+	// Each predicate's levels, Level to Level+Run, must exist. The test subtracts so that it cannot overflow.
 	fixed := c.Fixed()
 	for _, p := range fixed {
 		hasFactor := p.Factor >= 0 && p.Factor < len(s.Factors)
@@ -291,7 +295,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 		stratum.Sticky = p.Sticky
 		out, err := DrawScenario(s, &stratum, index)
 		if err == nil {
-			out.Fractions[p.by] = fraction
+			out.Fractions[p.by] = fraction // the position in the bin comes from the draw that chose the level
 		}
 		return out, err
 	}
@@ -336,7 +340,7 @@ func (p *ComponentSampler) coverPart(index uint32) *ComponentSampler {
 		return &p.coverParts[uint64(index)%n]
 	}
 	variate := point(sample.Mix64(p.coverParts[0].redrawKey+1), index)
-	return &p.coverParts[uint64(variate)*n>>32]
+	return &p.coverParts[(uint64(variate)*n)>>32] // scales the variate to the range 0 to n-1
 }
 
 // variate returns the uniform variate for a node at an index. draw counts the draws that were rejected there. The first
@@ -348,7 +352,7 @@ func (p *ComponentSampler) variate(node int, index uint32, draw uint64) uint32 {
 	if draw == 0 {
 		return point(p.keys[node], index)
 	}
-	drawKey := sample.Mix64(p.redrawKey ^ uint64(index)<<16 ^ draw)
+	drawKey := sample.Mix64(p.redrawKey ^ (uint64(index) << 16) ^ draw) // draw is below maxDraws, which is 2^16
 	return uint32(sample.Mix64(drawKey^p.keys[node]) >> 32)
 }
 
@@ -391,6 +395,8 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 		return p.strata[level].densityAt(x).Scale(LevelShare(p.strataShares, level))
 	}
 
+	// Multiply the terms: the factors that do not depend on the hidden class, those that do, the focus's relative
+	// probability of keeping the draw, and the positions in the bins. d.Scaled is 0 only if the density is.
 	d := p.classFreeDensity(codes)
 	if p.classShares != nil && d.Scaled > 0 {
 		d = d.Mul(p.mixedDensity(codes))
@@ -462,7 +468,7 @@ func (s *Sampler) Weight(domain sample.Domain, component int, codes []Code) floa
 //
 // q is the distribution that the sample's set was drawn from: the training mixture for training samples and
 // evaluation sets of source mixture, the target for source target (so w = 1), and the slice itself for a
-// probe or a pinned set.
+// probe or a pinned set, which is an evaluation set restricted to one slice.
 func (s *Sampler) ScenarioWeight(domain sample.Domain, component int, x Scenario) float64 {
 	p := s.component(domain, component)
 	if p == nil {

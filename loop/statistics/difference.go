@@ -34,6 +34,8 @@ func (d *Difference) Add(other *Difference) {
 		d.Groups[side] += other.Groups[side]
 		d.N[side] += other.N[side]
 		d.K[side] += other.K[side]
+
+		// Give d as many runs as other has. That changes the length only if d is still empty.
 		d.Runs[side] = slices.Grow(d.Runs[side], len(other.Runs[side]))[:len(other.Runs[side])]
 		for i, run := range other.Runs[side] {
 			d.Runs[side][i].N += run.N
@@ -65,7 +67,9 @@ func (d *Difference) Interval(alpha float64) (lower, expected, upper float64) {
 	rates := [2]float64{d.K[0] / d.N[0], d.K[1] / d.N[1]}
 	expected = rates[1] - rates[0]
 
-	// Each group's contribution to the difference is linear in its four counts.
+	// A group with n examples and k failures moves its side's rate by (k - rate·n)/N, so its contribution to the
+	// difference is linear in its four counts. The sum of the squared contributions is the cluster-robust variance, and
+	// groups/(groups-1) its correction for few groups.
 	exampleVariance := d.quadratic([4]float64{rates[0] / d.N[0], -1 / d.N[0], -rates[1] / d.N[1], 1 / d.N[1]})
 	groups := max(min(d.Groups[0], d.Groups[1]), 2)
 	exampleVariance *= groups / (groups - 1)
@@ -98,7 +102,8 @@ func (d *Difference) quadratic(coefficients [4]float64) (sum float64) {
 	return max(sum, 0)
 }
 
-// effectiveSize returns a side's effective sample size, which lies between its numbers of groups and examples.
+// effectiveSize returns a side's effective sample size, which lies between its numbers of groups and examples. It is
+// the number of independent examples whose rate would have the variance that the groups show.
 func (d *Difference) effectiveSize(side int, rate float64) float64 {
 	var coefficients [4]float64
 	coefficients[2*side] = -rate / d.N[side]

@@ -33,7 +33,7 @@ func AlwaysValid(k, n float64) (lower, upper float64) {
 			return outside
 		}
 
-		for range 60 {
+		for range 60 { // narrows the interval to 2^-60
 			if middle := (outside + inside) / 2; excluded(middle) {
 				outside = middle
 			} else {
@@ -54,7 +54,7 @@ func Wilson(k, n float64) (lower, upper float64) {
 	if n == 0 {
 		return 0, 1
 	}
-	const z = 1.959963984540054
+	const z = 1.959963984540054 // the standard normal's 97.5th percentile
 	p := k / n
 	centre := (p + z*z/(2*n)) / (1 + z*z/n)
 	halfWidth := z / (1 + z*z/n) * math.Sqrt(p*(1-p)/n+z*z/(4*n*n))
@@ -64,6 +64,8 @@ func Wilson(k, n float64) (lower, upper float64) {
 // OfVariance returns the 95 % confidence interval of a rate with an estimated variance. It is the Wilson
 // interval for the sample size that has this variance. It uses Student's quantile, because a small effective
 // sample also makes the variance uncertain (Dean and Pagano 2015 compare intervals for weighted proportions).
+// effective is the effective sample size. It sets the degrees of freedom, and serves as the sample size if the variance
+// is 0 or the rate is 0 or 1.
 func OfVariance(rate, variance, effective float64) (lower, upper float64) {
 	n := effective
 	if bernoulliVariance := rate * (1 - rate); bernoulliVariance > 0 && variance > 0 {

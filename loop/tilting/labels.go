@@ -13,6 +13,9 @@ import (
 // Real examples mostly lack what a model is to find: most tiles have no defect. A tilt towards the real examples would
 // therefore remove the defects from the samples, or make them small and faint. To prevent that, each property of the
 // labels, such as the objects' size, is regressed on the factors. A grid is a factor, divided into cells (grid.go).
+//
+// The regression fits the ranks of a property, scaled to a variance of 1, so the variance of a factor's fitted effect
+// is the share that the factor explains.
 
 const (
 	// A factor determines a property of the labels if it explains this share of the variance of its ranks, and this
@@ -48,7 +51,7 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 			continue
 		}
 
-		r := regress(s, &labels[i], -1, grids, nil)
+		r := regress(s, &labels[i], -1, grids, nil) // without strata, so each effect has a single row
 		if !r.significant() {
 			continue
 		}
@@ -56,6 +59,8 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 		for _, g := range grids {
 			ranks := r.effect(g)[0]
 			share := variance(ranks, r.shares(g))
+
+			// By chance, one coefficient explains 1/n of the variance of n samples.
 			if share > max(minLabelShare, minLabelChiSquare/float64(len(r.ranks))) {
 				effects[g] = append(effects[g], labelEffect{property: labels[i].Model, ranks: ranks, share: share})
 			}
@@ -91,6 +96,7 @@ func mean(labels []evidence.SampleScores, property string, fallback float64) flo
 
 // objectsAreSparse reports whether the objects are too rare or too small for whole images to say much about them.
 func objectsAreSparse(labels []evidence.SampleScores) bool {
+	// The objects' size times their number estimates the share of an image that they cover.
 	coverage := mean(labels, evidence.LabelSize, 1) * mean(labels, evidence.LabelNumber, 1)
 	return coverage < minCoverage || mean(labels, evidence.LabelPresence, 1) <= 1-minEmpty
 }
@@ -100,6 +106,8 @@ func (x *stepper) fixedBecause(g *grid) string {
 	// A view is a set of scores that compare samples with real images in one aspect, such as colour. The real images
 	// are of any class, so views would make a rare class resemble the common ones.
 	hasViews := slices.ContainsFunc(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View != "" })
+
+	// x.by is the stratifying factor, so such a factor is present in only some classes.
 	if hasViews && g.When != nil && g.When.Factor == x.by {
 		return "it describes only some classes, and the real images have no labels"
 	}
@@ -133,7 +141,8 @@ func (e *labelEffect) minimises(g *grid, logOdds table) bool {
 	cells := lists.Indices(g.cells())
 	lists.SortBy(cells, func(i int) float64 { return e.ranks[i] })
 
-	// between integrates the log odds of all strata between two quantiles of the property.
+	// between integrates the log odds of all strata between two quantiles of the property. logOdds has a row for each
+	// stratum, and g.base has each cell's untilted share.
 	between := func(from, to float64) (sum float64) {
 		below := 0.0
 		for _, cell := range cells {

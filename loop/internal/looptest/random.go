@@ -80,7 +80,7 @@ func drawShares(t *rapid.T, levels int) []float64 {
 // drawGiven makes f depend on an earlier factor or on the hidden class, if that is valid: the parent must be present
 // wherever f is, and be sticky over a multiple of f's samples.
 func drawGiven(t *rapid.T, s *space.Space, f *space.Factor) {
-	parent := rapid.IntRange(-1, len(s.Factors)-1).Draw(t, "given")
+	parent := rapid.IntRange(space.Hidden, len(s.Factors)-1).Draw(t, "given") // Hidden is -1
 	g := &space.Given{Factor: parent}
 
 	levels := len(s.Classes)
@@ -122,6 +122,7 @@ func DrawSets(t *rapid.T, s *space.Space, n int) []space.LevelSet {
 	return sets
 }
 
+// drawSet draws a non-empty set of a factor's levels.
 func drawSet(t *rapid.T, s *space.Space, factor int) space.LevelSet {
 	set := space.LevelSet{Factor: factor}
 	for l := range s.Factors[factor].Levels {
@@ -162,7 +163,7 @@ func DrawPredicate(t *rapid.T, s *space.Space, factor int) space.Predicate {
 	p := space.Predicate{Factor: factor, Level: rapid.IntRange(0, levels-1).Draw(t, "slice level")}
 	if space.AllowsRuns(&s.Factors[factor]) && rapid.IntRange(0, 2).Draw(t, "a run") == 0 {
 		p.Run = rapid.IntRange(0, levels-1-p.Level).Draw(t, "run")
-		if p.Run == levels-1 {
+		if p.Run == levels-1 { // a run must not span all levels
 			p.Run--
 		}
 	}
