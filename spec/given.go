@@ -17,6 +17,11 @@ import (
 //
 // All three become a [loop.Given]: the distinct rows of shares over a factor's levels, and for each level of its parent
 // the index of a row. For a mixture or a joint table, the parent is the space's hidden class.
+//
+// The readers record errors in the document (d.reject) and continue. d.factor and d.level look a name up, and return -1
+// after recording an error. d.nodeByPath maps a field of the resulting space to the node that it came from, so that an
+// error of the later validation gets a line and column. Checks of completeness run only while d.errs is empty, because
+// an earlier error may be their cause.
 
 // readGiven reads the conditional target distribution of factor i, the last one read: an earlier factor, and a row of
 // shares for each of its levels.
@@ -52,7 +57,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	}
 
 	parent := &s.Factors[g.Factor]
-	table := n.items[0]
+	table := n.items[0] // a mapping's items are the values of its keys
 	if table.kind != mapping {
 		d.reject(table, field, "a mapping from each level to shares", "the levels of factor %q are expected, not %s",
 			parent.Name, table.kind)
@@ -97,7 +102,7 @@ func (d *document) requireNoShares(s *loop.Space, i int, field string) bool {
 	f := &s.Factors[i]
 	for l := range f.Levels {
 		path := indexPath(indexPath("factors", i)+".levels", l) + ".target"
-		if share := d.nodeByPath[path]; share != nil {
+		if share := d.nodeByPath[path]; share != nil { // the document gives this level a share
 			d.reject(share, path, "list only its level names: levels: [a, b]",
 				"factor %q has its shares in %s already", f.Name, field)
 			return false
@@ -143,7 +148,8 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 	return row
 }
 
-// checkSum checks that shares sum to 1, unless an error has already been recorded.
+// checkSum checks that shares sum to 1, unless an error has already been recorded. It reports whether the whole
+// document is still free of errors.
 func (d *document) checkSum(n *node, field string, shares []float64) bool {
 	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.errs) == 0 {
 		d.reject(n, field, "they must sum to 1", "the shares sum to %.8g", sum)
@@ -263,7 +269,8 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 	}
 }
 
-// dependOnClass makes a factor depend on the mixture's latent class (loop.Hidden).
+// dependOnClass makes a factor depend on the mixture's latent class (loop.Hidden). It returns the factor's rows, still
+// empty, or nil after recording an error.
 func (d *document) dependOnClass(s *loop.Space, f int, key *node) *rowSet {
 	field := indexPath("factors", f) + ".given"
 	if s.Factors[f].Given != nil {

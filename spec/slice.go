@@ -131,7 +131,7 @@ func (d *document) predicate(space *loop.Space, f int, n *node, field string) (l
 	if n.isScalar() && strings.Contains(n.text, "..") {
 		p, err := space.Predicate(field, f, n.text)
 		fieldErr, isInvalid := invalid.As(err)
-		if isInvalid && !d.full() {
+		if isInvalid && !d.full() { // full: the document has its maximum number of errors
 			d.reject(n, field, fieldErr.Remedy, "%s", fieldErr.Problem)
 		}
 		return p, !isInvalid

@@ -67,6 +67,7 @@ func setAssetLevels(doc []byte, factor int, names []string) (edited []byte, ok b
 		return nil, false
 	}
 
+	// Lines and columns count from 1, and columns count characters.
 	key := n.keys[i]
 	line := []rune(lines[key.line-1])
 	if key.column > len(line) {

@@ -39,6 +39,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 		return nil, err
 	}
 
+	// Prepare the text for comments: indent a JSON document with spaces, and remove the comments of an earlier fit.
 	doc = bytes.TrimPrefix(doc, byteOrderMark)
 	var indented bytes.Buffer
 	if json.Indent(&indented, doc, "", "  ") == nil { // with comments it is parsed as YAML, which forbids tabs
@@ -66,7 +67,8 @@ type fitting struct {
 	tilt     *loop.Tilt
 }
 
-// fit edits one factor. The notes describe the edit, as sentences that lack the factor as their subject.
+// fit edits one factor, and returns the whole document. The notes describe the edit, as sentences that lack the factor
+// as their subject.
 func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	// positions are the edges of the levels that get shares: the existing ones, unless they can be replaced.
 	positions := lists.Tabulate(len(f.Levels)+1, func(l int) float64 { return float64(l) })
@@ -76,7 +78,8 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	}
 	notes = rangeNotes(f, rebinned)
 
-	// Try the most faithful form first: shares for each stratum, then shares for all together, then no change.
+	// Try the most faithful form first: shares for each stratum (setShares with stratified set), then shares for all
+	// together, then no change, which also discards the new bins.
 	if f.Stratified() {
 		by := x.original.Factors[*x.tilt.By].Name
 		if edited, ok := x.setShares(binned, f, positions, true); ok {
@@ -193,7 +196,7 @@ func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.G
 	return given
 }
 
-// tiltRow multiplies a row of conditional shares by the growth of each level.
+// tiltRow multiplies a row of conditional shares by the growth of each level: its tilted mass over its untilted mass.
 func tiltRow(f *ranges.Factor, row []float64) []float64 {
 	weights := slices.Clone(row)
 	for l := range weights {
@@ -206,6 +209,8 @@ func tiltRow(f *ranges.Factor, row []float64) []float64 {
 
 // roundedShares scales weights to short decimals that sum to 1. A positive weight stays positive.
 func roundedShares(weights []float64) []float64 {
+	// Shares are counted in units of 1/whole. Each of n weights may be off by one unit, and the largest has about
+	// whole/n units or more, so with whole >= 10n² the errors change it by about a tenth at most.
 	whole := 1000.0
 	for whole < float64(10*len(weights)*len(weights)) { // the largest share must absorb all rounding errors
 		whole *= 10
@@ -244,6 +249,7 @@ func (x *fitting) keepsStrata(next *loop.Space) bool {
 		return false
 	}
 
+	// A stratum must keep minKept of the smaller of its declared share and its former share under the constraints.
 	for i, declared := range space.NodeShares(x.original, target, *x.tilt.By) {
 		if after.Shares[i] < minKept*min(declared, before.Shares[i]) {
 			return false

@@ -138,7 +138,7 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 	bounds := []string{humanize.Edge(w.levels[0].Low), humanize.Edge(w.levels[len(w.levels)-1].High)}
 	change := w.replacement(factor, "range", "range", flowList(bounds))
 	edited := applyEdits(w.text, []textEdit{change})
-	if _, err := ParseSpace(edited); err != nil {
+	if _, err := ParseSpace(edited); err != nil { // for example, the document names a bin that no longer exists
 		return nil, nil
 	}
 	return []loop.SpaceEdit{{Line: w.line(change.from) + 1, Text: change.text}}, edited
@@ -155,7 +155,8 @@ func (w *widening) replacement(mapping *node, key, newKey, value string) textEdi
 	return textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(newKey) + ": " + value}
 }
 
-// successors returns the quoted names of an existing level and of the levels that extend it.
+// successors returns the quoted names of an existing level and of the levels that extend it. For example, if the range
+// grows from 10 to 20, the successors of the last bin [5,10) are that bin and [10,20). An inner bin has only itself.
 func (w *widening) successors(name string) (names []string) {
 	for l, origin := range w.origin {
 		if w.factor.Levels[origin].Name == name {
@@ -221,6 +222,8 @@ func (w *widening) rewriteBins(factor *node) {
 func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	parent := &w.space.Factors[f.Given.Factor]
 	var rows []string
+
+	// Of holds, for each level of the parent, the index of a row of shares.
 	for l, r := range f.Given.Of {
 		name := parent.Levels[l].Name
 		switch {
@@ -236,7 +239,8 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 	w.replaceValue(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
 }
 
-// rewriteSets adds the new levels to the level sets under the given keys that name an end level.
+// rewriteSets adds the new levels to the level sets under the given keys that name an end level. The value of each key
+// maps factors to a level or a list of levels, as in when: {weather: [rain, fog]}.
 func (w *widening) rewriteSets(mapping *node, keys ...string) {
 	for _, key := range keys {
 		sets := child(mapping, key)
@@ -286,6 +290,7 @@ func (w *widening) rewriteClasses(target *node) {
 	w.replaceValue(joint, "rows", flowList(rows))
 }
 
+// flowList and flowMapping format YAML's one-line (flow) style.
 func flowList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }
 
 func flowMapping(entries ...string) string { return "{" + strings.Join(entries, ", ") + "}" }

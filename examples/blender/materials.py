@@ -1,7 +1,8 @@
 """Materials, as Blender shader nodes. Some take their colour from the object.
 
 The helpers value, noise, ramp and math each add one node to the material ``made`` and return the node's output, so
-that calls nest like a formula.
+that calls nest like a formula. Keyword arguments such as Base_Color set the inputs of the Principled BSDF shader, with
+underscores for spaces. The numbers only tune the appearance.
 """
 
 from __future__ import annotations
@@ -58,7 +59,11 @@ def printed(name: str, **inputs: Any) -> Any:
 
 
 def rubber(name: str) -> Any:
-    """The belt: chevron ribs, dust, and puddles if it is wet. "wet" and "place" are set for each image."""
+    """The belt: chevron ribs, dust, and puddles if it is wet.
+
+    The studio sets two values for each image: "wet" scales the puddles, and "place" is a random position along the
+    belt, which shifts the ribs and changes the noise.
+    """
     made, surface = blank(name)
     nodes = made.node_tree.nodes
     link = made.node_tree.links.new
@@ -126,7 +131,7 @@ def ramp(made: Any, source: Any, low: float, high: float, to: tuple[float, float
 
 
 def math(made: Any, operation: str, *terms: Any) -> Any:
-    """An arithmetic operation. Each term is a constant or another node's output."""
+    """An arithmetic operation. Each term is a float (not an int) or another node's output."""
     node = made.node_tree.nodes.new("ShaderNodeMath")
     node.operation = operation
     for socket, term in zip(node.inputs, terms):
@@ -137,6 +142,7 @@ def math(made: Any, operation: str, *terms: Any) -> Any:
     return node.outputs[0]
 
 
+# The function that creates each material, given its name.
 MADE: dict[str, Callable[[str], Any]] = {
     "lacquer": lambda name: printed(name, Roughness=0.3, Metallic=0.55, Coat_Weight=0.4),
     "aluminium": lambda name: plain(name, Base_Color=(0.86, 0.87, 0.88, 1), Roughness=0.22, Metallic=1.0),

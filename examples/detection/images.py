@@ -20,7 +20,7 @@ Size = tuple[int, int]  # width, height
 Boxes = dict[str, NDArray[Any]]
 """An image's objects, as in torchvision: "boxes" (left, top, right, bottom), "labels" and, if predicted, "scores"."""
 
-AREA = 256 * 192
+AREA = 256 * 192  # the default number of pixels in a loaded image
 
 
 @dataclass(frozen=True)
@@ -55,6 +55,8 @@ def as_json(objects: Boxes, classes: list[str]) -> list[object]:
 
 def load(annotations: Mapping[Path, Annotation], notes: Notes, area: int = AREA) -> Labelled:
     """Loads the images in the given order, resized to their median aspect ratio and about `area` pixels."""
+    # The final size depends on all images, so each is first reduced to twice the side of a square of that area. Notes
+    # collects remarks for the user, and raises if too many files are unreadable.
     loaded = {}
     problems = []
     for path, annotation in annotations.items():
@@ -69,6 +71,7 @@ def load(annotations: Mapping[Path, Annotation], notes: Notes, area: int = AREA)
     # Both sides are multiples of 16 pixels, and at least 32.
     aspect = float(np.median([image.width / image.height for image, _ in loaded.values()]))
     width, height = (16 * max(2, round(math.sqrt(area * ratio) / 16)) for ratio in (aspect, 1 / aspect))
+    # A Box is (class name, left, top, right, bottom).
     classes = sorted({box[0] for _, boxes in loaded.values() for box in boxes})
 
     images = []
@@ -112,6 +115,7 @@ def _open(path: Path, annotation: Annotation, side: int, notes: Notes) -> tuple[
 
 
 def _rgb(image: Image.Image) -> Image.Image:
+    """The image in 8-bit RGB, with white behind any transparency."""
     if image.mode[0] in "IF":  # Pillow would clip 16-bit and floating-point values at 255
         values = np.nan_to_num(np.asarray(image, np.float32))
         scale = 255 / (np.ptp(values) or 1)
@@ -122,7 +126,10 @@ def _rgb(image: Image.Image) -> Image.Image:
 
 
 def _shares(annotation: Annotation, size: tuple[float, float], path: Path, notes: Notes) -> list[Box]:
-    """The annotation's boxes as shares of the image's size, clipped to the image."""
+    """The annotation's boxes as shares of the image's size, clipped to the image.
+
+    `size` is the image's size in the annotation's unit: (1, 1) if the coordinates are shares already.
+    """
     largest_coordinate = max((max(box[1:]) for box in annotation.boxes), default=0)
     if not annotation.relative and 0 < largest_coordinate <= 1.01:
         raise Unreadable(f"the boxes of {path.name} lie between 0 and 1: this format needs pixels")
@@ -131,7 +138,7 @@ def _shares(annotation: Annotation, size: tuple[float, float], path: Path, notes
 
     boxes: list[Box] = []
     for name, *corners in annotation.boxes:
-        whole = np.array(corners) / (size * 2)
+        whole = np.array(corners) / (size * 2)  # repeats the tuple: width, height, width, height
         clipped = whole.clip(0, 1)
         area, inside = (np.prod(box[2:] - box[:2]) for box in (whole, clipped))
         if area < 1e-9:

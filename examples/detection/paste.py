@@ -1,4 +1,8 @@
-"""Cut and paste: composes labelled images from the objects and backgrounds of a few real ones."""
+"""Cut and paste: composes labelled images from the objects and backgrounds of a few real ones.
+
+A box is (left, top, right, bottom). Sizes and corners are tuples, so `size * 2` repeats one to match a box's four
+coordinates; it does not double it.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,10 @@ VISIBLE = 0.4  # an object of the background keeps its label if this share of it
 
 
 def choose_library(boxes: Sequence[Boxes], seed: int, size: int = 4, most: int = 4) -> list[int]:
-    """Draws `size` images that have objects. Those that add most classes come first, up to `most` while any do."""
+    """Draws the indices of `size` images that have objects, preferring those that add most classes.
+
+    While some class is still missing, it continues up to `most` images.
+    """
     classes = [set(objects["labels"].tolist()) for objects in boxes]
     rows = [int(row) for row in np.random.default_rng(seed).permutation(len(boxes)) if classes[row]]
     missing = set().union(*classes)
@@ -112,7 +119,8 @@ def _background(
             boxes[:, [1, 3]] = tile.height - boxes[:, [3, 1]]
         tile = tile.transpose(turn)
 
-    # Repeat the tile from a random offset until it covers the frame.
+    # Repeat the tile from a random offset until it covers the frame. -frame % side is how far a whole number of tiles
+    # overhangs the frame, so the offset never needs another tile.
     left, top = (-int(rng.integers(-frame % side + 1)) for side, frame in zip(tile.size, size))
     corners = [(x, y) for x in range(left, size[0], tile.width) for y in range(top, size[1], tile.height)]
     image = Image.new("RGB", size)
@@ -135,7 +143,10 @@ def _turns(orientation: str, rng: np.random.Generator) -> list[Image.Transpose]:
 
 
 def _place(size: Size, frame: Size, boxes: Floats, overlap: float, rng: np.random.Generator) -> Size | None:
-    """A top left corner at which an object overlaps no other too much, or None. It may leave the frame a little."""
+    """A top left corner at which an object overlaps no other too much, or None.
+
+    Two boxes may share at most `overlap` of the smaller one's area. A fifth of each side may lie outside the frame.
+    """
     # Try twelve random corners, and take the first that is free.
     margin = np.array(size) // 5
     corners = rng.integers(-margin, np.subtract(frame, size) + margin + 1, (12, 2))
@@ -166,7 +177,8 @@ def _erase(pixels: Pixels, objects: Boxes) -> Image.Image:
     for left, top, right, bottom in objects["boxes"].astype(int):
         known[max(top - 1, 0) : bottom + 2, max(left - 1, 0) : right + 2] = 0
 
-    # A filled pixel is a weighted mean of the known pixels. The weights fall exponentially with the distance.
+    # A filled pixel is a weighted mean of the known pixels. The weights fall exponentially with the distance, by a
+    # factor of e every 8 pixels. They are separable, so `down` and `across` each apply them along one axis.
     down, across = (np.exp(-np.abs(np.arange(n)[:, None] - np.arange(n)) / 8) for n in known.shape)
     weights = known + 1e-12  # boxes may cover the whole image
     filled = np.stack(

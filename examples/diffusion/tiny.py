@@ -25,8 +25,8 @@ from PIL import Image, ImageDraw
 
 from prompts import prompt
 
-SIZE = 32
-WIDTH = 32
+SIZE = 32  # the side of an image, in pixels
+WIDTH = 32  # the number of features in the text encoder, and of channels in the denoiser
 BATCH = 32
 COLOURS = {"red": (220, 50, 40), "green": (40, 180, 70), "blue": (50, 90, 230)}
 CORNERS = {"circle": 24, "square": 4, "triangle": 3}
@@ -38,7 +38,7 @@ def draw(rng: random.Random) -> tuple[Image.Image, str]:
     colour = rng.choice(list(COLOURS))
     light = rng.choice(["day", "night"])
     darkest, brightest = {"day": (150, 255), "night": (0, 80)}[light]
-    sky = 3 * (rng.randint(darkest, brightest),)
+    sky = 3 * (rng.randint(darkest, brightest),)  # a grey: the same value for red, green and blue
     ground = 3 * (rng.randint(darkest, brightest),)
 
     side = 4 * SIZE  # the image is reduced at the end, which smooths its edges
@@ -114,6 +114,7 @@ def train(pipeline: Any, records: list[tuple[Image.Image, str]], steps: int) -> 
     vae = pipeline.vae
     scheduler = pipeline.scheduler
     mse = torch.nn.functional.mse_loss
+    # The autoencoder takes channels first, with values from -1 to 1.
     images = torch.tensor(np.stack([np.asarray(image) for image, _ in records])).permute(0, 3, 1, 2) / 127.5 - 1
 
     def reconstruction() -> Any:
@@ -135,7 +136,7 @@ def train(pipeline: Any, records: list[tuple[Image.Image, str]], steps: int) -> 
         tokens = pipeline.tokenizer(captions, padding="max_length", return_tensors="pt").input_ids
 
         noise = torch.randn_like(latents[rows])
-        times = torch.randint(1000, (BATCH,))
+        times = torch.randint(1000, (BATCH,))  # the scheduler's default number of noise levels
         noisy = scheduler.add_noise(latents[rows], noise, times)
         text = pipeline.text_encoder(tokens)[0]
         return mse(pipeline.unet(noisy, times, text).sample, scheduler.get_velocity(latents[rows], noise, times))

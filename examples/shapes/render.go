@@ -17,6 +17,10 @@ import (
 // Two coordinate systems are used: (u, v) spans the image from -1 to 1, and (x, y) is centred on the part, rotated with
 // it, and measured in its radius. world.go has the named constants; the other numbers only tune the appearance.
 
+// A world plants slices in which a classifier fails, for the loop to find. In most of them the part has the outline of
+// a wrong class, the decoy, and only a faint cue shows the true class. kappa is the cue's strength relative to the
+// decoy. In the slice saturated, nothing shows the class.
+
 // Renderer draws the images of one space in one world. It is immutable and safe for concurrent use.
 type Renderer struct {
 	world World
@@ -68,6 +72,7 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, class int, err error) {
 	var levels [factors]int
 	for f, position := range r.position {
+		// f is one of the renderer's factors, such as shape or side. Only side may stay without a level.
 		levels[f] = -1
 		if position < 0 {
 			continue
@@ -122,14 +127,14 @@ func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 	s.cx = jitter(centreJitter)
 	s.cy = jitter(centreJitter)
 	s.phase = random.Float64()
-	turn := random.Float64()
+	occluderVariate := random.Float64()
 	s.bloomX = jitter(1)
 	s.bloomY = jitter(1)
 	s.texture = random.Uint64()
 	if levels[side] >= 0 {
-		s.occluder = float64(levels[side])*math.Pi/2 + sideJitter*(2*turn-1)
+		s.occluder = float64(levels[side])*math.Pi/2 + sideJitter*(2*occluderVariate-1)
 	} else {
-		s.occluder = 2 * math.Pi * turn
+		s.occluder = 2 * math.Pi * occluderVariate
 	}
 
 	var intensities [Pixels]float64
@@ -317,7 +322,8 @@ func pixelCentre(i int) (u, v float64) {
 	return (float64(i%Side)+.5)*2/Side - 1, (float64(i/Side)+.5)*2/Side - 1
 }
 
-// hash maps (key, which, i) to a pseudo-random number in [0,1), with the finaliser of SplitMix64.
+// hash maps (key, which, i) to a pseudo-random number in [0,1), with the finaliser of SplitMix64. which separates the
+// textures of one image: 1 is metal, 2 foliage and 3 the occluder. i selects a pixel, a row or a patch.
 func hash(key uint64, which, i int) float64 {
 	z := key + uint64(which)<<32 + uint64(i)
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

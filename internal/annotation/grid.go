@@ -34,6 +34,7 @@ type gridCell struct {
 	x, y int32
 }
 
+// newObjectGrid returns a grid without objects, in which each cell is represented by its top-left pixel.
 func newObjectGrid(pixels image.Point) *objectGrid {
 	step := (max(pixels.X, pixels.Y)-1)/maxGridSide + 1
 	size := image.Pt((pixels.X-1)/step+1, (pixels.Y-1)/step+1)
@@ -64,6 +65,7 @@ func gridOfMask(mask image.Image) *objectGrid {
 	return g
 }
 
+// isForeground reports whether a mask's pixel is non-zero. In a paletted mask the index counts, whatever its colour.
 func isForeground(mask image.Image, x, y int) bool {
 	switch mask := mask.(type) {
 	case *image.Gray:
@@ -149,7 +151,9 @@ func (g *objectGrid) regions() [][]int {
 	return regions
 }
 
-// contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background.
+// contrast returns [Summary.Contrast] and [Summary.Background], which are NaN if the objects leave no background. Both
+// are means over the regions: of the colour difference from the surround, relative to the surround's brightness, and of
+// that brightness.
 func (g *objectGrid) contrast(regions [][]int, img image.Image) (contrast, meanBrightness float64) {
 	// The grid may come from a mask of another size than the image, so positions are scaled.
 	size := img.Bounds().Size()

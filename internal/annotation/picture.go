@@ -27,7 +27,7 @@ type Picture struct {
 // image.
 func Read(members []loop.Member) (*Picture, error) {
 	p, files, err := readWithoutMask(members)
-	if p == nil {
+	if p == nil { // an error, or no image
 		return nil, err
 	}
 
@@ -108,7 +108,7 @@ func (p *Picture) open(m loop.Member) error {
 }
 
 // addKeypoints attaches keypoints to the objects. The N-th entries of the boxes and keypoints files describe the same
-// object.
+// object. boxesName is the name of the boxes file; if it is "", there is none, and the keypoints define the objects.
 func (p *Picture) addKeypoints(m loop.Member, boxesName string) error {
 	list, err := readKeypoints(m.Ext, m.Bytes)
 	if err != nil {

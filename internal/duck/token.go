@@ -20,8 +20,8 @@ func IsBareName(name string) bool {
 	return plainWord.MatchString(name) && !sqlKeyword.MatchString(name)
 }
 
-// Token returns the length of the first token of s: white space or a comment (both blank), a quoted string, a word, or
-// one other character.
+// Token returns the length of the first token of the SQL text s, which must not be empty: white space or a comment
+// (both blank), a quoted string, a word, or one other character. A string with a doubled quote counts as two tokens.
 func Token(s string) (n int, blank bool) {
 	// endOf returns the position after the next occurrence of end. An unterminated token runs to the end of s.
 	endOf := func(start int, end string) int {

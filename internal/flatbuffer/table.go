@@ -5,7 +5,7 @@ import "encoding/binary"
 // Table is a table within the buffer Bytes.
 type Table struct {
 	Bytes []byte
-	at    int
+	at    int // the table's position in Bytes
 }
 
 // Root returns the root table of a buffer.
@@ -13,7 +13,8 @@ func Root(b []byte) Table { return Table{Bytes: b}.follow(0) }
 
 func (t Table) uint32(at int) int { return int(binary.LittleEndian.Uint32(t.Bytes[at:])) }
 
-// follow returns the table or vector to which the offset at position at points.
+// follow returns the table or vector to which the offset at position at points. An offset has 4 bytes and counts from
+// its own position. A vector is a 4-byte length, followed by the elements; a string is a vector of bytes.
 func (t Table) follow(at int) Table { return Table{t.Bytes, at + t.uint32(at)} }
 
 // Field returns the position of a field in Bytes, and whether the field is present. An entry that the vtable's size

@@ -54,7 +54,8 @@ func FullRange(images iter.Seq[image.Image]) iter.Seq[image.Image] {
 	}
 }
 
-// values16Bit yields the two bytes of every colour value of a 16-bit image, and nothing for other images.
+// values16Bit yields, for every colour value of a 16-bit image, the image's own bytes from that value on, so that the
+// caller can overwrite it. It skips alpha, and yields nothing for other images.
 func values16Bit(img image.Image) iter.Seq[[]byte] {
 	var pix []byte
 	channels := 4
@@ -87,7 +88,7 @@ func ValueRange(img image.Image) (low, high int, is16Bit bool) {
 		high = max(high, v)
 		is16Bit = true
 	}
-	return min(low, high), high, is16Bit
+	return min(low, high), high, is16Bit // without values, both are 0
 }
 
 // Stretch rescales a 16-bit image in place, so that low is black and high is white. Other images are unchanged.

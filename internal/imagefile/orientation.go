@@ -19,6 +19,7 @@ func exifRange(file []byte) (from, to int) {
 		for at := 2; at+4 <= len(file) && file[at] == 0xff && file[at+1] != 0xda; {
 			end := at + 2 + int(binary.BigEndian.Uint16(file[at+2:]))
 			isAPP1 := file[at+1] == 0xe1 && end <= len(file)
+			// The segment's 4-byte header is followed by a 6-byte identifier, and then by the EXIF data.
 			if isAPP1 && end >= at+10 && string(file[at+4:at+10]) == "Exif\x00\x00" {
 				return at + 10, end
 			}
@@ -38,6 +39,7 @@ func exifRange(file []byte) (from, to int) {
 		for at := 12; at+8 <= len(file); {
 			end := at + 8 + int(binary.LittleEndian.Uint32(file[at+4:]))
 			if string(file[at:at+4]) == "EXIF" && end <= len(file) {
+				// The data may start with the identifier that JPEG uses.
 				return end - len(bytes.TrimPrefix(file[at+8:end], []byte("Exif\x00\x00"))), end
 			}
 			at = end + end%2
@@ -89,7 +91,8 @@ func Upright(in image.Image, file []byte) image.Image {
 	pixels := in.(image.RGBA64Image)
 	width := bounds.Dx()
 	height := bounds.Dy()
-	if orientation >= 5 {
+	transposed := orientation >= 5
+	if transposed {
 		width, height = height, width
 	}
 
@@ -108,7 +111,7 @@ func Upright(in image.Image, file []byte) image.Image {
 		for x := range bounds.Dx() {
 			// Each orientation is a combination of transposing, mirroring left to right, and mirroring top to bottom.
 			to := image.Pt(x, y)
-			if orientation >= 5 {
+			if transposed {
 				to = image.Pt(y, x)
 			}
 			if orientation == 2 || orientation == 3 || orientation == 6 || orientation == 7 {

@@ -29,8 +29,8 @@ func (p *Image) Checkerboard() float64 {
 
 	spectra := p.spectra(width, height)
 
-	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. The mean square of a Hann
-	// window is 3/8.
+	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. Rounding to multiples of
+	// step has the variance step²/12 per pixel. The mean square of a Hann window is 3/8, or 9/64 over both axes.
 	rounding := p.step * p.step / 12 * float64(width*height) * 9 / 64
 
 	// In a small image the neighbours must stay clear of the low frequencies, which hold most of the power.
@@ -76,6 +76,7 @@ func (m *mean) value() float64 { return m.sum / max(1, m.count) }
 // to radius. The others follow by symmetry, because the luma is real.
 type spectrum [radius + 1][2*radius + 1]complex128
 
+// power returns the squared magnitude of the bin at the offsets kx and ky.
 func (s *spectrum) power(kx, ky int) float64 {
 	if kx < 0 {
 		kx = -kx
@@ -88,6 +89,7 @@ func (s *spectrum) power(kx, ky int) float64 {
 // basis holds the cosines and sines of the bins 0 to radius at one position, times the window.
 type basis struct{ cos, sin [radius + 1]float64 }
 
+// basisAt returns the basis at a position along an axis of size pixels.
 func basisAt(position, size int) (b basis) {
 	sin, cos := math.Sincos(2 * math.Pi * float64(position) / float64(size))
 
@@ -125,9 +127,11 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 
 		for y := 1; y < height; y++ {
 			vertical := basisAt(y, height)
-			for first := range 2 {
+			for first := range 2 { // the chunk's pixels at even offsets, then those at odd ones
 				sums := &byParity[(from+first)%2][y%2]
 				horizontal := transformRow(p.luma[y*p.width:][:width], bases, from, first)
+
+				// Add the row's term to each vertical bin. The bins ky and -ky have conjugate coefficients.
 				for kx, c := range horizontal {
 					for ky := range vertical.cos {
 						sums[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
@@ -157,7 +161,8 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 
 // transformRow transforms every other pixel of row, from position from+first, together with its mirror image: the
 // window and the cosines are symmetric, and the sines antisymmetric. bases starts at position from. The loop is
-// unrolled to keep the sums in registers.
+// unrolled for a radius of 6, to keep the sums in registers. The mirror image of position x is len(row)-x, which has
+// the same parity because the width is even.
 func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]complex128 {
 	// cK and sK are the cosine and the sine sum of bin K.
 	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64

@@ -28,13 +28,15 @@ const (
 	rgba      = 6
 )
 
+// channels is the number of stored values per pixel, by colour type.
 var channels = [...]int{grey: 1, rgb: 3, indexed: 1, greyAlpha: 2, rgba: 4}
 
 // File is a PNG file whose chunks are complete.
 type File struct {
 	image.Config
 
-	content       []byte
+	content []byte
+	// depth is the number of bits per channel, and colour the colour type.
 	depth, colour int
 	interlaced    bool
 	// transparent is true if the file has a tRNS chunk.
@@ -61,7 +63,7 @@ func Parse(content []byte, maxPixels int64) (*File, error) {
 	ended := false
 	for c := range f.chunks() {
 		switch data := c.data(); {
-		case c.is("IHDR") && f.depth == 0: // DecodeConfig has validated it
+		case c.is("IHDR") && f.depth == 0: // the first header, which DecodeConfig has validated
 			f.depth = int(data[8])
 			f.colour = int(data[9])
 			f.interlaced = data[12] != 0
@@ -98,8 +100,8 @@ func (f *File) Memory() int64 {
 	}
 
 	pixels := pixelBytes * int64(f.Width) * int64(f.Height)
-	rows := 2 * (f.rowBytes() + 8)
-	if f.interlaced { // image/png decodes each pass into an image and rows of its own
+	rows := 2 * (f.rowBytes() + 8) // PNG's filters need the current row and the previous one
+	if f.interlaced {              // image/png decodes each pass into an image and rows of its own
 		pixels = 2 * pixels
 		rows = 4 * rows
 	}

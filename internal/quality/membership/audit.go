@@ -10,6 +10,9 @@ import (
 	"hone/internal/lists"
 )
 
+// A record is a real example. The members are the records that the generator was trained on, and the holdout are
+// records of the same kind that it has not seen. An attack tries to tell the two apart from the generated samples.
+//
 // An attack gives each record a score, and flags the records whose score is below a threshold. The records that it
 // should flag are its positives, and the others its negatives. The threshold is set so that 1 % of the negatives are
 // flagged; the share of the positives that is then flagged is the attack's true-positive rate. A rate near 1 % means
@@ -118,7 +121,7 @@ func truePositives(positives, negatives []float64, lowerTail float64) (rate, low
 	rank := binomialQuantile(numNegatives, lowerTail/2)
 	missed := numPositives - below(negatives[max(0, rank-1)])
 	lower = 1 - upperLimit(missed, numPositives, lowerTail/2)
-	if rank == 0 {
+	if rank == 0 { // rank is 1-based, so there are too few negatives for such a threshold
 		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random,
 		// just often enough to stay within the false-positive rate.
 		lower *= min(1, FalsePositives/upperLimit(0, numNegatives, lowerTail/2))

@@ -45,13 +45,13 @@ func Compare(samples, real []*Views) []Comparison {
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(real), func(i, j int) { real[i], real[j] = real[j], real[i] })
 
 	return lists.Tabulate(numViews, func(view int) Comparison {
-		d := measure(view, samples, real, false)
+		d := measure(view, samples, real, false) // without the discount
 		c := Comparison{View: viewNames[view], Gap: d.gap()}
 
 		// A statistic that no sample comes near counts towards the gap, but must not decide the ranking: the darkest
 		// percentile of bright images with a black border would favour dark samples.
 		if view == viewTone {
-			d = measure(view, samples, real, true)
+			d = measure(view, samples, real, true) // with the discount
 		}
 
 		for i := range samples {
@@ -77,7 +77,8 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 	sampleVectors := lists.Map(samples, func(v *Views) []float32 { return v[view] })
 	realVectors := lists.Map(real, func(v *Views) []float32 { return v[view] })
 
-	// Statistics count in units of their spread among the real images.
+	// The views from viewTone on are lists of statistics, which count in units of their spread among the real images.
+	// The earlier ones are maps of the image, and stay unscaled. A Real serves here only to scale and compare vectors.
 	dimensions := len(realVectors[0])
 	metric := &Real{means: make([]float32, dimensions), scale: slices.Repeat([]float32{1}, dimensions)}
 	if view >= viewTone {
@@ -96,6 +97,8 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 	probes := lists.Head(realVectors, maxProbes)
 	sampleNeighbours := neighbourCount(len(sampleVectors) - 1)
 	realNeighbours := neighbourCount(len(realVectors) - 1)
+
+	// The last argument of nearest keeps a vector from being its own neighbour, where a set is searched for its members.
 	return &distances{
 		amongSamples: metric.nearest(sampleVectors, sampleVectors, sampleNeighbours, true),
 		toReal:       metric.nearest(sampleVectors, realVectors, realNeighbours, false),
@@ -104,7 +107,7 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 	}
 }
 
-// gap is a Mann-Whitney test of the real images' scores against the samples'.
+// gap returns [Comparison.Gap], from a Mann-Whitney test of the real images' scores against the samples'.
 func (d *distances) gap() float64 {
 	// lead is the number of pairs in which the real image scores higher, minus that in which the sample does.
 	lead := 0.0

@@ -91,6 +91,7 @@ func (r *Record) variants() []*Record {
 	return all
 }
 
+// key is a hash of the pixels, by which equal records are recognised.
 func (r *Record) key() [sha256.Size]byte {
 	b := make([]byte, 0, 2*len(r.pixels))
 	for _, v := range r.pixels {
@@ -185,8 +186,10 @@ func (s *Records) Search(query *Record) []Match {
 func (s *Records) Spacing(r *Record) float64 {
 	matches := slices.DeleteFunc(s.Search(r), func(m Match) bool { return s.all[m.Position] == r })
 	if len(matches) == 0 {
-		return 1
+		return 1 // there is no other record, so use a record's length as the scale
 	}
+
+	// K is 5. The floor of one quantum keeps a division by the spacing finite.
 	return max(matches[0].Distance, matches[min(K, len(matches))-1].Distance*2/3, 1.0/quantum)
 }
 

@@ -133,6 +133,7 @@ def problem(status: int, content_type: str, body: bytes, headers: Mapping[str, s
             status, printable(body.decode("utf-8", "replace")).strip(), by_name.get("location", "")
         )
 
+    # These statuses are temporary, so the request may be retried: too many requests, or a server that is down.
     if status not in (429, 502, 503, 504):
         return HoneError(detail, status=status, mistakes=mistakes, rows=rows)
 

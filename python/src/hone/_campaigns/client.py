@@ -45,6 +45,12 @@ class Round:
     eval_dataset: str = ""
     """This round's own evaluation version; empty for a campaign that makes none."""
 
+    # A round also has private state outside its fields, which is read through vars() because it may be unset:
+    #   _client  the client that returned the round
+    #   _server  that client's address, which replaces it in a pickle or a copy
+    #   _opened  whether run() has been called
+    #   _asked   how many calls of ask() have finished
+
     @property
     def model(self) -> str:
         """The model version that :meth:`run` posts: ``CAMPAIGN@NUMBER``."""
@@ -339,7 +345,7 @@ class Client(Transport):
         number = start
         while (round := self._await_round(name, number, None)) is not None:
             yield round
-            if campaign is None and here().of == 1:
+            if campaign is None and here().of == 1:  # under `hone run`, in a job of a single process
                 self._require_seal(round)
             number += 1
 
@@ -348,6 +354,7 @@ class Client(Transport):
         deadline = time.monotonic() + SEAL_GRACE
         while True:
             models = self.get("/v1/models")["models"] or []
+            # Each round adds one version to the campaign's model line, so round N needs N sealed ones.
             sealed = sum(m["sealed"] and m["model_line"] == round.campaign for m in models)
             state = self.campaign(round.campaign)
 
@@ -382,13 +389,13 @@ class Client(Transport):
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
                     return round
             except HoneError as error:
-                if error.status != 404:
+                if error.status != 404:  # a 404 may only mean that the round has not begun
                     raise
 
             if ended:
                 return None
 
-            # A 404 here propagates to the caller.
+            # A 404 here means that there is no such campaign, and propagates to the caller.
             state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
 
             ended = _ends_before(state, number)
@@ -405,7 +412,7 @@ class Client(Transport):
                     f"it is {state['state']} in round {state['round']}{waiting}"
                 )
 
-            wait = LONG_POLL / 2
+            wait = LONG_POLL / 2  # well within the longest wait that the server allows
             if deadline is not None:
                 wait = min(wait, max(0.0, deadline - time.monotonic()))
 
@@ -424,6 +431,7 @@ def _ends_before(campaign: dict[str, Any], number: int) -> bool:
         return is_earlier and campaign["state"] in ("done", "done_short")
 
     # A campaign that was closed in this round still publishes it, once no sample is pending or in flight.
+    # The campaign's own counts and those of its evaluation samples, if it has any, are both checked.
     parts = (campaign, campaign.get("evaluation") or campaign)
     return is_earlier or not any(part["pending"] + part["in_flight"] for part in parts)
 

@@ -42,8 +42,8 @@ def collate(samples: Sequence[Sample]) -> dict[str, Any]:
 
 def introduce(kind: type) -> None:
     """Registers :func:`collate` as PyTorch's default collation for ``kind``, if PyTorch is imported."""
-    torch = sys.modules.get("torch.utils.data._utils.collate")
-    registry = getattr(torch, "default_collate_fn_map", {})
+    torch_collate = sys.modules.get("torch.utils.data._utils.collate")
+    registry = getattr(torch_collate, "default_collate_fn_map", {})
     registry.setdefault(kind, _collate_fn)
 
 

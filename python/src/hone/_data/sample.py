@@ -10,9 +10,9 @@ from .manifest import Row
 
 
 class Shown(Protocol):
-    """The source of the scenarios of a version's samples."""
+    """Looks up what the samples of a dataset version show: their scenarios, levels and labels."""
 
-    imported: bool
+    imported: bool  # whether the samples were imported, and not generated
 
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
         """The description of one sample, given its manifest row and, if it is known, the row's number."""

@@ -39,7 +39,10 @@ def contents(name: str, value: object) -> bytes:
 
 
 class Pixels:
-    """A private copy of an array, which no other code modifies."""
+    """A private copy of an array, which no other code modifies.
+
+    ``planes_first`` is set if it came from a tensor, whose channels are expected before its height and width.
+    """
 
     def __init__(self, array: Any, *, planes_first: bool) -> None:
         self.array = array
@@ -52,6 +55,7 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
     The value may change meanwhile, since a generator may reuse one array for all its images. It is therefore copied
     here, and the slow encoding is left to the returned function.
     """
+    # partial(bytes, content) is a function that returns content that is encoded already.
     if isinstance(value, (bytes, bytearray, memoryview)):
         return functools.partial(bytes, bytes(value))
     if isinstance(value, io.BytesIO):
@@ -132,6 +136,7 @@ def _copy_pixels(name: str, value: Any) -> Pixels | None:
         _warn_of_rounding(name)
         value = value.detach().float().mul(255).add(0.5).byte()
 
+    # The transfer from a device has made a copy already. A tensor on the CPU shares its memory with the array.
     array = _to_array(value)
     return Pixels(array if on_device else array.copy("K"), planes_first=True)
 
@@ -147,7 +152,7 @@ def _to_array(value: Any) -> Any:
         if str(value.dtype).endswith("bfloat16"):  # numpy lacks this type
             value = value.float()
         value = value.numpy()
-    elif hasattr(value, "__array__") and not hasattr(value, "save") and "numpy" in sys.modules:
+    elif hasattr(value, "__array__") and not hasattr(value, "save") and "numpy" in sys.modules:  # save: a PIL image
         from .._scores.arrays import array
 
         value = array(value)  # includes JAX arrays; masked values become NaN
@@ -275,7 +280,7 @@ def _check_depth(name: str, over_8_bits: bool) -> None:
         raise TypeError(f"{name} has more than 8 bits per channel, too many for its format: use a png or a tiff")
 
 
-@functools.cache
+@functools.cache  # warns once for each name
 def _warn_of_rounding(name: str) -> None:
     log.warning(
         "%s has floating-point pixels, which are rounded to 8 bits. Give uint8 if that is meant, uint16 for a 16-bit "

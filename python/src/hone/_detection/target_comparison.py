@@ -75,7 +75,8 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     from .._scores.arrays import label_array
     from .._scores.columns import aligned, are_default, column_names, without_empty_columns
 
-    # Find the order and the names of the columns.
+    # ``order`` has the data frames' own column names, by which the two sides are aligned; it is empty for arrays.
+    # ``given`` has the names to show. If they are the same names, the columns follow their order.
     order = column_names(targets) or column_names(real_targets)
     if names is None:
         names = [] if are_default(order) else order
@@ -86,10 +87,12 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
 
     targets = aligned("targets", targets, order)
     real_targets = aligned("real_targets", real_targets, order)
+    # Wide sparse matrices lose the columns that are 0 on both sides. For other input, ``kept`` is None.
     targets, real_targets, kept = without_empty_columns(targets, real_targets)
     if kept is not None:
         given = [given[number] if given else f"column {number}" for number in kept]
 
+    # Two vectors without fractions are class labels. Anything else is compared as numeric columns.
     sides = [label_array(targets), label_array(real_targets)]
     if all(side.ndim == 1 for side in sides):
         labels = [list(map(plain, side.tolist())) for side in sides]
@@ -172,7 +175,7 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[ComparedRow]:
 
     _check_labelled(int((~np.isnan(side)).sum()) for side in sides)
     for side in sides:
-        drop_filled_sizes(side, names)
+        drop_filled_sizes(side, names)  # box sizes of a class that an image lacks are placeholders, and become NaN
 
     def quantiles(values: Any) -> tuple[float, ...]:
         return tuple(np.quantile(values, (0, 0.5, 1)).tolist()) if len(values) else (math.nan,) * 3
@@ -228,7 +231,9 @@ def _standardised(difference: float, variance: float, other: float) -> float:
 def _p_value_outside(outside: int, real: int, made: int) -> float:
     """The chance that this many real values or more are outside the generated range, if the distributions are equal.
 
-    All orders of the values are then equally likely, so the count has a beta-binomial distribution.
+    All orders of the values are then equally likely, so the count has a beta-binomial distribution. ``real`` and
+    ``made`` are the numbers of real and generated values. For k real values outside, there are k + 1 ways to divide
+    them between the two ends, times the orders of the other real values among the made - 2 inner generated ones.
     """
 
     def log_choose(n: int, k: int) -> float:

@@ -114,6 +114,7 @@ def connect(url: SplitResult, trust: Trust, timeout: float) -> http.client.HTTPC
             _verified[url.netloc, trust] = context
             return connection
 
+    # Without pins, any failed attempt has set a reason, so this one is for a client that has pins.
     reason = reason or (
         f"its certificate is not from the CA that the token pins ({trust.pins[0][:6].hex()}): "
         "the token is for another cluster, the cluster has a new CA, or a proxy terminates TLS"
@@ -158,6 +159,7 @@ def _offered_cas(url: SplitResult, timeout: float) -> list[bytes]:
         response = connection.getresponse()
         text = response.read(1 << 16)
 
+    # Only a temporary failure, such as a 503, is raised. Any other response is searched for certificates.
     failure = problem(response.status, "", b"", {})
     if isinstance(failure, Unavailable):
         raise failure
@@ -174,6 +176,7 @@ def _pin(certificate: bytes) -> bytes:
     The parser is strict, so that OpenSSL cannot find another key or a second certificate in the same bytes.
     """
     try:
+        # Enter the certificate and its signed part, and skip the fields before the key. 0x30 is the tag of a SEQUENCE.
         start, end = _element(certificate, 0, 0x30)
         offset, _ = _element(certificate, start, 0x30)
         for tag in (0xA0, 0x02, 0x30, 0x30, 0x30, 0x30):  # version, serial number, algorithm, issuer, validity, subject

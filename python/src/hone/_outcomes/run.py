@@ -117,6 +117,10 @@ class Run(Posting):
         super().__init__(
             client or Transport(server), space, model, run or "", process(rank, ranks), observer=observed_by
         )
+
+        # Posting, the base class, has the posting thread's side: ``_queue`` holds the batches that await posting, and
+        # ``_changed`` is the reentrant lock and condition that guards it and the counters. A logged row goes into an
+        # open batch, which joins the queue when it is full or flushed.
         self.dropped = 0
         """How many rows were not posted because the queue was full."""
         self.refused = 0
@@ -134,7 +138,7 @@ class Run(Posting):
         self._task = task or ""
         self._eval_set = eval_set or ""
         self._trained_on = None if trained_on is None else named(trained_on)
-        self._scored_data: list[str] = []
+        self._scored_data: list[str] = []  # the dataset versions whose samples were scored
 
         # Buffering.
         self._batch_size = batch
@@ -150,10 +154,10 @@ class Run(Posting):
         self._warned_of_drop = False
         self._warned_of_fork = False
 
-        # The other processes of the evaluation.
-        self._pid = os.getpid()
+        # The other processes of the evaluation. Siblings are processes without ranks that share a parent.
+        self._pid = os.getpid()  # differs from os.getpid() in a forked child, which has no posting thread
         self._explicit_ranks = (rank, ranks)
-        self._in_group = False
+        self._in_group = False  # whether torch.distributed has been consulted for the rank
         has_no_rank = rank is None and ranks is None and self._ranks.of == 1
         self._siblings = Siblings.join(self._client.server, model) if has_no_rank else None
         self._detect_process_group()
@@ -179,7 +183,7 @@ class Run(Posting):
             self._reject_rows(len(rows), problem)  # type: ignore[arg-type]
             return
 
-        is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")
+        is_single = isinstance(rows, Mapping) or hasattr(rows, "to_dict")  # such as a pandas Series
         for row in (rows,) if is_single else rows:
             if os.getpid() == self._pid:
                 self._add_row(row, key)
@@ -256,7 +260,7 @@ class Run(Posting):
         except Exception as error:  # includes errors from the scores' own conversions
             detail = error.detail if isinstance(error, HoneError) else f"{type(error).__name__}: {error}"
             with self._changed:
-                self.scores += 1
+                self.scores += 1  # the failed call counts as one rejected score
                 self._record_rejection(1, HoneError(f"log_scores: {detail}"), scores=True)
             return
 
@@ -276,7 +280,11 @@ class Run(Posting):
                 self._changed.notify_all()
 
     def _spool_scores(self, samples: Scored, scores: Any) -> tuple[list[Batch], Sequence[int], bool]:
-        """Batches of the finite scores, the positions of the others, and whether all scores are equal."""
+        """Batches of the finite scores, the positions of the others, and whether all scores are equal.
+
+        The encoded lines go into the spool, a buffer that moves to a temporary file when it expects many. A batch holds
+        only the scores' positions in this call (``places``), and functions that read the lines back (``spooled``).
+        """
         batches: list[Batch] = []
         missing = array("Q")
         distinct = set[object]()
@@ -291,7 +299,7 @@ class Run(Posting):
             positions = [index for index, value in enumerate(values, count) if value is not None]
             if positions:
                 if not batches or len(batches[-1].places) + len(positions) > SCORES:
-                    batches.append(Batch(array("Q"), [], "", "", scores=True))
+                    batches.append(Batch(places=array("Q"), rows=[], task="", eval_set="", scores=True))
 
                 text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
                 spool.expect(self.scores + count)
@@ -317,6 +325,7 @@ class Run(Posting):
             while self._open_batches:
                 self._enqueue_batch(next(iter(self._open_batches)), bounded=False)
 
+            # With ``extend``, each response of the server restarts the timeout.
             delivered = self._wait(lambda: not self._queue, timeout, extend=not self._failed)
             if not delivered:
                 raise Unavailable(
@@ -405,6 +414,7 @@ class Run(Posting):
             return
         self._recorded = True
 
+        # ``lessons`` tracks the datasets that this process reads. Asking it attributes later reads to the next model.
         data = lessons.of(self.model, self._eval_set, self._scored_data, self._trained_on)
         if not data:
             return
@@ -415,6 +425,7 @@ class Run(Posting):
             log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
 
     def _post_seal(self, body: dict[str, Any], started: float | None, patience: float) -> dict[str, Any]:
+        """Posts a row count. ``started`` is the process's start, by which the server tells ranks of other jobs."""
         line, _, version = self.model.partition("@")
         path = f"/v1/models/{quote(line, safe='')}/{quote(version, safe='')}/seal"
         times = {"started_ms": int(started * 1000), "finished_ms": int(time.time() * 1000)} if started else {}
@@ -496,6 +507,7 @@ class Run(Posting):
         return self._task if task is None else task, self._eval_set if eval_set is None else eval_set
 
     def _add_row(self, row: object, key: tuple[str, str]) -> None:
+        """Appends a row to the open batch of its key. If too many batches are open, the oldest is queued first."""
         try:
             line = encode(row)
         except Exception as error:  # includes errors from a value's own conversion

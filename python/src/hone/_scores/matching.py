@@ -15,12 +15,16 @@ OUTLIER_PENALTY = 0.15  # discounts the distance to other samples, so that one t
 
 
 class Kernel:
-    """A Gaussian kernel to some samples followed by some real examples, in columns standardised by the samples."""
+    """A Gaussian kernel between any rows and a fixed set of points: some samples, followed by some real examples.
+
+    Each feature is first standardised by its mean and spread among the samples.
+    """
 
     def __init__(self, made: Floats, real: Floats, *, same_unit: bool = True) -> None:
         """``made`` has a row per synthetic sample, and ``real`` one per real example.
 
-        Without ``same_unit``, a column with large numbers does not damp the others.
+        ``same_unit`` says that all columns have one unit, as in an embedding, so that they can share a floor on their
+        spread. Without it, a column's floor is at most its own spread, so one with large numbers does not damp others.
         """
         self._rows = np.concatenate([made, real])
         self._centre = made.mean(axis=0)
@@ -74,7 +78,8 @@ def witness(
     """For each of the rows, its mean kernel to the real examples minus its mean kernel to the other samples.
 
     This is the witness function of the maximum mean discrepancy: high where real examples are denser than samples.
-    ``fitted`` are the positions in ``rows`` of the subsample that stands for all samples.
+    ``read`` returns the features of the samples with the given row numbers. ``fitted`` are the positions in ``rows`` of
+    the subsample that stands for all samples.
 
     Far from the real examples, the first term vanishes, and the second would favour every edge of the samples, also the
     farthest one. The value is then the logarithm of the first term.
@@ -87,7 +92,7 @@ def witness(
     # The kernel's first ``count`` columns are the samples, and the others the real examples. The two sets are disjoint
     # if the samples are much less similar to the real examples than to each other. Subtracting 1 removes a sample's
     # similarity to itself, here and below.
-    probe = kernel(synthetic[:: 1 + count // 500])
+    probe = kernel(synthetic[:: 1 + count // 500])  # at most 500 samples
     sum_to_others = probe[:, :count].sum(axis=1).mean() - 1
     disjoint = probe[:, count:].mean() < OVERLAP * sum_to_others / max(count - 1, 1)
 
@@ -145,7 +150,8 @@ def _whitened_directions(synthetic: Floats, real: Floats) -> Callable[[Floats], 
     both = np.concatenate([synthetic, real])
     _, deviations, axes = np.linalg.svd(both - both.mean(axis=0), full_matrices=False)
     variances = np.square(deviations / max(deviations[0], 1e-30))
-    # The share of each principal component that is removed grows with its variance, relative to the mean variance.
+    # Each principal component is divided by sqrt(1 + its variance / the mean variance per column), a partial whitening.
+    # ``removed`` is the share of the component that this takes away.
     removed = 1 - 1 / np.sqrt(1 + variances * both.shape[1] / max(1, variances.sum()))
     centre = synthetic.mean(axis=0)
 
@@ -158,6 +164,7 @@ def _whitened_directions(synthetic: Floats, real: Floats) -> Callable[[Floats], 
 
 def _neighbour_distance(points: Floats, others: Floats) -> Floats:
     """The mean cosine distance of each point to its nearest others. A point is not its own neighbour."""
+    # Average over k = 0.4 √n neighbours, and at least 2. One more is found, in case the nearest is the point itself.
     k = min(len(others) - 1, max(2, round(0.4 * len(others) ** 0.5)))
     nearest = np.sort(np.partition(1 - points @ others.T, k, axis=1)[:, : k + 1], axis=1)
     is_member = nearest[:, 0] < 1e-5  # the nearest one is the point itself

@@ -2,6 +2,10 @@
 
 The objective is weighted facility location: the sum, over examples, of the uncertainty times the kernel similarity to
 the nearest labelled example. It is submodular, so an example's gain only falls as others are chosen.
+
+The pool is all real examples, and a row is one of them. ``known`` lists the rows that a person has answered, and
+``outside`` those of them that were declared out of scope. Each row has a weight, the value of covering it, and a scale,
+which multiplies the gain of choosing it. _merge_duplicates, _sample and _choose change these arrays in place.
 """
 
 from __future__ import annotations
@@ -51,6 +55,7 @@ def select(
     centre = pool.centre()
 
     # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
+    # Callers pass that as ``uncertainty``.
     scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
 
     distinct = _merge_duplicates(pool, known, weights)
@@ -104,6 +109,7 @@ def _choose(
             vectors = unit(np.hstack([vectors, np.sqrt(pool.predicted(rows))]))
         return vectors
 
+    # The mean cosine between pairs of unit vectors is the squared length of their mean.
     mean_direction = directions(probe).mean(axis=0)
     mean_distance = max(1 - float(mean_direction @ mean_direction), 1e-3)
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * mean_distance
@@ -114,7 +120,8 @@ def _choose(
         weights[candidates] *= in_scope
         scale[candidates] *= in_scope
 
-    best: list[tuple[float, int, int]] = []  # a heap of the highest gains so far
+    # A min-heap of the n highest gains so far, as (gain, -rank in its block, row): of equal gains, the earlier wins.
+    best: list[tuple[float, int, int]] = []
 
     # Within each block, start from how well the labelled rows cover each candidate, and then select greedily. A block's
     # gains only fall, so it is left at the first gain that does not enter the heap.
@@ -158,7 +165,8 @@ def _in_scope(
     estimate = prior[rows]
     if len(known):
         vectors = directions(known)
-        residuals = ~np.isin(known, outside) - prior[known]
+        is_in_scope = ~np.isin(known, outside)
+        residuals = is_in_scope - prior[known]
         gram = _kernel(vectors @ vectors.T, bandwidth)
         coefficients = np.linalg.solve(gram + RIDGE * np.eye(len(gram)), residuals)
 
@@ -237,6 +245,7 @@ def _merge_duplicates(pool: Examples, known: Indices, weights: Floats) -> Indice
     factors = np.random.default_rng(0).integers(0, 1 << 63, min(pool.width, WIDEST), np.uint64) * 2 + 1
     hashes = [pool.embeddings(rows).view(np.uint32) @ factors for rows in pool.chunks(np.arange(pool.rows))]
 
+    # ``group`` numbers each row's embedding, and ``first`` has the first row of each group.
     _, first, group = np.unique(np.concatenate(hashes), return_index=True, return_inverse=True)
     weights[first] = np.bincount(group, weights)
     return np.sort(np.delete(first, group[known]))
@@ -249,6 +258,8 @@ def _sample(rows: Indices, weights: Floats, count: int, random: np.random.Genera
 
     priorities = weights[rows] / (1 - random.random(len(rows)))
     order = np.argsort(-priorities, kind="stable")
+
+    # The threshold is the highest priority that is left out. Lower weights are raised to it.
     np.maximum(weights, priorities[order[count]], out=weights)
     return np.sort(rows[order[:count]])
 
@@ -297,7 +308,10 @@ def _kernel(cosines: Floats, bandwidth: float) -> Floats:
 
 
 def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> Iterator[tuple[float, int]]:
-    """Yields the gain and position of each candidate, by lazy greedy selection. ``scale`` multiplies the gains."""
+    """Yields the gain and position of each candidate, by lazy greedy selection. ``scale`` multiplies the gains.
+
+    ``kernel`` has the similarities among the candidates, and ``covered`` each one's to its nearest labelled example.
+    """
 
     def gains(index: Indices) -> Floats:
         found: Floats = np.maximum(kernel[index] - covered, 0) @ weights * scale[index]
@@ -321,4 +335,4 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> 
         yield float(bounds[best]), best
         covered = np.maximum(covered, kernel[best])
         bounds[best] = -1
-        fresh[:] = bounds <= 0
+        fresh[:] = bounds <= 0  # a gain of 0 cannot fall further; all others may have

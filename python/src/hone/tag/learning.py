@@ -1,4 +1,8 @@
-"""Trains taggers on the samples of a dataset, whose factors are exact."""
+"""Trains taggers on the samples of a dataset, whose factors are exact.
+
+A tagger is a classifier that predicts one factor's level from an image. A view turns an image into a feature vector:
+its pixels, its statistics, or an encoder's embedding. Each factor gets a tagger for each view.
+"""
 
 from __future__ import annotations
 
@@ -53,6 +57,7 @@ def learn(
     views_ = views(encoders)  # before the download: a name may be wrong
 
     data = data.shuffle(0)[:samples]
+    # The set's brightest value shows how many bits its images use, so that all are scaled alike.
     peak = brightest(picture_of(sample.members, member)[1] for sample in data)
     pictures: list[Image.Image] = []
     sample_levels: list[dict[str, str]] = []
@@ -85,7 +90,7 @@ def learn_from(
     if unknown:
         raise HoneError(f"{about.dataset} has no factor {', '.join(unknown)}: it has {', '.join(known)}")
 
-    samples = {}
+    samples = {}  # by view: a matrix with the features of each picture
     for view in views_:
         with Progress(f"samples seen by {view.name}", len(pictures)) as progress:
             samples[view.name] = np.stack(list(progress.each(features(view, pictures))))
@@ -99,12 +104,12 @@ def learn_from(
             print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
             continue
 
-        # Train a tagger on each view, without the samples of levels that are too rare.
+        # Train a tagger on each view, without the samples of levels that are too rare, whose ``truth`` is -1.
         truth = np.array([levels.index(level) if level in levels else -1 for level in labels])
         rows = truth >= 0
         taggers: dict[str, Classifier] = {}
         accuracy: dict[str, float] = {}
-        for key, matrix in samples.items():
+        for key, matrix in samples.items():  # the key is the view's name
             taggers[key], accuracy[key] = train(matrix[rows], truth[rows], len(levels), np.random.default_rng(0))
 
         learnt[name] = Factor(levels, truth, samples, taggers)

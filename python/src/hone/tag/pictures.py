@@ -159,6 +159,8 @@ def _deep_values(content: bytes) -> Any:
     image: Any = Image.open(io.BytesIO(content))
     if image.mode[0] in "IF":  # one channel of integers or floats
         return np.asarray(_upright(image), np.float64)
+
+    # A tile is Pillow's decoding instruction. Its fourth item is the stored pixel format: 16B is 16 bits, big-endian.
     if image.format != "PNG" or not image.tile or image.tile[0][3] not in ("RGB;16B", "RGBA;16B"):
         return None
 
