@@ -26,7 +26,7 @@ type Campaign struct {
 	// GeneratorVersion pins the generator: only workers with that version receive leases. If it is empty, any
 	// version will do.
 	GeneratorVersion string `json:"generator_version,omitempty"`
-	// Settings go to the generator with every unit.
+	// Settings are named options of the generator, such as fidelity: draft. They go to it with every unit.
 	Settings Settings `json:"settings,omitempty"`
 	// SettingsFor changes Settings for some splits and slices.
 	SettingsFor SettingsRules `json:"settings_for,omitempty"`
@@ -39,10 +39,10 @@ type Campaign struct {
 	Samples      uint64 `json:"samples"`
 	Rounds       int    `json:"rounds"`
 	FirstSamples uint64 `json:"first_samples,omitempty"`
-	// The first SearchRounds rounds, which share SearchSamples equally, are the search. Their results inform later
-	// decisions like those of any round, but the dataset versions of later rounds omit their samples. Samples and
-	// Rounds include the search, unlike the keys of a document. FirstSamples applies to the first round after the
-	// search.
+	// A campaign may begin with a search: SearchRounds small rounds, which share SearchSamples equally, and whose
+	// purpose is to fit the [Tilt] to sample scores. Their results inform later decisions like those of any round, but
+	// the dataset versions of later rounds omit their samples. Samples and Rounds include the search, unlike the keys
+	// of a document. FirstSamples applies to the first round after the search.
 	SearchSamples uint64 `json:"search_samples,omitempty"`
 	SearchRounds  int    `json:"search_rounds,omitempty"`
 	// Make is the explicit scenario list of a single-round campaign without a policy; Samples is then the sum
@@ -57,8 +57,9 @@ type Campaign struct {
 	// stratum that the calibrated gates may reject together; 0 means DefaultFalseRejections (C30).
 	GateSetups      GateSetups `json:"gate_setups,omitempty"`
 	FalseRejections float64    `json:"false_rejections,omitempty"`
-	// TiltBy makes a gate score the training samples, as a model version would: GATE.SCORE, -GATE.SCORE if low scores
-	// are better, or LikenessGate. A campaign without LearnFrom then decides each round once the last is published.
+	// TiltBy names a gate's score that stands in for a model's sample scores, so that later rounds draw more samples
+	// like the high-scoring ones. It is GATE.SCORE, -GATE.SCORE if low scores are better, or LikenessGate. A campaign
+	// without LearnFrom then waits for no model, and decides each round once the last is published.
 	TiltBy string `json:"tilt_by,omitempty"`
 	// ForbidLicenses lists SPDX identifiers, in which * matches any text. No asset of the campaign's samples may
 	// need one of them.
@@ -66,13 +67,13 @@ type Campaign struct {
 
 	// UnitSize is the number of samples per unit, 1..MaxUnit.
 	UnitSize int `json:"unit_size"`
-	// MaxAttempts is the number of gate rejections after which an index is abandoned (C4).
+	// MaxAttempts is the number of gate rejections after which an index, one planned sample, is abandoned (C4).
 	MaxAttempts int `json:"max_attempts"`
 	// QuotaBy names a factor by whose levels every training component is split, so that
 	// the counts of each level are exact too (C6). Empty: no split.
 	QuotaBy string `json:"quota_by,omitempty"`
-	// Advance is "sealed": a round is decided when the one before it is finished and the
-	// model version trained on it is sealed (C8).
+	// Advance has a single valid value, "sealed": a round is decided when the one before it is finished and the model
+	// version trained on it is sealed, which declares that all its outcomes have been posted (C8).
 	Advance string `json:"advance"`
 
 	// Until lists early stopping conditions. They are checked before each round is decided, and the first
@@ -88,8 +89,8 @@ type Campaign struct {
 	// Decide is "auto" if the leader opens each round as soon as it is decided, or "propose" if it waits for
 	// a user to approve, amend or reject the round (C8).
 	Decide string `json:"decide"`
-	// Canaries is CanariesNone to opt out of policy canaries, as an arm of an experiment must in order to
-	// follow one policy. If it is empty, canaries are tried.
+	// A canary is a new version of a policy that is tried on a share of each round. Canaries is empty to take part, or
+	// CanariesNone to opt out, as an arm of an experiment must in order to follow one policy.
 	Canaries string `json:"canaries,omitempty"`
 	// FollowTarget makes each round use the latest version of the space, if that version differs from the
 	// campaign's only in its target.
@@ -124,7 +125,7 @@ const MetricLoss = "loss"
 // maxImportance is the upper limit of LearnFrom.Importance.
 const maxImportance = 1e6
 
-// Defaults of a campaign.
+// Defaults of a campaign, and the values of its fields Advance, Decide and Canaries.
 const (
 	DefaultUnitSize    = 50
 	DefaultMaxAttempts = 3
@@ -262,6 +263,7 @@ func (c *Campaign) validateLearnFrom(s *Space) error {
 	return nil
 }
 
+// validate checks an entry against the space's tasks and metrics. field is the entry's path, for error messages.
 func (l *LearnFrom) validate(s *Space, field string) error {
 	switch {
 	case !ValidName(l.ModelLine):

@@ -31,8 +31,8 @@ type UntilFailure struct {
 	Confidence float64 `json:"confidence"`
 }
 
-// UntilGain holds if a further investment of Samples, GPUHours or Money is expected to lower the failure rate
-// in deployment by less than Below.
+// UntilGain holds if a further investment is expected to lower the failure rate in deployment by less than Below, an
+// absolute difference. Exactly one of Samples, GPUHours and Money gives the investment.
 type UntilGain struct {
 	Samples  uint64  `json:"samples,omitempty"`
 	GPUHours float64 `json:"gpu_hours,omitempty"`
@@ -157,11 +157,11 @@ type Progress struct {
 	Samples, Evaluation uint64
 	Millis              float64
 	Money               float64
-	// Lines has one model line per objective, by index.
+	// Lines has an entry for each of Campaign.LearnFrom, in the same order.
 	Lines []ProgressLine
 }
 
-// ProgressLine is the progress of one model line.
+// ProgressLine is the progress of one model line: the successive versions of a model.
 type ProgressLine struct {
 	Name string
 	// Versions holds the overall results of the sealed versions, oldest first.
@@ -179,8 +179,8 @@ type VersionProgress struct {
 }
 
 // Reached returns the index of the first condition that holds and an explanation, or -1 if none holds. If the
-// campaign learns from several model lines, a condition must hold for each of them. During a search, only spending
-// limits and dates apply.
+// campaign learns from several model lines, a condition must hold for each of them. During the opening search rounds
+// (see Campaign.SearchRounds), only spending limits and dates apply.
 func (c *Campaign) Reached(s *Space, progress Progress) (int, string) {
 	searching := c.SearchRounds > 0 && progress.Round <= c.SearchRounds
 	for i := range c.Until {
@@ -196,7 +196,7 @@ func (c *Campaign) Reached(s *Space, progress Progress) (int, string) {
 }
 
 // stopReason explains why the condition holds, or returns "" if it does not. i is the condition's index in the
-// campaign. The methods of the same name below follow the same convention.
+// campaign, and so its key in ProgressLine.Slices. The methods of the same name below follow the same convention.
 func (u *Until) stopReason(i int, s *Space, price *Price, progress *Progress) string {
 	switch {
 	case u.Failure != nil:
@@ -268,6 +268,7 @@ func (g *UntilGain) stopReason(price *Price, progress *Progress) string {
 	for _, line := range progress.Lines {
 		points := make([]CurvePoint, len(line.Versions))
 		for i, v := range line.Versions {
+			// The effective sample size already allows for groups, so each of its rows counts as a group of its own.
 			rows := int64(v.Effective)
 			points[i] = CurvePoint{
 				Samples:  v.Samples,

@@ -11,8 +11,9 @@ import (
 //
 //	rate(n) = r·(floor + (1-floor)·((n+1)/(N+1))^-b)
 //
-// where N is the latest number of samples. The fit is Bayesian and needs no optimiser: it evaluates the likelihood of
-// the observed failures at every point of a three-dimensional grid over r, floor and b.
+// where N is the latest number of samples, r the current rate, floor the fraction of r that no number of samples
+// removes, and b the speed of learning. Each model version gives one observation. The fit is Bayesian and needs no
+// optimiser: it evaluates the likelihood of the observed failures at every cell of a grid over r, floor and b.
 
 // The grid's axes. The current rate is sin²θ with evenly spaced θ, which is Jeffreys' prior.
 const (
@@ -97,7 +98,8 @@ func (c *curve) rates() (rates [gridRates]float64) {
 	return rates
 }
 
-// cells calls visit with every cell of the grid, in order, and with its prior.
+// cells calls visit with every cell of the grid: its index in c.weight, its parameters and its prior, which is not
+// normalised. r varies fastest, so i%gridRates is the cell's position on the rate axis.
 func (c *curve) cells(visit func(i int, r, floor, b, prior float64)) {
 	rates := c.rates()
 	i := 0
@@ -119,7 +121,8 @@ func (c *curve) cells(visit func(i int, r, floor, b, prior float64)) {
 	}
 }
 
-// fit computes the posterior, repeatedly narrowing the grid's rate axis to where the posterior has mass.
+// fit computes the posterior. With many rows it is much narrower than one step of the rate axis, so fit narrows that
+// axis, up to four times, to where the posterior has mass.
 func (c *curve) fit() {
 	c.low = 0
 	c.high = math.Pi / 2
@@ -144,7 +147,8 @@ func (c *curve) fit() {
 			}
 		}
 
-		if 2*(last-first+3) >= gridRates {
+		stepsWithMargin := last - first + 3
+		if 2*stepsWithMargin >= gridRates {
 			return
 		}
 		width := (c.high - c.low) / gridRates
@@ -185,8 +189,9 @@ func (c *curve) computePosterior() {
 		}
 	})
 
-	// Estimate the overdispersion. Three parameters were fitted. One extra degree of freedom at the binomial
-	// value stabilises the estimate when there are as few as four versions.
+	// Training runs vary more than binomial noise explains. Estimate that overdispersion as χ² per degree of freedom:
+	// the versions, less the three fitted parameters. Adding 1 to both pulls the estimate towards 1, the binomial
+	// value, which stabilises it when there are as few as four versions.
 	dispersion := max(1, (chiSquared+1)/(max(0, float64(len(c.x)-3))+1))
 
 	// Second pass: turn the log-likelihoods, tempered by the dispersion, into the posterior.
@@ -204,7 +209,7 @@ func (c *curve) computePosterior() {
 // failures does not refute it.
 const almostOne = 1 - 1e-4
 
-// chiSquared is Pearson's χ² of a curve.
+// chiSquared is Pearson's χ² of one cell's curve. powers holds exp(-b·x) of each version.
 func (c *curve) chiSquared(r, floor float64, powers []float64) float64 {
 	chi := 0.0
 	for j, power := range powers {

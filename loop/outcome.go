@@ -35,8 +35,9 @@ type Outcome struct {
 	// Metrics has one value per entry of Space.Metrics, NaN if the metric was not posted. It is nil if the
 	// space declares no metrics.
 	Metrics []float64
-	Origin  Origin
-	Source  Source
+	// Origin says whether the example is real or synthetic, and Source which distribution it was drawn from.
+	Origin Origin
+	Source Source
 	// Weight is the importance weight w = π/q of the evaluated sample. It is 0 if the weight is unknown or
 	// the example is not a sample.
 	Weight float64
@@ -49,7 +50,7 @@ type Outcome struct {
 	Prediction string
 	// Reward and RewardSpread are the mean and the standard deviation of the rewards of an example's rollouts, or nil.
 	Reward, RewardSpread *float64
-	// Observed is set if the row is an observation instead of an outcome.
+	// Observed is set if the row is an observation, a scenario seen in deployment, instead of an outcome.
 	Observed *Observation
 }
 
@@ -63,8 +64,8 @@ type OutcomeColumn struct {
 	// Doc describes the column, in full sentences, for users who post it or query it in SQL.
 	Doc  string
 	Type OutcomeType
-	// Get returns the column's value in a row. It is nil for the ingestion time, which neither the client nor
-	// the server supplies.
+	// Get returns the column's value, given the request that posted a row and the row itself. It is nil for input-only
+	// columns, and for the ingestion time, which is not a field of either.
 	Get func(*Post, *Outcome) OutcomeValue
 	// Set stores a client-supplied value in a row. It is nil if rows cannot set the column.
 	Set func(*Outcome, OutcomeValue)
@@ -79,7 +80,7 @@ type OutcomeColumn struct {
 	// Words are common names for the column in users' own tables. They are used to suggest the flag that maps
 	// the column.
 	Words []string
-	// Varied marks high-cardinality strings, which parts store without dictionary encoding.
+	// Varied marks high-cardinality strings. Parts, the files that hold the rows, store them without a dictionary.
 	Varied bool
 	// Said marks input-only columns, which no part or table stores.
 	Said bool

@@ -14,7 +14,11 @@ import (
 
 // This file implements damping (see [Damping]). The round's memory has an entry for each slice that has been boosted,
 // with its anchor: its failure rate when it was first boosted. A slice that does not improve on its anchor has its
-// share halved at each check, and is finally quarantined.
+// share halved at each check, and is finally quarantined: the slice search then ignores its rows.
+//
+// Real rows are outcomes on real examples, and synthetic rows outcomes on generated samples. objective.count returns a
+// slice's effective rows and failures twice: effective and failed are those of the newest model version, and n and k
+// those of all versions, with older ones discounted. Anchors store n and k, and checks compare the newest with them.
 
 // findMemoryEntry returns the memory's entry for a slice, or nil.
 func findMemoryEntry(m *space.Memory, slice space.Slice) *space.Remembered {
@@ -33,7 +37,8 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 	for i := range d.round.Memory.Slices {
 		entry := &d.round.Memory.Slices[i]
 
-		// End a quarantine that has expired. Judged is the slice's number of samples at its last check.
+		// End a quarantine that has expired; Until is 0 if it never does. Judged is the slice's number of samples at
+		// its last check, so setting it postpones the next check until there are new samples.
 		if entry.Quarantined && entry.Until > 0 && d.budget.Number >= entry.Until {
 			entry.Quarantined = false
 			entry.Until = 0
@@ -64,7 +69,8 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 
 // objectiveOf returns the learning objective that the slice's anchor was measured on, or nil if it is not in
 // the list; other objectives are not comparable. Memories from older releases omit the evaluation set from
-// the name, and then match the first objective with the rest of the name.
+// the name, and then match the first objective with the rest of the name. entry.Of is empty if there was only one
+// objective, and then matches the first.
 func objectiveOf(entry *space.Remembered, objectives []*learningObjective) *learningObjective {
 	for _, nameOf := range []func(*learningObjective) string{
 		(*learningObjective).name,
@@ -95,8 +101,8 @@ func (d *decision) compareWithAnchor(
 ) progressVerdict {
 	settings := d.policy.Damping
 
-	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by enough standard errors,
-	// and by enough in absolute terms.
+	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by settings.Errors standard
+	// errors, and by settings.Progress in absolute terms.
 	compare := func(n, k, effectiveRows, failed float64) progressVerdict {
 		before := k / n
 		now := failed / effectiveRows
@@ -241,6 +247,7 @@ func (d *decision) finishMemory() {
 		case hasSamples(entry.Slice):
 			entry.Idle = 0
 		case d.budget.Train > 0:
+			// Only a round with training samples counts: in any other, no slice could have had samples.
 			entry.Idle++
 		}
 		if entry.Quarantined || entry.Idle <= maxIdle {
@@ -282,8 +289,8 @@ func (l *learningObjective) memoryName(objectives []*learningObjective) string {
 	return l.name()
 }
 
-// cloneMemory copies the memory, so that a decision never modifies the previous round. It omits the scores, because
-// a strategy reads the previous round's scores and writes new ones.
+// cloneMemory copies what a round inherits from the memory, so that a decision never modifies the previous round. It
+// omits the rest, such as the scores: a strategy reads the previous round's scores and writes new ones.
 func cloneMemory(m *space.Memory) space.Memory {
 	return space.Memory{Slices: slices.Clone(m.Slices), Tilted: m.Tilted}
 }

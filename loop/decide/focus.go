@@ -12,8 +12,9 @@ import (
 )
 
 // This file implements the policy objectives reward and tail. They do not boost slices. Instead, package focusing fits
-// a focus to the rewards or losses of training samples: a forest that gives each scenario a probability of being kept
-// (see [space.Focus]). The round's curriculum then draws scenarios by rejection sampling with those probabilities.
+// a focus to the rewards or losses of training samples: a forest of decision trees that gives each scenario a
+// probability of being kept (see [space.Focus]). The round's curriculum then draws scenarios by rejection sampling with
+// those probabilities. "Objective" here means Policy.Objective, not a learning objective of the campaign.
 
 // The values of Policy.Objective, besides the empty one, which stands for accuracy.
 const (
@@ -33,6 +34,7 @@ func SetObjective(p *Policy, objective string) {
 		return
 	}
 
+	// Compared with DefaultPolicy, the base is the plain target and has a smaller share, and more versions count.
 	p.Objective = objective
 	p.Floor = 0
 	p.Memory = 0.7
@@ -50,13 +52,13 @@ const targetDraws = 2048
 func (d *decision) proposeFocus() (proposal, error) {
 	rows := d.measuredRows()
 	switch {
-	case d.previous == nil && len(rows) == 0:
+	case d.previous == nil && len(rows) == 0: // the first round is expected to have no outcomes, so it needs no note
 		return proposal{}, nil
 	case len(rows) == 0:
 		d.note("Nothing is steered: no outcome that counts has a value for objective %s. "+
 			"Post each training sample's reward or loss with unseen: true.", d.policy.Objective)
 		return proposal{}, nil
-	case d.budget.WholeBins:
+	case d.budget.WholeBins: // set if some machine runs an older release, which cannot draw from a focus either
 		d.note("Nothing is steered: a worker or gate machine runs a release that has no objectives. Upgrade it.")
 		return proposal{}, nil
 	}
@@ -79,6 +81,7 @@ func (d *decision) proposeFocus() (proposal, error) {
 		return proposal{}, nil
 	}
 
+	// The focus does all the steering, so the curriculum's tilt is 1 for every level.
 	reason := untestedReason("Drawn where the model has most to learn, by objective " + d.policy.Objective + ".")
 	reason.Rows = int64(len(rows))
 	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
@@ -121,7 +124,8 @@ func (d *decision) measuredRows() (rows []focusing.Row) {
 	return rows
 }
 
-// splitMeasured takes the columns for objectives out of the evidence's scores.
+// splitMeasured moves the lists that measuredRows reads from the evidence's scores to d.measured, so that they are not
+// taken for ordinary sample scores. It leaves the caller's evidence unchanged.
 func (d *decision) splitMeasured() {
 	isMeasured := func(s evidence.SampleScores) bool { return s.View == evidence.Measured }
 	d.measured = lists.Filter(d.evidence.Scores, isMeasured)

@@ -12,11 +12,12 @@ import (
 // Policy holds the versioned settings that turn evidence into a mixture. Every share is a fraction of the
 // training mixture.
 type Policy struct {
-	Name     string `json:"name"`
-	Version  int    `json:"version"`
-	Owner    string `json:"owner,omitempty"`
+	Name    string `json:"name"`
+	Version int    `json:"version"`
+	Owner   string `json:"owner,omitempty"`
+	// Strategy names the algorithm that proposes the mixture: one of [Strategies].
 	Strategy string `json:"strategy"`
-	// Objective is reward or tail, or empty for accuracy.
+	// Objective is reward or tail, which steer by rewards or losses (see focus.go), or empty for accuracy.
 	Objective string `json:"objective,omitempty"`
 
 	// Floor is the weight of the uniform distribution in the base, 0 to 1: base = (1-floor)·target +
@@ -25,7 +26,8 @@ type Policy struct {
 	// MinimumRows is the minimum number of evidence rows of the newest model version. With fewer, a round
 	// uses only the base.
 	MinimumRows int `json:"minimum_rows"`
-	// Memory discounts evidence of age a by Memory^a. Window is the number of model versions that are used.
+	// Memory discounts evidence by Memory^age, where age is 0 for the newest model version. Window is the number of
+	// model versions that are used.
 	Memory float64 `json:"memory"`
 	Window int     `json:"window"`
 
@@ -55,12 +57,13 @@ type Shares struct {
 	// Base is the minimum share of the base.
 	Base float64 `json:"base"`
 	// Prevalence is b in a slice's value, v = risk·π(s)^(1-b)·excess·damping, where π(s) is the slice's share of
-	// deployment and excess is its failure rate above that of deployment. With 1 only the worst slices count, with 0
-	// only the mean failure rate.
+	// deployment, excess is its failure rate above that of deployment, and risk is the space's weight for its failures.
+	// Boosted slices get shares in proportion to their values. With 1 only the worst slices count, with 0 only the
+	// mean failure rate.
 	Prevalence float64 `json:"prevalence"`
 	// Smallest is the share below which a slice is dropped.
 	Smallest float64 `json:"smallest"`
-	// TrustRegion bounds KL(new || previous) in nats.
+	// TrustRegion limits how far the mixture moves in one round: it bounds KL(new || previous), in nats.
 	TrustRegion float64 `json:"trust_region"`
 }
 
@@ -119,8 +122,8 @@ type Damping struct {
 	// that is less, and by Errors standard errors.
 	Progress float64 `json:"progress"`
 	Errors   float64 `json:"errors"`
-	// Least is the smallest damping factor. At or below Quarantine, the slice's rows are excluded from the
-	// slice search.
+	// A slice's damping factor multiplies its value. It starts at 1, and is halved by each assessment without progress,
+	// down to Least. At or below Quarantine, the slice's rows are excluded from the slice search.
 	Least      float64 `json:"least"`
 	Quarantine float64 `json:"quarantine"`
 	// Reopen is the number of rounds after which a quarantined slice is tried again, with its earlier
@@ -234,7 +237,7 @@ func (p *Policy) Validate() error {
 		return invalid.Errorf("objective", "an objective, the schedule easy-to-hard and a strategy exclude each other").
 			WithRemedy("keep one")
 	}
-	if p.Shares.Base+p.Shares.Boosted > 1+1e-12 {
+	if p.Shares.Base+p.Shares.Boosted > 1+1e-12 { // allows for rounding
 		return invalid.Errorf("shares", "base %v and boosted %v sum to more than 1", p.Shares.Base, p.Shares.Boosted).
 			WithRemedy("their sum may be at most 1")
 	}

@@ -33,7 +33,7 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	d.allocateTraining(d.round.Components)
 	for i := range mixture {
 		c := &d.round.Components[i]
-		if len(c.Slice) == 0 {
+		if len(c.Slice) == 0 { // not a boost, so there is no slice to remember or explain
 			continue
 		}
 		d.recordSamples(&mixture[i], c.Quota)
@@ -43,19 +43,20 @@ func (d *decision) addTrainingComponents(mixture []mixturePart) {
 	}
 }
 
-// allocateTraining distributes the training budget. The coverage component, which comes last, gets one sample
-// per row (a slice in its Cover); the other components share the rest. A replay has rows too, but no fixed quota.
+// allocateTraining distributes the training budget. Two kinds of component draw from a list of slices, their Cover. The
+// coverage component, which comes last if there is one, gets exactly one sample for each of its slices. A replay cycles
+// through its slices, which lie near real failures, and so shares the rest of the budget with the other components.
 func (d *decision) allocateTraining(components []space.Component) {
 	last := len(components) - 1
-	rows := uint64(len(components[last].Cover))
+	coverageQuota := uint64(len(components[last].Cover))
 	if components[last].Replay {
-		rows = 0
+		coverageQuota = 0
 	}
-	if rows > 0 {
-		components[last].Quota = rows
+	if coverageQuota > 0 {
+		components[last].Quota = coverageQuota
 		components = components[:last]
 	}
-	d.allocate(components, d.budget.Train-rows)
+	d.allocate(components, d.budget.Train-coverageQuota)
 }
 
 // allocate distributes n samples over components in proportion to their shares, by the largest remainder
@@ -98,8 +99,8 @@ func (d *decision) splitByQuotaFactor() error {
 	factor := d.space.Factor(d.budget.QuotaBy)
 	var out []space.Component
 	for _, c := range d.round.Components {
-		// A coverage or replay part is split by its rows, and a slice that fixes the factor needs no split. Any other
-		// component is split in proportion to its mass at each level.
+		// A coverage or replay component is split by the levels that the slices of its Cover fix, and a slice that
+		// fixes the factor needs no split. Any other component is split in proportion to its mass at each level.
 		if len(c.Cover) > 0 {
 			parts := splitCoverage(&c, factor, len(d.space.Factors[factor].Levels))
 			if c.Replay {
@@ -132,6 +133,7 @@ func (d *decision) splitByQuotaFactor() error {
 			parts = append(parts, part)
 		}
 
+		// The parts' shares are fractions of c so far. Divide c's quota by them, and rescale them to sum to c's share.
 		d.allocate(parts, c.Quota)
 		space.Apportion(parts, c.Share)
 		out = append(out, parts...)
@@ -148,6 +150,7 @@ func (d *decision) splitByQuotaFactor() error {
 func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error) {
 	weights := make([]float64, len(d.space.Factors[factor].Levels))
 	if d.round.TiltOf(c) != nil {
+		// The component draws from the tilted base, whose strata are the levels of the quota_by factor.
 		strata, err := d.base.Within(d.feasibility, c.Slice)
 		for i := range strata {
 			weights[strata[i].Stratum] = strata[i].Mass
@@ -219,7 +222,8 @@ func (d *decision) addEvaluationComponents() {
 	if plan.Mixture > 0 && training > 0 {
 		parts := slices.Clone(d.round.Components[:training])
 
-		// Each arm of a canary round gets its own fraction of the samples. The canary's components come last.
+		// A canary round has two arms, decided by the stable version of the policy and by a version on trial. Each gets
+		// its own fraction of the samples. The canary's components come last.
 		stable := parts
 		canaryQuota := uint64(0)
 		if arm := d.round.Canary; arm != nil {

@@ -32,11 +32,12 @@ type OffPolicy struct {
 	pools []yieldPool // one per learning objective
 }
 
-// yieldPool holds the rows of one learning objective.
+// yieldPool holds the rows of one learning objective, from which a mixture's yield is estimated: the failure rate of
+// the samples that it would generate.
 type yieldPool struct {
 	rows  YieldRows
 	lines []yieldLine
-	// groups is the number of row groups.
+	// groups is the number of groups of correlated rows, such as clips.
 	groups int
 }
 
@@ -79,6 +80,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 		return nil, err
 	}
 
+	// A round without components suffices, because only the density of its target is needed.
 	target, err := space.NewSampler(s, &space.Round{Base: space.TargetMarginals(s), Target: space.TargetMarginals(s)})
 	if err != nil {
 		return nil, err
@@ -92,8 +94,9 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 			continue
 		}
 
-		pool := &o.pools[e.From[i]]
-		bySource := &sources[e.From[i]]
+		objective := e.From[i]
+		pool := &o.pools[objective]
+		bySource := &sources[objective]
 		codes := lineCodes(e, i)
 		switch {
 		case slices.Contains(codes, space.Unknown):
@@ -102,7 +105,7 @@ func NewOffPolicy(s *space.Space, e *evidence.Evidence, past []*space.Sampler) (
 			pool.rows.Impossible += e.Rows[i]
 		case e.Source[i] == space.SourceProbe:
 			pool.rows.Probes += e.Rows[i]
-		case e.Source[i] == space.SourceTarget && e.Weight[i] == evidence.MicroUnits:
+		case e.Source[i] == space.SourceTarget && e.Weight[i] == evidence.MicroUnits: // an importance weight of 1
 			bySource.target = append(bySource.target, i)
 		default:
 			bySource.rounds = append(bySource.rounds, i)
@@ -124,7 +127,7 @@ func (p *yieldPool) fill(
 ) {
 	// Attribute the lines to their rounds, and count the rows of each source: these weight the pooled density.
 	lines := slices.Clone(bySource.target)
-	counts := make([]float64, len(past))
+	roundRows := make([]float64, len(past))
 	total := lists.SumOf(bySource.target, func(i int) float64 { return float64(e.Rows[i]) })
 	targetRows := total
 
@@ -135,7 +138,7 @@ func (p *yieldPool) fill(
 			continue
 		}
 		lines = append(lines, i)
-		counts[round] += float64(e.Rows[i])
+		roundRows[round] += float64(e.Rows[i])
 		total += float64(e.Rows[i])
 	}
 
@@ -144,7 +147,7 @@ func (p *yieldPool) fill(
 	for _, i := range p.subsample(e, lines) {
 		line := yieldLine{codes: lineCodes(e, i), group: -1}
 		line.density = space.TargetSampler(target).Density(line.codes).Scale(targetRows / total)
-		for r, n := range counts {
+		for r, n := range roundRows {
 			if n > 0 {
 				line.density = line.density.Add(space.MixtureDensity(past[r], line.codes).Scale(n / total))
 			}
@@ -173,7 +176,8 @@ func (p *yieldPool) fill(
 }
 
 // sourceRounds returns the round that each line was drawn from, or -1: a round whose π/q matches the line's
-// importance weight. If several rounds match, it takes the one that matches the most rows.
+// importance weight. The evidence does not record the round itself. If several rounds match, it takes the one that
+// matches the most rows, and among those the last.
 func sourceRounds(e *evidence.Evidence, lines []int, past []*space.Sampler) []int {
 	// matches[at][r] reports whether round r could have drawn lines[at]. rows[r] counts the rows that r matches.
 	matches := make([][]bool, len(lines))
@@ -214,7 +218,8 @@ func (p *yieldPool) subsample(e *evidence.Evidence, lines []int) []int {
 		return lines
 	}
 
-	// Keep a line if the 32-bit hash of its group, or of its index if it has no group, is below the limit.
+	// Keep a line if the 32-bit hash of its group, or of its index if it has no group, is below the limit. space.Whole
+	// is 2^32: it scales the limit to the range of the hash, and keeps the keys of groups apart from indices.
 	limit := uint64(float64(maxPoolLines) / float64(len(lines)) * space.Whole)
 	return slices.DeleteFunc(lines, func(i int) bool {
 		key := uint64(i)
@@ -235,7 +240,7 @@ func lineCodes(e *evidence.Evidence, i int) []space.Code {
 }
 
 // possibleScenario reports whether codes are a complete scenario of the space, and satisfy its
-// constraints.
+// constraints. In a complete scenario, a factor has a level exactly if its condition (Factor.When) makes it present.
 func possibleScenario(s *space.Space, codes []space.Code) bool {
 	for f, code := range codes {
 		if code.IsLevel() != space.Present(&s.Factors[f], codes) {

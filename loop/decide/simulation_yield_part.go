@@ -17,11 +17,13 @@ type yieldPart struct {
 	// cover marks the coverage part, and replay the part that replays failures.
 	cover, replay bool
 	share         float64
-	samplers      [][]*space.ComponentSampler // by fold
+	// samplers holds the part's components in each fold. Cross-validation decides one mixture without each fold of the
+	// rows, and evaluates it on that fold.
+	samplers [][]*space.ComponentSampler
 
 	weight, failed, squares float64   // Σw, Σw of failures, Σw² over rows and groups
 	groups                  []float64 // Σw by group
-	// variance is the variance of the rate, and groupInfluence each group's influence on the rate.
+	// variance is the variance of the rate, and groupInfluence the sum of the influences of each group's rows.
 	variance       float64
 	groupInfluence []float64
 }
@@ -97,7 +99,8 @@ func (k *yieldPart) add(line *yieldLine, weight float64) {
 }
 
 // influence returns the jackknife estimate of how much a row with weight w and the given residual changes the rate,
-// using the weight that remains without the row or its group.
+// using the weight that remains without the row or its group. At least half of the weight is taken to remain, so that
+// one dominant row or group cannot bring the divisor near zero.
 func (k *yieldPart) influence(line *yieldLine, w, residual float64) float64 {
 	removed := w
 	if line.group >= 0 {
@@ -106,7 +109,7 @@ func (k *yieldPart) influence(line *yieldLine, w, residual float64) float64 {
 	return statistics.Ratio(w*residual, max(k.weight-removed, k.weight/2))
 }
 
-// addGroupSquares adds the squared weights of the groups.
+// addGroupSquares completes k.squares with the squared weights of the groups. Call it once, after the last add.
 func (k *yieldPart) addGroupSquares() {
 	for _, w := range k.groups {
 		k.squares += w * w

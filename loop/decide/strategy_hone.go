@@ -20,6 +20,7 @@ type honeStrategy struct{}
 func (honeStrategy) floor(p *Policy) float64 { return p.Floor }
 
 func (honeStrategy) propose(d *decision) (proposal, error) {
+	// Either of these two settings replaces the slice search.
 	if d.policy.Objective != "" {
 		return d.proposeFocus()
 	}
@@ -33,6 +34,7 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 		return proposal{}, nil
 	}
 
+	// Warn of each factor for which the rows with a missing value fail at a different rate from the others.
 	for _, known := range d.evidence.Known(d.space) {
 		if known.Differs {
 			d.note("%s", known.Sentence)
@@ -88,27 +90,29 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 
 // boosts finds the failing slices and gives each its share of the mixture.
 func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error) {
-	// goal is the failure rate in deployment, averaged over the objectives.
-	goal := 0.0
-	importance := 0.0
-	for _, l := range objectives {
-		goal += l.learned.Importance * l.targetRate
-		importance += l.learned.Importance
+	// targetRate is the failure rate in deployment, averaged over the objectives.
+	targetRate := 0.0
+	totalImportance := 0.0
+	for _, objective := range objectives {
+		targetRate += objective.learned.Importance * objective.targetRate
+		totalImportance += objective.learned.Importance
 	}
-	goal /= importance
+	targetRate /= totalImportance
 
-	boosts, err := d.searchObjectives(objectives, importance)
+	boosts, err := d.searchObjectives(objectives, totalImportance)
 	if err != nil {
 		return nil, err
 	}
 
 	total := lists.SumOf(boosts, func(b mixturePart) float64 { return b.reason.Value })
 
-	// All slices together get min(boosted, Σv/(Σv + goal)), so a small excess of failures takes little from the base.
+	// The slices divide their total share in proportion to their values v. That total is at most Σv/(Σv + targetRate),
+	// so a small excess of failures takes little from the base. With a Prevalence of 1, only the worst slices count and
+	// not the mean rate, so they always get all of Shares.Boosted.
 	share := func(value, total float64) float64 {
 		boosted := d.policy.Shares.Boosted
 		if d.policy.Shares.Prevalence < 1 {
-			boosted = min(boosted, total/(total+goal))
+			boosted = min(boosted, total/(total+targetRate))
 		}
 		return boosted * value / total
 	}
@@ -143,8 +147,9 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 
 // searchObjectives searches each objective separately and merges equal slices. A slice's value is the mean of its
 // values, weighted by the objectives' importance, and its reason comes from the objective that contributes
-// most. Slices with zero value are omitted.
-func (d *decision) searchObjectives(objectives []*learningObjective, importance float64) ([]mixturePart, error) {
+// most. Slices with zero value are omitted. It also chooses the next probes among the suspects: slices that may fail,
+// but lack the evidence for a boost.
+func (d *decision) searchObjectives(objectives []*learningObjective, totalImportance float64) ([]mixturePart, error) {
 	var boosts []mixturePart
 	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
@@ -182,7 +187,7 @@ func (d *decision) searchObjectives(objectives []*learningObjective, importance 
 				continue
 			}
 
-			contribution := boost.reason.Value * objective.learned.Importance / importance
+			contribution := boost.reason.Value * objective.learned.Importance / totalImportance
 			boost.reason.Value = contribution
 			if len(objectives) > 1 {
 				boost.reason.LearnedFrom = []string{objective.name()}
@@ -217,7 +222,8 @@ func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
 	return evidence.CountSlices(d.space, d.policy.Search, lines, d.executor)
 }
 
-// findFailing finds the failing slices outside of quarantined ones.
+// findFailing finds the failing slices outside of quarantined ones, and removes the rows of both from counts. Among
+// nearly identical slices it prefers those of earlier rounds.
 func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	for _, entry := range d.round.Memory.Slices {
 		if entry.Quarantined {
@@ -238,24 +244,25 @@ func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	return found
 }
 
-// noteUnboosted adds a note that explains why a failing slice is not boosted.
-func (d *decision) noteUnboosted(b *mixturePart, l *learningObjective) {
-	slice := d.space.Describe(b.cell.Slice)
-	switch r := b.reason; {
-	case r.Prevalence == 0:
-		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, l.failsText(r.Measured))
-	case banned(d.protected.bans, b.cell.Slice): // the ban has a note of its own
-	case b.undampedValue == 0 && r.Rate > l.targetRate:
+// noteUnboosted adds a note that explains why a failing slice has the value 0, and so is not boosted.
+func (d *decision) noteUnboosted(part *mixturePart, objective *learningObjective) {
+	slice := d.space.Describe(part.cell.Slice)
+	switch reason := part.reason; {
+	case reason.Prevalence == 0:
+		d.note("%s %s, but deployment never shows it: it is not boosted.", slice, objective.failsText(reason.Measured))
+	case banned(d.protected.bans, part.cell.Slice): // the ban has a note of its own
+	case part.undampedValue == 0 && reason.Rate > objective.targetRate:
 		d.note("%s %s, but the constraints or the base all but forbid to draw it: it is not boosted.",
-			slice, l.failsText(r.Measured))
-	case b.undampedValue == 0:
+			slice, objective.failsText(reason.Measured))
+	case part.undampedValue == 0:
 		d.note("%s fails more than what is left of the evidence, but no more than deployment as a whole: it is not boosted.",
 			slice)
 	}
 }
 
 // trickleParts allots a few exploration samples to each slice in a temporary quarantine, so that evidence of
-// whether it has become learnable is available when the quarantine ends.
+// whether it has become learnable is available when the quarantine ends. share returns the share that a slice of
+// the given value would get as a boost.
 func (d *decision) trickleParts(
 	objectives []*learningObjective, share func(value float64) float64,
 ) ([]mixturePart, error) {
@@ -271,6 +278,7 @@ func (d *decision) trickleParts(
 			continue
 		}
 
+		// The search skips the slice, so build its cell by hand. A p-value and q-value of 1 claim no significance.
 		now := objective.count(entry.Slice, nil)
 		cell := evidence.Cell{
 			Slice: entry.Slice,

@@ -14,8 +14,9 @@ import (
 //
 // found holds the failing slices among all rows. Synthetic rows can mask a slice that fails on real rows, so
 // the real rows are also searched separately.
-func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
-	e := l.evidence
+func (d *decision) twinTest(objective *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
+	e := objective.evidence
+	// Rounds of earlier revisions must replay without the test, and it needs real rows.
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
 		return found, nil
 	}
@@ -23,23 +24,23 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 	// The candidates are the slices in found, followed by those that fail on the real rows alone.
 	candidates := slices.Clone(found)
 	if slices.Contains(e.Origin, evidence.Synthetic) {
-		realCounts := d.countSlices(evidence.Filter(e, l.isReal))
-		for _, c := range d.findFailing(realCounts) {
-			if !slices.ContainsFunc(candidates, func(f evidence.Cell) bool { return c.Within(f.Slice) }) {
-				candidates = append(candidates, c)
+		realCounts := d.countSlices(evidence.Filter(e, objective.isReal))
+		for _, cell := range d.findFailing(realCounts) {
+			if !slices.ContainsFunc(candidates, func(f evidence.Cell) bool { return cell.Within(f.Slice) }) {
+				candidates = append(candidates, cell)
 			}
 		}
 	}
 
 	// Probes of twins are synthetic rows too, but the objective keeps them apart from its other evidence.
-	probes := learningObjective{evidence: l.probes, correlation: l.correlation}
-	probes.strata, probes.discount = evidence.Strata(l.probes, d.policy.Memory, d.policy.Window)
+	probes := learningObjective{evidence: objective.probes, correlation: objective.correlation}
+	probes.strata, probes.discount = evidence.Strata(objective.probes, d.policy.Memory, d.policy.Window)
 
-	overall := l.count(nil, l.isReal)
+	overall := objective.count(nil, objective.isReal)
 	var kept []evidence.Cell
-	for i, c := range candidates {
-		onReal := l.count(c.Slice, l.isReal)
-		twin, paired := d.pairTwins(l, &probes, c.Slice)
+	for i, cell := range candidates {
+		onReal := objective.count(cell.Slice, objective.isReal)
+		twin, paired := d.pairTwins(objective, &probes, cell.Slice)
 
 		// The test applies only to a slice that has enough real rows, fails more on them than real rows do overall, and
 		// has either a twin or real rows of the newest version. Any other slice keeps the result of the main search.
@@ -47,34 +48,37 @@ func (d *decision) twinTest(l *learningObjective, found []evidence.Cell) ([]evid
 		tooFewRows := onReal.n < d.policy.Search.MinimumSupport || (!paired && onReal.rows == 0)
 		if tooFewRows || onReal.k/onReal.n <= overall.k/overall.n {
 			if foundByMainSearch {
-				kept = append(kept, c)
+				kept = append(kept, cell)
 			}
 			continue
 		}
 
 		if !paired {
-			twin = d.compareTwins(onReal.n, onReal.k, 0, 0)
+			twin = d.compareTwins(onReal.n, onReal.k, 0, 0) // without synthetic rows, the verdict is TwinUntested
 		}
 
-		twin.Slice = c.Slice
-		twin.Of = l.memoryName(d.objectives())
+		twin.Slice = cell.Slice
+		twin.Of = objective.memoryName(d.objectives())
 		d.round.Twins = append(d.round.Twins, twin)
 
+		// A slice of the main search is kept unless its twin refutes it. Any other needs its twin's confirmation.
 		if twin.Verdict == space.TwinNotReproduced {
 			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
-				d.space.Describe(c.Slice), l.failsText(twin.RealRate), l.failsText(twin.SyntheticRate))
+				d.space.Describe(cell.Slice),
+				objective.failsText(twin.RealRate), objective.failsText(twin.SyntheticRate))
 		} else if foundByMainSearch || twin.Verdict == space.TwinReproduced {
-			kept = append(kept, c)
+			kept = append(kept, cell)
 		}
 	}
 
-	return kept, d.probeTwins(l)
+	return kept, d.probeTwins(objective)
 }
 
 // pairTwins compares a slice's real and synthetic rows of the model versions that have both.
-// Rows of different versions would show a gap wherever the model has learned in between.
+// Rows of different versions would show a gap wherever the model has learned in between. paired is false if no
+// version has both.
 func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t space.Twin, paired bool) {
-	var realRows, realFailures, rows, failures float64
+	var realRows, realFailures, syntheticRows, syntheticFailures float64
 	for age := range d.policy.Window {
 		count := func(l *learningObjective, origin evidence.Origin) sliceEvidence {
 			return l.count(slice, func(i int) bool {
@@ -91,15 +95,15 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 		if regular.n+probed.n > 0 {
 			realRows += onReal.n
 			realFailures += onReal.k
-			rows = rows + regular.n + probed.n
-			failures = failures + regular.k + probed.k
+			syntheticRows = syntheticRows + regular.n + probed.n
+			syntheticFailures = syntheticFailures + regular.k + probed.k
 		}
 	}
 
-	if rows == 0 {
+	if syntheticRows == 0 {
 		return t, false
 	}
-	return d.compareTwins(realRows, realFailures, rows, failures), true
+	return d.compareTwins(realRows, realFailures, syntheticRows, syntheticFailures), true
 }
 
 // compareTwins judges a slice by its real and synthetic rows and failures. The generator
@@ -118,6 +122,7 @@ func (d *decision) compareTwins(realRows, realFailures, syntheticRows, synthetic
 
 	twin.SyntheticRate = round4(syntheticFailures / syntheticRows)
 	pooled := (realFailures + syntheticFailures) / (realRows + syntheticRows)
+	// This is a two-proportion z-test. It borrows the thresholds of damping: the minimum rows and standard errors.
 	standardError := math.Sqrt(pooled * (1 - pooled) * (1/realRows + 1/syntheticRows))
 	switch {
 	case syntheticRows < d.policy.Damping.Rows: // too few rows for a verdict
@@ -131,26 +136,26 @@ func (d *decision) compareTwins(realRows, realFailures, syntheticRows, synthetic
 
 // probeTwins requests synthetic probe samples of an objective's slices, those with the fewest synthetic rows
 // first. Slices that already have a verdict are probed again, because their rows age out of the window.
-func (d *decision) probeTwins(l *learningObjective) error {
-	twins := slices.DeleteFunc(slices.Clone(d.round.Twins), func(t space.Twin) bool {
-		return t.Of != l.memoryName(d.objectives())
+func (d *decision) probeTwins(objective *learningObjective) error {
+	twins := slices.DeleteFunc(slices.Clone(d.round.Twins), func(twin space.Twin) bool {
+		return twin.Of != objective.memoryName(d.objectives())
 	})
 	slices.SortStableFunc(twins, func(a, b space.Twin) int { return int(a.SyntheticRows) - int(b.SyntheticRows) })
 
 	untested := 0
-	for _, t := range twins {
-		drawable, err := d.feasibility.Drawable(d.round.Target, t.Slice)
+	for _, twin := range twins {
+		drawable, err := d.feasibility.Drawable(d.round.Target, twin.Slice)
 		if err != nil {
 			return err
 		}
 
 		probed := &d.round.Memory.Probed
-		alreadyProbed := slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(t.Slice) })
+		alreadyProbed := slices.ContainsFunc(*probed, func(p space.Probed) bool { return p.Slice.Equal(twin.Slice) })
 		switch {
-		case !drawable || banned(d.protected.bans, t.Slice) || alreadyProbed: // nothing to request
+		case !drawable || banned(d.protected.bans, twin.Slice) || alreadyProbed: // nothing to request
 		case len(*probed) < d.numProbeSlices():
-			*probed = append(*probed, space.Probed{Slice: t.Slice, Of: t.Of, Twin: true})
-		case t.Verdict == space.TwinUntested:
+			*probed = append(*probed, space.Probed{Slice: twin.Slice, Of: twin.Of, Twin: true})
+		case twin.Verdict == space.TwinUntested:
 			untested++
 		}
 	}

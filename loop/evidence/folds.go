@@ -9,7 +9,8 @@ const (
 	maxFoldedRows = 20_000
 )
 
-// NumFolds returns the number of cross-fitting folds of the evidence.
+// NumFolds returns the number of cross-validation folds of the evidence. Only the newest model's rows, those of age 0,
+// are divided into folds.
 func NumFolds(e *Evidence) int {
 	rows := int64(0)
 	for i := range e.Len() {

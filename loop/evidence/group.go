@@ -3,15 +3,16 @@ package evidence
 import "slices"
 
 // IntraclassCorrelation returns the intraclass correlation of the newest version's errors, by one-way analysis of
-// variance. It is 0 if there are no groups.
+// variance: from 0 if the rows of a group are independent to 1 if they are identical. Rows without a group (group 0)
+// are ignored. It is 0 if there are fewer than three groups, or none with several rows.
 func IntraclassCorrelation(e *Evidence) float64 {
-	type sum struct{ rows, fails, squares float64 }
+	type sum struct{ rows, fails, squares float64 } // the number of rows, Σ error and Σ error²
 	var groups []sum
 	var indexOf *GroupValues[int] // 1-based index into groups
 	var total sum
 	within := 0.0
 	between := 0.0
-	meanRowGroupSize := 0.0
+	meanRowGroupSize := 0.0 // the size of a row's group, averaged over rows
 
 	// Sum the rows of each group.
 	for i := range e.Len() {

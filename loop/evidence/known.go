@@ -15,6 +15,7 @@ import (
 // a value for the factor, and whether the other rows fail at a different rate. Slices on the factor contain
 // only known rows, so if the rates differ, those slices do not represent deployment.
 type Known struct {
+	// From is the index of the objective in Evidence.Learned, and Factor that of the factor in the space.
 	From   uint8
 	Factor int
 	// Rows counts all rows. Known counts the rows whose value is known, including rows where the factor is
@@ -47,16 +48,16 @@ const (
 // counts once.
 func (e *Evidence) Known(s *space.Space) []Known {
 	var results []Known
-	compared := 0
-	for from := range max(1, len(e.Learned)) {
-		lines := e.newestLines(uint8(from))
+	numTests := 0
+	for objective := range max(1, len(e.Learned)) {
+		lines := e.newestLines(uint8(objective))
 		if len(lines) == 0 {
 			continue
 		}
 
 		var complete *Known // shared result for all factors whose value is always known
 		for f := range s.Factors {
-			k := Known{From: uint8(from), Factor: f, P: 1}
+			k := Known{From: uint8(objective), Factor: f, P: 1}
 			alwaysKnown := !slices.Contains(e.Codes[f], space.Unknown)
 			if alwaysKnown && complete != nil {
 				k = *complete
@@ -64,7 +65,7 @@ func (e *Evidence) Known(s *space.Space) []Known {
 			} else {
 				tested := e.compareKnown(lines, &k)
 				if tested {
-					compared++
+					numTests++
 				}
 			}
 
@@ -78,7 +79,7 @@ func (e *Evidence) Known(s *space.Space) []Known {
 	// Apply the Bonferroni correction, now that the number of tests is known.
 	for i := range results {
 		k := &results[i]
-		k.Differs = k.P*float64(max(1, compared)) < knownSignificance
+		k.Differs = k.P*float64(max(1, numTests)) < knownSignificance
 		if k.Differs {
 			k.Sentence = e.knownSentence(s, k)
 		}
@@ -86,18 +87,18 @@ func (e *Evidence) Known(s *space.Space) []Known {
 	return results
 }
 
-// newestLines lists the lines of the newest version that has any, ordered by group.
-func (e *Evidence) newestLines(from uint8) []int {
+// newestLines lists an objective's lines of the newest version that has any, ordered by group.
+func (e *Evidence) newestLines(objective uint8) []int {
 	age := math.MaxInt
 	for i := range e.Len() {
-		if e.From[i] == from {
+		if e.From[i] == objective {
 			age = min(age, int(e.Age[i]))
 		}
 	}
 
 	var lines []int
 	for i := range e.Len() {
-		if e.From[i] == from && int(e.Age[i]) == age {
+		if e.From[i] == objective && int(e.Age[i]) == age {
 			lines = append(lines, i)
 		}
 	}
@@ -112,8 +113,8 @@ type knownPart struct {
 	weight, fails float64
 }
 
-// compareKnown fills in everything except Differs and Sentence. It returns false if
-// there was too little to compare.
+// compareKnown fills in the counts, rates and p-value of k for the factor k.Factor. It returns false, and leaves k.P
+// unchanged, if there was too little to compare.
 func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	// parts[0] has the rows in which the factor is unknown, and parts[1] the others. The lines are ordered by group, so
 	// a change of lastGroup marks a new independent unit.
@@ -169,6 +170,7 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 
 		rows := float64(e.Rows[i])
 		if e.Group[i] == 0 {
+			// These rows are independent. Σ(error - rate)² is expanded, because a line stores only sums.
 			variance += coefficient * coefficient * max(0,
 				e.squaredSeveritySum(i)-2*pooledRate*SeveritySum(e, i)+rows*pooledRate*pooledRate)
 			continue
@@ -182,12 +184,13 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 	}
 
 	if variance > 0 {
-		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance))
+		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance)) // both tails of the normal distribution
 	}
 	return true
 }
 
-// SeveritySum returns the sum of a line's severities.
+// SeveritySum returns the sum of a line's severities. A row's severity is its error: from 0 to 1 if the evidence is
+// graded, and otherwise 1 for a failure.
 func SeveritySum(e *Evidence, line int) float64 {
 	if e.Graded() {
 		return float64(e.Severity[line]) / MicroUnits

@@ -46,8 +46,9 @@ const (
 // Position converts one of a scenario's Fractions, a 32-bit fixed-point offset within a bin, to a position.
 func Position(fraction uint32) uint8 { return uint8(fraction >> 24) }
 
-// The properties in Evidence.Labels. A class is given as an arbitrary number, and presence as 0 or 1. Size and contrast
-// describe the objects of the samples that have any.
+// Evidence.Labels reuses SampleScores to describe the labels of samples, so that a tilt can protect the factors that
+// determine them. Each entry holds one of these properties, which its Model names. A class is given as an arbitrary
+// number, and presence as 0 or 1. Size and contrast describe the objects of the samples that have any.
 const (
 	LabelClass    = "class"
 	LabelPresence = "presence"
@@ -76,7 +77,7 @@ const (
 const maxScoreSets = 2 * MaxLearned
 
 // MaxScored returns the maximum number of scores that a decision reads from one model version, for a space
-// with the given number of factors.
+// with the given number of factors: 200,000, or fewer if their rows would have more than four million codes.
 func MaxScored(factors int) int { return min(200_000, 4_000_000/max(1, factors)) }
 
 // Sort puts the rows into canonical order: by codes, then by positions, then by score.
@@ -113,6 +114,7 @@ func (e *Evidence) validateScores(s *space.Space) error {
 	return cmp.Or(validateScoreSets(s, "evidence.scores", e.Scores), validateScoreSets(s, "evidence.labels", e.Labels))
 }
 
+// validateScoreSets checks the shapes, codes and values of score sets. name is their path, for error messages.
 func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 	if len(sets) > maxScoreSets {
 		return invalid.TooMany(name, len(sets), "sets of scores", maxScoreSets)
@@ -184,6 +186,11 @@ func (e *Evidence) hasScoreDetails() bool {
 	})
 }
 
+// codeOffset is added to a code before it is stored. The two largest codes, Absent and Unknown, wrap around to 0 and 1,
+// and so take a single byte.
+const codeOffset = 2
+
+// appendScoreSets writes score sets without their details: View, Gap and Positions.
 func appendScoreSets(b []byte, sets []SampleScores) []byte {
 	b = binary.AppendUvarint(b, uint64(len(sets)))
 	for i := range sets {
@@ -196,7 +203,7 @@ func appendScoreSets(b []byte, sets []SampleScores) []byte {
 
 		for _, column := range s.Codes {
 			for _, code := range column {
-				b = appendSmall(b, uint64(code+2))
+				b = appendSmall(b, uint64(code+codeOffset))
 			}
 		}
 		for _, v := range s.Values {
@@ -227,6 +234,7 @@ func (d *evidenceDecoder) readScores(e *Evidence) {
 	d.failed = d.failed || !e.hasScoreDetails()
 }
 
+// readScoreDetails reads the View, Gap and Positions of a set whose values have been read.
 func (d *evidenceDecoder) readScoreDetails(s *SampleScores) {
 	s.View = d.text()
 	s.Gap = d.float()
@@ -242,7 +250,10 @@ func (d *evidenceDecoder) readScoreDetails(s *SampleScores) {
 	}
 }
 
+// readScoreSets is the inverse of appendScoreSets.
 func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
+	// The second argument of count is the fewest bytes that an item can take. A set has seven header fields of at least
+	// a byte each, and a row has at least a byte per code and eight for its value.
 	for range d.count(maxScoreSets, 7) {
 		var s SampleScores
 		s.Model = d.text()
@@ -256,7 +267,7 @@ func (d *evidenceDecoder) readScoreSets() (sets []SampleScores) {
 		for f := range s.Codes {
 			s.Codes[f] = make([]space.Code, len(s.Values))
 			for i := range s.Values {
-				s.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2
+				s.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+codeOffset)) - codeOffset
 			}
 		}
 

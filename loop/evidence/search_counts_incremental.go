@@ -10,12 +10,15 @@ import (
 // This file adds rows to tables that are already counted, so that a repeated survey (CountedRows) need not recount.
 //
 // The fast path only updates the sums of existing cells. It gives up if the new rows would create a cell or make one
-// redundant. A table holds the cells of one set of factors, and its prefix is the table without the last factor. A line
-// falls into the cell with the key rank·width + place, where rank identifies its cell in the prefix, and place its
-// level of the last factor (see cellTable).
+// redundant: a cell is redundant if it has nearly all rows of a wider cell, one with a predicate fewer.
+//
+// A table holds the cells of one set of factors, and its prefix is the table without the last factor. A line falls into
+// the cell with the key rank·width + place, where rank identifies its cell in the prefix, and place its level of the
+// last factor (see cellTable).
 
 // add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
-// or graded errors, or if they change the set of cells; the caller must then recount all lines.
+// or graded errors, or if they change the set of cells. The tables may then be partly updated, so the caller must
+// discard them and recount all lines.
 func (sc *SliceCounts) add(input *WeightedLines) bool {
 	arePlainRows := input.rows == nil && input.group == nil && input.squares == nil
 	allTablesCounted := len(sc.tables) >= sc.Settings.Order
@@ -33,6 +36,7 @@ func (sc *SliceCounts) add(input *WeightedLines) bool {
 		placeOf := sc.placesByLevel(f)
 		batch.places[f] = make([]uint16, batch.len())
 		for i, code := range input.codes[f] {
+			// Absent and Unknown are larger than any level. They, and all codes of a pinned factor, keep the place 0.
 			if int(code) >= len(placeOf) || sc.space.Factors[f].Pin != nil {
 				sc.unknown[f] = true
 				sc.hasOther[f] = true
@@ -56,7 +60,7 @@ func (sc *SliceCounts) add(input *WeightedLines) bool {
 		}
 	}
 
-	// Add the lines to every table.
+	// Add the lines to every table. eachWantedTable visits the marked children of each prefix, so mark them all.
 	wantExistingTables([]*cellTable{sc.root})
 	for _, tables := range sc.tables[:sc.Settings.Order-1] {
 		wantExistingTables(tables)
@@ -69,6 +73,7 @@ func (sc *SliceCounts) add(input *WeightedLines) bool {
 		return false
 	}
 
+	// cachedLines keeps the lines of the slices that the previous search found.
 	for _, cached := range sc.cachedLines {
 		if cached.compact != nil {
 			// Invalidate the columns that were built for cubes: a change of hasOther changes the cubes' dimensions.
@@ -81,7 +86,8 @@ func (sc *SliceCounts) add(input *WeightedLines) bool {
 	return true
 }
 
-// extendable reports whether lines can be added to the tables incrementally.
+// extendable reports whether lines can be added to the tables incrementally: a cell must be a single packed lane, and
+// the lines counted so far must be single rows, without groups or graded errors.
 func (sc *SliceCounts) extendable() bool {
 	return sc.lanes == 1 && !sc.grouped && !sc.graded && sc.batches[0].lines.rows == nil
 }
@@ -105,7 +111,8 @@ func (sc *SliceCounts) eachWantedTable(batch *lineBatch, visit func(table *cellT
 		sc.executor.run(len(succeeded), func(task int) {
 			var ranks []uint32
 			succeeded[task] = true
-			for _, prefix := range prefixes[task*prefixesPerTask : min(len(prefixes), (task+1)*prefixesPerTask)] {
+			first := task * prefixesPerTask
+			for _, prefix := range prefixes[first:min(len(prefixes), first+prefixesPerTask)] {
 				if !slices.Contains(prefix.wanted, true) {
 					continue
 				}
@@ -141,8 +148,8 @@ func (sc *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32
 	places := batch.places[table.factor]
 	values := batch.lanes[0]
 	for i, rank := range ranks {
-		// at is the line's key, which indexes a direct table. In any other table, it is replaced by the cell's
-		// position.
+		// at indexes table.sums. A direct table has an entry for every possible key, so there it is the line's key. Any
+		// other table stores only its cells, so there it is the cell's position.
 		at := rank*width + uint32(places[i])
 		if !table.direct {
 			if rank == 0 || places[i] == 0 {
@@ -156,7 +163,8 @@ func (sc *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32
 		}
 
 		table.sums[at] += values[i]
-		// The upper bits of the sum are the row count. The limit is 0 where the table has no cell.
+		// The upper bits of the sum are the row count. The limit is the count at which the cell becomes redundant, or 0
+		// where the table has no cell.
 		if table.sums[at]>>rowShift >= uint64(table.limit[at]) {
 			return false
 		}

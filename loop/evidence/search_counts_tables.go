@@ -29,7 +29,8 @@ func (sc *SliceCounts) searchable(order int) bool {
 	// No table has more than maxCells cells with the minimum support.
 	maxCells := sc.rowsLeft() / max(1, sc.Settings.MinimumSupport)
 
-	// possibleCells[k] is the sum, over all sets of k factors, of the product of their level counts.
+	// possibleCells[k] is the sum, over all sets of k factors, of the product of their level counts. A pinned factor
+	// is not counted. Any other has at most maxCells frequent levels, plus place 0 for the rest.
 	possibleCells := make([]float64, order+1)
 	widest := 0.0
 	possibleCells[0] = 1
@@ -47,7 +48,7 @@ func (sc *SliceCounts) searchable(order int) bool {
 
 	tables := statistics.Choose(factors, order)
 	fitsTime := tables*(lines+setWork) <= maxWork
-	keysFit32Bits := min(lines, maxCells)*widest < 1<<32
+	keysFit32Bits := min(lines, maxCells)*widest < 1<<32 // a key is a rank times a factor's width, plus a place
 	fitsMemory := min(possibleCells[order], tables*maxCells) <= maxKeptCells
 	return fitsTime && keysFit32Bits && fitsMemory
 }
@@ -76,9 +77,10 @@ const (
 	maxDense   = 1 << 22
 )
 
-// dense reports whether a table with the given number of cells is counted in a dense array.
+// dense reports whether a table with the given number of cells is counted in a dense array. The lines are counted as
+// 256 more than they are, so that a small table is dense however few they are.
 func (sc *SliceCounts) dense(cells int) bool {
-	return cells <= maxDense && cells <= denseCells*(sc.batches[0].len()+1<<8)
+	return cells <= maxDense && cells <= denseCells*(sc.batches[0].len()+256)
 }
 
 // count returns the tables of an order, counting them on first use.
@@ -87,7 +89,9 @@ func (sc *SliceCounts) count(order int) []*cellTable {
 		sc.indexLevels()
 	}
 
-	// Before the first table, prepare two optimisations. splitCorrections needs every stratum to have a single lane.
+	// Before the first table, and only if no rows have been removed, prepare two optimisations. Each builds a batch of
+	// auxiliary lines that are counted with the input: sc.corrections, for which every stratum must have a single lane,
+	// and sc.groupTerms, whose sums give the sizes of the groups in a cell.
 	if sc.tables == nil && len(sc.removed) == 0 {
 		if sc.lanes == len(sc.strata) {
 			sc.splitCorrections()
@@ -142,7 +146,8 @@ func (sc *SliceCounts) countNext() {
 	}
 }
 
-// markWanted marks, for each prefix, the factors for which a child table must be counted.
+// markWanted marks, for each prefix, the factors for which a child table must be counted. Only factors after the
+// prefix's last one qualify, so that each set of factors is counted once.
 func (sc *SliceCounts) markWanted(prefixes []*cellTable) {
 	for _, prefix := range prefixes {
 		prefix.next = make([]*cellTable, len(sc.levels))
@@ -186,6 +191,7 @@ func (sc *SliceCounts) countWanted(prefix *cellTable) {
 // subsetsHaveCells reports whether every table that omits one of the factors has cells. If one has none, no
 // slice over all the factors has the minimum support (Apriori pruning).
 func (sc *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
+	// Each table on the path from the prefix to the root adds one factor, and so stands for the factor to omit.
 	for skip := prefix; skip != sc.root; skip = skip.prefix {
 		if subset := sc.tableWithout(prefix, skip); subset.next == nil || subset.next[factor] == nil {
 			return false
@@ -203,8 +209,9 @@ func (sc *SliceCounts) tableWithout(prefix, skip *cellTable) *cellTable {
 	return sc.tableWithout(prefix.prefix, skip).next[prefix.factor]
 }
 
-// splitCorrections finds the lines that are not a single row without an error. If they are few, tables count
-// every line as such a row, which needs half the memory, and then apply corrections for those few.
+// splitCorrections exploits that most lines are usually plain: a single row without an error. If fewer than a quarter
+// are exceptions, it sets sc.sparse. Tables then count every line as plain, which needs half the memory, and add
+// sc.corrections to make up for the exceptions.
 func (sc *SliceCounts) splitCorrections() {
 	batch := sc.batches[0]
 	numLines := 0
@@ -238,7 +245,7 @@ func (sc *SliceCounts) splitCorrections() {
 // the cell's 1-based position in its table; 0 means no cell.
 func (sc *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
 	switch prefix.order {
-	case 0:
+	case 0: // the root has a single cell, with all lines
 		for i := range out {
 			out[i] = 1
 		}
@@ -248,6 +255,8 @@ func (sc *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, 
 			out[i] = uint32(place)
 		}
 	default:
+		// A line's rank in the parent table and its place give its key. prefix.ranks is a lookup array from key to
+		// rank, which is nil if it would need too much memory.
 		sc.ranks(out, prefix.prefix, batch, from)
 		width := uint32(sc.width(prefix.factor))
 		places := batch.places[prefix.factor][from : from+len(out)]

@@ -26,8 +26,10 @@ type groupVariance struct {
 	between, within, scale float64
 }
 
-// groupANOVA computes the variance of errors between and within groups. scale converts a weight of 1 to
-// effective rows, per stratum. A row without a group forms its own group.
+// groupANOVA computes the variance of errors between and within groups, around the overall failure rate. scale converts
+// a weight of 1 to effective rows, per stratum. A row without a group forms its own group.
+//
+// For rows with weights w and errors e, a Stratum holds Weight = Σw, Fails = Σwe and Squares = Σw².
 func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 	anova := groupVariance{}
 	var overall Stratum
@@ -60,6 +62,7 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 		sumOfSquares := 0.0
 		for s := range sc.strata {
 			n, sums := sc.decodeStratum(lanes, s)
+			// squares is Σwe², which equals Σwe if all errors are 0 or 1.
 			squares := sums.Fails
 			if sc.graded {
 				squares = float64(squaredErrors[s]) / sc.strata[s].unitOfErrors(sc, 1)
@@ -85,6 +88,8 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 			continue
 		}
 
+		// A group counts with the mean weight of its rows, Σw²/Σw. It adds Σw·(its rate - rate)² to the sum of squares
+		// between groups.
 		excess := pooled.Fails - pooled.Weight*rate
 		anova.groups += pooled.Squares / pooled.Weight
 		anova.groupSize += rows * rows
@@ -104,7 +109,7 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 }
 
 // correlation returns the intraclass correlation of errors (one-way analysis of variance with unequal
-// groups), after subtracting the given explained parts from the sums of squares.
+// groups). The arguments are the parts of the two sums of squares that a slice explains, which are subtracted first.
 func (c *groupVariance) correlation(between, within float64) float64 {
 	if c.groups < 3 || c.rows <= c.groups {
 		return 1 // too few groups to estimate it: assume the worst case
@@ -123,7 +128,7 @@ func DesignEffect(groupSize, correlation float64) float64 { return 1 + max(0, gr
 
 // adjustEffect re-estimates a cell's design effect, taking the cell's own failure rate as true: a failing
 // slice made of whole groups is no evidence that groups differ in other ways. It returns false if too little
-// data remains for the estimate.
+// data remains for the estimate, and otherwise sets c.adjustedDesign.
 func (sc *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 	anova := &sc.clusters
 	share := c.rows / sc.rows
@@ -139,6 +144,7 @@ func (sc *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 	explained := shift * shift * c.N * anova.scale * (1 - share)
 	betweenShare := min(1, max(0, c.groupSize/anova.groupSize-share)/(1-share))
 	correlation := anova.correlation(explained*betweenShare, explained*(1-betweenShare))
+	// dispersion is the variance of graded errors relative to that of binary ones at the same rate.
 	c.adjustedDesign = DesignEffect(c.groupSize, correlation) * sc.dispersion
 	return true
 }
@@ -152,10 +158,11 @@ type groupSpread struct {
 	squares float64
 }
 
-// add adds rows of a group. Rows of the same group must be added consecutively.
+// add adds rows of a group. Rows of the same group must be added consecutively. In group 0, each row is a group of its
+// own.
 func (spread *groupSpread) add(group uint32, rows uint64) {
 	if group == 0 {
-		spread.groups = uint32(min(uint64(spread.groups)+rows, 1<<31))
+		spread.groups = uint32(min(uint64(spread.groups)+rows, 1<<31)) // saturates instead of overflowing
 		spread.squares += float64(rows)
 		return
 	}
@@ -208,7 +215,8 @@ func (batch *lineBatch) byGroup() []uint32 {
 	return lines
 }
 
-// countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix.
+// countGroupSizes counts the group sizes in each cell of the tables that add one of factors to a prefix. counts[j] is
+// the table of factors[j], indexed by key (see cellTable).
 func (sc *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts []rawTable) {
 	batch := sc.batches[0]
 	ranks := make([]uint32, batch.len())
@@ -234,16 +242,18 @@ const (
 	maxScenarioPairs  = 1 << 22
 )
 
-// groupScenario is a set of rows in one group that have the same codes.
+// groupScenario is a set of rows in one group that have the same codes. line is the first of their lines.
 type groupScenario struct {
 	line uint32
 	rows uint64
 }
 
-// makeGroupTerms builds auxiliary lines from which cubes compute group sizes by addition alone. Each
-// groupScenario gets a line with 1 above rowShift, to count its group, and its squared row count below. Each
-// pair of scenarios in a group gets a line at the levels they share, with twice the product of their row
-// counts. A cell that contains both then sums to a²+b²+2ab, the square of their combined size.
+// makeGroupTerms builds auxiliary lines, called terms, from which cubes compute group sizes. A cell needs the sum of
+// its squared group sizes, but a cube can only add, so each square is expanded: (a+b)² = a² + b² + 2ab.
+//
+// A term packs two numbers, as groups<<rowShift | squares. A groupScenario of a rows gets the term (1, a²), at its own
+// levels. Each pair of scenarios in a group gets the term (0, 2ab), at the levels that they share, so that only the
+// cells that contain both receive it.
 //
 // It builds no lines if there would be too many, or if their sums could overflow.
 func (sc *SliceCounts) makeGroupTerms() {
@@ -277,6 +287,7 @@ func (sc *SliceCounts) makeGroupTerms() {
 				continue
 			}
 
+			// Look for a scenario whose packed codes equal the line's in every word.
 			at := slices.IndexFunc(scenarios, func(s groupScenario) bool {
 				return !slices.ContainsFunc(codes, func(word []uint64) bool { return word[s.line] != word[line] })
 			})
@@ -286,6 +297,7 @@ func (sc *SliceCounts) makeGroupTerms() {
 			}
 
 			scenarios[at].rows += rows
+			// The square of 2^20 rows would not fit in the 40 bits below rowShift.
 			if len(scenarios) > maxGroupScenarios || scenarios[at].rows >= 1<<20 {
 				return
 			}
@@ -328,7 +340,7 @@ func (sc *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uin
 			if column[pair[0]] == column[pair[1]] {
 				places[f][i] = column[pair[0]]
 			} else {
-				sc.hasOther[f] = true
+				sc.hasOther[f] = true // records that some line has place 0
 			}
 		}
 	})
@@ -336,22 +348,23 @@ func (sc *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uin
 	return places
 }
 
-// packScenarios packs the codes of each line into as few words as possible.
+// packScenarios packs the codes of each line into as few words as possible, so that scenarios are quick to compare.
+// The result is indexed by word, then by line.
 func (sc *SliceCounts) packScenarios() [][]uint64 {
 	batch := sc.batches[0]
-	numbers := lists.Map(sc.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 }) // Absent, Unknown
-	places, count := PlaceCodes(numbers)
-	words := make([][]uint64, count)
-	sc.executor.run(count, func(word int) {
+	numCodes := lists.Map(sc.space.Factors, func(f space.Factor) int { return len(f.Levels) + 2 }) // Absent, Unknown
+	layout, numWords := PlaceCodes(numCodes)
+	words := make([][]uint64, numWords)
+	sc.executor.run(numWords, func(word int) {
 		words[word] = make([]uint64, batch.len())
-		for f, at := range places {
+		for f, at := range layout {
 			if at.Word != word {
 				continue
 			}
 			levels := space.Code(len(sc.space.Factors[f].Levels))
 			for i, code := range batch.column(f) {
 				if !code.IsLevel() {
-					code = levels + code - space.Absent
+					code = levels + code - space.Absent // Absent and Unknown follow the last level
 				}
 				words[word][i] |= uint64(code) << at.Shift
 			}
@@ -362,7 +375,9 @@ func (sc *SliceCounts) packScenarios() [][]uint64 {
 }
 
 // groupCountUncertain reports whether some cell of a table may have too few groups although its groupTerms
-// suggest enough. n rows span at least n²/s groups, where s is the sum of the squared group sizes.
+// suggest enough. The terms count a group once for each of its scenarios, so they give only an upper bound. A lower
+// bound is n²/s for n rows, where s is the sum of the squared group sizes. If minSliceGroups lies between the two, the
+// caller must count the table line by line.
 func (sc *SliceCounts) groupCountUncertain(raw *rawTable) bool {
 	if !sc.mixedGroups {
 		return false

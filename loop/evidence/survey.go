@@ -84,8 +84,8 @@ func (r *Rows) Survey(search Search) (Survey, error) {
 	return c.runSurvey(), nil
 }
 
-// newSliceCounts prepares the rows for counting. It scales losses to 0..1 and numbers groups
-// from 1.
+// newSliceCounts prepares the rows for counting. It scales losses to 0..1, and records their limit in s.Cap. It numbers
+// groups from 1, because the search takes group 0 to mean none.
 func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 	lines := &WeightedLines{codes: r.Codes, errors: r.Error}
 	if s.Loss {
@@ -100,18 +100,22 @@ func (r *Rows) newSliceCounts(s *Survey, search Search) *SliceCounts {
 		lines.group = lists.Map(r.Group, func(g uint32) uint32 { return g + 1 })
 	}
 	counts := CountSlices(r.Space, search, lines, r.Each)
+
+	// A finding should replicate on new rows, so favour wider slices: rank them by their empirical Bayes rates, and do
+	// not split a slice of grouped rows needlessly.
 	counts.shrinks = true
 	counts.Widens = true
 	return counts
 }
 
-// restFailsLess is the DescentRule of surveys. It allows a narrower slice only if the rest of the wider slice
-// fails clearly less: its excess failures per row must be below half of the wider slice's. Otherwise the new
-// predicate would be one that most rows satisfy anyway.
+// restFailsLess is the DescentRule of surveys: it says whether the search may replace a slice (parent) by a narrower
+// one (child). The rest of the parent must fail clearly less: its excess failures per row, those above the overall
+// rate, must be below half of the parent's. Otherwise the new predicate would be one that most rows satisfy anyway.
 func restFailsLess(parent, child *Cell, rate float64) bool {
 	restRows := parent.N - child.N
 	restFailures := parent.K - child.K
-	return restFailures-restRows*rate < restRows/parent.N*parent.Excess(rate)/2
+	restExcess := restFailures - restRows*rate
+	return restExcess < restRows/parent.N*parent.Excess(rate)/2
 }
 
 // clipLosses clips losses at the 99th percentile of the positive ones and scales them to 0..1, so that a few

@@ -123,13 +123,15 @@ func (c *CountedRows) check(r *Rows) error {
 
 // Survey surveys all rows so far.
 func (c *CountedRows) Survey() Survey {
+	// The search removes the rows of each slice that it finds. They must be put back for later calls.
 	if c.counter != nil {
 		c.counter.restorable = true
 	}
 	return c.runSurvey()
 }
 
-// runSurvey surveys all rows. It may be called again only if the counts are restorable.
+// runSurvey surveys all rows. It removes the rows of its findings from the counts, so it may be called again only if
+// the counts are restorable.
 func (c *CountedRows) runSurvey() Survey {
 	survey := c.survey
 	counts := c.counter
@@ -139,6 +141,7 @@ func (c *CountedRows) runSurvey() Survey {
 
 	survey.Order = counts.Settings.Order
 	if counts.grouped {
+		// Count the distinct groups. Grouped rows are always recounted as a whole, so they are all in the first batch.
 		group := counts.batches[0].group
 		for i, line := range counts.linesByGroup {
 			if i == 0 || group[line] != group[counts.linesByGroup[i-1]] {
@@ -147,6 +150,7 @@ func (c *CountedRows) runSurvey() Survey {
 		}
 	}
 
+	// Search. Cover calls back once, before it removes any rows, with the overall rate and the number of slices tested.
 	builder := findingBuilder{CountedRows: c, survey: &survey}
 	cells := counts.Cover(restFailsLess, func(rate float64, tested []int) {
 		builder.rate = rate
@@ -154,8 +158,8 @@ func (c *CountedRows) runSurvey() Survey {
 		counts.fillDetectable(&survey, rate)
 	})
 
-	counts.Rate() // updates the correlation for the remaining rows
-	survey.Correlation = counts.clusters.correlation(0, 0)
+	counts.Rate()                                          // updates the correlation for the remaining rows
+	survey.Correlation = counts.clusters.correlation(0, 0) // no slice explains any of the remaining variance
 	if counts.restorable {
 		counts.restore()
 	}
@@ -165,7 +169,7 @@ func (c *CountedRows) runSurvey() Survey {
 		f := builder.finding(&cells[i])
 		switch {
 		case f.Lift <= 1:
-		case f.Again < minReplication:
+		case f.Again < minReplication: // Again is the probability of finding the slice in a new table
 			survey.Uncertain = append(survey.Uncertain, f)
 		default:
 			survey.Findings = append(survey.Findings, f)

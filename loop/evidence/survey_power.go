@@ -15,13 +15,15 @@ const power = .8
 // reaches the significance threshold of a single finding.
 func (sc *SliceCounts) fillDetectable(s *Survey, rate float64) {
 	designEffect := sc.typicalEffect()
-	threshold := sc.Settings.FalseDiscovery / float64(max(1, lists.Sum(s.Tested)))
+	threshold := sc.Settings.FalseDiscovery / float64(max(1, lists.Sum(s.Tested))) // the p-value that it must reach
 
 	// With twice the rows, a slice of half the share has the same row count, but there are twice as many
-	// slices to test.
+	// slices to test, which halves the threshold. rowsNow and rowsIfDoubled are the smallest detectable slice under the
+	// two thresholds, at the last lift that is listed.
 	rowsNow := 0.0
 	rowsIfDoubled := 0.0
 	for _, lift := range []float64{4, 2, 1.5, 1.2, 1.1} {
+		// A lift counts as possible if the slice would fail at most 95 % of the time.
 		if lift*rate > .95 || len(s.Detectable) == 2 {
 			continue
 		}
@@ -32,6 +34,7 @@ func (sc *SliceCounts) fillDetectable(s *Survey, rate float64) {
 	}
 
 	if rowsNow > 0 {
+		// To halve the share, the table must grow by a factor of 2·rowsIfDoubled/rowsNow. More counts only new rows.
 		s.More = int(math.Ceil(float64(s.Rows) * (2*rowsIfDoubled/rowsNow - 1)))
 	}
 }
@@ -51,13 +54,14 @@ func (sc *SliceCounts) typicalEffect() float64 {
 	}
 
 	if rows == 0 {
-		return sc.dispersion
+		return sc.dispersion // the design effect without groups, which only graded errors change
 	}
 	return sum / rows
 }
 
 // minDetectableRows returns the fewest rows with which a slice that fails at lift·rate reaches the threshold
-// with the required power. Both tails fall as rows are added, so bisection finds it.
+// with the required power. The power grows with the rows, so bisection finds it. Fifty halvings nearly exhaust the
+// precision of a float64. BinomialTail(k, n, p) is the probability of at least k failures in n rows.
 func minDetectableRows(rate, lift, threshold, designEffect float64) float64 {
 	detectable := func(n float64) bool {
 		n /= designEffect

@@ -66,7 +66,7 @@ func (r *Rows) Best(o Objective) ([]ScoredSlice, error) {
 		total += e
 	}
 
-	if total == 0 || math.IsInf(total, 0) {
+	if total == 0 || math.IsInf(total, 0) { // the score divides by the mean error
 		return nil, nil
 	}
 	if o.Depth == 0 {
@@ -85,8 +85,9 @@ type boundedSearch struct {
 	Objective
 	// The total number of rows, and their mean error.
 	rows, mean float64
-	// errors holds the positive errors in descending order. Rows are sorted the same way, so the first errorWords words
-	// of a column's bit set cover all its errors. binary is set if all these errors are 1.
+	// errors holds the positive errors in descending order. A bit set has one bit per row, with the rows sorted the
+	// same way, so its first errorWords words cover all its errors. Many slices can thus be pruned without reading the
+	// other words. binary is set if all these errors are 1.
 	errors     []float64
 	errorWords int
 	binary     bool
@@ -105,6 +106,7 @@ type conjunct struct {
 	rows, errors, maxError float64
 }
 
+// newBoundedSearch sorts the rows by error, and scores the slices of one predicate.
 func newBoundedSearch(r *Rows, o Objective) *boundedSearch {
 	b := &boundedSearch{Objective: o, rows: float64(len(r.Error)), binary: true}
 	order := lists.Indices(len(r.Error))
@@ -173,6 +175,7 @@ func (b *boundedSearch) sum(c *conjunct) {
 	c.errors = 0
 	c.maxError = 0
 	for w, word := range c.set[:b.errorWords] {
+		// Visit the set bits, clearing the lowest one each time.
 		for ; word != 0; word &= word - 1 {
 			if at := w*64 + bits.TrailingZeros64(word); at < len(b.errors) {
 				c.maxError = max(c.maxError, b.errors[at])
@@ -182,13 +185,14 @@ func (b *boundedSearch) sum(c *conjunct) {
 	}
 }
 
+// score returns the score, as [Objective] defines it, of a slice with the given rows and sum of errors.
 func (b *boundedSearch) score(rows, errors float64) float64 {
 	return b.Alpha*(errors/rows/b.mean-1) - (1-b.Alpha)*(b.rows/rows-1)
 }
 
 // bound returns an upper bound on the score of any slice inside one with the given rows, errors and greatest
 // error. A subset of s rows has errors of at most min(s·maxError, errors), whose score peaks at one of three
-// values of s.
+// values of s: the minimum support, the point at which the two limits meet, or all rows.
 func (b *boundedSearch) bound(rows, errors, maxError float64) float64 {
 	minRows := float64(b.Support)
 	if rows < minRows || errors == 0 {
@@ -226,7 +230,7 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 	at, found := slices.BinarySearchFunc(b.best, s, func(x, y ScoredSlice) int {
 		return cmp.Or(-cmp.Compare(x.Score, y.Score), space.CompareSlices(x.Slice, y.Slice))
 	})
-	if found || at == b.Top {
+	if found || at == b.Top { // greedy has listed it already, or it would come after the last place
 		return
 	}
 
@@ -236,7 +240,7 @@ func (b *boundedSearch) addIfTop(c *conjunct) {
 }
 
 // join intersects two conjuncts that differ only in their last predicate. It returns false if no slice inside
-// the result can be among the best.
+// the result can be among the best. greedy also joins other conjuncts, and then sets the result's slice itself.
 func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
 	// Check the bound three times, each more exact and more costly than the last: with the smaller of the two
 	// conjuncts' sums, with the exact errors, and with the exact rows too.
@@ -260,6 +264,7 @@ func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
 		return out, false
 	}
 
+	// Intersect the remaining words, whose rows have no errors.
 	rest := x.set[b.errorWords:]
 	otherRest := y.set[b.errorWords:]
 	to := out.set[b.errorWords:]
@@ -279,6 +284,7 @@ func (b *boundedSearch) join(x, y *conjunct) (out conjunct, promising bool) {
 	return out, true
 }
 
+// allocSet returns a bit set whose content is arbitrary.
 func (b *boundedSearch) allocSet() []uint64 {
 	if n := len(b.free); n > 0 {
 		set := b.free[n-1]
@@ -288,7 +294,7 @@ func (b *boundedSearch) allocSet() []uint64 {
 	return make([]uint64, (int(b.rows)+63)/64)
 }
 
-// greedy seeds the top list with good slices so that the bounds prune more. It starts from each of the best
+// greedy seeds the top list with good slices so that the bounds prune more. It starts from each of the eight best
 // columns and repeatedly adds the best predicate.
 func (b *boundedSearch) greedy() {
 	start := slices.Clone(b.singles)
@@ -325,21 +331,22 @@ func (b *boundedSearch) greedy() {
 	}
 }
 
-// descend joins every pair of the given conjuncts, which differ only in their last predicate, and recurses.
-func (b *boundedSearch) descend(columns []conjunct, depth int) {
+// descend joins every pair of the given conjuncts, which have depth predicates and differ only in the last, and
+// recurses. It skips pairs of levels of one factor, which share no row.
+func (b *boundedSearch) descend(siblings []conjunct, depth int) {
 	if depth >= b.Depth {
 		return
 	}
 
-	for i := range columns {
-		x := &columns[i]
+	for i := range siblings {
+		x := &siblings[i]
 		if b.bound(x.rows, x.errors, x.maxError) < b.threshold() {
 			continue
 		}
 
 		var children []conjunct
-		for j := i + 1; j < len(columns); j++ {
-			y := &columns[j]
+		for j := i + 1; j < len(siblings); j++ {
+			y := &siblings[j]
 			if y.slice[depth-1].Factor == x.slice[depth-1].Factor {
 				continue
 			}

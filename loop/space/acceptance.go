@@ -11,6 +11,13 @@ import (
 // The acceptance rate is the probability that one draw is kept. Exact densities and importance weights divide by that
 // rate, so this file computes it exactly. A distribution is given as a tree of marginals, one for each factor (see
 // tree.go), and the constraints are divided into independent groups (see constraint_group.go).
+//
+// "Class" has two meanings here. The hidden class is the space's latent variable. An equivalence class is a set of one
+// factor's levels that no constraint or dependent factor distinguishes, so that one level can stand for all of them.
+//
+// ConditionOn restricts marginals to a slice. It returns the conditional marginals, which are nil if the slice is
+// impossible, and the slice's mass without constraints. A float64(...) around a product keeps the compiler from fusing
+// it with an addition, which would round differently on some machines.
 
 // maxAcceptanceWork limits the exact computation of an acceptance rate, in constraint evaluations (about one
 // second). Constraints that exceed it couple too many factors.
@@ -85,7 +92,8 @@ func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float6
 	return product * overClasses, nil
 }
 
-// Mass is the probability of a slice under the marginals, with constraints.
+// Mass is the probability of a slice under the marginals, with constraints. By Bayes' rule, that is
+// P(slice)·P(accepted | slice)/P(accepted).
 func (x *Feasibility) Mass(marginals []Marginal, slice Slice) (float64, error) {
 	total, err := x.Acceptance(marginals)
 	if err != nil || total == 0 {
@@ -158,6 +166,7 @@ type acceptanceSum struct {
 	variants    []float64
 }
 
+// newAcceptanceSum prepares the enumeration of one group under the marginals.
 func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *int) *acceptanceSum {
 	a := &acceptanceSum{
 		space:  s,
@@ -192,7 +201,8 @@ func (a *acceptanceSum) tooComplexError() error {
 		WithRemedy("use fewer or simpler constraints")
 }
 
-// dependsOnClass reports whether the group depends on the hidden class.
+// dependsOnClass reports whether the group depends on the hidden class. A marginal with a single row does not, because
+// that row applies to all classes.
 func (a *acceptanceSum) dependsOnClass() bool {
 	for i, f := range a.group.factors {
 		given := a.space.Factors[f].Given
@@ -292,7 +302,8 @@ func (a *acceptanceSum) assign(depth int, code Code) float64 {
 }
 
 // evaluateLive evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
-// encodes everything about the earlier factors that affects the remaining ones.
+// encodes everything about the earlier factors that affects the remaining ones. That is the state of each of these
+// constraints, followed by the codes of the earlier factors that are parents of remaining ones.
 func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constraintState) {
 	overall = satisfied
 	state = make([]byte, 0, 64)
@@ -303,7 +314,8 @@ func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constrain
 		case violated:
 			return nil, violated
 		case undecided:
-			// For an undecided constraint, the key needs to record only whether Then is already violated.
+			// A constraint is "if When, then Then". For an undecided one, the key needs to record only whether Then is
+			// already violated. The value violated is free to say so, because a real violation returns above.
 			overall = undecided
 			if c.consequent(a.codes) == violated {
 				result = violated

@@ -23,7 +23,7 @@ func (s *Space) RetargetPairs(d *Drift, pairs []PairDrift) (next *Space, skipped
 		child := pair.Factors[1]
 
 		// Skip the pair if a stronger one has given the child its parent, or the child already depends on something
-		// else.
+		// else. current is -1 if the child has no parent.
 		current := s.parentNode(child)
 		if slices.Contains(children, child) || (current >= 0 && current != parent) {
 			skipped = append(skipped, pair)
@@ -82,7 +82,9 @@ func (s *Space) withDependence(pair *PairDrift) (*Space, error) {
 	f.Levels = slices.Clone(f.Levels)
 	f.Given = &Given{Factor: parent}
 
-	// overall is the child's shares regardless of the parent: the observed ones, shrunk towards the target.
+	// overall is the child's shares regardless of the parent: the observed ones, shrunk towards the target. A cell is a
+	// pair of levels, the parent's first. Its Observed share times pair.Things, the number of independent observations,
+	// is its count.
 	overall := make([]float64, len(f.Levels))
 	for _, c := range pair.Cells {
 		count := c.Observed*pair.Things + c.Target*targetPseudoCount

@@ -15,7 +15,8 @@ import (
 // preserves the odds ratios between the two. If they depend on the hidden class, the class shares change too.
 // Retarget returns an *Error if nothing has drifted.
 func (s *Space) Retarget(d *Drift) (*Space, error) {
-	// No change of shares can express a drift that is due only to new values, so ignore those factors.
+	// No change of shares can express a drift that is due only to new values, those for which the space has no level.
+	// Ignore such factors, in a copy of d.
 	d = &Drift{Factors: slices.Clone(d.Factors)}
 	var onlyNew []string
 	for i := range d.Factors {
@@ -40,7 +41,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	}
 
 	// Choose the factors to refit, and copy their shares, so that s stays as it is. An independent factor gets its new
-	// shares at once, and a dependent one from the fitting below.
+	// shares (LevelDrift.Next) at once, and a dependent one from the fitting below.
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
@@ -90,6 +91,7 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 		}
 
 		for _, f := range refitted {
+			// Scale each level by its wanted share over its current one, among the scenarios that have the factor.
 			present := lists.Sum(shares[f.Factor])
 			scale := make([]float64, len(f.Levels))
 			for l, share := range shares[f.Factor] {
@@ -121,7 +123,8 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 // hidden class, the class shares are reweighted accordingly.
 func (s *Space) scaleTarget(f int, scale []float64) {
 	if g := s.Factors[f].Given; g != nil && g.Factor == Hidden {
-		// By Bayes' rule, a class's share is multiplied by the total of its row after scaling.
+		// By Bayes' rule, a class's share is multiplied by the total of its row after scaling. g.Of gives the row of
+		// each class, and is None (-1) for a class in which the factor is absent.
 		sum := 0.0
 		for k, row := range g.Of {
 			if row >= 0 {
@@ -232,7 +235,7 @@ func (s *Space) SameButTarget(other *Space) bool {
 			}
 
 			if g := bare.Factors[f].Given; g != nil {
-				// Keep only whether there is a row.
+				// Keep only whether there is a row: None (-1) stays, and every index of a row becomes 0.
 				bare.Factors[f].Given = &Given{
 					Factor: g.Factor,
 					Of:     lists.Map(g.Of, func(row int) int { return min(row, 0) }),

@@ -31,25 +31,27 @@ type Component struct {
 	// Cover lists the slices of a coverage component: its i-th sample is drawn from the i-th slice. Its
 	// density is that of a uniform mixture of the slices.
 	Cover []Slice `json:"cover,omitempty"`
-	// Replay marks a component whose Cover slices lie near real examples that the model failed. Its samples
+	// Replay marks a component whose Cover slices lie near real examples on which the model failed. Its samples
 	// cycle through them.
 	Replay bool `json:"replay,omitempty"`
-	// By is the level that quota_by fixes in this component, in addition to Slice or
-	// within a run of levels of it.
+	// By is set if the campaign's quota_by splits each component by the levels of one factor. It is the level that this
+	// part fixes, in addition to Slice or within a run of adjacent levels that Slice allows.
 	By *Predicate `json:"by,omitempty"`
 	// Share is the component's fraction of its domain's mixture, in units of 2^-32. The shares of the
 	// training components sum to 2^32.
 	Share uint64 `json:"share"`
+	// Quota is the exact number of samples to generate.
 	Quota uint64 `json:"quota"`
 	// Source is the source of an evaluation component, and empty for other components.
 	Source Source `json:"source,omitempty"`
-	// Canary marks a component of the canary arm.
+	// Canary marks a component of the canary arm: see Round.Canary.
 	Canary bool `json:"canary,omitempty"`
 	// Reason explains why the component exists. It is nil for the base.
 	Reason *Reason `json:"reason,omitempty"`
 }
 
-// Fixed is every predicate that the component fixes: Slice and By.
+// Fixed is every predicate that the component fixes: Slice and By. If both concern one factor, By narrows the slice's
+// predicate, and is ignored if it lies outside it.
 func (c *Component) Fixed() Slice {
 	if c.By == nil {
 		return c.Slice
@@ -88,21 +90,22 @@ type Round struct {
 	Focus *Focus `json:"focus,omitempty"`
 	// Components are ordered by domain, then number.
 	Components []Component `json:"components"`
-	// Step is λ in new = (1-λ)·previous + λ·wanted, and KL is the divergence of the new mixture from the
-	// previous one, in nats. Both mixtures use this round's base and the current protected slices and policy
-	// pins.
+	// The policy's trust region may let a round move only part of the way to the mixture that its strategy wants. Step
+	// is λ in new = (1-λ)·previous + λ·wanted, and KL is the divergence of the new mixture from the previous one, in
+	// nats. Both mixtures use this round's base and the current protected slices and policy pins.
 	Step float64 `json:"step"`
 	KL   float64 `json:"kl"`
 	// Effective is the relative effective sample size of the training samples under their importance weights:
 	// (Σw)²/(n·Σw²). It is 0 if there are no training samples.
 	Effective float64 `json:"effective,omitempty"`
-	Memory    Memory  `json:"memory"`
+	// Memory is the state that this round passes to the next decision.
+	Memory Memory `json:"memory"`
 	// Twins compare the slices that fail on real examples with their synthetic samples.
 	Twins []Twin `json:"twins,omitempty"`
 	// Notes explain which slices were not boosted, and why.
 	Notes []string `json:"notes,omitempty"`
-	// Canary is the round's canary arm, or nil. The fields above describe the stable arm, except for
-	// Components and Effective, which cover both arms.
+	// Canary is the round's canary arm, or nil: the part of the round that a policy version on trial decided. The
+	// fields above describe the rest, the stable arm, except for Components and Effective, which cover both arms.
 	Canary *CanaryArm `json:"canary,omitempty"`
 }
 

@@ -10,6 +10,11 @@ import "hone/internal/lists"
 // There may be thousands of classes. classDependence (class.go) arranges them as the sorted lines of a table with a
 // column for each dependent factor, whose entries say which row of the factor's conditional table the class uses.
 // Neighbouring lines often start with the same entries, so the product over that shared prefix is computed only once.
+//
+// In the code, table.rows holds the entries line after line, and p.classShares holds p(class) for each line.
+// table.sharedPrefix is the number of leading entries that a line shares with the one before it. table.nextDistinct
+// has the layout of rows, and holds the next line that differs in that column or an earlier one. A [Density] is a
+// probability with an extended exponent, against underflow; it is zero exactly if its field Scaled is.
 
 // codeShares returns the share of each scenario's code in every row of every class-dependent factor. The rows of
 // the j-th such factor begin at row first[j], and each row has one entry per scenario.
@@ -47,7 +52,7 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 	width := len(p.classIndex.factors)
 	shares, first := p.codeShares([][]Code{codes})
 	product := make([]Density, width+1) // product[j] is that of the first j columns
-	product[0].Scaled = 1
+	product[0].Scaled = 1               // the empty product
 
 	// prefixLen is the number of columns for which product is up to date.
 	total := Density{}
@@ -153,6 +158,7 @@ func accumulate(totals []float64, share float64, a, b []float64) {
 
 // Densities is the batch form of Density.
 func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
+	// Batching speeds up only the sum over classes. A component with a Cover, a mixture of slices, is not batched.
 	if p.classShares == nil || len(p.coverParts) > 0 {
 		return lists.Map(scenarios, p.Density)
 	}

@@ -64,7 +64,8 @@ func Attribution(o *Override) string {
 	return text
 }
 
-// OverrideWithin reports whether the slice lies inside another, or equals it.
+// OverrideWithin reports whether o's slice has all the predicates of other's, and so lies inside it or equals it. It
+// compares them as text, so it does not recognise a level inside a run of levels.
 func OverrideWithin(o *Override, other *Override) bool {
 	for factor, level := range other.Slice {
 		if o.Slice[factor] != level {

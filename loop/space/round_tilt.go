@@ -30,7 +30,7 @@ type Tilt struct {
 	// of their ranks that the fitted effects explain.
 	Scores    int     `json:"scores"`
 	Explained float64 `json:"explained"`
-	// Steps is the number of steps that the odds have accumulated. It is 0 without Budget.Accumulate.
+	// Steps counts the updates in the odds if each round builds on the last (Budget.Accumulate), and is otherwise 0.
 	Steps int `json:"steps,omitempty"`
 }
 
@@ -53,7 +53,7 @@ type TiltedFactor struct {
 // maxOdds bounds the odds of a level in both directions.
 const maxOdds = 1e4
 
-// odds returns the odds for a stratum.
+// odds returns the odds for a stratum: its own row, or the only row if all strata share one.
 func (f *TiltedFactor) odds(stratum int) []float64 { return f.Odds[min(stratum, len(f.Odds)-1)] }
 
 // strata is the number of strata in a space.
@@ -68,6 +68,7 @@ func (t *Tilt) strata(s *Space) int {
 func (t *Tilt) validate(s *Space) error {
 	isFactor := func(f int) bool { return f >= 0 && f < len(s.Factors) }
 	validFloor := t.Floor >= 0 && t.Floor <= 1
+	// The stratifying factor must be unconditional, so that every scenario belongs to a stratum.
 	validStrata := t.By == nil || (isFactor(*t.By) && s.Factors[*t.By].When == nil)
 	if !validFloor || !validStrata {
 		return invalid.Errorf("round", "the tilt has an invalid floor or stratifying factor")
@@ -132,7 +133,7 @@ type Distribution struct {
 	// trees holds each stratum's marginals, and Shares each stratum's probability under the constraints.
 	trees  [][]Marginal
 	Shares []float64
-	// shapes holds each stratum's shapes.
+	// shapes holds each stratum's distributions of numeric values inside their bins (see TiltedFactor.Shape).
 	shapes [][]shape
 }
 
@@ -176,7 +177,7 @@ type stratumSlice struct {
 // out.
 func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, error) {
 	var out []stratumSlice
-	fixedStrata := slice.Of(d.By)
+	fixedStrata := slice.Of(d.By) // the slice's predicate on the stratifying factor, or nil
 	for stratum, tree := range d.trees {
 		part := stratumSlice{Stratum: stratum, slice: slice}
 
@@ -212,7 +213,8 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 			return nil, err
 		}
 
-		// The stratum's share, times the slice's probability within the stratum under the constraints.
+		// The stratum's share, times the slice's probability within the stratum under the constraints. The slice can be
+		// drawn, so its mass must stay positive even if the product underflows.
 		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(stratumMass*stratumAcceptance))
 		out = append(out, part)
 	}
@@ -243,7 +245,8 @@ func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
 func (r *Round) Tilted() bool { return r.Tilt != nil || (r.Canary != nil && r.Canary.Tilt != nil) }
 
 // Revised reports whether the round uses a feature added after the original decision procedure: a tilt, a
-// replay or a twin test.
+// replay of real failures, or a twin test, which compares real with synthetic failures. Their state in the memory
+// counts too.
 func (r *Round) Revised() bool {
 	hasRevisedState := func(m *Memory) bool {
 		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })

@@ -20,6 +20,7 @@ func ApplyTilt(s *Space, marginals []Marginal, tilt [][]float64) []Marginal {
 
 		out[f] = out[f].mapRows(levels, func(r int, row Marginal) Marginal {
 			multipliers := tilt[f]
+			// A longer tilt has multipliers for each row of the marginal, row after row.
 			if len(multipliers) > levels {
 				multipliers = multipliers[r*levels:]
 			}

@@ -128,6 +128,7 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 			WithRemedy("bin a numeric factor, or group rare values")
 	}
 
+	// Check each level, and add up their target shares. Conditions such as !(x >= 0) also reject NaN.
 	names := make(map[string]bool, len(f.Levels))
 	sum := 0.0
 	for l, level := range f.Levels {
@@ -167,6 +168,7 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 		}
 	}
 
+	// The same holds for a former name of the factor itself.
 	if f.Was != "" && (!columnPattern.MatchString(f.Was) || s.Factor(f.Was) >= 0) {
 		return invalid.Errorf(field+".was", "%q is not a valid former name of factor %q", f.Was, f.Name).
 			WithRemedy("name a factor of an earlier version that this one lacks")
@@ -180,6 +182,8 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	if err := f.validateScale(field); err != nil {
 		return err
 	}
+
+	// A pin fixes the factor at one level.
 	if f.Pin != nil && (*f.Pin < 0 || *f.Pin >= len(f.Levels)) {
 		return invalid.Errorf(field+".pin", "factor %q has no level %d", f.Name, *f.Pin).
 			WithRemedy("pin it to one of its levels")
@@ -271,6 +275,7 @@ func (f *Factor) validateScale(field string) error {
 		}
 	}
 
+	// A circular factor wraps around after its whole range, which must therefore be finite.
 	if width := f.Levels[len(f.Levels)-1].High - f.Levels[0].Low; f.Scale == Circular && math.IsInf(width, 0) {
 		return invalid.Errorf(field+".levels", "the range of factor %q is too wide for a circular scale", f.Name)
 	}

@@ -23,7 +23,8 @@ import (
 //
 // An effect is a sum of terms. A categorical or ordinal factor has one term, with a coefficient for each level. A
 // numeric factor has two, each a smooth curve times a coefficient. An interaction is another copy of a term, with
-// separate coefficients in each stratum. The rows to which one coefficient applies are called a group.
+// separate coefficients in each stratum. A row is one scored sample, and the rows to which one coefficient applies are
+// called a group.
 //
 // The terms are fitted by backfitting: each in turn is fitted to the residuals of the others. Coefficients that look
 // like noise are shrunk to zero.
@@ -115,6 +116,7 @@ func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, stratif
 	// The scores of a view, which compares samples with real images, are comparable between strata. Ranking them
 	// together and centring each stratum keeps much more information if the strata have only a few samples each.
 	values := scores.Values
+	// standardise rewrites one stratum's values in place, and reports whether they differ.
 	standardise := statistics.Ranks
 	if scores.View != "" {
 		values = slices.Clone(values)
@@ -149,6 +151,7 @@ func centre(values []float64) bool {
 	return true
 }
 
+// numStrata returns the number of levels of the stratifying factor, or 1 if stratifier is -1.
 func numStrata(s *space.Space, stratifier int) int {
 	if stratifier < 0 {
 		return 1
@@ -170,7 +173,7 @@ func (r *regression) curves(g *grid) [][]float64 {
 	below := 0.0
 	for cell := range shares {
 		share := (shares[cell] + 1/float64(g.cells())) / 2
-		x := 2*below + share - 1 // from -1 to 1
+		x := 2*below + share - 1 // the quantile of the cell's middle, scaled to run from -1 to 1
 		below += share
 
 		// These are the first Fourier or Legendre basis functions, scaled to variance 1 if x is uniform.
@@ -199,7 +202,7 @@ func removeProjection(curve, other, shares []float64) {
 		squares += share * other[cell] * other[cell]
 	}
 	for cell := range curve {
-		curve[cell] -= other[cell] * product / (squares + 1e-9)
+		curve[cell] -= other[cell] * product / (squares + 1e-9) // squares is 0 if other vanishes on all samples
 	}
 }
 
@@ -219,6 +222,7 @@ func (r *regression) shares(g *grid) []float64 {
 func (r *regression) newTerm(g *grid, curve []float64, interaction bool) *term {
 	strata := len(r.informative)
 	t := &term{grid: g, curve: curve, interaction: interaction, centres: make([]float64, strata)}
+	// The last cell of the last stratum has the highest index of a coefficient.
 	last, _ := t.at(strata-1, g.cells()-1)
 	t.coefficients = make([]float64, last+1)
 	if curve == nil {
@@ -287,6 +291,7 @@ func (r *regression) sums(t *term, values []float64, noise float64) sums {
 }
 
 // noise estimates the variance of values that are centred within strata.
+// Centring takes one degree of freedom from each stratum.
 func (r *regression) noise(values []float64) float64 {
 	strata := lists.Count(r.informative, func(informative bool) bool { return informative })
 	return max(minNoise, sumOfSquares(values)/float64(len(values)-strata))
@@ -320,6 +325,7 @@ func (r *regression) backfit() {
 func (t *term) shrink(s sums) {
 	t.fitted = s
 	if len(t.coefficients) == 1 {
+		// kept = χ⁴/(χ⁴ + halvedChiSquare²) is a smooth threshold: near 0 for noise, and near 1 for a clear effect.
 		strength := s.chiSquare * s.chiSquare
 		kept := strength / (strength + halvedChiSquare*halvedChiSquare)
 		t.coefficients[0] = kept * s.products[0] / (s.squares[0] + ridge)
@@ -368,7 +374,8 @@ func (r *regression) significant() bool {
 }
 
 // relevance is the evidence that a factor has any effect, on the scale of a chi-squared statistic with two degrees of
-// freedom.
+// freedom: about 2 without an effect, and larger with one. A curve adds its own χ². A term with several coefficients
+// adds 2+2z, because such a statistic has the mean 2 and the standard deviation 2.
 func (r *regression) relevance(g *grid) (total float64) {
 	for _, t := range r.terms {
 		if t.grid != g || t.fitted.freedom == 0 {
@@ -385,7 +392,8 @@ func (r *regression) relevance(g *grid) (total float64) {
 	return total
 }
 
-// effect returns the fitted rank of each cell of a factor, up to a constant in each row.
+// effect returns the fitted rank of each cell of a factor, up to a constant in each row of the result. The result has a
+// row for each stratum if an interaction was kept, and otherwise one row for all.
 func (r *regression) effect(g *grid) table {
 	effect := g.newTable()
 	for _, t := range r.terms {
@@ -412,7 +420,7 @@ func (r *regression) meanRanks(g *grid) []float64 {
 	levels := statistics.Term{Cell: slices.Clone(r.cellOf[g]), Cells: len(g.Levels)}
 	for row, cell := range levels.Cell {
 		if cell >= 0 {
-			levels.Cell[row] = cell / int32(g.parts)
+			levels.Cell[row] = cell / int32(g.parts) // the cell's level: each level has g.parts consecutive cells
 		}
 	}
 	return levels.Means(r.ranks)
