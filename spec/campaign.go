@@ -89,6 +89,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		// what a sample costs.
 		c.ByMoney = root.get("samples") == nil && makeList == nil
 		if c.ByMoney {
+			// Each round is planned with first_samples or PilotSamples, whichever is more.
 			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
 		}
 	}
@@ -196,11 +197,12 @@ func readSearch(root object, c *loop.Campaign) {
 	c.Rounds += c.SearchRounds
 }
 
-// findSpace looks up the campaign's space. If the name is missing or unknown it returns nil, and a validation error has
-// been recorded.
+// findSpace looks up the campaign's space. If the name is missing or unknown it returns nil and no error: a validation
+// error has been recorded in d, and parsing goes on to find others. Only a failure of lookup itself is returned.
 func (d *document) findSpace(root object, name string, lookup func(string) (*loop.Space, error)) (*loop.Space, error) {
 	n := root.get("space")
 	if n == nil || name == "" {
+		// A missing key, or a value of the wrong kind, was reported when the key was read.
 		if n != nil && n.kind == text {
 			d.reject(n, "space", "", "the space has no name")
 		}
@@ -286,7 +288,7 @@ func (d *document) readUsagePrices(n *node) *loop.UsagePrices {
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
 		price := 0.0
-		d.nodeByPath[subfield] = n.items[i]
+		d.nodeByPath[subfield] = n.items[i] // lets a later validation error find its line and column
 		d.readNumber(n.items[i], subfield, &price)
 		prices[key.text] = price
 	}

@@ -17,6 +17,7 @@ type jsonReader struct {
 	offset, line, column int
 }
 
+// parseJSON parses a document to a tree of nodes, each with its line and column.
 func parseJSON(doc []byte) (*node, error) {
 	r := &jsonReader{doc: doc, decoder: json.NewDecoder(bytes.NewReader(doc)), line: 1, column: 1}
 
@@ -32,7 +33,7 @@ func parseJSON(doc []byte) (*node, error) {
 
 	r.decoder.UseNumber()
 	root, err := r.value(0)
-	if err != nil && r.errs == nil {
+	if err != nil && r.errs == nil { // an error that value has not recorded itself
 		r.reject(position(doc, int(r.decoder.InputOffset())), "", "", "this is not JSON: %s", err)
 	}
 	if err := r.err(); err != nil {
@@ -66,6 +67,7 @@ func (r *jsonReader) step() {
 
 func (r *jsonReader) position() *node { return &node{line: r.line, column: r.column} }
 
+// errTooDeep only ends the recursion. The error for the user is recorded in the reader's errorList.
 var errTooDeep = errors.New("too deep")
 
 // value reads the next value and all that it contains. depth is the number of lists and mappings around it.

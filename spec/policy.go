@@ -129,7 +129,7 @@ func (d *document) readTexts(n *node, field, example, mappingDesc, valueDesc str
 	names := make(map[string]string, min(len(n.keys), loop.MaxOrder))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
-		d.nodeByPath[subfield] = n.items[i]
+		d.nodeByPath[subfield] = n.items[i] // lets a later validation error find its line and column
 		if !n.items[i].isScalar() {
 			d.reject(n.items[i], subfield, "", "%s is expected, not %s", valueDesc, n.items[i].kind)
 			continue

@@ -18,12 +18,14 @@ const (
 	scenarioCount = "count"
 )
 
-// PredicatesOf is like SliceOf, but allows any number of predicates, including none.
+// PredicatesOf converts a map from factor names to level names to a slice of the space. Unlike SliceOf, it allows any
+// number of predicates, including none.
 func PredicatesOf(space *loop.Space, field string, names map[string]string) (loop.Slice, error) {
 	return readNamed(names, func(d *document, n *node) loop.Slice { return d.readPredicates(space, n, field) })
 }
 
-// readNamed passes names of factors and levels to read as a mapping. Its error has no position.
+// readNamed wraps a map from factor names to level names in a mapping node, so that read, a reader of documents, can
+// resolve it. There is no text behind the node, so an error has no line and column.
 func readNamed(names map[string]string, read func(*document, *node) loop.Slice) (loop.Slice, error) {
 	n := &node{kind: mapping}
 	for _, factor := range lists.SortedKeys(names) {
@@ -60,7 +62,7 @@ func ParseScenarios(doc []byte, space *loop.Space) ([]loop.Request, error) {
 	}
 
 	var requests []loop.Request
-	seen := make(map[string]int)
+	seen := make(map[string]int) // the index in requests of each slice
 	for i, n := range list.items {
 		r, ok := d.readScenario(space, n, indexPath("scenarios", i))
 		if !ok {

@@ -14,7 +14,8 @@ import (
 
 // This file prepares a space's document for SetTarget (space_target.go), which replaces numbers in the text: it adds
 // and removes entries until every new share has a place. An entry is a key with its value. A mapping is written either
-// in flow style, in braces, or in block style, with one indented entry per line.
+// in flow style, in braces, or in block style, with one indented entry per line. The editor's methods change nothing
+// themselves. They return values of textEdit, {from, to, text}, each of which replaces a range of bytes.
 
 // restructure rewrites the factors whose new shares cannot be edited in place: those with a new or changed dependence
 // (given), and those with edges but no target. It reports false if it cannot.
@@ -137,7 +138,10 @@ func (e *editor) removeEntry(mapping *node, key string) []textEdit {
 	case e.isFlow(mapping):
 		return []textEdit{{e.endOffset(mapping.items[i-1]), e.endOffset(mapping.items[i]), ""}}
 	}
-	return []textEdit{{e.lines[mapping.keys[i].line-1], e.lineEnd(e.line(e.endOffset(mapping.items[i]))), ""}}
+
+	firstLineStart := e.lines[mapping.keys[i].line-1]
+	lastLine := e.line(e.endOffset(mapping.items[i]))
+	return []textEdit{{firstLineStart, e.lineEnd(lastLine), ""}}
 }
 
 // isFlow reports whether a mapping or list is written in brackets.

@@ -31,7 +31,7 @@ const MaxAssetLevels = 256
 //
 // A sample with material=plastic then draws slot 3 or 4.
 type FrozenSpace struct {
-	// Space is valid, and Space.Assets describes List. It has no key yet.
+	// Space is valid, and Space.Assets describes List. It has no key yet, because List has not been stored.
 	Space loop.Space
 	// Document is the space's document, with the levels that were added. Parsing it gives Space.Unfrozen().
 	Document []byte
@@ -122,6 +122,7 @@ var queries = sqlfile.MustParse(sqlFiles)
 
 // runAssetQuery returns the assets that a query matches: at least one, or an error.
 func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (rows []assetRow, err error) {
+	// m.Level is the user's SQL for an asset's level of a matched factor. The newline ends any comment in it.
 	levels := lists.Map(q.Match, func(m loop.AssetMatch) string { return "(" + m.Level + "\n)::VARCHAR" })
 	result, err := run(queries.Text("matching_assets", strings.Join(levels, ", "), q.Where))
 	if err != nil {

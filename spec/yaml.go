@@ -78,7 +78,7 @@ func (r *errorList) convert(n ast.Node) *node {
 			out.column = out.keys[0].column
 		}
 		r.rejectDuplicateKeys(out)
-	case *ast.MappingValueNode:
+	case *ast.MappingValueNode: // a single entry that stands for a whole mapping
 		out.kind = mapping
 		r.addEntry(out, n)
 		out.line = out.keys[0].line
@@ -110,6 +110,7 @@ func (r *errorList) convert(n ast.Node) *node {
 	return out
 }
 
+// addEntry converts a key and its value, and appends them to the mapping out.
 func (r *errorList) addEntry(out *node, entry *ast.MappingValueNode) {
 	key := r.convert(entry.Key)
 	if !key.isScalar() {

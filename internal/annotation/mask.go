@@ -13,7 +13,7 @@ import (
 
 // instanceMask is a decoded mask file of the image's size. Value N belongs to the N-th object.
 type instanceMask struct {
-	name  string
+	name  string // of the file, for error messages
 	plane image.Image
 	// greyScale is the factor by which the decoder scales grey values of 1, 2 and 4 bits.
 	greyScale int
@@ -21,7 +21,7 @@ type instanceMask struct {
 	objectsListed bool
 }
 
-// decodeImage decodes a file as it is stored. Its error starts with the file's name.
+// decodeImage decodes a file as it is stored. Its error starts with the file's name in the sample, which is m.Ext.
 func decodeImage(m loop.Member) (image.Image, error) {
 	decoded, err := imagefile.Decode(m.Bytes, loop.MaxPixels)
 	if err != nil {
@@ -76,6 +76,7 @@ func (m *instanceMask) at(x, y int) int {
 		return v
 	}
 
+	// Any other type is read through its red channel, reduced to 8 bits.
 	origin := m.plane.Bounds().Min
 	r, _, _, _ := m.plane.At(origin.X+x, origin.Y+y).RGBA()
 	return int(r >> 8)
@@ -86,7 +87,8 @@ func (m *instanceMask) unlistedValueError(value, objects int) error {
 		"0 is the background, and N the N-th object")
 }
 
-// extents returns the bounding rectangle of each listed object's pixels. Unlike runs, extents need no memory per pixel.
+// extents returns the bounding rectangle of each listed object's pixels, which is empty if it has none. Unlike the
+// run-length encoding of addMask, it needs no memory per pixel.
 func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 	extents := make([]image.Rectangle, objects)
 	size := m.plane.Bounds().Size()
@@ -102,7 +104,7 @@ func (m *instanceMask) extents(objects int) ([]image.Rectangle, error) {
 				r := &extents[value-1]
 				r.Min.X = min(r.Min.X, x)
 				r.Max.X = max(r.Max.X, x+1)
-				r.Max.Y = y + 1
+				r.Max.Y = y + 1 // rows are read from the top, so Min.Y never changes
 			}
 		}
 	}

@@ -49,6 +49,7 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 		summary.Objects = float64(len(objects))
 	}
 
+	// Mark the objects on a coarse grid over the image: from the mask if there is one, and otherwise from their boxes.
 	hasImage := img != nil && !img.Bounds().Empty()
 	var grid *objectGrid
 	switch mask := findMask(members); {
@@ -75,7 +76,8 @@ func Summarise(members []loop.Member, img image.Image) Summary {
 	return summary
 }
 
-// readTextLabels returns a sample's class and its objects, which are nil if no valid file lists them.
+// readTextLabels returns a sample's class and its objects, which are nil if no valid file lists them. The standard
+// files take precedence over label.json, and boxes over keypoints.
 func readTextLabels(members []loop.Member) (string, []Object) {
 	var class, labelClass string
 	var boxes, keypoints, labelBoxes []Object

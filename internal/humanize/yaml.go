@@ -40,7 +40,8 @@ type yamlWriter struct {
 }
 
 // value writes the next value, on a line that starts with prefix. A scalar follows the prefix; a collection starts on
-// the next line, or on the same line if it is a list item.
+// the next line, or on the same line if it is a list item. prefix is the indentation followed by "key: " or "- ", and
+// is empty at the top level. depth is the indentation level of a collection's entries.
 func (y *yamlWriter) value(depth int, prefix string) error {
 	token, err := y.in.Token()
 	if err != nil {
@@ -53,28 +54,29 @@ func (y *yamlWriter) value(depth int, prefix string) error {
 		return nil
 	}
 
-	if !y.in.More() {
+	if !y.in.More() { // an empty collection has no block form, so write [] or {}
 		end, err := y.in.Token()
 		y.line(prefix, fmt.Sprint(delimiter)+fmt.Sprint(end))
 		return err
 	}
 
+	// lineStart is what precedes the next entry on its line.
 	indent := strings.Repeat("  ", depth)
-	first := indent
+	lineStart := indent
 	if strings.HasSuffix(prefix, "- ") {
-		first = prefix // the first entry shares the line with the dash
+		lineStart = prefix // the first entry shares the line with the dash
 	} else if prefix != "" {
 		y.line(prefix, "")
 	}
 
-	for ; y.in.More(); first = indent {
+	for ; y.in.More(); lineStart = indent {
 		if delimiter == '[' {
-			err = y.value(depth+1, first+"- ")
+			err = y.value(depth+1, lineStart+"- ")
 		} else {
 			var key json.Token
 			key, err = y.in.Token()
 			if err == nil {
-				err = y.value(depth+1, first+scalar(key)+": ")
+				err = y.value(depth+1, lineStart+scalar(key)+": ")
 			}
 		}
 
@@ -83,7 +85,7 @@ func (y *yamlWriter) value(depth int, prefix string) error {
 		}
 	}
 
-	_, err = y.in.Token()
+	_, err = y.in.Token() // the closing bracket
 	return err
 }
 

@@ -37,7 +37,8 @@ func isTIFF(b []byte) bool {
 // directory is the first directory of a TIFF or BigTIFF file, or of EXIF data, which has the same layout.
 type directory []byte
 
-// field locates the values of a tag. Its count is 0 if the tag is missing or holds no integers.
+// field locates the values of a tag: count integers of size bytes each, starting at offset at. Its count is 0 if the
+// tag is missing or holds no integers.
 type field struct{ at, size, count uint64 }
 
 // number reads an unsigned integer of size bytes. It is 0 if it lies outside the data.
@@ -101,7 +102,7 @@ func (d directory) value(tag uint64) uint64 {
 	return d.number(f.at, f.size)
 }
 
-// complete reports whether there are strips or tiles, and all lie within the file.
+// complete reports whether there are strips or tiles, the blocks that hold the pixels, and all lie within the file.
 func (d directory) complete() bool {
 	offsets := d.find(tagStripOffsets)
 	sizes := d.find(tagStripSize)
@@ -124,16 +125,19 @@ func (d directory) complete() bool {
 		inside(sizes.at, sizes.size*sizes.count)
 }
 
-// readTIFFHeader finds the size even of a variant that package tiff does not open.
+// readTIFFHeader finds the size even of a variant that package tiff does not open. It returns an error only if there is
+// no size. If the pixels are truncated or cannot be decoded, it records that in f.Problem.
 func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 	config, err := tiff.DecodeConfig(bytes.NewReader(d))
 	if err != nil {
 		config = image.Config{Width: int(d.value(tagWidth)), Height: int(d.value(tagHeight))}
 	}
 
-	const fax3 = 3
+	const fax3 = 3 // the two CCITT compressions, the only ones for which package tiff honours the bit order
 	const fax4 = 4
 	compression := d.value(tagCompression)
+	separatePlanes := d.value(tagPlanar) == 2 && d.value(tagSamples) > 1
+	reversedBits := d.value(tagFillOrder) == 2
 	switch {
 	case config.Width == 0:
 		return config, errors.New("its TIFF directory is missing")
@@ -144,8 +148,7 @@ func (f *File) readTIFFHeader(d directory) (image.Config, error) {
 	case err != nil:
 		f.Problem = variantError(err)
 
-	case d.value(tagPlanar) == 2 && d.value(tagSamples) > 1,
-		d.value(tagFillOrder) == 2 && compression != fax3 && compression != fax4:
+	case separatePlanes, reversedBits && compression != fax3 && compression != fax4:
 		// Package tiff ignores these tags, and would return wrong pixels.
 		f.Problem = variantError(errors.New("a TIFF with separate colour planes or reversed bit order"))
 	}

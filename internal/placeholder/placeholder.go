@@ -48,6 +48,7 @@ func Parse(line string) *Command {
 			word = word[1 : len(word)-1]
 		case word[0] == '{': // a placeholder
 			name := word[1 : len(word)-1]
+			// It is in the middle of quoted text if a space or another quote precedes it inside the quotes.
 			isInQuotedText := quote != "" && strings.ContainsAny(line[quotedFrom:match[0]], " \t\n'\"")
 			if !isInQuotedText {
 				c.arguments = append(c.arguments, name)

@@ -36,7 +36,7 @@ func MustParse(files fs.FS) Queries {
 
 		for _, section := range strings.Split(string(text), "-- name:")[1:] {
 			header, source, _ := strings.Cut(section, "\n")
-			names := word.FindAllString(header, -1)
+			names := word.FindAllString(header, -1) // the query's name, and then its parameters
 			if _, exists := queries[names[0]]; exists {
 				panic("sqlfile: two queries are named " + names[0])
 			}
@@ -58,7 +58,7 @@ func (q Queries) Text(name string, args ...any) string {
 	return placeholder.ReplaceAllStringFunc(text, func(match string) string {
 		index := slices.Index(query.Parameters, word.FindString(match))
 		switch {
-		case index < 0:
+		case index < 0: // not a parameter, such as the driver's $1
 			return match
 		case match[0] == '$':
 			return Literal(args[index])

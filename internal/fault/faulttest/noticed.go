@@ -23,6 +23,7 @@ func Noticed(t *testing.T, folder string) {
 		t.Fatal(err)
 	}
 
+	// A plant is the name of a bug that can be injected. fault.Plants maps it to a description.
 	plants := Plants(folder)
 	if len(plants) == 0 {
 		t.Fatalf("no bug is noticed by a test of %s", folder)
@@ -42,6 +43,7 @@ func Noticed(t *testing.T, folder string) {
 			continue
 		}
 
+		// The effort of detection is the test's duration or, for the simulation, the number of seeds that it ran.
 		effort := time.Since(start).Round(10 * time.Millisecond).String()
 		reason := ""
 		if m := failingSeed.FindStringSubmatch(out); m != nil {

@@ -42,7 +42,8 @@ var decoders = sync.Pool{New: func() any {
 // maxPooled is the size of the largest buffer that is kept for reuse.
 const maxPooled = 16 << 20
 
-// decodeCommon returns nil for a file that is unusual or invalid in any way, so that image/png decides on it.
+// decodeCommon is the fast path, for plain grey, RGB and RGBA files of 8 or 16 bits. It returns nil for a file that is
+// unusual or invalid in any way, so that image/png decides on it.
 func (f *File) decodeCommon() image.Image {
 	if f.interlaced || f.transparent || f.depth < 8 || f.colour == greyAlpha || f.colour == indexed {
 		return nil
@@ -107,7 +108,7 @@ func (d *decoder) open(f *File) bool {
 	lastData := 0 // the index of the latest IDAT chunk
 	for c := range f.chunks() {
 		// Every checksum must match, IHDR must be the first chunk and only that, and the IDAT chunks must be
-		// consecutive.
+		// consecutive. A chunk is its length (4 bytes), its type and data, and the checksum of those two (4 bytes).
 		intact := crc32.ChecksumIEEE(c[4:len(c)-4]) == binary.BigEndian.Uint32(c[len(c)-4:])
 		if !intact || c.is("IHDR") != (chunkIndex == 0) {
 			return false
@@ -118,7 +119,7 @@ func (d *decoder) open(f *File) bool {
 			d.stream = append(d.stream, c.data()...)
 			lastData = chunkIndex
 		case c.is("IDAT"), c.is("PLTE"), c.is("IEND") && len(c.data()) > 0:
-			return false
+			return false // data after a gap, a palette, or an end marker that is not empty
 		}
 		chunkIndex++
 	}

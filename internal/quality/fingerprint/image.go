@@ -27,7 +27,7 @@ const (
 	// MinSide is the least width and height of an image with a hash. A smaller image has too few frequencies.
 	MinSide = 24
 
-	// level is one 8-bit level, in 16-bit values.
+	// level is one 8-bit level, in 16-bit values: 255·257 is 65535.
 	level = 257
 	// basisOne is 1 in the fixed-point cosine basis, and fractionBits the number of fractional bits of a coefficient.
 	basisOne     = 1 << 12
@@ -38,8 +38,8 @@ const (
 // by content. With more than maxWeakBits such bits, as in a flat, dark, smooth or symmetric image, different images
 // would have similar hashes.
 const (
-	weakMargin  = level << fractionBits / 128
-	maxWeakBits = 96
+	weakMargin  = (level << fractionBits) / 128 // 1/128 of an 8-bit level, in the units of a coefficient
+	maxWeakBits = 96                            // of 256
 )
 
 // Spectrum holds the 2-D DCT-II of an image's luma at the frequencies 1 to 16 of each axis, as in Meta's PDQ. It is
@@ -110,7 +110,7 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	}
 
 	// Transform the columns. low and high are the next free positions for the 8 x 8 lowest frequencies and for the
-	// rest.
+	// rest. The divisor turns the sum into a mean, and removes the scale of both bases except for fractionBits.
 	divisor := int64(xAxis.cells*yAxis.cells) * basisOne * basisOne >> fractionBits
 	low := 0
 	high := lowFrequencies * lowFrequencies
@@ -149,12 +149,15 @@ type axis struct {
 
 func (a *axis) width(cell int) int { return a.edges[cell+1] - a.edges[cell] }
 
+// axisOf divides a side of the given length into cells, and computes their basis. basis[k] has the frequency k+1, so
+// the constant term is left out.
 func axisOf(pixels int) (a axis) {
 	a.cells = min(pixels, grid)
 	for i := range a.cells {
 		a.edges[i+1] = (i + 1) * pixels / a.cells
 		for k := range frequencies {
-			// The DCT-II's cos(π (k+1) centre/pixels), where the cell's centre is half the sum of its edges.
+			// The DCT-II's cos(π (k+1) centre/pixels), where the cell's centre is half the sum of its edges. phase is
+			// that angle as an index into cosines. The weight is the cell's width relative to the mean width.
 			phase := (k + 1) * (a.edges[i] + a.edges[i+1]) * len(cosines) / (4 * pixels)
 			a.basis[k][i] = int64(cosines[phase%len(cosines)]) * int64(a.width(i)*a.cells) / int64(pixels)
 		}
@@ -176,7 +179,7 @@ const backdrop = 0x7000
 
 // flatten lays a pixel, premultiplied by its alpha, over the backdrop.
 func flatten(red, green, blue, alpha uint32) [3]uint32 {
-	behind := (0xffff - alpha) * backdrop >> 16
+	behind := ((0xffff - alpha) * backdrop) >> 16
 	return [3]uint32{red + behind, green + behind, blue + behind}
 }
 
@@ -241,7 +244,8 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 	return h, t, weakBits <= maxWeakBits
 }
 
-// eighthOctaves approximates 8 log2(x/8) piecewise linearly.
+// eighthOctaves approximates 8 log2(x/8) piecewise linearly. Each halving of x adds 8 steps, and what remains, from 8
+// to 15, adds 0 to 7.
 func eighthOctaves(x int64) uint8 {
 	steps := int64(0)
 	for ; x >= 16; x >>= 1 {

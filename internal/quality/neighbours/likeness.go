@@ -17,12 +17,14 @@ const (
 )
 
 // HeldOut reports whether a real image is among the quarter that never influences sampling, so that it can measure the
-// result.
+// result. digest is the hash of the image, so the choice is arbitrary but always the same.
 func HeldOut(digest [32]byte) bool { return digest[31]%4 == 0 }
 
 const (
+	// appearanceSide is the side, in pixels, of the thumbnail from which an [Appearance] is computed.
 	appearanceSide = 64
-	layoutLength   = lumaSide * lumaSide
+	// layoutLength is the number of dimensions in an appearance's first part, the layout. The rest are its statistics.
+	layoutLength = lumaSide * lumaSide
 	// statisticsWeight is the variance of the statistics among real images, relative to that of the layout. More
 	// helps little on photographs, and misleads where real images have a blur that the generator lacks.
 	statisticsWeight = 0.1
@@ -144,7 +146,7 @@ func squareRoots(squares []float64) []float64 {
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
-	candidates := new(class)
+	candidates := new(class) // used only as a list of vectors with their squared lengths
 	for _, other := range others {
 		v := r.scaled(other)
 		candidates.vectors = append(candidates.vectors, v)
@@ -154,7 +156,7 @@ func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float
 	meanSquared := make([]float64, len(images))
 	for i := range images {
 		v := r.scaled(images[i])
-		best := newShortlist(k)
+		best := newShortlist(k) // keeps the k offers of the lowest cost
 		squaredNorm := dot(v, v)
 		for j, other := range candidates.vectors {
 			if !skipSelf || i != j {
@@ -170,6 +172,7 @@ func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float
 	return meanSquared
 }
 
+// scaled returns a copy of an appearance in the units in which distances are measured.
 func (r *Real) scaled(appearance []float32) []float32 {
 	v := slices.Clone(appearance)
 	for i := range v {
