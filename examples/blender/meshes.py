@@ -8,6 +8,7 @@ from random import Random
 
 Point = tuple[float, float, float]
 Mesh = tuple[list[Point], list[tuple[int, ...]], list[int]]
+"""The vertices, the faces as indices of vertices, and each face's material index."""
 Outline = Sequence[tuple[float, float]]
 """Points (y, z) around the x axis."""
 
@@ -76,6 +77,8 @@ def ball() -> Mesh:
     random = Random(2)
     around = 16
     along = 12
+
+    # The points are rings of latitude on a sphere, each dented at random. Every other ring is turned by half a step.
     points = []
     for i in range(along):
         up = math.pi * ((i + 0.5) / along - 0.5)
@@ -115,7 +118,7 @@ def loft(sections: Sequence[tuple[float, Outline]], materials: Sequence[int]) ->
 
 
 def closed(points: list[Point], around: int, materials: Sequence[int]) -> Mesh:
-    """Faces between rings of points, and one at either end."""
+    """Joins consecutive rings of `around` points with quads, and caps both ends. Each band has one of `materials`."""
     faces: list[tuple[int, ...]] = [
         (i * around + a, i * around + (a + 1) % around, (i + 1) * around + (a + 1) % around, (i + 1) * around + a)
         for i in range(len(materials))

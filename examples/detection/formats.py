@@ -64,6 +64,8 @@ def voc(path: Path) -> list[Annotation]:
 
 
 def _voc_corners(item: ElementTree.Element, where: str) -> list[float]:
+    """Left, top, right and bottom of a VOC object, after any rotation. `where` names it in error messages."""
+
     def numbers(parent: str, tags: str) -> list[float]:
         return [_number(item.findtext(f"{parent}/{tag}"), f"<{tag}> of {where}") for tag in tags.split()]
 
@@ -143,6 +145,7 @@ def yolo(path: Path, names: Names | None) -> list[Annotation]:
 
         if index < 0 or not index.is_integer() or len(values) < 4 or len(values) % 2:
             raise Unreadable(f"{where} is neither CLASS X Y WIDTH HEIGHT nor CLASS and a polygon's points")
+        # A box may overhang the image, but values far outside it are probably pixels.
         if not all(-0.5 <= value <= 1.5 for value in values):
             raise Unreadable(f"{where} has coordinates outside 0 to 1: divide pixels by the image's width and height")
         if names and index not in names.classes:
@@ -179,6 +182,7 @@ def class_names(path: Path) -> Names | None:
 
 
 def _text(path: Path) -> str:
+    """A file's text: UTF-16 if it begins with that byte order mark, else UTF-8 or, failing that, Windows-1252."""
     try:
         data = path.read_bytes()
         return data.decode("utf-16" if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig")
@@ -198,12 +202,13 @@ def _number(value: Any, what: str) -> float:
 
 
 def _size(width: Any, height: Any) -> tuple[float, float] | None:
-    """Some tools leave the size empty, or write 0."""
+    """An image's width and height, or None if they are unknown: some tools leave them empty, or write 0."""
     size = _number(width or 0, "the image's width"), _number(height or 0, "the image's height")
     return size if min(size) > 0 else None
 
 
 def _bounds(points: list[float]) -> list[float]:
+    """Left, top, right and bottom of a polygon that is given as x, y, x, y, ..."""
     if len(points) % 2:
         raise Unreadable("a polygon has an odd number of coordinates")
     return [min(points[::2]), min(points[1::2]), max(points[::2]), max(points[1::2])]
@@ -215,6 +220,7 @@ def _rotated(corners: list[float], degrees: Any, where: str) -> list[float]:
     left, top, right, bottom = _box("", corners, where)[1:]
     cos = abs(math.cos(angle))
     sin = abs(math.sin(angle))
+    # The rotated box is width·cos + height·sin wide. Each side moves out by half of the growth.
     wider = ((right - left) * (cos - 1) + (bottom - top) * sin) / 2
     taller = ((bottom - top) * (cos - 1) + (right - left) * sin) / 2
     return [left - wider, top - taller, right + wider, bottom + taller]

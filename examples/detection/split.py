@@ -23,15 +23,15 @@ from reader import Notes, read
 
 LIBRARY = 4  # labelled images that the generator cuts from, unless the classes need more
 SMALL = 8  # pixels: one cell of the detector's feature maps
-MINIMUM = {"LABELS": 1, "IMAGES": 3, "SIDE": 32, "SPLIT_SEED": 0}
+MINIMUM = {"LABELS": 1, "IMAGES": 3, "SIDE": 32, "SPLIT_SEED": 0}  # the least value of each setting
 
 
 @dataclass(frozen=True)
 class Split:
-    """What both arms start from."""
+    """The images that both arms of the experiment, the control and Hone's, start from."""
 
-    pool: Labelled  # a job reads the boxes only of the rows that it has chosen
-    test: Labelled
+    pool: Labelled  # images that a job may label: it reads the boxes only of the rows that it has chosen
+    test: Labelled  # held out, for evaluation only
     library: list[int]  # the rows of the pool that the generator cuts from: they count as labelled
     format: str
     available: int  # labelled images in the folder
@@ -65,7 +65,8 @@ def split(notes: Notes) -> Split:
                 f"there is no object in the {name}: use more images with objects, or another SPLIT_SEED in settings.py"
             )
 
-    # The library takes about half of the labels at most. The job chooses the others.
+    # LABELS is the number of images that an arm may label. The library takes about half of them at most, and the job
+    # chooses the others.
     library = choose_library(pool.boxes, settings.SPLIT_SEED, size=min(LIBRARY, (labels + 1) // 2), most=labels // 2)
     return Split(pool, test, library, format, len(annotations))
 

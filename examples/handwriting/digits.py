@@ -20,7 +20,7 @@ POOL = 900  # real digits that may be labelled; the other 897 only measure
 SIZE = 28
 BOX = 20
 POINTS = 90  # on the centre line of a glyph
-GRID = np.arange(SIZE, dtype=np.float32)
+GRID = np.arange(SIZE, dtype=np.float32)  # the pixel coordinates along one side
 RANGES = {"slant": (-1.2, 1.2), "stroke": (0.5, 8), "width": (0.05, 1.1)}  # as in space.yaml
 
 
@@ -56,6 +56,7 @@ def render(scenario: Mapping[str, Any], seed: int) -> Images:
 
     # Points are complex numbers, x + iy, so that a rotation is a product. Four random sine waves warp the line.
     points = centre_line(scenario["font"], scenario["digit"]) @ [1, 1j] * np.exp(1j * np.radians(scenario["rotation"]))
+    # Each wave has a frequency in x and y, a phase, and a direction in which it pushes the points.
     for wave, phase, push in zip(random.normal(0, 3, (4, 2)), random.uniform(0, 7, 4), random.normal(0, 0.5, (4, 2))):
         points += scenario["warp"] * (push @ [1, 1j]) * np.sin(wave[0] * points.real + wave[1] * points.imag + phase)
     points -= points.mean()
@@ -66,6 +67,7 @@ def render(scenario: Mapping[str, Any], seed: int) -> Images:
 
     # Give the line the scenario's width and slant, as measure defines them, and shrink it to fit the box.
     pen = stroke**2 / 12  # the variance that the pen adds in each direction
+    # width² is the variance of x over that of y, both with the pen. Solve that for the variance of the line's x.
     spread = max(scenario["width"] ** 2 * (y.var() + pen) - pen, 0.01)
     x = x * np.sqrt(spread / max(x.var(), 1e-4)) - scenario["slant"] * y
     shrink = min(1.0, (BOX - stroke) / np.ptp(x))
@@ -125,6 +127,7 @@ def handwritten() -> tuple[Images, Labels]:
     data = load_digits()
     margin = (SIZE - BOX) // 2
     images = []
+    # Enlarge each 8 x 8 image, whose values run from 0 to 16, raise its contrast, and centre it by mass.
     for small in data.images / 16:
         large = ndimage.zoom(small, BOX / len(small), order=1, mode="nearest", grid_mode=True)
         framed = np.pad(np.clip(2 * large - 0.5, 0, 1), margin)

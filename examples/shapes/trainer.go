@@ -24,11 +24,11 @@ type TrainerOptions struct {
 	Client *api.Client
 	// Campaign supplies the training data. The job reads each CAMPAIGN@N when it is published, and posts under that
 	// name its result on each new sample before training on it. It also evaluates the campaign's evaluation samples, if
-	// any.
+	// any. When all outcomes of a model version are posted, the job seals it, which lets the campaign go on.
 	Campaign string
 	// ModelLine is the model line of the posted outcomes: MODEL-LINE@N is the model trained on rounds 1 to N.
 	ModelLine string
-	// Exam optionally names a campaign whose first evaluation version is also evaluated after every round. Its
+	// Exam optionally names another campaign, whose first evaluation set is a fixed test after every round. Its
 	// component 0 is drawn from the target distribution, and each other component from a slice. The outcomes are posted
 	// under EXAM.eval@1, so that a campaign that learns from CAMPAIGN never sees them. Without an exam there are no
 	// scores.
@@ -105,8 +105,8 @@ type trainer struct {
 	at      Progress          // the current state
 }
 
-// position identifies a sample in a dataset. A reopened index returns with a new attempt number and is a different
-// sample.
+// position identifies a sample in a dataset. If a sample is replaced, its index returns with a new attempt number, and
+// is a different sample.
 type position struct {
 	round, component int
 	index            uint64
@@ -120,6 +120,7 @@ type examSet struct {
 	rows    []api.ManifestRow
 }
 
+// run looks up the campaign and the versions that an earlier job has sealed, and then trains each round in turn.
 func (t *trainer) run(ctx context.Context) ([]Score, error) {
 	campaign, err := t.Client.Campaign(ctx, t.Campaign)
 	if err != nil {
@@ -259,7 +260,7 @@ func (t *trainer) waitPublished(ctx context.Context, campaign string, n int) (ap
 }
 
 // fetch reads the samples of a dataset version that the learner does not have
-// yet, in manifest order.
+// yet, in manifest order. Each version also lists the samples of earlier rounds. fresh has the row of each sample.
 func (t *trainer) fetch(ctx context.Context, dataset string) (fresh []api.ManifestRow, samples []Sample, err error) {
 	rows, err := t.manifest(ctx, dataset)
 	if err != nil {
@@ -278,6 +279,7 @@ func (t *trainer) fetch(ctx context.Context, dataset string) (fresh []api.Manife
 	return fresh, samples, err
 }
 
+// manifest lists the samples of a dataset version, NAME@VERSION, without downloading them.
 func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestRow, error) {
 	name, digits, _ := strings.Cut(dataset, "@")
 	version, err := strconv.Atoi(digits)
@@ -295,7 +297,7 @@ func (t *trainer) manifest(ctx context.Context, dataset string) ([]api.ManifestR
 	return rows, nil
 }
 
-// samples downloads the images of manifest rows, in order.
+// samples downloads the samples of manifest rows, and calls each in order with a row's index, image and class.
 func (t *trainer) samples(
 	ctx context.Context, rows []api.ManifestRow, each func(i int, picture *Picture, class int),
 ) error {
@@ -372,7 +374,8 @@ func (t *trainer) examine(ctx context.Context) (outcomes, *Score, error) {
 	return outcomes{evalSet: t.exam.evalSet, rows: t.exam.rows, judgements: judgements}, &score, nil
 }
 
-// post posts the outcomes, records the model version's training dataset, and seals the version.
+// post posts the outcomes, records the model version's training dataset, and seals the version. It does nothing if the
+// version is already sealed, as after a restart.
 func (t *trainer) post(ctx context.Context, version, dataset string, posts []outcomes) error {
 	if t.sealed[version] {
 		return nil

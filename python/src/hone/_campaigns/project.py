@@ -15,7 +15,8 @@ from typing import Any
 from ..errors import HoneError
 
 # A shell script that runs its arguments as a command, and kills the command when standard input closes. That happens
-# at the end of the block, or when this process dies.
+# at the end of the block, or when this process dies. A background subshell waits on a copy of standard input
+# (descriptor 3), and then signals the whole process group, which start_new_session keeps apart from this process's.
 SUPERVISOR = 'exec 3<&0; (read -r _ <&3; kill 0) >/dev/null 2>&1 & exec "$@"'
 POLL_INTERVAL = 0.1  # seconds
 GRACE = 30.0  # seconds in which the run notices that an arm has all its models
@@ -50,6 +51,7 @@ class Project:
     def __enter__(self) -> Project:
         from ..__main__ import program
 
+        # The placeholder {results} means that hone run itself is to call a training command, which this block replaces.
         documents = self._job_file.parents[1].glob("hone.y*ml")
         if any(b"{results}" in path.read_bytes() for path in documents):
             raise HoneError("hone.yaml has a training command with placeholders: remove it, or use hone run")
@@ -79,7 +81,7 @@ class Project:
         During an iteration, the environment has the variables that ``hone run`` gives a training job, such as
         ``HONE_SERVER`` and ``HONE_SEED``. Raises :class:`HoneError` if the run fails.
         """
-        finished: dict[str, str] = {}
+        finished: dict[str, str] = {}  # the last job that was yielded
         finished_at = 0.0
 
         # hone run announces each training job in a file, as the job's environment variables.
@@ -98,6 +100,7 @@ class Project:
                 finished = job
                 finished_at = time.monotonic()
             elif job and time.monotonic() > finished_at + GRACE:
+                # The same job is still announced, so the run is waiting for models that will never come.
                 raise HoneError("the loop's body must post a model for every round of hone.Client().rounds()")
 
             time.sleep(POLL_INTERVAL)

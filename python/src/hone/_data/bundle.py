@@ -10,7 +10,7 @@ from typing import Protocol
 from .._utils.keys import Known
 from ..errors import HoneError, Unavailable
 
-BLOCK = 512
+BLOCK = 512  # a tar consists of blocks of this size, and a block of zeros ends it
 MAX_MEMBER = 64 << 20
 MAX_MEMBERS = 64
 MEMBER_NAME = re.compile(r"(?=.{1,32}\Z)[a-z0-9_-]+(\.[a-z0-9_-]+)*\Z")
@@ -53,7 +53,7 @@ def read_samples(stream: Stream) -> Iterator[tuple[str, dict[str, bytes]]]:
         name, size = _parse_header(header)
         prefix, _, member = name.partition(".")
 
-        # Adjacent samples from two campaigns may have equal keys.
+        # A new key starts a new sample. So does a name out of order: samples of two campaigns may have equal keys.
         if members and (prefix != key or member <= last_member):
             yield key, members
             members = Known()

@@ -43,6 +43,9 @@ def record_training_data(client: Transport, model: str, on: TrainedOn, patience:
 class Lessons:
     """Tracks the training data that a process reads, and attributes it to model versions.
 
+    A run posts the results of one model version, LINE@VERSION. Elsewhere in this class, a version is a dataset version,
+    NAME@VERSION, which is either synthetic or imported real data.
+
     Data read between two runs belongs to the second run's model. A process may also train models that have no run,
     such as a control, so this holds only for one synthetic dataset version, with any imported real data beside it.
     Among several, those whose samples the run scored count; without scores, nothing is recorded.
@@ -55,9 +58,11 @@ class Lessons:
         # _read and _opened are ordered sets of the versions that were read, or opened, since the last run.
         self._read: dict[str, None] = {}
         self._opened: dict[str, None] = {}
+        # _open maps each live object that holds a version to that version. _real has the versions of real data.
         self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
         self._real: set[str] = set()
-        self._disputed: list[str] = []  # the versions last read, if the next model was not assigned all of them
+        # The versions last read, if their model was not assigned all of them. They stay candidates for a later model.
+        self._disputed: list[str] = []
         # The model of the last run, and the versions that were attributed to it.
         self._last: tuple[str, list[str]] = ("", [])
 
@@ -91,6 +96,7 @@ class Lessons:
         """
 
         def trainable(names: Iterable[str]) -> list[str]:
+            """The distinct names, without the evaluation set, which may be named with or without its version."""
             return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
 
         recent = trainable(self._read or self._opened)
@@ -100,6 +106,7 @@ class Lessons:
         if said is not None:
             attributed = said
         else:
+            # The candidates are the versions used since the last run or, if there are none, those still open.
             candidates = recent
             if is_repeat:
                 candidates = trainable([*last_data, *recent])
@@ -125,7 +132,11 @@ class Lessons:
     def _choose(
         self, model: str, candidates: list[str], scored: list[str], recorded: list[str], *, certain: bool
     ) -> list[str]:
-        """The candidates that the model was trained on. ``certain`` is false if they are only known to be open."""
+        """The candidates that the model was trained on. ``certain`` is false if they are only known to be open.
+
+        ``recorded``, the data of an earlier run of the same model, and ``scored`` always count. If the choice among the
+        other candidates is ambiguous, none of them counts, and a warning asks the user to choose.
+        """
         real = [name for name in candidates if name in self._real]
         synthetic = [name for name in candidates if name not in real]
         scored_synthetic = [name for name in scored if name not in self._real]
@@ -152,7 +163,7 @@ class Lessons:
 
     def _warn_of_omission(self, model: str, attributed: list[str], before: list[str]) -> None:
         """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
-        kinds = {name in self._real for name in attributed}
+        kinds = {name in self._real for name in attributed}  # has True if any is real, and False if any is synthetic
         omitted = [name for name in before if (name in self._real) not in kinds]
         if omitted:
             log.warning(

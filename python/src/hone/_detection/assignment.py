@@ -19,7 +19,7 @@ CLASS_SMOOTHING = 5  # added to each class's total uncertainty, so that one stra
 
 
 def box_overlaps(detections: Objects, objects: Objects) -> Floats:
-    """The intersection over the union; for a crowd, over the detection's area."""
+    """The intersection over the union; for a crowd, one label for many objects, over the detection's area."""
     detected = detections.boxes[:, None]
     actual = objects.boxes[None]
     sides = np.minimum(detected[..., 2:], actual[..., 2:]) - np.maximum(detected[..., :2], actual[..., :2])
@@ -46,6 +46,7 @@ def keypoint_overlaps(sigmas: Any, count: int) -> Overlaps:
                 counted = ~counted
 
             squared_distances = ((detections.points - points) ** 2).sum(axis=2)
+            # COCO's formula: exp(-d² / (2·area·(2·sigma)²)). np.spacing(1) avoids a division by zero.
             errors = squared_distances / (8 * tolerances**2 * (area + np.spacing(1)))
             result[:, index] = np.exp(-errors[:, counted]).mean(axis=1)
 
@@ -66,7 +67,9 @@ def outcomes(
 ) -> list[dict[str, Any]]:
     """The outcome rows of all labelled images.
 
-    ``least`` is the overlap that a match needs, and ``threshold`` the score that a detection needs.
+    ``least`` is the overlap that a match needs, and ``threshold`` the score that a detection needs. Each true
+    object and each false detection gives a row, and an image with neither gives one correct row. An entry of
+    ``objects`` is None for an unlabelled image.
     """
     rows: list[dict[str, Any]] = []
     least = min(least, 1 - 1e-10)  # rounding must not keep equal boxes apart
@@ -100,7 +103,10 @@ def outcomes(
 
 
 def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | None:
-    """For each image, a class-balanced sum: a score adds most at the threshold, and nothing at 0 and 1."""
+    """How uncertain the model is about each image, or None if its detections have no scores.
+
+    It is a class-balanced sum over the image's detections: a score adds most at the threshold, and nothing at 0 and 1.
+    """
     if detections is None or all(detected.scores is None for detected in detections):
         return None
     if any(detected.scores is None and len(detected.labels) and not detected.single for detected in detections):
@@ -115,7 +121,7 @@ def uncertainty(detections: list[Objects] | None, threshold: float) -> Floats | 
 
     # mAP weights classes equally, so a label of a rare class is worth more.
     balanced: Floats = sums @ (1 / (sums.sum(axis=0) + CLASS_SMOOTHING))
-    balanced *= sums.sum() / (balanced.sum() or 1)
+    balanced *= sums.sum() / (balanced.sum() or 1)  # restores the total
     return balanced
 
 

@@ -29,7 +29,12 @@ class Mask:
 
 
 class MaskReader:
-    """Converts the user's masks to :class:`Mask`, given which pixel value or channel stands for which class."""
+    """Converts the user's masks to :class:`Mask`, given which pixel value or channel stands for which class.
+
+    A pixel value is what the user's mask stores for a class. A class number is the position of that value among the
+    sorted values of objects, ``_values``, which exclude ``background`` and ``ignore``, the value of unlabelled pixels.
+    In a binary mask, every value but the background is the one object class.
+    """
 
     def __init__(self, classes: Any, background: int | None, ignore: int | None) -> None:
         self._background = background
@@ -63,6 +68,7 @@ class MaskReader:
         if ignored.ndim == 3:
             ignored = np.asarray(ignored.any(axis=0))
 
+        # Small multiples of 1/255 would all fall below the threshold of 0.5, and leave the mask empty.
         if 0 < values.max() < 0.5 and np.allclose(values * WHITE, np.round(values * WHITE), atol=1e-4):
             raise ValueError("its values seem to be divided by 255, as ToTensor does: pass the whole numbers")
         return self._mask(values, ignored, 0.5), ignored
@@ -99,10 +105,12 @@ class MaskReader:
         """Finds the axis of the channels and moves it first. A grey image is reduced to (height, width)."""
         # There may be a channel per class, or one per pixel value including the background.
         channels = (len(self._values), self._values[-1] + 1)
+        # The channels are last if that axis has such a size or is shorter than the first, unless the first fits too.
         fits_last = values.shape[2] in channels or values.shape[2] < len(values)
         if is_image or (fits_last and len(values) not in channels):
             values = np.moveaxis(values, 2, 0)
 
+        # Tell a picture from class channels: a grey one repeats one plane, and bytes above 1 are no probabilities.
         is_grey = len(values) in (1, 3, 4) and (values[:3] == values[0]).all()
         has_colours = is_image or (values.dtype == np.uint8 and values[values != self._ignore].max(initial=0) > 1)
         if len(values) == 1 or (is_grey and (has_colours or len(values) not in channels)):
@@ -130,6 +138,7 @@ class MaskReader:
         return mask
 
     def _from_indices(self, values: NDArray[Any], distinct: list[int]) -> Mask:
+        """Reads a plane of pixel values. ``distinct`` lists those that occur outside the ignored pixels, ascending."""
         present = [value for value in distinct if value != self._background]
         if min(present, default=0) < 0:
             raise ValueError(f"it has the value {present[0]:g}: pass it as ignore=, or apply sigmoid to logits")
@@ -151,6 +160,7 @@ class MaskReader:
         return Mask({i: values == value for i, value in enumerate(self._values) if value in present})
 
     def _from_probabilities(self, channels: NDArray[Any], ignored: Pixels, threshold: float) -> Mask:
+        """Reads a probability per channel and pixel: by argmax for a softmax of several classes, else by threshold."""
         if channels.min() < -TOLERANCE or channels.max() > 1 + TOLERANCE:
             raise ValueError(
                 f"its values range from {channels.min():g} to {channels.max():g}: apply sigmoid or softmax to logits, "
@@ -159,6 +169,8 @@ class MaskReader:
         if len(channels) < len(self._values):
             raise ValueError(f"it has one probability per pixel: pass a channel for each of the classes {self.names}")
 
+        # There is either a channel per object class or, with has_every_value, one per pixel value from 0 on. Channels
+        # that sum to one without the background suggest that classes are missing, unless they are one-hot.
         sums_to_one = (np.abs(channels.sum(axis=0) - 1)[~ignored] <= TOLERANCE).all()
         has_every_value = len(channels) == self._values[-1] + 1
         lacks_classes = sums_to_one and not has_every_value and len(channels) > 1

@@ -81,6 +81,7 @@ class LongAnswer(Answer):
     """A result that the server truncated. All rows are fetched on first access; conversion to a table skips that."""
 
     def __radd__(self, other: list[dict[str, Any]]) -> list[dict[str, Any]]:
+        # list has no __radd__ to wrap, and a plain list on the left would read only the truncated rows.
         self._fetch()
         return other + self
 
@@ -97,6 +98,8 @@ class LongAnswer(Answer):
 
 
 def _after_fetching(name: str) -> Callable[..., Any]:
+    """A method that fetches all rows, and then calls the list method of that name."""
+
     def wrapper(self: LongAnswer, *args: Any, **kwargs: Any) -> Any:
         self._fetch()
         return getattr(self, name)(*args, **kwargs)

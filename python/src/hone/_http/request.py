@@ -29,8 +29,9 @@ CONNECT_TIMEOUT = 5.0
 IDLE_TIMEOUT = 30.0  # in the middle of a request or a response
 CONTINUE_TIMEOUT = 1.0  # for the interim response 100 Continue
 LARGE_BODY = 1 << 16  # bodies of more bytes are sent with Expect: 100-continue
-PUBLIC = Trust()
+PUBLIC = Trust()  # trusts the system's certificate authorities only
 
+# A successful response whose body is still unread, with its connection. hang_up closes both.
 Reached = tuple[http.client.HTTPConnection, http.client.HTTPResponse]
 
 
@@ -86,7 +87,7 @@ def send(
         is_success = response.status // 100 == 2
         if is_success and not is_html:
             return connection, response
-        text = response.read(1 << 20)
+        text = response.read(1 << 20)  # the body of an error, of which 1 MiB is plenty
     except Elsewhere:
         connection.close()
         raise
@@ -162,6 +163,7 @@ def _wait_for_response(
 
 def _early_response(connection: http.client.HTTPConnection, method: str) -> http.client.HTTPResponse | None:
     """The server's early response to Expect: 100-continue; None if it accepts the body or does not respond in time."""
+    # http.client skips 100 Continue and waits for the final response, so the status line is read by hand.
     connection.sock.settimeout(CONTINUE_TIMEOUT)
     try:
         first = connection.sock.recv(1)

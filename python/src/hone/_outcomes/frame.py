@@ -27,11 +27,15 @@ def lines(
     label: str | None = None,
     prediction: str | None = None,
 ) -> Iterator[list[bytes]]:
-    """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column."""
+    """The rows as NDJSON, in chunks of ``size``. Raises :class:`HoneError` for a missing column.
+
+    ``example``, ``metrics``, ``label`` and ``prediction`` name columns. ``scenario`` lists the columns of factors, or
+    maps each factor to its column.
+    """
     factors = dict(scenario) if isinstance(scenario, Mapping) else {name: name for name in scenario}
     available = [str(name) for name in frame.columns]
 
-    unclaimed = set(available) - set(factors)
+    unclaimed = set(available) - set(factors)  # a column that is named like a factor is not also a field
 
     # ``wanted`` maps the fields of an outcome to columns.
     wanted = {"example": example} if example is not None else {}
@@ -39,7 +43,8 @@ def lines(
         if name in metrics or name in unclaimed:
             wanted[name] = name
 
-    # Columns with these names may hold anything, so they are posted only if they are asked for or needed.
+    # Columns with these names may hold anything, so they are posted only if they are asked for or needed. They are
+    # needed if neither the column correct nor a metric says whether the model was right.
     has_verdict = "correct" in wanted or len(metrics) > 0
     uses_answers = label is not None or prediction is not None or not has_verdict
     for name, chosen in {"label": label, "prediction": prediction, "reward": None, "reward_spread": None}.items():
@@ -56,7 +61,7 @@ def lines(
         raise HoneError("specify the column that identifies the examples: example='...'")
 
     # Encode each column as a whole, and then fill a %-template of the JSON object once per row.
-    labels = dict(zip(available, frame.columns))
+    labels = dict(zip(available, frame.columns))  # the frame's own column labels, which need not be strings
     columns = [_encode_column(frame[labels[column]], CONVERTERS.get(name, plain)) for name, column in wanted.items()]
     columns += [_encode_column(frame[labels[column]], plain) for column in factors.values()]
 
@@ -79,7 +84,8 @@ def _encode_column(column: Any, convert: Callable[[object], object]) -> Iterator
     """The values of a column in JSON."""
     values = column.to_list() if hasattr(column, "to_list") else list(column)
 
-    # Columns of plain numbers need no JSON encoder.
+    # Columns of plain numbers need no JSON encoder. convert is plain for most fields, text for names, which quotes an
+    # integer, and yes_or_no for booleans, which must turn 0 and 1 into false and true.
     kinds = set(map(type, values))
     if kinds <= {float, int, type(None)} and convert is plain:
         return ("null" if value is None or not isfinite(value) else repr(value) for value in values)

@@ -37,7 +37,7 @@ class Batch:
     """Whether the rows are sample scores, and not outcomes."""
     first: int = 0
     spooled: list[Callable[[], bytes]] = field(default_factory=list)
-    """In place of ``rows``: functions that each read several lines from a spool."""
+    """In place of ``rows``: functions that each read several lines from a spool, which is temporary storage."""
 
     def body(self) -> bytes:
         """The rows as NDJSON."""
@@ -51,8 +51,13 @@ class Batch:
 
 
 class Posting:
-    """Posts batches in order from a thread, retrying until each is accepted or rejected."""
+    """Posts batches in order from a thread, retrying until each is accepted or rejected.
 
+    This is the base of :class:`hone.Run`, which fills the queue, starts the thread and initialises the counts below.
+    ``name`` is the run's name, or empty, and ``ranks`` identifies this process among those of a distributed job.
+    """
+
+    # The numbers of accepted outcomes, accepted scores, and rejected rows.
     posted: int
     posted_scores: int
     refused: int
@@ -67,6 +72,7 @@ class Posting:
         self._ranks = ranks
         self._observer = observer
 
+        # _changed guards the queue and the counts. A batch stays in the queue until all its parts have been answered.
         self._changed = threading.Condition(threading.RLock())
         self._queue: deque[Batch] = deque()
         self._queued_rows = 0  # rows in the queue
@@ -135,13 +141,13 @@ class Posting:
 
     def _drop_invalid_rows(self, batch: Batch, error: HoneError) -> Batch:
         """The rejected batch without its invalid rows; empty if the error names no rows."""
-        invalid = set(error.rows) & set(range(1, len(batch.rows) + 1))
+        invalid = set(error.rows) & set(range(1, len(batch.rows) + 1))  # the server counts rows from 1
         self._record_rejection(len(invalid) or len(batch.rows), _with_run_positions(error, batch), scores=batch.scores)
         kept = [i for i in range(len(batch.rows)) if invalid and i + 1 not in invalid]
         return replace(batch, places=[batch.places[i] for i in kept], rows=[batch.rows[i] for i in kept])
 
     def _post(self, batch: Batch) -> HoneError | None:
-        """Posts a batch, retrying until it is accepted or rejected, or the run is closed."""
+        """Posts a batch, with retries. Returns None if it is accepted, its rejection, or _CLOSED if the run closes."""
         query = {"space": self.space, "model": self.model, "run": self.name, "task": batch.task}
         query |= {"eval_set": batch.eval_set, "observed_by": "" if batch.scores else self._observer}
         query = {name: value for name, value in query.items() if value}
@@ -151,6 +157,7 @@ class Posting:
         body = batch.body()
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._idempotency_key(batch, body)}
 
+        # patience=0 turns the client's own retries off. This loop retries instead, so that closing can interrupt it.
         for pause in pauses():
             try:
                 with self._client.stream("POST", path, query=query, body=body, headers=headers, patience=0) as response:
@@ -195,6 +202,7 @@ class Posting:
         if self.name:
             content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
 
+        # The count gives equal batches of one process different keys, so that the server keeps them all.
         self._body_counts[content] += 1
         prefix = f"rank-{self._ranks.number}-{content}" if self.name else self._process_id
         return f"{prefix}-{self._body_counts[content]}"
@@ -218,6 +226,7 @@ def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:
     """The batch's error, with each mistake renumbered to its row in the run and quoting that row."""
 
     def renumber(mistake: Mistake) -> Mistake:
+        # The field of a mistake in a row is "row N", optionally followed by a comma and the column.
         row, comma, column = mistake.field.partition(",")
         word, _, number = row.partition(" ")
         if word != "row" or not number.isdecimal() or not 1 <= int(number) <= len(batch.rows):

@@ -36,6 +36,11 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 # and then "unit" for a generator or "judge" for a gate. The program responds with one line per sample, followed by
 # "done" or "failed". The decorators wrap the user's function in a Generator or a Gate, and serve() runs its request
 # loop. Generators batch and write files through pipeline.py; with concurrency, both kinds use concurrency.py instead.
+#
+# A unit is the samples of one request, and Questions is the reader of request lines. blaming() wraps an exception of
+# the user's function in Blamed, which names the sample, and explained() turns an exception into a "failed" message.
+# The Waiter awaits what an async function returns, and passes other values on. requested_delay() is None unless an
+# error is a rate limit. Hone announces optional features in environment variables, such as HONE_SAMPLE_ERRORS.
 
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
@@ -159,7 +164,7 @@ class Check:
 class _Program:
     """A user function with its protocol description."""
 
-    asked: str
+    asked: str  # the message type of its work requests
 
     def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
         self._fn = fn
@@ -185,6 +190,8 @@ class _Program:
         return self._concurrency > 0 and notices.supported("concurrency")
 
     def _serve(self, requests: Questions, send: Send) -> None:
+        """Handles requests until the input ends: concurrently if the function and Hone allow it, else in order."""
+
         def read(line: bytes) -> Request | None:
             """Returns a line's work request. Responds to any other line at once."""
             request: dict[str, Any] = {}
@@ -208,6 +215,7 @@ class _Program:
             self._waiter.close()
 
     def _describe(self, request: dict[str, Any], send: Send) -> None:
+        """Responds to ``describe``. Raises HoneError for any other request."""
         kind = request.get("type")
         if kind != "describe":
             raise HoneError(f"{kind!r} is not a request that a {type(self).__name__.lower()} supports")
@@ -256,6 +264,8 @@ class Generator(_Program):
 
     def _handle_requests(self, requests: Questions, send: Send) -> None:
         partial = "HONE_SAMPLE_ERRORS" in os.environ
+        # Units queues the drafts, and go_on() makes the next batch. It is false while there is nothing to make. With
+        # partial, a sample fails alone and not with its unit. With eager, further units are requested ahead of time.
         units = Units(self._fn, self._generate, self._batch, send, eager=_pipelined(), partial=partial)
         try:
             while True:
@@ -334,6 +344,7 @@ class Generator(_Program):
         return [self._checked(draft, result) for draft, result in zip(drafts, results)]
 
     def _checked(self, draft: Draft, result: Any) -> Mapping[str, Any] | Blamed:
+        """The result if it has exactly the declared outputs, and otherwise the error, which is returned, not raised."""
         try:
             with blaming(f"sample {draft.index}", self._fn):
                 return checked(result, self.description["outputs"])
@@ -398,6 +409,7 @@ class Gate(_Program):
         return Request(request["id"], self._candidates(request), self._response)
 
     def _judge_unit(self, unit: dict[str, Any], send: Send) -> None:
+        """Sends a verdict for each sample, and then "done". For a batch function, the whole unit is one batch."""
         candidates = self._candidates(unit)
         batches = [candidates] if self._batch else [[candidate] for candidate in candidates]
         for batch in batches:
@@ -406,6 +418,7 @@ class Gate(_Program):
         send({"type": "done", "samples": len(candidates)})
 
     def _response(self, candidate: Candidate, result: object) -> dict[str, Any]:
+        """The "verdict" message for what the function returned. If that is an error, raises it."""
         if isinstance(result, Blamed):
             raise result
 

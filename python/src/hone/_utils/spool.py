@@ -28,10 +28,11 @@ class Spool:
         self._file = -1  # the file descriptor, once the bytes have moved to a file
         self._lock = threading.RLock()
         self._end = len(data)
-        if inherited:
+        if inherited:  # the parent process's file descriptor: see __reduce__
             self._adopt_file(inherited.detach())
 
     def __reduce__(self) -> tuple[type[Spool], tuple[Any, ...]]:
+        """Pickles a handle to the file for a child process that is being started, and otherwise a copy of the bytes."""
         if self.inheritable():
             return Spool, (b"", reduction.DupFd(self._file))
         return Spool, (self.read(0, self._end),)
@@ -96,5 +97,6 @@ class Spool:
             yield
 
     def _adopt_file(self, file: int) -> None:
+        """Uses a file descriptor from now on, and closes it when the spool is collected, but not at exit."""
         self._file = file
         weakref.finalize(self, os.close, file).atexit = False  # a run posts its last scores at exit

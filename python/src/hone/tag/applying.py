@@ -57,12 +57,14 @@ def apply(
             f"confidently wrong on real images. To label some by hand: hone tag check {shlex.quote(pictures)}"
         )
 
+    # The images are in a fixed random order, with the checked ones first, so any prefix is a random sample.
     total = len(distinct)
     if not tags:
         distinct = distinct[: max(MAX_FOR_SHARES, count)]
     with Progress("pictures seen", len(distinct)) as progress:
         features = folder.seen(views(learnt.encoders), distinct, progress.at)
 
+    # Estimate each factor that has enough answers other than "cannot tell". The fixed seed makes the result repeatable.
     judged: dict[str, Judged] = {}
     reports = []
     skipped = []
@@ -113,6 +115,7 @@ def _factor_report(name: str, estimate: Judged, checked: int, pictures: int) -> 
         "checked": checked,
         "right": estimate.right,
         "view": estimate.view,
+        # Checked images are tagged by their answers, so the tagger has added nothing unless there are more tags.
         "tagged": round(tagged / pictures, 4) if tagged > checked else 0.0,
     }
 
@@ -150,6 +153,7 @@ def _write_tags(
         for row, picture in zip(table.rows, table.pictures):
             index = positions[picture.digest]
             tags = {name: estimate.tags[index] for name, estimate in judged.items()}
+            # The keys of excluded are (factor, level) pairs, like the items of tags.
             absent = [name for pair in tags.items() for name in excluded.get(pair, ())]
             tags = {name: "" if tag in (ABSENT, NONE) or name in absent else tag for name, tag in tags.items()}
             writer.writerow({**row, **tags})

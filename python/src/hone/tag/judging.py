@@ -1,4 +1,9 @@
-"""Evaluates one factor on real images: selects a tagger, estimates the shares, and assigns confident tags."""
+"""Evaluates one factor on real images: selects a tagger, estimates the shares, and assigns confident tags.
+
+A tagger is a classifier of the factor's levels, trained on generated samples. There is one for each view, a feature
+extractor. A checked image is a real image that a person has labelled. ``Levels`` is an array of integers: level indices
+or, for ``checked``, positions among the images.
+"""
 
 from __future__ import annotations
 
@@ -120,7 +125,7 @@ def _best_view(by_view: Mapping[str, Array], checked: Levels, truth: Levels) -> 
 
     def score(view: str) -> tuple[int, float]:
         probabilities = by_view[view][checked]
-        known = truth < probabilities.shape[1]
+        known = truth < probabilities.shape[1]  # leaves out NONE, for which a tagger has no column
         log_likelihood = np.log(probabilities[known, truth[known]] + 1e-3).sum()
         return int((probabilities.argmax(axis=1) == truth).sum()), float(log_likelihood)
 
@@ -137,6 +142,7 @@ def _confident_tags(probabilities: Array, checked: Levels, truth: Levels) -> tup
 
 def _retrain_with_checked(factor: Factor, view: str, features: Array, checked: Levels, truth: Levels) -> Array:
     """Probabilities after retraining with the checked images, whose own predictions are cross-validated."""
+    # Only the factor's own levels can be trained on, in checked images as in samples.
     known = truth < len(factor.levels)
     checked = checked[known]
     truth = truth[known]

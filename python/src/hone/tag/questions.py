@@ -24,7 +24,7 @@ class Question:
 
     picture: Picture
     factors: tuple[str, ...]
-    again: bool = False
+    again: bool = False  # a second look at answers that the taggers doubt
 
 
 class Questions:
@@ -33,6 +33,7 @@ class Questions:
     def __init__(self, folder: Folder, learnt: Learnt, pictures: Sequence[Picture]) -> None:
         self.folder = folder
         self.learnt = learnt
+        # A question's number is its index in asked and in answers. An answer maps factors to levels.
         self.asked = [Question(picture, tuple(learnt.factors)) for picture in pictures]
         saved = folder.answers()
         self.answers = [self._answers_to(question, saved.get(question.picture.digest, {})) for question in self.asked]
