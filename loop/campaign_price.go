@@ -109,12 +109,14 @@ func (c *Campaign) validateMoney() error {
 // Each remaining round also pays for its evaluation samples. The result never exceeds wanted, unless ByMoney
 // is set, and is never below the samples already decided. The number of rounds is reduced if most of the
 // money would otherwise go to evaluation. wanted is the user's request: the plan may shrink after an
-// expensive round and grow back after cheap ones.
+// expensive round and grow back after cheap ones. c.Samples and c.Rounds are the current plan.
 func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, rounds int, reason string) {
+	// ByMoney means that the user set no number of samples, so that only the money limits them.
 	if c.ByMoney {
 		wanted.Samples = max(wanted.Samples, c.Samples)
 	}
 
+	// requested is the number of wanted training samples that no round has been given yet.
 	decided := progress.Decided
 	roundsLeft := wanted.Rounds - progress.Round
 	requested := float64(wanted.Samples - min(wanted.Samples, decided))
@@ -122,6 +124,7 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 		roundsLeft = int(min(float64(roundsLeft), requested)) // each round needs a sample
 	}
 
+	// Keep the plan if there is no spending limit, no round is left, or the cost of a sample is not yet known.
 	sampleCost := statistics.Ratio(progress.Money, float64(progress.Samples+progress.Evaluation))
 	if c.Money == 0 || roundsLeft < 1 || !(sampleCost > 0) {
 		return c.Samples, c.Rounds, ""

@@ -6,7 +6,7 @@ package loop
 
 // Object refers to an immutable, content-addressed object in the lake (the object store).
 type Object struct {
-	// Key is the whole key, epoch included, e.g. "parts/1/ab/ab12….parquet" (C16).
+	// Key is the whole key, e.g. "parts/1/ab/ab12….parquet", in which 1 is the epoch (C16).
 	Key    string `json:"key"`
 	Digest Digest `json:"digest"`
 	Bytes  int64  `json:"bytes"`
@@ -28,13 +28,14 @@ type SampleRow struct {
 	Name      Name
 	Seed      uint64
 	Scenario  Scenario
-	Weight    float64 // importance weight w = π/q
+	Weight    float64 // importance weight w = π/q: the density in deployment over that in the sample's round
 	Digest    Digest
 	Address   Address
 	Worker    string
 	Generator string // name@version
 	// Gates lists the gates that the sample passed, as NAME@VERSION joined by commas.
-	Gates  string
+	Gates string
+	// Millis is the generation time in milliseconds, and Scores are what the gates measured.
 	Millis float64
 	Scores []Score
 	// Fingerprint is what the gate [DuplicatesGate] computed; nil without that gate.

@@ -49,11 +49,12 @@ func (p *Pace) Each() float64 { return float64(p.Millis) / float64(p.Samples) }
 // Paces is a worker's throughput history, oldest first.
 type Paces []Pace
 
-// paceWindow is the approximate window of the moving average, in units of equal size.
+// paceWindow is roughly how many recent units the moving average covers, if they are of equal size. A unit is a batch
+// of samples that a worker makes together.
 const paceWindow = 5
 
 // Add records a unit's duration in an exponential moving average. At MaxPaces, a new entry evicts the least recently
-// updated one.
+// updated one. loading is 0 if the load time was not measured, and the earlier one then stays.
 func (p *Paces) Add(generator string, settings Settings, samples int, millis, loading int64) {
 	updated := Pace{
 		Generator: generator,

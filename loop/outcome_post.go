@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Post holds the metadata shared by all rows of one ingestion request.
+// Post holds the metadata shared by all rows of one ingestion request, in which a client reports how a model did on
+// some examples. A model line is a series of versions of one model, and EvalSet names the examples' evaluation set.
 type Post struct {
 	Space     string
 	ModelLine string
@@ -31,7 +32,7 @@ type Resolved struct {
 	// outcomes are reported but do not affect decisions. Imported evaluation samples count as drawn from the
 	// target.
 	Source Source
-	// Weight is the sample's importance weight w = π/q.
+	// Weight is the sample's importance weight w = π/q: its density in deployment over the one it was drawn with.
 	Weight float64
 	// Digest identifies the sample's content. Example and Origin come from the import; a generated sample has
 	// no Example and is synthetic.
@@ -39,7 +40,7 @@ type Resolved struct {
 	Example string
 	Origin  Origin
 	// Values holds the values of numeric factors, and NaN for other factors. It is nil if the scenario's
-	// fractions determine the values.
+	// fractions, its positions inside the bins, determine the values.
 	Values []float64
 	// Withdrawn marks a withdrawn sample, whose scenario is unknown.
 	Withdrawn bool
@@ -97,7 +98,7 @@ type Receipt struct {
 	// DuplicateOf is the sequence under which the same post was accepted before.
 	DuplicateOf uint64
 	// Sealed reports that the model version was sealed at DuplicateOf and already has outcomes for all of the
-	// post's examples.
+	// post's examples. Sealing declares a version's outcomes complete.
 	Sealed bool
 	// Err rejects only this post, not the batch. It is an *Error, wrapped in ErrConflict if the model version
 	// is sealed.

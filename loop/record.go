@@ -16,7 +16,8 @@ type Records struct {
 	LabelRequests, Labels func() []map[string]any
 }
 
-// CampaignRecord is the status of a campaign. Names are NAME@VERSION.
+// CampaignRecord is the status of a campaign. Names are NAME@VERSION. Samples and Rounds are the planned training
+// samples and rounds, Committed and Round say how far the campaign is, and Seconds is the generator time spent.
 type CampaignRecord struct {
 	Campaign  string   `json:"campaign"`
 	State     string   `json:"state"`
@@ -40,7 +41,7 @@ type CampaignRecord struct {
 	At       time.Time `json:"began_at"`
 }
 
-// DatasetRecord is a version of a dataset.
+// DatasetRecord is a version of a dataset. Origin is set only for an import, and Manifest is the manifest's digest.
 type DatasetRecord struct {
 	Dataset  string    `json:"dataset"`
 	Version  int       `json:"version"`
@@ -65,7 +66,8 @@ type ContentRecord struct {
 	Samples   uint64 `json:"samples"`
 }
 
-// ModelRecord is a version of a model.
+// ModelRecord is a version of a model. At and Sequence say when it was sealed, by the clock and in the catalogue's
+// log. They are nil until then.
 type ModelRecord struct {
 	Line     string     `json:"model_line"`
 	Version  string     `json:"model_version"`
@@ -77,7 +79,7 @@ type ModelRecord struct {
 	TrainedOn []string `json:"trained_on"`
 }
 
-// PolicyRecord is a version of a policy, with its source document.
+// PolicyRecord is a version of a policy, with its source document. Canary is its share as a canary, from 0 to 1.
 type PolicyRecord struct {
 	Policy   string    `json:"policy"`
 	Version  int       `json:"version"`

@@ -99,7 +99,8 @@ func (a Arm) Document(doc []byte, base *loop.Campaign) ([]byte, error) {
 }
 
 // learnFromEntry returns entry i of learn_from, rewritten to the arm's model line. A reference to the base campaign's
-// own dataset or evaluation set becomes one to the arm's.
+// own dataset or evaluation set becomes one to the arm's. l is the parsed entry, and base the base campaign's name,
+// with which the names of both sets begin.
 func (a Arm) learnFromEntry(root yaml.MapSlice, i int, l *loop.LearnFrom, base string) yaml.MapSlice {
 	var entry yaml.MapSlice
 	if list, _ := valueOf(root, "learn_from").([]any); i < len(list) {

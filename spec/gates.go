@@ -10,7 +10,8 @@ import (
 )
 
 // ParseGates parses the value of a --gates flag: the entries of a campaign's gates key, separated by commas, as in
-// "format, {artifacts: {reference: real}}". The setups have no references yet.
+// "format, {artifacts: {reference: real}}". setups holds, by name, the parameters of the gates that have any; a
+// reference among them is not resolved yet. Without an error, names is not nil.
 func ParseGates(list string) (names []string, setups loop.GateSetups, err error) {
 	names = []string{}
 
@@ -38,7 +39,8 @@ func ParseGates(list string) (names []string, setups loop.GateSetups, err error)
 		err = d.err()
 	}
 
-	// The position would refer to the document built here.
+	// Return an error without its position, which would refer to the document built here. An error without a field is
+	// one of syntax.
 	if fieldErr, ok := invalid.As(err); ok {
 		if fieldErr.Field == "" {
 			fieldErr.Field = "gates"
@@ -62,7 +64,7 @@ func (d *document) readGates(root object) (names []string, setups loop.GateSetup
 			d.reject(n, field, gateSyntax, "an entry names one gate, but this one has %d keys", len(n.keys))
 		default: // {NAME: {PARAMETER: VALUE, ...}}
 			name = n.keys[0].text
-			n = n.items[0]
+			n = n.items[0] // the key's value
 			field += "." + name
 			d.nodeByPath[field] = n
 			if n.kind != mapping && n.kind != null {
@@ -93,7 +95,7 @@ func (d *document) readValue(n *node, field string) any {
 	case boolean:
 		return strings.EqualFold(n.text, "true")
 	case number:
-		// From 2^53 on, a float64 cannot hold every integer.
+		// From 2^53 on, a float64 cannot hold every integer, so reject a number that large if it is written as one.
 		var x float64
 		if d.readNumber(n, field, &x) && math.Abs(x) >= 1<<53 && !strings.ContainsAny(n.text, ".eE") {
 			d.reject(n, field, "put it in quotes", "%s would be rounded", n.text)

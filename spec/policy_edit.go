@@ -159,7 +159,7 @@ func newEditor(doc []byte) (*editor, error) {
 	return e, nil
 }
 
-// offset is where a node begins.
+// offset returns the byte at which a node begins. A node's line and column count from 1, the column in characters.
 func (e *editor) offset(n *node) int {
 	pos := e.lines[min(n.line, len(e.lines))-1]
 	for range n.column - 1 {
@@ -246,7 +246,7 @@ func (e *editor) addKey(list, entry string) ([]byte, bool) {
 	return e.replace(last, last, separator+strconv.Quote(list)+": ["+entry+"]"), true
 }
 
-// fillEmptyList puts the first entry into an empty list: [].
+// fillEmptyList puts the first entry into an empty list: []. flow says whether the whole document is in flow style.
 func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bool) {
 	from := e.offset(value)
 	if !e.startsWithBracket(value) {
@@ -288,7 +288,7 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 			separator = "," + e.newline() + string(before)
 		}
 		return e.replace(to, to, separator+entry), true
-	case entry != "":
+	case entry != "": // replace the entry
 		return e.replace(from, to, entry), true
 	}
 
@@ -310,6 +310,8 @@ func skipSpace(text []byte, pos int) int {
 // editBlock edits a list whose entries each start a line with a dash.
 func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) {
 	item := itemOrLast(value, index)
+
+	// Find the entry's dash, which only spaces may precede on its line.
 	dash := e.skipSpaceBack(e.offset(item)) - 1
 	if dash < 0 || e.text[dash] != '-' {
 		return nil, false
@@ -344,18 +346,19 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	to := e.lineEnd(last)
 	line := indent + "- " + entry + e.newline()
 	switch {
-	case index < 0:
+	case index < 0: // append, after a line break if the document ends without one
 		if to > 0 && e.text[to-1] != '\n' {
 			line = e.newline() + line
 		}
 		return e.replace(to, to, line), true
-	case entry != "":
+	case entry != "": // replace
 		return e.replace(from, to, line), true
-	case len(value.items) > 1:
+	case len(value.items) > 1: // remove one of several
 		return e.replace(from, to, ""), true
 	}
 
-	// Removing the only entry: keep the key and its comments.
+	// Removing the only entry: keep the key and its comments, and write [] after its colon. A mapping's keys and items
+	// are parallel lists.
 	key := e.root.keys[slices.Index(e.root.items, value)]
 	colon := e.offset(key) + len(key.text)
 	if !bytes.HasPrefix(e.text[colon:], []byte(":")) {
@@ -401,6 +404,7 @@ func (e *editor) closingBracket(open int) (int, bool) {
 // formatOverride formats an override as a list entry. If quoted is set, all keys and strings are in quotes, as JSON
 // requires.
 func formatOverride(o *loop.Override, list string, quoted bool) string {
+	// A string such as true or 12 needs quotes too, or it would not be read as text.
 	scalar := func(s string) string {
 		if !quoted && plainScalar.MatchString(s) && scalarKind(s) == text {
 			return s

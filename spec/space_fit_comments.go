@@ -43,7 +43,8 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 	return lists.Map(append(header, tilting.Protections(r.Notes)...), fitComment)
 }
 
-// rangeNotes describes what the tilt says about a factor's range.
+// rangeNotes describes what the tilt says about a factor's range. rebinned says whether the fitted document has new
+// bins for the factor.
 func rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 	if low, high, narrowed := f.Range(); narrowed {
 		former := humanize.Edge(f.Levels[0].Low) + " to " + humanize.Edge(f.Levels[len(f.Levels)-1].High)
@@ -81,7 +82,8 @@ func formerShares(f *loop.Factor) string {
 	return "; they were " + shareList(roundedShares(shares))
 }
 
-// withoutFitComments removes the comments of an earlier fit, which a new one outdates.
+// withoutFitComments removes the comments of an earlier fit, which a new one outdates. It changes nothing if such a
+// line turns out to be part of a value.
 func withoutFitComments(doc []byte) []byte {
 	if stripped := fitCommentLine.ReplaceAll(doc, nil); sameSpace(doc, stripped) {
 		return stripped
@@ -127,6 +129,7 @@ func withComments(doc []byte, header []string, byFactor [][]string) ([]byte, err
 
 	var changes []textEdit
 	for i, factor := range items(e.root, "factors") {
+		// The text before the factor on its line must be an indented dash. match[1] is the indentation.
 		start := e.lines[factor.line-1]
 		if match := listItemStart.FindSubmatch(doc[start:e.offset(factor)]); match != nil {
 			changes = append(changes, textEdit{from: start, to: start, text: lines(string(match[1]), byFactor[i])})

@@ -13,7 +13,7 @@ import (
 const rangeBins = 5
 
 // readRange makes the levels of a numeric factor from its range. Unless the factor has a target, its values are uniform
-// on the scale.
+// on the scale. o is the factor's mapping, and n the value of its key range. After an error, the result is nil.
 func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 	field := o.path("range")
 	if n.kind != sequence || len(n.items) != 2 {
@@ -60,6 +60,8 @@ func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 // significant digit of its bin's width.
 func rangeEdges(low, high float64, scale loop.Scale) []float64 {
 	whole := loop.Factor{Kind: loop.Numeric, Scale: scale, Levels: []loop.Level{{Low: low, High: high}}}
+
+	// The range is taken as a single bin, in which Value maps a position from 0 to 2^32 to a value on the scale.
 	exactEdge := func(i uint64) float64 {
 		value, _ := whole.Value(0, uint32(i*math.MaxUint32/rangeBins)) // the same on every machine, unlike math.Pow
 		return value

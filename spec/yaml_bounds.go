@@ -54,6 +54,7 @@ func tokenize(doc string) (token.Tokens, error) {
 			return nil, errorAt(documentStart, "", "this is not YAML: %v", err)
 		}
 
+		// Add links each token to its neighbours.
 		var linked token.Tokens
 		linked.Add(tokens...)
 		return linked, nil
@@ -118,8 +119,8 @@ const maxPathBytes = 16 << 20
 // checkTokens protects the parser: it bounds the nesting depth, the keys per block mapping and the total length of key
 // paths, and rejects unsupported constructs.
 func checkTokens(tokens token.Tokens) error {
-	// The open blocks, by column. A token that starts a line, or a compact entry within it, closes the blocks to its
-	// right.
+	// The open blocks, by column. A token that starts a line, or a dash anywhere (as in "- - a"), closes the blocks to
+	// its right.
 	type block struct{ column, entries int }
 	var blocks []block
 
@@ -130,6 +131,7 @@ func checkTokens(tokens token.Tokens) error {
 	// and the length of the last token.
 	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
+		// Reject unsupported constructs, and track the brackets.
 		switch t.Type {
 		case token.CommentType:
 			continue
@@ -210,7 +212,8 @@ func checkTokens(tokens token.Tokens) error {
 // moves all that follow.
 const maxTokenMoves = 1 << 31
 
-// emptyValues counts the keys and list entries that have no value.
+// emptyValues counts the keys and list entries that have no value. In the library's names of tokens, SequenceEntry is a
+// dash, MappingValue a colon, and CollectEntry a comma; the Start and End types are brackets.
 func emptyValues(tokens token.Tokens) (n int) {
 	var brackets []token.Type // the brackets around the token
 	beforeLast := &token.Token{Position: &token.Position{}}
@@ -248,7 +251,7 @@ func emptyValues(tokens token.Tokens) (n int) {
 		switch {
 		case t.Type == token.MappingStartType || t.Type == token.SequenceStartType:
 			brackets = append(brackets, t.Type)
-		case endsValue && t.Type != token.CollectEntryType && len(brackets) > 0:
+		case endsValue && t.Type != token.CollectEntryType && len(brackets) > 0: // a closing bracket
 			brackets = brackets[:len(brackets)-1]
 		}
 		beforeLast = last

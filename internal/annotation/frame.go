@@ -30,7 +30,7 @@ func (o *Object) Clip(width, height int) (outside OutOfBounds) {
 	h := float64(height)
 	for name, p := range o.Points {
 		switch {
-		case p == nil:
+		case p == nil: // already unlabelled
 		case p.within(w, h):
 			p.X = min(max(0, p.X), w)
 			p.Y = min(max(0, p.Y), h)
@@ -71,7 +71,7 @@ func (b Box) within(w, h float64) bool {
 }
 
 // requireInside returns an error for the first box or keypoint that lies outside the image, and removes the effects of
-// rounding from the others.
+// rounding from the others. files has the sample's file of each kind, which an error names.
 func (p *Picture) requireInside(files map[Kind]loop.Member) error {
 	w := float64(p.Width)
 	h := float64(p.Height)

@@ -51,10 +51,10 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 		const orderRemedy = "list the objects in the order of the mask's values"
 		const amodalRemedy = "if boxes include occluded parts, use geometry: amodal"
 		switch {
-		case mask == nil || !hasBox:
+		case mask == nil || !hasBox: // there is nothing to compare
 		case hasPixels && o.Box.overhang(maskBox) > tolerance:
 			return mismatch(Mask, orderRemedy, "its mask extends %.1f pixels beyond its box", o.Box.overhang(maskBox))
-		case g.Amodal:
+		case g.Amodal: // the box may be larger than the mask
 		case hasPixels && maskBox.overhang(o.Box) > tolerance:
 			return mismatch(Boxes, amodalRemedy, "its box extends %.1f pixels beyond its mask", maskBox.overhang(o.Box))
 		case !hasPixels && !isThin:
@@ -69,6 +69,7 @@ func (g *Geometry) check(p *Picture, files map[Kind]loop.Member, mask *instanceM
 				continue
 			}
 
+			// A point is a box without a size. In the mask, object i has the value i+1.
 			outsideBox := o.Box.overhang(Box{X: point.X, Y: point.Y})
 			switch {
 			case hasBox && outsideBox > tolerance:

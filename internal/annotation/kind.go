@@ -64,7 +64,8 @@ func MainImage(members []loop.Member) (loop.Member, bool) {
 		return m, true
 	}
 
-	// Look for a name such as image.jpg first, and then for a bare extension such as jpg.
+	// Look for a name such as image.jpg first, and then for a bare extension such as jpg, which the prefix completes to
+	// such a name. Ext is a member's whole name after the sample's key. KindOf does not know BMP, so it is named here.
 	for _, prefix := range []string{"", "image."} {
 		m, ok := lists.First(members, func(m loop.Member) bool {
 			return KindOf(prefix+m.Ext) == Image || prefix+m.Ext == "image.bmp"
@@ -84,6 +85,7 @@ func Check(name string, content []byte) error {
 	return nil
 }
 
+// checkImage rejects a damaged image. A valid variant of a format that Hone cannot decode is not damage, and passes.
 func checkImage(name string, content []byte) error {
 	file, err := openImage(name, content)
 	if err == nil && file.Problem != nil && !errors.Is(file.Problem, imagefile.ErrVariant) {
@@ -100,6 +102,7 @@ func openImage(name string, content []byte) (*imagefile.File, error) {
 	return file, nil
 }
 
+// checkSingleChannel accepts only an image with one number per pixel: a grey level, or an index into a palette.
 func checkSingleChannel(name string, content []byte) error {
 	file, err := openImage(name, content)
 	if err != nil {

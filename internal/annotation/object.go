@@ -158,6 +158,7 @@ const (
 	classForm     = `write its name, such as bolt`
 )
 
+// readBoxes parses a boxes file. Here and below, name is the file's name, for errors.
 func readBoxes(name string, content []byte) ([]Object, error) {
 	var list []struct {
 		Class string `json:"class"`
@@ -181,6 +182,7 @@ func readBoxes(name string, content []byte) ([]Object, error) {
 	return out, nil
 }
 
+// readKeypoints parses a keypoints file. Its objects have no boxes.
 func readKeypoints(name string, content []byte) ([]Object, error) {
 	var list []struct {
 		Class    string          `json:"class"`
@@ -223,6 +225,7 @@ func readList(content []byte, into any) error {
 	return err
 }
 
+// readClass parses a class file: one line of text or, in a .json file, a JSON string.
 func readClass(name string, content []byte) (string, error) {
 	class := strings.TrimSpace(string(content))
 	if strings.HasSuffix(name, ".json") && json.Unmarshal(content, &class) != nil {
@@ -267,7 +270,8 @@ func (b Box) rotated(degrees float64) Box {
 	}
 }
 
-// deriveBox gives an object without a box the bounding box of its mask pixels, or else of its keypoints.
+// deriveBox gives an object without a box the bounding box of its mask pixels, or else of its keypoints. height is the
+// image's, and so the length of a column of Runs.
 func (o *Object) deriveBox(height int) {
 	if o.Box != (Box{}) {
 		return
@@ -305,7 +309,7 @@ func (o *Object) deriveBox(height int) {
 		}
 	}
 
-	if !math.IsInf(left, 1) {
+	if !math.IsInf(left, 1) { // some point was included
 		o.Box = Box{left, top, right - left, bottom - top}
 	}
 }

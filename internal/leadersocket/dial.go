@@ -68,6 +68,9 @@ func (s *Socket) Release() {
 // Dial opens a websocket to the leader. It tries the servers in order and skips unreachable ones. If a follower
 // cannot name the leader, Dial gives up and the next attempt tries the next server after a backoff: thousands
 // of workers polling every node at once would keep the nodes from electing a leader.
+//
+// Client.Servers keeps the order between attempts: Turn returns it, Answered moves a server to the front, and Failed
+// moves on from one.
 func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 	tried := make(map[string]bool)
 	var rejection error // the most informative error: a rejected token, or else the first
@@ -106,12 +109,14 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 		}
 	}
 
+	// Only the rejection of a Hone token is final. Any other bearer token is meant for a proxy.
 	if (refusesToken(rejection) || allUntrusted) && api.IsToken(d.Client.Token) {
 		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
 	}
 	return nil, err
 }
 
+// refusesToken reports whether an error is a response with the status 401 or 403.
 func refusesToken(err error) bool {
 	p, ok := errors.AsType[*api.Problem](err)
 	return ok && (p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden)
@@ -138,7 +143,8 @@ func (d *Dialer) proxied(server string) bool {
 	return proxy != nil || err != nil
 }
 
-// dialOne opens a websocket to one server, or returns the server that it redirects to.
+// dialOne opens a websocket to one server. With an error, next is the server to try instead: the one that this server
+// redirects to, or that the other nodes name as the leader. It is "" if there is none.
 func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next string, err error) {
 	socket := &Socket{Server: server}
 	socket.Context, socket.cancel = context.WithCancelCause(ctx)
@@ -169,8 +175,8 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	stopClosing := func() bool { return true }
 	defer func() { stopClosing() }()
 
-	// open connects, with TLS if there is a configuration. Wrap goes above TLS, so that it can batch writes into one
-	// record.
+	// open returns a dial function for the library, which connects with TLS if there is a configuration. Wrap goes
+	// above TLS, so that it can batch writes into one record.
 	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
 		return func(dialCtx context.Context, network, address string) (net.Conn, error) {
 			tcp, err := connect(dialCtx, network, address)
@@ -237,12 +243,18 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		return nil, "", err
 	}
 
-	// The server responded without upgrading: with a redirect, or with an error.
+	next, err = d.explainNoUpgrade(resp, server)
+	return nil, next, err
+}
+
+// explainNoUpgrade returns the error for a response that did not open the websocket. If the response is a redirect,
+// next is the server that it names.
+func (d *Dialer) explainNoUpgrade(resp *http.Response, server string) (next string, err error) {
 	if next, problem := api.Redirected(resp, server, d.Path); next != "" || problem != nil {
 		if problem == nil {
 			problem = fmt.Errorf("it names %s as the leader", next)
 		}
-		return nil, next, fmt.Errorf("%w: %w", errNotLeading, problem)
+		return next, fmt.Errorf("%w: %w", errNotLeading, problem)
 	}
 
 	problem := api.ReadProblem(resp)
@@ -254,5 +266,5 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	if errors.Is(problem, loop.ErrUnavailable) {
 		err = fmt.Errorf("%w: %w", errNotLeading, err)
 	}
-	return nil, "", err
+	return "", err
 }

@@ -76,6 +76,7 @@ func (a Arms) DecideEncoded(
 	b space.Budget,
 	seed uint64,
 ) (space.Round, error) {
+	// Each arm needs a training sample, and a budget that lists the samples to make follows no policy.
 	if a.Canary == nil || b.Train < 2 || len(b.Make) > 0 {
 		return decideSingleArm(executor, s, a.Stable, previous, e, digest, b, seed)
 	}
@@ -84,6 +85,7 @@ func (a Arms) DecideEncoded(
 	}
 
 	// Split the training budget, and decide each arm's training components. The stable arm plans all evaluation.
+	// Round.Arm extracts one arm of the previous round: the canary for true, and the stable arm for false.
 	stableBudget := b
 	canaryBudget := b
 	canaryBudget.Train = canarySamples(b.Train, a.Share)
@@ -115,7 +117,7 @@ func (a Arms) DecideEncoded(
 	}
 
 	d.budget = b
-	if b.Revision >= space.MainEffects {
+	if b.Revision >= space.MainEffects { // rounds of earlier revisions must replay with their old sentences
 		d.explainJoined()
 	}
 	return d.complete()
@@ -164,7 +166,8 @@ func canarySamples(n uint64, share uint32) uint64 {
 }
 
 // joinArms appends the training components of the canary's round to r, and rescales each arm's shares to sum to
-// its fraction of all samples.
+// its fraction of all samples. Components' shares are fixed-point numbers in which space.Whole, 2^32, stands for 1.
+// share is Arms.Share, and is only recorded.
 func joinArms(r *space.Round, canary *space.Round, share uint32) error {
 	canaryQuota := canary.Quota(sample.Train)
 	totalQuota := canaryQuota + r.Quota(sample.Train)
@@ -204,6 +207,8 @@ func joinArms(r *space.Round, canary *space.Round, share uint32) error {
 		Memory:        canary.Memory,
 		Notes:         canary.Notes,
 	}
+
+	// The canary's base is stored only if it differs from the stable arm's.
 	if !slices.EqualFunc(r.Base, canary.Base, slices.Equal[space.Marginal]) {
 		r.Canary.Base = canary.Base
 	}

@@ -16,7 +16,7 @@ import (
 //
 // No slice is boosted until the newest model version has Policy.MinimumRows rows of evidence (cold start).
 // The base follows the policy's floor, the space's target and the sample scores immediately; the trust region
-// only limits how fast component shares follow the outcomes.
+// (a bound on the change of the mixture in one round) only limits how fast component shares follow the outcomes.
 //
 // After a round with a canary, Decide continues from the stable arm. Use Arms.Decide for a round with a canary.
 func Decide(
@@ -39,7 +39,9 @@ func decideSingleArm(
 	if len(b.Make) > 0 {
 		return decideMake(s, b, seed)
 	}
-	d, err := decideTraining(executor, s, p, previous.Arm(false), e, b, seed)
+
+	stableArm := previous.Arm(false) // all of the previous round, unless it had a canary
+	d, err := decideTraining(executor, s, p, stableArm, e, b, seed)
 	if err != nil {
 		return space.Round{}, err
 	}
@@ -99,7 +101,7 @@ func decideTraining(
 		EvidenceRows:  e.TotalRows(),
 		Base:          space.BaseMarginals(s, strategies[p.Strategy].floor(p)),
 		Target:        space.TargetMarginals(s),
-		Step:          1,
+		Step:          1, // the whole way to the desired mixture, unless the trust region shortens it
 	}
 
 	if previous != nil {
@@ -213,7 +215,8 @@ func (d *decision) decideMixture() error {
 		return err
 	}
 
-	// Coverage and replay come after the step, because the trust region does not apply to them.
+	// A coverage part makes one sample of each of a list of slices, and a replay part repeats the scenarios of failures.
+	// They come after the step, because the trust region does not apply to them.
 	mixture, err = d.addCoverage(mixture)
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	if r.Tilt == nil {
 		return nil
 	}
-	if r.Tilt.Steps > 0 {
+	if r.Tilt.Steps > 0 { // only a tilt that accumulates counts its steps
 		return piledRanges(s, r)
 	}
 
@@ -83,6 +83,7 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 			counts:       map[int][]float64{},
 		}
 
+		// Shares has an entry for each stratum, or none if there is only one.
 		for stratum := range max(1, len(tilted.Shares)) {
 			if !maybeCapped(effects.odds(stratum), target[tiltedFactor.Factor]) {
 				effects.strata = append(effects.strata, stratum)
@@ -129,8 +130,8 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	return out
 }
 
-// maybeCapped reports whether capBannedOdds may have lowered one of the odds, which then equals their mean. Such odds
-// do not show the effects of the levels.
+// maybeCapped reports whether a ban may have lowered one of the odds: capBannedOdds limits a banned level's odds to the
+// mean odds. Such odds do not show the effects of the levels.
 func maybeCapped(odds, shares []float64) bool {
 	mean := dot(shares, odds)
 	const tolerance = 2e-4 // odds are stored with four decimals
@@ -173,7 +174,7 @@ func (e *levelEffects) advise() (NarrowRange, bool) {
 		{"lowest", 0, 1, &advice.Low, low},
 		{"highest", last, last - 1, &advice.High, high},
 	} {
-		if end.wider == *end.edge {
+		if end.wider == *end.edge { // this end cannot be extended
 			continue
 		}
 		if where, ok := e.favoured(end.level, end.neighbour); ok {
@@ -219,7 +220,8 @@ func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64
 	}
 
 	last := len(e.Odds[0]) - 1
-	if !exceeds(end, neighbour, minZ) || exceeds(last-end, end, pooledMinZ) {
+	otherEnd := last - end
+	if !exceeds(end, neighbour, minZ) || exceeds(otherEnd, end, pooledMinZ) {
 		return false
 	}
 
@@ -239,7 +241,7 @@ func (e *levelEffects) difference(a, b int, strata []int) float64 {
 		scoredA := e.scoredSamples(a)[s]
 		scoredB := e.scoredSamples(b)[s]
 		if scoredA > 0 && scoredB > 0 {
-			weight := scoredA * scoredB / (scoredA + scoredB)
+			weight := scoredA * scoredB / (scoredA + scoredB) // a difference of means has the variance 1/A + 1/B
 			sum += weight * math.Log(e.odds(s)[a]/e.odds(s)[b])
 			weights += weight
 		}
@@ -249,7 +251,9 @@ func (e *levelEffects) difference(a, b int, strata []int) float64 {
 		return 0
 	}
 
-	// The ranks have variance 1. The explained variance stands in for the one that exponentiate scaled the effects by.
+	// Log odds are effects times tiltScale, so dividing recovers the effects. The round does not store the variance
+	// that set that scale; the explained variance stands in for it. The ranks have variance 1, so 1-explained is the
+	// residual variance, and the z-score is (sum/weights) / sqrt(residual/weights).
 	explained := e.round.Tilt.Explained
 	return sum / tiltScale(explained) / math.Sqrt(weights*max(.01, 1-explained))
 }
@@ -262,6 +266,7 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 		return counts
 	}
 
+	// shares returns, for each stratum, the share of a distribution's samples that have this stratum and the level.
 	shares := func(d *space.Distribution) []float64 {
 		out := make([]float64, max(1, len(d.Shares)))
 		// After an error, no level has scores.
@@ -272,6 +277,7 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 		return out
 	}
 
+	// total is the number of independent scores. The earlier rounds are taken to be of equal size.
 	t := e.round.Tilt
 	total := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
 	firstRoundShare := 1 / float64(max(1, e.round.Number-1))
@@ -300,7 +306,7 @@ func widerRange(f *space.Factor) (low, high float64) {
 	case f.Scale == space.Log:
 		low = roundSignificant(from * from / to)
 		high = roundSignificant(to * to / from)
-	case from >= 0:
+	case from >= 0: // stop at a quarter of the present edge, short of 0
 		low = max(low, roundSignificant(from/4))
 	case to == 0:
 		high = 0

@@ -36,9 +36,9 @@ type protection struct {
 // newProtection builds this round's constraints. It also fits the tilt, which must obey the bans and which
 // determines the mass of each protected slice in the base.
 func (d *decision) newProtection() (protection, error) {
-	g := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
+	rules := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
 	var err error
-	g.pins, g.bans, err = d.resolveOverrides()
+	rules.pins, rules.bans, err = d.resolveOverrides()
 	if err != nil {
 		return protection{}, err
 	}
@@ -47,16 +47,16 @@ func (d *decision) newProtection() (protection, error) {
 	}
 
 	// The tilt must leave every pinned and protected slice drawable.
-	needed := lists.Map(g.pins, func(p pinnedSlice) space.Slice { return p.slice })
-	for _, p := range g.slices {
+	needed := lists.Map(rules.pins, func(p pinnedSlice) space.Slice { return p.slice })
+	for _, p := range rules.slices {
 		needed = append(needed, p.Slice)
 	}
 
-	if err := d.setTilt(g.bans, needed); err != nil {
+	if err := d.setTilt(rules.bans, needed); err != nil {
 		return protection{}, err
 	}
 
-	for i, p := range g.slices {
+	for i, p := range rules.slices {
 		// Validate has checked the slice against the target, but its mass in the base may be lower.
 		drawable, err := d.base.Drawable(d.feasibility, p.Slice)
 		if err != nil {
@@ -79,15 +79,15 @@ func (d *decision) newProtection() (protection, error) {
 			return protection{}, err
 		}
 
-		g.base = append(g.base, mass)
-		g.target = append(g.target, prevalence)
-		g.order = append(g.order, i)
+		rules.base = append(rules.base, mass)
+		rules.target = append(rules.target, prevalence)
+		rules.order = append(rules.order, i)
 	}
 
-	slices.SortStableFunc(g.order, func(a, b int) int {
-		return space.CompareNarrowFirst(g.slices[a].Slice, g.slices[b].Slice)
+	slices.SortStableFunc(rules.order, func(a, b int) int {
+		return space.CompareNarrowFirst(rules.slices[a].Slice, rules.slices[b].Slice)
 	})
-	return g, nil
+	return rules, nil
 }
 
 // addMissingParts adds a zero-share part for each protected or pinned slice that has none, and records the protection
@@ -107,7 +107,8 @@ func (g *protection) addMissingParts(d *decision, parts []mixturePart) []mixture
 	return parts
 }
 
-// ensurePart returns the reason of a slice's part, adding the part if it is missing.
+// ensurePart returns the reason of a slice's part, adding the part if it is missing. prevalence is the slice's mass in
+// deployment. An added part has no share yet, and its reason only reports the slice's evidence, without a test.
 func (d *decision) ensurePart(
 	parts []mixturePart, slice space.Slice, prevalence float64,
 ) ([]mixturePart, *space.Reason) {
@@ -157,7 +158,8 @@ func (g *protection) satisfied(parts []mixturePart, shares []float64) bool {
 }
 
 // enforce applies pins and bans, then tops up protected slices to their minimum shares. All parts except pins
-// and coverage shrink proportionally to make room, so a policy's shares are fractions of the remainder.
+// and coverage shrink proportionally to make room, so a policy's shares are fractions of the remainder. Every protected
+// slice must have a part: see addMissingParts.
 //
 // The mixtures that satisfy these constraints form a convex set, so a step between two of them stays feasible.
 func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
@@ -169,11 +171,31 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	pinned, _ := g.reservedShares()
 	free := 1 - pinned // the total share that can shrink
 	for i := range parts {
-		if len(parts[i].rows) > 0 {
+		if len(parts[i].rows) > 0 { // a coverage or replay part, which lists what it draws
 			free -= shares[i]
 		}
 	}
 
+	topUp, taken := g.topUps(parts, shares, free)
+
+	// Shrink the parts that may shrink, and give each protected slice its top-up.
+	adjusted := make([]float64, len(shares))
+	for i := range shares {
+		adjusted[i] = shares[i]
+		if i == 0 || !g.hasFixedShare(&parts[i]) {
+			adjusted[i] *= 1 - taken/free
+		}
+	}
+
+	for i, p := range g.slices {
+		adjusted[findPart(parts, p.Slice)] += topUp[i]
+	}
+	return adjusted
+}
+
+// topUps returns the share to add to each protected slice's own part, and their sum, which is taken from the parts
+// that may shrink. free is the total share of those parts. No top-up is smaller than space.MinShare, unless it is 0.
+func (g *protection) topUps(parts []mixturePart, shares []float64, free float64) ([]float64, float64) {
 	// Split each protected slice's present share into what pins provide, which stays, and the rest, which may shrink.
 	unpinnedShare := make([]float64, len(g.slices))
 	pinnedShare := make([]float64, len(g.slices))
@@ -202,7 +224,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 			}
 
 			topUp[i] = 0
-			if deficit > 0 && g.pin(g.slices[i].Slice) == nil {
+			if deficit > 0 && g.pin(g.slices[i].Slice) == nil { // a pinned part must keep its share
 				topUp[i] = max(deficit, space.MinShare)
 			}
 			sum += topUp[i]
@@ -224,21 +246,8 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 		}
 	}
 
-	taken := totalDeficit(high)
-
-	// Shrink the parts that may shrink, and give each protected slice its top-up.
-	adjusted := make([]float64, len(shares))
-	for i := range shares {
-		adjusted[i] = shares[i]
-		if i == 0 || !g.hasFixedShare(&parts[i]) {
-			adjusted[i] *= 1 - taken/free
-		}
-	}
-
-	for i, p := range g.slices {
-		adjusted[findPart(parts, p.Slice)] += topUp[i]
-	}
-	return adjusted
+	taken := totalDeficit(high) // leaves the final values in topUp
+	return topUp, taken
 }
 
 // enforceInPlace applies enforce to the parts' own shares, and removes the parts that are left with none.
@@ -266,7 +275,7 @@ func (g *protection) pinnedIn(slice space.Slice) (total float64) {
 }
 
 // hasFixedShare reports whether a part keeps its share regardless of the rest of the mixture, as pinned slices and
-// coverage parts do.
+// the parts that list what they draw (coverage and replay) do.
 func (g *protection) hasFixedShare(part *mixturePart) bool {
 	return len(part.rows) > 0 || g.pin(part.cell.Slice) != nil
 }

@@ -59,8 +59,8 @@ func NewSimulation(s *space.Space) *Simulation {
 
 // Add compares the two policies' decisions for one round, made from the same evidence. outcomes is that
 // evidence prepared for estimation, or nil if there is none; made holds the generation costs so far. The
-// first round in each list is the one to compare. Any others were decided from the evidence's
-// cross-validation views. Add returns an *Error if a round does not fit the simulation's space.
+// first round in each list is the one to compare. Each other one was decided from the evidence without one fold, for
+// cross-validation (see Chain). Add returns an *Error if a round does not fit the simulation's space.
 func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, current []*space.Round) error {
 	candidateSamplers, err := m.samplers(candidate)
 	if err != nil {
@@ -98,11 +98,11 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 
 	// Estimate the yields. Too little evidence is a result, not an error of the simulation.
 	if outcomes != nil {
-		for from := range outcomes.pools {
-			yield := SimulatedYield{From: from, Rows: outcomes.pools[from].rows}
-			yield.Candidate, yield.Refused = outcomes.Yield(from, candidateSampler, candidateSamplers[1:]...)
+		for objective := range outcomes.pools { // a pool holds the outcomes of one learning objective
+			yield := SimulatedYield{From: objective, Rows: outcomes.pools[objective].rows}
+			yield.Candidate, yield.Refused = outcomes.Yield(objective, candidateSampler, candidateSamplers[1:]...)
 			if yield.Refused == nil {
-				yield.Current, err = outcomes.Yield(from, currentSampler, currentSamplers[1:]...)
+				yield.Current, err = outcomes.Yield(objective, currentSampler, currentSamplers[1:]...)
 				if err == nil {
 					above := yield.Candidate.Above(yield.Current)
 					yield.Above = &above
@@ -147,7 +147,8 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 		policy := *c.Policy
 		if i > 0 {
 			// A view lacks a fold of the rows, so its minimum is lowered in proportion.
-			policy.MinimumRows = max(1, policy.MinimumRows*(len(views)-2)/(len(views)-1))
+			folds := len(views) - 1
+			policy.MinimumRows = max(1, policy.MinimumRows*(folds-1)/folds)
 		}
 
 		var last *space.Round
@@ -187,7 +188,7 @@ func (m *Simulation) Pairs() (candidate, current Pairs, ok bool, err error) {
 }
 
 // Total sums the profiles of all rounds: samples, seconds, effective sizes and per-slice quotas. Shares are
-// relative to all samples.
+// relative to all samples. profileOf selects a round's Candidate or its Current.
 func (m *Simulation) Total(profileOf func(*SimulatedRound) *Profile) Profile {
 	var out Profile
 	for i := range m.Rounds {
@@ -237,7 +238,8 @@ func addTable(dst, src [][]float64) [][]float64 {
 }
 
 // asPrevious prepares r to serve as the previous round of a decision made from e. If r was itself decided
-// from e, there is no new evidence, so damping must not check its slices again.
+// from e, there is no new evidence, so damping must not check its slices again. Damping lowers the share of a slice
+// whose samples bring no progress. Setting Judged to Samples marks all of a slice's samples as already assessed.
 func asPrevious(r *space.Round, e *evidence.Evidence) *space.Round {
 	if e == nil || e.Len() == 0 || r.Evidence != e.Digest() {
 		return r

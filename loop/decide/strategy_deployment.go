@@ -47,7 +47,8 @@ func (s *weightedRate) smoothed(prior, priorRows float64) float64 {
 }
 
 // reweightToDeployment reweights the evidence to the deployment distribution. It returns nil if the newest model
-// version has fewer rows than the policy's minimum, and adds a note unless it has none.
+// version has fewer rows than the policy's minimum, and adds a note unless it has none. It also sets the round's
+// FailureRate. Here too, the conversions to float64 prevent fused multiply-adds.
 func (d *decision) reweightToDeployment() *deploymentEvidence {
 	e := d.evidence
 	out := &deploymentEvidence{evidence: e, weight: make([]float64, e.Len()), importance: make([]float64, e.Len())}
@@ -61,7 +62,7 @@ func (d *decision) reweightToDeployment() *deploymentEvidence {
 		if e.Age[i] == 0 {
 			newestRows += e.Rows[i]
 		}
-		if int(e.Age[i]) >= d.policy.Window {
+		if int(e.Age[i]) >= d.policy.Window { // only that many model versions count
 			continue
 		}
 

@@ -37,7 +37,7 @@ const (
 )
 
 // setTilt fits the round's tilt to the sample scores in the evidence, or notes why there is
-// none. needed are the slices that must stay drawable.
+// none. needed are the slices that must stay drawable. The tilt does not raise the levels that bans name.
 func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if d.policy.Objective != "" {
 		if len(d.evidence.Scores) > 0 {
@@ -59,7 +59,8 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		return nil
 	}
 
-	d.noteScores(true)
+	const usesStale = true // this rule also fits the scores of an earlier model version
+	d.noteScores(usesStale)
 	if d.scoresAreHarmful("Nothing is tilted") {
 		return nil
 	}
@@ -82,6 +83,8 @@ func (d *decision) tryTilt(t *space.Tilt, needed []space.Slice) (obstacle string
 	if err != nil {
 		return "", err
 	}
+
+	// base.By is the stratifying factor, and base.Shares has the share of each of its levels.
 	for stratum, share := range base.Shares {
 		if share > 0 {
 			needed = append(needed, space.Slice{{Factor: base.By, Level: stratum}})
@@ -128,6 +131,8 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 	verified := false // whether any objective has real outcomes of the newest version
 	for _, l := range d.objectives() {
 		e := l.evidence
+
+		// version counts one model version's outcomes on real examples: n effective rows, with k failures.
 		version := func(age int) sliceEvidence {
 			return l.count(nil, func(i int) bool { return l.isReal(i) && int(e.Age[i]) == age })
 		}
@@ -152,6 +157,7 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 				return true
 			}
 
+			// A lack of improvement since the previous version only deserves a warning.
 			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {
 				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
 					"Check that higher scores mean more useful (hone.check_scores).",
@@ -176,7 +182,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	s := d.space
 
 	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
-	// data.
+	// data. ranked.by is that factor, or -1 if there is none.
 	tiltable := d.tiltable()
 	ranked := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
 	if ranked.by < 0 {
@@ -218,6 +224,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
 
 		// A factor that interacts with the strata gets a row for each stratum: its main effect plus the interaction.
+		// Effects leaves all effects of an insignificant term at 0.
 		if at := interactions[i]; at >= 0 && slices.Max(effects[at]) > 0 {
 			factor.Odds = slices.Collect(slices.Chunk(effects[at], space.NumLevels(s, f)))
 			for _, row := range factor.Odds {
@@ -253,7 +260,11 @@ func (d *decision) tiltable() []int {
 // index of each interaction term, or -1 if it is omitted. That happens when the limit on tables is reached,
 // and for a sticky factor without quota_by, because samples that share its value may lie in different strata.
 func (d *decision) terms(ranked *rankedScores, factors []int) (terms []statistics.Term, interactions []int) {
-	terms = lists.Map(factors, func(f int) statistics.Term { return ranked.term(d.space, f, -1, 1) })
+	const uncrossed = -1 // no second factor
+	const everyRow = 1   // the stride
+	terms = lists.Map(factors, func(f int) statistics.Term { return ranked.term(d.space, f, uncrossed, everyRow) })
+
+	// ranked.informative has an entry for each stratum. A sticky factor keeps its value over consecutive samples.
 	cellsLeft := space.MaxTables
 	for _, f := range factors {
 		cells := space.NumLevels(d.space, f) * len(ranked.informative)
@@ -264,7 +275,7 @@ func (d *decision) terms(ranked *rankedScores, factors []int) (terms []statistic
 		}
 		cellsLeft -= cells
 		interactions = append(interactions, len(terms))
-		terms = append(terms, ranked.term(d.space, f, ranked.by, 1))
+		terms = append(terms, ranked.term(d.space, f, ranked.by, everyRow))
 	}
 	return terms, interactions
 }

@@ -14,16 +14,25 @@ import (
 const evidenceMagic = "hone/evidence/2\n"
 
 var (
+	// A value is encoded as its index in one of these lists, so their order must not change.
 	evidenceSources    = []space.Source{space.SourceTarget, space.SourceMixture, space.SourceProbe}
 	evidenceOrigins    = []Origin{Real, Synthetic}
 	evidenceDirections = []space.Direction{"", space.Higher, space.Lower}
 )
 
-// Encode serialises the evidence: a magic line, Learned, Made, the numbers of factors and lines, each column
-// in turn, then any scores. Entries are varints, zig-zag encoded if they may be negative. Call Sort first:
-// only the encoding of sorted evidence is canonical.
+// Encode serialises the evidence: a magic line, Learned (the objectives), Made (generation statistics by slice), the
+// lines, then any scores. Entries are varints, zig-zag encoded if they may be negative. Call Sort first: only the
+// encoding of sorted evidence is canonical.
 func (e *Evidence) Encode() []byte {
 	b := []byte(evidenceMagic)
+	b = e.appendLearned(b)
+	b = e.appendMade(b)
+	b = e.appendLineColumns(b)
+	return e.appendScores(b)
+}
+
+// appendLearned appends the number of objectives, and then each of them.
+func (e *Evidence) appendLearned(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(e.Learned)))
 	for i := range e.Learned {
 		l := &e.Learned[i]
@@ -35,6 +44,11 @@ func (e *Evidence) Encode() []byte {
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Cap))
 		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Importance))
 	}
+	return b
+}
+
+// appendMade appends the number of entries of Made, and then each one's slice and counts.
+func (e *Evidence) appendMade(b []byte) []byte {
 
 	b = binary.AppendUvarint(b, uint64(len(e.Made)))
 	for i := range e.Made {
@@ -51,6 +65,12 @@ func (e *Evidence) Encode() []byte {
 			b = binary.AppendUvarint(b, uint64(n))
 		}
 	}
+	return b
+}
+
+// appendLineColumns appends the numbers of factors and lines, a byte that says whether the evidence is graded, and the
+// columns in turn. The four columns of single bytes are interleaved.
+func (e *Evidence) appendLineColumns(b []byte) []byte {
 
 	b = binary.AppendUvarint(b, uint64(len(e.Codes)))
 	b = binary.AppendUvarint(b, uint64(e.Len()))
@@ -90,7 +110,7 @@ func (e *Evidence) Encode() []byte {
 	for _, v := range e.Loss {
 		b = appendSmall(b, uint64(v)<<1^uint64(v>>63)) // zig-zag encoding, as in binary.AppendVarint
 	}
-	return e.appendScores(b)
+	return b
 }
 
 // appendText appends a string, preceded by its length.
@@ -156,6 +176,7 @@ func (d *evidenceDecoder) text() string {
 }
 
 func (d *evidenceDecoder) readLearned(e *Evidence) {
+	// An entry takes at least 30 bytes: the lengths of five strings, a direction, and three floats.
 	for range d.count(MaxLearned, 30) {
 		var l space.Learned
 		for _, text := range []*string{&l.ModelLine, &l.EvalSet, &l.Task, &l.Metric, &l.Unit} {
@@ -171,11 +192,12 @@ func (d *evidenceDecoder) readLearned(e *Evidence) {
 }
 
 func (d *evidenceDecoder) readMade(e *Evidence) {
+	// An entry takes at least 5 bytes, for the length of its slice and four counts, and a predicate at least 2.
 	for range d.count(maxMade, 5) {
 		var m Made
 		for range d.count(space.MaxFactors, 2) {
 			factor := int(d.uvarint(space.MaxFactors))
-			level := int(d.uvarint((space.MaxLevels+1)*(space.MaxLevels+1) - 1))
+			level := int(d.uvarint((space.MaxLevels+1)*(space.MaxLevels+1) - 1)) // includes the run: see appendMade
 			m.Slice = append(m.Slice, space.Predicate{
 				Factor: factor,
 				Level:  level % (space.MaxLevels + 1),
@@ -203,7 +225,7 @@ func (d *evidenceDecoder) readLines(e *Evidence) {
 	for f := range e.Codes {
 		e.Codes[f] = make([]space.Code, lines)
 		for i := range e.Codes[f] {
-			e.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2
+			e.Codes[f][i] = space.Code(d.uvarint(space.MaxLevels+2)) - 2 // see appendLineColumns
 		}
 	}
 

@@ -9,7 +9,8 @@ import (
 )
 
 // Sort puts the lines into canonical order and merges lines with equal keys by adding their counts. The same
-// outcomes therefore encode to the same bytes, regardless of arrival order.
+// outcomes therefore encode to the same bytes, regardless of arrival order. A line's key is its values in the columns
+// that are not counts: its objective, age, source, origin, weight, group and codes.
 func (e *Evidence) Sort() {
 	k := e.keys()
 	if k.strictlySorted() {
@@ -19,7 +20,7 @@ func (e *Evidence) Sort() {
 }
 
 // sortInto sorts and merges the keyed lines and writes them into e. On entry, e's count columns must be in the
-// same order as the keys.
+// same order as the keys. A nil executor does the work serially.
 func (k *evidenceKeys) sortInto(e *Evidence, executor Executor) {
 	lines := k.sortedLines(executor)
 	starts := k.starts(lines, executor)

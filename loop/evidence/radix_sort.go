@@ -18,6 +18,7 @@ type keyedLine struct {
 	line          uint32
 }
 
+// compare orders two lines by their keys. k.words[w][line] is word w of a line's key, the most significant first.
 func (k *evidenceKeys) compare(a, b *keyedLine) int {
 	if a.first != b.first {
 		return cmp.Compare(a.first, b.first)
@@ -81,9 +82,10 @@ func (k *evidenceKeys) sortedLines(executor Executor) []keyedLine {
 	secondDigits := digits(varyingSecond.Load(), true)
 	sorter := lineSorter{keys: k, digits: slices.Concat(firstDigits, secondDigits)}
 	if len(sorter.digits) == 0 { // all lines agree in the first two words
-		sorter.digits = []keyDigit{{}}
+		sorter.digits = []keyDigit{{}} // partition needs a digit, and any will do
 	}
 
+	// Fill lines by the first digit, and then sort each bucket by the others.
 	ends := sorter.partition(lines, executor)
 	scratch := make([]keyedLine, n)
 	executor.run(len(ends), func(i int) {
@@ -158,7 +160,7 @@ func digits(varying uint64, second bool) (all []keyDigit) {
 	for varying != 0 {
 		shift := max(0, bits.Len64(varying)-8)
 		all = append(all, keyDigit{second, shift})
-		varying &= 1<<shift - 1
+		varying &= 1<<shift - 1 // keep the bits below this digit
 	}
 	return all
 }
@@ -198,7 +200,7 @@ func (s *lineSorter) sort(b bucket) {
 	case b.depth < len(s.digits):
 		s.divide(b, s.sort)
 		return
-	default:
+	default: // the digits are used up, but the keys have further words
 		slices.SortStableFunc(b.lines, func(x, y keyedLine) int { return s.keys.compare(&x, &y) })
 	}
 
@@ -223,6 +225,7 @@ func (s *lineSorter) divide(b bucket, sortBucket func(bucket)) {
 		return
 	}
 
+	// Turn the counts into the buckets' start offsets, and move each line to its bucket.
 	offset := uint32(0)
 	for d, lines := range offsets {
 		offsets[d] = offset
@@ -235,6 +238,7 @@ func (s *lineSorter) divide(b bucket, sortBucket func(bucket)) {
 		*at++
 	}
 
+	// The lines are now in scratch, so the two buffers swap roles.
 	from := uint32(0)
 	for _, to := range offsets { // offsets now holds each bucket's end
 		if to > from {

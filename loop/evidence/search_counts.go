@@ -59,7 +59,8 @@ type SliceCounts struct {
 	unknown []bool
 	// hasOther is set for a factor if some line has none of its frequent levels.
 	hasOther []bool
-	// tables holds the counted tables by order: one-factor tables first, then two-factor tables, and so on.
+	// tables holds the counted tables by order: one-factor tables first, then two-factor tables, and so on. root is
+	// the table of no factor, which is the prefix of the one-factor tables.
 	tables [][]*cellTable
 	root   *cellTable
 
@@ -91,6 +92,7 @@ type SliceCounts struct {
 // stratumLanes describes which lanes of a cell hold a stratum. If all its rows have the same weight, one
 // packed lane suffices, with the row count in the upper bits and the errors in the lower bits.
 type stratumLanes struct {
+	// lane is the stratum's first lane. discount is d in the comment on SliceCounts.
 	lane     int
 	packed   bool
 	discount float64
@@ -114,7 +116,8 @@ const (
 )
 
 const (
-	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it.
+	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it. There
+	// are 24 bits for the rows, so at that scale their losses cannot overflow into the row count.
 	maxSurveyRows = 1<<(64-rowShift) - 1
 	lossUnits     = 1 << (rowShift - 24)
 	// minSliceGroups is the minimum number of groups in a slice. With fewer, one bad group looks like a bad slice.
@@ -140,6 +143,23 @@ func CountSlices(space *space.Space, settings Search, input *WeightedLines, exec
 		sc.unit = lossUnits
 	}
 
+	sc.layOutStrata(input)
+	sc.total = make([]uint64, sc.lanes)
+	sc.squaredErrors = make([]uint64, len(sc.strata))
+	sc.batches = []*lineBatch{sc.newBatch(input)}
+	sc.addToTotals(sc.batches[0])
+	if sc.grouped {
+		sc.linesByGroup = sc.batches[0].byGroup()
+	}
+
+	for sc.Settings.Order > 1 && !sc.searchable(sc.Settings.Order) {
+		sc.Settings.Order--
+	}
+	return sc
+}
+
+// layOutStrata sets strata and lanes: it decides which lanes of a cell hold each stratum, and at which scales.
+func (sc *SliceCounts) layOutStrata(input *WeightedLines) {
 	discounts := input.discount
 	if discounts == nil {
 		discounts = []float64{1}
@@ -150,7 +170,7 @@ func CountSlices(space *space.Space, settings Search, input *WeightedLines, exec
 	totals := make([]stratumTotals, len(discounts))
 	for s, discount := range discounts {
 		sc.strata = append(sc.strata, stratumLanes{discount: discount, packed: true})
-		totals[s].firstWeight = math.NaN()
+		totals[s].firstWeight = math.NaN() // no row yet
 	}
 
 	for i := range input.errors {
@@ -179,25 +199,12 @@ func CountSlices(space *space.Space, settings Search, input *WeightedLines, exec
 			sc.lanes += laneCount - 1
 		}
 	}
-
-	sc.total = make([]uint64, sc.lanes)
-	sc.squaredErrors = make([]uint64, len(sc.strata))
-	sc.batches = []*lineBatch{sc.newBatch(input)}
-	sc.addToTotals(sc.batches[0])
-	if sc.grouped {
-		sc.linesByGroup = sc.batches[0].byGroup()
-	}
-
-	for sc.Settings.Order > 1 && !sc.searchable(sc.Settings.Order) {
-		sc.Settings.Order--
-	}
-	return sc
 }
 
 // fixedPointScale returns the largest power-of-two scale at which sum stays below 2^62.
 func fixedPointScale(sum float64) float64 {
 	_, exponent := math.Frexp(sum)
-	return math.Ldexp(1, min(62-exponent, 1000))
+	return math.Ldexp(1, min(62-exponent, 1000)) // the bound keeps the scale finite for a tiny sum
 }
 
 // addToTotals adds a batch to the totals.
@@ -236,6 +243,7 @@ func (sc *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums 
 // Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
 // variance estimates, which tests use until the next call.
 func (sc *SliceCounts) Rate() (rate, effectiveRows float64) {
+	// The sums of the errors and of their squares, in effective rows.
 	errors := 0.0
 	squares := 0.0
 
@@ -284,7 +292,9 @@ func (sc *SliceCounts) cell(table *cellTable, i int) Cell {
 	return c
 }
 
-// cellFromSums builds a cell from its lanes and its mean group size.
+// cellFromSums builds a cell from its lanes and its mean group size. N is its effective rows under the weights, and K
+// the failures among them. design is the variance of K relative to that of N independent failures; adjustedDesign
+// starts equal to it, and the test of grouped rows estimates it again.
 func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	c := Cell{groupSize: groupSize, P: 1}
 	discountedRows := 0.0
@@ -306,7 +316,7 @@ func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	c.skew = discountedRows / c.N
 	correlation := 0.0
 	if sc.grouped {
-		correlation = sc.clusters.correlation(0, 0)
+		correlation = sc.clusters.correlation(0, 0) // before a test, the slice explains none of the variance
 	}
 
 	design := DesignEffect(c.groupSize, correlation)
@@ -324,7 +334,8 @@ func (sc *SliceCounts) Slice(c *Cell) space.Slice {
 
 	slice := make(space.Slice, c.table.order)
 
-	// Walk up the prefix tree. Each key yields the level of the table's last factor, and the cell in its prefix.
+	// Walk up the prefix tree. A key is rank·width + place, which both count from 1. The place gives the level of the
+	// table's last factor, and the rank gives the cell in its prefix.
 	index := c.index
 	for table := c.table; table != sc.root; table = table.prefix {
 		width := uint32(sc.width(table.factor))
@@ -367,6 +378,8 @@ func (sc *SliceCounts) score(c *Cell, rate float64) bool {
 func (sc *SliceCounts) tail(c *Cell, rate float64) float64 {
 	effectiveRows := c.N / c.adjustedDesign
 	binomialTail := statistics.BinomialTail(c.K/c.adjustedDesign, effectiveRows, rate)
+
+	// skewed is the weight of the beta tail, from 0 to 1. c.skew is 1 for equal weights, and grows as they differ.
 	skewed := min(1, c.skew-1)
 	if sc.graded || sc.grouped {
 		skewed = 1

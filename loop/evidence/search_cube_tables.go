@@ -15,7 +15,8 @@ import (
 func (sc *SliceCounts) tabulateCube(c *cube) {
 	sums := sc.newSums(c.cells)
 	if sc.sparse && len(sc.removed) == 0 {
-		// Most lines are one row without an error. Count every line as such, and then correct for the other lines.
+		// Most lines are one row without an error. Count every line as such, and then correct for the other lines. rows
+		// holds 32-bit counters, lane after lane.
 		rows := make([]uint32, c.cells*sc.lanes)
 		sc.forEachBlock(sc.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
 			stratumRows := rows[sc.strata[r.stratum].lane*c.cells:][:c.cells]
@@ -26,7 +27,7 @@ func (sc *SliceCounts) tabulateCube(c *cube) {
 
 		for lane, laneSums := range sums {
 			for i, n := range rows[lane*c.cells:][:c.cells] {
-				laneSums[i] = uint64(n) << rowShift
+				laneSums[i] = uint64(n) << rowShift // a packed lane is rows<<rowShift | errors
 			}
 		}
 		sc.sumCells(sums, sc.corrections, c)
@@ -43,7 +44,9 @@ func (sc *SliceCounts) tabulateCube(c *cube) {
 		sums = append(sums, groupTerms)
 	}
 
-	// Prune each derived table, and attach it to the tree of tables.
+	// Prune each derived table, and attach it to the tree of tables. A wantedTable is the table that adds a factor to a
+	// prefix, and belongs in prefix.next[factor]. A cube only bounds a cell's number of groups, which may not be enough
+	// to tell whether to keep the cell.
 	sc.readCube(c, sums, func(wanted wantedTable, sums [][]uint64) {
 		raw := rawTable{cube: true, sums: sums[:sc.lanes]}
 		if sc.grouped {
@@ -99,6 +102,7 @@ func (sc *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
 			table.save()
 		}
 
+		// The table keeps only some of the cube's cells, and stores the lanes of each cell together.
 		for i := range table.keys {
 			from := sc.coordinate(table, i)
 			to := table.sums[table.position(i)*sc.lanes:]
@@ -131,8 +135,8 @@ func partitionTables(tables []wantedTable, has func(wantedTable) bool) (matching
 
 // sumOut marginalises sums over factors[axis].
 func (sc *SliceCounts) sumOut(sums []uint64, factors []int, axis int) []uint64 {
-	extent := sc.extent(factors[axis])
-	inner := 1 // the stride of the axis
+	extent := sc.extent(factors[axis]) // the length of the axis
+	inner := 1                         // the stride of the axis
 	for _, f := range factors[axis+1:] {
 		inner *= sc.extent(f)
 	}

@@ -86,6 +86,7 @@ func (sc *SliceCounts) forEachRankBlock(
 // computing the ranks again for each.
 func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 	counts := lists.Map(factors, func(f int) rawTable { return sc.newRaw(sc.numKeys(prefix, f)) })
+	// The fast path counts every line as a row, so it does not apply once lines have been removed.
 	if sc.sparse && sc.lanes == 1 && len(sc.removed) == 0 {
 		sc.tabulateSparse(prefix, factors, counts)
 	} else {
@@ -207,7 +208,8 @@ func (sc *SliceCounts) tabulateBySorting(prefix *cellTable, factor int) rawTable
 	return raw
 }
 
-// rowsIn returns the number of rows in a cell, over all strata.
+// rowsIn returns the number of rows in a cell, over all strata. A stratum's first lane holds its rows, above its errors
+// if the lane is packed.
 func (sc *SliceCounts) rowsIn(raw *rawTable, cell int) (rows uint64) {
 	for stratum := range sc.strata {
 		rows += raw.sums[sc.strata[stratum].lane][cell] >> sc.rowCountShift(stratum)

@@ -26,7 +26,7 @@ func logBucket(x float64) int {
 
 	// The highest bit selects the doubling, and the next three bits the bucket within it.
 	octave := bits.Len64(n) - 1
-	return 16 + 8*(octave-4) + int(n>>(octave-3)&7)
+	return 16 + 8*(octave-4) + int((n>>(octave-3))&7)
 }
 
 // binCells bins the counted cells that have the minimum support by their effective rows and failures.
@@ -51,9 +51,13 @@ func (sc *SliceCounts) binCells() []statistics.Cells {
 				if c.Effective < sc.Settings.MinimumSupport {
 					continue
 				}
+
+				// Dividing by the design effect gives the equivalent numbers of independent rows and failures.
 				n := c.N / c.design
 				k := c.K / c.design
-				bin := &bins[min(numBuckets-1, logBucket(n))*numBuckets+min(numBuckets-1, logBucket(k))]
+				rowBucket := min(numBuckets-1, logBucket(n))
+				failureBucket := min(numBuckets-1, logBucket(k))
+				bin := &bins[rowBucket*numBuckets+failureBucket]
 				bin.Count += float64(step)
 				bin.N += n * float64(step)
 				bin.K += k * float64(step)
@@ -72,7 +76,8 @@ func (sc *SliceCounts) binCells() []statistics.Cells {
 	return nonEmpty
 }
 
-// fitPrior fits the prior of failure rates to the remaining rows.
+// fitPrior fits the prior of failure rates to the remaining rows, whose overall rate is given. found counts the slices
+// found so far, and last is the previous fit, or nil.
 func (sc *SliceCounts) fitPrior(rate float64, found int, last *statistics.Prior) *statistics.Prior {
 	return statistics.FitPrior(sc.binCells(), rate, found, last)
 }

@@ -72,11 +72,12 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 
 	// For the overall sign test, a group is worse or better by the majority of its rows.
 	net := make([]float64, len(r.Error)) // indexed by group, or by row if there are no groups
-	for i, sign := range signs.Error {
+	for row, sign := range signs.Error {
+		group := row
 		if r.Group != nil {
-			i = int(r.Group[i])
+			group = int(r.Group[row])
 		}
-		net[i] += sign - .5
+		net[group] += sign - .5
 	}
 
 	worse := 0.0
@@ -95,11 +96,13 @@ func (r *Rows) Compare(baseline []float64, search Search) (Comparison, error) {
 		P:      min(1, 2*statistics.BinomialTail(max(worse, better), worse+better, .5)),
 	}
 
+	// Confirm each proposed slice by the sign test of its own rows, in which ties do not count.
 	for _, finding := range slices.Concat(survey.Findings, survey.Uncertain) {
 		paired := r.paired(baseline, finding.Slice)
 		effectiveShare := finding.Effective / float64(finding.Rows)
 
-		// The sign test's p-value, on effective counts, scaled as in Benjamini-Hochberg for the next discovery.
+		// The sign test's p-value, on effective counts. As in Benjamini-Hochberg, q is that times the number of slices
+		// tested, divided by the number of discoveries including this one.
 		discordant := effectiveShare * float64(paired.Worse+paired.Better)
 		pValue := statistics.BinomialTail(effectiveShare*float64(paired.Worse), discordant, .5)
 		q := pValue * float64(lists.Sum(survey.Tested)) / float64(len(c.Regressions)+1)

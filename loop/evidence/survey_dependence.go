@@ -155,7 +155,8 @@ func (r *Rows) crossTabulate(a, b, stride int, weights []float64) pairTable {
 	return table
 }
 
-// edge measures the dependence between two factors on every stride-th row.
+// edge measures the dependence between two factors on every stride-th row. Under independence, the G statistic has a
+// chi-squared distribution, so the log-likelihood ratio has a mean of half the degrees of freedom: that is its bias.
 func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 	table := r.crossTabulate(a, b, stride, weights)
 	n := table.total
@@ -181,7 +182,7 @@ func (r *Rows) edge(a, b, stride int, weights []float64) factorEdge {
 	// Williams's correction (1976) keeps the test valid for small counts.
 	correction := 1 + (inverseRows-1)*(inverseColumns-1)/(6*n*degreesOfFreedom)
 	e.information = max(0, likelihood-degreesOfFreedom/2) / n
-	e.p = mathext.GammaIncRegComp(degreesOfFreedom/2, max(0, likelihood)/correction)
+	e.p = mathext.GammaIncRegComp(degreesOfFreedom/2, max(0, likelihood)/correction) // the chi-squared tail
 	return e
 }
 
@@ -199,6 +200,9 @@ func occurringLevels(counts []float64, n float64) (levels, inverse float64) {
 // spanningForest chooses each factor's parent edge. Unconditional factors get a maximum spanning forest, with
 // each tree rooted at its first factor. A conditional factor gets its strongest edge to a factor that is
 // present wherever it is. Edges that would exceed a space's limit on tables are dropped, the weakest first.
+//
+// edges are sorted by descending strength, and each has a < b. when[f] is the condition under which factor f is
+// present, or nil if it always is. The result is nil for a factor without a parent.
 func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*factorEdge {
 	// reserve deducts an edge's conditional table from the limit, and reports whether it fitted.
 	cellsLeft := space.MaxTables
@@ -233,15 +237,15 @@ func (r *Rows) spanningForest(edges []factorEdge, when []*space.LevelSet) []*fac
 				forest[e.a] = append(forest[e.a], e)
 				forest[e.b] = append(forest[e.b], e)
 			}
-		case when[e.a] == nil:
+		case when[e.a] == nil: // only b is conditional, so b is the child
 			if chosen[e.b] == nil && reserve(e) {
 				chosen[e.b] = e
 			}
-		case when[e.b] == nil:
+		case when[e.b] == nil: // only a is conditional
 			if chosen[e.a] == nil && reserve(e) {
 				chosen[e.a] = e
 			}
-		default: // of two factors with the same condition, the later depends on the earlier
+		default: // both are conditional: b may be the child if a is present wherever b is
 			if chosen[e.b] == nil && implies(when[e.b], when[e.a]) && reserve(e) {
 				chosen[e.b] = e
 			}
@@ -296,7 +300,7 @@ func (d *Draft) topologicalOrder(chosen []*factorEdge) []int {
 }
 
 // dependence estimates the conditional distribution of factor f given its parent. Parent levels with few rows
-// are shrunk towards the marginal distribution.
+// are shrunk towards the marginal distribution. when is f's condition, or nil.
 func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependence {
 	parent := e.other(f)
 	d := &Dependence{On: parent, Information: e.information, Counted: e.counted}
@@ -324,7 +328,7 @@ func (r *Rows) dependence(f int, e *factorEdge, when *space.LevelSet) *Dependenc
 	prior := priorStrength(counts, totals, marginal)
 	for l := range counts {
 		if when != nil && when.Factor == parent && !when.Contains(l) {
-			d.Rows = append(d.Rows, nil)
+			d.Rows = append(d.Rows, nil) // f is absent at this level of its parent
 			continue
 		}
 		for y := range counts[l] {

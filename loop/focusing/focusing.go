@@ -65,7 +65,8 @@ func (p *Problem) focus(f *forest, limit float64, odds func(prediction float64) 
 	maxOdds := min(slices.Max(drawnOdds), limit*average(drawnOdds))
 	maxOdds = max(maxOdds, math.SmallestNonzeroFloat64) // avoids a division by zero
 
-	// Keep a draw with the probability odds/maxOdds, taken at the middle of each range of scores.
+	// Keep a draw with the probability odds/maxOdds, taken at the middle of each range of scores. A score is a
+	// prediction in fixed point: it goes up to space.FocusScores, and f.unit converts it back.
 	f.Keep = lists.Tabulate(keepRanges, func(i int) uint8 {
 		prediction := (float64(i) + 0.5) * space.FocusScores / keepRanges * f.unit
 		return uint8(math.MaxUint8 * min(1, odds(prediction)/maxOdds))
@@ -86,14 +87,16 @@ const (
 // stalled returns a function that says, from 0 to 1, whether the model has stopped improving on a scenario while it
 // improves elsewhere, as with noise or chaos.
 //
-// Each tree of a small forest, fitted to targets, divides the scenarios into regions. quality has a number for each row
-// that rises as the model improves. A region's progress is the mean quality of its newer rows minus that of its older
-// rows. The result is the share of the trees in which the scenario's region is stalled.
+// targets and quality have a number for each row. Each tree of a small forest, fitted to targets, divides the scenarios
+// into regions: its leaves, of which there must be at most stallLeaves. quality rises as the model improves. A region's
+// progress is the mean quality of its newer rows minus that of its older rows. The result is the share of the trees in
+// which the scenario's region is stalled.
 func (p *Problem) stalled(targets, quality []float64, leaves int) func(features []uint32) float64 {
 	regions := p.fit(targets, leaves)
 	middleAge := (p.Rows[0].Age + p.Rows[len(p.Rows)-1].Age) / 2
 	for _, tree := range regions.Trees {
-		// Average the quality and its square by node. The second index is 0 for the newer rows, and 1 for the older.
+		// Average the quality and its square by node; a tree has fewer than twice as many nodes as leaves. The second
+		// index is 0 for the newer rows, and 1 for the older.
 		var means, squares [2 * stallLeaves][2]mean
 		for i, row := range p.Rows {
 			node := tree.Leaf(p.Space, row.Features)
@@ -105,7 +108,8 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 			squares[node][half].add(quality[i]*quality[i], row.Weight)
 		}
 
-		// Bound each region's progress from above, by two standard errors.
+		// Bound each region's progress from above, by two standard errors. overall is the regions' mean progress. The
+		// conversion to float64 prevents a fused multiply-add, which would differ between machines.
 		var overall mean
 		upperBounds := map[int]float64{}
 		for node, halves := range means {
@@ -127,7 +131,7 @@ func (p *Problem) stalled(targets, quality []float64, leaves int) func(features 
 			bound, tested := upperBounds[node]
 			if tested && overall.value() > 0 && bound < stallProgress*overall.value() {
 				tree.Value[node] = space.FocusScores
-			} else if child == 0 {
+			} else if child == 0 { // a leaf
 				tree.Value[node] = 0
 			}
 		}

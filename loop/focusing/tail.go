@@ -13,10 +13,10 @@ const (
 	// tailLeaves is the number of leaves per tree. tailLimit caps a scenario's odds, as a multiple of the mean odds.
 	tailLeaves = 96
 	tailLimit  = 12
-	// tailFloor is added to all odds, as a multiple of their mean. With the base, it leaves every scenario 44 % of its
-	// density in the target, for the sake of the mean loss.
+	// tailFloor is added to all odds, as a multiple of their mean, for the sake of the mean loss. Together with the
+	// round's unfocused part (the base), it leaves every scenario 44 % of its density in the target.
 	tailFloor = 0.6
-	// maxRarity limits the influence of a single row.
+	// maxRarity bounds a row's rarity (see rarities), and so the influence of a single row.
 	maxRarity = 500
 )
 
@@ -34,6 +34,7 @@ func Tail(p *Problem) (*space.Focus, []string) {
 		}
 	}
 
+	// A severity is the square root of a rarity: about 1 for the lowest loss, and about 9 for one in a hundred.
 	// Without the square root, samples cluster around single rows, and the mean loss rises.
 	severities := lists.Map(p.rarities(), math.Sqrt)
 
@@ -47,6 +48,8 @@ func Tail(p *Problem) (*space.Focus, []string) {
 	thorough := *p
 	thorough.candidates = maxCandidates
 	stalledCoarse := thorough.stalled(severities, quality, 2)
+
+	// stalled returns the share of a forest's trees that vote for a scenario's region being stalled.
 	stalled := func(features []uint32) float64 { return max(stalledFine(features), stalledCoarse(features)) }
 
 	// Lower the severity of stalled rows towards 1. The votes of half of the trees suffice for that, because even the
@@ -59,7 +62,8 @@ func Tail(p *Problem) (*space.Focus, []string) {
 	predicted := p.predictions(severityForest)
 	meanSeverity := average(predicted)
 
-	// The lowest losses have a severity of 1, and get only the floor.
+	// The odds are the severity's excess over 1, relative to its mean excess. The lowest losses have a severity of 1,
+	// and get only the floor.
 	meanOdds := max(meanSeverity-1, 0.01)
 	focus := p.focus(severityForest, tailLimit, func(x float64) float64 { return max(0, x-1)/meanOdds + tailFloor })
 

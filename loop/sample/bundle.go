@@ -155,7 +155,7 @@ func readHeader(b []byte, offset int) (name string, size int, err *invalid.Error
 
 	// Byte 156 is the entry's type, and bytes 124 to 134 are its size.
 	switch kind := block[156]; kind {
-	case '0':
+	case '0': // a plain file
 	case '1', '2':
 		return "", 0, invalid.Errorf("sample", "%q is a link", name).WithRemedy("only plain files are allowed")
 	case '5':
@@ -209,6 +209,7 @@ func appendHeader(dst []byte, name string, size int) []byte {
 	return append(dst, h[:]...)
 }
 
+// octal fills a field with n in octal digits, with leading zeros.
 func octal(field []byte, n int) {
 	for i := len(field) - 1; i >= 0; i-- {
 		field[i] = '0' + byte(n&7)
@@ -216,6 +217,7 @@ func octal(field []byte, n int) {
 	}
 }
 
+// sortMembers validates a sample's members, and returns a copy sorted by extension.
 func sortMembers(members []Member) ([]Member, error) {
 	if len(members) == 0 || len(members) > MaxMembers {
 		return nil, invalid.Errorf("members", "%d members; 1 to %d are allowed", len(members), MaxMembers)
@@ -240,6 +242,7 @@ func sortMembers(members []Member) ([]Member, error) {
 	return sorted, nil
 }
 
+// digestSorted computes [SampleDigest] of members that are valid and sorted.
 func digestSorted(members []Member) Digest {
 	h := sha256.New()
 	h.Write([]byte("hone/sample/1"))

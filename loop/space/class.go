@@ -11,6 +11,7 @@ import (
 // together. A scenario's density is a sum over all classes, and this index makes that sum fast (see
 // round_class_density.go). It is derived from the space alone.
 //
+// A dependent factor's Given holds several rows of level shares, and Given.Of says which row each class uses.
 // Think of a table with a line for each class and a column for each dependent factor. An entry is the row of the
 // factor's Given that the class uses, and a prefix is the first few entries of a line. A scenario's density in a class
 // is a product along its line, so classes that share a prefix share that part of the product. For example:
@@ -94,7 +95,7 @@ func (s *Space) classDependence() *classDependence {
 }
 
 // shares returns the class shares of a tree of marginals, ordered as x.classes, or nil if no marginal depends
-// on the class.
+// on the class. marginals has an entry for each factor, and the classes' own at the index s.hidden().
 func (x *classDependence) shares(s *Space, marginals []Marginal) []float64 {
 	hasSeveralRows := func(f int) bool { return len(marginals[f]) > NumLevels(s, f) }
 	if x == nil || !slices.ContainsFunc(x.factors, hasSeveralRows) {

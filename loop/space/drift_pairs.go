@@ -8,7 +8,15 @@ import (
 	"hone/loop/statistics"
 )
 
-// This file extends the drift tests of drift.go, which explains their evidence, to pairs of factors and to slices.
+// This file extends the drift tests of drift.go to pairs of factors and to slices. It uses these terms of that file:
+//
+//   - Things counts the independent units observed. A group is one unit in total, so it may be fractional.
+//   - Evidence is an e-value: if the target is correct, it ever reaches x with a probability of at most 1/x. So 1/α is
+//     significant at level α. A weighted mean of e-values is one too, and dividing by the number of tests corrects for
+//     them. driftAlpha is the α of all tests together.
+//   - Drifted also needs an effect that matters: a population stability index of at least minDriftEffect.
+//   - An unexpected value is one to which the target gives no share. dirichletRatio is the evidence that the expected
+//     values have other shares, and unexpectedRatio the evidence that there are too many unexpected ones.
 
 // Presence is a slice's frequency: Count items in the slice, out of Of items for which all of the slice's
 // factors are known.
@@ -86,8 +94,8 @@ const (
 // itself, which guarantees the false alarm rate, and against the target fitted to the observed marginals
 // (Deming and Stephan 1940).
 func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
-	unpinned := s.unpinned()
-	x := NewFeasibility(unpinned)
+	unpinned := s.unpinned() // pins restrict generation, and do not describe deployment
+	feasibility := NewFeasibility(unpinned)
 	target := TargetMarginals(unpinned)
 
 	// Build a contingency table for each pair of factors, with a cell for each pair of levels.
@@ -108,7 +116,7 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 	// Measure the work of one acceptance computation, to know how many pairs can be afforded.
 	workPerMass := 0
 	workLeft := pairWork
-	if _, err := x.countedAcceptance(target, &workPerMass); err != nil {
+	if _, err := feasibility.countedAcceptance(target, &workPerMass); err != nil {
 		return nil, err
 	}
 
@@ -126,7 +134,7 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 		// The target's shares of the cells, among the scenarios in which both factors are present.
 		sum := 0.0
 		for cell := range table.shares {
-			share, err := x.Mass(target, Slice{
+			share, err := feasibility.Mass(target, Slice{
 				{Factor: pair[0], Level: cell / table.width},
 				{Factor: pair[1], Level: cell % table.width},
 			})
@@ -245,8 +253,10 @@ func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
 		counts := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}
 		shares := []float64{share, 1 - share}
 
-		// These are the two tests of Space.Drift, for the two cases inside and outside the slice. They need a target
-		// share strictly between 0 and 1; otherwise, test the slice's observations as unexpected values.
+		// Apply the two tests of Space.Drift to the counts inside and outside the slice: a likelihood ratio, and Stray's
+		// test of an excess in either count, whose p-value is therefore doubled. ratioWeight divides the false alarm
+		// probability between the two. They need a target share strictly between 0 and 1; otherwise, test the slice's
+		// observations as unexpected values.
 		if share > 0 && share < 1 {
 			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon),
 				statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))

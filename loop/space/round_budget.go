@@ -33,10 +33,11 @@ type Budget struct {
 	// Revision selects the decision procedure, so that a stored round replays as it was
 	// decided. New rounds should use LatestRevision.
 	Revision int `json:"revision,omitempty"`
-	// Accumulate selects the tilt that adds each round's step to the previous round's odds. All rounds of a campaign
-	// should have the same value.
+	// Accumulate selects the tilt that adds each round's step to the previous round's odds, instead of fitting them
+	// afresh. All rounds of a campaign should have the same value.
 	Accumulate bool `json:"accumulate,omitempty"`
-	// WholeBins forbids a TiltedFactor.Shape, for workers that cannot draw from one.
+	// WholeBins keeps numeric values uniform inside their bins: it forbids a TiltedFactor.Shape, for workers that
+	// cannot draw from one.
 	WholeBins bool `json:"whole_bins,omitempty"`
 	// AfterSearch marks the first round after a search. The training set starts anew, and so does its coverage.
 	AfterSearch bool `json:"after_search,omitempty"`
@@ -44,7 +45,7 @@ type Budget struct {
 
 // The revisions of the decision procedure after 0.
 const (
-	// RealExamples adds the twin test and the replay of failures on real examples.
+	// RealExamples adds the twin test (see [Twin]) and the replay of failures on real examples.
 	RealExamples = 1
 	// MainEffects does not split a main effect of grouped rows by a factor that varies within
 	// groups. Its sentences write a run of numeric bins as an interval, and state shares of the
@@ -55,6 +56,7 @@ const (
 
 // EvaluationPlan gives the number of evaluation samples per round for each source.
 type EvaluationPlan struct {
+	// Target samples are drawn as in deployment, and Mixture samples as the round's training samples are.
 	Target  uint64 `json:"target,omitempty"`
 	Mixture uint64 `json:"mixture,omitempty"`
 	// Probe is the number of samples drawn from slices suspected of failing, to confirm the suspicion. If no

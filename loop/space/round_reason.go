@@ -1,7 +1,8 @@
 package space
 
 // Reason records the evidence behind a boost at the time of the decision, or why a protected slice has its
-// own component.
+// own component. To boost a slice is to give it a component, and so more training samples than the base would. A row is
+// one outcome of a model, and an objective is one thing that the campaign learns from.
 type Reason struct {
 	// Rows, Groups and Failures are unweighted counts of the newest model version's evaluation rows in the
 	// slice.
@@ -29,8 +30,10 @@ type Reason struct {
 	Q float64 `json:"q"`
 	// Prevalence is the slice's mass under the target distribution.
 	Prevalence float64 `json:"prevalence"`
-	Risk       float64 `json:"risk"`
-	Damping    float64 `json:"damping"`
+	// Risk is the weight that the space gives to failures in the slice; 1 by default.
+	Risk float64 `json:"risk"`
+	// Damping multiplies the slice's value. It starts at 1, and is halved when the slice's samples bring no progress.
+	Damping float64 `json:"damping"`
 	// Since is the round in which the slice was first boosted, 0 if it is new. Progress
 	// is how far its failure rate has fallen since.
 	Since    int     `json:"since,omitempty"`
@@ -42,7 +45,9 @@ type Reason struct {
 	Until int `json:"quarantined_until,omitempty"`
 	// Cost is the cost of an accepted sample relative to a sample of the base, or 0 if costs were not
 	// requested.
-	Cost  float64 `json:"cost,omitempty"`
+	Cost float64 `json:"cost,omitempty"`
+	// Value is the strategy's measure of how much the slice deserves samples. In strategy hone it grows with Risk,
+	// Prevalence, Damping and the excess failure rate, and falls with Cost.
 	Value float64 `json:"value"`
 	// LearnedFrom names the objectives that fail in the slice, if the campaign has several. All numbers refer
 	// to the objective that gives the slice the highest value.

@@ -73,7 +73,7 @@ func (t *Tilt) shapes(s *Space, stratum int) []shape {
 			continue
 		}
 
-		row := f.Shape[min(stratum, len(f.Shape)-1)]
+		row := f.Shape[min(stratum, len(f.Shape)-1)] // a single row applies to all strata
 		quantised := shape{factor: f.Factor}
 		for weights := range slices.Chunk(row, len(row)/len(s.Factors[f.Factor].Levels)) {
 			quantised.parts = append(quantised.parts, Quantise(weights))
@@ -97,6 +97,7 @@ func (s *shape) apply(x Scenario) {
 		return
 	}
 
+	// The fraction selects a part of the bin, and a position in that part from 0 to 2^32.
 	part, position := InverseCDF(s.parts[code], x.Fractions[s.factor])
 	first, count := partBounds(part, len(s.parts[code]))
 	x.Fractions[s.factor] = uint32(first + (uint64(position)*count)>>32)
@@ -109,6 +110,7 @@ func (s *shape) density(x Scenario) float64 {
 		return 1
 	}
 
+	// Divide the probability of the fraction's part by the part's width. Both are in units of 2^-32.
 	parts := s.parts[code]
 	part := int((uint64(x.Fractions[s.factor]) * uint64(len(parts))) >> 32)
 	_, count := partBounds(part, len(parts))

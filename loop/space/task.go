@@ -15,7 +15,8 @@ type Task struct {
 	Name        string   `json:"name"`
 	Description string   `json:"description,omitempty"`
 	Metrics     []Metric `json:"metrics"`
-	// Verdict, if set, replaces accuracy in comparisons of campaigns. The task's outcomes may then omit correct.
+	// Verdict, if set, replaces accuracy in comparisons of campaigns. The task's outcomes may then omit the column
+	// "correct".
 	Verdict *Criterion `json:"verdict,omitempty"`
 }
 

@@ -22,7 +22,7 @@ func Ranks(values []float64) bool {
 		return false
 	}
 
-	// order[from:to] is a run of equal values.
+	// order[from:to] is a run of equal values. Its mean percentile is the middle of that range, divided by n.
 	for from, to := 0, 0; from < n; from = to {
 		for to < n && values[order[to]] == values[order[from]] {
 			to++
@@ -81,6 +81,7 @@ func (t *Term) Predictive(values []float64) (total float64) {
 	const shrinkage = 10 // pseudo-rows with value 0
 	s := t.sums(values)
 	for c, sum := range s.sum {
+		// The square of a sum, less the squares, is the sum of each value times each other value.
 		total += (sum*sum - s.squares[c]) / (s.n[c] + shrinkage)
 	}
 	return total
@@ -124,8 +125,8 @@ func (t *Term) Variances(values []float64) (between, standardError, within float
 // are fitted first, so list main effects before interactions. explained is the variance
 // of the fit.
 func Effects(terms []Term, values []float64) (effects [][]float64, explained float64) {
-	const sweeps = 6
-	const minPenalty = 3
+	const sweeps = 6     // how often each term is refitted to what the others leave
+	const minPenalty = 3 // a penalty is a number of pseudo-rows with value 0 in each cell
 	residuals := slices.Clone(values)
 	effects = lists.Map(terms, func(t Term) []float64 { return make([]float64, t.Cells) })
 
@@ -143,7 +144,7 @@ func Effects(terms []Term, values []float64) (effects [][]float64, explained flo
 			add(t, 1)
 			clear(effects[t])
 			between, standardError, within := terms[t].Variances(residuals)
-			if between <= standardError {
+			if between <= standardError { // the effects stay 0, so there is nothing to subtract
 				continue
 			}
 

@@ -11,12 +11,14 @@ import "math"
 // on the overall rate (Stephens 2017 uses such grids).
 type Prior struct {
 	// Rate is the overall rate.
-	Rate   float64
+	Rate float64
+	// weight holds each component's share of the mixture.
 	weight [components]float64
 	betas  betas
 }
 
-// concentrations holds a+b for each beta component, its strength in pseudo-observations.
+// concentrations holds a+b for each beta component, its strength in pseudo-observations. The last is so high that it
+// stands for slices with exactly the overall rate.
 var concentrations = [...]float64{10, 30, 100, 300, 1000, 3000, 1e7}
 
 const (
@@ -87,7 +89,7 @@ func (p *Prior) expect(centred *betas, k, n float64) (mean, variance float64) {
 		m := (a + k) / (a + b + n)
 		total += w
 		mean += w * m
-		squares += w * (m*m + m*(1-m)/(a+b+n+1))
+		squares += w * (m*m + m*(1-m)/(a+b+n+1)) // the second moment: the squared mean plus the beta's variance
 	}
 
 	mean /= total
@@ -100,8 +102,8 @@ type Cells struct{ Count, N, K float64 }
 // FitPrior fits a prior centred on the overall rate to bins by expectation-maximisation (EM). It warm-starts
 // from previous, the prior fitted before the most recently found slice was removed; previous may be nil.
 //
-// The uniform component gets a pseudo-count of found+1 slices. Without it, a few failing slices among
-// thousands of ordinary ones would be shrunk as if they were ordinary too.
+// found is the number of failing slices found so far. The uniform component gets a pseudo-count of found+1 slices.
+// Without it, a few failing slices among thousands of ordinary ones would be shrunk as if they were ordinary too.
 func FitPrior(bins []Cells, rate float64, found int, previous *Prior) *Prior {
 	p := &Prior{Rate: rate, betas: betasAround(rate)}
 	iterations := warmIterations

@@ -22,7 +22,9 @@ import (
 //     comparison of the samples with real images in one aspect, such as colour.
 //  3. move adds each factor's effect to its log odds, unless that would distort the labels (labels.go).
 //
-// A grid is a factor, divided into cells, and a table holds a number for each of those cells (grid.go).
+// A grid is a factor, divided into cells (grid.go). A table holds a number for each of those cells, in a row for each
+// stratum or in one row for all. g.newTable() is all zeros, which as log odds means no tilt, and t.plus(k, u) returns
+// t + k·u.
 
 // stepSize sets the size of a step.
 type stepSize struct {
@@ -42,7 +44,8 @@ var (
 const (
 	// maxStep bounds the range of one step's log odds in each direction, for rare levels with extreme scores.
 	maxStep = 6
-	// halvedRelevance is the relevance at which a factor's step is halved.
+	// halvedRelevance is the relevance at which a factor's step is halved. Relevance is the evidence that a factor has
+	// any effect on the scores, scaled like a chi-squared statistic with two degrees of freedom: about 2 by chance.
 	halvedRelevance = 10
 	// minSpread is the range of log odds below which a factor is not tilted.
 	minSpread = 0.1
@@ -50,7 +53,7 @@ const (
 	maxCheckedCells = 2000
 )
 
-// override ends each note on a protected factor.
+// override ends each note on a protected factor: one that is not tilted, because that would distort the labels.
 const override = "To tilt such a factor nevertheless, give it tilt: true in the space."
 
 // Protections returns those of a round's notes that name protected factors, followed by one override.
@@ -99,7 +102,8 @@ type stepper struct {
 	by int
 	// grids has the other factors that vary, and stratified those of them that may get odds for each stratum.
 	grids, stratified []*grid
-	labels            map[*grid][]labelEffect
+	// labels holds each factor's effects on properties of the samples' labels, such as their class.
+	labels map[*grid][]labelEffect
 	// steps counts the steps, including this one.
 	steps int
 }
@@ -300,7 +304,9 @@ func (x *stepper) move(g *grid, fits []fit) table {
 		}
 		x.notef("Factor %s does not follow the scores, which would minimise the %s of the labelled objects. %s",
 			g.Name, effect.property, override)
-		if effect.minimises(g, before) { // the effect was not yet known
+
+		// Refuse the step. If the previous odds do the same harm, the effect was not yet known: undo those too.
+		if effect.minimises(g, before) {
 			return g.newTable()
 		}
 		return before
@@ -319,7 +325,8 @@ func stepFrom(g *grid, before table, fits []fit) table {
 	}
 
 	// Several views over several rounds would move a factor without any effect at random. Unless some scores clearly
-	// depend on the factor, its step all but vanishes.
+	// depend on the factor, its step all but vanishes. The fourth power makes the switch sharp: a relevance of 5 keeps
+	// 6 % of the step, and one of 20 keeps 94 %.
 	strength := math.Pow(relevance/halvedRelevance, 4)
 	step = g.newTable().plus(strength/(1+strength), step)
 
@@ -358,8 +365,11 @@ func (x *stepper) capForbidden(g *grid, logOdds table) table {
 			if strata > 1 {
 				slice = slice.With(space.Predicate{Factor: x.by, Level: stratum})
 			}
+
+			// Only a level that is known to be forbidden is left out, so an error counts as allowed.
 			if drawable, err := x.Feasibility.Drawable(x.Base, slice); err != nil || drawable {
-				allowed = append(allowed, row[level*g.parts:][:g.parts]...)
+				cellsOfLevel := row[level*g.parts : (level+1)*g.parts]
+				allowed = append(allowed, cellsOfLevel...)
 			}
 		}
 

@@ -11,7 +11,9 @@ import (
 // Chance matches scatter their votes, whereas a copy concentrates them.
 
 const (
-	// window is the side of a square of L, the filtered luma: see [Image.laplacian]. The square's signs are its key.
+	// window is the side of a square of L, the luma after a 3 x 3 filter that keeps only fine detail: see
+	// [Image.laplacian]. L is two pixels narrower and lower than the image, so a window depends on 8 x 8 pixels. The
+	// square's signs are its key.
 	window = 6
 	// minDistance is the shortest offset that counts, along the longer axis.
 	minDistance = 8
@@ -73,7 +75,7 @@ func (p *Image) windows() []uint64 {
 	// A window is kept if these bits of its key's hash are 0, which leaves about maxWindows at most.
 	sparsity := uint64(1)<<bits.Len(uint((count-1)/maxWindows)) - 1
 	entries := make([]uint64, 0, min(count, maxWindows))
-	weak := int32(1.5 * p.step)
+	weak := int32(1.5 * p.step) // 1.5 grey levels, in the units of L
 
 	// For each column, two bit sets of the window that ends there: which of its values are positive (signs), and which
 	// exceed weak in magnitude (strong).
@@ -95,7 +97,8 @@ func (p *Image) windows() []uint64 {
 			strong[x] = (strong[x]<<window | rowStrong) & keyMask
 
 			// Keep a window that is complete, is in the subset, and has mostly strong values, while there is room.
-			if x < window-1 || y < window-1 || hash(signs[x])>>24&sparsity != 0 {
+			// The subset ignores the hash's low 24 bits, which are poorly mixed.
+			if x < window-1 || y < window-1 || (hash(signs[x])>>24)&sparsity != 0 {
 				continue
 			}
 			if bits.OnesCount64(strong[x]) > window*window/2 && len(entries) < cap(entries) {
@@ -115,7 +118,7 @@ func hash(key uint64) uint64 { return key * 0x9e3779b97f4a7c15 }
 func withoutUniqueKeys(entries []uint64) []uint64 {
 	// Each key hashes to one bit. once has the bits that were hit, and twice those that were hit again. A collision
 	// only keeps an entry that could have been removed.
-	wordBits := bits.Len(uint(len(entries))/8 + 1)
+	wordBits := bits.Len(uint(len(entries))/8 + 1) // each set has at least eight bits per entry
 	words := make([]struct{ once, twice uint64 }, 1<<wordBits)
 	locate := func(entry uint64) (word, bit uint64) {
 		h := hash(entry>>positionBits) >> (64 - 6 - wordBits) // 6 bits select the bit, and the others the word

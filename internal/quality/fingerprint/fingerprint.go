@@ -51,9 +51,9 @@ type Fingerprint struct {
 	Distance uint8
 }
 
-// The first word of a hash is split into three blocks. Candidates differ in at most one bit of some block, which
-// includes all hashes whose first words differ in at most five bits (multi-index hashing: Norouzi, Punjani and Fleet,
-// CVPR 2012).
+// So that a search need not compare a hash with all others, it considers only candidates. The first word of a hash is
+// split into three blocks, and a candidate differs in at most one bit of some block. That includes all hashes whose
+// first words differ in at most five bits (multi-index hashing: Norouzi, Punjani and Fleet, CVPR 2012).
 const blocks = 3
 
 // blockStart has the first bit of each block, and the end of the last.
@@ -82,7 +82,7 @@ func (f *Fingerprint) near(h *Hash, t Tone) bool {
 
 	for b := range blocks {
 		length := blockStart[b+1] - blockStart[b]
-		differing := (f.Hash[0] ^ h[0]) >> blockStart[b] & (1<<length - 1)
+		differing := ((f.Hash[0] ^ h[0]) >> blockStart[b]) & (1<<length - 1)
 		if bits.OnesCount64(differing) <= 1 {
 			return true
 		}

@@ -54,7 +54,8 @@ const (
 // Part is a part of a text.
 type Part struct {
 	Text string
-	// Answer is set if a model wrote all of the text, so that it has no shared document.
+	// Answer is set if a model wrote all of the text. It then cannot be a question beside a shared document, so its
+	// ends are not hashed alone.
 	Answer bool
 }
 
@@ -65,7 +66,7 @@ type Part struct {
 // normal forms. ok is false for a very short or very long text.
 func HashParts(parts []Part) (h Hash, ok bool) {
 	size := 0
-	significant := 0
+	significant := 0 // the length that is left after normalising
 	salt := uint64(0)
 	for _, part := range parts {
 		size += len(part.Text)
@@ -146,7 +147,7 @@ func minHash(characters []rune, salt uint64) (h Hash) {
 // lanes is the number of bits of a MinHash that are computed together.
 const lanes = 4
 
-// minimaGeneric replaces each seed by the least hash of a shingle under that seed.
+// minimaGeneric replaces each seed by the least hash of a shingle under that seed. It is the portable form of minima.
 func minimaGeneric(shingles []uint64, seeds *[lanes]uint64) {
 	for i, seed := range seeds {
 		minimum := uint64(math.MaxUint64)

@@ -24,7 +24,7 @@ const (
 	minTiles = 2
 	// clearlyBetter is the fraction of the expected framing's mismatch that another framing must stay below to win.
 	clearlyBetter = 0.75
-	// maxUnevenness is the greatest unevenness of an image of a surface.
+	// maxUnevenness separates images of a surface, which are below it, from those of objects: see unevenness.
 	maxUnevenness = 0.26
 )
 
@@ -81,7 +81,7 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 	// Samples of a surface usually show tiles at the camera's resolution, unless they have the camera's format.
 	aspect := func(size image.Point) float64 { return math.Log(float64(size.X) / float64(size.Y)) }
 	sameFormat := sampleSize.X != sampleSize.Y && math.Abs(aspect(sampleSize)-aspect(realSize)) < 0.05
-	expected := 0
+	expected := 0 // an index into candidates: the whole image
 	if 2*surfaces > len(realViews[0]) && !sameFormat {
 		expected = 1 // the smallest tile
 	}
@@ -116,9 +116,11 @@ func medianSize(images iter.Seq[image.Image]) image.Point {
 	return sizes[len(sizes)/2]
 }
 
-// mismatch is how far real images are from the nearest samples: the geometric mean over the views, in which the
-// statistics together count as much as the maps. It is small if the samples cover the real images, however much else
-// they cover.
+// mismatch is how far real images are from the nearest samples, as a geometric mean over the views. It is small if the
+// samples cover the real images, however much else they cover.
+//
+// A view is a vector that describes one aspect of an image. The views before viewTone are maps, such as where the edges
+// are, and the others are statistics, such as percentiles of colour. Each of the two kinds has half of the weight.
 func mismatch(samples, real []*Views) float64 {
 	logMean := 0.0
 	for view := range numViews {
@@ -126,7 +128,10 @@ func mismatch(samples, real []*Views) float64 {
 		if view >= viewTone {
 			weight = 0.5 / (numViews - viewTone)
 		}
-		// With the roles swapped, all candidates are measured in the same units, those of the samples.
+
+		// measure takes its units from its second set, normally the real images. With the sets swapped, all candidates
+		// are measured in the same units, and toReal holds the distances from the real images to the samples. The 0.01
+		// keeps the logarithm finite. No statistic is discounted (false).
 		toSamples := measure(view, real, samples, false).toReal
 		logMean += weight * math.Log(lists.Sum(toSamples)/float64(len(toSamples))+0.01)
 	}

@@ -54,6 +54,7 @@ const backdrop = 0x7000
 // readRow fills one slice per channel with a row's values, from 0 to 1.
 func readRow(img image.Image, y int, rows [][]float32) {
 	left := img.Bounds().Min.X
+	// flatten stores a pixel as it looks over the backdrop. Its 16-bit channels are premultiplied by alpha.
 	flatten := func(x int, r, g, b, alpha uint32) {
 		behind := (0xffff - alpha) * backdrop >> 16
 		rows[0][x] = float32(r+behind) * (1.0 / 65535)
@@ -77,7 +78,7 @@ func readRow(img image.Image, y int, rows [][]float32) {
 			rows[0][x] = float32(pix[4*x]) * (1.0 / 255)
 			rows[1][x] = float32(pix[4*x+1]) * (1.0 / 255)
 			rows[2][x] = float32(pix[4*x+2]) * (1.0 / 255)
-			if p := pix[4*x:]; p[3] != 0xff {
+			if p := pix[4*x:]; p[3] != 0xff { // not opaque; 257 widens 8 bits to 16
 				flatten(x, 257*uint32(p[0]), 257*uint32(p[1]), 257*uint32(p[2]), 257*uint32(p[3]))
 			}
 		}
@@ -118,6 +119,7 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 				for _, v := range row[first : last+1] {
 					sum += float64(v)
 				}
+				// Count all pixels in full, less the parts of the first and the last that lie outside the cell.
 				cells[i] = sum*float64(side) - float64(row[first])*float64(from-first*side) -
 					float64(row[last])*float64((last+1)*side-to)
 			}
@@ -132,6 +134,7 @@ func resample(width, height, channels, side int, read func(y int, rows [][]float
 		}
 	}
 
+	// In those units, a cell's area is width x height.
 	planes := make([][]float32, channels)
 	for c := range planes {
 		planes[c] = make([]float32, side*side)
@@ -159,7 +162,9 @@ func Pixels(img image.Image) []float32 {
 	vector := append(make([]float32, 0, lumaSide*lumaSide+2*chromaSide*chromaSide), t.luma...)
 	for _, plane := range [][]float32{t.blue, t.red} {
 		for _, v := range shrink(plane, lumaSide, chromaSide) {
-			vector = append(vector, v*lumaSide/chromaSide/2) // a cell stands for many pixels
+			// A chroma cell covers 4 x 4 luma cells, so times 4 it would count as much in a Euclidean distance. It
+			// gets half of that factor.
+			vector = append(vector, v*lumaSide/chromaSide/2)
 		}
 	}
 	return vector
@@ -174,6 +179,7 @@ func Normalised(img image.Image) []float32 {
 	return vector
 }
 
+// centre subtracts a vector's mean from it.
 func centre(vector []float32) {
 	sum := 0.0
 	for _, v := range vector {

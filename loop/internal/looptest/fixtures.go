@@ -141,7 +141,7 @@ func Joint(cells int) *space.Space {
 
 		for l := range 10 {
 			level := space.Level{Name: fmt.Sprintf("l%d", l), Target: .1}
-			if f < 5 {
+			if f < 5 { // the shares come from Given, whose row l always draws level l
 				level.Target = 0
 				row := make([]float64, 10)
 				row[l] = 1
@@ -153,6 +153,7 @@ func Joint(cells int) *space.Space {
 	}
 
 	for k := range uint64(cells) {
+		// The classes are equally likely. Of names the row of Given, and so the level, that class k uses.
 		s.Classes = append(s.Classes, 1/float64(cells))
 		for f := range uint64(5) {
 			g := s.Factors[f].Given
@@ -217,6 +218,7 @@ func Chained(factors, levels int, pair func(i int) (a, b int)) *space.Space {
 	}
 
 	for i := range factors - 1 {
+		// The first three levels of a allow only the first 16 of b, and one level of a forbids two of b.
 		a, b := pair(i)
 		s.Constraints = append(s.Constraints,
 			space.Constraint{
@@ -247,9 +249,10 @@ func Wide(factors, classes int) *space.Space {
 		factor := OneFactor(20).Factors[0]
 		factor.Name = fmt.Sprint("f", f)
 		for l := range factor.Levels {
-			factor.Levels[l].Target = float64(l+1) / 210
+			factor.Levels[l].Target = float64(l+1) / 210 // 1 + 2 + ... + 20 = 210
 		}
 
+		// Two factors in three depend on the class. Each class has the same shares, rotated by its own number of levels.
 		if classes > 0 && f%3 > 0 {
 			factor.Given = &space.Given{Factor: space.Hidden}
 			for k := range classes {
