@@ -29,7 +29,7 @@ func Unified(nameA, nameB, a, b string) string {
 			continue
 		}
 
-		// A hunk ends at a run of equal lines longer than the context of two hunks.
+		// A hunk ends at a run of equal lines as long as the context of two hunks.
 		lastChange := firstChange
 		for i := firstChange; i < len(script) && i <= lastChange+2*unifiedContext; i++ {
 			if script[i].sign != ' ' {

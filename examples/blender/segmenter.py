@@ -19,15 +19,18 @@ REACH = (1, 3, 7)
 
 
 def look(image: Array) -> Array:
-    """Returns a brightness-normalised feature vector for each pixel."""
+    """Returns a row of brightness-normalised features for every STEP-th pixel.
+
+    They are the pixel's colour and, for each REACH, the mean colours of a 3 x 3 grid of squares centred on it.
+    """
     light = np.sqrt(image.astype(np.float32) / 255)
-    light = (light - light.mean()) / (light.std() + 0.02)
+    light = (light - light.mean()) / (light.std() + 0.02)  # the offset keeps a flat image finite
     height, width, _ = light.shape
 
     seen = [light[::STEP, ::STEP]]
     for reach in REACH:
         # A summed-area table gives the mean of every square from four entries.
-        edge = 2 * reach + reach + 1
+        edge = 2 * reach + reach + 1  # padding: an outer square's offset, its half width, and one for the table
         sums = np.pad(light, ((edge, edge), (edge, edge), (0, 0)), mode="edge").cumsum(0).cumsum(1)
         side = 2 * reach + 1
         means = (sums[side:, side:] - sums[:-side, side:] - sums[side:, :-side] + sums[:-side, :-side]) / side**2
@@ -47,6 +50,7 @@ class Segmenter:
 
     def __init__(self, inputs: int, hidden: int = 48, seed: int = 0) -> None:
         random = np.random.default_rng(seed)
+        # The hidden layer's weights and biases, and then the output's.
         self.layers = [
             random.normal(0, np.sqrt(2 / inputs), (inputs, hidden)).astype(np.float32),
             np.zeros(hidden, np.float32),
@@ -61,7 +65,10 @@ class Segmenter:
         return chances
 
     def learn(self, seen: Array, item: Array, weight: Array, passes: int, seed: int = 0) -> None:
-        """Minimises the weighted cross entropy with Adam."""
+        """Minimises the weighted cross entropy with Adam.
+
+        For each pixel, ``seen`` has its features, ``item`` whether it shows the item, and ``weight`` its weight.
+        """
         random = np.random.default_rng(seed)
         means = [np.zeros_like(layer) for layer in self.layers]
         squares = [np.zeros_like(layer) for layer in self.layers]
@@ -75,7 +82,7 @@ class Segmenter:
             order = random.permutation(len(seen))
             for start in range(0, len(seen) - batch + 1, batch):
                 step += 1
-                rate = 0.004 * (1 - step / (steps + 1))
+                rate = 0.004 * (1 - step / (steps + 1))  # the learning rate falls linearly towards 0
                 rows = order[start : start + batch]
                 x = seen[rows]
 

@@ -21,6 +21,7 @@ ANGLE = 2 * math.atan(0.25)
 TILT = math.radians(32)
 """The camera's tilt along the belt."""
 
+# For each kind of object on the belt: its mesh, and the names of its materials.
 THINGS = {
     "can": (meshes.can(), ("lacquer", "aluminium")),
     "bottle": (meshes.bottle(), ("plastic", "label", "cap")),
@@ -60,9 +61,11 @@ class Studio:
         bpy.ops.wm.read_factory_settings(use_empty=True)
         self._folder = tempfile.TemporaryDirectory(prefix="studio-")
         self.scene = bpy.context.scene
-        self._load(film)
-        self._outputs()
-        self._hall()
+        self._set_render_quality(film)
+        self._add_render_passes()
+        self._add_surroundings()
+
+        # A pool of reusable objects of each kind, and the imported 3D models by path.
         self.things = {kind: [self._thing(kind) for _ in range(MOST_SCRAPS[kind])] for kind in THINGS}
         self.models: dict[Path, Any] = {}
 
@@ -89,16 +92,16 @@ class Studio:
         nodes["wet"].outputs[0].default_value = belt.wet
         nodes["place"].outputs[0].default_value = belt.place
 
-        self.scene.cycles.seed = seed & 0x7FFFFFFF
+        self.scene.cycles.seed = seed & 0x7FFFFFFF  # Cycles takes a signed 32-bit integer
         bpy.ops.render.render(write_still=True)
-        folder = Path(self._folder.name)
+        folder = Path(self._folder.name)  # Blender appends the frame number, 0001, to the names of the passes
         return Shot(
             (255 * read(folder / "image.png") + 0.5).astype("uint8"),
             read(folder / "things0001.exr")[:, :, 0].round().astype("uint8"),
             read(folder / "depth0001.exr")[:, :, 0],
         )
 
-    def _load(self, film: Film) -> None:
+    def _set_render_quality(self, film: Film) -> None:
         """Applies the render settings."""
         render = self.scene.render
         cycles = self.scene.cycles
@@ -119,7 +122,7 @@ class Studio:
         cycles.transmission_bounces = 6
         cycles.caustics_reflective = cycles.caustics_refractive = False
 
-    def _outputs(self) -> None:
+    def _add_render_passes(self) -> None:
         """Writes Cycles' render passes other than colour to separate files."""
         layer = self.scene.view_layers[0]
         layer.use_pass_object_index = layer.use_pass_z = True
@@ -140,7 +143,7 @@ class Studio:
             file.file_slots.new(name)
             links.new(layers.outputs[output], file.inputs[name])
 
-    def _hall(self) -> None:
+    def _add_surroundings(self) -> None:
         """Adds what every image has: the camera, the lights, the sky, and the belt with its rails."""
         self.camera = self._add("camera", bpy.data.cameras.new("camera"))
         self.camera.data.angle = ANGLE
@@ -158,13 +161,14 @@ class Studio:
         background.inputs["Color"].default_value = (0.62, 0.75, 1, 1)
         self.sky = background.inputs["Strength"]
 
+        # The belt runs along x. In metres from its middle, the rails begin at edge, and the rubber ends at half.
         edge = 0.22
         half = edge + 0.05
         floor: meshes.Mesh = ([(-2, -half, 0), (2, -half, 0), (2, half, 0), (-2, half, 0)], [(0, 1, 2, 3)], [0])
-        self._body("belt", floor, "rubber")
+        self._add_mesh("belt", floor, "rubber")
         for side in (-1, 1):
-            self._body("rail", meshes.beam(4, 0.02, 0.035), "steel").location.y = side * (edge + 0.01)
-            self._body("frame", meshes.beam(4, 0.5, 0.01), "paint").location.y = side * (edge + 0.27)
+            self._add_mesh("rail", meshes.beam(4, 0.02, 0.035), "steel").location.y = side * (edge + 0.01)
+            self._add_mesh("frame", meshes.beam(4, 0.5, 0.01), "paint").location.y = side * (edge + 0.27)
 
     def _lamp(self, name: str, size: tuple[float, float], where: tuple[float, float, float]) -> Any:
         """Adds an area light that points at the middle of the belt."""
@@ -179,6 +183,7 @@ class Studio:
         return lamp
 
     def _middle(self) -> Any:
+        """An invisible object at the origin, for lamps to point at."""
         return self.scene.objects.get("middle") or self._add("middle", None)
 
     def _model(self, path: Path) -> Any:
@@ -193,10 +198,12 @@ class Studio:
         return self.models[path]
 
     def _thing(self, kind: str) -> Any:
+        """Adds an object of one of the kinds in THINGS."""
         shape, made_of = THINGS[kind]
-        return self._body(kind, shape, *made_of)
+        return self._add_mesh(kind, shape, *made_of)
 
-    def _body(self, name: str, shape: meshes.Mesh, *made_of: str) -> Any:
+    def _add_mesh(self, name: str, shape: meshes.Mesh, *made_of: str) -> Any:
+        """Adds a mesh object. ``made_of`` names its materials, and the shape has an index into them for each face."""
         points, faces, materials = shape
         mesh = bpy.data.meshes.new(name)
         mesh.from_pydata(points, [], faces)

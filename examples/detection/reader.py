@@ -120,10 +120,12 @@ class _Images:
         """The images of the right name whose paths agree best with the label's, and a rank of that agreement.
 
         A shared label file, as in COCO, has many images. Any other is named like its image, which is more reliable
-        than the name that it states, because files get renamed.
+        than the name that it states, because files get renamed. ``stated`` is that name, or "" if there is none.
         """
         name = PurePosixPath(stated.replace("\\", "/"))
-        own = [] if shared else self._named.get(_key(label.stem), [])
+        namesakes = [] if shared else self._named.get(_key(label.stem), [])  # images named like the label file
+
+        # The words of the label's path, such as "train", which the folders of its image probably have too.
         words = _words(*label.parts[self._depth : -1])
         if shared:
             words |= _words(label.stem, *name.parts[:-1])
@@ -134,9 +136,10 @@ class _Images:
             whole_path = shared and len(name.parts) > 1 and image.parts[-len(name.parts) :] == name.parts
             unrelated = folders - words - IMAGE_FOLDERS
             beside = image.parent == label.parent
-            return bool(own), whole_path, len(folders & words), image.name == name.name, -len(unrelated), beside
+            exact_name = image.name == name.name
+            return bool(namesakes), whole_path, len(folders & words), exact_name, -len(unrelated), beside
 
-        ranks = {image: rank(image) for image in own or self._named.get(_key(name.name), [])}
+        ranks = {image: rank(image) for image in namesakes or self._named.get(_key(name.name), [])}
         best = max(ranks.values(), default=())
         return [image for image in ranks if ranks[image] == best], best
 
@@ -146,15 +149,16 @@ class _Labels:
 
     def __init__(self, images: _Images, format: str, files: list[Path]) -> None:
         self.format = format
-        self.files = 0
+        self.files = 0  # how many label files of this format there are, readable or not
         self.claims: dict[Path, list[Annotation]] = {}  # the annotations that agree best with each image's path
         self.failed: set[Path] = set()  # images whose labels cannot be used
-        self.problems: list[str] = []
-        self.orphans: list[str] = []
+        self.problems: list[str] = []  # unreadable and conflicting files
+        self.orphans: list[str] = []  # labels without an image
         self._images = images
-        self._ranks: dict[Path, tuple[int, ...]] = {}
+        self._ranks: dict[Path, tuple[int, ...]] = {}  # the rank of each image's claims: see _Images.find
 
         if format == "YOLO":
+            # Any text file could be a label. One without an image is an orphan only if it is in a folder "labels".
             texts = [path for path in _with(files, ".txt") if not NAME_FILES.fullmatch(path.name)]
             matched = dict.fromkeys(path for path in texts if images.find(path, "", shared=False)[0])
             self.orphans = [str(path) for path in texts if path not in matched and "labels" in path.parts]
@@ -174,6 +178,7 @@ class _Labels:
         self.with_objects = sum(any(claim.boxes for claim in claims) for claims in self.claims.values())
 
     def _parse(self, paths: Iterable[Path], parse: Callable[[Path], list[Annotation]]) -> None:
+        """Parses label files, and assigns their annotations to images. An unreadable file makes its images fail."""
         shared = self.format == "COCO"
         for path in paths:
             try:
@@ -228,17 +233,18 @@ def _nearest(names: list[Names], label: Path) -> Names | None:
     """The class names that share the longest path with a label file; YAML is preferred to text."""
 
     def rank(candidate: Names) -> tuple[int, bool]:
-        return len(set(candidate.source.parents) & set(label.parents)), "y" in candidate.source.suffix
+        is_yaml = "y" in candidate.source.suffix  # of the suffixes in NAME_FILES, only .yaml and .yml have a y
+        return len(set(candidate.source.parents) & set(label.parents)), is_yaml
 
     return max(names, key=rank, default=None)
 
 
 def _merge(image: Path, claims: list[Annotation], notes: Notes) -> Annotation:
-    """Several COCO files may list one image, as instances and person_keypoints do."""
+    """Combines an image's annotations. Several COCO files may list one image, as instances and person_keypoints do."""
     merged, *others = sorted(claims, key=lambda claim: -len(claim.boxes))
     for other in others:
         if other.boxes != merged.boxes:
             notes.add("where files differ on an image, each class comes from the file with the most boxes", image)
-        known = {box[0] for box in merged.boxes}
+        known = {box[0] for box in merged.boxes}  # a box begins with its class
         merged = replace(merged, boxes=merged.boxes + [box for box in other.boxes if box[0] not in known])
     return merged

@@ -215,8 +215,8 @@ func (d *decision) decideMixture() error {
 		return err
 	}
 
-	// A coverage part makes one sample of each of a list of slices, and a replay part repeats the scenarios of failures.
-	// They come after the step, because the trust region does not apply to them.
+	// A coverage part makes one sample of each of a list of slices, and a replay part repeats the scenarios of
+	// failures. They come after the step, because the trust region does not apply to them.
 	mixture, err = d.addCoverage(mixture)
 	if err != nil {
 		return err

@@ -116,8 +116,8 @@ const (
 )
 
 const (
-	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it. There
-	// are 24 bits for the rows, so at that scale their losses cannot overflow into the row count.
+	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it.
+	// There are 24 bits for the rows, so at that scale their losses cannot overflow into the row count.
 	maxSurveyRows = 1<<(64-rowShift) - 1
 	lossUnits     = 1 << (rowShift - 24)
 	// minSliceGroups is the minimum number of groups in a slice. With fewer, one bad group looks like a bad slice.

@@ -253,10 +253,10 @@ func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
 		counts := []float64{sighting.Seen.Count, sighting.Seen.Of - sighting.Seen.Count}
 		shares := []float64{share, 1 - share}
 
-		// Apply the two tests of Space.Drift to the counts inside and outside the slice: a likelihood ratio, and Stray's
-		// test of an excess in either count, whose p-value is therefore doubled. ratioWeight divides the false alarm
-		// probability between the two. They need a target share strictly between 0 and 1; otherwise, test the slice's
-		// observations as unexpected values.
+		// Apply the two tests of Space.Drift to the counts inside and outside the slice: a likelihood ratio, and
+		// Stray's test of an excess in either count, whose p-value is therefore doubled. ratioWeight divides the false
+		// alarm probability between the two. They need a target share strictly between 0 and 1; otherwise, test the
+		// slice's observations as unexpected values.
 		if share > 0 && share < 1 {
 			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon),
 				statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))

@@ -252,7 +252,7 @@ func Wide(factors, classes int) *space.Space {
 			factor.Levels[l].Target = float64(l+1) / 210 // 1 + 2 + ... + 20 = 210
 		}
 
-		// Two factors in three depend on the class. Each class has the same shares, rotated by its own number of levels.
+		// Two factors in three depend on the class. Each class has the same shares, rotated differently.
 		if classes > 0 && f%3 > 0 {
 			factor.Given = &space.Given{Factor: space.Hidden}
 			for k := range classes {

@@ -64,6 +64,7 @@ def mixed_batches(
     # The batches are divided only on request: callers may give each rank its own seed, or let Accelerate divide them.
     if rank is None and ranks is None:
         ranks = 1
+        # here() is this process's place in a distributed job: rank .number of .of ranks.
         if seed == 0 and here().number > 0:
             log.warning("every rank gets the same batches: pass ranks=%d, or ranks=1 if that is intended", here().of)
 
@@ -94,7 +95,10 @@ def _size(name: str, data: Any) -> int:
 
 @dataclass
 class _Batches:
-    """An iterable with a length, which PyTorch needs of a batch sampler."""
+    """An iterable with a length, which PyTorch needs of a batch sampler.
+
+    ``synthetic`` and ``real`` are the sizes of the sets, ``size`` is that of a batch, and ``share`` is its real share.
+    """
 
     synthetic: int
     real: int
@@ -133,6 +137,7 @@ class _Batches:
         """This rank's share of the shuffled positions."""
         order = _shuffled(positions, rng)
         # Both sets use one generator. Each rank draws all ranks' positions, so that they all shuffle at the same step.
+        # Zipping an iterator with itself groups its items: here, into one position for each rank.
         return (one_per_rank[self.rank] for one_per_rank in zip(*[order] * self.ranks))
 
 

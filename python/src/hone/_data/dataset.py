@@ -1,4 +1,9 @@
-"""Published datasets: their samples, streamed and checked."""
+"""Published datasets: their samples, streamed and checked.
+
+A version's manifest has a row for each sample, with its digest. Its scenarios, the factor values that the samples show,
+are a separate download. Both are kept in spools: byte stores in memory or, if they are large, in a temporary file.
+``lessons`` records which versions this process opens and reads, so that a run can report what its model trained on.
+"""
 
 from __future__ import annotations
 
@@ -160,7 +165,7 @@ class Dataset:
 
     def __getitems__(self, places: Sequence[SupportsIndex]) -> list[Sample]:
         """Several samples in one request, as PyTorch's DataLoader asks for each of its batches."""
-        introduce(Sample)
+        introduce(Sample)  # tells PyTorch how to collate samples
         rows = self.rows.picked(map(operator.index, places))
         return list(self._with_rows(rows)._fetch())
 
@@ -250,14 +255,17 @@ class Dataset:
             if batch and not drop_last:
                 yield collate(batch)
 
+        # A size of 0 limits the prefetched batches by their number alone.
         return ahead(collated(), items=PREFETCH_BATCHES, size=lambda _: 0, most=PREFETCH_BYTES)
 
     def _with_rows(self, rows: Rows) -> Dataset:
+        """A shallow copy with other rows. It bypasses __init__, which would ask the server again."""
         other = object.__new__(Dataset)
         other.__dict__.update(self.__dict__, rows=rows)
         return other
 
     def _note_read(self) -> None:
+        """Records that this process trains on the version, unless it is for evaluation."""
         if self._trains:
             lessons.read(f"{self.name}@{self.version}")
 
@@ -274,7 +282,7 @@ class Dataset:
             rows = self.rows[start : start + BATCH]
             # Each sample that arrives resets the retry budget, and a retry asks only for the remaining samples.
             done = 0
-            spent = 0.0
+            spent = 0.0  # seconds of backoff; the client's patience is their budget
             backoff = pauses()
 
             while done < len(rows):
@@ -298,6 +306,7 @@ class Dataset:
         body = json.dumps({"dataset": f"{self.name}@{self.version}", "rows": numbers}).encode()
         headers = {"Content-Type": "application/json"}
 
+        # patience=0 turns off the client's retries, here and below, because the caller retries the whole download.
         with self._client.stream("POST", "/v1/samples", body=body, headers=headers, patience=0) as tar:
             count = 0
             for key, members in read_samples(_buffered(tar)):
@@ -358,24 +367,26 @@ class _ScenarioCache:
         self._segments: list[tuple[int, int]] = [(0, 0)]
 
     def __reduce__(self) -> tuple[Any, ...]:
+        """Pickles only how to fetch the scenarios again, and the spool if a child process can inherit its file."""
         arguments = self._client.made_of(), self._path, self._digest, self.imported
         state = {"spool": self.spool} if self.spool.inheritable() else None
         return _shown_here, arguments, state
 
     def load(self, number: int = 0) -> None:
         """Downloads the scenarios that the spool lacks, unless the spool already has that of row ``number``."""
-        if number < self._segments[-1][0]:
+        known_rows, _ = self._segments[-1]
+        if number < known_rows:
             return
 
         with self.spool.locked():
-            # Another process may have added segments.
+            # Another process may have added segments. A header of zeros, or none, marks the end.
             while any(header := self.spool.read(self._segments[-1][1], SEGMENT.size)):
                 self._segments.append(SEGMENT.unpack(header))
             if number >= self._segments[-1][0]:
                 patiently(self._download, self._client.patience)
 
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
-        """See :meth:`Shown.by`."""
+        """The description of one sample, given its manifest row and, if it is known, the row's number."""
         if number is None:
             number = self._numbers[row]
         self.load(number)
@@ -397,7 +408,7 @@ class _ScenarioCache:
     def _download(self) -> None:
         """Appends a segment with the rows that the spool lacks."""
         first, position = self._segments[-1]
-        spans = position + SEGMENT.size
+        spans = position + SEGMENT.size  # where the segment's SPANs begin
         with self._client.stream("GET", self._path, query={"from": str(first)}, patience=0) as body:
             source = lines(_buffered(body))
             count = 0
@@ -409,10 +420,11 @@ class _ScenarioCache:
 
             expected = header["samples"] - first
             self.spool.expect(expected)
-            end = spans + expected * SPAN.size
+            end = spans + expected * SPAN.size  # where the next JSON object goes
 
             while chunk := list(islice(source, min(CHUNK, expected - count))):
                 if not self.imported:  # drop the manifest's fields and the provenance, which precede the scenario
+                    # For a line without a scenario, find returns -1, and the line stays whole.
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
 
                 starts = list(accumulate(map(len, chunk), initial=end))
@@ -423,6 +435,7 @@ class _ScenarioCache:
         if count < expected:
             raise Torn(f"the response was truncated after {count} of {expected} rows")
 
+        # Clear the next segment's header, and only then mark this segment complete by writing its own.
         self.spool.write(end, bytes(SEGMENT.size))  # an interrupted download of a later version may have written here
         self.spool.write(position, SEGMENT.pack(first + count, end))
         self._segments.append((first + count, end))

@@ -14,11 +14,16 @@ from .masks import Mask, MaskReader, Pixels
 from .matches import MaskMatches
 from .objects import Images
 
+# Targets are numbers that describe an image's true mask. Each class has these two, relative to the image's size.
 TARGETS = ("log(area)", "log(thickness)")
 
 
 def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: float, metrics: list[str]) -> MaskMatches:
-    """Compares the masks of each image in turn, so that encoded masks are never all decoded at once."""
+    """Compares the masks of each image in turn, so that encoded masks are never all decoded at once.
+
+    An image's true mask is None if it is unlabelled. ``ignored`` marks the pixels that count for no class. NaN marks
+    the targets of a class that is not in the true mask, and the IoU of one that is in neither mask.
+    """
     shape = (len(images.true), len(reader.names))
     targets = np.full((*shape, len(TARGETS)), np.nan)
     ious = np.full(shape, np.nan)
@@ -46,7 +51,7 @@ def match(images: Images, reader: MaskReader, *, min_iou: float, threshold: floa
         if truth is None or (ignored is not None and ignored.all()):
             continue
 
-        # A class that is only in the prediction is a false detection.
+        # Each class is one object, number 0. A class that is only in the prediction is a false detection.
         ious[i] = [_iou(prediction, truth, number) for number in range(len(reader.names))]
         kinds = np.where(np.isnan(targets[i, :, 0]), "false", "true")
         objects = [f"{kind}:{name}:0" for kind, name in zip(kinds, reader.names)]
@@ -87,6 +92,7 @@ def _class_targets(pixels: Pixels) -> Floats:
 
 
 def _iou(prediction: Mask, truth: Mask, number: int) -> float:
+    """The intersection over union of class ``number``; NaN if neither mask has it."""
     predicted = prediction.pixels.get(number, np.False_)
     true = truth.pixels.get(number, np.False_)
     union = np.count_nonzero(predicted | true)

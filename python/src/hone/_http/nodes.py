@@ -33,8 +33,9 @@ class Servers:
         token = token.strip()
         self._bearer = f"Bearer {token}" if token else ""
         hone_token = parse(token)  # None for a proxy's token
+        # A Hone token lists the cluster's servers, and pins: the certificate authorities (CAs) to trust.
         self._token = hone_token or Token((), ())
-        self._credentials: dict[str, str] = {}
+        self._credentials: dict[str, str] = {}  # the Authorization header of each configured server
 
         entries = given.split(",") if given.strip() else self._token.servers
         default_scheme = "https" if hone_token else "http"

@@ -88,6 +88,7 @@ class Transport:
         headers = {"Content-Type": "application/json"} if body is not None else {}
 
         def attempt() -> Any:
+            # The stream does not retry (patience=0), because this whole attempt is retried, also for a truncated body.
             with self.stream(method, path, query=query, body=body, headers=headers, patience=0) as response:
                 try:
                     return json.loads(response.read())
@@ -118,8 +119,9 @@ class Transport:
         """
         request = Request(method, _request_target(path, query), body, headers or {})
         reply = patiently(lambda: self._try_servers(request), self.patience if patience is None else patience)
+        _, response = reply  # the connection, and its response
         try:
-            yield reply[1]
+            yield response
         finally:
             hang_up(reply)
 
@@ -133,6 +135,7 @@ class Transport:
                 try:
                     credentials = self._servers.credentials(server)
                     trust = self._servers.trust(server)
+                    # While the server is silent, send calls _other_leader to learn whether the leader has changed.
                     reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
                 except Unavailable as error:
                     failures[server] = error
@@ -141,7 +144,7 @@ class Transport:
                     # Follow a redirect to the leader, or else go on to the next server.
                     server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
                     hops += 1
-                except HoneError:
+                except HoneError:  # the server works, but rejects the request
                     self._servers.answered(server)
                     raise
                 else:
@@ -184,7 +187,8 @@ class Transport:
                 return self._json("GET", path, query, None, min(self.patience, remaining))
             except Unavailable:
                 expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
-                if self._patience is not None or not self._has_responded or expired:
+                user_set_budget = self._patience is not None
+                if user_set_budget or not self._has_responded or expired:
                     raise
 
 

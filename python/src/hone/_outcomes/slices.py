@@ -111,7 +111,7 @@ class Findings(Sequence[Finding]):
         suffix = {"possible_leakage": ", possible leakage", "unknown_error": ", share without an outcome"}
         labels = [f"{f.name}\n({f.n:,} rows{suffix.get(f.kind, '')})" for f in self]
         ax.set_yticks(positions, [label.replace("$", r"\$") for label in labels])
-        ax.set_ylim(max(len(self), 1) - 0.5, -0.5)
+        ax.set_ylim(max(len(self), 1) - 0.5, -0.5)  # inverted, so that the first finding is at the top
         ax.set_xlabel("failure rate or mean loss")
         ax.legend(loc="lower left", bbox_to_anchor=(0, 1), ncols=2, frameon=False)
         ax.spines[["top", "right"]].set_visible(False)
@@ -170,6 +170,7 @@ def slices(
 
 
 def _finding(document: dict[str, Any]) -> Finding:
+    """Converts one finding of the binary's JSON output. Only a regression has a baseline."""
     if "sql" not in document:
         raise HoneError("the hone binary is older than this package: install both from the same release")
 
@@ -200,7 +201,8 @@ def _save_table(table: Any, path: Path) -> str:
     if hasattr(table, "reset_index"):  # pandas
         # The index becomes a column, unless it only numbers the rows. Levels of column names are joined by dots.
         has_named_index = any(name is not None and name not in table.columns for name in table.index.names)
-        table = table.reset_index(drop=not has_named_index and table.index.dtype.kind in "iu")
+        only_numbers_rows = not has_named_index and table.index.dtype.kind in "iu"  # signed or unsigned integers
+        table = table.reset_index(drop=only_numbers_rows)
         table.columns = [".".join(filter(None, map(str, c))) if isinstance(c, tuple) else str(c) for c in table.columns]
         try:
             table.to_parquet(path, index=False)

@@ -1,4 +1,9 @@
-"""A generator's pipeline: prefetches units, makes samples in batches, and writes files in the background."""
+"""A generator's pipeline: prefetches units, makes samples in batches, and writes files in the background.
+
+A unit is one request of the worker, for several samples. A draft describes a sample that is yet to be made, and a
+sample's members are its files. The main thread calls the user's function on batches of drafts. A pool of threads
+writes the files, and one more thread sends the responses in order: one for each sample, and a final one for each unit.
+"""
 
 from __future__ import annotations
 
@@ -74,7 +79,11 @@ class Unit:
 
 @dataclass(frozen=True)
 class _Response:
-    """A queued response for a unit."""
+    """A queued response for a unit.
+
+    ``answer`` is the unit's final response, or its error, or the responses of a batch of its samples. In the last case,
+    the outer future is done when the writes are submitted, and each inner one when its sample is written.
+    """
 
     unit: Unit
     answer: Future[list[Future[dict[str, Any]]]] | dict[str, Any] | BaseException
@@ -94,7 +103,11 @@ def members_of(fn: Callable[[Any], Any], index: int, sample: Mapping[str, Any] |
 def write(
     fn: Callable[[Any], Any], directory: Path, index: int, members: Members | Exception, *, partial: bool
 ) -> dict[str, Any]:
-    """Writes a sample's files, and returns the response with their names. Only with ``partial`` may it be an error."""
+    """Writes a sample's files, and returns the response with their names.
+
+    With ``partial``, a failed sample gives an error response; otherwise its error is raised. ``fn`` is the user's
+    function, and serves only to locate an error in the user's source.
+    """
     try:
         if isinstance(members, Exception):
             raise members
@@ -122,6 +135,7 @@ class Units:
     ``make`` gets a list of up to ``batch`` drafts with equal settings, from several units if one does not fill it, and
     returns a sample or an exception for each. Responses are sent in unit order. With ``eager``, more units are
     requested before the current ones finish. With ``partial`` a sample fails alone; otherwise its unit fails.
+    ``fn`` is the user's function, by which errors are located, and ``say`` sends a message to the worker.
     """
 
     def __init__(
@@ -179,17 +193,7 @@ class Units:
 
     def go_on(self) -> None:
         """Makes the next batch of samples."""
-        # Fill a batch with drafts from the oldest units.
-        batch: list[tuple[Unit, Any]] = []
-        for unit in self._units:
-            if unit.answered:  # a file could not be written
-                unit.unfinished = 0
-                unit.drafts.clear()
-            if unit.drafts and batch and unit.drafts[0].settings != batch[0][1].settings:
-                break  # a batch must not mix settings
-            while unit.drafts and len(batch) < self._batch:
-                batch.append((unit, unit.drafts.popleft()))
-
+        batch = self._take_batch()
         if not batch:
             self._finish_units()
             return
@@ -216,6 +220,19 @@ class Units:
                 self._responses.put(_Response(unit, self._writers.submit(self._submit_writes, unit, samples)))
             self._finish_units()
 
+    def _take_batch(self) -> list[tuple[Unit, Any]]:
+        """Takes a batch of drafts from the oldest units, each paired with its unit."""
+        batch: list[tuple[Unit, Any]] = []
+        for unit in self._units:
+            if unit.answered:  # a file could not be written, and the unit's error is already sent
+                unit.unfinished = 0
+                unit.drafts.clear()
+            if unit.drafts and batch and unit.drafts[0].settings != batch[0][1].settings:
+                break  # a batch must not mix settings
+            while unit.drafts and len(batch) < self._batch:
+                batch.append((unit, unit.drafts.popleft()))
+        return batch
+
     def _request_more(self) -> None:
         # Keep enough samples queued or requested for PREFETCH_SECONDS seconds of work, and at least one batch.
         samples = min(MAX_PREFETCHED, math.ceil(PREFETCH_SECONDS / self._latency)) if self._latency else 1
@@ -229,12 +246,12 @@ class Units:
         """Makes a batch, and adds the results to ``results``."""
         try:
             samples = self._make([draft for _, draft in batch])
-        except StillLimited as error:
+        except StillLimited as error:  # a lasting rate limit, for which no sample is to blame
             for unit, _ in batch:
                 unit.fail(error)
             return
         except Exception as error:
-            if len(batch) > 1 or isinstance(error, Misshapen):
+            if len(batch) > 1 or isinstance(error, Misshapen):  # Misshapen: not one result for each draft
                 self._retry_in_parts(batch, results, error)
                 return
             samples = [error]
@@ -272,7 +289,7 @@ class Units:
         else:
             parts = [list(entries) for _, entries in groupby(batch, lambda entry: entry[0])]
 
-        if len(parts) == 1:
+        if len(parts) == 1:  # there is nothing smaller to retry
             unit, _ = batch[0]
             unit.fail(error)
             return
@@ -309,6 +326,7 @@ class Units:
                     self._written.notify()
 
     def _send_response(self, unit: Unit, response: dict[str, Any] | BaseException) -> None:
+        """Sends a response, unless the unit has had its final one. Any response but a sample's is final."""
         if unit.answered:
             return
         if isinstance(response, BaseException):

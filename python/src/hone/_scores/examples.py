@@ -37,11 +37,13 @@ class Examples:
     """Synthetic or real examples: embeddings, and the model's probabilities and the labels where known."""
 
     def __init__(self, prefix: str, embeddings: Any, probabilities: Any, pool: Pool = np.mean) -> None:
+        """``prefix`` is "" or "real_", and completes the names of the user's arguments in error messages."""
         matrix = Matrix(prefix + "embeddings", embeddings, pool=pool)
         self.rows = matrix.rows
         self.width = matrix.width
 
-        # Reduce the embeddings to at most WIDEST columns: very wide ones by hashing, and others by a dense projection.
+        # Reduce the embeddings to at most WIDEST columns by a dense projection. Beyond WIDE columns, a larger number,
+        # its matrix would take too much memory, so they are hashed instead.
         self._embeddings = Hashed(matrix) if self.width > WIDE else matrix
         self.projection: Floats | None = None
         if self._embeddings.width > WIDEST:
@@ -183,6 +185,7 @@ def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any
     labels = aligned("labels", labels, names)
     one_hot = any(len(getattr(side, "shape", ())) == 2 and side.shape[1] > 1 for side in (labels, real_labels))
 
+    # Try the names first, and then the numbers. classes() adds each label that it does not find to known.
     for keys in ([] if one_hot else names, range(columns)):
         known = {key: number for number, key in enumerate(keys)}
         made.labels = classes("labels", labels, made.rows, known)
@@ -203,7 +206,10 @@ def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any
 
 
 def guess_classes(made: Examples, real: Examples, count: int) -> None:
-    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
+    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid.
+
+    Here and below, ``count`` is the number of classes.
+    """
     missing = np.flatnonzero(real.labels < 0)
     if len(missing):
         affinity = class_affinity(made, real, count)

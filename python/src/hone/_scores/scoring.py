@@ -1,4 +1,16 @@
-"""The scores of training samples: likeness, matching and influence. Needs numpy; see :mod:`hone._scores.scores`."""
+"""The scores of training samples: likeness, matching and influence. Needs numpy; see :mod:`hone._scores.scores`.
+
+A sample's score is its percentile, within its class, by a weighted sum of its percentiles in these measures:
+
+- Matching: real examples are denser than samples around its embedding (the witness function).
+- Likeness: a regression of real against synthetic takes it for real.
+- The pooled ranks: it is nearer to real examples than to other samples, regardless of classes.
+- Influence: training on it would lower the loss on the labelled real examples.
+
+Targets are numbers that describe each example's labels, such as the sizes of its objects. If they are given, matching
+on them replaces likeness and the pooled ranks. ``subsample`` bounds the examples of each side to which a measure is
+fitted, and ``fitted`` holds the positions of the chosen samples.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +49,7 @@ def score(
 
     real_by_class = _real_by_class(made, real, len(names))
     pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
-    empty: Any = np.zeros(made.rows, bool)
+    empty: Any = np.zeros(made.rows, bool)  # marks the samples without objects
     if targets and targets.made_empty is not None:
         empty = targets.made_empty
 
@@ -70,11 +82,12 @@ def score(
         if influence is not None:
             ranks += influence_weight * percentiles(influence[rows])
 
-        # Most real images may be empty, and empty samples must not outrank those with objects.
+        # Most real images may be empty, and empty samples must not outrank those with objects: rank them separately.
         for part in (empty[rows], ~empty[rows]):
             scores[rows[part]] = percentiles(ranks[part])
 
     # Test both the sum and the maximum, so that many classes without a gap cannot hide one class with a gap.
+    # The gaps are z-scores, so the standard deviation of their sum is the square root of their number.
     has_no_gap = gaps and sum(gaps) < MIN_GAP * len(gaps) ** 0.5 and max(gaps) < 3 * MIN_GAP
     if has_no_gap and real.rows >= ENOUGH_REAL:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
@@ -109,6 +122,7 @@ def _real_by_class(made: Examples, real: Examples, count: int) -> list[Indices]:
     for rows in real.chunks(unlabelled, count):
         real.labels[rows] = (affinity(rows) / usual).argmax(axis=1)
 
+    # Fill up each class that has too few examples. A borrowed example stays in its own class too.
     members = by_class(real.labels, count)
     wanted = min(ENOUGH_REAL // 10, math.ceil(BORROWED_SHARE * len(unlabelled) / count))
     for label, own in enumerate(members):
@@ -130,14 +144,17 @@ def _pooled_ranks(made: Examples, real: Examples, subsample: int) -> Floats:
     fitted = np.sort(random.permutation(made.rows)[:subsample])
     examples = real.embeddings(np.sort(random.permutation(real.rows)[:subsample]))
     contrast, separation = neighbour_contrast(made.embeddings, made.rows, fitted, examples)
+
+    # The separation says how well the contrast tells real examples from samples, from 0 (chance) to 1 (perfectly).
     return POOLED_WEIGHT * separation**8 * percentiles(contrast)  # negligible below a separation of about 0.7
 
 
 def _influence(made: Examples, real: Examples, labelled: Indices) -> Floats:
     """How much a step on each sample lowers the real loss, through the last layer: h' (C + damping)^-1 G r / |r|.
 
-    C has the second moments of the samples' embeddings and G is the gradient of the real loss. Only the direction of
-    the residual r counts: its size says how well the sample was memorized, not how useful more like it would be.
+    h is the sample's embedding, C has the second moments of the samples' embeddings, and G is the gradient of the real
+    loss. r is the sample's one-hot label minus its probabilities. Only its direction counts: its size says how well the
+    sample was memorized, not how useful more like it would be.
     """
 
     def with_bias(examples: Examples, rows: Indices) -> Floats:

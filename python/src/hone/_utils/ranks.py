@@ -34,7 +34,9 @@ class Ranks:
     number: int
     """From 0."""
     of: int
+    """The number of ranks (the world size)."""
     job: str = ""
+    """An identifier that all ranks of the job share, or ""."""
     started: float | None = field(default=None, repr=False, compare=False)
     """This process's start in Unix time, if all ranks start together. A rank that finished earlier is another job's."""
 

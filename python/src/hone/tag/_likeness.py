@@ -27,20 +27,24 @@ from .views import Array
 T = TypeVar("T")
 
 RECENT_ROUNDS = 3  # older samples would keep the scores from vanishing once the recent ones match
-MAX_PER_ROUND = 1000
-MAX_REAL = 1500
-BATCH = 32
+MAX_PER_ROUND = 1000  # the most samples of one round that are scored
+MAX_REAL = 1500  # the most real images, or crops of them, that are embedded
+BATCH = 32  # images per call of the encoder
 MIN_SIDE = 64  # of the encoder's input, in pixels
 MAX_SIDE = 128
 DECODED_SIDE = 1024
-ZOOMS = (1, 2, 4, 8, 16)
+ZOOMS = (1, 2, 4, 8, 16)  # at zoom z, a sample corresponds to a crop with 1/z of a real image's width and height
 PROBE = 64  # the samples, and the real images, from which the zoom is chosen
 CLEARLY_NEARER = 0.8  # crops replace whole images if their distance to the samples is below this share
 IMAGE_NAMES = ["image.png", *(prefix + kind[1:] for prefix in ("image.", "") for kind in sorted(EXTENSIONS))]
 
 
 def steer(client: Client, encoder: Encoder, *, campaign: str, reference: str, model_line: str) -> None:
-    """Seals a model version with scores for each round but the last, unless an earlier process has."""
+    """Scores each round but the last, unless an earlier process has.
+
+    Hone takes scores from model versions, so each round's are posted as a version of ``model_line``, which is then
+    sealed: declared complete. ``reference`` names the dataset of real images.
+    """
     state = client.campaign(campaign)
     space = state["space"].partition("@")[0]
     scorer = None
@@ -68,7 +72,7 @@ class Scorer:
         self._size = probe[0].size
         self._encoder = encoder
         self._encoder._prefer_side(min(max(*self._size, MIN_SIDE), MAX_SIDE))
-        self._samples: dict[str, Array] = {}
+        self._samples: dict[str, Array] = {}  # embeddings by digest
 
         # Embed the real images that are not held out, cropped to the scale of the samples.
         real_digests = sorted({row.digest for row in real.rows if not _is_held_out(row.digest)})[:MAX_REAL]
@@ -149,7 +153,10 @@ def _digests_of_round(data: Dataset, number: int) -> list[str]:
 
 
 def _is_held_out(digest: str) -> bool:
-    """Must agree with neighbours.HeldOut in Go: the report measures the result on these images."""
+    """Whether a real image is in the quarter that the scores ignore, because the report measures the result on it.
+
+    Must agree with neighbours.HeldOut in Go.
+    """
     return int(digest[-2:], 16) % 4 == 0
 
 
@@ -157,6 +164,8 @@ def _images(data: Dataset, digests: Iterable[str]) -> Iterator[tuple[str, Image.
     """The digest and main image of each sample. Like the gate likeness, it skips those without a readable image."""
     wanted = set(digests)
     positions = {row.digest: i for i, row in enumerate(data.rows) if row.digest in wanted}
+
+    # Images with more than 8 bits are scaled by one peak value, from a fixed random sample of the dataset.
     peak = brightest(map(_main_image, data.shuffle(0)))
 
     for sample in data._with_rows(data.rows.picked(positions.values())):

@@ -1,4 +1,4 @@
-"""A frozen encoder as a view: any image model that transformers loads by name or from a folder."""
+"""Embeds images with a frozen encoder: any image model that transformers loads by name or from a folder."""
 
 from __future__ import annotations
 
@@ -48,6 +48,8 @@ class Encoder:
         missing = [
             key for key, weights in model.named_parameters() if key in loaded["missing_keys"] and id(weights) in used
         ]
+
+        # Two kinds may be missing: without a pooler, look() takes the class token, and only training uses a mask token.
         self._pooled = not any("pooler" in key for key in missing)
         needed = [key for key in missing if "pooler" not in key and "mask_token" not in key]
         if needed:

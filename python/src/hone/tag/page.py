@@ -31,7 +31,12 @@ def serve(questions: Questions, port: int, tell: Callable[[str], None]) -> None:
 
 
 def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
-    """The page's server, which shuts down when all questions are answered."""
+    """The page's server, which shuts down when all questions are answered.
+
+    A question asks for the levels of some factors in one image. Besides the page and its state, the server has the
+    image of question N at /picture/N, and example N of a level at /example/FACTOR/LEVEL/N. The page posts each /answer,
+    then /again to get doubtful images once more, and finally /done.
+    """
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -71,6 +76,7 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
                 self.send_error(HTTPStatus.NOT_FOUND)
 
         def parse_request(self) -> bool:
+            """Rejects a request of any method unless its Host is local."""
             if not super().parse_request():
                 return False
             if LOOPBACK.fullmatch(self.headers.get("Host", "")):
@@ -79,6 +85,7 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
             return False
 
         def handle_one_request(self) -> None:
+            """Turns the errors that a bad request causes, such as an index out of range, into a 400 response."""
             try:
                 super().handle_one_request()
             except (HoneError, LookupError, ValueError, TypeError, OSError) as error:
@@ -98,7 +105,7 @@ def server(questions: Questions, port: int = 0) -> ThreadingHTTPServer:
             self.wfile.write(body)
 
         def log_message(self, *_: object) -> None:
-            pass
+            pass  # no access log in the user's terminal
 
     page = ThreadingHTTPServer(("127.0.0.1", port), Handler)
     return page
@@ -110,7 +117,7 @@ def _state(questions: Questions) -> dict[str, Any]:
         "factors": {
             name: {
                 "levels": factor.levels,
-                "none": questions.choices(name)[-1],
+                "none": questions.choices(name)[-1],  # the one choice that is not a level
                 "examples": [len(questions.folder.examples(name, level)) for level in range(len(factor.levels))],
             }
             for name, factor in questions.learnt.factors.items()
