@@ -48,7 +48,8 @@ type Column struct {
 // files. The current file serves queries, and any number of processes may open it read-only. The other file is closed,
 // or is catching up to become current; a query that still runs on it keeps the old contents (see reclaim).
 //
-// Each part of a [Scope] has its own analyst, with only one file, to save disk. All share one limiter.
+// A [Scope] limits a reader to some spaces; nil means all. It has a public part and may have a private one. Each part
+// has its own analyst, with only one file, to save disk. All analysts share one limiter.
 type analyst struct {
 	v *View
 	// refreshLock is a semaphore that admits one refresh at a time.
@@ -68,7 +69,7 @@ type analyst struct {
 // replica is one of the view's copies (not a Raft replica): a database file that its follower has closed, frozen at one
 // sequence.
 type replica struct {
-	file      int
+	file      int // the index in analyst.followers and analyst.replicas
 	sequence  uint64
 	createdAt time.Time
 	scope     *Scope
@@ -94,7 +95,8 @@ type replicaRef struct {
 	cleanup func()
 }
 
-// analyst returns the analyst of a scope's audience.
+// analyst returns the analyst that serves a part of a scope, and creates it on first use. For nil, it returns that of
+// the readers who see all spaces.
 func (v *View) analyst(scope *Scope) *analyst {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -145,12 +147,14 @@ func (v *View) withStatement(
 	return v.whenReached(ctx, atLeast, func(ctx context.Context) error { return run(ctx, s) })
 }
 
-// whenReached calls do as a registered read, once the view has applied atLeast.
+// whenReached calls do once the view has applied atLeast. The view keeps its files open until do returns.
 func (v *View) whenReached(ctx context.Context, atLeast uint64, do func(context.Context) error) error {
 	if err := v.Wait(ctx, atLeast); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}
-	if err := v.WaitPurged(ctx, 0); err != nil { // copying the new file is cheaper than building another
+
+	// After a purge, wait until the view has replaced its file: cloning that is cheaper than building a copy.
+	if err := v.WaitPurged(ctx, 0); err != nil {
 		return fmt.Errorf("query: %w", err)
 	}
 
@@ -245,7 +249,7 @@ func (v *View) runOnce(
 	req.Comments = s.wantsComments()
 	req.Limits = v.o.Queries
 
-	// Each slot of the limiter gets an equal share of the disk.
+	// Each slot of the limiter gets an equal share of the disk. It has AtOnce slots, and as many for slow queries.
 	req.Limits.Disk = min(req.Limits.Disk, v.spareDisk()/int64(2*req.Limits.AtOnce))
 
 	err = ticket.run(timeoutCtx, func(ctx context.Context) error { return run(ctx, ticket, req, files.sequence) })
@@ -303,6 +307,7 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 	return ref, nil
 }
 
+// queryDir is the prefix of the temporary directories of queries.
 const queryDir = "query-"
 
 // Catalog is the SQL name of the database that queries see. DuckDB takes it from the file name.
@@ -359,6 +364,7 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	return a.newRef(r)
 }
 
+// release ends a query's use of its replica.
 func (a *analyst) release(ref *replicaRef) {
 	ref.cleanup()
 	a.mu.Lock()
@@ -390,8 +396,8 @@ func (r *replica) drain() {
 	}
 }
 
-// refresh brings the standby file up to the sequence and makes it current. The caller holds a.refreshLock, and must
-// release the result.
+// refresh brings the standby file, which is the one that serves no new queries, up to the sequence and makes it
+// current. The caller holds a.refreshLock, and must release the result.
 func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*replicaRef, error) {
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
@@ -411,9 +417,11 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	a.mu.Unlock()
 
 	if spare := a.v.spareDisk(); growth > spare {
+		const mebibyte = 1 << 20
+		free := 2 * spare // spare is half of the free space
 		return nil, fmt.Errorf(
 			"the view's copy needs %d MiB more, and may take only half of the %d MiB that are free on the disk of --data",
-			growth>>20+1, spare>>19) // spare is half of the free space
+			growth/mebibyte+1, free/mebibyte)
 	}
 
 	// Take the file back from the retired replica.
@@ -499,7 +507,8 @@ func fileSize(path string) int64 {
 	return 0
 }
 
-// follow applies changes to a file until it reaches the sequence, which must exist in the catalogue.
+// follow applies changes to a file until it reaches the sequence, which must exist in the catalogue, and returns the
+// sequence that it reached. A file that has missed changes must go on to completeAt, where it has made up for them.
 func (v *View) follow(ctx context.Context, f *follower, sequence uint64) (uint64, error) {
 	if err := f.open(ctx); err != nil {
 		return 0, err

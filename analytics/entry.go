@@ -18,10 +18,19 @@ import (
 // This file builds the SQL that reads the outcomes of one learn_from entry. evidence.go runs it and collects the rows.
 // A campaign has one entry for each model line that it learns from. An outcome's age says how far its model version is
 // behind the newest, which has age 0. Its source is the distribution that its scenario was drawn from.
+//
+// The queries in entry.sql pass these computed columns to each other:
+//
+//	_wrong     the opposite of the posted column correct
+//	_measured  the value of the entry's metric, as posted
+//	_value     _measured, clamped so that its sums cannot overflow
+//	_failed    whether the outcome is a failure
+//	_severity  how bad the outcome is, from 0 to 1 in micro-units (millionths)
 
 // evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of
 // failure.
 type evidenceEntry struct {
+	// learned describes the entry in the resulting evidence.
 	learned loop.Learned
 	models  []loop.EvidenceModel
 	// value is the column with the measured value, and metric its definition in the space. metric is nil if outcomes
@@ -61,6 +70,7 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 		},
 	}
 
+	// Without a metric, the column correct decides. The loss is built in, and any other metric is the space's.
 	switch from.Metric {
 	case "":
 		return e, nil
@@ -238,6 +248,7 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 		values = append(values, "_severity", fmt.Sprintf("round(_severity * _severity / %d)::BIGINT", loop.MicroUnits))
 	}
 
+	// The codes of all factors are packed into a few integers.
 	codes := r.codes.selectWords(r.levelColumn)
 	if !e.preaggregate {
 		return queries.Text("evidence_rows", codes, sqlList(values), outcomes), args

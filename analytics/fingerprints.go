@@ -27,8 +27,8 @@ import (
 // new snapshot, so a slow consumer holds no transaction open. An error is always the last item.
 func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.Seq2[loop.Fingerprinted, error] {
 	return func(yield func(loop.Fingerprinted, error) bool) {
-		// Samples are counted by block, whose width is the largest power of two that fits a page, because dividing
-		// 128 bits is slow.
+		// A sample's position packs its name into 128 bits, which are slow to divide. A block's width is therefore the
+		// largest power of two that fits a page, so that a shift gives the block's number.
 		blockBits := bits.Len(uint(v.pageSize)) - 1
 
 		// read calls f on a new snapshot, with the SQL that selects the query's samples.

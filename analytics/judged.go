@@ -40,6 +40,7 @@ func campaignModels(learnedFrom, evaluatedOn string) string {
 
 // examinedDDL returns the statement that creates the view of the outcomes of all of a campaign's models.
 func (l *layout) examinedDDL() string {
+	// Each metric is a column of outcomes. metricValue selects the one that the model's learn_from entry names.
 	metricValue := "CASE models.metric WHEN " + literal(loop.MetricLoss) + " THEN outcomes.loss"
 	for _, metric := range l.metrics {
 		metricValue += " WHEN " + literal(metric.name) + " THEN outcomes." + ident(metric.base)
@@ -111,7 +112,8 @@ func (b *batch) recordEvaluations(ctx context.Context, l *layout, first uint64) 
 }
 
 // JudgedModels returns the model versions that a campaign is judged by, among the sealed versions, which are listed by
-// model line. It waits until the view has applied atLeast. The campaign need not have a round yet.
+// model line. A sealed version accepts no more outcomes. JudgedModels waits until the view has applied atLeast. The
+// campaign need not have a round yet.
 func (v *View) JudgedModels(
 	ctx context.Context, c *loop.Campaign, sealed map[string][]string, atLeast uint64,
 ) (judged []loop.JudgedModel, err error) {
@@ -133,6 +135,9 @@ func (v *View) JudgedModels(
 			AllSetsUsable bool
 			UsableSets    duckdb.Composite[[]string] // NULL if no set is usable
 		}
+
+		// Apply the rule of campaign_models to two tables that judged_models defines, instead of the stored ones: the
+		// campaign's present learn_from entries, and the evaluations of the sealed versions.
 		entries := learnFromValues(c.Name, l.current, c.LearnFrom)
 		models := campaignModels("current_entries", "sealed_evaluations")
 		query := queries.Text("judged_models", sqlList(sealedRows), c.Name, entries, c.Space, loop.NoEvalSet, models)

@@ -16,6 +16,9 @@ import (
 	"hone/loop"
 )
 
+// This file has the live tables, which describe a node's current state and are stored in no file. The server encodes
+// their rows as JSON (liveRowsFor), and the query's process turns those into temporary tables (createTables).
+
 // Machines provides a node's current knowledge of its workers and of the progress of campaigns.
 type Machines interface {
 	// Holds returns the past and current holds (cordons) of workers.
@@ -26,7 +29,8 @@ type Machines interface {
 	Promises() []loop.Promise
 }
 
-// These tables are not stored in any file. A query that names one of them gets a snapshot of its current rows.
+// The live tables about workers and deadlines. In a column's source, p is one row's JSON object (see insertSQL). A GPU
+// reading has -1 for a number that the GPU does not report.
 var (
 	holdsTable = sqlTable{
 		name:    "holds",
@@ -117,15 +121,14 @@ var (
 // machineTables lists the tables and views above, in dependency order.
 var machineTables = []*sqlTable{&holdsTable, &gpusTable, &cardsView, &doubtfulView, &promisesTable}
 
-// liveRows has the rows of the live tables that a query needs, as JSON by table name. A live table is not stored in any
-// file: it is created for one query, from the node's current state.
+// liveRows has the rows of the live tables that a query needs, as JSON by table name.
 type liveRows map[string]json.RawMessage
 
 // liveRowsFor returns the rows of the live tables that the query may read. The result is empty if it names none.
 func (v *View) liveRowsFor(s *statement, scope *Scope) (liveRows, error) {
 	text := strings.ToLower(s.text)
 
-	// A query that inspects the schema may see any table without naming it.
+	// A query that inspects the schema may see any table without naming it. s.first is the query's first keyword.
 	all := s.wantsComments() || slices.Contains([]string{"show", "describe", "desc"}, s.first)
 	mentions := func(tables ...*sqlTable) bool {
 		return all || slices.ContainsFunc(tables, func(t *sqlTable) bool { return strings.Contains(text, t.name) })

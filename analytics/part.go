@@ -31,8 +31,8 @@ type pendingPart struct {
 	columns map[string]string
 }
 
-// hidesVirtualColumns reports whether a factor or a metric has the name of a virtual column of read_parquet. Such a
-// part is inserted alone, and its rows are counted as they are read.
+// hidesVirtualColumns reports whether a factor or a metric has the name of a column that DuckDB's read_parquet adds to
+// tell a row's file and position. Such a part is inserted alone, and its rows are numbered as they are read.
 func (p *pendingPart) hidesVirtualColumns() bool {
 	return p.columns["file_index"] != "" || p.columns["file_row_number"] != ""
 }
@@ -40,7 +40,7 @@ func (p *pendingPart) hidesVirtualColumns() bool {
 // errPart means that a part's file does not have the rows or columns that the catalogue records.
 var errPart = errors.New("the part does not match its reference")
 
-// addPart fetches a part and checks it against the catalogue; flush inserts its rows.
+// addPart fetches a part and checks it against the catalogue; flush inserts its rows. first is as in pendingPart.
 func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
 	// An injected bug, which only tests enable, to check that they detect it.
 	if fault.Planted("skip the void bitmap") {
@@ -118,11 +118,11 @@ func (group *insertGroup) accepts(p *pendingPart) bool {
 		group.rows+p.part.Object.Rows <= maxInsertRows && maps.Equal(first.columns, p.columns)
 }
 
-// maxInsertRows limits the rows of an insertGroup of several parts. Small parts are sorted on insertion (see insert).
-// chunkRows is DuckDB's vector size.
 const (
+	// maxInsertRows limits the rows of an insertGroup of several parts, which insert may have to sort.
 	maxInsertRows = 1 << 15
-	chunkRows     = 2048
+	// chunkRows is DuckDB's vector size: the most rows that it processes as one chunk.
+	chunkRows = 2048
 )
 
 // flush inserts the rows of the fetched parts. A busy cluster adds many small parts, and a statement takes about as
@@ -134,7 +134,7 @@ func (b *batch) flush(ctx context.Context) error {
 
 	// Put each part into the first group that accepts it, or into a new one.
 	var groups []*insertGroup
-	rows := make([]string, len(b.pending))
+	partsRows := make([]string, len(b.pending))
 	for i, pending := range b.pending {
 		n := slices.IndexFunc(groups, func(group *insertGroup) bool { return group.accepts(&pending) })
 		if n < 0 {
@@ -143,10 +143,10 @@ func (b *batch) flush(ctx context.Context) error {
 		}
 		groups[n].parts = append(groups[n].parts, pending)
 		groups[n].rows += pending.part.Object.Rows
-		rows[i] = partsRow(pending.change, pending.part, pending.first)
+		partsRows[i] = partsRow(pending.change, pending.part, pending.first)
 	}
 
-	first := b.pending[0].change.Sequence
+	firstReference := b.pending[0].change.Sequence
 	b.pending = nil
 
 	partByTable := map[string]*loop.Part{} // one part for each table that received rows
@@ -158,11 +158,12 @@ func (b *batch) flush(ctx context.Context) error {
 		partByTable[part.Space+"."+string(part.Kind)] = part
 	}
 
-	// Update the summaries of those tables with the new rows, which have a reference from first onwards.
+	// Add (sign 1) the new rows to the summaries of those tables. They are the rows whose _reference, the sequence of
+	// the change that added their part, is firstReference or later.
 	for _, part := range partByTable {
-		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", first)
+		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", firstReference)
 		if err == nil && part.Kind == loop.OutcomeParts {
-			err = b.recordEvaluations(ctx, b.spaces[part.Space], first)
+			err = b.recordEvaluations(ctx, b.spaces[part.Space], firstReference)
 		}
 		if err != nil {
 			return fmt.Errorf("summarise the new %s: %w", part.Kind, err)
@@ -170,7 +171,7 @@ func (b *batch) flush(ctx context.Context) error {
 	}
 
 	b.release()
-	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(rows))
+	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(partsRows))
 }
 
 // partsRow returns the row of the table parts for a part that a change added.
@@ -236,7 +237,8 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 	kind := group.parts[0].part.Kind
 	columnTypes := group.parts[0].columns
 
-	// Values that differ by part are written as SQL lists, which a row indexes by its file's number, _file.
+	// In the SQL, p is a row of a part, with its file's number in _file and its place there in _position, both from 0.
+	// Values that differ by part are written as SQL lists, which a row indexes by _file; SQL lists count from 1.
 	var paths []string
 	var references []uint64
 	var times []int64
@@ -266,7 +268,8 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 
 	if kind == loop.OutcomeParts {
 		for _, metric := range l.metrics {
-			// The name may have belonged to a factor when the part was written.
+			// The name may have belonged to a factor when the part was written. A numeric factor is a DOUBLE too, but
+			// has a second column, of its bins.
 			name := strings.ToLower(metric.name)
 			if columnTypes[name] == "DOUBLE" && columnTypes[name+levelSuffix] == "" {
 				m.add(metric.base, "p."+ident(name))

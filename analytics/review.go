@@ -55,7 +55,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 	_, err = v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		found = nil // the read may be retried
 
-		// read appends a query's rows to found. flag is the index in q.Flags that selected them, or -1 for none.
+		// read appends a query's rows to found. flag is the index in q.Flags that selected them, or noFlag.
+		const noFlag = -1
 		read := func(flag int, query string, args ...any) error {
 			rows, err := sqlfile.Scan[reviewRow](conn.QueryContext(ctx, query, args...))
 			for _, row := range rows {
@@ -70,8 +71,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		gates := l.builtinName("gates")
 		columns := queries.Text("review_columns", gates)
 
-		// First, the committed samples that the query names. With q.Only, no later sample can affect their ranks below,
-		// so rankFilter excludes those.
+		// First, the committed samples that the query names. Flagged samples are ranked below by round and index. With
+		// q.Only, only the named samples' ranks matter, which no later sample can affect, so rankFilter excludes those.
 		placeJoin := ""
 		rankFilter := ""
 		if len(q.Places) > 0 {
@@ -86,17 +87,17 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`,
 					last.Round, last.Index)
 			}
-			if err := read(-1, queries.Text("named_samples", columns, l.schema, placeJoin), q.Campaign); err != nil {
+			if err := read(noFlag, queries.Text("named_samples", columns, l.schema, placeJoin), q.Campaign); err != nil {
 				return err
 			}
 		}
 
 		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or,
 		// with q.Only, if no named sample has the flag.
-		requestedRows := found
-		flagged := q.Only
+		namedRows := found
+		mayHaveFlags := q.Only
 		if len(q.Flags) > 0 && !q.Only {
-			if err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&flagged); err != nil {
+			if err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&mayHaveFlags); err != nil {
 				return err
 			}
 		}
@@ -105,7 +106,7 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			hasFlag := func(r loop.ReviewRow) bool {
 				return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1})
 			}
-			if !flagged || (q.Only && !slices.ContainsFunc(requestedRows, hasFlag)) {
+			if !mayHaveFlags || (q.Only && !slices.ContainsFunc(namedRows, hasFlag)) {
 				continue
 			}
 
@@ -132,10 +133,10 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			return nil
 		}
 		if !q.Only {
-			placeJoin = ""
+			placeJoin = "" // all of them, not only the named ones
 		}
 		columns = queries.Text("review_columns", "_gates")
-		return read(-1, queries.Text("kept_rejections", columns, l.schema, placeJoin), q.Campaign)
+		return read(noFlag, queries.Text("kept_rejections", columns, l.schema, placeJoin), q.Campaign)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the review queue: %w", err)

@@ -72,7 +72,8 @@ func (v *View) Committed(
 	}
 }
 
-// committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples.
+// committedPages returns SQL conditions that split a selection, in order, into pages of at most size samples. If
+// indices are given, it returns a single page, of the samples with those indices.
 func committedPages(
 	ctx context.Context, conn *sql.Conn, l *layout, s *loop.Selection, indices []uint64, size int,
 ) (pages []string, err error) {
@@ -93,10 +94,10 @@ func committedPages(
 	// A page's end is a condition that holds for all samples before the next page. The page is thus the samples that
 	// satisfy its own end, but not the previous page's. The first page has no previous end, and the last no end.
 	previousEnd := ""
-	first := s.FirstRound
+	firstRound := s.FirstRound
 	count := 0
-	endPage := func(last int, end string) {
-		page := fmt.Sprintf("round BETWEEN %d AND %d", first, last) // lets DuckDB skip other row groups
+	endPage := func(lastRound int, end string) {
+		page := fmt.Sprintf("round BETWEEN %d AND %d", firstRound, lastRound) // lets DuckDB skip other row groups
 		if previousEnd != "" {
 			page += " AND NOT " + previousEnd
 		}
@@ -107,13 +108,14 @@ func committedPages(
 	}
 
 	for _, b := range blocks {
+		// If the block does not fit, end the page before the block's first (round, component, index).
 		if count > 0 && count+b.Samples > size {
 			end := fmt.Sprintf(
 				`(round < %[1]d OR round = %[1]d AND (component < %[2]d OR component = %[2]d AND "index" < %[3]d))`,
 				b.Round, b.Component, b.Number*size)
 			endPage(b.Round, end)
 			previousEnd = end
-			first = b.Round
+			firstRound = b.Round
 			count = 0
 		}
 		count += b.Samples
@@ -268,7 +270,8 @@ func (v *View) SamplesByDigest(
 	return samples, nil
 }
 
-// digestPrefixes returns an SQL list of the digests' values in the column _digest.
+// digestPrefixes returns an SQL list of the digests' first 64 bits, which the column _digest holds. Queries compare
+// that column first, so that they need not read the whole digests of other rows.
 func digestPrefixes(digests []loop.Digest) string {
 	all := lists.Map(digests, func(d loop.Digest) string {
 		return strconv.FormatUint(binary.BigEndian.Uint64(d[:]), 10)
@@ -276,7 +279,8 @@ func digestPrefixes(digests []loop.Digest) string {
 	return sqlList(all)
 }
 
-// keptQuery returns the SELECT and FROM clauses whose rows appendKept reads.
+// keptQuery returns the SELECT and FROM clauses whose rows appendKept reads. Here, a kept sample is a committed one, as
+// in [loop.KeptSample].
 func (l *layout) keptQuery() string {
 	return queries.Text("kept_samples", l.builtinName("gates"), l.schema)
 }

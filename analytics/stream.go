@@ -73,7 +73,8 @@ func (v *View) Schemas(
 		}, &streams)
 	})
 
-	// The child has written two streams per query: the schema of its result, and that of its parameters.
+	// The child has written two streams per query (see sendShapes): the schema of its result, and then that of its
+	// parameters. Append each to its list.
 	for range queries {
 		for _, schemas := range []*[]*arrow.Schema{&columns, &parameters} {
 			if err == nil {
@@ -97,6 +98,7 @@ func readSchema(stream io.Reader) (*arrow.Schema, error) {
 	return r.Schema(), r.Err()
 }
 
+// stream parses a query, and calls streamStatement once the view has applied atLeast.
 func (v *View) stream(ctx context.Context, query string, atLeast uint64, configure func(*request), w io.Writer) error {
 	return v.withStatement(ctx, query, atLeast, func(ctx context.Context, s statement) error {
 		return v.streamStatement(ctx, s, atLeast, configure, w)
@@ -112,6 +114,7 @@ func (v *View) streamStatement(
 	err := v.runAdmitted(ctx, s, atLeast, streamTimeoutFactor*v.o.Queries.Time,
 		func(ctx context.Context, ticket *ticket, q request, _ uint64) error {
 			configure(&q)
+			// Each attempt starts with an empty buffer, which drops the output of a preempted one.
 			out = deferredWriter{w: w, protect: func() error { return ticket.protect(ctx) }}
 			return streamFromChild(ctx, q, &out)
 		})
@@ -152,6 +155,7 @@ func (d *deferredWriter) Write(p []byte) (int, error) {
 	return d.w.Write(p)
 }
 
+// flush sends the buffered bytes.
 func (d *deferredWriter) flush() (err error) {
 	if len(d.buffered) > 0 {
 		_, err = d.w.Write(d.buffered)
@@ -355,7 +359,7 @@ func (q *request) casts() map[bindings.Type]string {
 func (s *statement) prepareWithCasts(c *cursor, casts map[bindings.Type]string) (*prepared, error) {
 	text := s.asSubquery()
 	q, err := c.prepare(text)
-	if err != nil || text == s.text {
+	if err != nil || text == s.text { // a statement that cannot be a subquery cannot be wrapped in casts
 		return q, err
 	}
 

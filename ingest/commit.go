@@ -36,6 +36,7 @@ type commitResult struct {
 // There is one lane per space version and kind of row. A lane commits one group at a time, and the posts that arrive
 // meanwhile form the next group, so groups grow with the load.
 type committer struct {
+	// These fields are copies of the Options, which document them. timeout is Options.CommitTimeout.
 	parts    Parts
 	log      Log
 	logger   *slog.Logger
@@ -44,11 +45,11 @@ type committer struct {
 	maxGroup int
 	join     func(context.Context, []context.Context) context.Context
 
-	mu        sync.Mutex // guards all below
-	open      bool
+	mu        sync.Mutex      // guards all below
+	open      bool            // posts are accepted only while run is running
 	commitCtx context.Context // outlives the run's context, so that queued posts are still committed
 	lanes     map[laneKey]*lane
-	drainers  sync.WaitGroup
+	drainers  sync.WaitGroup // one goroutine per lane
 }
 
 type laneKey struct {
@@ -97,6 +98,7 @@ func (c *committer) submit(ctx context.Context, space *loop.Space, p *pendingPos
 	}
 }
 
+// enqueue appends a post to its lane. For a new lane, it starts the goroutine that drains it.
 func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,7 +132,8 @@ func (c *committer) wakeIfFull(l *lane) {
 	}
 }
 
-// drain commits a lane's groups until it is empty, and then removes the lane.
+// drain commits a lane's groups until it is empty, and then removes the lane. To collect more posts, the first group
+// waits for c.linger and each later one for groupSpacing, unless it is full.
 func (c *committer) drain(key laneKey, l *lane) {
 	timer := time.NewTimer(c.linger)
 	defer timer.Stop()
@@ -225,7 +228,8 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 
 // write writes the part and appends it to the log, retrying with exponential backoff until ctx ends. resent reports
 // that the append was sent more than once. A rejection by the log is final; after any other error the result is
-// unknown, and the append is retried with the same keys (C10). The part is rewritten only if its lake epoch was closed.
+// unknown, and the append is retried with the same keys (C10). The part is rewritten only if its lake epoch was closed:
+// garbage collection may then delete the part, so the log no longer accepts it.
 func (c *committer) write(
 	ctx context.Context, space *loop.Space, posts []loop.PostRows,
 ) (receipts []loop.Receipt, resent bool, err error) {

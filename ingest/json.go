@@ -155,6 +155,7 @@ func loneSurrogate(quoted []byte) bool {
 			continue
 		}
 
+		// i is at the u of \uXXXX. Read the UTF-16 code unit, and move to its last digit.
 		unit, _ := strconv.ParseUint(string(quoted[i+1:i+5]), 16, 16)
 		i += 4
 
@@ -166,6 +167,7 @@ func loneSurrogate(quoted []byte) bool {
 			return true
 		}
 
+		// Read the next escape, whose six bytes follow i.
 		second, _ := strconv.ParseUint(string(quoted[i+3:i+7]), 16, 16)
 		if second < 0xDC00 || second > 0xDFFF {
 			return true

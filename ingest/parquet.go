@@ -48,6 +48,8 @@ func (z exactZstd) DecodeWithError(dst, src []byte) ([]byte, error) {
 // errors are those of decodeArrow.
 func decodeParquet(r io.Reader, b *builder) (err error) {
 	allocator := &limitedAllocator{budget: allocationFactor * b.maxDecompressed(), charge: b.charge}
+
+	// The library may panic on a malformed file.
 	defer func() {
 		recovered := recover()
 		switch {
@@ -58,6 +60,7 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 		}
 	}()
 
+	// b.charge counts memory against the server's limit for posts, and fails if that is exceeded.
 	// The footer is at the end of the file, so read all of it first.
 	buffers := scratch{charge: b.charge}
 	content, err := buffers.readAll(r)
@@ -66,9 +69,9 @@ func decodeParquet(r io.Reader, b *builder) (err error) {
 	}
 
 	// The file ends with the footer's length (4 bytes) and "PAR1". Charge for the decoded footer before it is parsed.
-	if n := len(content) - 8; n > 0 && string(content[n+4:]) == "PAR1" {
-		footer := min(int64(binary.LittleEndian.Uint32(content[n:])), int64(n))
-		if err := buffers.reserve(footer * footerGrowth); err != nil {
+	if lengthAt := len(content) - 8; lengthAt > 0 && string(content[lengthAt+4:]) == "PAR1" {
+		footerLength := min(int64(binary.LittleEndian.Uint32(content[lengthAt:])), int64(lengthAt))
+		if err := buffers.reserve(footerLength * footerGrowth); err != nil {
 			return err
 		}
 	}

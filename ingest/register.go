@@ -216,7 +216,7 @@ func (in *Ingest) post(
 	}
 	length, err := strconv.ParseInt(c.Header("Content-Length"), 10, 64)
 	if err != nil {
-		length = -1
+		length = -1 // unknown
 	}
 	if length > in.MaxBody {
 		return nil, in.tooLarge()
@@ -244,8 +244,8 @@ func (in *Ingest) post(
 		return nil, problem
 	}
 
-	// Decode and validate the rows. Their memory stays charged until this function fails or, once the post is queued,
-	// until the committer releases it.
+	// Decode and validate the rows. Their memory counts against the limit that all posts share, until body.close. That
+	// is called when this function fails or, once the post is queued, by the committer.
 	body := in.limiter.open(ctx, decompressed, in.MaxBody, length)
 	queued := false
 	defer func() {
@@ -257,6 +257,9 @@ func (in *Ingest) post(
 	if err := in.read(ctx, b, post.EvalSet, body, decode); err != nil {
 		return nil, err
 	}
+
+	// A post of outcomes with observed_by is committed twice: as outcomes, and as observations of its real examples.
+	// For any other post, observations is empty.
 	observations, problem := b.observedExamples(time.Now())
 	if problem != nil {
 		return nil, problem
@@ -281,7 +284,8 @@ func (in *Ingest) post(
 		release: release,
 	}
 	p.rows.Post.Body = body.digest()
-	p.randomKey = assignKey(&p.rows.Post, b.observed != nil)
+	isObservationPost := b.observed != nil
+	p.randomKey = assignKey(&p.rows.Post, isObservationPost)
 
 	queued = true
 	receipt, err := in.committer.submit(ctx, space, p)
@@ -297,10 +301,10 @@ func (in *Ingest) post(
 		}
 	}
 
-	// If the result is unknown, tell the client how to retry. Observations without a window get a random key (see
-	// assignKey), so their source does not make a retry safe.
+	// If the result is unknown, tell the client how to retry. A post of observations has its source in post.Run, but
+	// unless it names a time window its key is random (see assignKey), so the source does not make a retry safe.
 	if _, hasDetail := invalid.As(err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
-		if b.observed != nil && !strings.HasPrefix(post.Key, windowKeyPrefix) {
+		if isObservationPost && !strings.HasPrefix(post.Key, windowKeyPrefix) {
 			return nil, unknownResult(c.Header("Idempotency-Key"), "")
 		}
 		return nil, unknownResult(c.Header("Idempotency-Key"), post.Run)
@@ -362,7 +366,7 @@ func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body,
 		return api.NewProblem(http.StatusUnprocessableEntity, "the post is empty: it has no row",
 			api.Mistake{Location: "body", Message: "no row (send one line per evaluated thing)"})
 	}
-	if b.observed != nil {
+	if b.observed != nil { // a post of observations is not resolved against samples
 		return nil
 	}
 	return in.resolve(ctx, b, evalSet)
@@ -375,7 +379,7 @@ func (in *Ingest) tooLarge() *api.Problem {
 }
 
 // unknownResult returns the response for a post that may or may not have been committed. It tells the client how to
-// retry safely.
+// retry safely. key is the post's Idempotency-Key and run its run; either may be empty.
 func unknownResult(key, run string) *api.Problem {
 	detail := "the result of the post is unknown: send it again with the same Idempotency-Key, and it counts once"
 	if key == "" && run != "" {
