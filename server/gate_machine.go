@@ -16,7 +16,8 @@ import (
 	"hone/program"
 )
 
-// GateMachineOptions configure a gate machine's process.
+// GateMachineOptions configure a gate machine: a process that runs the quality gates on batches of samples for the
+// leader.
 type GateMachineOptions struct {
 	// Client has the cluster's nodes.
 	Client *api.Client
@@ -27,7 +28,8 @@ type GateMachineOptions struct {
 	// judges at a time.
 	Gates    []string
 	Programs program.Options
-	Grace    time.Duration
+	// Grace is how long the machine may take to finish its batches when it stops.
+	Grace time.Duration
 	// Connected is called with the leader's URL after each connection.
 	Connected func(server string)
 	Logger    *slog.Logger
@@ -36,8 +38,8 @@ type GateMachineOptions struct {
 // machineCache bounds a gate machine's cache of a bucket's objects. It is small, because a machine only writes objects.
 const machineCache = 256 << 20
 
-// machineLoadWait is how long a batch waits for a machine to load references, before it goes to another. It delays no
-// other campaign, so it is much longer than the server's.
+// machineLoadWait is how long a batch waits for a machine to load its gates' reference datasets, before it goes to
+// another. It delays no other campaign, so it is much longer than the server's.
 const machineLoadWait = 20 * time.Second
 
 // RunGateMachine judges batches for a cluster until ctx ends, and then finishes those that it has.

@@ -19,6 +19,9 @@ import (
 	"hone/server/ca"
 )
 
+// In this file, a nil *nodeTLS is a server without TLS. A node is migrating while its cluster is being switched to TLS:
+// it then also accepts, and connects to, nodes that have none yet.
+
 // securePeers puts the Raft transport under mutual TLS, unless --peer-ca has done so.
 func (s *nodeTLS) securePeers(p *replica.Peers) {
 	if s == nil || p.Certificates != nil {
@@ -77,7 +80,7 @@ func (o *otherNodes) Join(ctx context.Context, url string, j api.Join) error {
 }
 
 // call sends a request over TLS. A migrating node then tries plaintext, without its token, for a node that has no TLS
-// yet.
+// yet. It does so only if the URL is http:// and the node was unavailable, not if the node rejected the request.
 func (o *otherNodes) call(client *api.Client, url string, request func(*api.Client) error) error {
 	err := request(client)
 	problem, ok := errors.AsType[*api.Problem](err)
@@ -97,7 +100,8 @@ func withoutRetries(c *api.Client) *api.Client {
 }
 
 // keepOperatorToken keeps the addresses and pins in the data directory's operator token current, until ctx ends. The
-// token is created before other nodes join, and would otherwise be useless while this node is down.
+// token is created before other nodes join, and would otherwise be useless while this node is down. A pin is the hash
+// of a CA that the token's holder trusts.
 func (s *nodeTLS) keepOperatorToken(ctx context.Context, dir string, node *replica.Node, log *slog.Logger) error {
 	if s == nil {
 		<-ctx.Done()

@@ -12,6 +12,10 @@ import (
 	"hone/loop"
 )
 
+// This file concludes whether side 1 is better than side 0, the control. A seed is one training run of each side, and
+// its gain is side 1's lead. The confidence interval of the mean gain has two independent sources of error: the
+// variation between seeds, and the sampling of the evaluation examples. exampleMargin is the half-width of the latter.
+
 // The conclusions about side 1.
 const (
 	Better    = "better"
@@ -20,6 +24,7 @@ const (
 )
 
 const (
+	// alpha is the two-sided significance level.
 	alpha = 0.05
 	// minSeeds is the fewest seeds that give an interval. Two gains are too often nearly equal by chance.
 	minSeeds = 3
@@ -71,6 +76,7 @@ func (r *Result) summariseRuns(exampleMargin float64) {
 
 // conclude sets the interval and the conclusion. It ignores halfWidth unless the result has an interval.
 func (r *Result) conclude(halfWidth float64) {
+	// Without enough seeds, the interval is the whole range of possible gains, from -limit to limit.
 	limit := math.MaxFloat64 // JSON has no infinity
 	if isShare(r.Metric) {
 		limit = 1
@@ -92,7 +98,8 @@ func (r *Result) conclude(halfWidth float64) {
 	}
 }
 
-// margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation.
+// margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation. The
+// two errors are independent, so their squares add up.
 func margin(seeds int, deviation, exampleMargin float64) float64 {
 	return math.Hypot(exampleMargin, sequentialCriticalValues()[seeds]*deviation/math.Sqrt(float64(seeds)))
 }
@@ -105,7 +112,8 @@ func margin(seeds int, deviation, exampleMargin float64) float64 {
 var sequentialCriticalValues = sync.OnceValue(func() []float64 {
 	values := make([]float64, MaxSeeds+1)
 	for seeds := minSeeds; seeds <= MaxSeeds; seeds++ {
-		values[seeds] = criticalValue(min(alpha/2, 2*alpha/float64(seeds)), seeds)
+		level := min(alpha/2, 2*alpha/float64(seeds)) // 2.5 % up to four seeds, then 10 % divided by their number
+		values[seeds] = criticalValue(level, seeds)
 	}
 	return values
 })
@@ -118,13 +126,13 @@ func criticalValue(level float64, n int) float64 {
 // moreSeeds returns how many further seeds give a conclusion with a probability of 80 %, if the gain and its deviation
 // are as observed. It returns 0 if MaxSeeds are too few.
 func moreSeeds(seeds int, gain, deviation, exampleMargin float64) int {
-	const z80 = 0.84
+	const z80 = 0.84 // the 80th percentile of the standard normal distribution
 	if math.Abs(gain) <= exampleMargin {
 		return 0
 	}
 
 	for total := seeds + 1; total <= MaxSeeds; total++ {
-		// Only the further seeds can move the mean.
+		// drift is the standard deviation of the final mean. Only the further seeds can move it.
 		drift := deviation * math.Sqrt(float64(total-seeds)) / float64(total)
 		if math.Abs(gain)-z80*drift > margin(total, deviation, exampleMargin) {
 			return total - seeds

@@ -15,6 +15,10 @@ import (
 	"hone/loop/space"
 )
 
+// A criterion is the figure by which a space says that its models are compared, if not by overall accuracy. It is the
+// Verdict of one of the space's tasks: the mean or a quantile of a metric, or a metric that is posted once for the
+// whole evaluation set (WholeSet). With WorstOf, it is the worst such value among the levels of the named factors.
+
 const (
 	accuracyMetric = "accuracy"
 	ofTheWorst     = " of the worst "
@@ -34,6 +38,7 @@ func (r *Request) UseCriterion() {
 		return
 	}
 	r.Task = &task.Name
+	// Overall accuracy is the default, for which r.Criterion stays nil.
 	if task.Verdict.Metric != space.CriterionCorrect || len(task.Verdict.WorstOf) > 0 {
 		r.Criterion = task.Verdict
 	}
@@ -74,14 +79,16 @@ func (r *Request) describeCriterion() (name string, direction loop.Direction) {
 	return name, direction
 }
 
-// compareCriterion is like compareAccuracy, for the request's criterion.
+// compareCriterion compares the sides by the request's criterion on out.Set, and fills in out. usable is false if some
+// seed has too few examples there.
 //
 // A quantile or a minimum has no simple formula for its variance, so the margin of the examples comes from a
-// delete-a-group jackknife (Kott 2001): the gain is computed again without each fold of the examples.
+// delete-a-group jackknife (Kott 2001): the examples are divided into folds, and the gain is computed again without
+// each. Such a gain is a replicate. A cell has both sides' values for one seed, slice and omitted fold.
 func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable bool, _ error) {
 	c := r.Criterion
 	replicates := make([]float64, folds) // the mean gain without each fold
-	usedFolds := 0
+	usedFolds := 0                       // fewer than folds if there are fewer groups
 
 	bySeed, err := r.measure(ctx, &out.Set, c.WorstOf, folds)
 	if err != nil {
@@ -100,7 +107,7 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 		}
 
 		out.addRun(values[noFold])
-		if c.WholeSet {
+		if c.WholeSet { // a single posted value has no examples to omit
 			continue
 		}
 		out.Examples = max(out.Examples, whole.Examples)
@@ -170,5 +177,6 @@ func jackknifeMargin(replicates []float64) float64 {
 	if n < 2 {
 		return 0
 	}
+	// The jackknife's standard error is the replicates' sample standard deviation times (n-1)/√n.
 	return criticalValue(alpha, n) * stat.StdDev(replicates, nil) * float64(n-1) / math.Sqrt(float64(n))
 }

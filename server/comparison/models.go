@@ -22,6 +22,7 @@ type Source struct {
 
 // Model is a model version.
 type Model struct {
+	// Line names the series of models that Version belongs to, as in detector@7.
 	Line, Version string
 	// Campaign and Entry name the learn_from entry whose task and metric define a failure. Without a campaign, the
 	// posted column correct does.
@@ -29,7 +30,8 @@ type Model struct {
 	Entry    int
 	Metric   string
 	// Round is the campaign's round when the version's first outcome was posted.
-	Round  int
+	Round int
+	// Sealed is set once the version accepts no more outcomes.
 	Sealed bool
 	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not
 	// count. The view examined has the same, but takes too much memory to be read once for each of many models.
@@ -142,7 +144,7 @@ func (s *Source) Campaigns(ctx context.Context, pairs []Pair, evalSet string) (R
 	for _, p := range pairs {
 		names = append(names, p.Control, p.Campaign)
 	}
-	models, err := s.newest(ctx, names, 0)
+	models, err := s.newest(ctx, names, 0) // of the first learn_from entry
 	if err != nil {
 		return Result{}, err
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // Alignment compares the latest rounds' training images with the reference, which is the set of images that the gate
-// named alignment is configured with. It rejects nothing.
+// named alignment is configured with. The comparison is only reported, and rejects no sample.
 type Alignment struct {
 	Reference string `json:"reference"`
 	// References counts the reference's images that were compared.
@@ -41,14 +41,15 @@ type RoundAlignment struct {
 
 // Limits on what the comparison downloads. A set is cut at its byte limit, but not below minCompared images.
 const (
-	alignmentRounds   = 8
-	comparedPerRound  = 300
-	comparedReference = 600
+	alignmentRounds   = 8   // the latest rounds
+	comparedPerRound  = 300 // images
+	comparedReference = 600 // images
 	minCompared       = 50
-	comparedBytes     = 32 << 20
+	comparedBytes     = 32 << 20 // per round; the reference, with twice the images, gets twice as much
 )
 
-// alignment returns nil if the campaign has no gate alignment with a reference that may be shown.
+// alignment compares the campaign (q.arm) with its reference. It returns nil if the campaign has no gate alignment with
+// a reference that may be shown.
 func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.AlignmentGate })
 	if i < 0 {
@@ -109,7 +110,8 @@ func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 	return weightedImages(samples, lists.Map(rows, func(row *api.Row) float64 { return row.Weight }), 2*comparedBytes)
 }
 
-// referenceRows returns the rows of a reference that have the lowest digests, and their samples.
+// referenceRows returns the rows of a reference that have the lowest digests, and their samples. Digests are hashes, so
+// this is a random subset that is the same in every report.
 func (q *querier) referenceRows(
 	ctx context.Context, r loop.Reference, limit int,
 ) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
@@ -148,7 +150,8 @@ func (q *querier) referenceRows(
 func weightedImages(
 	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
 ) (images []neighbours.Weighted, err error) {
-	// A first pass finds one white level for the whole set, so that the images keep their relative brightness.
+	// 16-bit images often use only their low bits. A first pass finds the one value that stands for white in the whole
+	// set, so that the images keep their relative brightness.
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return nil, err

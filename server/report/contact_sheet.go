@@ -54,10 +54,10 @@ func (s *ContactSheet) WriteHTML(w io.Writer) error { return contactPage.Execute
 // Dimensions of the PNG sheet, in pixels.
 const (
 	sheetColumns   = 5
-	sheetTile      = 176
+	sheetTile      = 176 // the side of a sample's square
 	sheetMargin    = 12
-	sheetLine      = 15
-	sheetCharWidth = 7 // fixed by the font
+	sheetLine      = 15 // the height of a line of text
+	sheetCharWidth = 7  // fixed by the font
 	sheetLineChars = sheetTile / sheetCharWidth
 )
 
@@ -72,7 +72,8 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 
 	cell := image.Pt(sheetTile+sheetMargin, sheetTile+sheetMargin+lines*sheetLine+6)
 	rows := (len(s.Samples) + columns - 1) / columns
-	page := image.NewRGBA(image.Rect(0, 0, sheetMargin+columns*cell.X, 3*sheetMargin+2*sheetLine+rows*cell.Y))
+	const headingHeight = 2*sheetMargin + 2*sheetLine // the title and the subtitle, with a margin above and below
+	page := image.NewRGBA(image.Rect(0, 0, sheetMargin+columns*cell.X, headingHeight+rows*cell.Y+sheetMargin))
 
 	// Draw the background and the heading.
 	draw.Draw(page, page.Bounds(), image.White, image.Point{}, draw.Src)
@@ -81,7 +82,9 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	drawText(page, sheetMargin, sheetMargin+2*sheetLine, s.Subtitle, color.Gray{Y: 110}, pageChars)
 
 	for i, sample := range s.Samples {
-		corner := image.Pt(sheetMargin+i%columns*cell.X, 2*sheetMargin+2*sheetLine+i/columns*cell.Y)
+		column := i % columns
+		row := i / columns
+		corner := image.Pt(sheetMargin+column*cell.X, headingHeight+row*cell.Y)
 		tile := image.Rectangle{Min: corner, Max: corner.Add(image.Pt(sheetTile, sheetTile))}
 		draw.Draw(page, tile, image.NewUniform(color.Gray{Y: 235}), image.Point{}, draw.Src)
 
@@ -111,7 +114,7 @@ func (s *ContactSheet) WritePNG(w io.Writer) error {
 	return png.Encode(w, page)
 }
 
-// drawTurns fills a tile with the beginning of each turn.
+// drawTurns fills a tile with the beginning of each turn of a conversation. The turns share the lines equally.
 func drawTurns(page draw.Image, tile image.Rectangle, turns []api.PreviewTurn) {
 	const lines = sheetTile / sheetLine
 	const maxChars = sheetLineChars - 1

@@ -7,7 +7,8 @@ import (
 	"hone/loop"
 )
 
-// Figure is the accuracy of a model in a slice.
+// Figure is a headline number: the accuracy of a campaign's newest model in a slice. The embedded curves have one point
+// per model version, for the campaign and for its control, the campaign that it is compared with.
 type Figure struct {
 	*api.SliceCurves
 	// Now is the slice's newest point, and Other the control's counterpart, or nil.
@@ -45,8 +46,8 @@ type Figures struct {
 }
 
 // KeyFigures returns the key figures of curves that begin with the whole space. If the evaluation set pins slices, only
-// those can be the worst. Otherwise every slice on which the newest model was evaluated can, so callers should show the
-// worst slice's number of outcomes.
+// those can be the worst: it has samples that were drawn specifically from them. Otherwise every slice on which the
+// newest model was evaluated can, however few its outcomes, so callers should show their number.
 func KeyFigures(curves []api.SliceCurves) (f Figures) {
 	f.Overall = NewFigure(&curves[0])
 	anyPinned := slices.ContainsFunc(curves, func(s api.SliceCurves) bool { return s.Pinned && len(s.Campaign) > 0 })
@@ -79,7 +80,7 @@ func chartedSlices(space *loop.Space, evalDecision *api.Decision, boosted []loop
 	out := []SliceAccuracy{{Name: space.Describe(nil), Slice: map[string]string{}}}
 	add := func(slice loop.Slice, pinned bool) {
 		isListed := slices.ContainsFunc(out, func(s SliceAccuracy) bool { return s.slice.Equal(slice) })
-		if len(out) <= maxSlices && !isListed {
+		if len(out) <= maxSlices && !isListed { // the whole space does not count towards the limit
 			out = append(out, SliceAccuracy{
 				Name:  space.Describe(slice),
 				Slice: space.Names(slice),

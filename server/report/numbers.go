@@ -43,13 +43,16 @@ func (m *Mismatch) Error() string {
 type Numbers struct {
 	Campaign api.Campaign  `json:"campaign"`
 	Control  *api.Campaign `json:"control,omitempty"`
+	// Basis says which outcomes the accuracies are measured on, and has the comparison with the control.
 	Basis
 	At       string          `json:"at"`       // RFC 3339, UTC
 	Accuracy []SliceAccuracy `json:"accuracy"` // overall first, then by slice
 	Budget   []RoundBudget   `json:"budget"`   // the latest rounds, ascending
-	Damped   []api.Memory    `json:"damped"`
-	Notes    []string        `json:"notes"` // from the latest round
-	// Tilt, Advice and Twins come from the latest round.
+	// Damped has the slices whose boost the latest round damps or quarantines.
+	Damped []api.Memory `json:"damped"`
+	Notes  []string     `json:"notes"` // from the latest round
+	// Tilt, Advice and Twins are those of the latest round's [api.Decision]. A tilt shifts generation towards the
+	// scenarios of high-scoring samples.
 	Tilt     *api.Tilt      `json:"tilt,omitempty"`
 	Advice   *api.Advice    `json:"advice,omitempty"`
 	Twins    []api.Twin     `json:"twins,omitempty"`
@@ -82,7 +85,7 @@ type Numbers struct {
 	latest     *api.Decision  // the latest round's decision; nil before the first round
 	pictures   []sliceGallery // samples of the boosted slices
 	failures   []sliceGallery // failures in slices that appear unlearnable
-	tiltStrips []sliceGallery
+	tiltStrips []sliceGallery // real images, beside samples from before and after the tilt
 }
 
 // SliceAccuracy has both campaigns' accuracy curves for one slice.
@@ -108,7 +111,7 @@ type RoundBudget struct {
 	Parts   []BudgetShare `json:"parts"` // the base first, then by descending sample count
 }
 
-// BudgetShare is the part of a round allocated to a slice or to the base.
+// BudgetShare is the part of a round allocated to a slice or to the base, which is drawn from the whole space.
 type BudgetShare struct {
 	Name    string  `json:"name"`
 	Samples int64   `json:"samples"`
@@ -169,7 +172,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		return nil, err
 	}
 
-	arms := []*arm{campaign}
+	arms := []*arm{campaign} // the campaign, and then its control, if any
 	n := &Numbers{
 		Campaign: campaign.Campaign,
 		At:       o.Now.UTC().Format(time.RFC3339),
@@ -249,7 +252,7 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 	if err := n.addCurves(ctx, client.OwnSQL, arms, n.Accuracy); err != nil {
 		return nil, err
 	}
-	if err := q.gates(ctx, n, n.Accuracy[1:]); err != nil { // the curves of the boosted slices
+	if err := q.gates(ctx, n, n.Accuracy[1:]); err != nil { // the charted slices, without the whole space
 		return nil, err
 	}
 
@@ -288,7 +291,8 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 
 	n.Total = campaign.Cost
 	if n.Total != nil && o.Price > 0 {
-		n.Total = &api.Cost{GPUSeconds: campaign.Spent, Money: new(price.Of(1000*campaign.Spent) + n.Cost.UsageMoney)}
+		spentMillis := 1000 * campaign.Spent
+		n.Total = &api.Cost{GPUSeconds: campaign.Spent, Money: new(price.Of(spentMillis) + n.Cost.UsageMoney)}
 	}
 	n.Coverage, err = q.coverage(ctx, n)
 	if err != nil {

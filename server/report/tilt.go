@@ -11,6 +11,8 @@ import (
 	"hone/spec"
 )
 
+// A tilt shifts a round's distribution of scenarios towards those whose samples scored highly.
+
 // FittedSpace returns the document of a campaign's space, fitted to its latest tilt, or nil if no round is tilted.
 func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]byte, error) {
 	a, err := openArm(ctx, client, campaign)
@@ -31,7 +33,7 @@ func FittedSpace(ctx context.Context, client *api.Client, campaign string) ([]by
 	if err := json.Unmarshal(canonical, round); err != nil {
 		return nil, fmt.Errorf("decode round %d of %s: %w", latest, campaign, err)
 	}
-	// The tilt may apply only to the round's canary arm.
+	// A round that tries a canary policy has two arms, and only the canary's may be tilted. Arm(true) extracts it.
 	if round.Tilt == nil && round.Canary != nil {
 		round = round.Arm(true)
 	}
@@ -53,8 +55,8 @@ func (q *querier) tiltedRounds(ctx context.Context) (count, latest int, _ error)
 	return rows[0].Count, rows[0].Latest, nil
 }
 
-// addTiltStrips adds images of the first and the last round of a tilted campaign, and the real images of its space,
-// unless the comparison by likeness has them already.
+// addTiltStrips adds three rows of thumbnails to the report of a tilted campaign: real images of its space, and samples
+// of its first and its last round. It adds none if the section on likeness, n.GateTilt.Likeness, shows such images.
 func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 	if n.GateTilt != nil && n.GateTilt.Likeness != nil {
 		return nil
@@ -68,6 +70,8 @@ func (q *querier) addTiltStrips(ctx context.Context, n *Numbers) error {
 		return err
 	}
 
+	// The view stores an imported dataset like a campaign, with its versions as rounds. So source names either. Without
+	// anySplit, only training samples are shown.
 	budget := maxThumbnailBytes
 	sets := []struct {
 		title, source string

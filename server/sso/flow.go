@@ -25,7 +25,8 @@ type Person struct {
 	// Name is the name claim in lower case, percent-encoded so that it has only printable ASCII, and no '#'.
 	Name string
 	// Role is "" if the configuration grants none of Groups a role.
-	Role           api.Role
+	Role api.Role
+	// Groups are the person's groups at the provider, and Owners the owners that the configuration grants them.
 	Owners, Groups []string
 }
 
@@ -53,7 +54,7 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		Endpoint:     provider.Endpoint(),
 		Scopes:       append([]string{oidc.ScopeOpenID, "email", "profile"}, c.Scopes...),
 	}
-	browser := in.Host != ""
+	browser := in.Host != "" // otherwise the caller uses the device flow (RFC 8628)
 	if browser {
 		// The flow's cookie returns only to the host that set it, so prefer that host's URL to the first one.
 		ofHost := slices.IndexFunc(c.RedirectURLs, func(u string) bool {
@@ -65,8 +66,9 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		config.ClientSecret = c.deviceSecret
 	}
 
-	// in.Flow is empty in the first step. Later it is the PKCE verifier, from which state and nonce are derived,
-	// followed in the device flow by a space and the device code.
+	// The caller carries the sign-in's state in Flow, so any node can serve any step. It is empty in the first step.
+	// Later it is the PKCE verifier (a random secret, RFC 7636), from which state and nonce are derived, followed in
+	// the device flow by a space and the device code.
 	verifier, deviceCode, _ := strings.Cut(cmp.Or(in.Flow, oauth2.GenerateVerifier()), " ")
 	state := hash("state", verifier)
 	nonce := hash("nonce", verifier)
@@ -92,7 +94,7 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 			Flow:     verifier + " " + device.DeviceCode,
 			URL:      cmp.Or(device.VerificationURIComplete, device.VerificationURI),
 			UserCode: device.UserCode,
-			Interval: cmp.Or(device.Interval, 5),
+			Interval: cmp.Or(device.Interval, 5), // seconds between polls; 5 is the protocol's default
 		}, nil, nil
 	case !browser:
 		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and
@@ -140,8 +142,8 @@ func (c *Config) identify(
 	}
 
 	var idClaims claims
-	_ = id.Claims(&idClaims) // Verify has decoded them
-	if party := idClaims["azp"]; party != nil && party != clientID {
+	_ = id.Claims(&idClaims)                                         // Verify has decoded them
+	if party := idClaims["azp"]; party != nil && party != clientID { // azp is the authorised party
 		return nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator", party)
 	}
 	if err := c.complete(ctx, provider, tokens, idClaims); err != nil {

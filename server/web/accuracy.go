@@ -29,7 +29,8 @@ type accuracyCharts struct {
 	*api.Accuracy
 	// Key has the headline figures: the overall accuracy, and that of the worst slice.
 	Key report.Figures
-	// VerdictURL leads to the examples on which the verdict's models differ.
+	// VerdictURL leads to the examples on which the verdict's models differ. The verdict is the result of comparing the
+	// campaign's model with that of its control, another campaign that serves as the baseline.
 	VerdictURL string
 	// Main is the whole space, or the slice in the request's URL. It has no chart if no model was evaluated on it.
 	Main accuracyChart
@@ -117,6 +118,7 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 
 	charts.Accuracy = &curves
 	charts.Filters = f.r.filters("accuracy", choices...)
+	// Compared is the campaign's model and then the control's, if there is a verdict.
 	if len(curves.Compared) == 2 && len(curves.Slices[0].Campaign) > 0 {
 		charts.VerdictURL = modelURL(curves.Compared[0], url.Values{
 			"set": {cmp.Or(curves.Exam, loop.NoEvalSet)},
@@ -124,8 +126,8 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 		})
 	}
 
-	// Chart the curves, and tabulate the main one, newest first. If the URL names a slice, only the last curve is
-	// shown.
+	// Chart the curves, and tabulate the main one, newest first. The first curve is the whole space's. If the URL names
+	// a slice, its curve is the last, and the only one shown.
 	shown := curves.Slices
 	if len(options.Where) > 0 {
 		shown = shown[len(shown)-1:]
@@ -139,10 +141,15 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 		charts.Rows = append(charts.Rows, accuracyRow{&p, report.Counterpart(shown[0].Control, &p)})
 	}
 
-	// Compare real with synthetic examples in each slice that has outcomes on real ones.
+	charts.Origins = f.originComparisons(&curves)
+	return charts, nil
+}
+
+// originComparisons compares real with synthetic examples in each slice that has outcomes on real ones.
+func (f *campaignFrame) originComparisons(curves *api.Accuracy) (origins []originComparison) {
 	for i := range curves.Slices {
 		if s := &curves.Slices[i]; s.Real != nil {
-			charts.Origins = append(charts.Origins, originComparison{
+			origins = append(origins, originComparison{
 				SliceCurves: s,
 				URL:         f.SliceURL(s.Slice),
 				Failures:    modelURL(curves.Model, url.Values{"where": api.Where(s.Slice), "result": {"wrong"}}),
@@ -151,14 +158,14 @@ func (f *campaignFrame) accuracy(ctx context.Context) (charts accuracyCharts, _ 
 		}
 	}
 
-	if len(charts.Origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
+	if len(origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
 		severity := map[string]int{"warn": 2, "info": 1}
-		slices.SortStableFunc(charts.Origins[1:], func(x, y originComparison) int {
+		slices.SortStableFunc(origins[1:], func(x, y originComparison) int {
 			return severity[y.Verdict.Tone] - severity[x.Verdict.Tone]
 		})
-		charts.Origins = charts.Origins[:maxOrigins]
+		origins = origins[:maxOrigins]
 	}
-	return charts, nil
+	return origins
 }
 
 // draw draws the first curve as the main chart, the worst slice beside it, and further slices as small charts. Only the
@@ -167,7 +174,7 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 	a.Key = report.KeyFigures(curves)
 	size := chartSize{640, 210, maxCurvePoints}
 	if a.Key.Worst != nil {
-		size = chartSize{320, 160, maxCurvePoints}
+		size = chartSize{320, 160, maxCurvePoints} // the main chart shares its row with this one
 		a.Worst = new(accuracyChart)
 		*a.Worst, err = f.accuracyChart(a.Key.Worst, a.Control, size, false)
 		if err != nil {
@@ -200,6 +207,8 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 // chartSize is the size of a chart in SVG units, and the most points that it has.
 type chartSize struct{ width, height, points int }
 
+// accuracyChart draws a slice's curves, with each point linked to its failures. control names the control campaign.
+// The y axis runs from 0 to 1, or with zoom around the curves.
 func (f *campaignFrame) accuracyChart(
 	s *report.Figure, control string, size chartSize, zoom bool,
 ) (c accuracyChart, err error) {

@@ -8,6 +8,8 @@ import (
 	"hone/internal/lists"
 )
 
+// This file has the data of the components, which are named templates that several pages share.
+
 // link is an entry of the navigation bar, or of the components "crumbs", "tabs" and "segments".
 type link struct {
 	Text, URL string
@@ -16,7 +18,8 @@ type link struct {
 	Current bool
 }
 
-// segments returns links that set a query parameter. Each choice's URL is the parameter's value.
+// segments returns links that set a query parameter. The caller passes each choice's value of the parameter in its
+// field URL, which segments replaces with the real URL.
 func (r *request) segments(parameter string, choices ...link) []link {
 	for i := range choices {
 		c := &choices[i]
@@ -39,14 +42,14 @@ type form struct {
 	ID string
 	// Label is the text of both buttons. Title and Text explain the action in the dialog.
 	Label, Title, Text string
-	// URL is the action's, and Command its equivalent.
+	// URL is where the form is posted, and Command the equivalent hone command line.
 	URL, Command string
 	// Tone is primary, danger, or empty.
 	Tone string
 	// Reason adds a field for the reason; see [request.steer].
 	Reason bool
 	Hidden map[string]string
-	// Fields precede the reason, and Key opens the dialog.
+	// Fields precede the reason. Key is the keyboard shortcut that opens the dialog.
 	Fields []field
 	Key    string
 }
@@ -71,7 +74,7 @@ func (r *request) pager(size, total int) pager {
 	if offset > size {
 		p.Previous = r.with("offset", strconv.Itoa(offset-size))
 	} else if offset > 0 {
-		p.Previous = r.with()
+		p.Previous = r.with() // the first page, which has no offset
 	}
 
 	if p.Last < total {

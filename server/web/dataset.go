@@ -95,6 +95,7 @@ func (v *datasetView) load(r *request, name string) error {
 		v.Examples.Filters = r.levelFilters(tables.Space, sort)
 	}
 
+	// The models are a deferred part: if their query is slow, the page shows a placeholder.
 	loader := r.deferredLoader()
 	v.Models.load(loader, func(ctx context.Context) ([]modelAccuracy, error) {
 		all, err := cached(ctx, r, revisionAt(tables.Sequence).Slowly(), []any{tables.Schema, name},
@@ -111,15 +112,16 @@ func (v *datasetView) load(r *request, name string) error {
 // empty for a subset or a mixture, whose samples only the manifest lists.
 func (v *datasetView) condition() string {
 	switch {
-	case v.Origin != "":
+	case v.Origin != "": // only an imported version has an origin
 		return queries.Text("in_imported_version", v.Name, v.Version)
 	case v.Mixture == nil && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign)):
+		// A campaign's own training or evaluation set.
 		return queries.Text("in_campaign_version", v.Name, v.Version, v.Campaign, v.Split, v.Sequence)
 	}
 	return ""
 }
 
-// rows lists a page of the manifest.
+// rows lists a page of the manifest, the file that has one row for each of the version's samples.
 func (v *datasetView) rows(
 	ctx context.Context, r *request, tables *comparison.Source, listing *comparison.Listing,
 ) (comparison.Page, error) {
@@ -142,6 +144,7 @@ func (v *datasetView) rows(
 		example := comparison.Example{Name: cmp.Or(row.Example, row.Key), Digest: row.Digest.String()}
 		prefixes = append(prefixes, strconv.FormatUint(binary.BigEndian.Uint64(row.Digest[:]), 10))
 		for _, factor := range tables.Space.Factors {
+			// row.Levels has the bins of numeric factors. Another factor's value is its level.
 			level, _ := row.Scenario[factor.Name].(string)
 			example.Levels = append(example.Levels, cmp.Or(row.Levels[factor.Name], level))
 		}

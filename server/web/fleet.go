@@ -18,6 +18,7 @@ const (
 	hotCelsius  = 90
 )
 
+// fleetView is the page of all workers and gate machines.
 type fleetView struct {
 	Totals  api.FleetTotals
 	Subsets []link
@@ -148,11 +149,13 @@ func loadWorker(r *request) (page, error) {
 
 func workerURL(name string) string { return "/fleet/" + url.PathEscape(name) }
 
+// newWorkerRow prepares a worker for display. Its status is its standing or, if that is healthy, a GPU's problem or its
+// idleness.
 func newWorkerRow(w api.FleetWorker) workerRow {
 	row := workerRow{FleetWorker: w, URL: workerURL(w.Name), Status: standingBadge(w.Standing), Note: w.Why}
 	for _, c := range w.Cards {
 		tile := gpuTile{Card: c, Problem: api.GPUProblem(&c)}
-		if c.Busy >= 0 {
+		if c.Busy >= 0 { // a value that the GPU does not report is -1
 			tile.Utilisation = new(float64(c.Busy) / 100)
 		}
 		if c.Used >= 0 && c.Memory > 0 {
@@ -181,6 +184,8 @@ func newWorkerRow(w api.FleetWorker) workerRow {
 
 var healthy = badge{"healthy", "quiet"}
 
+// standingBadge returns the badge of a standing, which is the API's word for the health of a worker or gate machine. It
+// is "" for a healthy one. A held one gets no work, and a draining one finishes its work in order to be stopped.
 func standingBadge(standing string) badge {
 	switch standing {
 	case "":

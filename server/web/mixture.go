@@ -19,16 +19,18 @@ const (
 	maxNotes       = 8
 )
 
-// mixture is a round's training mixture with its reasons.
+// mixture is a round's training mixture with its reasons. A mixture divides the round's samples among components: the
+// base, which is drawn from the whole space, and slices that get extra samples. A tilt shifts the base towards the
+// scenarios of high-scoring samples.
 type mixture struct {
 	*api.Decision
 	Round int
 	// Previous and Next are the URLs of the neighbouring rounds, if any.
 	Previous, Next string
 	Parts          []mixturePart
-	Omitted        int
-	Floored        []levelShift
-	Remarks        []string
+	Omitted        int          // the parts beyond maxParts
+	Floored        []levelShift // the levels that are rare in the target, and that the policy raises
+	Remarks        []string     // set by the caller: see remarks
 }
 
 // mixturePart combines the components of a mixture that have the same slice. quota_by and canaries create several.
@@ -87,9 +89,12 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 			continue
 		}
 
+		// quota_by splits a slice into one component per level (By), each with the level in its name. Name those by
+		// their slice alone, so that they merge. Replay and coverage (Rows) components keep their names, and so does
+		// one that is named after the distribution that it is drawn from (Over).
 		name := c.Name
 		nameHasQuotaLevel := len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over
-		if nameHasQuotaLevel { // quota_by split the slice into one component per level
+		if nameHasQuotaLevel {
 			name = sliceName(c.Slice)
 		}
 

@@ -24,6 +24,7 @@ func (r *request) listQuery(defaultSort string) api.ListQuery {
 	}
 }
 
+// overview is the start page: what needs attention, the fleet's totals, and a page of the campaigns.
 type overview struct {
 	Attention attentionView
 	Totals    *api.CampaignTotals
@@ -54,7 +55,7 @@ func loadOverview(r *request) (page, error) {
 		return page{}, err
 	}
 
-	fleet, err := r.API.Fleet(r.Context(), "", api.ListQuery{Limit: 1})
+	fleet, err := r.API.Fleet(r.Context(), "", api.ListQuery{Limit: 1}) // only the totals are needed
 	if err != nil {
 		return page{}, err
 	}
@@ -109,6 +110,8 @@ func (r *request) loadAccuracies(rows []campaignRow) {
 	loader.wait()
 }
 
+// newCampaignRow prepares a campaign for display. c.Halt says why it is stalled, if it is. The row's Progress and
+// Completion are never nil.
 func newCampaignRow(c api.CampaignSummary) campaignRow {
 	row := campaignRow{CampaignSummary: c, Status: campaignBadge(c.State, c.Halt), Tone: "soft"}
 	if c.Progress == nil {
@@ -135,7 +138,7 @@ func newCampaignRow(c api.CampaignSummary) campaignRow {
 	if isActive {
 		row.Tone = ""
 	}
-	if !isActive || waiting != "" { // an estimate excludes waiting
+	if !isActive || waiting != "" { // the ETA excludes waiting, so hide it, and keep only the deadline's status
 		row.Completion = &api.Completion{Deadline: row.Completion.Deadline}
 	}
 

@@ -13,7 +13,7 @@ import (
 	"hone/loop"
 )
 
-// imageSize is the size of the image of a single sample.
+// imageSize is the size in pixels that is requested for the image of a single sample.
 const imageSize = 1600
 
 // shownSample is one sample, for the components "sample-contents" and "sample-facts".
@@ -31,7 +31,7 @@ type shownSample struct {
 
 type sampleFact struct{ Name, Value, URL string }
 
-// item returns a sample by its name.
+// item returns a sample by its name. The cache key includes the number of reviewers' verdicts, so a new one shows.
 func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
 	return cachedAtLeast(f.r.Context(), f.r, f.Sequence, []any{f.Name, f.Verdicts, key},
 		func(ctx context.Context) (api.ReviewItem, error) {
@@ -39,7 +39,8 @@ func (f *campaignFrame) item(key string) (api.ReviewItem, error) {
 		})
 }
 
-// prepareSample prepares a sample for display, and waits for the page's deferred parts.
+// prepareSample prepares a sample for display, and waits for the page's deferred parts. Those load in the background,
+// and are shown as placeholders if they take too long.
 func (f *campaignFrame) prepareSample(item *api.ReviewItem, loader *deferredLoader) (*shownSample, error) {
 	s := &shownSample{ReviewItem: *item, Status: sampleBadge(item)}
 
@@ -199,6 +200,7 @@ func loadSample(r *request, f *campaignFrame) (page, error) {
 	}), nil
 }
 
+// withdrawSample handles the form Withdraw. It withdraws only this sample, not others with the same bytes.
 func withdrawSample(r *request) (result, error) {
 	digest, err := loop.ParseDigest(r.PostFormValue("digest"))
 	if err != nil {

@@ -19,11 +19,13 @@ type sliceView struct {
 	Slice string
 	// Boosts are the parts of the latest round that overlap with it by definition: the slice itself, and those that
 	// contain it or that it contains.
-	Boosts    []mixturePart
+	Boosts []mixturePart
+	// Overrides are the forms that pin or ban the slice in the campaign's policy.
 	Overrides []form
 	Accuracy  deferred[accuracyCharts]
-	Gates     deferred[api.PassRates]
-	Overall   deferred[api.PassRates]
+	// Gates has the gates' pass rates in the slice, and Overall those in the whole campaign.
+	Gates   deferred[api.PassRates]
+	Overall deferred[api.PassRates]
 	// Columns show real failures beside the samples of the first and of the latest round.
 	Columns []*sliceColumn
 }
@@ -160,7 +162,8 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 		return g, err
 	}
 
-	// sets starts with only the campaign's set. Opening the model reveals all its sets, which are then tried in turn.
+	// sets starts with only the campaign's set, its exam. Opening the model reveals all its sets, which are then tried
+	// in turn. The model is opened without a control.
 	sets := []string{curves.Exam}
 	for i := 0; i < min(len(sets), maxRealSets); i++ {
 		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
@@ -180,7 +183,7 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 			Limit:  sliceSamples,
 		})
 		g = found.Gallery
-		if err != nil || found.Counts[""] > 0 {
+		if err != nil || found.Counts[""] > 0 { // the key "" counts the examples with any result
 			g.ID = "-real"
 			g.Next = modelURL(model.Name, url.Values{
 				"set":    {model.set.Name},

@@ -22,6 +22,9 @@ import (
 // its repeats are written as a count once a minute.
 
 // auditLine is a line of the audit file. Its keys are stable: docs/security.md documents them for log shippers.
+//
+// Event is "change" or "read". A change has Index and Number, as in [state.AuditEntry]. A read has the client's host,
+// and the number of requests that the line stands for.
 type auditLine struct {
 	Time   time.Time `json:"time"`
 	Event  string    `json:"event"`
@@ -50,6 +53,7 @@ func (r *request) auditRead(kind route.Kind, name string) {
 	}
 }
 
+// writeRead appends a line that stands for a number of equal reads.
 func (g *Guard) writeRead(read auditLine, requests uint64) {
 	read.Time = time.Now().UTC()
 	read.Requests = requests
@@ -83,7 +87,7 @@ func (g *Guard) writeChanges() (err error) {
 	if g.options.AuditLog != "" && g.lastAudited == nil {
 		g.lastAudited, err = g.resumeAudit()
 	}
-	if g.lastAudited == nil {
+	if g.lastAudited == nil { // there is no audit file, or it cannot be opened
 		return err
 	}
 
@@ -133,6 +137,7 @@ func (g *Guard) resumeAudit() (*auditLine, error) {
 		_, err = file.WriteString("\n")
 	}
 
+	// The position file has a copy of the last line that was written. Take the latest change in it and in the tail.
 	position, _ := os.ReadFile(g.options.AuditPosition) // without it, changes may be repeated, but none is lost
 	last := new(auditLine)
 	for text := range bytes.Lines(slices.Concat(position, []byte("\n"), tail)) {

@@ -42,15 +42,17 @@ type Options struct {
 type Guard struct {
 	options Options
 	node    *replica.Node
-	// derived holds the tokens that are derived from the CA's key, by ID.
+	// derived holds the tokens that are derived from the CA's key, by ID. All other tokens are in the replicated state.
 	derived    map[string]derivedToken
 	cookieName string
 	cookieKey  [32]byte
 	// operations returns all routes, and publicRoutes is true for "METHOD PATH" of those that need no token.
 	operations   func() []*huma.Operation
 	publicRoutes func() map[string]bool
-	// leaderSeenAt is when this node last knew of a leader.
+	// leaderSeenAt is when this node last knew of a leader; the zero time until it first does.
 	leaderSeenAt atomic.Pointer[time.Time]
+	// refusals and reads count repeated events for the server's log and the audit file. connections has the requests
+	// in progress, which end with their credentials, and codes the unused sign-in codes.
 
 	refusals    refusalLog
 	reads       repeatCounter[auditLine]
@@ -151,7 +153,7 @@ func (g *Guard) Run(ctx context.Context) error {
 			g.connections.sweep(g.hasEnded)
 			auditErr = g.writeChanges()
 		case <-hour:
-			g.posts.flush(func(postKey, uint64) {})
+			g.posts.flush(func(postKey, uint64) {}) // discard the counts, so that the next posts are recorded again
 		case <-flush:
 			g.refusals.flush()
 			g.reads.flush(g.writeRead)
@@ -167,7 +169,8 @@ func (g *Guard) Run(ctx context.Context) error {
 // Refusals returns the number of refusals so far, by reason. It includes those that were only logged.
 func (g *Guard) Refusals() map[string]uint64 { return g.refusals.totals() }
 
-// Filter is the middleware in front of leader routing. Pages outside the API pass: they get their data from the API.
+// Filter is the middleware that authenticates a request before it is routed to the leader. It does not check roles.
+// Pages outside the API pass: they get their data from the API.
 func (g *Guard) Filter(next http.Handler) http.Handler {
 	if g.options.Authority == nil {
 		return next
@@ -206,6 +209,7 @@ func (g *Guard) Filter(next http.Handler) http.Handler {
 // sessionPaths may end the credential that they are requested with, and must respond all the same.
 var sessionPaths = []string{"/v1/session", "/logout", "/login/sso"}
 
+// needsToken reports whether a request is for a route of the API that is not public.
 func (g *Guard) needsToken(r *http.Request) bool {
 	inAPI := strings.HasPrefix(r.URL.Path, "/v1/") || r.URL.Path == "/metrics"
 	return inAPI && !g.publicRoutes()[r.Method+" "+r.URL.Path]
@@ -228,6 +232,7 @@ func (g *Guard) isolated() bool {
 // tokenText is long enough not to match a mere mention of the prefix, as in a query.
 var tokenText = regexp.MustCompile(api.TokenPrefix + `[A-Za-z0-9_-]{40}`)
 
+// hasToken reports whether the URL's path or query contains a token.
 func hasToken(u *url.URL) bool {
 	query, err := url.QueryUnescape(u.RawQuery)
 	if err != nil {
@@ -254,12 +259,12 @@ func (g *Guard) AdmitReader(
 		logOnly:   g.options.LogOnly,
 	}
 
-	// Any node serves Flight SQL from its own state, so the call counts as a stale read.
-	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, true); p != nil {
+	const stale = true // any node serves Flight SQL from its own state, which may lag behind the leader's
+	if p := r.admit(authFailure, []api.Role{api.RoleViewer}, stale); p != nil {
 		return nil, nil, p
 	}
 
-	r.beginSearch()
+	r.beginSearch() // a query may read every space that the caller sees, so audit the private ones
 	ctx, cancel := context.WithCancel(route.WithAccess(ctx, r))
 	if g.options.LogOnly {
 		return ctx, cancel, nil

@@ -50,7 +50,8 @@ func (g *Guard) sign(text string) string {
 }
 
 // newCookie returns a cookie whose value is TOKEN_ID.READ_ONLY.EXPIRY.SIGNATURE. Without a caller it deletes the
-// cookie. EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more.
+// cookie. EXPIRY is SECONDS_MICROSECONDS, or only the seconds while some node may not understand more. It also
+// identifies the session among those of its token, for signing out.
 func (g *Guard) newCookie(caller *principal) http.Cookie {
 	cookie := http.Cookie{
 		Name:     g.cookieName,
@@ -75,6 +76,7 @@ func (g *Guard) newCookie(caller *principal) http.Cookie {
 	return cookie
 }
 
+// verifyCookie returns the caller that a session cookie stands for, and why it is refused, or "" if it is valid.
 func (g *Guard) verifyCookie(value string) (principal, reason) {
 	// The parts are TOKEN_ID, READ_ONLY, EXPIRY and SIGNATURE; see newCookie.
 	parts := strings.SplitN(value, ".", 4)
@@ -85,12 +87,13 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	var seconds, micros int64
 	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // a node wrote it
 	expires := time.Unix(seconds, 1000*micros)
-	stored, ok := g.token(parts[0])
+	tokenID := parts[0]
+	stored, ok := g.token(tokenID)
 	if time.Now().After(expires) || stored.HasSignedOut(expires.UnixMicro()) {
 		return principal{}, expiredSession
 	}
 	if !ok {
-		return principal{Caller: api.Caller{TokenID: parts[0]}, sessionExpiry: expires}, unknownToken
+		return principal{Caller: api.Caller{TokenID: tokenID}, sessionExpiry: expires}, unknownToken
 	}
 
 	caller, authFailure := principalOf(&stored, parts[1] == "true")
@@ -109,6 +112,7 @@ type codeStore struct {
 	issued map[[32]byte]signInCode
 }
 
+// signInCode is what a code grants until it expires: the rights of a token, or of its read-only form.
 type signInCode struct {
 	tokenID  string
 	readOnly bool
@@ -138,6 +142,7 @@ func (c *codeStore) issue(grant signInCode) string {
 	return text
 }
 
+// redeem consumes a code, and reports whether it was valid.
 func (c *codeStore) redeem(text string) (signInCode, bool) {
 	key := sha256.Sum256([]byte(text))
 	c.mu.Lock()
@@ -183,6 +188,7 @@ func (c *routes) registerSessions(to huma.API) {
 	route.Add(to, c, c.signOn, o)
 }
 
+// whoami describes the caller. It rejects an invalid token, but treats an invalid cookie like none.
 func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) {
 	r := requestOf(ctx)
 	if r.authFailure == unknownToken && !c.guard.started() {
@@ -195,6 +201,7 @@ func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) 
 	return c.guard.identity(r.caller.Caller), nil
 }
 
+// identity describes a caller, the server's mode of authentication, and the operations that the caller's role allows.
 func (g *Guard) identity(caller api.Caller) api.Identity {
 	out := api.Identity{Caller: caller, Authentication: api.AuthenticationEnforced, SingleSignOn: g.options.SSO != nil}
 	if g.options.Authority == nil {
@@ -212,6 +219,7 @@ func (g *Guard) identity(caller api.Caller) api.Identity {
 	return out
 }
 
+// createCode issues a sign-in code with the rights of the caller's token.
 func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, error) {
 	caller := &requestOf(ctx).caller
 	switch {
@@ -230,6 +238,7 @@ func (c *routes) createCode(ctx context.Context, _ *struct{}) (api.SignInCode, e
 	return api.SignInCode{Code: text, Expires: route.ToSecond(expires)}, nil
 }
 
+// signIn exchanges a token or a sign-in code, both sent in the field Code, for a session cookie.
 func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessionResponse, error) {
 	g := c.guard
 	r := requestOf(ctx)
@@ -237,7 +246,7 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		return nil, c.Problem(ctx, errNoTokens)
 	}
 
-	r.logOnly = false
+	r.logOnly = false // a sign-in is refused even with Options.LogOnly
 	var caller principal
 	var authFailure reason
 	if api.IsToken(in.Body.Code) {
@@ -250,7 +259,8 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 			api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
 	}
 
-	// A session needs a stored token that is still usable, so a derived or a used one is rejected.
+	// A session needs a stored token that is still usable. So reject one that is derived from the CA's key, and a
+	// one-time token with which a node has already joined.
 	if authFailure == "" && (caller.derived || caller.used) {
 		authFailure = invalidToken
 	}
@@ -266,6 +276,8 @@ func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, 
 	r := requestOf(ctx)
 	cookie := c.guard.newCookie(nil)
 	command := &state.EndTokens{IDs: []string{r.caller.TokenID}}
+
+	// Name the token in the audit log.
 	r.kind = "token"
 	r.name = r.caller.Name
 	if !r.caller.sessionExpiry.IsZero() {

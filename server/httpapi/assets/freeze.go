@@ -15,8 +15,9 @@ import (
 	"hone/spec"
 )
 
-// A space may draw assets with SQL queries on the catalogue. Freezing runs those queries once, when a version of the
-// space is stored, and keeps the results as a list in the lake. Later imports therefore never change its samples.
+// An asset is an imported file that a generator uses as an input. A space may draw assets with SQL queries on the
+// catalogue. Freezing runs those queries once, when a version of the space is stored, and keeps the results as a list
+// in the lake. Later imports therefore never change its samples.
 
 // Frozen is a space with the results of its asset queries.
 type Frozen struct {
@@ -25,7 +26,7 @@ type Frozen struct {
 	Document []byte
 	// Note says how many assets each factor draws from.
 	Note string
-	list []byte
+	list []byte // the encoded list of assets, which Put stores
 }
 
 // Freeze runs the asset queries of a space, which was parsed from document (C37). It stores nothing.
@@ -69,8 +70,8 @@ func (l *limitedBuffer) Write(p []byte) (int, error) {
 	return l.b.Write(p)
 }
 
-// Put stores the list of assets under an epoch. It keeps the list of the space's latest version if that is the same,
-// so that an unchanged space gets no new version.
+// Put stores the list of assets in the lake, under the current epoch of its garbage collection (C18). It keeps the list
+// of the space's latest version if that is the same, so that an unchanged space gets no new version.
 func (f *Frozen) Put(ctx context.Context, s *route.Server, epoch uint64) error {
 	if f.Space.Assets == nil {
 		return nil

@@ -24,7 +24,7 @@ type Facts struct {
 	Held      []Held
 	// Labels are the items of the label requests that wait.
 	Labels []api.Attention
-	// Problems says, for each part of Node, why it fails, or "".
+	// Node is the name of a server node. Problems says, for each part of it, why it fails, or "".
 	Node     string
 	Problems map[string]string
 }
@@ -66,7 +66,7 @@ var kindOrder = []string{
 func List(f *Facts) []api.Attention {
 	items := append([]api.Attention{}, f.Labels...)
 	for i := range f.Budgets {
-		// The warning starts at 80%.
+		// The warning starts at 80% of the limit, Micros. Its ID changes at 100%, so that the owner is notified again.
 		if b := &f.Budgets[i]; b.Spent >= b.Micros-b.Micros/5 {
 			items = append(items, api.Attention{
 				Kind:    api.AttentionBudget,

@@ -32,7 +32,7 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 
 	// Find the control: the requested one, or else the default. api.None turns the comparison off.
 	var control *campaign
-	var seeds string
+	var seeds string // the revision of the experiment's repetitions
 	out := api.Accuracy{Control: in.Control, Exams: []string{}, Sequence: subject.Sequence}
 	c.View(ctx, func(s *state.State) {
 		var defaultControl string
@@ -72,11 +72,12 @@ func (c *routes) accuracy(ctx context.Context, in *accuracyRequest) (api.Accurac
 		func(ctx context.Context) (api.Accuracy, error) {
 			return c.curves(ctx, subject, control, slice, in.Exam, out)
 		})
-	result.Controls = out.Controls
+	result.Controls = out.Controls // a cached result may have an older list
 	return result, err
 }
 
 // seedsRevision returns a text that changes whenever a repetition of the campaign's experiment seals a model version.
+// An experiment repeats a campaign and its control with several seeds. Each has a model line of its own name.
 func seedsRevision(s *state.State, campaign string) string {
 	experiment := comparison.ExperimentOf(campaign)
 	if experiment == "" {
@@ -130,8 +131,8 @@ func (c *routes) curves(
 		out.Exam = basis.Exam
 	}
 
-	// Chart the selected slice. Without one, chart the boosted slices and those of the campaign that generated the
-	// exam.
+	// Chart the selected slice. Without one, chart the boosted slices and, if another campaign generated the exam, the
+	// slices that its first round pinned.
 	charted := []loop.Slice{slice}
 	var examDecision *api.Decision
 	c.View(ctx, func(s *state.State) {
@@ -174,6 +175,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue
 		}
+		// The campaigns of an experiment are named PREFIX.ARM, and its control PREFIX.control.
 		if dot := strings.LastIndex(subject.Name, "."); dot > 0 && candidate.Name == subject.Name[:dot]+".control" {
 			defaultControl = candidate.Name
 		}

@@ -101,6 +101,7 @@ func (c *routes) find(s *state.State, name string) (*campaign, error) {
 		subject.latest = &round.Decided.Round
 	}
 
+	// A revision's Inputs is any text that changes when the results may.
 	subject.samples = resultcache.Revision{
 		Inputs:   fmt.Sprint(found.Version, found.SpaceVersion, found.Round, found.Total),
 		Sequence: subject.Sequence,
@@ -168,7 +169,8 @@ func (k *campaign) factor(field, name string) (int, error) {
 }
 
 // cachedResult returns a cached result about a campaign, or computes it. parameters must distinguish it from all other
-// results of its type. compute may use subject.Schema.
+// results of its type. revision says when it expires, and atLeast is the sequence that it must reflect. compute may use
+// subject.Schema, which is filled in only then.
 func cachedResult[T any](
 	ctx context.Context,
 	c *routes,
@@ -200,6 +202,7 @@ type passRatesRequest struct {
 	api.Selection
 }
 
+// passRates returns each gate's pass rate in the selected slice. As running totals, they are refreshed less often.
 func (c *routes) passRates(ctx context.Context, in *passRatesRequest) (api.PassRates, error) {
 	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {

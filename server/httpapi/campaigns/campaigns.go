@@ -55,7 +55,8 @@ func (c *routes) registerCampaigns(to huma.API) {
 	c.registerSteering(to)
 }
 
-// authoriseCampaign checks that the caller may create a campaign, whose owner defaults to the caller's first.
+// authoriseCampaign checks that the caller may create a campaign. If the campaign names no owner, it sets the first
+// owner that the caller's token acts for. force asks to accept a deadline that cannot be met.
 func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool) error {
 	if owners := route.Caller(ctx).Owners; campaign.Owner == "" && len(owners) > 0 {
 		campaign.Owner = owners[0]
@@ -70,13 +71,13 @@ func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool)
 func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
 	command := state.CreateCampaign{Document: string(in.RawBody)}
 	var space *loop.Space
-	var arms loop.Arms
+	var arms loop.Arms           // the policy and its canary, if any: a newer version that gets a share of each round
 	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
 
 	// Parse the document against the latest version of its space, and check the caller's rights.
 	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
 		c.View(ctx, func(s *state.State) {
-			v, ok := s.Space(name, 0)
+			v, ok := s.Space(name, 0) // 0 is the latest version
 			if !ok {
 				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string {
 					return v.Space.Name
@@ -102,8 +103,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	// its samples (Make) has no policy.
 	c.applyPrice(&campaign)
 	c.View(ctx, func(s *state.State) {
-		err = campaign.Validate(space)
-		if err != nil || len(campaign.Make) > 0 { // only now is the price known
+		err = campaign.Validate(space) // only now is the price known
+		if err != nil || len(campaign.Make) > 0 {
 			return
 		}
 
@@ -143,7 +144,8 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, spec.Locate(in.RawBody, err)
 	}
 
-	// Dry-run the first round. If it cannot be decided, the campaign would silently never start.
+	// Dry-run the first round, which has no previous round and no evidence. If it cannot be decided, the campaign would
+	// silently never start. A round's budget is its numbers of samples, not money.
 	firstBudget := leader.Budget(&campaign, 1, 0)
 	firstBudget.Day = leader.Day(time.Now())
 	if _, err := arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
@@ -156,14 +158,15 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		}
 	}
 
-	// Create the campaign, if the budgets admit it.
+	// Create the campaign, if the spending budgets admit it.
 	command.Campaign = campaign
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },
 		func() (err error) {
 			event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
 
-			// Store the policy only for a campaign that lacks nothing else. Rounds replay from it, as from any other.
+			// A built-in policy must be stored like any other, so that rounds can be replayed from it. Store it only
+			// once its absence is the reason for the rejection, so that a failed request leaves no policy behind.
 			rejection, ok := invalid.As(err)
 			if ok && rejection.Field == "policy" && builtIn != nil {
 				builtIn.Next = 1
@@ -181,8 +184,9 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 
 	created := event.(state.CampaignCreated)
 	if gates, ok := c.Gates.(route.ConfigurableGates); ok && created.Created {
-		// Load references while the first units are generated.
-		gates.Status(space, campaign.Gates, campaign.Gating(), true)
+		// Let the gates load their reference datasets while the first units are generated.
+		const startLoading = true
+		gates.Status(space, campaign.Gates, campaign.Gating(), startLoading)
 	}
 
 	return api.Put{
@@ -206,7 +210,9 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 		return ""
 	}
 
-	// Training samples count only while they are unseen, but evaluation samples accumulate.
+	// A policy needs MinimumRows outcomes to steer. Warn if the campaign's own samples are its only source of outcomes,
+	// and are too few. Training samples count only until a model has trained on them, so one round's at a time, but
+	// evaluation samples accumulate.
 	evaluated := c.Evaluation.Target + c.Evaluation.Mixture + c.Evaluation.Probe
 	maxOutcomes := leader.Budget(c, 1, 0).Train + evaluated*uint64(c.Rounds-1)
 	ownSamples := len(c.LearnFrom) > 0 &&
@@ -310,6 +316,8 @@ func describeInSpace(out *api.Campaign, definition *loop.Campaign, space *loop.S
 	}
 }
 
+// showCampaign describes a campaign from the replicated state and from l, which has what only the leader knows: the
+// samples in flight, the obstacles and the ETA.
 func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		campaign, ok := s.Campaign(in.Name)
@@ -339,7 +347,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			Version:          campaign.Version,
 			Samples:          definition.Samples,
 			Money:            definition.Money,
-			Spent:            float64(campaign.Spent.Millis) / 1000,
+			Spent:            float64(campaign.Spent.Millis) / 1000, // seconds of generator time
 			Loading:          float64(campaign.Spent.Loading) / 1000,
 			Usage:            usageOf(&campaign),
 			Priority:         definition.Priority.String(),
@@ -366,23 +374,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			eta.Possible = route.ToSecond(l.EarliestDeadline(definition, time.UnixMicro(campaign.Deadline)))
 		}
 
-		// What users have changed.
-		if steered := campaign.Steered; steered.To != "" {
-			out.Steered = &api.Steered{
-				To:       string(steered.To),
-				At:       route.RFC3339(steered.At),
-				Author:   steered.Author,
-				Reason:   steered.Reason,
-				Halt:     steered.Halt,
-				Withheld: steered.Withheld,
-			}
-		}
-
-		for i, a := range campaign.Amendments {
-			// The campaign as created is version 1, so the first amendment makes version 2.
-			out.Amendments = append(out.Amendments, amendmentResponse(&a, 2+i, definition.Space))
-		}
-
+		describeUserChanges(&out, &campaign)
 		if campaign.PolicyVersion > 0 {
 			out.Policy = humanize.Versioned(definition.Policy, campaign.PolicyVersion)
 			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
@@ -400,7 +392,7 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Cost = new(metered(definition, spent))
 		}
 
-		// What it waits for, and its sample counts. inFlight is indexed by domain.
+		// What it waits for, and its sample counts. inFlight is indexed by domain: training, evaluation or probe.
 		var inFlight [3]uint64
 		obstacles := l.Obstacles(s, definition)
 		out.Halt = l.Stalled(s, &campaign)
@@ -414,28 +406,53 @@ func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Cam
 			out.Waiting = waiting(s, &campaign, obstacles, &models)
 		}
 
-		domain := countedDomain(definition)
-		out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
-		out.GivenUp = campaign.GivenUp[domain]
-		if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
-			evaluation := accounting(campaign.Requested[loop.Evaluation],
-				campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
-			evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
-			out.Evaluation = &evaluation
-		}
-
-		for _, a := range campaign.Abandoned {
-			byGate := humanize.Optional(" by gate %q", a.Gate)
-			out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
-				a.Round, a.Domain, a.Component, a.Indices.Count(),
-				humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
-		}
+		describeSampleCounts(&out, &campaign, inFlight)
 	})
 
 	if err == nil {
 		c.addGateStatus(ctx, &out)
 	}
 	return out, err
+}
+
+// describeUserChanges fills in who last paused, resumed or closed a campaign, and its amendments.
+func describeUserChanges(out *api.Campaign, campaign *state.Campaign) {
+	if steered := campaign.Steered; steered.To != "" {
+		out.Steered = &api.Steered{
+			To:       string(steered.To),
+			At:       route.RFC3339(steered.At),
+			Author:   steered.Author,
+			Reason:   steered.Reason,
+			Halt:     steered.Halt,
+			Withheld: steered.Withheld,
+		}
+	}
+
+	for i, a := range campaign.Amendments {
+		// The campaign as created is version 1, so the first amendment makes version 2.
+		out.Amendments = append(out.Amendments, amendmentResponse(&a, 2+i, campaign.Campaign.Space))
+	}
+}
+
+// describeSampleCounts fills in a campaign's sample counts, and the reasons for its abandoned samples. inFlight is
+// indexed by domain.
+func describeSampleCounts(out *api.Campaign, campaign *state.Campaign, inFlight [3]uint64) {
+	domain := countedDomain(campaign.Campaign)
+	out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
+	out.GivenUp = campaign.GivenUp[domain]
+	if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
+		evaluation := accounting(campaign.Requested[loop.Evaluation],
+			campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
+		evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
+		out.Evaluation = &evaluation
+	}
+
+	for _, a := range campaign.Abandoned {
+		byGate := humanize.Optional(" by gate %q", a.Gate)
+		out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
+			a.Round, a.Domain, a.Component, a.Indices.Count(),
+			humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
+	}
 }
 
 // amendmentResponse converts an amendment to its API form. version is the campaign's version after the amendment.
@@ -472,7 +489,8 @@ func amendmentResponse(a *state.Amendment, version int, space string) api.Amendm
 // pending.
 func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Counts {
 	settled := counts.Committed + counts.Abandoned
-	inFlight = min(inFlight, requested-min(requested, settled))
+	unsettled := requested - min(requested, settled) // min keeps the unsigned difference from wrapping
+	inFlight = min(inFlight, unsettled)
 	return api.Counts{
 		Requested: requested,
 		Committed: counts.Committed,

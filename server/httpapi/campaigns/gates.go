@@ -26,6 +26,7 @@ func (c *routes) registerGates(to huma.API) {
 		"declares that it does not produce such a member. An autoscaler of gate machines polls pool.wanted_slots.")
 }
 
+// listGates lists the gates and the sample members (files) that each requires. Only a pool has gate machines.
 func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	if pool, ok := c.Gates.(route.GatePool); ok {
 		return pool.Describe(c.Coordinator.GateQueues()), nil
@@ -43,6 +44,8 @@ func (c *routes) listGates(context.Context, *struct{}) (api.GateList, error) {
 	return out, nil
 }
 
+// changeGates replaces a campaign's gates. A gate's setup is its parameters, with the versions of the datasets that
+// they name; pinGates fixes those versions.
 func (c *routes) changeGates(ctx context.Context, in *campaignRequest[api.ChangeGates]) (api.Campaign, error) {
 	command := state.ChangeGates{
 		Campaign:        in.Name,

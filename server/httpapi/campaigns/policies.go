@@ -106,6 +106,8 @@ func (c *routes) registerPolicies(to huma.API) {
 		"Takes effect from the next round. Rounds already decided keep their version. The request is idempotent.")
 }
 
+// putPolicy stores a document as the next version of its policy. A canary is a version on trial: campaigns keep their
+// version, and give the canary a share of each round until a newer version is stored.
 func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.PolicyPut, error) {
 	policy, err := spec.ParsePolicy(in.RawBody)
 	if err != nil {
@@ -127,18 +129,19 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 }
 
 // newPolicy proposes the policy version that change derives from the latest one, which is nil if there is none. If
-// another version is stored concurrently it calls change again, unless the request names an expected version.
+// another version is stored concurrently it calls change again, unless the request names an expected version. The
+// response lists the campaigns that could switch to the new version.
 func (c *routes) newPolicy(
 	ctx context.Context,
 	name string,
 	meta api.Because,
 	change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
 ) (api.PolicyPut, error) {
-	endedCanary := 0
+	endedCanary := 0 // the canary version that the new one ends, if any
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		var latest *state.PolicyVersion
 		version := 0
-		endedCanary = 0
+		endedCanary = 0 // this function may run again
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
 			version = len(versions)
 			latest = &versions[version-1]
@@ -196,6 +199,7 @@ func (c *routes) newPolicy(
 		}
 	})
 
+	// The dry runs happen outside the state's lock. dryRuns[i] belongs to out.Campaigns[i].
 	for i, run := range dryRuns {
 		if rejection, ok := invalid.As(run()); ok {
 			out.Campaigns[i].Refused = rejection.Error()
@@ -295,6 +299,7 @@ func changes(a, b *state.PolicyVersion) (out []loop.PolicyChange) {
 	return append(out, a.Policy.Changes(b.Policy)...)
 }
 
+// showPolicy returns a version of a policy, by default the latest. A built-in policy has no version until it is stored.
 func (c *routes) showPolicy(ctx context.Context, in *route.NamedVersion) (out api.Definition, err error) {
 	c.View(ctx, func(s *state.State) {
 		v, ok := s.Policy(in.Name, in.Version)

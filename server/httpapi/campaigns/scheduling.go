@@ -57,6 +57,8 @@ func (c *routes) setPriority(ctx context.Context, in *campaignRequest[api.Priori
 	})
 }
 
+// setDeadline sets a campaign's deadline, or removes it if the request says "none". Repeating the current deadline is
+// accepted without a check of its feasibility.
 func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDeadline]) (api.Campaign, error) {
 	if err := authoriseTerms(ctx, loop.PriorityNormal, in.Body.Force); err != nil {
 		return api.Campaign{}, err
@@ -96,6 +98,7 @@ func (c *routes) setDeadline(ctx context.Context, in *campaignRequest[api.SetDea
 	return c.changeTerms(ctx, command)
 }
 
+// changeTerms proposes the command for the campaign version that it names or, if that is 0, for the current one.
 func (c *routes) changeTerms(ctx context.Context, command *state.ChangeTerms) (api.Campaign, error) {
 	return c.amend(ctx, command.Campaign, command.Version,
 		func(_ *state.State, _ *state.Campaign, version int) (state.Command, func() error, error) {
@@ -107,7 +110,7 @@ func (c *routes) changeTerms(ctx context.Context, command *state.ChangeTerms) (a
 func exampleDeadline() time.Time { return time.Now().UTC().Add(24 * time.Hour).Truncate(time.Minute) }
 
 // checkDeadline rejects a deadline in the past. Unless force is set it also rejects a deadline that cannot be met, and
-// names the earliest feasible one.
+// names the earliest feasible one, rounded up to the minute. deadline is in Unix microseconds.
 func (c *routes) checkDeadline(campaign *loop.Campaign, deadline int64, force bool) error {
 	due := time.UnixMicro(deadline)
 	now := time.Now()

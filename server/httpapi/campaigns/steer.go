@@ -99,8 +99,8 @@ func (c *routes) steerTo(
 	}
 }
 
-// steered returns the campaign after a change. It notifies the leader first, so that every lease granted after the
-// response reflects the change.
+// steered returns the response to a change whose result was err: that error, or else the changed campaign. It notifies
+// the leader first, so that every lease granted after the response reflects the change.
 func (c *routes) steered(ctx context.Context, name string, err error) (api.Campaign, error) {
 	if err != nil {
 		return api.Campaign{}, route.StaleAsConflict(err)
@@ -121,7 +121,7 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) },
 		func() (err error) {
-			if in.Body.Version == 0 {
+			if in.Body.Version == 0 { // no version is expected, so compute the totals again after a concurrent change
 				_, err = c.Node.ProposeWithRetry(ctx, in.command)
 			} else {
 				_, err = c.Node.Propose(ctx, command)
@@ -141,8 +141,8 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	space := s.CampaignSpace(&campaign)
 	next := *campaign.Campaign
 	if campaign.Round < next.Rounds {
-		// Restore the samples and rounds that the spending limit cut. The leader cuts them again if the money is
-		// still insufficient.
+		// Restore the samples and rounds that the spending limit cut: Wanted is what a user last requested. The leader
+		// cuts them again if the money is still insufficient.
 		next.Samples = max(next.Samples, campaign.Wanted.Samples)
 		next.Rounds = max(next.Rounds, campaign.Wanted.Rounds)
 	}
@@ -154,14 +154,16 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		next.Rounds = *in.Body.Rounds
 	}
 
-	money := 0.0
+	money := 0.0 // in the command, 0 leaves the spending limit unchanged
 	if in.Body.Money != nil {
 		money = *in.Body.Money
 		next.Money = *in.Body.Money
 		if next.ByMoney && in.Body.Samples == nil {
+			// Only money limits this campaign, so Samples is just a plan: at least PilotSamples per remaining round.
 			// The leader works out what the money buys when the next round is due.
 			decided := campaign.Domains[loop.Train].Quota
-			next.Samples = max(next.Samples, decided+uint64(max(0, next.Rounds-campaign.Round))*loop.PilotSamples)
+			remainingRounds := uint64(max(0, next.Rounds-campaign.Round))
+			next.Samples = max(next.Samples, decided+remainingRounds*loop.PilotSamples)
 		}
 	}
 
@@ -218,12 +220,13 @@ func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.Stre
 		var lastSent api.Campaign
 		sendCounts := true
 		for {
-			changed := c.Node.Changed()
+			changed := c.Node.Changed() // before the read, so that no change is missed
 			current, err := c.showCampaign(ctx, in)
 			if err != nil {
 				return
 			}
 
+			// The document is not sent, and the sequence would make every change in the cluster count as an update.
 			current.Document = ""
 			current.Sequence = 0
 

@@ -37,7 +37,7 @@ func idleReasons(s *state.State, l *coordinator.Leadership) (all []idleReason) {
 			r.why = "is stalled: " + stalled
 		case obstacles.BudgetExhausted:
 			r.why = "has spent its money"
-		case c.Total.Pending == 0:
+		case c.Total.Pending == 0: // Pending includes the samples in flight
 			r.why = "waits for its next round"
 		case inFlight >= c.Total.Pending:
 			r.why = "has leased all its remaining samples"
@@ -76,7 +76,7 @@ func explainIdle(w *leader.Worker, reasons func() []idleReason) string {
 
 		for _, r := range all {
 			if r.generator == g.Name {
-				if r.why == "" {
+				if r.why == "" { // the campaign has work for it
 					return ""
 				}
 				explanations = append(explanations, "campaign "+r.campaign+" "+r.why)

@@ -96,7 +96,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	backlog := map[string]float64{}
 	var committed, rejected, halted, stagingFull float64
 	var delivered leader.Delivered
-	// By campaign.
+	// These two are keyed by campaign name, so they omit the campaigns that the caller may not see.
 	staged := map[string]float64{}
 	stallKinds := map[string]string{}
 	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
@@ -160,6 +160,7 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	g.collectBudgets(out)
 }
 
+// collectBudgets reports the budgets, converted from millionths of their currency, and the webhooks.
 func (g collector) collectBudgets(out chan<- prometheus.Metric) {
 	var webhooks []state.Webhook
 	g.View(g.ctx, func(s *state.State) { webhooks = s.Webhooks() })
@@ -177,6 +178,7 @@ func (g collector) collectBudgets(out chan<- prometheus.Metric) {
 	}
 }
 
+// collectDisk reports the disk usage once it is measured. The lake is shared, so only the leader reports its size.
 func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 	if g.Disk == nil {
 		return
@@ -207,6 +209,7 @@ func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 	}
 }
 
+// collectGatePool reports the gate machines and their load, or zeros if the server has no pool.
 func (g collector) collectGatePool(out chan<- prometheus.Metric) {
 	var pool api.GatePool
 	if gates, ok := g.Gates.(route.GatePool); ok {

@@ -19,7 +19,8 @@ import (
 
 // A training job reads a dataset version, which may have millions of samples, in random order. The view needs a
 // second to find the 512 samples of one request among ten million. So the addresses of a version's samples are
-// cached in memory while it is being read, at 16 bytes per sample.
+// cached in memory while it is being read, at 16 bytes per sample. An address is a byte range in a pack, which is a
+// file of samples in the lake. Each version has an address object there, with one address per row.
 const (
 	// A version is evicted after it has been idle for addressTTL. If the cache holds more than maxCachedAddresses rows,
 	// it is evicted after crowdedTTL, and at four times that size immediately.
@@ -31,7 +32,8 @@ const (
 // addressCache is an LRU cache of the sample addresses of dataset versions.
 type addressCache struct {
 	objects route.Objects
-	// prefixOf is [routes.prefixOf].
+	// prefixOf is [routes.prefixOf]. It returns an earlier version that the predicate accepts and whose rows are the
+	// first rows of the given one, or else the zero version.
 	prefixOf func(context.Context, *state.DatasetVersion, func(*state.DatasetVersion) bool) state.DatasetVersion
 
 	mu sync.Mutex
@@ -42,7 +44,7 @@ type addressCache struct {
 // addressEntry is the cache entry of one dataset version.
 type addressEntry struct {
 	key  string // of the address object
-	size uint64
+	size uint64 // in rows
 	// lastUsed is the time of the last use. The timer idle evicts the entry addressTTL later.
 	lastUsed time.Time
 	idle     *time.Timer
@@ -128,6 +130,7 @@ func (a *addressCache) touch(d *state.DatasetVersion) *addressEntry {
 	return entry
 }
 
+// evict removes an entry. A lookup that already has the entry can still use it.
 func (a *addressCache) evict(entry *addressEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

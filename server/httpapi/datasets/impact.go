@@ -77,7 +77,8 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 
 	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
 	result, err := request.Compare(ctx)
-	if _, fatal := comparison.Obstacle(err); err != nil && fatal == nil {
+	_, otherErr := comparison.Obstacle(err) // nil if err says that the models cannot be compared
+	if err != nil && otherErr == nil {
 		request.Unpaired = true
 		result, err = request.Compare(ctx)
 	}
@@ -170,7 +171,7 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 		return err
 	}
 
-	// Compare on every single level, and on the boosted slices. Those come last, so the limit drops them last.
+	// Compare on every single level, and on the boosted slices. The limit keeps the end of the list, and so the latter.
 	for f, factor := range x.space.Factors {
 		for level := range factor.Levels {
 			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
@@ -211,13 +212,16 @@ func (x *modelComparison) keepSharedLine() error {
 	return nil
 }
 
-// addBoostedSlices adds the slices that the versions' campaigns boosted, translated to the latest space version.
+// addBoostedSlices adds the slices that the versions' campaigns boosted (gave extra samples), translated to the latest
+// space version. It also fills in x.campaigns.
 func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.DatasetVersion) {
 	known := map[string]bool{}
 	for _, slice := range x.slices {
 		known[x.space.Describe(slice)] = true
 	}
 
+	// A selection lists a version's samples by round and component. add finds each such component in its round's
+	// decision, and adds its slice, unless it covers the whole space.
 	add := func(campaign string, selection []state.Selected) {
 		x.campaigns = append(x.campaigns, campaign)
 		for _, selected := range selection {
@@ -246,6 +250,7 @@ func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.Datase
 		}
 	}
 
+	// A version has the samples of one campaign or, if it is a mixture, those of several sources.
 	for i := range both {
 		add(both[i].Campaign, both[i].Selection)
 		for _, source := range both[i].Sources {
@@ -273,7 +278,7 @@ func (x *modelComparison) notes(paired bool) []string {
 		notes = append(notes,
 			"One model was trained on each version. That shows how these two models differ, not whether the data caused it: "+
 				"training runs on the same data also vary, for example by seed, and one run per version cannot measure that. Train on each version at least three times.")
-	case modelsA+modelsB < 6:
+	case modelsA+modelsB < 6: // fewer than the recommended three runs per version
 		notes = append(notes,
 			fmt.Sprintf("The intervals estimate the effect of the data: they include the variance between training runs. %d runs estimate that variance poorly, so the intervals are wide; more runs narrow them.", modelsA+modelsB))
 	default:

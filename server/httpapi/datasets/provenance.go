@@ -25,8 +25,10 @@ type Provenances interface {
 
 // versionPart is a dataset version's samples from one campaign or imported dataset.
 type versionPart struct {
-	// rows selects a superset of their rows. selected lists those in the version, and advisory those withdrawn.
-	rows               loop.Selection
+	// rows selects a superset of their rows in the view: all of one split in a range of rounds.
+	rows loop.Selection
+	// selected lists the samples in the version. advisory lists those of them that were withdrawn after it was
+	// published; a published version keeps such samples.
 	selected, advisory []state.Selected
 	// withdrawn has the provenance of the whole version's withdrawn samples.
 	withdrawn []state.KeptProvenance
@@ -104,11 +106,11 @@ func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *prov
 	return m, err
 }
 
-// uniform reports whether all samples have the same provenance.
+// uniform reports whether all samples have the same generator and gates. The view then returns one run, with round 0.
 func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].Round == 0 }
 
-// lookup returns a sample's provenance. That of a withdrawn sample is in the version, if anywhere: its row is gone, and
-// another attempt has its index.
+// lookup returns a sample's provenance. The runs do not describe a withdrawn sample: its row is gone, and the attempt
+// that replaced it has its index. Only m.withdrawn may still have its provenance.
 func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
 	settings := m.settings
 	if m.scenarios != nil {
@@ -159,7 +161,7 @@ func (m *provenanceIndex) runOf(name loop.Name) *loop.MadeRun {
 // count adds the samples to counts.
 func (m *provenanceIndex) count(ctx context.Context, counts map[api.MadeBy]int64) error {
 	if m.uniform() && len(m.advisory) == 0 && m.scenarios == nil {
-		madeBy, err := m.lookup(ctx, loop.Name{})
+		madeBy, err := m.lookup(ctx, loop.Name{}) // any name gives the same result
 		for _, x := range m.selected {
 			counts[madeBy] += int64(x.Indices.Count())
 		}
@@ -204,7 +206,8 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 	return all, nil
 }
 
-// addSetups appends the setups of a campaign's gates that a lineage entry refers to by ID, unless all has them.
+// addSetups appends to all the setups (parameters and reference datasets) of a campaign's gates that gates refers to,
+// unless all has them. gates is the comma-separated list of a provenance.
 func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []api.GateSetup {
 	// In the list of gates, a gate with a setup ends in +ID.
 	if !strings.Contains(gates, "+") {
@@ -241,6 +244,7 @@ type provenanceRequest struct {
 	Shared bool `query:"shared" doc:"Also count the samples whose content is in the other split of the space"`
 }
 
+// provenance counts a version's samples by provenance and, on request, those that leak into the other split.
 func (c *routes) provenance(ctx context.Context, in *provenanceRequest) (out api.Provenance, err error) {
 	d, err := c.DatasetVersion(ctx, in.Name, in.Version)
 	if err != nil {

@@ -21,6 +21,8 @@ type eraseRequest struct {
 	Body api.Erase
 }
 
+// erase deletes samples for good, with everything that refers to them (C35). It finds their traces, which are their
+// bytes in packs and the rows of tables and dataset versions that name them, and proposes one command that lists all.
 func (c *routes) erase(ctx context.Context, in *eraseRequest) (api.Deletion, error) {
 	request := &in.Body
 	byCondition := request.Where != "" || request.Space != ""
@@ -85,18 +87,23 @@ func (c *routes) unexamined(space string) string {
 	return strings.Join(notes, " ")
 }
 
-// traceSearch finds every trace of some samples, and adds them to a command. The view knows the committed samples and
-// the rejected ones. Only manifests know protected samples, and those that were withdrawn after they were published.
-// Only packs know those that were withdrawn earlier, and second copies. Only the leader knows those that no gate has
-// judged.
+// traceSearch finds every trace of some samples, and adds them to a command. No single place knows all samples:
+//
+//   - The view (the SQL tables) knows the committed samples and the rejected ones.
+//   - Only manifests, which list the samples of dataset versions, know protected samples, and those that were withdrawn
+//     after they were published.
+//   - Only packs, the files that hold samples' bytes, know those that were withdrawn earlier, and second copies.
+//   - Only the leader knows those that no gate has judged.
 type traceSearch struct {
 	*routes
 	request *api.Erase
 	command *state.Delete
+	// digests are the samples to erase, and wanted is the same as a set.
 	digests []loop.Digest
 	// present holds the wanted digests whose bytes exist, and erased those that an earlier deletion has erased.
 	wanted, present, erased map[loop.Digest]bool
-	addresses               map[loop.Address]bool
+	// addresses is command.Addresses as a set.
+	addresses map[loop.Address]bool
 }
 
 // add records that a sample's bytes exist at an address, and adds the address to the command once.
@@ -128,7 +135,8 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		s.wanted[d] = true
 	}
 
-	// Search these first: a sample that is judged meanwhile is in the view, or makes the command stale.
+	// Search the units that await their gates first: a sample that is judged meanwhile is in the view, or makes the
+	// command stale. The call adds the digests that it finds to s.present.
 	command.Unjudged, err = s.Coordinator.UnjudgedUnits(ctx, s.wanted, s.present)
 	if err != nil {
 		return err
@@ -150,14 +158,40 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 		return nil
 	}
 
-	// Withdraw the committed samples. Collect their indices by component, to find them in dataset versions.
+	// Withdraw the committed samples.
 	committed, err := s.Samples.SamplesByDigest(ctx, s.digests, s.Node.Sequence())
 	if err != nil {
 		return err
 	}
 
+	committedIndices := s.withdrawCommitted(committed)
+
+	// Then the rows of dataset versions, and at last the expensive places, for digests that have no trace yet.
+	for _, v := range s.versions() {
+		if err := s.addVersionTraces(ctx, &v, committedIndices); err != nil {
+			return err
+		}
+	}
+
+	if err := s.findMissing(ctx); err != nil {
+		return err
+	}
+	if len(s.present) == 0 && len(command.Rows) == 0 {
+		return errErased
+	}
+
+	command.Samples = uint64(len(s.present))
+
+	s.countBytes()
+	return nil
+}
+
+// withdrawCommitted adds the withdrawal of committed samples to the command, and the deletion of the imported ones'
+// rows. It returns the samples' sorted indices by component, with which to find them in dataset versions.
+func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[component][]uint64 {
+	command := s.command
 	committedIndices := map[component][]uint64{}
-	importedRows := map[uint64][]uint64{}
+	importedRows := map[uint64][]uint64{} // row numbers by reference: the sequence of the change that added their part
 	for _, sample := range committed {
 		name := sample.Name
 		key := component{sample.Campaign, loop.Name{Domain: name.Domain, Round: name.Round, Component: name.Component}}
@@ -182,39 +216,26 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 	for _, indices := range committedIndices {
 		slices.Sort(indices)
 	}
+	return committedIndices
+}
 
-	// Then the rows of dataset versions, and at last the expensive places, for digests that have no trace yet.
-	for _, v := range s.versions() {
-		if err := s.addVersionTraces(ctx, &v, committedIndices); err != nil {
-			return err
-		}
-	}
-
-	if err := s.findMissing(ctx); err != nil {
-		return err
-	}
-	if len(s.present) == 0 && len(command.Rows) == 0 {
-		return errErased
-	}
-
-	command.Samples = uint64(len(s.present))
-
-	// Rows and versions may name one pack by its old and its new key.
+// countBytes adds the lengths of the command's addresses to its bytes, each once. If a pack was rewritten, rows and
+// versions may name it by its old and its new key; Forwarded returns the new one.
+func (s *traceSearch) countBytes() {
 	counted := map[loop.Address]bool{}
 	s.Node.View(func(current *state.State) {
-		for _, a := range command.Addresses {
+		for _, a := range s.command.Addresses {
 			a.Key = current.Forwarded(a.Key)
 			if !counted[a] {
 				counted[a] = true
-				command.Bytes += uint64(a.Length)
+				s.command.Bytes += uint64(a.Length)
 			}
 		}
 	})
-	return nil
 }
 
 // findMissing looks for the digests that have no trace so far in the places that are expensive to read, and returns an
-// error if one is not there either.
+// error if one is not there either. Those places are the erased rows of manifests, and the unused samples in packs.
 func (s *traceSearch) findMissing(ctx context.Context) error {
 	unknown := func(d loop.Digest) bool { return !s.present[d] && !s.erased[d] }
 	for _, v := range s.versions() {
@@ -251,7 +272,7 @@ func (s *traceSearch) findMissing(ctx context.Context) error {
 }
 
 // namesSampleCondition returns the SQL condition that a table's row names one of the samples. Where the table has the
-// column _digest, that is compared first, so that the other rows' digests are not read.
+// column _digest (a digest's first 64 bits), that is compared first, so that the other rows' digests are not read.
 func (s *traceSearch) namesSampleCondition(table loop.PartKind) string {
 	// NULL matches nothing, and keeps the lists valid SQL if there are no digests.
 	texts := []string{"NULL"}
@@ -312,7 +333,8 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 		}
 	}
 
-	// A gate's reason may quote the sample, even if its bytes were not kept.
+	// Delete the verdicts of rejections: a gate's reason may quote the sample, even if its bytes were not kept. The
+	// state may have such reasons too, so command.Quoting names the campaigns.
 	rejected := s.namesSampleCondition(loop.VerdictParts)
 	if space == s.request.Space {
 		rejected += " OR " + queries.Text("isMatchingAttempt", queries.Text("attempts", schema), s.request.Where)
@@ -343,13 +365,15 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 func (s *traceSearch) addVersionTraces(
 	ctx context.Context, v *state.DatasetVersion, committedIndices map[component][]uint64,
 ) (err error) {
+	// rows are the manifest's rows to erase. found are those whose bytes only the manifest can locate.
 	var rows []uint64
 	var found []occurrence
 	if v.Protected() {
 		found, err = s.inManifest(ctx, v, func(o occurrence) bool { return s.wanted[o.digest] })
 	} else {
 		found, err = s.withdrawnFrom(ctx, v)
-		// A withdrawn row holds an earlier attempt than the committed one.
+		// Erase the rows at the committed samples' indices, except for withdrawn rows: those hold an earlier attempt,
+		// which is another sample.
 		rows = slices.DeleteFunc(rowsAt(v, committedIndices), func(row uint64) bool {
 			_, withdrawn := slices.BinarySearchFunc(found, row, func(o occurrence, row uint64) int {
 				return cmp.Compare(o.row, row)

@@ -73,6 +73,8 @@ type listRequest struct {
 	api.ReviewFilter
 }
 
+// list returns a page of a campaign's review queue, with totals for the whole queue. An entry's queues are the reasons
+// for which it awaits review, such as a newly boosted slice; see [queue].
 func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue, err error) {
 	var after loop.Name
 	if in.After != "" {
@@ -106,7 +108,8 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 	}
 
 	for _, name := range slices.SortedFunc(maps.Keys(q.entries), compareNames) {
-		// Count every entry. Samples of tilted rounds are not counted as pending, and are listed only on request.
+		// Count every entry. Samples that are queued because their round was tilted (shifted towards high-scoring
+		// scenarios) are not counted as pending, and are listed only on request.
 		e := q.entries[name]
 		status := api.ReviewReviewed
 		switch {
@@ -169,6 +172,7 @@ type SampleOf struct {
 	Sample string `path:"sample" example:"r3-t2-i17-a0"`
 }
 
+// show returns a sample's review item and, unless it was withdrawn, the list of its files.
 func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, err error) {
 	name, err := parseKey("sample", in.Sample)
 	if err != nil {
@@ -201,7 +205,8 @@ func sampleNotFound(field, campaign string, name loop.Name) error {
 		name.Key(), campaign)
 }
 
-// readSample reads a sample from the lake, and verifies its digest.
+// readSample reads a sample from the lake, and verifies its digest. It returns the sample's tar entries, without the
+// end marker of an archive, and its members.
 func (c *routes) readSample(ctx context.Context, row *loop.ReviewRow) ([]byte, []loop.Member, error) {
 	b, err := c.Objects.ReadRange(ctx, row.Address.Key, row.Address.Offset, row.Address.Length)
 	if err != nil {
@@ -244,6 +249,7 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 		if campaign, ok := s.CampaignSpec(in.Name); ok {
 			query.Space = campaign.Space
 			query.AtLeast = s.Sequence()
+			// Search the rejected attempts only if this one is not committed, which Classify calls a duplicate.
 			query.Rejected = s.Classify(in.Name, name) != state.JudgedDuplicate
 		}
 	})
@@ -277,6 +283,7 @@ type recordRequest struct {
 	Body api.Verdicts
 }
 
+// record records one verdict on several samples, atomically. Any verdict but accept withdraws a committed sample.
 func (c *routes) record(ctx context.Context, in *recordRequest) (out api.VerdictsRecorded, err error) {
 	var names []loop.Name
 	for i, key := range in.Body.Samples {
@@ -293,6 +300,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 			return out, err
 		}
 		if command.Verdict != loop.ReviewAccept {
+			// A withdrawal would make a dataset version that is being written stale (C32).
 			c.Coordinator.AwaitPublishing(ctx, in.Name)
 		}
 
@@ -368,6 +376,7 @@ func (c *routes) explainMissing(ctx context.Context, field, campaign string, nam
 		nextAttempt.Attempt++
 		switch {
 		case state.LatestReviews(s.Reviews(campaign))[name] != nil: // a concurrent verdict
+			// The next attempt is awaited (fresh) or committed (duplicate).
 		case s.Classify(campaign, nextAttempt) == state.JudgedFresh ||
 			s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
 			err = loop.Conflict(field,

@@ -40,7 +40,8 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 			space.Version, in.Name, in.Body.Expected)
 	}
 
-	// Measure the drift, and fit a new target to it.
+	// Measure the drift, which is how the observations differ from the target: for each factor, and then for the
+	// dependence in pairs of factors. If the pairs are refused (a *loop.Error), go on without them.
 	selected := &driftRequest{Name: in.Name, Since: in.Body.Since, Source: in.Body.Source}
 	drift, err := factorDrift(ctx, c.Queries, space, selected, sequence)
 	if err != nil {
@@ -52,6 +53,7 @@ func (c *routes) retarget(ctx context.Context, in *spaceRequest[api.Retarget]) (
 		return out, err
 	}
 
+	// Fit a new target. It fails if no drift can be expressed; name a pair that cannot, if there is one.
 	next, unfittedPairs, err := space.RetargetPairs(drift.drift, pairs)
 	if err != nil && len(unfittedPairs) > 0 {
 		return out, &loop.Error{

@@ -49,6 +49,8 @@ type spaceRequest[T any] struct {
 	Body T
 }
 
+// registerClasses returns a space's object classes, after numbering those of the request that are new. A viewer may
+// call it, so the further rights are checked only if something is new.
 func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Classes]) (out api.Classes, err error) {
 	if _, _, err := c.latestSpace(ctx, in.Name, 0); err != nil {
 		return out, err
@@ -74,10 +76,11 @@ func (c *routes) registerClasses(ctx context.Context, in *spaceRequest[api.Class
 		out.Classes = event.(state.ClassesRegistered).Classes
 	}
 
-	out.Classes = append([]loop.ObjectClass{}, out.Classes...)
+	out.Classes = append([]loop.ObjectClass{}, out.Classes...) // [] instead of null in JSON
 	return out, nil
 }
 
+// putSpace stores a document as the next version of its space, with the present results of its asset queries.
 func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, error) {
 	space, err := spec.ParseSpace(in.RawBody)
 	if err != nil {
@@ -110,7 +113,7 @@ func (c *routes) putSpace(ctx context.Context, in *route.Document) (api.Put, err
 			Next:     next,
 		}}, nil
 	})
-	if errors.Is(err, loop.ErrEpochClosed) { // the lake was collected meanwhile (C18)
+	if errors.Is(err, loop.ErrEpochClosed) { // garbage collection may delete the asset list: store it again (C18)
 		return c.putSpace(ctx, in)
 	}
 	if err != nil {
