@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// analyticsCampaign has small rounds. Each new model version opens the next round.
+// analyticsCampaign has rounds of one unit, which is 8 samples. Each new model version opens the next round.
 const analyticsCampaign = `name: learner
 space: bench
 policy: learner
@@ -25,13 +25,14 @@ unit_size: 8
 `
 
 // measureRoundLatency posts and seals one model version after another. It returns the latencies from the start of each
-// post until a worker has a lease of the round decided from it.
+// post until a worker has a lease of the round decided from it, in ascending order. Each post has rows outcomes.
 func (b *analyticsBench) measureRoundLatency(
 	ctx context.Context, rounds, rows int,
 ) (latencies []time.Duration, err error) {
 	if _, err := b.client.PutPolicy(ctx, []byte("name: learner\nstrategy: hone\n"), api.Because{}); err != nil {
 		return nil, err
 	}
+	// The first round needs no model, so the campaign has one round more than is measured.
 	if _, err := b.client.CreateCampaign(ctx, fmt.Appendf(nil, analyticsCampaign, 8*(rounds+1), rounds+1)); err != nil {
 		return nil, err
 	}

@@ -31,21 +31,22 @@ type dispatchOptions struct {
 	// dir holds the data directories of nodes and peers.
 	dir string
 	// hone is the product's binary.
-	hone   string
+	hone string
+	// cycles are the variants of the server to measure: product, core or secure. The command's description has them.
 	cycles []cycle
 	// nodes is the size of a cluster; 0 means three.
 	nodes int
 	// unitSize is the number of samples per unit, and payload the bytes per sample.
 	unitSize, payload int
-	duration          time.Duration
-	rate              int
-	connections       []int
-	window            int
-	repeat            int
-	failovers         int
+	duration          time.Duration // of one run of the parts gate and peak
+	rate              int           // units per second in the part gate
+	connections       []int         // the numbers of workers in the part peak
+	window            int           // units in flight in the part peak
+	repeat            int           // runs of each configuration in the part peak
+	failovers         int           // how often the leader is killed
 	// clusterSizes are the numbers of nodes in the part failover.
 	clusterSizes []int
-	idle         int
+	idle         int // the number of workers in the part idle
 	// idleFor is how long workers idle before memory is read, and how long CPU time is then measured.
 	idleFor time.Duration
 	// peers is the binary of bench/peers, and peerKinds are the queues to compare with.

@@ -43,7 +43,9 @@ func (o *dispatchOptions) measureIdle(ctx context.Context, mode cycle) (_ []meas
 	}
 
 	began := time.Now()
-	load, err := o.connectWorkers(ctx, cluster, o.idle, 1, false)
+	const slots = 1
+	const closedLoop = false // the workers request units only when told to
+	load, err := o.connectWorkers(ctx, cluster, o.idle, slots, closedLoop)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []meas
 	return measures, nil
 }
 
-// cycle measures one cycle on a new cluster.
+// cycle measures one variant of the server (product, core or secure) on a new cluster.
 func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_ []measure.Measure, err error) {
 	cluster, err := o.start(ctx, mode)
 	if err != nil {
@@ -40,7 +40,9 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 	if err := cluster.startCampaign(ctx, o.unitSize); err != nil {
 		return nil, err
 	}
-	load, err := o.connectWorkers(ctx, cluster, pacedWorkers, min(o.rate, 1024), false)
+	slots := min(o.rate, 1024)
+	const closedLoop = false // requestAtRate makes the requests, however fast they are answered
+	load, err := o.connectWorkers(ctx, cluster, pacedWorkers, slots, closedLoop)
 	if err != nil {
 		return nil, err
 	}
@@ -89,7 +91,8 @@ func (p pacedPart) cycle(ctx context.Context, o *dispatchOptions, mode cycle) (_
 	}
 
 	measures = append(measures, quantiles(name+"/commit", result.commitLatencies)...)
-	return append(measures, cluster.cpuMeasures(name, before, after, seconds, true)...), nil
+	const withGoal = true
+	return append(measures, cluster.cpuMeasures(name, before, after, seconds, withGoal)...), nil
 }
 
 // pacedWarmUp is the warm-up time before a measurement.

@@ -85,6 +85,7 @@ delays each download by 30 ms. One process reads the bytes: by iterating (bucket
 			}
 			defer os.RemoveAll(dir)
 
+			// Borrow the dispatch benchmark's way to build hone, unless --hone names it.
 			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
 			if err := binary.build(c.Context); err != nil {
 				return err
@@ -127,7 +128,8 @@ func (t *loaderRun) UnmarshalJSON(line []byte) error {
 	return json.Unmarshal(line, &[]any{&t.name, &t.honeRate, &t.baselineRate})
 }
 
-// read starts a server, has a worker generate a dataset, exports it as tar files, and runs loader.py on both forms.
+// read starts a server, has a worker generate a dataset, exports it as tar files (shards), and runs loader.py on both
+// forms. runs is the number of alternating runs, and workers that of a DataLoader's processes.
 func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ []loaderRun, err error) {
 	address, _, err := freePorts()
 	if err != nil {
@@ -177,6 +179,7 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 		return nil, err
 	}
 	pythonPath := "PYTHONPATH=" + source
+	// run runs a client of the server, and returns its standard output.
 	run := func(program string, args ...string) ([]byte, error) {
 		c := exec.CommandContext(ctx, program, args...)
 		c.Env = append(os.Environ(), "HONE_SERVER="+server.url, pythonPath)
@@ -259,6 +262,7 @@ func compareLoaders(runs []loaderRun) (out []measure.Measure) {
 		}
 
 		ratio, lower, upper := measure.Interval(ratios)
+		// The interval is that of the ratio to the baseline, not of the value.
 		m := measure.Measure{
 			Name:  "loader/" + name,
 			Value: stat.Mean(honeRates, nil),

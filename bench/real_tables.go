@@ -27,7 +27,8 @@ func measuredTasks(results []realResult) []realTask {
 	})
 }
 
-// seedsSentence says how many seeds the cells have. In an unfinished run, their numbers differ.
+// seedsSentence says how many seeds the tables' cells have. In an unfinished run, their numbers differ. A cell with
+// fewer than two is left empty, so the range starts at two or more.
 func seedsSentence(results []realResult) string {
 	perCell := map[realResult]int{}
 	for _, r := range results {
@@ -93,7 +94,7 @@ func (c realCurves) cell(arm, reference string, labels int) string {
 }
 
 // labelsFor is how many labels the baseline needs for an accuracy. It interpolates the baseline's means linearly in
-// the logarithm of the labels, and never extrapolates.
+// the logarithm of the labels, and never extrapolates: outside the measured range it returns "≤ N" or "> N".
 func (c realCurves) labelsFor(baseline string, accuracy float64) string {
 	var previousMean, previousLabels float64
 	for _, labels := range slices.DeleteFunc(c.counts(baseline), func(n int) bool { return n == 0 }) {
@@ -122,7 +123,7 @@ func (c realCurves) equivalentLabels(baseline string, labels int) string {
 	accuracy := stat.Mean(c.values(baseline, "", labels), nil)
 	gain, lower, upper := measure.Interval(gains)
 	fewest := c.labelsFor(baseline, accuracy+lower)
-	if strings.HasPrefix(fewest, ">") {
+	if strings.HasPrefix(fewest, ">") { // the whole interval is beyond the measured range
 		return fewest
 	}
 	most := c.labelsFor(baseline, accuracy+upper)
@@ -169,6 +170,7 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 			rows = append(rows, row)
 		}
 	}
+	// compare adds a row of an arm's gains over a reference arm or, without one, of its accuracies.
 	compare := func(title, arm, reference string) {
 		add(title, func(labels int) string { return c.cell(arm, reference, labels) })
 	}

@@ -24,13 +24,13 @@ import (
 // scaleRun is the benchmark at one size.
 type scaleRun struct {
 	*scaleOptions
-	size    int
+	size    int // in samples
 	cluster *cluster
 	client  *api.Client
 	// data holds the nodes' directories and the lake, and urls lists the nodes.
 	data, urls string
-	servers    processMeter
-	rows       []scaleRow
+	servers    processMeter // measures the CPU time and the peak memory of all nodes
+	rows       []scaleRow   // the results so far
 	// rounds and revisions count the published versions, and samples is the size of the latest.
 	rounds, revisions, samples int
 	// digests are samples that a step's preparation has looked up.
@@ -107,6 +107,8 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 
+	// A step's preparation and check are not measured. Each phase ends only when the servers are idle again, so that
+	// their background work counts for the phase that caused it.
 	runUnmeasured := func(do func(*scaleRun, context.Context) error) error {
 		if do == nil {
 			return nil
@@ -124,7 +126,7 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	before, _ := r.servers.read()
 	began := time.Now()
 
-	var client []float64
+	var client []float64 // the figures of the client process; nil for a step that runs in this process
 	var err error
 	if s.client != nil {
 		client, err = r.measureClient(ctx, s.client(r))
@@ -151,6 +153,7 @@ func (r *scaleRun) measure(ctx context.Context, s scaleStep) error {
 	return runUnmeasured(s.check)
 }
 
+// record adds a row of results and logs it. The figures are in the order of scaleFigures; later ones may be omitted.
 func (r *scaleRun) record(operation string, elapsed time.Duration, figures ...float64) {
 	r.rows = append(r.rows, scaleRow{operation, figures})
 	line := fmt.Sprintf("%d samples, %s:", r.size, operation)

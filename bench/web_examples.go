@@ -35,7 +35,7 @@ const (
 	failuresQuery = "SELECT example FROM bench.outcomes WHERE model_line = 'net' AND model_version = '9' AND NOT correct ORDER BY loss DESC LIMIT 60 OFFSET %d"
 )
 
-// examplePages are the measured pages, by name.
+// examplePages are the measured pages, by name. Each path ends in ? or &, so that a parameter can be appended.
 var examplePages = []webPage{
 	{"dataset", "/datasets/photos/1?"}, {"dataset, one level", "/datasets/photos/1?where=f0%3Da&"},
 	{"wrong, by loss", "/models/net@9?result=wrong&"}, {"fixed", "/models/net@9?vs=net@0&result=fixed&"},
@@ -117,6 +117,7 @@ func measureExamples(c *cli.Context) (measures []measure.Measure, err error) {
 	return measures, nil
 }
 
+// thumbnails captures the paths of a page's sample images.
 var thumbnails = regexp.MustCompile(`<img src="[./]*(v1/samples/[^"]+)"`)
 
 // loadExamples loads a page and its images, and returns the milliseconds for both, and for the page alone.

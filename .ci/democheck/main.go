@@ -13,6 +13,7 @@ import (
 	"strings"
 )
 
+// arm is the result of one of the demo's two campaigns. Its fields are pointers, to tell a missing value from 0.
 type arm struct {
 	WorstSliceAccuracy *float64 `json:"worst_slice_accuracy"`
 	MeanAccuracy       *float64 `json:"mean_accuracy"`
@@ -20,6 +21,7 @@ type arm struct {
 	SamplesToWorst035  *uint64  `json:"samples_to_worst_035"`
 }
 
+// result is the demo's last line. It must declare every key, even those that are not checked: unknown keys are errors.
 type result struct {
 	Rounds  int `json:"rounds"`
 	Samples struct {

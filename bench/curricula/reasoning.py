@@ -1,5 +1,8 @@
 """Measures how many uniform problems a steered problem is worth to a GRPO learner. See bench/CURRICULA.md.
 
+A cell is a combination of a task's levels. An arm is a way to choose the cells to train on. Its gain is the multiple of
+its budget of problems that uniform sampling needs to reach the same accuracy.
+
 PYTHONPATH=python/src:examples/reasoning python3 bench/curricula/reasoning.py --hone ./hone
 """
 
@@ -23,6 +26,7 @@ from scipy import stats
 import hone
 
 MULTIPLES = (0.25, 0.5, 1, 2, 4)  # of the budget, at which the uniform arm is tested
+# The arm "table" is a baseline without Hone, "reward" is Hone's built-in policy, and STRATEGIES are policy strategies.
 STRATEGIES = ("failure", "doremi", "odm")
 ARMS = ("table", "reward", *STRATEGIES)
 
@@ -63,10 +67,12 @@ class Trial:
         successes = np.zeros(len(self.cells))
         counts = np.zeros(len(self.cells))
         for _ in range(self.rounds):
+            # The small prior gives an untried cell a rate of one half, and so the largest share.
             rates = (successes + 0.05) / (counts + 0.1)
             odds = rates * (1 - rates)
             shares = 0.1 / len(odds) + 0.9 * odds / odds.sum()
 
+            # Discount earlier rounds, because the model has learned since.
             successes *= 0.7
             counts *= 0.7
             for cell in self.rng.choice(len(shares), self.samples // self.rounds, p=shares):
@@ -195,6 +201,7 @@ def report(results: dict[str, Any], options: argparse.Namespace) -> None:
         means = curves.mean(1)[:, MULTIPLES.index(multiple)]
         print_row(f"uniform, {multiple * options.samples:,}", *(f"{100 * mean:.0f} %" for mean in means), "")
 
+    # gains[arm] has the logarithms of the gains, by task and seed.
     gains = {}
     for arm in options.arms:
         accuracies = by_task_and_seed(arm)

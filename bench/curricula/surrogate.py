@@ -1,4 +1,8 @@
-"""Compares ways to choose a simulator's inputs by the errors of the surrogate that they train. See CURRICULA.md."""
+"""Compares ways to choose a simulator's inputs by the errors of the surrogate that they train. See CURRICULA.md.
+
+Each way is an arm. Its gain is the multiple of its samples that uniform sampling needs to reach the same error.
+A point is an input of the simulator, with each factor scaled to the range from 0 to 1.
+"""
 
 from __future__ import annotations
 
@@ -18,6 +22,7 @@ from surrogate_simulators import SIMULATORS
 
 import hone
 
+# The uniform arms, and the multiple of the budget of samples that each gets.
 MULTIPLES = {"uniform": 1, "uniform, 2 times": 2, "uniform, 4 times": 4}
 CANDIDATES_PER_SAMPLE = 50
 
@@ -72,6 +77,7 @@ class Trial:
 
     def sobol(self) -> Model:
         sequence = stats.qmc.Sobol(self.task.factors, seed=self.seed)
+        # Sobol points come in powers of two: draw the next one above the budget.
         points = sequence.random_base2(self.samples.bit_length())[: self.samples]
         return self._without_feedback(points, self.task.simulate(points))
 
@@ -111,6 +117,7 @@ class Trial:
             simulated = np.array([json.loads(sample.members["outputs.json"]) for sample in samples])
             outputs = self.task.standardised(simulated)
 
+            # The dataset is cumulative. Report the errors on this round's samples, which the tested model has not seen.
             tested = model
             unseen = np.flatnonzero([sample.round == round.number for sample in samples])
             if round.number == 1:  # half of the round trains a temporary model, so that this arm gets no extra steps
@@ -152,9 +159,10 @@ class Trial:
 
 
 def log_gains(log_errors: Array) -> Array:
-    """Reads each arm's error off the uniform arms' curve, which come first. The curve is linear between logarithms.
+    """Returns the logarithm of each arm's gain, given the logarithm of its error. The uniform arms come first.
 
-    Beyond its ends, the curve continues with its mean slope. If it does not fall, there are no gains.
+    They define a curve of log error over log multiple, which is interpolated linearly and inverted. Beyond its ends,
+    the curve continues with its mean slope. If it does not fall, there are no gains.
     """
     sizes = np.log(list(MULTIPLES.values()))
     curve = log_errors[: len(sizes)]
@@ -163,6 +171,7 @@ def log_gains(log_errors: Array) -> Array:
 
     slope = (curve[-1] - curve[0]) / sizes[-1]
     inside = log_errors.clip(curve[-1], curve[0])
+    # np.interp needs ascending values, so the errors are negated. The second term extrapolates.
     return np.asarray(np.interp(-inside, -curve, sizes) + (log_errors - inside) / slope)
 
 
@@ -170,6 +179,7 @@ def print_table(title: str, arms: list[str], errors: Array) -> None:
     """Prints geometric means, with intervals from a jackknife over the seeds. The axes are task, seed, arm, figure."""
 
     def estimate(logs: Array) -> Array:
+        """The log gains by arm and figure: of the mean over seeds, and then averaged over tasks."""
         return np.asarray(np.apply_along_axis(log_gains, 1, logs.mean(axis=1)).mean(axis=0))
 
     logs = np.log(errors)

@@ -27,7 +27,8 @@ var parts = []part{determinism{}, recall{}, search{}, holdout{}, samples{}, unse
 
 // options are shared by all parts.
 type options struct {
-	log   io.Writer
+	log io.Writer
+	// The parts run with seeds consecutive seeds, from first.
 	first uint64
 	seeds int
 
@@ -36,15 +37,15 @@ type options struct {
 	samples      uint64 // per round
 	firstSamples uint64 // size of the first round if rounds grow
 	evaluation   uint64 // rows per round, half of each source
-	steps        int
-	maxRounds    int // maximum rounds for uniform to reach targetAccuracy
+	steps        int    // optimiser steps per round
+	maxRounds    int    // maximum rounds for uniform to reach targetAccuracy
 	worlds       []string
 	strategies   []string
-	store        string
-	concurrency  int // concurrent campaigns
-	explain      bool
+	store        string // the file of finished campaigns, which are not run again
+	concurrency  int    // concurrent campaigns
+	explain      bool   // print each round's boosts
 
-	// For search and holdout.
+	// For search and holdout: the file of the Adult data set, and a Python that has the tools to compare with.
 	adult, python string
 }
 

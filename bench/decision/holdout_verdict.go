@@ -9,9 +9,12 @@ import (
 	"hone/loop"
 )
 
+// A finding is a slice of a table of outcomes that the search reports as failing more than average. This file checks
+// findings against held-out rows, which the search has not seen, and against the true failure rates if they are known.
+
 // verdict is the result of verifying a finding.
 type verdict struct {
-	rank int
+	rank int // among its table's findings, from 1
 	// replicates is true if the slice's failure rate is significantly above average on held-out rows.
 	replicates bool
 	// repeated is the fraction of its rows that lie in higher-ranked findings.
@@ -72,6 +75,7 @@ func fisherExact(k, n, fails, all int) float64 {
 	}
 
 	p := 0.0
+	// Sum the upper tail of the hypergeometric distribution. Skip counts that need more successes than the table has.
 	for ; k <= min(n, fails); k++ {
 		if n-k <= all-fails {
 			p += math.Exp(choose(fails, k) + choose(all-fails, n-k) - choose(all, n))
@@ -109,6 +113,7 @@ func share(name string, tables [][]verdict, predicate func(v *verdict) bool) mea
 	}
 
 	p := k / n
+	// The cluster-robust standard error of p is the root of the tables' squared residuals, divided by n.
 	squares := 0.0
 	for _, c := range counts {
 		residual := c.satisfying - p*c.all
@@ -170,7 +175,7 @@ func intervals(name string, seeds []uint64, tables [][]verdict) []measure.Measur
 		coverage := share(name+"/"+rank+"/hold the truth", atRank, func(v *verdict) bool { return v.covered })
 		coverage.Note = "coverage of the true failure rate by Hone's 95 % confidence intervals"
 
-		// Allow for the sampling error of a proportion of n.
+		// The goal is 0.95 ± 0.02, widened by the sampling error of a proportion of n.
 		tolerance := .02 + 1.96*math.Sqrt(.95*.05/float64(n))
 		coverage = coverage.WithGoal(math.Abs(coverage.Value-.95) <= tolerance, "0.93 to 0.97, but for chance")
 

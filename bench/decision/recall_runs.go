@@ -9,6 +9,10 @@ import (
 	"hone/loop"
 )
 
+// This file measures whether the search recalls slices that contain a run, which is a range of adjacent levels of an
+// ordinal factor. A trial plants slices with a raised failure rate in random tables, whose other rows fail at
+// tableRate, and searches them. A null table has no planted slice, so whatever is found there is false.
+
 // orderedLevels are the level counts of tables for runs (ranges of adjacent levels), and longLevels those of tables
 // with longer factors. The first orderedFactors factors are ordinal.
 var (
@@ -83,6 +87,7 @@ func runTrials() []trial {
 			maxFalseSlices: .05,
 		})
 
+		// Null tables whose rows come in clips of 40, within which failures are correlated.
 		for _, correlation := range []float64{.05, .2} {
 			add(trial{
 				name:           fmt.Sprintf("survey/8k-clips-%g-long-null", correlation),
@@ -112,8 +117,10 @@ func (t *trial) factorLevels() []int {
 // of plantedZScore at 10,000 rows, whatever its size. A single level of a run has at most .7 of that score.
 func (t *table) plantRuns() {
 	for len(t.planted) < plantedSlices {
+		// Draw a candidate. The first slice has one predicate, and the others two.
+		predicates := min(2, 1+len(t.planted))
 		var slice loop.Slice
-		for _, f := range t.random.Perm(len(t.space.Factors))[:min(2, 1+len(t.planted))] {
+		for _, f := range t.random.Perm(len(t.space.Factors))[:predicates] {
 			slice = slice.With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
 		}
 
@@ -124,7 +131,7 @@ func (t *table) plantRuns() {
 			slice = slice[:len(slice)-1].With(loop.Predicate{
 				Factor: f,
 				Level:  t.random.IntN(len(t.space.Factors[f].Levels) - n + 1),
-				Run:    n - 1,
+				Run:    n - 1, // the levels after the first
 			})
 		}
 
@@ -135,7 +142,9 @@ func (t *table) plantRuns() {
 				return q != nil && p.Level <= q.Last() && q.Level <= p.Last()
 			})
 		})
-		if !sharesLevel && len(slice) == min(2, 1+len(t.planted)) && mass > .002 {
+
+		// Draw again if it overlaps, if the run has replaced the other predicate too, or if it has too few rows.
+		if !sharesLevel && len(slice) == predicates && mass > .002 {
 			t.planted = append(t.planted, slice)
 			t.rates = append(t.rates, tableRate)
 		}
@@ -191,6 +200,7 @@ type recalledKinds struct{ exact, near [3][]float64 }
 
 var kindNames = [3]string{"run", "run-and-level", "levels"}
 
+// record notes, as 1 or 0, whether each planted slice of a table with runs is among those found.
 func (k *recalledKinds) record(t *table, found []loop.Slice) {
 	if !t.runs {
 		return
@@ -218,6 +228,7 @@ func (k *recalledKinds) record(t *table, found []loop.Slice) {
 	}
 }
 
+// measures returns the mean recall of each kind, with its confidence interval.
 func (k *recalledKinds) measures(t *trial, seeds []uint64, note string) []measure.Measure {
 	var out []measure.Measure
 	add := func(name, unit string, values []float64) {

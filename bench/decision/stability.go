@@ -22,7 +22,8 @@ const (
 )
 
 func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error) {
-	// The first compared strategy is uniform, whose mixture never changes. Only hone also runs in the null world.
+	// A world is a simulated task. The first compared strategy is uniform, whose mixture never changes, so it is
+	// skipped. Only hone also runs in each world's null variant, which the last argument of settings selects.
 	var wanted []settings
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
@@ -135,8 +136,8 @@ func (o *options) noise(ctx context.Context) ([]measure.Measure, error) {
 	return out, nil
 }
 
-// variation is the total variation between the training mixtures of two rounds,
-// estimated from the first one's scenarios.
+// variation is the total variation (TV) between the training mixtures of two rounds: the share of probability that
+// moves, from 0 to 1. It is estimated from the first round's scenarios.
 func (w *world) variation(a, b *loop.Round) (float64, error) {
 	p, err := loop.NewSampler(w.space, a)
 	if err != nil {
@@ -182,6 +183,7 @@ func (c *campaign) meanMove() float64 {
 func (c *campaign) oscillation() float64 {
 	pathLength := 0.0
 	directDistance := 0.0
+	// A point's Move is the distance to the previous round's mixture, and its Turn that to the one before.
 	for i := 2; i < len(c.Points); i++ {
 		pathLength += c.Points[i-1].Move + c.Points[i].Move
 		directDistance += c.Points[i].Turn

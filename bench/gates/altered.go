@@ -28,9 +28,9 @@ type imageSource struct {
 	// divisor shrinks the benchmark; it is 1 without `bench --quick`.
 	divisor int
 	random  *rand.Rand
-	order   []int
+	order   []int // the indices of the images that take has not returned yet
 	encoder png.Encoder
-	err     error
+	err     error // the errors of samples so far, which the caller checks after each step
 }
 
 // imageSources returns the labelled sets whose files are given.
@@ -135,7 +135,7 @@ func (s *imageSource) rotated(minDegrees, maxDegrees float64) func(labelledImage
 	}
 }
 
-// sliceNames are the levels of the factor slice. All are valid.
+// sliceNames are the levels of the factor slice. The images of all three are valid: a gate should pass them.
 var sliceNames = []string{"plain", "dark", "tilted"}
 
 // takeSlice takes n images and alters them to belong to a slice.
@@ -189,6 +189,7 @@ func loadGate(
 	ctx context.Context, name string, datasets gate.MemoryReferences, parameters map[string]any,
 ) (*calibratedGate, error) {
 	setup := loop.GateSetup{References: map[string]loop.Reference{}}
+	// Each dataset has the name of the parameter that refers to it.
 	for parameter, samples := range datasets {
 		parameters[parameter] = parameter
 		setup.References[parameter] = loop.Reference{Dataset: parameter, Version: 1, Samples: uint64(len(samples))}
@@ -244,7 +245,7 @@ type group struct {
 }
 
 // baselines writes groups of samples as files, and returns, by method and group, the percentage that other tools
-// reject.
+// reject. neighbours.py runs those tools; part selects the ones for a part of the benchmark.
 func (o *options) baselines(
 	ctx context.Context, part, set string, groups []group,
 ) (rejected map[string]map[string]float64, err error) {

@@ -26,6 +26,7 @@ var decodeScript string
 func decode(ctx context.Context, o *options) ([]Measure, error) {
 	runs := o.orQuick(5, 1)
 	callsPerRun := o.orQuick(30, 1)
+	// The script writes the test images, rgb.png, rgba.png and grey16.png.
 	if err := o.python(ctx, decodeScript, nil, "write", o.dir); err != nil {
 		return nil, err
 	}

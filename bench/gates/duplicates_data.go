@@ -22,7 +22,7 @@ import (
 type realSet struct {
 	name   string
 	count  int
-	member func(i int) (loop.Member, error)
+	member func(i int) (loop.Member, error) // returns the only file of sample i
 	// images and their classes, or texts, are set if the set was read from files.
 	images  []image.Image
 	classes []byte

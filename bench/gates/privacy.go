@@ -15,7 +15,8 @@ import (
 
 // runPrivacy measures the gate privacy, which rejects copies of protected records, beside other tools. On the last set
 // it also measures the audit: a membership inference attack, which tries to tell the records from holdout images by
-// their distance to the samples.
+// their distance to the samples. The holdout is like the records, but no sample derives from it. The audit's result is
+// the attack's true positive rate (TPR) at 1 % false positives, so 1 % means that nothing leaks.
 func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error) {
 	all, err := imageSources(o)
 	if err != nil {
@@ -41,7 +42,8 @@ func runPrivacy(ctx context.Context, o *options) (measures []Measure, err error)
 	return measures, nil
 }
 
-// loadPrivacyGate loads the gate with new protected records and a new holdout.
+// loadPrivacyGate loads the gate with n new protected records and a new holdout of the same size. It returns the gate,
+// the records as images, and both datasets as samples.
 func loadPrivacyGate(
 	ctx context.Context, source *imageSource, n int, parameters map[string]any,
 ) (*calibratedGate, []labelledImage, gate.MemoryReferences, error) {
@@ -146,6 +148,7 @@ func (g *calibratedGate) newAudit(ctx context.Context) (loop.Auditing, error) {
 	return g.stage.NewAudit(ctx, imageSpace, []string{"privacy"}, g.gating)
 }
 
+// auditedRecords is the number of protected records in an audit.
 const auditedRecords = 1000
 
 // auditCoverage audits unfiltered samples, among them faint-noise copies of a known share of the records. The attack
@@ -194,6 +197,7 @@ func auditCoverage(ctx context.Context, _ *options, source *imageSource) (measur
 		}
 	}
 
+	// bound is the smallest limit on the TPR that audits without a leak rarely exceed, rounded up to a whole percent.
 	bound := math.Ceil(100*membership.SmallestBound(audited, audited)) / 100
 	for i, leak := range leaks {
 		truth := leak + (1-leak)*membership.FalsePositives

@@ -19,7 +19,7 @@ type asynqQueue struct {
 	redis   asynq.RedisClientOpt
 	client  *asynq.Client
 	servers []*asynq.Server
-	watch   *redis.Client
+	watch   *redis.Client // polls the number of processed jobs
 }
 
 // asynqKind returns a function that starts Redis with this value of appendfsync.
@@ -44,7 +44,7 @@ func asynqKind(sync string) func(context.Context, *options) (queue, error) {
 		}
 
 		q.client = asynq.NewClient(q.redis)
-		if err := within(ctx, q.client.Ping); err != nil {
+		if err := within(ctx, q.client.Ping); err != nil { // retries until Redis responds
 			return nil, errors.Join(err, q.stop())
 		}
 		return q, nil
@@ -96,6 +96,7 @@ func (q *asynqQueue) count(ctx context.Context, done func()) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 
+	// asynq keeps one counter per queue and day (UTC).
 	key := fmt.Sprintf("asynq:{%s}:processed", "default")
 	for counted := 0; ; {
 		n, err := q.watch.Get(ctx, key+":"+time.Now().UTC().Format("2006-01-02")).Int()

@@ -14,12 +14,15 @@ import (
 
 // options configure one run.
 type options struct {
-	dir                                string
+	dir string
+	// connections is the number of workers, window that of jobs in flight, and payload the bytes per job. rate is the
+	// jobs per second at which start latency is measured; 0 skips that.
 	connections, window, payload, rate int
-	seconds                            time.Duration
+	// seconds is the duration of each phase.
+	seconds time.Duration
 }
 
-// kind is a peer with a durability setting.
+// kind is a peer, which is a job queue that Hone is compared with, and a durability setting.
 type kind struct {
 	name string
 	// durable describes how durable a completion is when it is counted.
@@ -69,8 +72,10 @@ var peers = []kind{
 	},
 }
 
+// nothing is the kind.missing of a peer that needs no installed program.
 func nothing() error { return nil }
 
+// installed returns the kind.missing of a peer that needs these programs.
 func installed(programs ...string) func() error {
 	return func() error {
 		for _, p := range programs {
@@ -82,7 +87,8 @@ func installed(programs ...string) func() error {
 	}
 }
 
-// read enqueues jobs for o.seconds, then processes them for as long. With o.rate it finally measures start latency.
+// read takes one reading of a peer. It enqueues jobs for o.seconds, then processes them for as long. With o.rate it
+// finally measures start latency.
 func read(ctx context.Context, k *kind, o *options) (_ []measure, err error) {
 	q, err := k.start(ctx, o)
 	if err != nil {
@@ -242,12 +248,14 @@ func (t *tally) since() (int, time.Duration) {
 	return t.ended, max(t.last.Sub(t.first), time.Microsecond)
 }
 
+// paced starts the collection of latencies.
 func (t *tally) paced() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.pacing = true
 }
 
+// starts returns the latencies collected so far.
 func (t *tally) starts() []time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -25,10 +25,14 @@ import hone
 from digits import Floats
 
 HANDWRITING = Path(digits.__file__).parent
+# The numbers of generated samples.
 SAMPLES = 2000
 SIGN_SAMPLES = 2150  # 50 of each class
+# The numbers of real examples from which the arms choose those to label. WIDE_POOL is for the tasks whose factors have
+# wide ranges, which steering has to narrow.
 POOL = 3000
 WIDE_POOL = 1000
+# By task and number of labels: the real examples' share of a training batch that was best for the baseline in tuning.
 SHARES = {
     "mnist": {30: 0.9, 100: 0.9, 300: 0.9, 1000: 0.9},
     "mnist-cnn": {30: 0.6, 100: 0.6, 300: 0.8, 1000: 0.8},
@@ -41,7 +45,10 @@ SHARES = {
 
 @dataclass
 class Classification:
-    """A task.Task."""
+    """Implements the protocol task.Task, which documents the fields and methods.
+
+    Data is a pair of inputs and labels; made is generated data. A model maps inputs to embeddings and probabilities.
+    """
 
     space: str
     generator: Path
@@ -70,7 +77,7 @@ class Classification:
         return hone.to_label(*model(self.pool[0]), n, labelled=labelled)
 
     def score(self, model: Predict, made: Data, labelled: list[int]) -> Any:
-        known = np.full(len(self.pool[1]), -1)
+        known = np.full(len(self.pool[1]), -1)  # -1 marks an unlabelled example
         known[labelled] = self.pool[1][labelled]
         return hone.usefulness(*model(made[0]), made[1], *model(self.pool[0]), known)
 
@@ -165,6 +172,7 @@ def _banking(folder: Path, cache: Path, seed: int) -> Classification:
 
 
 def _drawn(data: Data, count: int, seed: int) -> Data:
+    """A random subset of count examples."""
     return taken(data, np.random.default_rng(seed).permutation(len(data[1]))[:count])
 
 
@@ -181,6 +189,7 @@ def _read_images(encode: Callable[[digits.Images], Floats], samples: Iterable[ho
 
 
 def _standardised(images: digits.Images) -> Floats:
+    """Scales each image to mean 0 and a deviation of about 1. The 0.01 keeps a flat image from dividing by zero."""
     pixels: Floats = images.astype(np.float32) / 255
     pixels -= pixels.mean(axis=(1, 2, 3), keepdims=True)
     pixels /= pixels.std(axis=(1, 2, 3), ddof=1, keepdims=True) + 0.01
@@ -188,6 +197,8 @@ def _standardised(images: digits.Images) -> Floats:
 
 
 def _mnist(folder: Path, split: str) -> Data:
+    """Reads a split from MNIST's IDX files, which have a header of 16 or 8 bytes and then one byte per value."""
+
     def values(name: str, header: int) -> digits.Images:
         return np.frombuffer(gzip.decompress((folder / f"{split}-{name}-ubyte.gz").read_bytes()), np.uint8, -1, header)
 

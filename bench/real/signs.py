@@ -21,7 +21,7 @@ Scenario = Mapping[str, Any]
 Pixels = NDArray[Any]
 
 CANVAS = 48  # the scene is composed at this size
-SIDE = 32
+SIDE = 32  # the size of the finished image
 
 cv2.setNumThreads(0)
 
@@ -32,6 +32,7 @@ def render(scenario: Scenario, seed: int) -> tuple[Pixels, int]:
     label = int(scenario["sign"].removeprefix("c"))
 
     sign = _posed(_template(label), scenario)
+    # Composite the sign over the background. Its fourth channel is alpha, by which its colours are already multiplied.
     scene = _background(scenario, rng) * (1 - sign[..., 3:]) + sign[..., :3]
     _occlude(scene, scenario, rng)
     _shade(scene, scenario, rng)
@@ -44,12 +45,13 @@ def _template(label: int) -> Pixels:
     """RGB with premultiplied alpha, from 0 to 1."""
     path = Path(os.environ["SIGN_TEMPLATES"], f"{label}.png")
     stored = np.asarray(cv2.imdecode(np.fromfile(path, np.uint8), cv2.IMREAD_UNCHANGED))
-    image = stored[..., [2, 1, 0, 3]].astype(np.float32) / 255
+    image = stored[..., [2, 1, 0, 3]].astype(np.float32) / 255  # OpenCV's order is BGRA
     image[..., :3] *= image[..., 3:]
     return np.asarray(cv2.resize(image, (CANVAS, CANVAS), interpolation=cv2.INTER_AREA))
 
 
 def _posed(template: Pixels, scenario: Scenario) -> Pixels:
+    """Stretches, shears, rotates and scales the template about its centre, and then shifts it."""
     angle = np.radians(scenario["rotation"])
     rotation = np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
     shear = np.array([[1, scenario["shear"]], [0, 1]])
@@ -62,6 +64,7 @@ def _posed(template: Pixels, scenario: Scenario) -> Pixels:
 
 
 def _background(scenario: Scenario, rng: np.random.Generator) -> Pixels:
+    """A coarse grid of random brightness and colour, enlarged smoothly to the canvas."""
     cells = int(scenario["bg_scale"])
     texture = rng.normal(size=(cells, cells, 1)) + scenario["bg_colour"] * rng.normal(size=(cells, cells, 3))
     tint = 0.4 * scenario["bg_colour"] * rng.normal(size=3)
@@ -70,6 +73,7 @@ def _background(scenario: Scenario, rng: np.random.Generator) -> Pixels:
 
 
 def _occlude(scene: Pixels, scenario: Scenario, rng: np.random.Generator) -> None:
+    """Paints a rectangle of a random colour at a random place."""
     width, height = (CANVAS * scenario["occlusion"] * rng.uniform(0.6, 1.4, 2)).astype(int)
     left = rng.integers(0, CANVAS - width + 1)
     top = rng.integers(0, CANVAS - height + 1)
@@ -88,6 +92,7 @@ def _shade(scene: Pixels, scenario: Scenario, rng: np.random.Generator) -> None:
 def _recoloured(scene: Pixels, scenario: Scenario) -> Pixels:
     """Rotates and scales the colours around the grey axis, and shifts the white balance."""
     angle = np.radians(scenario["hue"])
+    # Rodrigues' formula, with grey as the projection onto the axis. rotation acts only on the rest of a colour.
     grey = np.full((3, 3), 1 / 3)
     cross_product = np.array([[0, -1, 1], [1, 0, -1], [-1, 1, 0]])
     rotation = np.cos(angle) * (np.eye(3) - grey) + np.sin(angle) / 3**0.5 * cross_product

@@ -18,7 +18,8 @@ type scenario struct {
 	durationError float64
 	// large scenarios take minutes and run with a third of the seeds.
 	large bool
-	// goals are upper limits for Hone's scheduler, by measure.
+	// goals are upper limits for Hone's scheduler, by measure. The makespan is the time until all work is done, and
+	// "makespan-over-bound" is its ratio to a lower bound for any scheduler.
 	goals map[string]float64
 }
 
@@ -102,7 +103,8 @@ const (
 	unitSize = 50
 	// overhead is the fixed cost of a unit, in sample times: 3 % of a unit of 50.
 	overhead = 1.5
-	loading  = 90 * time.Second
+	// loading is how long a worker takes to load a generator's model.
+	loading = 90 * time.Second
 )
 
 // healthyOdds holds the fault rates of a healthy fleet.
@@ -112,7 +114,8 @@ var healthyOdds = func() fleet.Noise {
 	return odds
 }()
 
-// pools returns H100, A100 and L40S pools with hourly prices; the last can be preempted.
+// pools returns pools of that many H100, A100 and L40S workers, with memory in GB and hourly prices. Each worker holds
+// one model at a time. preempted is the hourly rate at which an L40S is preempted.
 func pools(h100, a100, l40s int, preempted float64) []fleet.Pool {
 	return []fleet.Pool{
 		{Type: "H100", Count: h100, Memory: 80, Models: 1, Price: 2.99},
@@ -146,6 +149,7 @@ func evenly(samples uint64, parts int) []uint64 {
 	return out
 }
 
+// oneGenerator is the fleet of scenario s1. The table scenarios describes it, and the fleets below.
 func oneGenerator(seed uint64) (*fleet.Fleet, error) {
 	return &fleet.Fleet{
 		Seed:  seed,
@@ -173,6 +177,8 @@ func similarGenerators(seed uint64, count int) []fleet.Generator {
 	random := rand.New(rand.NewPCG(seed, 2))
 	out := make([]fleet.Generator, count)
 	for i := range out {
+		// base is the seconds per unit on an H100. The other GPUs are slower by about the factors of oneGenerator, with
+		// log-normal variation.
 		base := 22 + 20*random.Float64()
 		out[i] = fleet.Generator{
 			Name:     fmt.Sprintf("model-%02d", i+1),
@@ -231,7 +237,8 @@ func withDeadlines(seed uint64, utilisation float64) (*fleet.Fleet, error) {
 	return f, scaleDeadlines(f, utilisation)
 }
 
-// addCampaigns adds a campaign per generator, with Zipf-distributed sizes (exponent 1.1).
+// addCampaigns divides samples among one new campaign per generator, with Zipf-distributed sizes (exponent 1.1). Each
+// campaign has that many components, of equal quotas.
 func addCampaigns(f *fleet.Fleet, name string, samples float64, components int) {
 	weights := 0.0
 	for i := range f.Generators {
@@ -269,9 +276,9 @@ func frames(seed uint64) (*fleet.Fleet, error) {
 	addCampaigns(f, "frames", 47_000_000, 40)
 	lowerBound, err := fleet.MakespanBound(f)
 
-	// One request: without a common deadline the campaigns would get fair shares and finish at different times.
+	// They are one job: without a common deadline they would get fair shares and finish at different times.
 	for i := range f.Campaigns {
-		f.Campaigns[i].Deadline = lowerBound * 10 / 9
+		f.Campaigns[i].Deadline = lowerBound * 10 / 9 // needs 90 % of the fleet
 	}
 	return f, err
 }
@@ -347,10 +354,10 @@ func week(seed uint64) (*fleet.Fleet, error) {
 	}
 
 	// Scale their sizes to the utilisation, and give every third a deadline.
-	share := utilisation * days * 24 * float64(time.Hour) / float64(total)
+	scale := utilisation * days * 24 * float64(time.Hour) / float64(total)
 	for i := range f.Campaigns {
 		c := &f.Campaigns[i]
-		c.Quotas = evenly(uint64(share*float64(c.Samples())), len(c.Quotas))
+		c.Quotas = evenly(uint64(scale*float64(c.Samples())), len(c.Quotas))
 		if i%3 == 0 {
 			duration, err := soloDuration(f, c)
 			if err != nil {

@@ -52,12 +52,14 @@ class Cluster:
         )
         processes.start("controllers", "kube-controller-manager", controllers, *flags.split())
         processes.start("scheduler", "kube-scheduler", *flags.split())
+        # Register the nodes. They exist only as API objects; Kubelet runs their pods.
         capacity = {"cpu": "64", "memory": "256Gi", "pods": "50", "nvidia.com/gpu": "1"}
         for n in range(GPUS):
             labels = {"kubernetes.io/hostname": f"node{n}", "kubernetes.io/os": "linux"}
             self.request(
                 "/api/v1/nodes", {"metadata": {"name": f"node{n}", "labels": labels}, "status": {"capacity": capacity}}
             )
+        # Define the kinds of KEDA, an autoscaler, with a schema that accepts anything.
         for kind in ("ScaledObject", "TriggerAuthentication"):
             plural = f"{kind.lower()}s"
             schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
@@ -78,6 +80,7 @@ class Cluster:
         return self.processes.run("kubectl", *arguments.split())
 
     def request(self, path: str, body: Object | None = None, method: str | None = None) -> Any:
+        """Calls the API server. The default method is POST with a body, and GET without."""
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": kind}
         request = urllib.request.Request(
@@ -126,6 +129,7 @@ class Kubelet(threading.Thread):
         return self.cluster.processes.directory / self.namespace / name
 
     def sync(self, pod: Object) -> None:
+        """Takes a pod's next step: ends a deleted one, starts or restarts a scheduled one, or reports its readiness."""
         name = pod["metadata"]["name"]
         uid = pod["metadata"]["uid"]
         process = self.running.get(uid)
@@ -140,6 +144,7 @@ class Kubelet(threading.Thread):
             self.running[uid] = self.launch(pod)
         elif alive:
             ready = {"type": "Ready", "status": str(self.probe(pod))}
+            # Patch the status only if no condition has this type and status yet; <= tests for a subset.
             if not any(ready.items() <= condition.items() for condition in pod["status"]["conditions"]):
                 ready["lastTransitionTime"] = datetime.now(timezone.utc).isoformat(timespec="seconds")
                 status = {"status": {"phase": "Running", "conditions": [ready]}}
@@ -162,9 +167,11 @@ class Kubelet(threading.Thread):
         return {key: b64decode(value).decode() for key, value in data.items()}
 
     def launch(self, pod: Object) -> subprocess.Popen[bytes]:
+        """Prepares the volumes and the environment of a pod's only container, and starts its command."""
         name = pod["metadata"]["name"]
         (container,) = pod["spec"]["containers"]
         volumes = {volume["name"]: volume for volume in pod["spec"]["volumes"]}
+        # local maps an address or a path in the container to its substitute on this machine.
         local = {"0.0.0.0": address(pod)}
         for mount in container["volumeMounts"]:
             volume = volumes[mount["name"]]
@@ -178,6 +185,7 @@ class Kubelet(threading.Thread):
         variables: dict[str, str] = {}
 
         def expand(text: str) -> str:
+            """Substitutes the keys of local, and then expands $(NAME) and the escape $$, as Kubernetes does."""
             text = re.sub(rf"(?<![\w/])({'|'.join(map(re.escape, local))})\b", lambda m: local[m[1]], text)
             return re.sub(r"\$\$|\$\((\w+)\)", lambda m: variables.get(m[1], m[0]) if m[1] else "$", text)
 

@@ -53,7 +53,7 @@ func (w *World) FailWrites(kind string, err error) {
 	}
 }
 
-// Takes delivers a unit with the given duration in milliseconds.
+// Takes stages and delivers a unit, and reports that generating it took millis milliseconds.
 func (w *World) Takes(session, worker string, u loop.Unit, millis int64) {
 	w.T.Helper()
 	w.Stage(worker, u)
@@ -69,7 +69,7 @@ func (w *World) Takes(session, worker string, u loop.Unit, millis int64) {
 	w.Settle()
 }
 
-// Post appends rows of a model version's outcomes, as ingest does.
+// Post appends rows of a model version's outcomes, as ingest does. key is the post's idempotency key.
 func (w *World) Post(line, version, key string, rows int) {
 	w.T.Helper()
 	object, err := w.Lake.Put("parts", w.Coord.Epoch(), int64(rows), fmt.Append(nil, line, version, key, rows))
@@ -107,7 +107,7 @@ func (w *World) Post(line, version, key string, rows int) {
 	w.Settle()
 }
 
-// Train posts a version's outcomes and seals it.
+// Train acts as the trainer: it posts five outcomes for a version of the model line net, and seals the version.
 func (w *World) Train(version string) {
 	w.T.Helper()
 	w.Post("net", version, "of "+version, 5)
@@ -132,7 +132,8 @@ func (w *World) Refused(status int, want, method, path, body string) {
 	}
 }
 
-// Revoke revokes one committed sample.
+// Revoke withdraws one committed sample. The command locates the row by the change that added its part and by its
+// position there, so Revoke searches the parts for it.
 func (w *World) Revoke(row loop.SampleRow) {
 	w.T.Helper()
 	for _, c := range w.View.Changes() {

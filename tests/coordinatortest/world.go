@@ -30,8 +30,9 @@ type World struct {
 	Lake  *Lake
 	Gates *Gates
 	View  *View
-	o     coordinator.Options
-	Log   strings.Builder
+	// o has the test's options, which each Start completes with the fakes. Log collects the coordinator's log output.
+	o   coordinator.Options
+	Log strings.Builder
 	// Problems says, for each part of the node, why it fails, or "".
 	Problems map[string]string
 
@@ -40,6 +41,7 @@ type World struct {
 	// Lose chooses the fault for each proposal; nil injects none.
 	Lose   func() Loss
 	losing sync.Mutex
+	// Node, Coord, Mux and Stop are replaced by each Start.
 
 	Node  *replica.Node
 	Coord *coordinator.Coordinator
@@ -56,7 +58,7 @@ func In(t *testing.T, o coordinator.Options, test func(t *testing.T, w *World)) 
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(23 * time.Hour)
+		time.Sleep(23 * time.Hour) // a bubble's clock starts at midnight
 		w := &World{
 			T:        t,
 			Dir:      dir,
@@ -151,7 +153,8 @@ func (w *World) Start() {
 // Loss is a fault that hides a proposal's result from the proposer (C10).
 type Loss int
 
-// The kinds of Loss. With CommandLate the command enters the log long after the proposer has given up.
+// The kinds of Loss. With CommandLost the command never enters the log, with AnswerLost it does, and with CommandLate
+// it does long after the proposer has given up. In all three cases the proposer gets loop.ErrUnavailable.
 const (
 	NothingLost Loss = iota
 	CommandLost
@@ -195,7 +198,7 @@ func patiently(do func() error) (err error) {
 	return err
 }
 
-// Restart is a clean stop and a start on the same directory; soft state is lost.
+// Restart is a clean stop and a start on the same directory. What is only in memory, such as sessions, is lost.
 func (w *World) Restart() {
 	w.T.Helper()
 	if err := w.Stop(); err != nil {
@@ -243,7 +246,7 @@ factors:
 	PolicyDocument = "name: plain\nstrategy: uniform\n"
 )
 
-// Request sends a request to the HTTP API.
+// Request sends a request to the HTTP API. header has alternating names and values.
 func (w *World) Request(method, path, body string, header ...string) *httptest.ResponseRecorder {
 	r := httptest.NewRequestWithContext(w.T.Context(), method, path, strings.NewReader(body))
 	for i := 0; i+1 < len(header); i += 2 {
@@ -282,7 +285,8 @@ var Shapes = loop.Generator{Name: "shapes", Version: "1", Deterministic: true}
 // joins numbers the worker processes.
 var joins atomic.Uint64
 
-// Join connects a worker with two slots. Each call acts as a new process with that name.
+// Join connects a worker with two slots, and returns its session's ID. Each call acts as a new process with that name.
+// holds are the units that the worker announces it still has.
 func (w *World) Join(name string, holds ...loop.Unit) string {
 	w.T.Helper()
 	var id string
@@ -361,7 +365,7 @@ func Made(worker string, u loop.Unit) loop.Delivery {
 	return d
 }
 
-// Deliver delivers a single unit and waits for the result.
+// Deliver delivers a single unit, and waits for the coordinator's answer, which says what became of the unit.
 func Deliver(to *coordinator.Coordinator, session string, d loop.Delivery) (loop.Standing, error) {
 	answer := make(chan loop.Answer, 1)
 	to.Deliver(session, []loop.Delivery{d}, func() {}, func(all []loop.Answer) { answer <- all[0] })
@@ -416,9 +420,10 @@ func (w *World) Work(session, worker string) (units int) {
 	}
 }
 
-// The modes of Check: how strictly it checks the scheduler.
+// The modes of Check: how strictly it checks the scheduler. The log reserves sample indices before they are leased. A
+// reserved index is open until it is committed or abandoned.
 const (
-	// Counted does not check the scheduler, which may be in its reconnect window.
+	// Counted does not check the scheduler, which withholds open indices after a start, while workers reconnect.
 	Counted = iota
 	// Covered requires every open, reserved index to be in flight or queued, so that none is forgotten.
 	Covered

@@ -20,7 +20,8 @@ type client struct {
 
 // startClients starts a trainer per campaign, and clients that approve, compact, revoke, steer and garbage-collect.
 func (w *world) startClients() {
-	// start adds a client that acts at random intervals.
+	// start adds a client that acts at random intervals. Several clients limit their number of actions to a product of
+	// two random numbers, which is often 0, so that many runs lack that kind of action.
 	start := func(name string, minInterval, maxInterval time.Duration, act func(c *client)) {
 		c := &client{actor: actor{name: name, incarnation: 1}, w: w}
 		w.clients = append(w.clients, c)
@@ -58,7 +59,7 @@ type response any
 func (c *client) request(what string, serve func(n *node, reply func(response, error)), done func(response)) {
 	w := c.w
 	c.pending++
-	finished := false
+	finished := false // some attempt has succeeded
 	var try func()
 	try = func() {
 		// Sometimes try a random node, as a client with outdated knowledge does.
@@ -192,6 +193,8 @@ func steerer(w *world) func(*client) {
 			}}, func(state.Event) {})
 		}
 
+		// Once the faults have stopped, only resume, so that the run can finish. Gates and terms (priority and
+		// deadline) can be changed only from the cluster version state.Halting on.
 		faultsStopped := w.faultsStopped()
 		switch {
 		case campaign.Steered.To == state.Paused && (faultsStopped || w.chance(0.5)):
@@ -214,8 +217,8 @@ func steerer(w *world) func(*client) {
 				Version:  campaign.Version,
 				Priority: new(loop.PriorityLow + loop.Priority(w.random.IntN(3))),
 				Deadline: new(pick(w, []int64{
-					0,
-					1,
+					0, // none
+					1, // long past
 					startTime.Add(w.now + time.Minute).UnixMicro(),
 					startTime.Add(w.now + 24*time.Hour).UnixMicro(),
 				})),
@@ -238,7 +241,7 @@ func steerer(w *world) func(*client) {
 	}
 }
 
-// approve approves most pending proposals and rejects the others (C8).
+// approve approves most pending proposals of rounds and rejects the others (C8). After a rejection it asks for another.
 func (c *client) approve() {
 	w := c.w
 	n := c.w.randomLiveNode()

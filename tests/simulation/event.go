@@ -15,7 +15,7 @@ type actor struct {
 	down        bool
 	// pausedUntil is the time until which the process handles no events.
 	pausedUntil time.Duration
-	// crash is the process's crash handler.
+	// crash is the process's crash handler; nil if it never crashes.
 	crash func()
 }
 
@@ -47,6 +47,7 @@ func (h *eventHeap) Pop() any {
 	return e
 }
 
+// push queues an event, after all others of the same time.
 func (w *world) push(e *event) {
 	w.order++
 	e.order = w.order
@@ -139,7 +140,7 @@ func (w *world) crashActor(p *actor, when string) {
 	p.crash()
 }
 
-// restart restarts a crashed actor after d.
+// restart restarts a crashed actor after d. The event is the world's, because those of a crashed actor are dropped.
 func (w *world) restart(p *actor, d time.Duration, start func()) {
 	incarnation := p.incarnation
 	w.push(&event{
@@ -175,7 +176,7 @@ type note struct {
 // beginStep begins a step of the trace.
 func (w *world) beginStep(who, what string) {
 	w.steps++
-	s := &w.trace[w.steps%traceLength]
+	s := &w.trace[w.steps%traceLength] // a ring buffer
 	*s = step{
 		n:     w.steps,
 		at:    w.now,

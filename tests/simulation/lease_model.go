@@ -11,6 +11,10 @@ import (
 
 // leaseModel is a reference model of the samples in flight. It is built from the leader's inputs and outputs alone, by
 // sample name.
+//
+// The log reserves a component's indices from 0 upwards before they are leased. A term is one leader's time in office,
+// and leases do not outlive it: a worker that reconnects announces the units that it still has. A sample is in flight
+// from its lease until its verdict, and staged once it is delivered. A straggler is a worker that is late with a unit.
 type leaseModel struct {
 	t *term
 	failureModel
@@ -81,7 +85,8 @@ func (m *leaseModel) leased(u loop.Unit, worker string) {
 
 		// A sample in flight may be leased again if a straggler is still generating it, or if its worker's grace period
 		// is over.
-		withStraggler := straggler != "" && other == assignment{worker: straggler, graceUntil: other.graceUntil}
+		withStraggler := straggler != "" && other.worker == straggler && other.staged == (loop.Unit{}) &&
+			!other.speculative
 		overtaken := inFlight && withStraggler && straggler != worker
 		graceExpired := other.graceUntil != 0 && m.t.w.now >= other.graceUntil
 		if inFlight && !overtaken && !graceExpired {
@@ -173,7 +178,8 @@ func (m *leaseModel) keepOrRelease(u loop.Unit, worker string) {
 // failed releases a unit that a worker could not generate.
 func (m *leaseModel) failed(u loop.Unit, worker string) {
 	m.eachSample(u, func(s sample) {
-		if a := m.assignments[s]; a == (assignment{worker: worker, speculative: a.speculative}) {
+		a := m.assignments[s]
+		if a.worker == worker && a.staged == (loop.Unit{}) && a.graceUntil == 0 {
 			delete(m.assignments, s)
 		}
 	})
@@ -216,7 +222,8 @@ func (m *leaseModel) closed(campaign string) {
 	}
 }
 
-// checkOpenIndices checks between steps that the leader has not lost track of any open index (I3).
+// checkOpenIndices checks at every fourth step that the leader has not lost track of any open index (I3): each one that
+// it has offered to its schedule must be in flight or waiting.
 func (w *world) checkOpenIndices() {
 	n := w.leader
 	if w.steps%4 != 0 || n == nil || n.down || !n.leads() {
@@ -224,7 +231,7 @@ func (w *world) checkOpenIndices() {
 	}
 
 	n.term.leader.Supplies(func(at schedule.Place, supply leader.Supply) {
-		if supply.Inherited > 0 {
+		if supply.Inherited > 0 { // indices are withheld while the previous leader's workers reconnect
 			return
 		}
 

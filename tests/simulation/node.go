@@ -16,7 +16,7 @@ var (
 	errNotLeader = errors.New("not the leader")
 )
 
-// node is one replica.
+// node is one replica. Raft is not simulated: all nodes apply the world's one log, each with its own lag.
 type node struct {
 	actor
 	w      *world
@@ -24,7 +24,7 @@ type node struct {
 
 	// in memory
 	state   *state.State
-	applied int
+	applied int         // the number of log entries that state reflects
 	busy    bool        // an entry is about to be applied
 	batch   []*proposal // proposals waiting to be sent as one entry
 	// awaitingApply are the proposals that await a response, by log index.
@@ -81,6 +81,7 @@ func (n *node) start() {
 	n.updateView()
 }
 
+// restore replaces the node's state with a snapshot that covers the first applied entries.
 func (n *node) restore(snapshot []byte, applied int) {
 	restored, err := state.Restore(bytes.NewReader(snapshot))
 	if err != nil {
@@ -138,7 +139,7 @@ func (n *node) apply() {
 		}
 	}
 
-	if n.down {
+	if n.down { // it crashed while responding
 		return
 	}
 	n.notifyTerm(&entry, events)
@@ -178,7 +179,7 @@ func (n *node) notifyTerm(entry *state.Entry, events []state.Event) {
 	t := n.term
 	switch {
 	case t == nil:
-	case t.leader != nil:
+	case t.leader != nil: // the term has begun
 		t.onEntry(entry, events)
 	case n.applied >= t.barrier:
 		t.begin()
@@ -227,8 +228,9 @@ func (w *world) elect() {
 
 		switch {
 		case n.pausedUntil > w.now && w.chance(0.5), w.injectFault(w.rates.elect):
+			// A paused leader is replaced with probability one half, and any leader by an injected fault.
 			w.elect()
-			if w.terms != termNumber {
+			if w.terms != termNumber { // otherwise there was no candidate
 				return
 			}
 		case w.injectFault(w.rates.pause):

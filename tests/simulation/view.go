@@ -33,8 +33,8 @@ type part struct {
 	part        *loop.Part
 	first, last uint64
 	rows        []row
-	posts       map[string]int
-	gone        bool // a compaction has replaced the part
+	posts       map[string]int // the part's share of view.posts
+	gone        bool           // a compaction has replaced the part
 }
 
 // visibleRow is a visible row and its position.
@@ -98,6 +98,8 @@ func (v *view) follow(w *world, s *state.State, limit int) bool {
 
 		v.completeAt = max(v.completeAt, c.Whole)
 		v.sawEveryChange = v.sawEveryChange && c.Whole == 0
+		// A lagging view may find that a part has been garbage-collected. That is a violation if the latest state still
+		// refers to the part, or if this view reports its changes.
 		if key := keyOf(&c); key != "" && !w.lake.has(key) {
 			if v.onChange != nil || w.reference.References(key) {
 				violation("C18: change %d references %s, which is gone", c.Sequence, key)
@@ -131,7 +133,7 @@ func keyOf(c *loop.Change) string {
 	return ""
 }
 
-// void removes revoked rows (C13).
+// void removes revoked rows (C13). The change names their part by its Reference, the sequence that added it.
 func (v *view) void(c *loop.Change) {
 	p := v.parts[c.Void.Reference]
 	if p == nil && !v.isComplete() {
