@@ -48,6 +48,7 @@ var assetColumns = []sqlColumn{
 	},
 }
 
+// addressType is the SQL type of a loop.Address: a byte range of an object in the lake.
 const addressType = `STRUCT(key VARCHAR, "offset" BIGINT, length BIGINT)`
 
 var assetVersionsTable = sqlTable{
@@ -122,6 +123,7 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 
 	// An import is a list in the lake, with one JSON object per asset. Build the read_json call that parses it ($1 is
 	// its path), and the mapping from its fields to the table's columns.
+	// $2 is the time of the import: see the column imported_at.
 	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
@@ -190,6 +192,7 @@ func (v *View) Assets(
 		rows, err := sqlfile.Scan[assetRow](conn.QueryContext(ctx, queries.Text("stored_assets", condition), arg))
 		found = nil
 		for _, row := range rows {
+			// The thumbnail lies in the same object as the content.
 			thumbnail := loop.Address{Key: row.Key, Offset: row.ThumbnailOffset, Length: row.ThumbnailLength}
 			found = append(found, loop.StoredAsset{Asset: row.Asset, Content: row.Address, Thumbnail: thumbnail})
 		}
@@ -260,6 +263,7 @@ func (v *View) SamplesContaining(
 			}
 			total += n
 
+			// Once the list is full, the limit is 0, and later spaces add only to the total.
 			query += fmt.Sprintf(` ORDER BY campaign, round, split, component, "index" LIMIT %d`, limit-len(samples))
 			if err := appendKept(ctx, conn, &samples, query, args...); err != nil {
 				return err

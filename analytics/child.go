@@ -47,19 +47,21 @@ func init() {
 
 // request is the message that a query process reads from standard input.
 type request struct {
-	// Path is the database file. Text and First are the fields of the parsed statement. Limit is the most rows to
+	// Path is the database file. Text is the query, and First its first word, in lower case. Limit is the most rows to
 	// return.
 	Path   string      `json:"path"`
 	Text   string      `json:"text"`
 	First  string      `json:"first"`
 	Limit  int         `json:"limit"`
 	Limits QueryLimits `json:"limits"`
-	// Attach has the paths of the two copies, if Path is a union file.
+	// Attach is set if Path is a union file, which joins a copy of the public spaces with a copy of a reader's private
+	// ones (see union.go). It has the paths of those two copies.
 	Attach []string `json:"attach,omitempty"`
 	// Unlink lists the files to remove once they are open. DuckDB lets a query read the bytes of its own file, and
 	// those include deleted rows (C35).
 	Unlink []string `json:"unlink,omitempty"`
-	// Live has the rows of tables that are not in the file. Comments requests their SQL comments.
+	// Live has the rows of tables that are not in the file, such as the current state of workers. They become temporary
+	// tables. Comments requests their SQL comments.
 	Live     liveRows `json:"live,omitempty"`
 	Comments bool     `json:"comments,omitempty"`
 	// Format is a media type. If set, all rows are streamed in it, after a response that carries only an error, if any.
@@ -85,7 +87,7 @@ type response struct {
 
 // childMain is the main function of a query process. It returns the exit status.
 func childMain(in io.Reader, out io.Writer) int {
-	debug.SetGCPercent(100)
+	debug.SetGCPercent(100) // Go's default; the parent starts this process with GOGC=off
 	decoder := json.NewDecoder(in)
 	var req request
 	if err := decoder.Decode(&req); err != nil {
@@ -173,6 +175,7 @@ func (q *request) withConn(ctx context.Context, do func(context.Context, *sql.Co
 	defer conn.Close()
 
 	var r response
+	// Rewrite the query's comparisons of levels, and then run it.
 	q.Text, err = rewriteLevelComparisons(ctx, conn, q.Text)
 	if err == nil {
 		r, err = do(ctx, conn)
@@ -255,7 +258,8 @@ func (q *request) readRows(ctx context.Context, conn *sql.Conn) (response, error
 func (s *statement) rows(
 	ctx context.Context, conn *sql.Conn, text string, onColumns func([]Column) error, onRow func(row []any) error,
 ) error {
-	kinds, err := checkSingleStatement(conn, text)
+	// typeInfos has the full type of each column, including nested types, which jsonValue needs.
+	typeInfos, err := checkSingleStatement(conn, text)
 	if err != nil {
 		return s.originalError(ctx, conn, err)
 	}
@@ -280,10 +284,10 @@ func (s *statement) rows(
 		return err
 	}
 
-	if len(kinds) != len(types) { // the types of a PIVOT are known only once it runs
-		kinds = make([]duckdb.TypeInfo, len(types))
+	if len(typeInfos) != len(types) { // the types of a PIVOT are known only once it runs
+		typeInfos = make([]duckdb.TypeInfo, len(types))
 		for i, t := range types {
-			kinds[i] = plainType(t.DatabaseTypeName())
+			typeInfos[i] = plainType(t.DatabaseTypeName())
 		}
 	}
 
@@ -300,7 +304,7 @@ func (s *statement) rows(
 			return err
 		}
 		for i, cell := range cells {
-			row[i] = jsonValue(cell, kinds[i])
+			row[i] = jsonValue(cell, typeInfos[i])
 		}
 		if err := onRow(row); err != nil {
 			return err

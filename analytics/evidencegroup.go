@@ -23,13 +23,16 @@ import (
 // gives each row its group's position in that list.
 
 // groupNumbers returns the group number of each of the entry's rows, given the hashes of their group names, or nil if
-// every row is alone in its group. Among ten million names, the probability of a hash collision is 1 in 400,000.
+// every row is alone in its group. Groups of several rows are numbered from 1, and a row that is alone gets 0. Among
+// ten million names, the probability of a hash collision is 1 in 400,000.
 func (e *evidenceEntry) groupNumbers(ctx context.Context, r *evidenceReader, hashes []uint64) ([]uint32, error) {
 	rows := partitionHashes(hashes, r.executor)
 	if !rows.hasDuplicate(r.executor) {
 		return nil, nil
 	}
 
+	// All names share the common prefix of the least and the greatest. DuckDB sorts faster without it, so the query
+	// orders the names from the character after it (SQL counts from 1).
 	groups := e.groupsQuery(r)
 	var names struct{ First, Last string }
 	if err := sqlfile.ScanRow(ctx, r.conn, &names, queries.Text("group_name_range", groups)); err != nil {
@@ -86,7 +89,9 @@ const (
 func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 	n := len(hashes)
 	p := &hashPartitions{hashes: make([]uint64, n), indices: make([]uint32, n)}
-	chunks := min(16, n>>16+1) // of the input, which are processed in parallel
+
+	// The input is cut into chunks, which are processed in parallel: one per 65,536 hashes, and at most 16.
+	chunks := min(16, (n>>16)+1)
 
 	// Count the hashes of each chunk by partition.
 	offsets := make([][numPartitions]uint32, chunks)
@@ -121,6 +126,7 @@ func partitionHashes(hashes []uint64, executor loop.Executor) *hashPartitions {
 	return p
 }
 
+// partition returns the hashes of one partition, and their original indices.
 func (p *hashPartitions) partition(partition int) (hashes []uint64, indices []uint32) {
 	from := p.ends[partition]
 	to := p.ends[partition+1]
@@ -175,6 +181,8 @@ type hashTable struct {
 	numbers []uint32 // 0 marks an empty slot
 }
 
+// newHashTable returns a table for that many hashes. Its size is a power of two, so that find can wrap with a mask.
+// It is at most two thirds full, so that a probe always reaches an empty slot.
 func newHashTable(hashes int) hashTable {
 	size := 1 << bits.Len(uint(hashes*3/2))
 	return hashTable{make([]uint64, size), make([]uint32, size)}

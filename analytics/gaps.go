@@ -51,21 +51,29 @@ const (
 const gapAbsent, gapUnreported = 65534, 65535
 
 // gapsDDL returns the statement that creates the view gaps. A row of samples, outcomes or observations counts for each
-// of its levels and each pair of them. A level is encoded as 16 bits for the factor and 16 for the level. The
-// denominators of the shares follow from these counts as in [loop.PresenceAmong].
+// of its levels and each pair of them. The denominators of the shares follow from these counts as in
+// [loop.PresenceAmong].
+//
+// To group by slice, the view packs each slice into one integer, its key:
+//
+//	one level   factor<<16 | code       factor counts the eligible factors from 1; code is the level's ENUM code,
+//	                                    gapAbsent or gapUnreported
+//	a pair      first<<32 | second      each is the key of one level, and first has the earlier factor
 func (l *layout) gapsDDL() string {
 	// For each eligible factor n, build a column fn with the row's encoded level. keys lists the slices that a row
 	// counts for: each fn alone, and each pair, with the earlier factor in the upper 32 bits.
 	// A list needs at least one element, and the space may have no eligible factor.
 	columns := []string{"NULL::BIGINT AS f0"}
 	keys := []string{"f0"}
-	var factors []string
-	var levels [][]string
+	var factors []string  // the names of the eligible factors, by which the view decodes a key
+	var levels [][]string // the names of their levels
 	totalLevels := 0
 	pairs := 0
 	for i := range l.current.Factors {
 		f := &l.current.Factors[i]
 		factorLevels := l.column(f.Name).levels
+
+		// A factor is eligible unless it would exceed a limit. Each of its levels pairs with each level so far.
 		newPairs := totalLevels * len(factorLevels)
 		if len(factorLevels) > maxGapLevels || len(factors) == maxGapFactors || pairs+newPairs > maxGapPairs {
 			continue
@@ -96,7 +104,8 @@ func (l *layout) gapsDDL() string {
 	factors = append(factors, "")
 	levels = append(levels, []string{""})
 
-	var judged []string // the columns of judged, renamed to their names in outcomes
+	// The view reads outcomes through the view judged. Give its columns their names in the table outcomes again.
+	var judged []string
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
 		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
 	}
@@ -111,7 +120,8 @@ func (l *layout) gapsDDL() string {
 		targetPriorWeight)
 }
 
-// gapDenominator returns SQL for the denominator of a column's share.
+// gapDenominator returns SQL for the denominator of a column's share. It is computed from three sums over the slices
+// of the same factors: of the rows that report their levels, that lack a factor, and that leave a level unreported.
 func gapDenominator(column string) string {
 	sum := func(where string) string {
 		return fmt.Sprintf("coalesce(sum(%s) FILTER (WHERE %s) OVER same_factors, 0)", column, where)
@@ -122,7 +132,8 @@ func gapDenominator(column string) string {
 		sum("NOT is_absent AND is_unreported"))
 }
 
-// riskSQL returns SQL for the risk weight of a row.
+// riskSQL returns SQL for the risk weight of a row: the greatest weight among the space's risks whose slice contains
+// the row, or 1 if there is none. The NULL keeps the call valid for a space without risks.
 func (l *layout) riskSQL() string {
 	weights := []string{"NULL"}
 	for _, r := range l.current.Risks {

@@ -168,7 +168,8 @@ func (l *layout) storageColumn(factor string) *column {
 	return l.column(factor)
 }
 
-// levelRenames maps the names that other versions use for f's levels to the names in f's own version.
+// levelRenames maps the names that other versions use for f's levels to the names in f's own version. A version
+// renames a level, or a factor, by giving its former name as Was.
 func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 	c := l.storageColumn(f.Name)
 
@@ -195,7 +196,7 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 		queue := []string{name}
 		for i := 0; i < len(queue); i++ {
 			if f.Level(queue[i]) >= 0 {
-				if i > 0 {
+				if i > 0 { // queue[0] is the stored name itself, which needs no translation
 					names[name] = queue[i]
 				}
 				break
@@ -218,7 +219,7 @@ func (l *layout) nameBuiltins(n names) {
 	}
 }
 
-// difference returns the names that are not in others.
+// difference returns names without the elements of others. Note the order: the list to subtract comes first.
 func difference(others, names []string) []string {
 	excluded := lists.Set(others)
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return excluded[name] })
@@ -227,6 +228,7 @@ func difference(others, names []string) []string {
 // names is the set of column names in use in a table, in lower case.
 type names map[string]bool
 
+// newNames returns the names that a space cannot take: those of the internal and the non-renamable built-in columns.
 func newNames() names {
 	n := names{}
 	for _, c := range internalColumns {
@@ -256,6 +258,7 @@ func (n names) reserve(name string, columnsOf func(base string) []string) string
 	return base
 }
 
+// nameFactors sets the base of each factor, so that its level column and its value column, if any, have free names.
 func (n names) nameFactors(columns []column) {
 	for i := range columns {
 		c := &columns[i]
@@ -275,6 +278,7 @@ func (n names) nameMetrics(metrics []metric) {
 	}
 }
 
+// singleColumn is the argument columnsOf of reserve for anything that needs only one column.
 func singleColumn(base string) []string { return []string{base} }
 
 // column finds a factor by name, ignoring case as SQL does.
@@ -304,6 +308,8 @@ func (l *layout) sameShape(other *layout) bool {
 func (l *layout) levelSQL(f *loop.Factor) string {
 	c := l.storageColumn(f.Name)
 	level := ident(c.levelColumn())
+
+	// sameBins reports whether version s has f's bins, or does not have the factor as a numeric one.
 	sameBins := func(s *loop.Space) bool {
 		i := slices.IndexFunc(s.Factors, func(other loop.Factor) bool {
 			return l.storageColumn(other.Name) == c && other.Kind == loop.Numeric
@@ -418,7 +424,8 @@ func (l *layout) addDerivedLabels(n names) {
 // malicious one must not keep the view from opening.
 const maxLabelBytes = 16 << 20
 
-// labelSize estimates the length of a label's expression, in bytes.
+// labelSize estimates the length of a label's expression, in bytes. Each condition (see inSetSQL) takes one byte per
+// level for its bitmap, and an allowance of 128 for the SQL around it.
 func (l *layout) labelSize(d *loop.Derived) int {
 	bytes := 0
 	for _, r := range d.Rules {
@@ -450,6 +457,9 @@ func (l *layout) labelSQL(d *loop.Derived) string {
 		mustMatch = append(mustMatch, "("+condition+") IS NOT DISTINCT FROM true")
 	}
 
+	// The result is coalesce(first match, candidates), where the first match is NULL if it reaches an undecided rule.
+	// Each list has an element per rule, and a last one for the default level, which always matches. upTo cuts a list
+	// after the first certain match, and list_where keeps the levels of the rules that may match.
 	otherwise := literal(d.Levels[d.Otherwise])
 	list := func(items []string, last string) string { return "[" + sqlList(append(items, last)) + "]" }
 	upTo := "[:list_position(" + list(mustMatch, "true") + ", true)]"

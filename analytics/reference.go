@@ -9,7 +9,8 @@ import (
 
 // The definitions in this file create the SQL tables, provide their comments in DuckDB, and generate docs/sql.md.
 
-// sqlColumn is a column of a table or view.
+// sqlColumn is a column of a table or view. Most rows are copied from parts (Parquet files in the lake) by an
+// INSERT ... SELECT in which the part is named p. The fields source, part and optional describe that copy.
 type sqlColumn struct {
 	name string
 	// kind is the type, or the whole column definition after the name.
@@ -141,7 +142,8 @@ var groupHash = sqlColumn{
 	comment: "Internal: a hash of the group's name.",
 }
 
-// digestPrefix returns the lookup column for samples, computed from the part's digest column.
+// digestPrefix returns the lookup column for samples, computed from the part's digest column. Characters 8 to 23 of a
+// digest are the 16 hexadecimal digits after "sha256:".
 func digestPrefix(digest string) sqlColumn {
 	return sqlColumn{
 		name:    "_digest",
@@ -304,7 +306,7 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 	var columns, copies []sqlColumn
 	for i := range list {
 		from := &list[i]
-		if from.Said {
+		if from.Said { // an input-only column, which no table stores
 			continue
 		}
 
@@ -327,8 +329,8 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 		case loop.OutcomeNumber:
 			c.kind = "DOUBLE"
 		case loop.OutcomeExact:
-			// Dividing here, then multiplying and rounding for evidence, restores the same integers: the columns'
-			// bounds are well within the precision of a DOUBLE.
+			// A part stores such a number as an integer of millionths. Dividing here, then multiplying and rounding for
+			// evidence, restores the same integers: the columns' bounds are well within the precision of a DOUBLE.
 			c.kind = "DOUBLE"
 			c.source += "::DOUBLE / 1000000"
 		case loop.OutcomeWhole:
@@ -336,7 +338,7 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 		case loop.OutcomeTime:
 			c.kind = "TIMESTAMPTZ"
 			c.source = "make_timestamptz(" + c.source + ")"
-		case loop.OutcomeMoment:
+		case loop.OutcomeMoment: // the time of the change, not a value of the part
 			c.kind = "TIMESTAMPTZ"
 			c.source = changeTime
 		}
@@ -590,7 +592,7 @@ var (
 		name:    "judged",
 		view:    true,
 		comment: "The outcomes by which each campaign is judged, as decisions, forecasts and reports count them.",
-		columns: examinedView.columns[:5],
+		columns: examinedView.columns[:5], // without the column counts
 	}
 	lineageView = sqlTable{
 		name: "lineage",

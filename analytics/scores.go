@@ -82,7 +82,8 @@ func (r *evidenceReader) readScores(
 	return r.scanScores(ctx, s, query, args...)
 }
 
-// readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples.
+// readGateScores adds the scores that the gate of the query's TiltBy gave to the campaign's training samples. TiltBy
+// is a key of the JSON column scores, GATE.SCORE. A leading "-" negates the values, so that low scores are preferred.
 func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQuery) error {
 	s := loop.SampleScores{Model: q.TiltBy}
 	sign := ""
@@ -115,7 +116,7 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 }
 
 // subsample returns how many scores a decision may read, and the greatest _digest that selects about that many of the
-// scored samples.
+// scored samples. _digest is 64 bits of a hash, so the fraction limit/scored of its range holds that fraction of them.
 func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64) {
 	limit = int64(loop.MaxScored(len(r.space.Factors)))
 	maxDigest = math.MaxUint64
@@ -125,7 +126,8 @@ func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64)
 	return limit, maxDigest
 }
 
-// levelCodes returns a select list, with a leading comma, of the factors' levels and values as scanScores reads them.
+// levelCodes returns a select list, with a leading comma, as scanScores reads it: the ENUM code of each factor (-1 if
+// unknown), and then the value of each of positionedFactors (NaN if unknown).
 func (r *evidenceReader) levelCodes() string {
 	var levels strings.Builder
 	for f := range r.space.Factors {
@@ -138,7 +140,8 @@ func (r *evidenceReader) levelCodes() string {
 	return levels.String()
 }
 
-// positionedFactors lists the factors whose values are read with the scores.
+// positionedFactors lists the factors whose values are read with the scores: all numeric ones if the reader is to
+// report positions, and otherwise none. A position says where a value lies within its bin.
 func (r *evidenceReader) positionedFactors() []int {
 	return lists.Filter(lists.Indices(len(r.space.Factors)), func(f int) bool {
 		return r.positions && r.space.Factors[f].Kind == loop.Numeric
@@ -146,7 +149,7 @@ func (r *evidenceReader) positionedFactors() []int {
 }
 
 // setPositions locates the values of numeric factors in their bins. values has a column for each factor, which is nil
-// for the other factors.
+// for the other factors. A row without a value gets the middle of the bin.
 func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) {
 	for f := range values {
 		positions := slices.Repeat([]uint8{evidence.MidPosition}, len(s.Values))
@@ -285,7 +288,8 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 		}
 	}
 
-	// As the entry's metric, the value selects the outcomes.
+	// outcomesQuery selects the outcomes that have entry.value, instead of those that have the column correct, if the
+	// entry has any metric. So give this copy of the entry an empty one.
 	entry.value = value
 	entry.metric = &loop.Metric{}
 	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"

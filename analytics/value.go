@@ -147,6 +147,7 @@ func childType(kind duckdb.TypeInfo, name string) duckdb.TypeInfo {
 	return nil
 }
 
+// jsonFloat returns x, or a string for NaN and the infinities, which JSON cannot write as numbers.
 func jsonFloat(x float64) any {
 	switch {
 	case math.IsNaN(x):
@@ -198,7 +199,7 @@ func iso8601(x duckdb.Interval) string {
 	if x.Days != 0 {
 		fmt.Fprintf(&b, "%dD", x.Days)
 	}
-	if x.Micros != 0 || b.Len() == 1 {
+	if x.Micros != 0 || b.Len() == 1 { // a zero interval needs one component: PT0S
 		seconds := new(big.Rat).SetFrac64(x.Micros, 1_000_000).FloatString(6)
 		fmt.Fprintf(&b, "T%sS", strings.TrimSuffix(strings.TrimRight(seconds, "0"), "."))
 	}

@@ -127,13 +127,15 @@ func outcomeBatch(first, rows int) ([]byte, error) {
 	return out.Bytes(), err
 }
 
+// outcomeRow returns the columns of row i other than its factors. Every seventh row is a failure.
 func outcomeRow(i int) (example string, correct bool, loss float64) {
 	return fmt.Sprintf("example-%09d", i), i%7 != 0, float64(i%1000) / 1000
 }
 
 // benchLevel returns a pseudo-random level of a factor for row i, from some bits of a multiplicative hash.
 func benchLevel(i, factor int) string {
-	return benchLevels[(i*2654435761>>(3*factor+4))%len(benchLevels)]
+	hash := i * 2654435761 // Knuth's multiplier
+	return benchLevels[(hash>>(3*factor+4))%len(benchLevels)]
 }
 
 // analyticsBench is the server under test and the number of the next row to post.
@@ -208,7 +210,8 @@ func (b *analyticsBench) stop() {
 	_ = b.server.process.Wait() // it was interrupted above
 }
 
-// measureAnalytics runs all measurements on one server. plain is the baseline: DuckDB without Hone.
+// measureAnalytics runs all measurements on one server. plain is the baseline: DuckDB without Hone. Here and below,
+// measure.OrQuick chooses its second, smaller argument in a quick run.
 func measureAnalytics(
 	ctx context.Context, binary string, duration time.Duration, storedRows int,
 ) (all []measure.Measure, err error) {
@@ -443,7 +446,7 @@ func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries f
 
 // ingest posts batches of rows from four clients: totalRows rows or, if that is 0, for b.duration. It returns the rows
 // per second and the server's CPU microseconds per row.
-func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed, cost float64, err error) {
+func (b *analyticsBench) ingest(ctx context.Context, batchRows, totalRows int) (speed, cost float64, err error) {
 	const clients = 4
 	batches := make(chan []byte, clients)
 	before, err := b.server.usage()
@@ -486,9 +489,9 @@ func (b *analyticsBench) ingest(ctx context.Context, rows, totalRows int) (speed
 	}
 	for err == nil && ctx.Err() == nil && needsMore() {
 		var body []byte
-		body, err = outcomeBatch(b.nextRow, rows)
+		body, err = outcomeBatch(b.nextRow, batchRows)
 		if err == nil {
-			b.nextRow += rows
+			b.nextRow += batchRows
 			batches <- body
 		}
 	}
@@ -528,11 +531,11 @@ func (b *analyticsBench) postSingleRows(ctx context.Context) (latencies []time.D
 	}
 
 	posting.Wait()
-	b.nextRow++
+	b.nextRow++ // so that the next run's examples have other names
 	return latencies, postErr
 }
 
-// stream reads all rows as Arrow.
+// stream reads all rows as Arrow, and returns the rows per second.
 func (b *analyticsBench) stream(ctx context.Context) (float64, error) {
 	// Warm up the query copy of the view.
 	if _, err := b.client.SQL(ctx, "SELECT count(*) FROM bench.outcomes", 0); err != nil {

@@ -25,7 +25,9 @@ import (
 	"hone/server/httpapi"
 )
 
-// coreNodeCommand is a node of the core cycle; the benchmark starts three of them.
+// coreNodeCommand is a node of the core cycle; the benchmark starts three of them. A cycle is the path of a unit from
+// its lease to its commit. The core cycle leaves out the samples' bytes and the gates, so that it measures only
+// dispatch and replication.
 func coreNodeCommand() *cli.Command {
 	return &cli.Command{
 		Name:   "core-node",

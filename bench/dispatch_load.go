@@ -23,7 +23,7 @@ type loadGenerator struct {
 	// sendBytes makes the workers send real sample bytes. In a closed loop, a worker requests a unit whenever one of
 	// its units is committed.
 	sendBytes, closedLoop bool
-	payload               int
+	payload               int // the size of a sample, in bytes
 	workers               []*worker
 	loadStats             loadStats
 	running               sync.WaitGroup
@@ -97,7 +97,8 @@ func (t *loadStats) end() loadResult {
 	return c
 }
 
-// connectWorkers connects simulated workers to the leader.
+// connectWorkers connects simulated workers to the leader, one per connection, each with that many slots. The cluster's
+// cycle says what is measured: core sends no sample bytes, and secure uses TLS and tokens.
 func (o *dispatchOptions) connectWorkers(
 	ctx context.Context, c *cluster, connections, slots int, closedLoop bool,
 ) (*loadGenerator, error) {

@@ -52,6 +52,7 @@ func startBucket(ctx context.Context, dir string, log io.Writer) (bucketURL stri
 		}
 
 		time.Sleep(bucketLatency)
+		// The samples' bytes are in tar files, which bypass the S3 server.
 		if strings.Contains(path, "/packs/") || strings.HasSuffix(path, ".tar") {
 			http.ServeFile(w, r, path)
 		} else {

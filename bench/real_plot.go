@@ -10,7 +10,8 @@ import (
 	"hone/bench/measure"
 )
 
-// The plot area of a panel of the label-efficiency curves.
+// The layout of the label-efficiency curves, in pixels: a panel's width, the four edges of its plot area, the margin
+// beside the panels, and the figure's height.
 const (
 	curvePanel  = 196.0
 	curveLeft   = 34.0
@@ -49,6 +50,7 @@ var curveStyles = []struct {
 	},
 }
 
+// beginFigure writes the start of an SVG, with its style, background and title.
 func beginFigure(b *strings.Builder, title string, width, height float64) {
 	fmt.Fprintf(b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" width="%.0[1]f" height="%.0[2]f" `+
 		`role="img" aria-label="%s">`, width, height, title)
@@ -68,6 +70,8 @@ func plotLabels(results []realResult) string {
 	beginFigure(&b, "Accuracy on real test data, by number of real labels", 2*curveMargin+5*curvePanel, curveTotal)
 	writeText(&b, 20, 49, "soft", "Every label is trained on, and all arms have equally many generated samples. "+
 		seedsSentence(results))
+
+	// The legend, with Hone first. Its spacing allows 6.2 pixels per character.
 	x := 20.0
 	for _, curve := range slices.Backward(curveStyles) {
 		fmt.Fprintf(&b, `<path d="M%.0f 72h20" %s stroke="%s"/>`, x, curve.style, curve.colour)

@@ -49,6 +49,7 @@ func (m *processMeter) read() (cpu time.Duration, peak float64) {
 			}
 		}
 
+		// The reading of a process that has exited is 0, so keep the highest one.
 		m.cpu[root] = max(m.cpu[root], treeCPU)
 		m.peak = max(m.peak, resident)
 		cpu += m.cpu[root]
@@ -134,5 +135,5 @@ func diskMiB(dir string) float64 {
 		}
 		return nil
 	})
-	return float64(blocks) * 512 / (1 << 20)
+	return float64(blocks) * 512 / (1 << 20) // stat counts in blocks of 512 bytes
 }

@@ -47,7 +47,7 @@ func compareWithPlain(name, unit string, secure, plain []float64) measure.Measur
 		Ratio:    &ratio,
 		Note:     "with TLS and tokens; the baseline has neither",
 	}.Within(lower, upper)
-	if strings.HasSuffix(unit, "/s") {
+	if strings.HasSuffix(unit, "/s") { // only throughput has a goal
 		m = m.WithGoal(ratio > 1-maxSecureCost, "above %.2f of the baseline", 1-maxSecureCost)
 	}
 	return m

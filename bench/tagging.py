@@ -33,10 +33,13 @@ from hone.tag.views import Array, features
 from picture import PARTS, SIZE
 
 SET = 1000
+"""The most images in a test set."""
 CHECKED = 50
+"""The images of each set that the simulated user labels."""
 ERRORS = (0, 0.05, 0.1)
 """The simulated user's error rates."""
 SETS = int(sys.argv[1]) if len(sys.argv) > 1 else 40
+"""The number of test sets per factor and error rate."""
 FREQUENT = {2: 0.8, 3: 0.6, 10: 0.25}
 """The share of the most frequent level, by the number of levels."""
 BELT = ("item", "print", "light", "belt", "distance")
@@ -173,7 +176,11 @@ def belts(path: str) -> Pair:
 
 
 def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> list[tuple[float, ...]]:
-    """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate."""
+    """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate.
+    
+    seen has the real images' features for each view (a way to turn an image into features), and truth their level
+    indices. errs is the simulated user's error rate.
+    """
     count = len(factor.levels)
     results: list[tuple[float, ...]] = []
     for seed in range(SETS):
@@ -228,6 +235,7 @@ def judged(pair: Pair) -> Iterator[list[list[tuple[float, ...]]]]:
             taggers[view], share = train(rows, truth, len(levels), np.random.default_rng(0))
             accuracies.append(share)
 
+        # The best view's accuracy on the real images. accuracies has those on the samples.
         right = max((tagger.chances(real[view]).argmax(axis=1) == actual).mean() for view, tagger in taggers.items())
         results = [measure(Factor(levels, truth, samples, taggers), real, actual, errs) for errs in ERRORS]
         print(f"{pair.name:10}{name:18}{max(accuracies):8.0%}{right:7.0%}  " + "".join(map(row, results)), flush=True)
@@ -253,6 +261,7 @@ def main() -> None:
 
 
 def row(found: list[tuple[float, ...]]) -> str:
+    """Formats the means of results of `measure`. The tags' error rate is weighted by each set's fraction tagged."""
     coverage, error, tagged, _ = np.mean(found, axis=0)
     given = sum(each[2] for each in found)
     wrong = sum(each[2] * each[3] for each in found) / max(given, 1e-9)

@@ -83,6 +83,7 @@ They use the package openai against a mock on this machine, which answers after 
 			}
 			defer os.RemoveAll(dir)
 
+			// Only the dispatch benchmark's method build is used here. It sets the field hone.
 			binary := dispatchOptions{log: os.Stderr, dir: dir, hone: c.String("hone")}
 			if err := binary.build(c.Context); err != nil {
 				return err
@@ -305,6 +306,8 @@ func (s *workerBench) alternatePainters(ctx context.Context, run runHone, turns 
 		Unit:  "a second",
 		Note:  "the baseline is the same function, called without Hone in turn",
 	}.Against(stat.Mean(baselineRates, nil)).Within(lower, upper)
+
+	// Report the mean of the turns' ratios, which the interval belongs to, instead of the ratio of the means.
 	images.Ratio = &ratio
 	return []measure.Measure{
 		images.WithGoal(ratio >= .98, "at least 98 %%"),
@@ -328,8 +331,8 @@ func (s *workerBench) command(ctx context.Context, logName, program string, args
 }
 
 // calls reads and deletes a call log. It returns the images per second and the mean idle time between calls.
-func (s *workerBench) calls(mode string) (rate float64, between time.Duration, err error) {
-	name := filepath.Join(s.dir, mode+".calls")
+func (s *workerBench) calls(logName string) (rate float64, between time.Duration, err error) {
+	name := filepath.Join(s.dir, logName+".calls")
 	file, err := os.Open(name)
 	if err != nil {
 		return 0, 0, err
@@ -359,7 +362,7 @@ func (s *workerBench) calls(mode string) (rate float64, between time.Duration, e
 	}
 
 	if want := s.batches * painterBatch; images != want || calls < 2 {
-		return 0, 0, fmt.Errorf("%s: %d images were generated in %d calls, not %d", mode, images, calls, want)
+		return 0, 0, fmt.Errorf("%s: %d images were generated in %d calls, not %d", logName, images, calls, want)
 	}
 	idle := (last - first - busy) / float64(calls-1)
 	return float64(images) / (last - first), time.Duration(idle * float64(time.Second)), os.Remove(name)

@@ -122,7 +122,10 @@ const (
 	utf8ViewType  = 24
 )
 
-// add counts a column. The null type has no buffers. Types that outcomes never use add none either: they are rejected
+// add counts a column whose type has the number kind. A dictionary-encoded column stores integer indices, so it has two
+// buffers whatever the type of its values.
+//
+// The null type has no buffers. Types that outcomes never use add none either: they are rejected
 // before any batch is read.
 func (l *batchLayout) add(kind byte, dictionary bool) {
 	l.nodes++
@@ -190,6 +193,7 @@ func (m *messageReader) checkMessage(meta []byte) (int64, error) {
 			return 0, m.malformed("a dictionary without values")
 		}
 
+		// A dictionary's values are a batch of one column: strings (validity, offsets, data) or string views.
 		want := batchLayout{nodes: 1, buffers: 3}
 		if m.viewDictionaries[header.Int64(0)] {
 			want = batchLayout{nodes: 1, buffers: 2, views: 1}
@@ -245,7 +249,7 @@ func (m *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error 
 			if m.viewDictionaries == nil {
 				m.viewDictionaries = make(map[int64]bool)
 			}
-			m.viewDictionaries[encoding.Int64(0)] = true
+			m.viewDictionaries[encoding.Int64(0)] = true // slot 0 of DictionaryEncoding is the ID
 		}
 		m.schema.add(kind, dictionary)
 	}
@@ -258,6 +262,7 @@ func (m *messageReader) checkSchema(schema flatbuffer.Table, budget *int) error 
 func (m *messageReader) checkKeyValues(t flatbuffer.Table, slot int, budget *int) error {
 	_, n := t.Vector(slot)
 	for i := range n {
+		// The slots of KeyValue: 0 key, 1 value. The 8 bytes make even an empty pair use up some of the budget.
 		pair := t.Element(slot, i)
 		*budget -= 8 + len(pair.Text(0)) + len(pair.Text(1))
 		if *budget < 0 {
@@ -299,8 +304,8 @@ func (m *messageReader) checkBatch(batch flatbuffer.Table, bodySize, maxRows int
 	}
 
 	// Each buffer has an entry of 16 bytes: its offset and its length in the body.
-	buffers, n := batch.Vector(2)
-	for i := range n {
+	buffers, bufferCount := batch.Vector(2)
+	for i := range bufferCount {
 		buffer := batch.Bytes[buffers+16*i:]
 		offset := int64(binary.LittleEndian.Uint64(buffer))
 		length := int64(binary.LittleEndian.Uint64(buffer[8:]))
@@ -321,14 +326,14 @@ func (m *messageReader) checkBatch(batch flatbuffer.Table, bodySize, maxRows int
 	buffersNeeded := int64(want.buffers)
 	for i := range viewColumns {
 		extra := int64(binary.LittleEndian.Uint64(batch.Bytes[variadic+8*i:]))
-		if extra < 0 || extra > int64(n) {
-			return m.malformed("a column with %d buffers, of %d", extra, n)
+		if extra < 0 || extra > int64(bufferCount) {
+			return m.malformed("a column with %d buffers, of %d", extra, bufferCount)
 		}
 		buffersNeeded += extra
 	}
 
-	if int64(n) < buffersNeeded {
-		return m.malformed("%d buffers, expected %d", n, buffersNeeded)
+	if int64(bufferCount) < buffersNeeded {
+		return m.malformed("%d buffers, expected %d", bufferCount, buffersNeeded)
 	}
 	return nil
 }

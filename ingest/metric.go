@@ -13,6 +13,10 @@ import (
 	"hone/loop"
 )
 
+// This file handles the metrics of outcomes, and derives the column correct from them. A space declares tasks, and a
+// task declares metrics, which are numeric columns of its rows. The draft is the row that is being decoded (see
+// rows.go): its raw has the built-in columns, in which Known says that a value was given, and Truth is a boolean value.
+
 // taskOf finds the task that a post names. A post need not name the only task of a space. Where
 // the space declares no task, posts may name any, and taskOf returns nil.
 func taskOf(space *loop.Space, name string) (*loop.Task, *api.Problem) {
@@ -196,6 +200,7 @@ func (b *builder) handleMissingCorrect() {
 	s := &b.metricSet
 	judgedByMetric := s.criterion != nil && s.criterion.Metric != correctColumn
 	hasMeasurement := d.hasMetrics || d.raw[lossIndex].Known
+	// An unseen row is a training sample that was evaluated before the model was trained on it.
 	isUnseen := d.raw[unseenIndex].Truth
 
 	// A prediction that a metric judges, as in regression, need not equal its label.
@@ -203,9 +208,11 @@ func (b *builder) handleMissingCorrect() {
 
 	switch {
 	case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
-		d.undecided = true // see completeAnswers
+		d.undecided = true // completeAnswers compares the prediction with the label later
 	case d.raw[rewardIndex].Known, hasMeasurement && (s.criterion != nil || isUnseen):
 		d.out.Unjudged = true // neither correct nor incorrect
+
+	// The other cases are errors. Each names what this row could have given.
 	case judgedByMetric:
 		b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
 	case len(s.thresholded) > 0:
@@ -222,7 +229,7 @@ func (b *builder) handleMissingCorrect() {
 }
 
 // explainCorrect explains why the metrics make an outcome correct or not: it names the failing metric, or else the
-// passing ones.
+// passing ones. failing is an index in s.all, or -1 if no metric fails.
 func (s *metricSet) explainCorrect(failing int, metrics []float64) string {
 	if failing >= 0 {
 		m := &s.all[failing]

@@ -68,7 +68,8 @@ func readPost(c huma.Context, known ...string) (*loop.Post, *api.Problem) {
 	return post, nil
 }
 
-// checkCommonParameters validates the parameters common to all kinds of post: space, run or source, and key.
+// checkCommonParameters validates the parameters common to all kinds of post: space, run or source, and key. post.Run
+// holds the source of observations, so runLocation names the parameter for errors: query.run or query.source.
 func checkCommonParameters(post *loop.Post, errs *validationErrors, runLocation string) {
 	if !loop.ValidName(post.Space) {
 		errs.add("query.space", post.Space, "%s is not a space's name", quote(post.Space))
@@ -97,9 +98,11 @@ func rejectUnknownParameters(c huma.Context, errs *validationErrors, known ...st
 	}
 }
 
-// validVersion reports whether s is a valid version. Unlike a name, a version may start with a digit.
+// validVersion reports whether s is a valid version. Unlike a name, a version may start with a digit, so it is checked
+// behind a letter. That letter takes one of a name's 63 bytes.
 func validVersion(s string) bool { return loop.ValidName("v"+s) && s != "" && len(s) < 63 }
 
+// printable reports whether s is UTF-8 without ASCII control characters.
 func printable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return r < 0x20 || r == 0x7f })
 }
@@ -107,12 +110,12 @@ func printable(s string) bool {
 // assignKey assigns an idempotency key to a post that has none (C22). If the post names a run, the key is derived from
 // the body, so that an identical post of that run is a duplicate. Otherwise, and for observations, the key is random,
 // and only ingest's own retries repeat it. assignKey reports whether the key is random.
-func assignKey(p *loop.Post, observed bool) (random bool) {
+func assignKey(p *loop.Post, isObservations bool) (random bool) {
 	if p.Key != "" {
 		return false
 	}
 
-	if p.Run != "" && !observed {
+	if p.Run != "" && !isObservations {
 		// Each field is prefixed with its length, so that different fields cannot give the same input.
 		h := sha256.New()
 		for _, s := range []string{p.Task, p.EvalSet, string(p.Body[:])} {

@@ -59,7 +59,8 @@ var errTooManyRows = errors.New("the post has too many rows")
 type draft struct {
 	// line is the one-based row number in error messages: the line in NDJSON, the position in an Arrow stream.
 	line int
-	// raw holds the row's value for each of the builder's columns.
+	// raw holds the row's value for each of the builder's columns, as Text, Number or Truth (a boolean). Known is false
+	// if the row gave none.
 	raw []loop.OutcomeValue
 	out loop.Outcome // the resulting row
 	// codes and values have the level and the number of each factor; metrics has each metric. NaN means none.
@@ -97,9 +98,9 @@ type builder struct {
 	// object has index scenarioIndex, one past the last column.
 	fields        map[string]int
 	scenarioIndex int
-	factors       map[string]int
-	levels        []map[string]loop.Code
-	factorNames   []string // in the order of the space
+	factors       map[string]int         // the index of each factor, by name
+	levels        []map[string]loop.Code // for each factor, the code of each level, by name
+	factorNames   []string               // in the order of the space
 	metricSet     metricSet
 	errs          *validationErrors
 	maxRows       int
@@ -168,7 +169,7 @@ func newBuilderOf(
 	}
 
 	// A row may have each column that clients can set, unless the space uses that name for a column of its own. Said
-	// marks an input-only column, which has no setter.
+	// marks an input-only column, which is not stored and may have no setter.
 	for i := range columns {
 		c := &columns[i]
 		if (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
@@ -296,7 +297,7 @@ func (b *builder) setLevel(f int, name string) {
 		b.addNewValue(f, name)
 		return
 	}
-	if !b.reject() {
+	if !b.reject() { // the list of errors is full, so skip the search for a suggestion
 		return
 	}
 
@@ -434,7 +435,8 @@ func (b *builder) end() {
 	out.Correct = d.raw[correctIndex].Truth
 	out.Unseen = d.raw[unseenIndex].Truth
 
-	// Check the range of each number, and copy it. The negated comparison also rejects NaN.
+	// Check the range of each number, and copy it. Most is the column's greatest magnitude. The negated comparison also
+	// rejects NaN.
 	for i := range d.raw {
 		if !d.raw[i].Known || !b.isNumeric(i) {
 			continue
@@ -457,13 +459,15 @@ func (b *builder) end() {
 		b.addError(originColumn, string(out.Origin), "%s is not an origin (real or synthetic)",
 			quote(string(out.Origin)))
 	}
+
+	// Only a row without a sample is described by its own factors.
 	if sample == "" {
 		b.inferAbsent()
 	}
 	b.appendRow()
 }
 
-// copyNonNumeric copies the draft's non-numeric values into its row.
+// copyNonNumeric copies the draft's non-numeric values into its row, except for input-only columns (Said).
 func (b *builder) copyNonNumeric() {
 	for i := range b.draft.raw {
 		if b.draft.raw[i].Known && !b.isNumeric(i) && !b.columns[i].Said {

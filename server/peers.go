@@ -32,7 +32,8 @@ type PeerOptions struct {
 	// Advertise is the host that others use to reach a node that listens on all addresses.
 	Advertise    string
 	Certificates *replica.Certificates
-	DeadAfter    time.Duration
+	// DeadAfter is how long a node may be unreachable before it is removed; 0 means never.
+	DeadAfter time.Duration
 }
 
 // open starts listening for peers, or returns nil if the node is not clustered. http is the node's client address.
@@ -98,7 +99,7 @@ func RaftDir(data string) string { return filepath.Join(data, "raft") }
 const joinTimeout = 30 * time.Second
 
 // clusterToJoin asks the --join nodes for their cluster's ID. It returns "" if this node already belongs to a
-// cluster.
+// cluster, as the file "cluster" in its Raft directory shows. data is the server's data directory.
 func (o *PeerOptions) clusterToJoin(ctx context.Context, data string, secure *nodeTLS) (id string, err error) {
 	if len(o.Join) == 0 {
 		return "", nil

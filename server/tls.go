@@ -30,7 +30,8 @@ type TLSOptions struct {
 	// CA is the file of the cluster's CA. By default the first node creates one, and others get it with JoinToken.
 	CA        string
 	JoinToken string
-	// Certificate and Key are the PEM files of a public certificate, for clients that have no pin.
+	// Certificate and Key are the PEM files of a public certificate, for clients that have no pin. A pin is the
+	// fingerprint of the cluster's CA, which a token carries.
 	Certificate, Key string
 	// AllowHTTP also accepts clients without TLS, such as a proxy. They need tokens like all others.
 	AllowHTTP bool
@@ -43,9 +44,9 @@ type TLSOptions struct {
 // nodeTLS is the transport security of a node (C34). Its methods treat nil as a server without TLS.
 type nodeTLS struct {
 	options   TLSOptions
-	authority *ca.Authority
-	identity  *ca.Identity
-	public    *ca.KeyPair
+	authority *ca.Authority // the cluster's CA
+	identity  *ca.Identity  // this node's certificate, which that CA signs
+	public    *ca.KeyPair   // the public certificate of the options, or nil
 }
 
 // wantsTLS reports whether the server is secure.
@@ -82,6 +83,7 @@ func (o *Options) exposedToClients() bool {
 	return !isLoopback(o.Listen) || (o.Flight != "" && !isLoopback(o.Flight))
 }
 
+// exists reports whether a path exists. An error other than its absence counts as existence.
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return !errors.Is(err, fs.ErrNotExist)
@@ -165,6 +167,8 @@ func (o *Options) redeemJoinToken(ctx context.Context) (*ca.Authority, error) {
 	defer client.HTTP.CloseIdleConnections()
 
 	client.Patience = joinTimeout
+
+	// The second argument identifies the token's holder. Retries of this call repeat it; no other process can.
 	file, err := client.RedeemNodeToken(ctx, o.Peers.Node+"/"+rand.Text())
 	if err != nil {
 		return nil, o.Peers.joinError(err)
@@ -211,6 +215,7 @@ func (s *nodeTLS) httpListener(tcp net.Listener) net.Listener {
 	return ca.NewListener(tcp, s.identity.ServerConfig("http/1.1", s.public), true)
 }
 
+// flightListener is the listener for Flight SQL. It accepts plaintext only if the options allow that.
 func (s *nodeTLS) flightListener(tcp net.Listener) net.Listener {
 	if s == nil {
 		return tcp
@@ -231,8 +236,8 @@ func (s *nodeTLS) guard(next http.Handler) http.Handler {
 			_, _ = w.Write(s.authority.PEM())
 		case r.TLS != nil || path == "/healthz" || path == "/readyz":
 			next.ServeHTTP(w, r)
-			// Redeeming a node token returns the CA's key, so that route always needs TLS.
 		case (s.options.AllowHTTP || s.options.Migrating) && path != api.RedeemPath:
+			// Redeeming a node token returns the CA's key, so that route always needs TLS.
 			next.ServeHTTP(w, r)
 		default:
 			route.WriteProblem(w, api.NewProblem(http.StatusBadRequest,

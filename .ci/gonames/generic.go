@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// This file handles generic names. The tool writes a Go program that uses every exported name, and that stops compiling
+// if one of them changes incompatibly. In the methods of uses, u.line emits a line of that program, and u.text returns
+// the source text of a type.
+
 // instance is an exported name as the program uses it. A generic name is instantiated with the type parameters of a
 // function that repeats its constraints, so that the function compiles only while every type argument is still
 // accepted.
@@ -53,7 +57,8 @@ func (u *uses) instantiate(object types.Object) (inst instance, err error) {
 	return inst, err
 }
 
-// expanded replaces the unexported interfaces in an interface or a constraint by their definitions.
+// expanded replaces the unexported interfaces in an interface or a constraint by their definitions, so that another
+// package can write it. A type that mentions nothing hidden is returned as it is.
 func expanded(t types.Type) types.Type {
 	if !hidden(t, map[types.Type]bool{}) {
 		return t
@@ -77,7 +82,7 @@ func expanded(t types.Type) types.Type {
 	return t
 }
 
-// bracketed returns a list of type parameters or arguments, or nothing for an empty one.
+// bracketed returns a list of type parameters or arguments, such as "[K, V]", or nothing for an empty one.
 func bracketed(list []string) string {
 	if len(list) == 0 {
 		return ""
@@ -117,7 +122,10 @@ func (u *uses) requirement(inst instance, constraint, argument string) string {
 	return "var _ " + typeName + bracketed(slices.Concat(inst.arguments, []string{argument}))
 }
 
-// implies emits an assertion that every type that satisfies one constraint also satisfies the other.
+// implies emits an assertion that every type that satisfies one constraint also satisfies the other:
+//
+//	type apiKind1[T Other] struct{}
+//	func _[T One]() { var _ apiKind1[T] }
 func (u *uses) implies(inst instance, one, other string) {
 	satisfies := u.requirement(inst, other, inst.unused())
 	u.line("func _%s() { %s }", inst.parametersWith(one), satisfies)

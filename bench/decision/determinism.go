@@ -35,6 +35,7 @@ var conditions = []struct {
 		return c.decide()
 	}},
 	{"one-processor", func(c chain) ([][]byte, error) {
+		// The inner call sets the limit now, and returns the old one for the deferred call to restore.
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 		return c.decide()
 	}},
@@ -194,7 +195,8 @@ func jsonRoundTrip(from, to any) error {
 	return json.Unmarshal(b, to)
 }
 
-// evidence returns the evidence of the round's model version and the previous one.
+// evidence returns the evidence of the round's model version (age 0) and the previous one (age 1). A version's rows
+// depend only on its own number, so they are the same when the next round sees them again.
 func (c chain) evidence(number int) (*loop.Evidence, error) {
 	var lines []loop.Line
 	for age := range min(number, 2) {
@@ -225,6 +227,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 				return nil, err
 			}
 
+			// A row fails with a probability of 6 %, or of 70 % in a planted slice.
 			rate := .06
 			for _, slice := range slices.Concat(c.world.learnable, []loop.Slice{c.world.unlearnable}) {
 				if !c.flat && slice.Matches(scenario.Codes) {
@@ -249,6 +252,7 @@ func (c chain) evidence(number int) (*loop.Evidence, error) {
 	}
 
 	if c.shuffle {
+		// The offset keeps this random stream apart from those of the rows.
 		random := rand.New(rand.NewPCG(c.seed, uint64(1000+number)))
 		random.Shuffle(len(lines), func(i, j int) { lines[i], lines[j] = lines[j], lines[i] })
 	}

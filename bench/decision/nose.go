@@ -89,6 +89,8 @@ type nose struct {
 	interferents [5][noseSensors]float64
 }
 
+// noseWorld returns the gas-sensor world. A null world has no traps: no slice is harder than the others. Otherwise
+// flooded is the slice that cannot be learned, and the traps after it are those that can.
 func noseWorld(null bool) (*world, error) {
 	w, err := emptyWorld("nose", noseDocument, traps[trapFilm:], traps[trapFlooded])
 	if err != nil {
@@ -100,6 +102,7 @@ func noseWorld(null bool) (*world, error) {
 		n.traps = append([]loop.Slice{w.unlearnable}, w.learnable...)
 	}
 
+	// Draw fixed patterns for the gases and the interferents. The first interferent keeps a pattern of zeros.
 	random := rand.New(rand.NewPCG(noseStream, 0))
 	for _, table := range [][][noseSensors]float64{n.patterns[:], n.interferents[1:]} {
 		for i := range table {
@@ -127,6 +130,7 @@ var (
 	noseDamp         = [...]float64{-.06, 0, .03, .06, .1, .14} // by humidity, of every fourth sensor
 )
 
+// trapOf returns the first trap that a scenario is in.
 func (n *nose) trapOf(codes []loop.Code) trap {
 	for i, slice := range n.traps {
 		if slice.Matches(codes) {
@@ -147,7 +151,7 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 	activeTrap := n.trapOf(codes)
 	deviation := noseNoise
 	var value [noseSensors][noseTimes]float64
-	if activeTrap == trapFlooded {
+	if activeTrap == trapFlooded { // every sensor is near its maximum, whatever the gas
 		deviation *= 1.5
 		phase := 2 * math.Pi * random.Float64()
 		for s := range value {
@@ -168,7 +172,8 @@ func (n *nose) draw(codes []loop.Code, seed uint64) (reading shapes.Picture, gas
 	return reading, gas, nil
 }
 
-// respond computes the noise-free sensor response.
+// respond computes the noise-free sensor response. Its constants set how strongly each factor shows in a reading, on a
+// scale from 0 to 1. jitter varies a value by up to the given amount either way.
 func (n *nose) respond(
 	value *[noseSensors][noseTimes]float64, codes []loop.Code, gas int, activeTrap trap, random *rand.Rand,
 ) {
@@ -205,6 +210,7 @@ func (n *nose) respond(
 			gain *= noseWear[codes[noseAge]]
 		}
 
+		// The mount shifts a wave across the baselines. Humidity, temperature and age each raise every fourth sensor.
 		baseline := .16 + .05*math.Sin(2*math.Pi*float64(s)/noseSensors+tilt)
 		switch s % 4 {
 		case 0:
@@ -239,7 +245,7 @@ func supplyInterference(level, t int) float64 {
 	case 2: // solar power fluctuates
 		return .03 * math.Sin(2*math.Pi*float64(t)/noseTimes)
 	case 3: // a crank ripples
-		return .02 * float64(1-2*(t%2))
+		return .02 * float64(1-2*(t%2)) // the second factor alternates between 1 and -1
 	}
 	return 0
 }

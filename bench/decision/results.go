@@ -22,7 +22,7 @@ const commandPrefix = "`go run -tags duckdb_arrow ./bench "
 
 // writeResults replaces the generated results of the parts that ran in a Markdown file. It keeps the introduction, the
 // other sections, and each section's prose above its command line. The plot for samples and the long table for recall
-// go into files beside the page.
+// go into files beside the page. A part is one benchmark, such as samples or recall, and has a section of its name.
 func writeResults(to string, byPart map[string][]measure.Measure, o *options) error {
 	old, err := os.ReadFile(to)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -55,6 +55,8 @@ func writeResults(to string, byPart map[string][]measure.Measure, o *options) er
 	}
 
 	var b bytes.Buffer
+
+	// Write the introduction, and then the sections in the order of the parts.
 	b.WriteString(strings.TrimRight(cmp.Or(sections[""], resultsTitle), "\n") + "\n")
 	for _, p := range parts {
 		if section := sections[p.name()]; section != "" {

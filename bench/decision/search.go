@@ -20,7 +20,8 @@ import (
 )
 
 // search times exact slice discovery on ten million rows, from scratch and incrementally. It also times the SliceLine
-// objective on Adult, and compares it with the sliceline package if a Python is given.
+// objective on Adult, and compares it with the sliceline package if a Python is given. SliceLine is a published method
+// that ranks slices by their errors and size, and Adult is the UCI census data set.
 type search struct{}
 
 func (search) name() string { return "search" }
@@ -70,11 +71,12 @@ var largePlanted = []loop.Slice{
 	{{Factor: 11, Level: 4}, {Factor: 12, Level: 4}, {Factor: 19, Level: 5}},
 }
 
-// largeTable draws rows by integer arithmetic alone.
+// largeTable draws the n rows from number from on. Each is a hash of its number, by integer arithmetic alone.
 func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	r := &loop.Rows{Space: space, Codes: make([][]loop.Code, largeFactors), Error: make([]float64, n), Each: parallel}
 
-	// draw is the SplitMix64 hash. x>>32*n>>32 then maps a hash evenly to the numbers below n.
+	// draw is the SplitMix64 hash, and below maps a hash evenly to the numbers below limit.
+	below := func(hash, limit uint64) uint64 { return ((hash >> 32) * limit) >> 32 }
 	draw := func(row, salt int) uint64 {
 		x := uint64(row)*0x9E3779B97F4A7C15 + uint64(salt)*0xBF58476D1CE4E5B9
 		x = (x ^ x>>30) * 0xBF58476D1CE4E5B9
@@ -84,23 +86,23 @@ func largeTable(space *loop.Space, from, n int) *loop.Rows {
 	parallel(largeFactors, func(f int) {
 		r.Codes[f] = make([]loop.Code, n)
 		for i := range r.Codes[f] {
-			r.Codes[f][i] = loop.Code(draw(from+i, f+1) >> 32 * largeLevels >> 32)
+			r.Codes[f][i] = loop.Code(below(draw(from+i, f+1), largeLevels))
 		}
 	})
 
 	for i := range r.Error {
-		rate := uint64(5)
+		failingPercent := uint64(5)
 		for _, slice := range largePlanted {
 			in := true
 			for _, p := range slice {
 				in = in && int(r.Codes[p.Factor][i]) == p.Level
 			}
 			if in {
-				rate = 20
+				failingPercent = 20
 			}
 		}
 
-		if draw(from+i, 0)>>32*100>>32 < rate {
+		if below(draw(from+i, 0), 100) < failingPercent {
 			r.Error[i] = 1
 		}
 	}
@@ -161,14 +163,14 @@ func searchLarge(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 	mean, lower, upper := measure.Interval(durations)
 	heap := float64(peak()) / (1 << 30)
-	cores := fmt.Sprintf("%s rows, %d factors of %d levels, up to 3 conditions; %d cores",
+	setup := fmt.Sprintf("%s rows, %d factors of %d levels, up to 3 conditions; %d cores",
 		humanize.Thousands(size), largeFactors, largeLevels, runtime.GOMAXPROCS(0))
 	out := []measure.Measure{
 		measure.Measure{
 			Name:  "search/many/from nothing",
 			Value: fromScratch.Seconds(),
 			Unit:  "s",
-			Note:  cores,
+			Note:  setup,
 		}.WithGoal(fromScratch <= 8*time.Second, "<= 8"),
 		measure.Measure{
 			Name:  "search/many/after more rows",
@@ -219,7 +221,8 @@ func watchHeap(ctx context.Context) func() uint64 {
 	}
 }
 
-// The objective over Adult.
+// The objective over Adult: the weight of a slice's errors against its size, the least share of the rows that a slice
+// needs, and the number of slices to find.
 const (
 	adultAlpha   = .95
 	adultSupport = .01
@@ -350,6 +353,8 @@ func runPeer(
 	if len(scores) == 0 {
 		return nil, 0, errors.New("bench/peers/sliceline_peer.py printed nothing")
 	}
+
+	// The script prints its time first, and then the scores.
 	return scores[1:], scores[0], nil
 }
 

@@ -40,6 +40,7 @@ func runAlignment(ctx context.Context, o *options) (measures []Measure, err erro
 	return measures, nil
 }
 
+// faultsPerKind is the number of images in each faulty group. Like all counts here, it passes through source.scaled.
 const faultsPerKind = 400
 
 // alignmentRecall returns the share of each group of valid or faulty images that the gate and other tools reject.
@@ -77,6 +78,7 @@ func alignmentRecall(
 	spliced := mapImages(source.take(source.scaled(faultsPerKind)), source.splice)
 	groups = append(groups, group{"wrong_label", source.samples(mislabelled)}, group{"halves", source.samples(spliced)})
 
+	// The other tools get part of the plain images as their reference, and another part to calibrate on.
 	baselines, err := o.baselines(ctx, "alignment", source.name, append([]group{
 		{"reference", plain[:source.scaled(1800)]},
 		{"calibration", plain[source.scaled(1800):source.scaled(3000)]},
@@ -123,6 +125,7 @@ func (s *imageSource) splice(img labelledImage) labelledImage {
 		other = s.take(1)[0]
 	}
 
+	// altered computes each pixel with this function, in which at reads the original image.
 	return img.altered(func(at func(x, y float64) float64, x, y float64) float64 {
 		if int(x) < img.Stride/2 {
 			return at(x, y)
@@ -132,7 +135,8 @@ func (s *imageSource) splice(img labelledImage) labelledImage {
 }
 
 // reportAlarms counts the batches that the report's test finds different from a reference. Each batch has its own
-// reference. One class is boosted to 40 %.
+// reference. One class is boosted to 40 %, which the importance weights should hide from the test. The test is a
+// two-sample test by maximum mean discrepancy (MMD).
 func reportAlarms(source *imageSource) (measures []Measure) {
 	const boosted = 0.4
 	batches := source.scaled(40)
@@ -148,7 +152,7 @@ func reportAlarms(source *imageSource) (measures []Measure) {
 	for _, setup := range []struct {
 		name     string
 		weighted bool
-		// tilted is the share of samples that are unlike the reference.
+		// tilted is the share of samples that are rotated, and so are unlike the reference.
 		tilted float64
 	}{{"valid", true, 0}, {"valid_unweighted", false, 0}, {"tilted_30%", true, 0.3}, {"tilted_60%", true, 0.6}} {
 		alarms := 0

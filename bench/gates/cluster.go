@@ -89,7 +89,8 @@ func (o *options) withCluster(ctx context.Context, hone string, use func(c *clus
 	return use(c)
 }
 
-// program returns the command of a program in programs.py.
+// program returns the command of a program in programs.py, as --generator-cmd and --gate-cmd take it:
+// NAME='python' -S 'programs.py' NAME ARGS. Sprintln is used because it puts spaces between all arguments.
 func (c *cluster) program(name string, args ...any) string {
 	return fmt.Sprintf("%s='%s' -S '%s' %[1]s %[4]s",
 		name, c.python, filepath.Join(c.dir, "programs.py"), strings.TrimSpace(fmt.Sprintln(args...)))
@@ -135,6 +136,7 @@ func (c *cluster) waitUntil(
 
 	for !condition() {
 		for _, p := range c.processes {
+			// Signal 0 only tests whether the process exists.
 			if errors.Is(p.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) {
 				return fmt.Errorf("wait for %s: the process of %s has ended", description, filepath.Base(p.log))
 			}
@@ -223,7 +225,7 @@ func (c *cluster) serve(ctx context.Context, flags ...string) (err error) {
 		return err
 	}
 
-	c.client = api.New(c.address)
+	c.client = api.New(c.address) // with the default retries again
 	_, err = c.client.PutSpace(ctx,
 		[]byte("{name: lab, factors: [{name: light, kind: categorical, levels: {low: 0.5, high: 0.5}}]}"))
 	if err == nil {

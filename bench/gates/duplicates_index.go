@@ -26,6 +26,7 @@ type blender struct {
 	noise []fingerprint.Spectrum
 }
 
+// newBlender computes the spectra of the sets' images, and those of 1,000 images of noise.
 func newBlender(o *options, sets []realSet) (*blender, error) {
 	// The photo crops that duplicates.py wrote form a set with a single class.
 	photos, err := filepath.Glob(filepath.Join(o.dir, "photos", "kept-*.png"))
@@ -78,7 +79,7 @@ func newBlender(o *options, sets []realSet) (*blender, error) {
 	return b, nil
 }
 
-// blend returns fingerprint n or, if noisy, that of a copy with noise of 4 levels.
+// blend returns fingerprint n or, if noisy, that of a copy with noise whose standard deviation is 4 grey levels.
 func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	random := rand.New(rand.NewPCG(b.seed, uint64(n)))
 	set := b.sets[n%len(b.sets)]
@@ -88,7 +89,7 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 	y := &class[random.IntN(len(class))]
 	z := &class[random.IntN(len(class))]
 
-	// The weights of the three images, in 128ths.
+	// The weights of the three images, in 128ths. The shifts by 7 divide by 128.
 	u := 16 + random.Int32N(32)
 	v := 16 + random.Int32N(32)
 	w := 128 - u - v
@@ -100,6 +101,7 @@ func (b *blender) blend(n int, noisy bool) fingerprint.Fingerprint {
 		sum.Mean[i] = (u*x.Mean[i] + v*y.Mean[i] + w*z.Mean[i]) >> 7
 	}
 
+	// Give each blend, and its noisy copy, a digest of its own, so that only the perceptual hash can match them.
 	f := fingerprint.Fingerprint{Distance: 20}
 	binary.BigEndian.PutUint64(f.Digest[:], uint64(n))
 	if noisy {
@@ -198,6 +200,7 @@ func largeIndex(ctx context.Context, o *options, sets []realSet) (measures []Mea
 	return measures, nil
 }
 
+// liveHeap returns the bytes of the heap that are in use after a garbage collection.
 func liveHeap() float64 {
 	runtime.GC()
 	var m runtime.MemStats

@@ -24,7 +24,7 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 	}
 
 	samples := o.flags.Int("large-samples")
-	megabytes := float64(samples) * 3 * largeSide * largeSide / 1e6
+	megabytes := float64(samples) * 3 * largeSide * largeSide / 1e6 // 3 bytes per pixel
 	for _, lake := range []string{"directory", "s3"} {
 		if lake == "s3" && !hasS3(ctx) {
 			fmt.Fprintf(o.log,
@@ -75,7 +75,8 @@ func leaderBytes(ctx context.Context, o *options) (all []Measure, err error) {
 	return all, nil
 }
 
-// largeCampaign returns the leader's usage and the time for a campaign of large samples, after a smaller one.
+// largeCampaign returns the leader's usage and the time for a campaign of large samples, after one of warmUp samples.
+// If pooled, workers upload directly to the lake, and gate machines run the gates.
 func (c *cluster) largeCampaign(
 	ctx context.Context, pooled bool, warmUp, samples int,
 ) (used usage, elapsed time.Duration, err error) {
@@ -126,7 +127,8 @@ func (c *cluster) runCampaign(ctx context.Context, name string, samples int) err
 // gateWait is how long the gate of the part slots takes for each message.
 const gateWait = 200 * time.Millisecond
 
-// slots measures the throughput of small samples through a gate program that waits.
+// slots measures the throughput of small samples through a gate program that waits. A setup says where the gate runs,
+// how many messages it handles at once (its slots), and how many samples a message has.
 func slots(ctx context.Context, o *options) (all []Measure, err error) {
 	hone, err := o.binary(ctx)
 	if err != nil {
@@ -162,6 +164,7 @@ func slots(ctx context.Context, o *options) (all []Measure, err error) {
 				return err
 			}
 
+			// The campaign is too large to end during the measurement. Its units have 20 samples.
 			err = errors.Join(c.startWorker("worker", smallSide), c.create(ctx, "measured", 1_000_000, 20, "wait"))
 			if err != nil {
 				return err
@@ -232,6 +235,7 @@ func (c *cluster) steadyRate(
 	}
 
 	after, err := c.cpu()
-	_, rate = stat.LinearRegression(seconds, counts, nil, false)
-	return rate, time.Duration(float64(after-before) / (rate * time.Since(began).Seconds())), err
+	_, rate = stat.LinearRegression(seconds, counts, nil, false) // the slope
+	samples := rate * time.Since(began).Seconds()
+	return rate, time.Duration(float64(after-before) / samples), err
 }

@@ -16,7 +16,7 @@ import (
 func Markdown(measures []Measure) string {
 	var b, pivots strings.Builder
 	var rows [][]string
-	pivoted := map[string]bool{}
+	pivoted := map[string]bool{} // for each group seen so far, whether it got a pivot table
 	for i := range measures {
 		if words := strings.Split(measures[i].Name, "/"); len(words) == 4 {
 			group := words[0] + "/" + words[1]
@@ -71,6 +71,7 @@ func writePivot(b *strings.Builder, group string, measures []Measure) bool {
 			columns = append(columns, quantity)
 		}
 
+		// A cell has the value, then its ratio to the baseline and its confidence interval, if it has them.
 		text := Figure(m.Value)
 		if unitIsTotal {
 			text += " " + m.Unit

@@ -51,9 +51,9 @@ func natsServer(ctx context.Context, args []string) error {
 type natsQueue struct {
 	process *exec.Cmd
 	url     string
-	double  bool // workers wait until the server confirms each acknowledgement
-	conn    *nats.Conn
-	open    []*nats.Conn
+	double  bool         // workers wait until the server confirms each acknowledgement
+	conn    *nats.Conn   // the producer's connection
+	open    []*nats.Conn // the workers' connections
 	working sync.WaitGroup
 }
 
@@ -115,7 +115,8 @@ func natsKind(syncAlways, double bool) func(context.Context, *options) (queue, e
 	}
 }
 
-// put publishes an atomic batch.
+// put publishes an atomic batch. Headers mark the messages of a batch, and the last one commits it, so only the last
+// waits for an acknowledgement. A single job needs no headers.
 func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 	id := rand.Text()
 	for i, job := range jobs {
@@ -153,6 +154,8 @@ func (q *natsQueue) put(ctx context.Context, jobs [][]byte) error {
 	return nil
 }
 
+// work starts a consumer on each connection, and returns. The consumers call started with each job, and done once it is
+// acknowledged. They share the window of unacknowledged jobs, with at most 200 each.
 func (q *natsQueue) work(ctx context.Context, o *options, started func([]byte), done func()) error {
 	windowEach := max(1, min(200, o.window/o.connections))
 	for range o.connections {

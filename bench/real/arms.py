@@ -22,7 +22,8 @@ from task import Data, Task, joined, taken
 import hone
 
 # An arm is one way to train a model. Throughout, made is the generated samples, and labelled lists the rows of the
-# task's pool of real examples whose labels may be used.
+# task's pool of real examples whose labels may be used. Data is a pair (inputs, labels), so len(made[1]) is the number
+# of samples. task.given lists the rows that are labelled from the start.
 
 ROUNDS = 4  # of a campaign with a training job
 CHECK_ROUNDS = 10  # of the checks that a tilt does no harm
@@ -106,6 +107,7 @@ class Bench:
         return made
 
     def _steer(self, arm: str, labels: int) -> tuple[Data, list[int]]:
+        """Runs a campaign that the model's scores tilt. Only the arm hone also chooses which rows to label."""
         choose: Choose = self.task.choose if arm == "hone" else self.choose_randomly
         return self.loop(self.rounds(f"{arm}-{labels}", self.space), labels, choose)
 
@@ -116,6 +118,7 @@ class Bench:
         """The samples and the labelled rows after the last round. Each earlier round adds equally many labels."""
         labelled = list(self.task.given)
         for number, (made, post_scores) in enumerate(rounds, 1):
+            # Nothing is chosen or scored after the last round: the caller trains the final model.
             if number == ROUNDS:
                 continue
 
@@ -135,6 +138,7 @@ class Bench:
     def fit(self, made: Data, labelled: list[int], **settings: Any) -> Any:
         """Trains for a number of steps in proportion to the samples, but at least half of the last round's."""
         effort = max(0.5, len(made[1]) / self.samples) if len(made[1]) else 1
+        # task.shares gives the real examples' share of training for some numbers of labels. Take the nearest by ratio.
         nearest = min(self.task.shares, key=lambda count: abs(np.log(count / max(1, len(labelled)))))
         defaults = {"share": self.task.shares[nearest], "effort": effort}
         return self.task.fit(made, taken(self.task.pool, labelled), **defaults | settings)
@@ -151,13 +155,14 @@ class Bench:
         model = self.fit(made, [])
 
         inputs, classes = taken(self.task.pool, self.random)
-        known = np.where(np.arange(len(classes)) < labels, classes, -1)
+        known = np.where(np.arange(len(classes)) < labels, classes, -1)  # -1 marks an unlabelled row
         embeddings, probabilities = model(made[0])
         real_embeddings, real_probabilities = model(inputs)
         weights = hone.sample_weights(embeddings, probabilities, made[1], real_embeddings, real_probabilities, known)
         return self.fit(made, [], weights=weights)
 
     def make_like(self, *further: str) -> Data:
+        """The samples of `hone make --like` for the pool's images, with further flags."""
         flags = {"space": self.space, "generator": "generator", "like": self.photographs, "seed": self.seed}
         flags |= self.task.campaign
         arguments = [f"--{flag.replace('_', '-')}={value}" for flag, value in flags.items()]
@@ -165,6 +170,7 @@ class Bench:
         return self.task.read(hone.dataset(result["dataset"], client=self.server.client))
 
     def tilt_by_scores(self, arm: str, scores: Callable[[int], Any]) -> Data:
+        """The samples of a campaign that gets scores(n) for its n samples after each round, instead of a model's."""
         for made, post_scores in self.rounds(arm, self.space_by_eye, rounds=CHECK_ROUNDS):
             assert post_scores is not None
             post_scores(scores(len(made[1])))
@@ -209,6 +215,7 @@ class Bench:
 
     @cached_property
     def space_by_eye(self) -> str:
+        """The name of the space whose ranges were set by eye, which only a task with a wide space has."""
         assert self.task.wide is not None
         return self.put_space(self.task.wide.by_eye)
 

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 ENCODER = "Xenova/all-MiniLM-L6-v2"
 BATCH = 64
 
+# A row has an intent's name, and then one text for each of PHRASINGS.
 _ROWS = [line.split("\t") for line in Path(__file__).with_name("intents.tsv").read_text().splitlines()]
 INTENTS = [row[0] for row in _ROWS]
 PHRASINGS = ["literal", "plain", "other", "indirect"]

@@ -29,15 +29,15 @@ type baselineScheduler struct {
 type campaignQueue struct {
 	*fleet.Campaign
 	generator *fleet.Generator
-	runs      []schedule.Run
-	left      uint64
+	runs      []schedule.Run // ranges of consecutive samples that are not leased
+	left      uint64         // the samples in runs
 }
 
 // baselineWorker is a worker and the model that it has loaded.
 type baselineWorker struct {
 	loop.Worker
-	loaded string
-	barred bool
+	loaded string // the generator whose model is loaded, or ""
+	barred bool   // whether it may get no work
 	leases []loop.Lease
 }
 
@@ -95,6 +95,8 @@ func fifo(r *baselineScheduler, w *baselineWorker) (best *campaignQueue) {
 		if best != nil && queue.Arrival > best.Arrival {
 			break
 		}
+
+		// Weighted reservoir sampling: each tied queue replaces the choice with its share of the work seen so far.
 		total += queue.left
 		if r.random.Uint64N(total) < queue.left {
 			best = queue
@@ -151,6 +153,8 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
+// The exported methods below implement fleet.Schedule. The empty ones report events that this scheduler ignores.
+
 func (r *baselineScheduler) Join(w loop.Worker, _ time.Time) {
 	r.workers[w.Name] = &baselineWorker{Worker: w}
 }
@@ -177,6 +181,7 @@ func (r *baselineScheduler) requeue(u loop.Unit) {
 	}, time.Time{})
 }
 
+// Offer adds samples to their campaign's queue, which it creates if necessary.
 func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
 	i := slices.IndexFunc(r.queues, func(queue *campaignQueue) bool { return queue.Name == run.Campaign })
 	if i < 0 {
@@ -190,6 +195,7 @@ func (r *baselineScheduler) Offer(run schedule.Run, _ time.Time) {
 	r.left += run.Count
 }
 
+// Next leases up to free units to a worker. Each is cut from the run that was added last to the chosen queue.
 func (r *baselineScheduler) Next(name string, free int, _ time.Time) (leases []loop.Lease) {
 	w := r.workers[name]
 	for len(leases) < free {
@@ -229,6 +235,7 @@ func (r *baselineScheduler) Ready() bool { return r.left > 0 }
 
 func (r *baselineScheduler) Staged(u loop.Unit, name string, _ int64, _ time.Time) { r.drop(u, name) }
 
+// drop ends a worker's lease of a unit.
 func (r *baselineScheduler) drop(u loop.Unit, name string) {
 	w := r.workers[name]
 	w.leases = slices.DeleteFunc(w.leases, func(l loop.Lease) bool { return l.Unit == u })

@@ -14,6 +14,10 @@ import (
 	"hone/loop/statistics"
 )
 
+// This file counts the failures of two sides on the same examples. A side is a list of models, one per training run;
+// with BySeed, the two models at one index share a seed. An example is paired if the models that are compared all have
+// an outcome on it. A group is a set of examples that are not independent, such as the objects of one image.
+
 // partitionRows is the approximate number of rows per side in one query; more would exceed its memory limit.
 const partitionRows = 1 << 18
 
@@ -72,6 +76,7 @@ func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error
 
 // addSeeds adds the runs of further seeds, and their examples if they have their own.
 func (s *Sums) addSeeds(other *Sums, ownExamples bool) {
+	// Runs has a count per model, by side. The other batch has other models, so its counts are appended, not summed.
 	runs := [2][]statistics.Count{slices.Concat(s.Runs[0], other.Runs[0]), slices.Concat(s.Runs[1], other.Runs[1])}
 	if ownExamples {
 		s.add(other)
@@ -92,9 +97,12 @@ type countRow struct {
 // that each query's time and memory are bounded for any number of examples.
 func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 	out := make([]Counts, 1+len(r.Slices))
-	partitions := 1 + set.Rows*len(r.models())/2/partitionRows
+	rowsPerSide := set.Rows * len(r.models()) / 2
+	partitions := 1 + rowsPerSide/partitionRows
 	if set.Own {
-		partitions = 1 // the two sides' groups have different names
+		// Each model has its own campaign's set. The two sides' groups then have different names, so a hash of the
+		// name would separate the examples that are to be paired.
+		partitions = 1
 	}
 
 	for partition := range partitions {
@@ -145,7 +153,8 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 		if r.Unpaired {
 			required = present[i : i+1]
 		} else if r.BySeed { // each seed may have its own examples
-			required = []string{present[i%controls], present[controls+i%controls]}
+			seed := i % controls
+			required = []string{present[seed], present[controls+seed]}
 		}
 		pairings = append(pairings, fmt.Sprint(strings.Join(required, " AND "), " AS _paired", i))
 	}
@@ -166,16 +175,21 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	return queries.Text("counts",
 		sqlfile.UnionAll(outcomes),
 		sqlList(aggregatedLevels),
+		// By example: each model's failure rate, whether it has one, and whether it counts.
 		sqlList(r.perModel("avg(_failed) FILTER (_model = #) AS _rate#")),
 		sqlList(r.perModel("count(_rate#) OVER example > 0 AS _has#")),
 		sqlList(pairings),
 		sqlList(r.perModel("if(_paired#, _rate#, NULL) AS _paired_rate#")),
+		// Whether the example is paired for some model, and whether it is for every model that has it.
 		strings.Join(r.perModel("_paired#"), " OR "),
 		strings.Join(r.perModel("(_paired# OR NOT _has#)"), " AND "),
+		// The numbers of the slices, and their conditions.
 		lists.Indices(len(inSlices)),
 		sqlList(inSlices),
+		// By group: the counts of each model, and their means by side.
 		sqlList(r.perModel("count(_paired_rate#) AS _n#, coalesce(sum(_paired_rate#), 0) AS _k#")),
 		sqlList(means),
+		// Over all groups: the sums of products, and the counts of each side's runs.
 		sqlList(products),
 		sqlList(runs[:controls]),
 		sqlList(runs[controls:]),

@@ -14,6 +14,10 @@ import (
 	"hone/loop/space"
 )
 
+// This file explains a comparison of campaigns. Side 0 has the control's models and side 1 those under test, one per
+// seed. A round is steered if evidence changed what it generates: outcomes boosted a failing slice, or sample scores
+// tilted the shares of levels.
+
 // maxNamed is the length of each list in the findings.
 const maxNamed = 4
 
@@ -121,14 +125,15 @@ type sliceChange struct {
 	name  string     // FACTOR=LEVEL
 	sums  [2]float64 // by side
 	gains []float64  // by seed
-	// weight ranks the changes. It grows with the root of the examples, so that the noise of small slices does not
-	// lead.
+	// weight ranks the changes. It sums each seed's gain times the square root of its groups of examples, so that the
+	// noise of small slices does not lead. Its sign is the overall direction of the change.
 	weight float64
 }
 
 // findChangedSlices names the classes and levels in which the sides differ most. They are leads, and are not tested.
 func (r *Request) findChangedSlices(ctx context.Context, out *Result) error {
-	// Each slice is measured by the criterion's metric, without its WorstOf and WholeSet.
+	// A criterion is the measure that replaces accuracy. Each slice is measured by its metric alone: the worst of
+	// several slices (WorstOf) and a figure of the whole set (WholeSet) say nothing about one slice.
 	request := *r
 	if c := r.Criterion; c != nil {
 		request.Criterion = &loop.Criterion{Metric: c.Metric, Quantile: c.Quantile}
@@ -186,6 +191,7 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 	}
 
 	byName := map[string]sliceChange{}
+	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
 	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
 		bySeed, err := r.measure(ctx, set, batch, 0)
 		// Factors with too many levels to measure are left out.
@@ -194,6 +200,7 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 		}
 
 		for _, cell := range slices.Concat(bySeed...) {
+			// A cell has both sides' values for one slice and one seed. The empty slice is the whole set.
 			if cell.Slice == "" || cell.Groups < minSliceGroups {
 				continue
 			}

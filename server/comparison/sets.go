@@ -36,7 +36,8 @@ func (s *Set) Of(m Model) string {
 	return s.Name
 }
 
-// versionOf returns the @VERSION that a set's name ends with, if any.
+// versionOf returns the @VERSION that a set's name ends with, or "". The appended @ makes Index return the length of a
+// name that has none.
 func versionOf(set string) string { return set[strings.Index(set+"@", "@"):] }
 
 // nameOfSet is the SQL for the name of a row's evaluation set, without its version.
@@ -50,6 +51,7 @@ func (r *Request) Choose(ctx context.Context) (Set, error) {
 		return Set{}, err
 	}
 
+	// compare passes over the sets with too few paired groups, so if there is a choice, ask it which one it uses.
 	hasBothSides := len(r.Sides[0]) > 0 && len(r.Sides[1]) > 0
 	if len(sets) > 1 && hasBothSides {
 		if result, err := r.compare(ctx, sets); err == nil {
@@ -91,6 +93,7 @@ func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	var sets []Set
 	for _, row := range rows {
 		if row.Eligible {
+			// The row's name has no version. Use the requested one, or else the latest that all models have.
 			row.Name += cmp.Or(versionOf(r.EvalSet), latestVersion(row.SharedVersions))
 			sets = append(sets, row.Set)
 		}

@@ -89,6 +89,7 @@ type preparedStatement struct {
 	Parameters []byte `json:"parameters,omitempty"`
 }
 
+// handle serialises the statement. Marshalling a string and bytes cannot fail.
 func (p *preparedStatement) handle() []byte {
 	text, _ := json.Marshal(p)
 	return text
@@ -116,6 +117,7 @@ func (s *server) CreatePreparedStatement(
 	}, nil
 }
 
+// ClosePreparedStatement does nothing, because the server keeps nothing for a prepared statement.
 func (s *server) ClosePreparedStatement(context.Context, flightsql.ActionClosePreparedStatementRequest) error {
 	return nil
 }
@@ -157,6 +159,8 @@ func (s *server) GetFlightInfoPreparedStatement(
 	if _, err := fromHandle(q.GetPreparedStatementHandle()); err != nil {
 		return nil, err
 	}
+
+	// The request's own command contains the handle, so it serves as the ticket.
 	return flightInfo(request.Cmd, nil, request), nil // the client got the schema when it prepared the statement
 }
 
@@ -224,7 +228,7 @@ func (s *server) streamRows(
 	return reader.Schema(), chunks, nil
 }
 
-// forward sends batches to the client, and fails if the client stops reading.
+// forward sends batches to the client, and fails if the client reads nothing for the timeout Patience.
 func (s *server) forward(ctx context.Context, from *ipc.Reader, to chan<- flight.StreamChunk) error {
 	idle := time.NewTimer(s.o.Patience)
 	defer idle.Stop()

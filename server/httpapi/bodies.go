@@ -39,6 +39,8 @@ type bodyLimiter struct {
 	readBudget, decodeBudget laneBudget
 }
 
+// newBodyLimiter gives half of the shared memory to reading and half to decoding. A reservation counts as small (see
+// laneBudget) up to 256 KiB for reading, and up to 4 MiB for decoding.
 func newBodyLimiter(m BodyMemory) *bodyLimiter {
 	return &bodyLimiter{
 		maxPerRequest: m.Single,
@@ -60,7 +62,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		route.WriteProblem(w, tooLarge(op))
 		return
 	}
-	if op.Metadata[route.StreamedBody] != nil {
+	if op.Metadata[route.StreamedBody] != nil { // the handler reads the body as a stream, so nothing is buffered here
 		next(c)
 		return
 	}
@@ -75,7 +77,7 @@ func (b *bodyLimiter) limit(c huma.Context, next func(huma.Context)) {
 		writeBusy(w)
 		return
 	}
-	defer func() { free() }()
+	defer func() { free() }() // a closure, because free is replaced below
 
 	content, problem := readBody(c, maxBytes)
 	if problem != nil {

@@ -60,6 +60,7 @@ type leaderRouter struct {
 	proxy       *leaderProxy
 }
 
+// serve handles the requests that need no leader on this node, and passes all others to serveOrForward.
 func (router *leaderRouter) serve(w http.ResponseWriter, r *http.Request) {
 	// A leader with clock skew does not begin its term until its clock is confirmed, so let that request through
 	// (C24).
@@ -124,10 +125,10 @@ func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Reques
 	defer timeout.Stop()
 
 	for {
-		leaderChanged := router.coordinator.LeaderChanged()
+		leaderChanged := router.coordinator.LeaderChanged() // taken before the checks, so that no change is missed
 		if _, leads := router.coordinator.LeadsSince(); leads {
 			if !isRead(r) {
-				if r.Header.Get("Upgrade") == "" {
+				if r.Header.Get("Upgrade") == "" { // a write, not a worker's websocket
 					w = &verifyingWriter{ResponseWriter: w, leaderRouter: router, request: r}
 				}
 				router.next.ServeHTTP(w, r)
@@ -161,6 +162,7 @@ func (router *leaderRouter) serveOrForward(w http.ResponseWriter, r *http.Reques
 
 // serveRead serves a read if this node is still the leader.
 func (router *leaderRouter) serveRead(w http.ResponseWriter, r *http.Request) (served bool) {
+	// Verify asks a quorum whether this node still leads. Tests plant the bug of skipping it, to see that it is caught.
 	if !fault.Planted("read without asking the others") && router.node.Verify() != nil {
 		return false
 	}

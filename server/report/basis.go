@@ -25,7 +25,10 @@ type Basis struct {
 
 // chooseBasis compares a campaign, arms[0], with its control, arms[1], if it has one. If they cannot be compared, it
 // chooses the best evaluation set that they share, or else the campaign's best. evalSet and known are as Exam and
-// Comparison in [Options].
+// Comparison in [Options]: the set that the user asked for, or "", and a comparison that is already computed, or nil.
+//
+// An obstacle (see [comparison.Obstacle]) is an error that only says why models cannot be compared. The report goes on
+// after one; any other error is fatal.
 func chooseBasis(
 	ctx context.Context, sql Query, arms []*arm, evalSet string, known *comparison.Result,
 ) (b Basis, err error) {
@@ -84,6 +87,7 @@ func chooseBasis(
 
 	// Choose a set for all of these models. If they share none, drop the control's model and try again.
 	for ; len(models) > 0; models = models[:len(models)-1] {
+		// With side 1 empty, Choose compares nothing, and returns the best set that these models share.
 		request.Sides[0] = models
 		set, err := request.Choose(ctx)
 		if _, fatal := comparison.Obstacle(err); fatal != nil {
@@ -117,6 +121,8 @@ func compareSeeds(
 	return &result, result.Explain(ctx)
 }
 
+// describeComparison fills in the models, the verdict and the caveats from b.Comparison. Note that a comparison has the
+// control first (side 0), unlike arms.
 func (b *Basis) describeComparison(campaign, control string) {
 	result := b.Comparison
 	seed := slices.IndexFunc(result.Sides[1], func(m comparison.Model) bool { return m.Campaign == campaign })
@@ -138,7 +144,10 @@ func (b *Basis) RunRows() [][]string {
 	return comparison.RunRows(b.Comparison.Metric, b.Comparison.Runs)
 }
 
-// addCurves adds the arms' curves to the slices. If there is no comparison on a set, the control keeps only the points
+// addCurves adds the arms' curves of accuracy by model version to the wanted slices, of which the first is the whole
+// space.
+//
+// If there is no comparison on a set, the control keeps only the points
 // that are on the same examples as one of the campaign's.
 func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []SliceAccuracy) error {
 	campaignCurves, err := accuracy(ctx, sql, arms[0], wanted, b.Exam)

@@ -47,7 +47,7 @@ func (q *querier) coverage(ctx context.Context, n *Numbers) ([]PairCoverage, err
 		return []PairCoverage{}, nil
 	}
 
-	drawn, err := space.Draw(nil, CoverageDraws, 1)
+	drawn, err := space.Draw(nil, CoverageDraws, 1) // from the whole space, with a fixed seed
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +165,6 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 
 	// A level's share is that of the base distribution, plus the change that a tilt makes to it.
 	tilted := map[string]float64{}
-
 	if d.Tilt != nil {
 		for _, l := range d.Tilt.Levels {
 			if l.Factor == f.Name {
@@ -183,7 +182,7 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 // levelPage lists the levels of a factor that one coverage map shows as its rows or columns.
 type levelPage struct {
 	names []string
-	// others counts the levels in OtherLevels.
+	// others counts the levels in OtherLevels, and pages the pages that the levels are spread over.
 	others, pages int
 }
 
@@ -223,7 +222,8 @@ func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) le
 }
 
 // rankLevels orders a factor's levels: those with most abandoned samples, then those of the charted slices, then those
-// that the latest round shifts most, and then the most frequent ones.
+// that the latest round shifts most, and then the most frequent ones. The charted slices are those of n.Accuracy, which
+// the report draws curves for. missing lists the scenarios of samples that were requested but not committed.
 func rankLevels(space *loop.Space, factor int, n *Numbers, missing []Missing) []int {
 	levels := space.Factors[factor].Levels
 	order := lists.Indices(len(levels))

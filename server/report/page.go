@@ -80,15 +80,16 @@ type page struct {
 	Style    template.CSS
 	Headline string
 	Tiles    []tile
-	Overall  *lineChart
-	Charts   []lineChart
+	Overall  *lineChart  // the accuracy on the whole space; nil if there is no curve
+	Charts   []lineChart // the accuracy on each other slice
 	Spent    budgetChart
 	Pictures []sliceGallery
 	Failures []sliceGallery
-	Ahead    []forecastRow
+	Ahead    []forecastRow // the forecast table
 	Latest   *api.Decision
 }
 
+// tile is a key figure at the top of the page: a value, its name, and a note.
 type tile struct{ Value, Name, Note string }
 
 // forecastRow is one row of the forecast table.
@@ -116,6 +117,7 @@ func newPage(n *Numbers) *page {
 	}
 
 	// The first slice is the whole space, which gets a large, zoomed chart.
+	// The numbers given to newLineChart are the width, the height, and the range of the accuracy axis.
 	for i := range n.Accuracy {
 		s := &n.Accuracy[i]
 		if i == 0 {
@@ -161,7 +163,9 @@ func (p *page) HasForecast() bool {
 	return slices.ContainsFunc(p.Ahead, func(row forecastRow) bool { return row.Now != "" })
 }
 
-// addTiles fills in the headline and the summary tiles: accuracy, samples and cost.
+// addTiles fills in the headline and the summary tiles: accuracy, samples and cost. control is the name of the control
+// campaign, or "". In a key figure, Now is the campaign's latest point and Other the control's. trend keeps the points
+// that were measured on the same examples as the latest.
 func (p *page) addTiles(control string) {
 	n := p.Numbers
 	add := func(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
@@ -180,7 +184,7 @@ func (p *page) addTiles(control string) {
 		}
 		p.Headline += "Accuracy " + clause + "."
 		add(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
-	} else if n.Verdict != "" { // on a metric
+	} else if n.Verdict != "" { // the models were compared by a metric instead of accuracy
 		p.Headline = n.Verdict + "."
 	} else if n.GateTilt != nil && n.Exam == "" {
 		p.Headline += fmt.Sprintf("The scores of %s tilted %d of %s. No model version has been evaluated.",
@@ -255,6 +259,7 @@ func HeatClass(c CoverageCell) string {
 		return "m0"
 	}
 
+	// The classes change at about 1.3, 2 and 4 times too few or too many samples.
 	switch step := math.Log2(c.Ratio); {
 	case step < -2:
 		return "l3"
@@ -273,6 +278,7 @@ func HeatClass(c CoverageCell) string {
 	}
 }
 
+// outlookClass returns the CSS class for a forecast of whether more samples help a slice.
 func outlookClass(o loop.Outlook) string {
 	switch o {
 	case loop.Pays:

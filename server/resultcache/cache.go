@@ -27,8 +27,8 @@ const (
 	staleGrace = 20 * time.Second
 
 	computeTimeout = time.Minute
-	maxResults     = 512
-	maxComputing   = 32
+	maxResults     = 512 // keys in a cache
+	maxComputing   = 32  // concurrent computations of a cache
 )
 
 var errTimeout = api.NewProblem(http.StatusServiceUnavailable,
@@ -128,6 +128,8 @@ func (r *Cache) choose(
 		if revision.slowly {
 			interval *= 2
 		}
+
+		// An outdated result stays usable until its successor is due and has had time to be computed, plus a grace.
 		usable = time.Since(s.validAt) < interval+cached.duration+staleGrace
 		refreshDue = changed && age >= interval
 	}

@@ -52,7 +52,7 @@ func (r *request) openCampaign() (*campaignFrame, error) {
 	}
 
 	switch {
-	case !f.CanTune:
+	case !f.CanTune: // no buttons
 	case c.State == api.CampaignRunning:
 		f.Actions = []form{{
 			ID:      "pause",
@@ -98,6 +98,8 @@ func (f *campaignFrame) deferredLoader() *deferredLoader {
 	}
 
 	f.Queued.load(loader, func(ctx context.Context) (int, error) {
+		// The key has the number of verdicts, so that the count changes at once after a review. Only the queue's totals
+		// are needed, hence the limit of 1.
 		return cached(ctx, f.r, revisionAt(f.Sequence).Slowly(), []any{"queued", f.Name, f.Verdicts},
 			func(ctx context.Context) (int, error) {
 				queue, err := f.r.API.ReviewQueue(ctx, f.Name, api.ReviewFilter{Limit: 1})
@@ -247,7 +249,8 @@ func (r *request) intParameter(name string) (int, error) {
 type filters struct {
 	ID      string
 	Choices []choice
-	// Typed has the values of the text fields for the parameter "where". Kept has the query parameters that the form
+	// Typed has the values of the text fields for the parameter "where".
+	// Kept has the query parameters that the form
 	// does not set, and passes on unchanged.
 	Typed []string
 	Kept  url.Values

@@ -95,6 +95,8 @@ func cachedAtLeast[T any](
 	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revisionAt(sequence), atLeast, fetch)
 }
 
+// resultKey returns the cache's key for a call. It includes the audience, which identifies the visitors who may share
+// results, and the type of the result, so that calls of different types may use the same key.
 func resultKey[T any](r *request, key []any) string {
 	var zero T
 	return fmt.Sprintf("%s %T %#v", r.transport.audience, zero, key)

@@ -16,7 +16,8 @@ import (
 type exampleView struct {
 	Sample *shownSample
 	// Source is the dataset that it was imported into, or the campaign that generated it.
-	Source   link
+	Source link
+	// Lineage is the URL of a generated sample's page in its campaign, and is empty for an imported one.
 	Lineage  string
 	Outcomes deferred[[]exampleOutcome]
 	// MissedBy is the model version whose missed objects the image marks, if any.
@@ -46,6 +47,7 @@ type sampleRow struct {
 // maxExampleOutcomes bounds the model versions on an example's page.
 const maxExampleOutcomes = 40
 
+// loadExample loads the page of the sample that the path names by its space and digest.
 func loadExample(r *request) (page, error) {
 	digest, err := loop.ParseDigest(r.PathValue("digest"))
 	if err != nil {
@@ -113,6 +115,8 @@ func loadExample(r *request) (page, error) {
 		if err != nil {
 			return page{}, err
 		}
+
+		// Picture is the image's URL, which stays the same if there is nothing to mark, or too much.
 		marked := withMissed(v.Sample.Picture, answers[model])
 		if marked != v.Sample.Picture {
 			v.MissedBy = model

@@ -103,7 +103,8 @@ func compact(x float64) string {
 	return strconv.FormatFloat(x, 'g', 3, 64) + "kMBT"[unit:unit+1]
 }
 
-// rate formats a number with decimals only if it is small.
+// rate formats a number with no decimal from 100 on, one from 1 on, and two below that. Here and below, a limit such as
+// 99.95 is the least value that rounds to the next range.
 func rate(x float64) string {
 	switch {
 	case x == 0 || x >= 99.95:
@@ -116,7 +117,8 @@ func rate(x float64) string {
 	return "<0.01"
 }
 
-// percent formats a fraction, with a decimal near 0 and 1, where it is never rounded to either.
+// percent formats a fraction as a percentage, with a decimal below 10% and above 99%. A value between 0 and 1 is never
+// shown as 0% or 100%.
 func percent(x float64) string {
 	p := 100 * x
 	switch {
@@ -150,6 +152,7 @@ func gibibytes(x float64) string {
 	return strconv.FormatFloat(x/1024, 'f', 1, 64)
 }
 
+// duration formats a duration in a unit that suits its length, rounding down.
 func duration(d time.Duration) string {
 	seconds := int64(d / time.Second)
 	switch {

@@ -20,7 +20,7 @@ type overrides struct {
 	api.Definition
 	CanEdit bool
 	Rows    []overrideRow
-	Omitted int
+	Omitted int // the pins and bans beyond maxRowForms of each kind, which get no row
 	Actions []form
 	// Behind is set if the campaign uses an older version. Adopt then switches it to this one, and Changes lists the
 	// differences.
@@ -29,6 +29,7 @@ type overrides struct {
 	Changes []loop.PolicyChange
 }
 
+// overrideRow is a pin or a ban in the table. Remove is nil if the visitor may not edit the policy.
 type overrideRow struct {
 	loop.Override
 	Name, URL string
@@ -44,7 +45,7 @@ func (f *campaignFrame) policy() (*overrides, error) {
 
 	r := f.r
 	name, usedVersion := splitVersion(f.Policy)
-	latest, err := r.API.ShowPolicy(r.Context(), name, 0)
+	latest, err := r.API.ShowPolicy(r.Context(), name, 0) // version 0 is the latest
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +125,8 @@ func (o *overrides) override(f *campaignFrame, verb string, slice map[string]str
 	return onSlice(out, slice)
 }
 
+// changeOverride handles a form of [overrides.override]: it pins, bans, unpins or unbans a slice, which creates a
+// version of the policy.
 func changeOverride(r *request) (result, error) {
 	slice, err := r.postedSlice()
 	if err != nil {
@@ -192,6 +195,7 @@ func (f *campaignFrame) adoptionForm(kind, name string, version int) *form {
 	}
 }
 
+// adoptPolicy handles the form that switches a campaign to a version of a policy.
 func adoptPolicy(r *request) (result, error) {
 	version, err := postedNumber("version", r.PostFormValue("version"))
 	if err != nil {

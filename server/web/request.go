@@ -31,13 +31,17 @@ type request struct {
 // requestTimeout bounds the API calls of one page or action.
 const requestTimeout = 30 * time.Second
 
-// newRequest prepares the API client for a visitor. t is the tick whose responses it shares, or nil.
+// newRequest prepares the API client for a visitor. t is the tick, a period in which live updates share API responses,
+// or nil. The audience identifies the visitors who may share responses and cached results. It starts as those with the
+// same credentials, and identify widens it.
 func (h *Handler) newRequest(r *http.Request, t *tick) (*request, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	tr := &transport{api: h.API, visitor: r, tick: t, audience: credentials(r)}
 	client := *h.client
 	client.HTTP = &http.Client{Transport: tr}
-	client.Patience = 0 // a page reports a failure at once, and its next update retries
+
+	// Do not retry, not even during an election: a page reports a failure at once, and its next update tries again.
+	client.Patience = 0
 	client.Election = 0
 	return &request{Request: r.WithContext(ctx), API: &client, transport: tr, results: &h.results}, cancel
 }

@@ -25,7 +25,8 @@ const (
 	excerptLength = 240
 	// maxFilterOptions bounds the levels in all of a page's filters. Factors beyond it are filtered by typing.
 	maxFilterOptions = 400
-	captionFactors   = 4
+	// captionFactors is the most factors that a tile's caption names.
+	captionFactors = 4
 )
 
 // samplesView is a grid of a campaign's samples.
@@ -44,8 +45,8 @@ type gallery struct {
 	// ID distinguishes the galleries of one page.
 	ID       string
 	Tiles    []tile
-	Matching int64
-	Next     string
+	Matching int64  // the number of samples on all pages
+	Next     string // the value of the parameter "after" for the next page, or ""
 	// Image describes the first sample's image. It is nil if the samples are shown as text.
 	Image *api.PreviewImage
 	// Labelled says whether the first sample has objects to draw.
@@ -69,6 +70,7 @@ type tile struct {
 	Answer []string
 }
 
+// loadSamples loads a campaign's tab "Samples".
 func loadSamples(r *request, f *campaignFrame) (page, error) {
 	space, err := f.space()
 	if err != nil {
@@ -116,7 +118,7 @@ func loadSamples(r *request, f *campaignFrame) (page, error) {
 	}), nil
 }
 
-// addFilters adds the choices of levels, round and split.
+// addFilters adds the choices of levels, round (of the latest 100) and split.
 func (v *samplesView) addFilters(space *loop.Space) {
 	var rounds []string
 	for round := v.Round; round > max(0, v.Round-100); round-- {
@@ -233,6 +235,7 @@ func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.
 		return g, nil
 	}
 
+	// A revision without Inputs is rechecked only rarely: a sample's text never changes, but it may be erased.
 	excerpts, err := cached(ctx, r, resultcache.Revision{Sequence: r.node.Sequence},
 		[]any{fmt.Sprint(digests)}, func(ctx context.Context) (excerpts []string, _ error) {
 			for _, digest := range digests {
@@ -311,7 +314,7 @@ func thumbnailURL(digest loop.Digest, options api.ThumbnailOptions) string {
 // displayParameters are the query parameters that say how images are drawn. Links between samples keep them.
 var displayParameters = []string{"labels", "window", "level"}
 
-// thumbnailOptions reads the [displayParameters].
+// thumbnailOptions reads the [displayParameters]. It limits the window and the level (see [display]) to 16 bits.
 func (r *request) thumbnailOptions() (options api.ThumbnailOptions, err error) {
 	if r.query("labels") == "off" {
 		options.Labels = "off"
@@ -355,6 +358,7 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 		return d
 	}
 
+	// Without a window in the URL, show the image's own range of values.
 	if d.Window == 0 {
 		d.Window = max(1, image.High-image.Low)
 		d.Level = (image.High + image.Low) / 2

@@ -24,6 +24,7 @@ type Gates struct {
 	// Refuse injects an error for one delivery, and Broken for the whole stage.
 	Refuse func(d *loop.Delivery) error
 	Broken func() error
+	// Judged lists the units that the gates have run on, in order.
 	Judged []loop.Unit
 	// By lists the gates that applied to each unit in Judged.
 	By [][]string
@@ -43,7 +44,7 @@ func SampleDigest(campaign string, n loop.Name) loop.Digest {
 	return sha256.Sum256(sampleBytes(campaign, n))
 }
 
-// Judge runs the gates on a batch of deliveries.
+// Judge runs the gates on a batch of deliveries. lookup returns the definition and the gates of a campaign's round.
 func (g *Gates) Judge(
 	ctx context.Context,
 	lookup func(string, int) (*loop.Definition, []string, error),
@@ -143,6 +144,7 @@ func (g *Gates) judge(
 		judged.Packs = []loop.Object{object}
 	}
 
+	// Kept rejections get a pack of their own, with placeholder bytes that all of them refer to.
 	if g.KeepAll && len(judged.Rejected) > 0 {
 		object, err := g.Lake.Put("packs", epoch, int64(len(judged.Rejected)), []byte("rejected "+d.Unit.ID()))
 		if err != nil {

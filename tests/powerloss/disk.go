@@ -21,6 +21,11 @@ import (
 
 // Disk is a file system that simulates power loss. Apart from Stall and file system access, it is not safe for
 // concurrent use.
+//
+// A directory's inode has two sets of names: entries, which processes see, and synced, which are durable. Its changes
+// lead from synced to entries. A change is a list of entries that take effect together, and an entry gives a name the
+// inode "of", or removes the name if that is nil. Each name in either set, each entry of a change and each open handle
+// holds one reference to its inode.
 type Disk struct {
 	// store is the directory that holds file contents, by inode.
 	store  string
@@ -207,6 +212,7 @@ func (d *Disk) lose(dir *inode, random *rand.Rand, loss *Loss) error {
 		d.drop(in)
 	}
 
+	// Revert the contents too, in the order of the names, so that a seed always gives the same loss.
 	for _, in := range inOrder(dir.entries) {
 		if in.isDir() {
 			if err := d.lose(in, random, loss); err != nil {
@@ -273,6 +279,7 @@ func (d *Disk) show(dir *inode, at string) error {
 	return nil
 }
 
+// path returns the file in the store that holds an inode's contents.
 func (d *Disk) path(in *inode) string { return filepath.Join(d.store, strconv.FormatUint(in.id, 36)) }
 
 // fresh returns a new inode with no references. The caller holds d.mu, here and in the methods below.
@@ -362,6 +369,7 @@ func (d *Disk) hold(in *inode, file *os.File) uint64 {
 	return d.last
 }
 
+// release closes a handle, if it is open, and drops its reference.
 func (d *Disk) release(id uint64) {
 	h := d.open[id]
 	delete(d.open, id)

@@ -12,6 +12,9 @@ import (
 )
 
 // campaignDriver executes the steps that package leader chooses for a campaign, one at a time.
+//
+// t is one node's term as leader, t.n that node, and t.w the simulated world. t.after schedules a function after a
+// delay in virtual time, with a text for the trace. t.put writes an object to the lake, and then calls back.
 type campaignDriver struct {
 	t          *term
 	name       string
@@ -47,7 +50,7 @@ func (t *term) wakeDriver(name string) {
 // next change.
 func (c *campaignDriver) done(progressed bool, err error) {
 	t := c.t
-	if t.n.term != t {
+	if t.n.term != t { // the node has lost its leadership since the step began
 		return
 	}
 
@@ -112,6 +115,7 @@ func (c *campaignDriver) checkBudget(check *leader.StopCheck) {
 	}
 
 	extend := check.Evaluate(&loop.Evidence{Made: []loop.Made{made}})
+	// extend is nil if the budget suffices. Otherwise it is the command that shortens the campaign.
 	if extend == nil {
 		c.done(true, nil)
 		return
@@ -128,6 +132,7 @@ func datasetName(campaign string, d loop.Domain) string {
 	return campaign
 }
 
+// versionOf returns the name of the model version for a round.
 func versionOf(round int) string { return fmt.Sprint("v", round) }
 
 // publish creates a dataset version from the view, provided that the view matches the committed state (C26).
@@ -149,7 +154,7 @@ func (c *campaignDriver) publish(campaign *state.Campaign, domain loop.Domain) {
 		Sequence:  s.Sequence(),
 		Selection: s.Select(name, domain, firstRound, campaign.Round),
 	}
-	if latest, ok := s.Dataset(command.Name, 0); ok {
+	if latest, ok := s.Dataset(command.Name, 0); ok { // version 0 is the latest
 		command.ExpectedLatest = latest.Version
 	}
 
@@ -229,6 +234,8 @@ var errViewBehind = errors.New("the view is behind")
 func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 	w := t.w
 	d := leader.Decide(t.n.state, &step.Campaign, step.Round, new(leader.Models), t.now())
+
+	// Reading evidence takes far longer than other steps, so that the state can change in the meantime.
 	t.after(w.between(0, 200*maxStepDelay), "reads evidence", func() {
 		if err := d.Read(t.n.view.sequence); err != nil {
 			done(nil, err)

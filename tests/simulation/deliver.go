@@ -19,6 +19,10 @@ import (
 //
 // A delivery ends with the status of its samples, with errRejected, or with errUnknown, after which the worker retries.
 // Each call of the leader is mirrored in t.model, the reference model of leases.
+//
+// t is one node's term as leader, t.n that node, and t.w the simulated world. A unit is a batch of samples that one
+// worker generates. Its standing counts its samples by status, of which Fresh means still needed. t.w.cover counts a
+// situation that the simulation should reach, and t.w.sweep removes a unit's staged bytes.
 
 // errRejected means that a delivery does not match its description, or can never pass through the gates.
 var errRejected = errors.New("refused")
@@ -79,7 +83,7 @@ func (t *term) deliver(session string, finished loop.Delivery, reply func(loop.S
 		})
 
 		t.inbox = append(t.inbox, d)
-		if len(t.inbox) == 1 {
+		if len(t.inbox) == 1 { // later deliveries join the batch that the first one has scheduled
 			t.after(t.w.between(0, maxStepDelay), "judges", t.judge)
 		}
 	}
@@ -138,7 +142,8 @@ func (t *term) pack(d *delivery) {
 	})
 }
 
-// recordVerdicts records a judge's verdict on each sample of a delivery; machine is nil for the server.
+// recordVerdicts records a judge's verdict on each sample of a delivery; machine is nil for the server. blank says that
+// a faulty worker made the samples.
 func (t *term) recordVerdicts(d *delivery, machine *gateMachine, blank bool) {
 	d.Judged = loop.Judged{Delivery: d.Delivery.Delivery}
 	judge := ""
@@ -319,7 +324,7 @@ func (t *term) commit() {
 
 	// respond reports the proposal's result to the leader, and then to the workers.
 	respond := func(event state.Event, err error) {
-		if t.n.term != t {
+		if t.n.term != t { // the node has lost its leadership in the meantime
 			for _, d := range deliveries {
 				d.reply(loop.Standing{}, errUnknown)
 			}
@@ -367,6 +372,7 @@ func (t *term) commit() {
 		})
 	}
 
+	// Write the samples' part, then the rejections' part, and only then propose the commit that refers to them.
 	writePart(rowsOf(batch.Samples, nil, t.n.state.Time()), func(o *loop.Object) {
 		batch.Commit.Samples = o
 		writePart(rowsOf(nil, batch.Verdicts, t.n.state.Time()), func(o *loop.Object) {

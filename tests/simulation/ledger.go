@@ -7,7 +7,8 @@ import (
 )
 
 // ledger is the external checker. It records every acknowledgement and counts the rows in the catalogue and the lake,
-// independently of the counters in state.
+// independently of the counters in state. A sample or a row "counts" if it is visible in the view. violation fails the
+// run, and its messages begin with the rule of docs/rules.md that is broken.
 type ledger struct {
 	w *world
 	// view follows the catalogue without lag.
@@ -102,7 +103,7 @@ func (l *ledger) recordRow(x visibleRow, delta int) {
 	s := x.row.sample
 	at := schedule.Place{Campaign: s.campaign, Round: s.name.Round, Domain: s.name.Domain, Component: s.name.Component}
 
-	l.visible[at] += uint64(delta)
+	l.visible[at] += uint64(delta) // for -1, the unsigned addition wraps around and subtracts 1
 	if delta < 0 {
 		if !l.revokeRequested[s] {
 			violation("C13: %s was revoked without a request", s)
@@ -173,6 +174,7 @@ func (l *ledger) acknowledged(worker string, u loop.Unit, s loop.Standing) {
 
 // checkAck checks that an acknowledgement is still true.
 func (l *ledger) checkAck(a *ack) {
+	// No sample may still be needed (fresh), or be an attempt that has not been reached yet.
 	for i := range a.unit.Count {
 		s := sample{a.unit.Campaign, a.unit.Name(i)}
 		if l.w.reference.Classify(s.campaign, s.name) == state.JudgedFresh {
@@ -181,6 +183,9 @@ func (l *ledger) checkAck(a *ack) {
 		if s.name.Attempt > l.attempts[anyAttempt(s)] {
 			violation("C9: %s was to be made, and is dropped as %+v", s, a.standing)
 		}
+
+		// A sample must count, unless it was revoked, was rejected, or may have come too late: the standing says how
+		// many samples were stale or closed, but not which.
 		if a.standing.Stale+a.standing.Closed > 0 || !gatesAccept(s.campaign, s.name) || l.blank[s] {
 			continue
 		}

@@ -85,7 +85,8 @@ func Run(seed uint64) (outcome Outcome, err error) {
 	return
 }
 
-// world is the whole state of a simulation.
+// world is the whole state of a simulation. It runs on one goroutine in virtual time: each step takes the earliest of
+// the scheduled events. All chance comes from the seed, so the order of the random draws must not change by accident.
 type world struct {
 	random  *rand.Rand
 	now     time.Duration
@@ -258,7 +259,7 @@ func (w *world) run() {
 	w.ledger.checkFinalState()
 }
 
-// lab and plain are the space and the policy of all campaigns.
+// labSpace and plainPolicy are the space and the policy of all campaigns.
 var (
 	labSpace = loop.Space{
 		Name:    "lab",
@@ -280,7 +281,7 @@ var (
 
 // setUp creates the nodes, workers, clients and campaigns.
 func (w *world) setUp() {
-	for i := range pick(w, []int{1, 3, 3, 3, 5}) {
+	for i := range pick(w, []int{1, 3, 3, 3, 5}) { // the size of the cluster, most often three
 		w.nodes = append(w.nodes, newNode(w, fmt.Sprint("n", i+1)))
 	}
 
@@ -304,7 +305,9 @@ func (w *world) setUp() {
 			Decide:      loop.DecideAuto,
 		}
 		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
-		if w.chance(0.15) || (w.rates.faultyWorker > 0 && w.chance(0.3)) { // more than the initial reservation
+
+		// Some campaigns have many small units, and so need more than their initial reservation.
+		if w.chance(0.15) || (w.rates.faultyWorker > 0 && w.chance(0.3)) {
 			c.UnitSize = 1 + w.random.IntN(2)
 			c.Samples = 3 * c.Samples
 		}
@@ -324,6 +327,7 @@ func (w *world) setUp() {
 
 		c.Price = loop.Price{GPUHour: 3600} // 1 for each second
 		if c.Rounds > 1 && w.chance(0.4) {
+			// A limit of up to twice the cost of the samples, so that some campaigns run out of money.
 			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*millisPerSample/1000))
 		}
 

@@ -31,7 +31,8 @@ type request struct {
 	// client is the remote address, and operation the route's ID.
 	client    string
 	operation string
-	// logOnly is set if a rejection is only logged, and the request is served.
+	// logOnly is set if a rejection is only logged, and the request is served. A server uses this mode while it
+	// migrates from no authentication to tokens.
 	logOnly bool
 	// onWorkerRoute is set for a worker on one of its own routes. It gets the units and assets of private spaces too.
 	onWorkerRoute bool
@@ -62,7 +63,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	}
 
 	// Identify the caller, and check its role and that it may see what the URL names.
-	if g.options.Authority == nil {
+	if g.options.Authority == nil { // a server without authentication, on which everyone is an operator
 		r.caller.Role = api.RoleOperator
 	} else {
 		r.caller, r.authFailure = g.authenticateCurrent(httpRequest)
@@ -98,6 +99,7 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	// Attribute the request's commands to the caller, for the audit log, and check that it owns what it changes.
 	path := clip(httpRequest.URL.Path)
 	var space, version string
+	// An entry may have a space and a version only once the cluster's encoding has these fields (C25).
 	if g.node.EncodingVersion() >= state.TracingSpaces {
 		if slices.Contains(postPaths, op.Path) {
 			space = clip(c.Query("space"))
@@ -173,12 +175,15 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 		return r.refuse(authFailure, tokenName, unauthenticated(authFailure))
 	}
 
+	// A derived token is computed from the CA's key instead of being stored. With the role operator, it is the recovery
+	// token.
 	isRecoveryToken := r.caller.derived && r.caller.Role == api.RoleOperator
 	switch {
 	case !slices.ContainsFunc(roles, r.caller.Has):
 		return r.refuse(wrongRole, r.caller.Name,
 			route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
-	case isRecoveryToken && r.operation != createTokens && r.operation != "cluster": // a new token lists the nodes
+	case isRecoveryToken && r.operation != createTokens && r.operation != "cluster":
+		// The route "cluster" is allowed because a new token lists the nodes.
 		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.caller.Role != api.RoleOperator && !r.caller.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
@@ -191,6 +196,7 @@ func stillStartingProblem() *api.Problem {
 	return api.NewProblem(http.StatusServiceUnavailable, "the node is still starting, and cannot check this token yet")
 }
 
+// started reports whether the node's state is ready. Until then, a token that it does not know may still be valid.
 func (g *Guard) started() bool { return wait.Closed(g.options.Coordinator.Ready()) }
 
 // refuse records that the request is rejected, and returns p. In log-only mode it returns nil, and the request goes on.
@@ -217,6 +223,7 @@ func (r *request) forbid(cause reason, format string, args ...any) error {
 	return nil
 }
 
+// describe says what the caller's token is, as the beginning of an error message.
 func (r *request) describe() string {
 	if r.caller.readOnly {
 		return fmt.Sprintf("this is the read-only form of token %s", r.caller.Name)
@@ -234,6 +241,7 @@ func clip(text string) string { return humanize.Clip(text, 256) }
 
 func (r *request) Caller() api.Caller { return r.caller.Caller }
 
+// Require returns an error unless the caller has the role. action completes the sentence "only the role R may".
 func (r *request) Require(role api.Role, action string) error {
 	if r.caller.Has(role) {
 		return nil
@@ -241,6 +249,8 @@ func (r *request) Require(role api.Role, action string) error {
 	return r.forbid(wrongRole, "%s, but only the role %s may %s", r.describe(), role, action)
 }
 
+// ReadProtected returns an error unless the caller may read the records of a protected dataset (C31). It audits the
+// read.
 func (r *request) ReadProtected(dataset string) error {
 	if !r.caller.runsGates && !r.caller.Has(api.RoleOperator) {
 		err := r.forbid(protectedData,
@@ -253,6 +263,8 @@ func (r *request) ReadProtected(dataset string) error {
 	return nil
 }
 
+// Redeem uses up the caller's token if it is the one-time token of a joining node, and does nothing for any other.
+// holder identifies that node, so that it can retry; for another holder the token is no longer valid.
 func (r *request) Redeem(ctx context.Context, holder string) error {
 	if r.caller.Role != api.RoleNode || r.caller.derived {
 		return nil

@@ -17,7 +17,7 @@ import (
 // routes, and everyone in log-only mode. A token without owners may change every owner's resources, but sees no private
 // ones. An owner of "" means that the resource is not private.
 func (r *request) CanSee(owner string) bool {
-	isGate := r.caller.runsGates && r.caller.sessionExpiry.IsZero()
+	isGate := r.caller.runsGates && r.caller.sessionExpiry.IsZero() // only a browser session has this expiry
 	seesAll := r.logOnly || r.caller.Has(api.RoleOperator) || isGate || r.onWorkerRoute
 	return owner == "" || seesAll || slices.Contains(r.caller.Owners, owner)
 }
@@ -55,6 +55,8 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		}
 	}
 
+	// A route that viewers may use only reads, whatever its method. Remember what it reads, so that the request can be
+	// ended if the caller loses access (see lostAccess).
 	isRead := allows(api.RoleViewer, op)
 	if isRead {
 		r.reads = resources
@@ -70,6 +72,7 @@ func (r *request) checkURLVisibility(c huma.Context) error {
 		}
 	}
 
+	// A query or a look-up of samples whose path names no resource may read any space.
 	if isRead && !strings.Contains(op.Path, "{name}") && slices.Contains(searchTags, op.Tags[0]) {
 		r.beginSearch()
 	}
@@ -88,7 +91,7 @@ func (r *request) checkVisible(kind route.Kind, name string) (private bool, err 
 }
 
 // checkVersionVisible rejects a change of a model version that has rows in a space that the caller may not see. Its
-// seal would count those rows.
+// seal, the final count of the version's rows, would include those rows.
 func (r *request) checkVersionVisible(line, version string) (err error) {
 	r.guard.node.View(func(s *state.State) {
 		v, _ := s.Model(line, version)

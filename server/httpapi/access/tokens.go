@@ -46,6 +46,7 @@ func (c *routes) registerTokens(to huma.API) {
 
 var errNoTokens = loop.Conflict("", "this server has no authentication, and so no tokens: start it with --secure")
 
+// createTokens registers tokens, all or none. The client has generated them, and sends only their hashes.
 func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]) (api.TokenList, error) {
 	if c.guard.options.Authority == nil {
 		return api.TokenList{}, errNoTokens
@@ -64,6 +65,7 @@ func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]
 		names = append(names, t.Name)
 	}
 
+	// Name the tokens in the request's entry in the audit log.
 	r := requestOf(ctx)
 	r.kind = "token"
 	r.name = strings.Join(names, ",")
@@ -73,12 +75,14 @@ func (c *routes) createTokens(ctx context.Context, in *route.Body[api.NewTokens]
 	return c.tokensWhere(func(t *state.Token) bool { return ids[t.ID] }), nil
 }
 
-// validID excludes the IDs of derived tokens.
+// validID matches the ID of a stored token. It excludes the IDs of the tokens that are derived from the CA's key.
 var validID = regexp.MustCompile(`^[0-9a-f]{16,64}$`)
 
 // rolesWithOwners are the roles that can have owners.
 var rolesWithOwners = []api.Role{api.RoleViewer, api.RoleReviewer, api.RoleTrainer, api.RoleTuner, api.RoleWorker}
 
+// parseToken validates a requested token, and converts it to its stored form. A token has two hashes: of itself, and
+// of its read-only form.
 func parseToken(requested *api.NewToken) (state.Token, error) {
 	t := state.Token{ID: requested.ID, Name: requested.Name, Role: string(requested.Role), Owners: requested.Owners}
 	reject := func(field, problem, remedy string) (state.Token, error) {
@@ -114,6 +118,7 @@ func (c *routes) listTokens(context.Context, *struct{}) (api.TokenList, error) {
 	return c.tokensWhere(func(*state.Token) bool { return true }), nil
 }
 
+// revokeToken revokes the token with an ID, or all tokens with a name, and returns them.
 func (c *routes) revokeToken(ctx context.Context, in *revokeRequest) (api.TokenList, error) {
 	matches := func(t *state.Token) bool { return t.ID == in.Token || t.Name == in.Token }
 	command := &state.EndTokens{}
@@ -168,7 +173,7 @@ func Describe(t *state.Token) api.TokenInfo {
 	case t.Revoked != nil:
 		info.Revoked = text(*t.Revoked)
 		info.State = "revoked"
-	case t.Holder != "":
+	case t.Holder != "": // a node has joined with this one-time token
 		info.State = "used"
 	case !t.Active(time.Now().UnixMicro()):
 		info.State = "expired"

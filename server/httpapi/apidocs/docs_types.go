@@ -106,7 +106,7 @@ func (d *docs) order(s *huma.Schema, ref string) []string {
 // exampleDepth is the maximum nesting depth of an example.
 const exampleDepth = 6
 
-// example returns a value of the schema, as JSON.
+// example returns a value of the schema, as JSON. depth is the number of arrays and objects around it.
 func (d *docs) example(s *huma.Schema, depth int) string {
 	ref := s.Ref
 	if ref != "" {
@@ -131,7 +131,7 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 		return d.objectExample(s, ref, depth)
 	case s.Type == huma.TypeObject:
 		return "{}"
-	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber:
+	case s.Type == huma.TypeInteger, s.Type == huma.TypeNumber: // 1, or the minimum if that is greater
 		return humanize.Decimal(max(1, *cmp.Or(s.Minimum, new(0.0))))
 	case s.Type == huma.TypeBoolean:
 		return "true"
@@ -144,6 +144,7 @@ func (d *docs) example(s *huma.Schema, depth int) string {
 	return "null"
 }
 
+// objectExample returns an object with all its properties. The key "..." stands for the entries of a map.
 func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
 	members := lists.Map(d.order(s, ref), func(name string) string {
 		return fmt.Sprintf("%q:%s", name, d.example(s.Properties[name], depth+1))
@@ -154,6 +155,7 @@ func (d *docs) objectExample(s *huma.Schema, ref string, depth int) string {
 	return "{" + strings.Join(members, ",") + "}"
 }
 
+// indented returns JSON with indentation, and any other text unchanged.
 func indented(text string) string {
 	var b bytes.Buffer
 	if json.Indent(&b, []byte(text), "", "  ") != nil {
@@ -162,6 +164,7 @@ func indented(text string) string {
 	return b.String()
 }
 
+// compact returns JSON without white space, and any other text unchanged.
 func compact(text string) string {
 	var b bytes.Buffer
 	if json.Compact(&b, []byte(text)) != nil {

@@ -40,6 +40,7 @@ func Register(to huma.API, s *route.Server) {
 			"List assets", tag, api.RoleViewer),
 		"For any other condition, query the table assets.")
 
+	// A withdrawal is a long-running operation. result selects the field in which the operation stores its response.
 	result := func(r *api.OperationResult) **api.AssetsWithdrawn { return &r.Withdrawn }
 	route.RegisterLong(to, s, c.withdraw, result,
 		route.Post("/v1/assets/withdraw", "withdraw-assets",
@@ -112,6 +113,7 @@ func (c *routes) find(ctx context.Context, text string) ([]loop.StoredAsset, err
 	return found, err
 }
 
+// content sends an asset's bytes. Several names may share a digest, and so their content: the first one serves.
 func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	if err != nil {
@@ -120,6 +122,7 @@ func (c *routes) content(ctx context.Context, in *contentRequest) (*huma.StreamR
 	return c.send(ctx, found[0].Content, in.From, "application/octet-stream")
 }
 
+// thumbnail sends the thumbnail of the first asset with that digest that has one.
 func (c *routes) thumbnail(ctx context.Context, in *route.DigestPath) (*huma.StreamResponse, error) {
 	found, err := c.find(ctx, in.Digest)
 	i := slices.IndexFunc(found, func(a loop.StoredAsset) bool { return a.Thumbnail.Length > 0 })

@@ -25,6 +25,8 @@ type ratesRequest struct {
 	api.RatesOptions
 }
 
+// rates returns a campaign's samples per time step over a recent window, with one series per level of a factor, and
+// one of rejected attempts.
 func (c *routes) rates(ctx context.Context, in *ratesRequest) (api.Rates, error) {
 	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
@@ -91,6 +93,7 @@ func ratesOf(factor *loop.Factor, rows []rateRow) api.Rates {
 	out.Rejected = make([]int64, rows[len(rows)-1].Bucket-first+1)
 
 	for _, row := range rows {
+		// Choose the row's series, and create it if it is new. All series are as long as out.Rejected.
 		counts := out.Rejected
 		if row.Series != nil {
 			index := slices.IndexFunc(out.Series, func(s api.RateSeries) bool { return s.Level == *row.Series })

@@ -86,7 +86,8 @@ func (c *routes) costs(ctx context.Context, in *api.CostQuery) (api.CostReport, 
 		}
 	}
 
-	// Divide each campaign's cost among its attempts. A deleted campaign has none.
+	// Divide each campaign's cost among its attempts. The last argument of Apportion is the cause of the time that no
+	// attempt explains. A deleted campaign has no attempts.
 	var rows []api.CostRow
 	for key, a := range accounts {
 		divided := budget.Apportion(a.spent, nil, api.CauseDeleted)
@@ -124,12 +125,14 @@ func accountsOf(s *state.State, months period, q *api.CostQuery) map[state.Charg
 
 		// Clear the month, so that the months add up. Money without a currency counts in the budgets' currency.
 		key.Month = 0
-		if (key.Currency == "" && charge.Spent.Micros > 0) || strings.EqualFold(key.Currency, currency) {
+		lacksCurrency := key.Currency == "" && charge.Spent.Micros > 0 // Micros is money, in millionths
+		if lacksCurrency || strings.EqualFold(key.Currency, currency) {
 			key.Currency = currency
 		}
 
 		a, seen := accounts[key]
 		if !seen {
+			// A campaign of that name with another creation time is a later one: the charged campaign was deleted.
 			if campaign, ok := s.Campaign(key.Campaign); ok && campaign.At == key.Created {
 				a.space = campaign.Campaign.Space
 			}

@@ -36,6 +36,7 @@ type canaryTrial struct {
 	spaces   []*loop.Space // one per round
 }
 
+// policyCanary compares the arms in each campaign that has run, or is running, a canary of a policy.
 func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.CanaryComparison, error) {
 	out := api.CanaryComparison{Name: in.Name, Campaigns: []api.CanaryTrial{}, Caveat: api.CanaryCaveat}
 	var found []*canaryTrial
@@ -115,6 +116,8 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 
 	slices.Reverse(trial.rounds)
 	slices.Reverse(trial.spaces)
+
+	// Stable is the version beside the canary in its newest round or, before its first round, the campaign's own.
 	trial.response.Canary = version
 	trial.response.Running = usesPolicy && version != 0 && version == campaign.Canary && hasRoundsToDecide(campaign)
 	if trial.response.Running && trial.response.Stable == 0 {
@@ -131,8 +134,8 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 
 // fillArmResults computes each arm's sample counts and failure rates, per round and in total.
 func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
-	var totals [2]armTotals // 0 is the stable arm and 1 the canary, as in roundTotals
-	if len(trial.rounds) > 0 {
+	var totals [2]armTotals    // 0 is the stable arm and 1 the canary, as in roundTotals
+	if len(trial.rounds) > 0 { // a canary that has just started has no round yet
 		schema, err := c.schema(ctx, &trial.forecastInputs)
 		if err != nil {
 			return err
@@ -218,6 +221,7 @@ func boostedOnlyBy(space *loop.Space, r *loop.Round, canary bool) (names []strin
 	}
 
 	for _, c := range r.Components {
+		// A boost is a training component with a slice. The one without a slice is the base.
 		if c.Domain != loop.Train || c.Canary != canary || len(c.Slice) == 0 || boosts(!canary, c.Slice) {
 			continue
 		}
@@ -265,7 +269,8 @@ func (trial *canaryTrial) splitCondition(split string) string {
 	return queries.Text("inRounds", trial.campaign.Name, split, numbers)
 }
 
-// failuresQuery returns the query componentFailures, or "" if there is no sealed version.
+// failuresQuery returns the query componentFailures, which counts the outcomes and failures on each evaluation
+// component, or "" if there is no sealed model version. versions has a tuple (line, version, position) for each.
 func (trial *canaryTrial) failuresQuery(schema string) string {
 	var versions []string
 	for _, line := range trial.modelLines() {

@@ -33,6 +33,7 @@ func (c *routes) registerGaps(to huma.API) {
 		"deployment distribution is estimated from observations or, where they are few, from the space's target.")
 }
 
+// findGaps returns a campaign's three lists of gaps.
 func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, err error) {
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
@@ -96,7 +97,7 @@ func unboostedPart(rounds []state.Round) float64 {
 		for _, component := range round.Decided.Round.Components {
 			if component.Domain == loop.Train {
 				all += component.Quota
-				if component.Reason != nil {
+				if component.Reason != nil { // the base has none
 					boosted += component.Quota
 				}
 			}
@@ -186,12 +187,15 @@ func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) 
 
 // addFailing finds the failing slices and the rare but costly ones.
 func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *loop.Evidence) error {
+	// Each entry of the campaign's learn_from is an objective with failures of its own. Evidence that lists none has
+	// one objective. The response names the objective only if there are several.
 	for entry := range max(1, len(evidence.Learned)) {
 		entryName := ""
 		if len(evidence.Learned) > 1 {
 			entryName = evidence.Learned[entry].Describe()
 		}
 
+		// Search for the slices that fail more than the rest.
 		survey, err := evidence.Breaking(g.space, uint8(entry))
 		if err != nil {
 			return err
@@ -230,6 +234,8 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *lo
 			return err
 		}
 		bySlice, overall := evidence.Costs(g.space, uint8(entry), candidates, shares)
+
+		// The overall figures are those of the objective whose failures cost most per 1,000 items in deployment.
 		if overall.PerThousand > out.PerThousand {
 			out.Rate = overall.Rate
 			out.PerThousand = overall.PerThousand
@@ -253,7 +259,8 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *lo
 	return nil
 }
 
-// deploymentShares returns each slice's share of deployment.
+// deploymentShares estimates each slice's share of deployment from the observations, with its share of the target as
+// the prior. The column _things has the number of observed items that a row stands for.
 func (g *gapQueries) deploymentShares(ctx context.Context, candidates []loop.Slice) ([]float64, error) {
 	observations := queries.Text("observations", g.schema)
 	observed, err := spaces.Presences(ctx, g.view, g.space, candidates, observations, "_things", g.atLeast)

@@ -24,7 +24,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	var campaign state.Campaign
 	var previous *state.Round
 	var proposal state.Proposal
-	var invalidated *loop.Error
+	var invalidated *loop.Error // why the proposal can no longer be opened, if so
 	var proposed bool
 	var space state.SpaceVersion
 	var policy state.PolicyVersion
@@ -52,6 +52,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		return api.Preview{}, err
 	}
 
+	// The status "imagined" is the API's word for a dry run.
 	out := api.Preview{Campaign: in.Name, Round: in.Number, Standing: "imagined"}
 	if proposed {
 		out.Proposal = new(proposalResponse(in.Name, space.Space, &proposal))
@@ -60,7 +61,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		out.Void = invalidated.Problem
 	}
 
-	// A proposal has its decision until it is ruled on. Without one, decide the round now, and store nothing.
+	// open is the command that would open the round, and contains the decision. A proposal has one until it is approved
+	// or rejected. Without one, decide the round now, and store nothing.
 	open := proposal.Open
 	if open != nil {
 		out.Standing = "proposed"
@@ -93,6 +95,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 
 	out.Slices = sliceChanges(space.Space, &before, &open.Round)
 	out.Price = c.price(ctx, in.Name, &open.Round)
+
+	// Report the policy's limits, unless the campaign lists what to make instead of following a policy.
 	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 {
 		amended := policy.Policy
 		if open.Budget != nil {
@@ -121,6 +125,8 @@ func checkPreviewable(campaign *state.Campaign, number int) error {
 
 // sliceChanges compares the slice shares of two rounds, and adds each slice's number of samples in the next round.
 func sliceChanges(space *loop.Space, before, next *loop.Round) []api.ShareChange {
+	// shift and out have an element for each part of the mixture, in the same order. Of tests whether a component
+	// belongs to a part.
 	shift := before.Shift(next)
 	out := append([]api.ShareChange{}, shareChanges(space, shift)...)
 	for i := range next.Components {

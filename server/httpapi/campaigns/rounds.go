@@ -67,6 +67,7 @@ func (c *routes) showRound(ctx context.Context, in *showRoundRequest) (api.Round
 		c.View(ctx, func(s *state.State) {
 			round, ok := s.Round(in.Name, in.Number)
 			if ok {
+				// A round that ended empty is never published, so waiting for it would not help.
 				ready = leader.Published(s, in.Name, &round) || leader.EndedEmpty(s, in.Name, &round)
 				space, _ = s.Space(round.Decided.Space, round.Decided.Round.SpaceVersion)
 			}
@@ -106,6 +107,7 @@ func checkRoundPossible(s *state.State, in *RoundPath) error {
 	return nil
 }
 
+// decidedRound returns a round with its decision, or an error that says why the round does not exist.
 func decidedRound(s *state.State, in *RoundPath) (api.Round, error) {
 	round, ok := s.Round(in.Name, in.Number)
 	if !ok {
@@ -146,6 +148,7 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 		out.State = api.RoundPublished
 	}
 
+	// The counts are those of the training samples or, if the round has none, of the evaluation samples.
 	domain := loop.Train
 	if decided.Quota(loop.Train) == 0 {
 		domain = loop.Evaluation
@@ -162,7 +165,9 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 		}
 	}
 
-	out.Counts = accounting(counts.Quota, counts, 0)
+	out.Counts = accounting(counts.Quota, counts, 0) // 0 in flight: such samples count as pending here
+
+	// Name the dataset versions that exist. A version has the number of the round that published it.
 	for _, set := range leader.DatasetsOf(campaign) {
 		if _, ok := s.Dataset(set.Name, decided.Number); ok && set.Domain == loop.Train {
 			out.Dataset = humanize.Versioned(set.Name, decided.Number)
@@ -173,6 +178,7 @@ func roundResponse(s *state.State, campaign string, round *state.Round) api.Roun
 	return out
 }
 
+// canonical is the response with a round's canonical bytes, which are sent unchanged.
 type canonical struct {
 	ContentType string `header:"Content-Type"`
 	Body        []byte

@@ -71,7 +71,7 @@ func (c *routes) readSpending(ctx context.Context, name string) (*spending, erro
 			Slice:    sliceByComponent[row.componentKey],
 			Accepted: row.Accepted,
 			Rejected: row.Rejected,
-			Millis:   row.Micros,
+			Millis:   row.Micros, // converted below, so that only the sums are rounded
 		})
 		byGenerator[row.Generator] += row.Accepted
 	}
@@ -103,7 +103,7 @@ func (p *spending) cost(millis float64) api.Cost { return costOf(new(p.campaign.
 func metered(c *loop.Campaign, spent state.Spent) api.Cost {
 	out := costOf(&c.Price, float64(spent.Millis))
 	if out.Money != nil {
-		*out.Money = float64(spent.Micros) / 1e6
+		*out.Money = float64(spent.Micros) / 1e6 // here Micros is money, in millionths
 	}
 	return out
 }
@@ -121,7 +121,7 @@ func costOf(price *loop.Price, millis float64) api.Cost {
 // estimateCost estimates the cost of more training samples, including their evaluation samples. It returns nil if there
 // is no data.
 func (p *spending) estimateCost(samples uint64) *api.Cost {
-	if p.progress.Samples == 0 || !(p.progress.Millis > 0) {
+	if p.progress.Samples == 0 || !(p.progress.Millis > 0) { // unlike <= 0, this also holds for NaN
 		return nil
 	}
 	return new(p.cost(p.progress.Millis / float64(p.progress.Samples) * float64(samples)))
@@ -137,7 +137,9 @@ func (p *spending) samplesFor(money float64) (uint64, error) {
 		return 0, loop.Conflict("money", "the cost per sample of campaign %q is unknown until it has generated some",
 			p.campaign.Campaign.Name)
 	}
-	return uint64(min(max(1, money/p.progress.Money*float64(p.progress.Samples)), float64(loop.MaxQuota))), nil
+
+	samples := money / p.progress.Money * float64(p.progress.Samples)
+	return uint64(min(max(1, samples), float64(loop.MaxQuota))), nil
 }
 
 // total returns the campaign's cost so far, or nil if it has generated nothing.
@@ -179,7 +181,8 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 }
 
 // flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
-// and those that are forecast not to improve. forecastedSlices has the slice of each forecast.
+// and those that are forecast not to improve. forecastedSlices has the slice of each forecast. Damping reduces a
+// slice's boost, and quarantine excludes its rows from the slice search. The latest round's memory records both.
 func (p *spending) flatSlices(
 	space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice,
 ) []api.FlatSlice {

@@ -79,6 +79,7 @@ func (c *routes) showCluster(context.Context, *struct{}) (api.Cluster, error) {
 	return c.Node.Members()
 }
 
+// join admits a node to the cluster. If the node sent a one-time token, that token is used up first.
 func (c *routes) join(ctx context.Context, in *joinRequest) (api.Cluster, error) {
 	node := in.Body.Node
 	if err := route.AccessOf(ctx).Redeem(ctx, node.Instance); err != nil {
@@ -105,7 +106,8 @@ func (c *routes) redeem(ctx context.Context, in *struct{ Body api.Redemption }) 
 		return api.ClusterCA{}, loop.Conflict("token", "this cluster has no CA and uses no tokens: join it without one")
 	}
 
-	// The nodes' own token never expires.
+	// A one-time token is a node token that expires. The token that members use among themselves has the same role, but
+	// never expires.
 	if caller := route.Caller(ctx); caller.Role != api.RoleNode || caller.Expires == "" {
 		return api.ClusterCA{}, route.Forbidden(
 			"a node joins with a one-time token: run hone token create NAME --role node")
@@ -131,6 +133,8 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.Cluster, er
 	return c.Node.Members()
 }
 
+// transfer hands leadership to another node. With From, it does so only if that node still leads, so that a retry
+// does not move the leadership a second time.
 func (c *routes) transfer(ctx context.Context, in *transferRequest) (api.Cluster, error) {
 	if from := in.From; from == "" || from == c.Node.Name() {
 		route.RecordAudit(ctx, c.Node, c.Logger) // afterwards this node cannot propose

@@ -56,6 +56,7 @@ func healthy(context.Context, *struct{}) (*huma.StreamResponse, error) {
 	}}, nil
 }
 
+// ready succeeds on the leader and, unless only the leader is asked for, on a follower that votes and has caught up.
 func (c *routes) ready(ctx context.Context, in *readiness) (api.Node, error) {
 	_, leads := c.Coordinator.LeadsSince()
 	leader, otherLeads := c.Coordinator.RemoteLeader()

@@ -47,6 +47,7 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 	if _, leads := c.Coordinator.LeadsSince(); !leads {
 		limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
+		// If the change arrives, this returns nil. After catchUpTimeout, the sequence is rejected below.
 		if _, err := c.Node.Changes(limited, sequence-1, 1); err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -55,6 +56,7 @@ func (c *routes) checkSequence(ctx context.Context, sequence uint64) error {
 		WithRemedy("give one that a post or a commit has returned")
 }
 
+// query runs a client's SQL, once the view has reached the requested sequence.
 func (c *routes) query(ctx context.Context, in *query) (api.Table, error) {
 	atLeast, err := c.minSequence(ctx, in.Body.AtLeast)
 	if err != nil {
@@ -95,6 +97,7 @@ func (c *routes) showStatus(ctx context.Context, _ *struct{}) (api.Status, error
 
 	c.Coordinator.ViewAs(ctx, func(_ *state.State, l *coordinator.Leadership) {
 		if l != nil {
+			// Only the leader has a Leadership.
 			out.Role = "leader"
 			out.Leader = c.Node.Name()
 		}
@@ -121,6 +124,7 @@ func (c *routes) connectedWorkers(ctx context.Context) []api.Worker {
 	return out
 }
 
+// describeWorker converts a worker to its API form. reasons supplies the possible causes of its being idle.
 func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Worker {
 	w := api.Worker{
 		Name:      worker.Name,
@@ -129,7 +133,7 @@ func describeWorker(worker *leader.Worker, reasons func() []idleReason) api.Work
 		Busy:      min(worker.LeasedUnits, worker.Slots), // further units are queued on the worker
 		Committed: worker.Committed,
 		Rejected:  worker.Rejected,
-		Loading:   float64(worker.Loading) / 1000,
+		Loading:   float64(worker.Loading) / 1000, // milliseconds to seconds
 		Standing:  worker.Health,
 		Why:       worker.HealthReason,
 		Idle:      explainIdle(worker, reasons),

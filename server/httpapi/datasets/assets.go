@@ -13,6 +13,10 @@ import (
 	"hone/server/httpapi/assets"
 )
 
+// This file finds the assets, such as 3D models or fonts, in the samples of a dataset version. A space has a list of
+// assets, and a slot is a position in that list. A sample's name (round, split, component, index and attempt)
+// determines its slots, so they are recomputed, not stored. See rows.go for expansion.
+
 // assetID identifies a row of asset_versions.
 type assetID struct {
 	name   string
@@ -20,7 +24,8 @@ type assetID struct {
 }
 
 // assetsOf returns the assets of a generated sample, by factor. Like its scenario, they follow from its name (C37).
-// All rounds of a campaign have the same list: it follows its space only to versions with another target.
+// The list is read once: a campaign can switch only to a version of its space that differs in the target distribution,
+// so all its rounds have the same list.
 func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name loop.Name) (map[string]assetID, error) {
 	slots := x.space.AssetSlots(scenario, name.Attempt)
 	if len(slots) == 0 {
@@ -47,7 +52,7 @@ func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name l
 
 // drawsAssets reports whether any sample of the version may contain assets.
 func (x *expansion) drawsAssets() bool {
-	if x.origins != nil {
+	if x.origins != nil { // a mixed version, whose samples come from other versions
 		return slices.ContainsFunc(x.origins.sources, (*expansion).drawsAssets)
 	}
 	return x.version.Import == nil && x.space.Assets != nil
@@ -148,6 +153,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 
 	forbids := map[[2]string]bool{} // by campaign and licence
 	for _, a := range found {
+		// Skip an asset that only shares its digest with one that is used.
 		use := uses[assetID{a.Name, a.Digest}]
 		if use == nil {
 			continue

@@ -24,6 +24,7 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 		return out, err
 	}
 
+	// The last argument is the sequence to wait for. Try without waiting first.
 	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
 	if err == nil && len(samples) == 0 { // it may have been committed just now
 		samples, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
@@ -133,6 +134,7 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 		column = fmt.Sprintf("score_%d", n)
 	}
 
+	// The first 64 bits of the digest are the lookup column _digest, which is faster to search than the whole text.
 	query := queries.Text("scores", schema, column, binary.BigEndian.Uint64(digest[:]), digest.String())
 	return route.Select[api.SampleScore](ctx, c.Queries, query, sequence)
 }
@@ -199,7 +201,8 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 
 	slices.Sort(out.Assets)
 
-	// Add how the round generated it, and why its component was in the mixture.
+	// Add how the round generated it, and why its component was in the mixture. A component is one part of a round: the
+	// base distribution, or a slice with a quota of its own.
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(sample.Campaign, sample.Name.Round)
 		if !ok {
@@ -229,6 +232,7 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 				continue
 			}
 
+			// Each more specific explanation replaces the one before it.
 			out.Sentence = "deployment shows such scenarios"
 			if fixed := component.Fixed(); len(fixed) > 0 {
 				out.Slice = expanded.space.Describe(fixed)

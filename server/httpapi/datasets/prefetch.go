@@ -15,7 +15,8 @@ const (
 	// requestPrefetch and serverPrefetch bound the bytes that are read ahead, for one request and for all.
 	requestPrefetch = 32 << 20
 	serverPrefetch  = 256 << 20
-	// minReadCost is what a smaller sample counts as. It bounds the reads ahead at 64 and 512.
+	// minReadCost is what a smaller sample counts as. It bounds the number of reads ahead: 64 for one request, and 512
+	// for the server.
 	minReadCost = 512 << 10
 )
 
@@ -87,6 +88,7 @@ func (p *prefetcher) read(ctx context.Context, samples []loop.Address) iter.Seq2
 	}
 }
 
+// begin starts a read in the background. cost is the part of the budget that the caller has acquired for it.
 func (p *prefetcher) begin(ctx context.Context, address loop.Address, cost int64) *pendingRead {
 	r := &pendingRead{cost: cost, done: make(chan struct{})}
 	go func() {

@@ -16,7 +16,7 @@ import (
 
 // selectRows runs a query on the current rows. It reports a mistake in the query as one in the request's condition.
 func selectRows[T any](ctx context.Context, c *routes, query string) ([]T, error) {
-	defer operations.Advance(ctx, 1)
+	defer operations.Advance(ctx, 1) // each query is a step of the operation's progress
 
 	result, err := c.Queries.Query(ctx, query, c.Node.Sequence())
 	if invalid, ok := errors.AsType[*loop.Error](err); ok && invalid.Field == "query" {
@@ -61,7 +61,8 @@ const (
 // bitmap is a set of row numbers, as a list of pairs: the number of a word, and its bits.
 type bitmap [][2]uint64
 
-// partMatches is a row of the query matchesByPart.
+// partMatches is a row of the query matchesByPart. A part is a file of rows in the lake. Reference identifies it, and
+// Matches counts its rows that meet the condition.
 type partMatches struct{ Reference, Matches uint64 }
 
 // partRows is a row of the query matchingRows.
@@ -80,6 +81,7 @@ func (c *routes) addRows(
 		return err
 	}
 
+	// Only outcomes and scores belong to a model version.
 	model := "'' AS _line, '' AS _version"
 	if table == loop.OutcomeParts || table == loop.ScoreParts {
 		model = "model_line AS _line, model_version AS _version"
@@ -88,6 +90,7 @@ func (c *routes) addRows(
 	// Count the matching rows of each part, and then read their numbers for a batch of parts at a time.
 	parts, err := selectRows[partMatches](ctx, c, queries.Text("matchesByPart", schema, table, where))
 	for err == nil && len(parts) > 0 {
+		// A batch is the range of references from first to last.
 		first := parts[0].Reference
 		var last, rows uint64
 		for len(parts) > 0 && rows < batchRows {
@@ -110,6 +113,7 @@ func (c *routes) addRows(
 	return err
 }
 
+// indices returns the row numbers in the bitmap.
 func (b bitmap) indices() state.Indices {
 	var rows []uint64
 	for _, word := range b {

@@ -72,6 +72,7 @@ type entry struct {
 	unbiased []string
 }
 
+// add puts the entry into a queue, with a formatted reason.
 func (e *entry) add(queue, format string, args ...any) {
 	if !slices.Contains(e.queues, queue) {
 		e.queues = append(e.queues, queue)
@@ -173,7 +174,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		switch {
 		case row.RejectedBy != "":
 			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
-		case row.Flag >= 0:
+		case row.Flag >= 0: // the index in query.Flags of the flag that selected the row
 			score := query.Flags[row.Flag].Score
 			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
@@ -190,6 +191,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		}
 	}
 
+	// The remaining samples of tilted rounds form the last queue.
 	for place, e := range q.entries {
 		place.Attempt = 0
 		// These calibrate no gate, because a gate's scores may have tilted the round.
@@ -200,7 +202,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	return q, nil
 }
 
-// rows reads the view.
+// rows reads the samples that a query selects from the view, without the rejected ones whose bytes are gone.
 func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
 	view, ok := c.Samples.(Rows)
 	if !ok {
@@ -216,6 +218,7 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 	return rows, err
 }
 
+// entry returns a sample's entry, which it creates if necessary.
 func (q *queue) entry(name loop.Name) *entry {
 	if q.entries[name] == nil {
 		q.entries[name] = &entry{name: name}
@@ -228,7 +231,7 @@ type stratum struct{ seen, missing int }
 
 // addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
 func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, strata map[string]*stratum) error {
-	gateStrata, calibrated := q.strata[gate]
+	gateStrata, calibrated := q.strata[gate] // whether the gate is of the kind that learns thresholds from reviews
 	levels, err := q.levels(ctx, e.name, gateStrata.By)
 	if err != nil {
 		return err
@@ -237,6 +240,7 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 	labels := lists.Map(gateStrata.By, func(factor string) string { return factor + "=" + levels[factor] })
 	reason := gate + " asks for a review"
 	if calibrated {
+		// Without stratifying factors, the sentence ends after "threshold".
 		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
 	}
 
@@ -341,7 +345,7 @@ func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
 		Withdrawn: e.row == nil,
 	}
 
-	// The released API schema lacks this queue.
+	// The released API schema does not list QueueTilt among the values of Queues, so leave it out.
 	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt })
 	if e.review != nil {
 		out.Digest = e.review.Sample.Digest

@@ -77,11 +77,11 @@ func (c *routes) latestSpace(
 	return space, sequence, err
 }
 
-// condition returns the selection as an SQL condition on a table that has the source in that column.
-func (in *driftRequest) condition(source string, now time.Time) (string, error) {
+// condition returns the request's Source and Since as an SQL condition. sourceColumn is the column with the source.
+func (in *driftRequest) condition(sourceColumn string, now time.Time) (string, error) {
 	where := "true"
 	if in.Source != "" {
-		where = source + " = " + api.SQLText(in.Source)
+		where = sourceColumn + " = " + api.SQLText(in.Source)
 	}
 	if in.Since == "" {
 		return where, nil
@@ -103,16 +103,18 @@ func (in *driftRequest) condition(source string, now time.Time) (string, error) 
 	return where + " AND observed_until >= " + api.SQLText(since.UTC().Format(time.RFC3339Nano)) + "::TIMESTAMPTZ", nil
 }
 
-// beyondEdges returns an SQL expression for an observed value that collapses all numbers beyond an edge into one.
+// beyondEdges returns an SQL expression for an observed value. It replaces a number outside the range of a numeric
+// factor by a text such as "below 0" or "above 30", so that all such numbers count together. Other values are kept.
 func beyondEdges(space *loop.Space) string {
 	// The first case keeps the expression valid if the space has no numeric factor.
 	cases := "CASE WHEN false THEN ''"
 	for i := range space.Factors {
 		if f := &space.Factors[i]; f.Kind == loop.Numeric && f.Scale != loop.Circular {
-			number := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
-			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s%[1]s > %[4]v::DOUBLE THEN %[5]s", number,
-				f.Levels[0].Low, api.SQLText(f.Beyond(-math.MaxFloat64)),
-				f.Levels[len(f.Levels)-1].High, api.SQLText(f.Beyond(math.MaxFloat64)))
+			whenNumber := " WHEN factor = " + api.SQLText(f.Name) + " AND TRY_CAST(value AS DOUBLE)"
+			below := api.SQLText(f.Beyond(-math.MaxFloat64))
+			above := api.SQLText(f.Beyond(math.MaxFloat64))
+			cases += fmt.Sprintf("%s < %v::DOUBLE THEN %s", whenNumber, f.Levels[0].Low, below)
+			cases += fmt.Sprintf("%s > %v::DOUBLE THEN %s", whenNumber, f.Levels[len(f.Levels)-1].High, above)
 		}
 	}
 	return cases + " ELSE value END"

@@ -21,6 +21,9 @@ import (
 // valid numbers as SVG coordinates.
 func CheckPage(t testing.TB, page []byte) {
 	t.Helper()
+
+	// These are the traces of a failed rendering. html/template writes ZgotmplZ for a value that it finds unsafe, and
+	// fmt writes %! for a wrong verb.
 	for _, leak := range []string{"ZgotmplZ", "NaN", "Inf", "%!", "<nil>", "<no value>"} {
 		if bytes.Contains(page, []byte(leak)) {
 			t.Errorf("the page has %q", leak)
@@ -31,7 +34,7 @@ func CheckPage(t testing.TB, page []byte) {
 		t.Error("the style fetches something")
 	}
 
-	void := []string{"meta", "img", "br"}
+	void := []string{"meta", "img", "br"} // the elements that have no end tag
 	var open []string
 	tokens := html.NewTokenizer(bytes.NewReader(page))
 	for {
@@ -63,6 +66,8 @@ func CheckPage(t testing.TB, page []byte) {
 	}
 }
 
+// checkAttributes checks one tag: it runs and fetches nothing, its coordinates are plausible for a chart, and an image
+// has a text alternative.
 func checkAttributes(t testing.TB, token html.Token) {
 	t.Helper()
 	if slices.Contains([]string{"script", "iframe", "object", "embed", "link", "base", "form"}, token.Data) {
