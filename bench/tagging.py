@@ -177,7 +177,7 @@ def belts(path: str) -> Pair:
 
 def measure(factor: Factor, seen: dict[str, Array], truth: Any, errs: float) -> list[tuple[float, ...]]:
     """Returns per set: interval coverage, the error in points, the fraction tagged, and the tags' error rate.
-    
+
     seen has the real images' features for each view (a way to turn an image into features), and truth their level
     indices. errs is the simulated user's error rate.
     """

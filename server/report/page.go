@@ -195,26 +195,8 @@ func (p *page) addTiles(control string) {
 		p.Headline += "No model version has been evaluated yet."
 	}
 
-	// The worst slice, beside the control's worst.
-	if worst := key.Worst; worst != nil {
-		clause, tileNote := describeChange(worst.Campaign)
-		if len(trend(worst.Campaign)) == 1 {
-			clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + tileNote
-		}
-
-		sliceKind := "its boosted slices"
-		if worst.Pinned {
-			sliceKind = "the slices sampled for evaluation"
-		}
-
-		sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
-		if key.ControlWorst != nil {
-			controlAccuracy := humanize.Percent(key.ControlWorst.Other.Accuracy)
-			tileNote += ", " + control + "'s worst " + controlAccuracy
-			sentence += "; the control's worst slice is at " + controlAccuracy
-		}
-		p.Headline += sentence + "."
-		add(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
+	if key.Worst != nil {
+		p.addWorstSlice(&key, control)
 	}
 
 	// The samples, and their cost or else their generation time.
@@ -231,6 +213,29 @@ func (p *page) addTiles(control string) {
 	} else if total != nil {
 		add(humanize.Seconds(total.GPUSeconds), "generator time", "loading and rejected attempts included")
 	}
+}
+
+// addWorstSlice adds a sentence and a tile for key.Worst, beside the control's worst slice.
+func (p *page) addWorstSlice(key *Figures, control string) {
+	worst := key.Worst
+	clause, tileNote := describeChange(worst.Campaign)
+	if len(trend(worst.Campaign)) == 1 {
+		clause = "comes to " + humanize.Percent(worst.Now.Accuracy) + " accuracy " + tileNote
+	}
+
+	sliceKind := "its boosted slices"
+	if worst.Pinned {
+		sliceKind = "the slices sampled for evaluation"
+	}
+
+	sentence := fmt.Sprintf(" The worst of %s, %s, %s", sliceKind, worst.Name, clause)
+	if key.ControlWorst != nil {
+		controlAccuracy := humanize.Percent(key.ControlWorst.Other.Accuracy)
+		tileNote += ", " + control + "'s worst " + controlAccuracy
+		sentence += "; the control's worst slice is at " + controlAccuracy
+	}
+	p.Headline += sentence + "."
+	p.Tiles = append(p.Tiles, tile{humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote})
 }
 
 // describeChange describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only

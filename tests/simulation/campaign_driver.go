@@ -235,7 +235,7 @@ func (t *term) decide(step *leader.Step, done func(state.Event, error)) {
 	w := t.w
 	d := leader.Decide(t.n.state, &step.Campaign, step.Round, new(leader.Models), t.now())
 
-	// Reading evidence takes far longer than other steps, so that the state can change in the meantime.
+	// Reading evidence takes up to 200 times as long as other steps. Other events can change the state meanwhile.
 	t.after(w.between(0, 200*maxStepDelay), "reads evidence", func() {
 		if err := d.Read(t.n.view.sequence); err != nil {
 			done(nil, err)

@@ -291,46 +291,7 @@ func (w *world) setUp() {
 		{PutPolicy: &state.PutPolicy{Policy: plainPolicy, Document: "name: plain"}},
 	}
 	for i := range 1 + w.random.IntN(2) {
-		c := &loop.Campaign{
-			Name:        string(rune('a' + i)),
-			Space:       "lab",
-			Policy:      "plain",
-			Generator:   generator.Name,
-			Seed:        uint64(1000*i) + w.random.Uint64N(1000),
-			Rounds:      1 + w.random.IntN(3),
-			UnitSize:    2 + w.random.IntN(5),
-			MaxAttempts: 1 + w.random.IntN(3),
-			LearnFrom:   []loop.LearnFrom{{ModelLine: fmt.Sprint("net-", i)}},
-			Advance:     loop.AdvanceSealed,
-			Decide:      loop.DecideAuto,
-		}
-		c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
-
-		// Some campaigns have many small units, and so need more than their initial reservation.
-		if w.chance(0.15) || (w.rates.faultyWorker > 0 && w.chance(0.3)) {
-			c.UnitSize = 1 + w.random.IntN(2)
-			c.Samples = 3 * c.Samples
-		}
-
-		if w.chance(0.5) {
-			c.Evaluation.Target = uint64(1 + w.random.IntN(6))
-		}
-		if w.chance(0.25) {
-			c.Decide = loop.DecidePropose
-		}
-
-		if i == 0 && w.chance(0.1) {
-			c.Name = strictCampaign
-			c.Rounds = 1
-			c.MaxAttempts = 1 + w.random.IntN(2)
-		}
-
-		c.Price = loop.Price{GPUHour: 3600} // 1 for each second
-		if c.Rounds > 1 && w.chance(0.4) {
-			// A limit of up to twice the cost of the samples, so that some campaigns run out of money.
-			c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*millisPerSample/1000))
-		}
-
+		c := w.drawCampaign(i)
 		w.campaigns = append(w.campaigns, c)
 		commands = append(commands, state.Command{CreateCampaign: &state.CreateCampaign{
 			Campaign:      *c,
@@ -350,6 +311,50 @@ func (w *world) setUp() {
 	}
 	w.startClients()
 	w.elect()
+}
+
+// drawCampaign returns the small campaign number i, from 0, with random settings.
+func (w *world) drawCampaign(i int) *loop.Campaign {
+	c := &loop.Campaign{
+		Name:        string(rune('a' + i)),
+		Space:       "lab",
+		Policy:      "plain",
+		Generator:   generator.Name,
+		Seed:        uint64(1000*i) + w.random.Uint64N(1000),
+		Rounds:      1 + w.random.IntN(3),
+		UnitSize:    2 + w.random.IntN(5),
+		MaxAttempts: 1 + w.random.IntN(3),
+		LearnFrom:   []loop.LearnFrom{{ModelLine: fmt.Sprint("net-", i)}},
+		Advance:     loop.AdvanceSealed,
+		Decide:      loop.DecideAuto,
+	}
+	c.Samples = uint64(c.Rounds * (4 + w.random.IntN(20)))
+
+	// Some campaigns have many small units, and so need more than their initial reservation.
+	if w.chance(0.15) || (w.rates.faultyWorker > 0 && w.chance(0.3)) {
+		c.UnitSize = 1 + w.random.IntN(2)
+		c.Samples = 3 * c.Samples
+	}
+
+	if w.chance(0.5) {
+		c.Evaluation.Target = uint64(1 + w.random.IntN(6))
+	}
+	if w.chance(0.25) {
+		c.Decide = loop.DecidePropose
+	}
+
+	if i == 0 && w.chance(0.1) {
+		c.Name = strictCampaign
+		c.Rounds = 1
+		c.MaxAttempts = 1 + w.random.IntN(2)
+	}
+
+	c.Price = loop.Price{GPUHour: 3600} // 1 for each second
+	if c.Rounds > 1 && w.chance(0.4) {
+		// A limit of up to twice the cost of the samples, so that some campaigns run out of money.
+		c.Money = float64(1 + w.random.IntN(2*int(c.Samples)*millisPerSample/1000))
+	}
+	return c
 }
 
 // stopFaults stops all faults, resumes paused nodes and repairs faulty workers.

@@ -158,31 +158,7 @@ func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
 		for i := range trial.rounds {
 			r := &trial.rounds[i]
 			decided := &r.Decided.Round
-			var roundTotals [2]armTotals
-			for j := range decided.Components {
-				component := &decided.Components[j]
-				progress := &r.Components[j]
-				arm := &roundTotals[0]
-				if component.Canary {
-					arm = &roundTotals[1]
-				}
-
-				// Training components give counts and times. Evaluation components drawn from the mixture give
-				// failures.
-				key := componentKey{decided.Number, component.Number}
-				switch {
-				case component.Domain == loop.Train:
-					arm.add(&armTotals{
-						samples:  progress.Quota,
-						accepted: progress.Committed,
-						rejected: progress.Rejected,
-						measured: times[key].Samples,
-						millis:   times[key].Total,
-					})
-				case component.Source == loop.SourceMixture:
-					arm.add(&armTotals{evaluated: failures[key].Samples, failed: failures[key].Total})
-				}
-			}
+			roundTotals := armTotalsOfRound(r, times, failures)
 
 			// Add each arm's effective sample size: its number of samples, discounted for their unequal weights.
 			for arm, canary := range []bool{false, true} {
@@ -209,6 +185,38 @@ func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
 
 	trial.response.Together = compareTotals(&totals[0], &totals[1], &trial.price)
 	return nil
+}
+
+// armTotalsOfRound sums a round's components by arm: the stable arm, and then the canary. times has the generation
+// times of the training components, and failures the failures on the evaluation components.
+func armTotalsOfRound(r *state.Round, times, failures map[componentKey]componentSum) [2]armTotals {
+	decided := &r.Decided.Round
+	var roundTotals [2]armTotals
+	for j := range decided.Components {
+		component := &decided.Components[j]
+		progress := &r.Components[j]
+		arm := &roundTotals[0]
+		if component.Canary {
+			arm = &roundTotals[1]
+		}
+
+		// Training components give counts and times. Evaluation components drawn from the mixture give
+		// failures.
+		key := componentKey{decided.Number, component.Number}
+		switch {
+		case component.Domain == loop.Train:
+			arm.add(&armTotals{
+				samples:  progress.Quota,
+				accepted: progress.Committed,
+				rejected: progress.Rejected,
+				measured: times[key].Samples,
+				millis:   times[key].Total,
+			})
+		case component.Source == loop.SourceMixture:
+			arm.add(&armTotals{evaluated: failures[key].Samples, failed: failures[key].Total})
+		}
+	}
+	return roundTotals
 }
 
 // boostedOnlyBy returns the slices that one arm boosts and the other does not, in the order of the

@@ -201,8 +201,7 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 
 	slices.Sort(out.Assets)
 
-	// Add how the round generated it, and why its component was in the mixture. A component is one part of a round: the
-	// base distribution, or a slice with a quota of its own.
+	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(sample.Campaign, sample.Name.Round)
 		if !ok {
@@ -226,29 +225,35 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 			}
 		}
 
-		for i := range decided.Round.Components {
-			component := &decided.Round.Components[i]
-			if component.Domain != sample.Name.Domain || component.Number != sample.Name.Component {
-				continue
-			}
-
-			// Each more specific explanation replaces the one before it.
-			out.Sentence = "deployment shows such scenarios"
-			if fixed := component.Fixed(); len(fixed) > 0 {
-				out.Slice = expanded.space.Describe(fixed)
-				out.AskedFor += ", for " + out.Slice
-			}
-			if t := decided.Round.TiltOf(component); t != nil {
-				out.Sentence = "the base draws such scenarios, more often those whose samples scored high"
-				out.TiltedBy = t.Models
-			}
-			if component.Reason != nil {
-				out.Sentence = component.Reason.Sentence
-			}
-		}
+		explainComponent(&out, expanded.space, &decided.Round, sample.Name)
 	})
 
 	return out, nil
+}
+
+// explainComponent adds why a round had the component of the named sample. A component is one part of a round: the base
+// distribution, or a slice with a quota of its own.
+func explainComponent(out *api.Made, space *loop.Space, round *loop.Round, name loop.Name) {
+	for i := range round.Components {
+		component := &round.Components[i]
+		if component.Domain != name.Domain || component.Number != name.Component {
+			continue
+		}
+
+		// Each more specific explanation replaces the one before it.
+		out.Sentence = "deployment shows such scenarios"
+		if fixed := component.Fixed(); len(fixed) > 0 {
+			out.Slice = space.Describe(fixed)
+			out.AskedFor += ", for " + out.Slice
+		}
+		if t := round.TiltOf(component); t != nil {
+			out.Sentence = "the base draws such scenarios, more often those whose samples scored high"
+			out.TiltedBy = t.Models
+		}
+		if component.Reason != nil {
+			out.Sentence = component.Reason.Sentence
+		}
+	}
 }
 
 // versionsContaining returns the dataset versions that contain a sample, sorted by name.

@@ -162,33 +162,8 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		return nil, err
 	}
 
-	// Put each row into the queue for the first reason that applies.
-	strata := map[string]*stratum{}
-	for i := range rows {
-		row := &rows[i]
-		e := q.entry(row.Name)
-		place := row.Name
-		e.row = row
-		place.Attempt = 0
-
-		switch {
-		case row.RejectedBy != "":
-			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
-		case row.Flag >= 0: // the index in query.Flags of the flag that selected the row
-			score := query.Flags[row.Flag].Score
-			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
-				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
-				continue
-			}
-
-			gate := strings.TrimSuffix(score, uncalibratedScore)
-			if err := q.addUncalibrated(ctx, e, gate, strata); err != nil {
-				return nil, err
-			}
-		case sliceAt[place] != nil:
-			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
-			e.unbiased = append(e.unbiased, gates...)
-		}
+	if err := q.addRows(ctx, rows, query.Flags, gates, sliceAt); err != nil {
+		return nil, err
 	}
 
 	// The remaining samples of tilted rounds form the last queue.
@@ -200,6 +175,45 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		}
 	}
 	return q, nil
+}
+
+// addRows puts each row into the queue for the first reason that applies. flags are those of the query that returned
+// the rows, gates are the campaign's, and sliceAt has the new slice of each place that awaits sign-off.
+func (q *queue) addRows(
+	ctx context.Context,
+	rows []loop.ReviewRow,
+	flags []loop.ReviewFlag,
+	gates []string,
+	sliceAt map[loop.Name]*leader.NewSlice,
+) error {
+	strata := map[string]*stratum{}
+	for i := range rows {
+		row := &rows[i]
+		e := q.entry(row.Name)
+		place := row.Name
+		e.row = row
+		place.Attempt = 0
+
+		switch {
+		case row.RejectedBy != "":
+			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
+		case row.Flag >= 0: // the index in flags of the flag that selected the row
+			score := flags[row.Flag].Score
+			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
+				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
+				continue
+			}
+
+			gate := strings.TrimSuffix(score, uncalibratedScore)
+			if err := q.addUncalibrated(ctx, e, gate, strata); err != nil {
+				return err
+			}
+		case sliceAt[place] != nil:
+			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
+			e.unbiased = append(e.unbiased, gates...)
+		}
+	}
+	return nil
 }
 
 // rows reads the samples that a query selects from the view, without the rejected ones whose bytes are gone.
