@@ -30,6 +30,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 	s.writing.Lock()
 	defer s.writing.Unlock()
 
+	// Work on copies of the store's state, so that a failed transaction leaves it unchanged.
 	spaces := maps.Clone(s.spaces)
 	sequence := s.sequence
 	completeAt := s.completeAt
@@ -65,6 +66,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
+		// Purged is the catalogue's last purge when the changes were read, and not a property of the first change.
 		return b.exec(ctx, `UPDATE _view SET sequence = ?, whole = ?, purged = ?, tainted = ?`,
 			sequence, completeAt, changes[0].Purged, s.tainted.Load())
 	})
@@ -88,7 +90,7 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 type batch struct {
 	conn   *sql.Conn
 	parts  Parts
-	scope  *Scope
+	scope  *Scope // selects the spaces that the file has; nil for all
 	spaces map[string]*layout
 	// completeAt is the sequence from which the file is complete, with no missing and no extra rows.
 	completeAt uint64
@@ -111,6 +113,7 @@ func (b *batch) exec(ctx context.Context, statement string, args ...any) error {
 	return err
 }
 
+// applyChange applies one change, unless it is outside the file's scope. A part's rows stay pending until flush.
 func (b *batch) applyChange(ctx context.Context, c *loop.Change) error {
 	switch {
 	case b.skips(c):
@@ -174,7 +177,8 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 		name, c.Space.Version, next.schema, string(document), c.Sequence)
 }
 
-// migrate creates the tables of the next layout and copies the rows of the old layout into them.
+// migrate creates the tables of the next layout and copies the rows of the old layout into them. For a new space, the
+// old layout has no versions and no tables.
 func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 	// If the space has tables already, keep them when their columns are unchanged. Otherwise drop the macro and the
 	// views that read them; they are created again at the end.
@@ -270,10 +274,12 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 		return err
 	}
 
-	// The failure rate is NULL if the round had no evidence, or if its strategy does not learn from evidence.
+	// The failure rate is NULL if the round had no evidence, if it follows the policy's objective (Focus), or if its
+	// strategy does not learn from evidence.
 	var failureRate any = round.FailureRate
-	if round.EvidenceRows == 0 || round.Focus != nil ||
-		slices.Contains([]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, round.Strategy) {
+	ignoresEvidence := slices.Contains(
+		[]string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}, round.Strategy)
+	if round.EvidenceRows == 0 || round.Focus != nil || ignoresEvidence {
 		failureRate = nil
 	}
 
@@ -308,8 +314,9 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	return nil
 }
 
-// componentRow is a row of the table components. A component without a reason, such as the base,
-// has NULL in the columns from rows to sentence.
+// componentRow is a row of the table components. A component is one part of a round's mixture, with a quota of samples.
+// The columns from rows to sentence give the reason why its slice is boosted. They are NULL for a component without a
+// reason, such as the base, which draws from the whole space.
 type componentRow struct {
 	Split     string   `json:"split"`
 	Component int      `json:"component"`
@@ -351,12 +358,13 @@ func (b *batch) insertComponents(ctx context.Context, r *loop.Round, space *loop
 			rows[i].Slice = api.ReplayName
 		}
 
-		for k, p := range fixed {
-			f := &space.Factors[p.Factor]
-			rows[i].Fixed[k] = f.Spell(p)
-			rows[i].Factors[k] = f.Name
-			for _, l := range f.Levels[p.Level : p.Last()+1] {
-				rows[i].Levels[k] = append(rows[i].Levels[k], l.Name)
+		for k, predicate := range fixed {
+			factor := &space.Factors[predicate.Factor]
+			rows[i].Fixed[k] = factor.Spell(predicate)
+			rows[i].Factors[k] = factor.Name
+			// A predicate allows one level, or a range of adjacent ones.
+			for _, level := range factor.Levels[predicate.Level : predicate.Last()+1] {
+				rows[i].Levels[k] = append(rows[i].Levels[k], level.Name)
 			}
 		}
 
@@ -453,6 +461,8 @@ func (b *batch) applyDeletion(ctx context.Context, d *loop.Deleted) (err error) 
 		}
 	}
 
+	// The fields of a deletion are independent. It may remove a campaign's rounds, a range of one table's parts, and
+	// the evaluations that have no outcomes left.
 	if d.Campaign != "" {
 		for _, table := range append([]string{"learned_from"}, roundTables...) {
 			exec("DELETE FROM "+table+" WHERE campaign = ?", d.Campaign)

@@ -16,6 +16,10 @@ import (
 
 // This file manages the files of the copies that analysts query (see analyst): it takes a file back from the queries
 // that still read it, deletes the copies after a purge, and clones the view's own file into a copy.
+//
+// A replica is a copy that is frozen at one sequence for queries. Once retired it takes no new queries, and it is
+// drained when the last one has ended. A refresh reopens its file, and applies the newer changes. Each query normally
+// opens the file through a hard link of its own, so the file's path can be given to another file meanwhile.
 
 // reclaimAfter is how long a refresh waits for the queries on the file that it needs before it copies the file. Most
 // queries finish sooner than a copy would.
@@ -113,13 +117,14 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 	return os.Rename(tempPath, path)
 }
 
-// discardCopies deletes the copies of all audiences, including those from before a restart. Running queries keep their
+// discardCopies deletes the copies of all scopes, including those from before a restart. Running queries keep their
 // files until they end, and the next query builds a new copy.
 func (v *View) discardCopies(ctx context.Context) error {
 	v.mu.Lock()
 	analysts := maps.Clone(v.analysts)
 	v.mu.Unlock()
 
+	// Hold every refresh lock until the files are gone, so that no refresh writes a copy meanwhile.
 	for _, a := range analysts {
 		select {
 		case a.refreshLock <- struct{}{}:
@@ -144,7 +149,7 @@ func (v *View) discardCopies(ctx context.Context) error {
 
 // The costs of updating a copy, in units of the time to insert one row: about 6 µs.
 const (
-	rowsPerChange = 250
+	rowsPerChange = 250    // for applying one change, apart from its rows
 	bytesPerRow   = 4000   // the file system copies this many bytes in one unit
 	rowsPerClone  = 20_000 // for the checkpoint, and for opening the new file
 )
@@ -153,7 +158,7 @@ const (
 // The copy must have all spaces. The caller holds the analyst's refreshLock, so a purge deletes the result (see
 // discardCopies).
 func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
-	copySequence := uint64(0)
+	copySequence := uint64(0) // stays 0 if there is no copy yet
 	if _, err := os.Stat(f.path); err == nil {
 		if err := f.open(ctx); err != nil {
 			return err
@@ -165,6 +170,7 @@ func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	v.follower.mu.RLock()
 	defer v.follower.mu.RUnlock()
 
+	// Do not clone a file that is missing, may hold purged rows, or is no newer than the copy.
 	s := v.follower.store
 	if s == nil || s.tainted.Load() || copySequence >= latest {
 		return nil

@@ -27,11 +27,12 @@ import (
 // they were read, which is at least q.AtLeast (C15). Codes are those of the space version that the query names. A query
 // without models returns no outcomes, but still the generation statistics of its rounds.
 //
-// Only outcomes of the sources target, mixture and probe count. An outcome that matches several entries of the query
-// counts for each of them; if it matches several models of one entry, it counts for the first.
+// An outcome's source is the distribution that its example was drawn from. Only target (deployment), mixture (training)
+// and probe (a suspected slice) count. An outcome that matches several entries of the query counts for each of them; if
+// it matches several models of one entry, it counts for the first.
 //
-// Groups with several rows in an entry are numbered in the order of their names. A row that is alone in
-// its group has number 0.
+// A group is outcomes that are not independent, such as the frames of a clip. Groups with several rows in an entry are
+// numbered in the order of their names. A row that is alone in its group has number 0.
 func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidence, uint64, error) {
 	var evidence loop.Evidence
 	sequence, err := v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
@@ -61,9 +62,11 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		}
 
 		err := read(ctx, &q)
+		// TiltBy names a gate whose scores steer generation. The likeness gate stores none.
 		if err == nil && q.Scores && q.TiltBy != "" && q.TiltBy != loop.LikenessGate {
 			err = r.readGateScores(ctx, &q)
 		}
+		// A policy with an objective also needs the rewards or losses that the first entry's models have measured.
 		if err == nil && q.Objective != "" && len(r.first.models) > 0 {
 			err = r.readMeasured(ctx, q.Objective, r.first)
 		}
@@ -174,14 +177,15 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	return r.readGenerationStats(ctx, q)
 }
 
-// readOutcomes appends the outcomes of one entry to r.rows. from is the entry's index.
+// readOutcomes appends the outcomes of one entry to r.rows. from is the entry's index. If the entry has many outcomes
+// per scenario, DuckDB preaggregates them, and a row then stands for several outcomes.
 func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *evidenceEntry) error {
 	if err := entry.loadStats(ctx, r); err != nil || entry.rows == 0 {
 		return err
 	}
 
 	// Most columns of the query go straight into r.rows. The last four are buffered for one batch, and then combined
-	// into each row's kind.
+	// into each row's kind: one word with the entry, the model version's age, the source, the origin and the weight.
 	var ages, sources, origins []uint8
 	var weights []int64
 	var groupHashes []uint64 // the hashes of the groups' names
@@ -217,7 +221,8 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 	if groups != nil {
 		// Earlier entries may have had no groups: pad their rows with 0.
 		out := &r.rows
-		out.Group = append(out.Group, make([]uint32, len(out.Kinds)-len(groupHashes)-len(out.Group))...)
+		earlierRows := len(out.Kinds) - len(groupHashes)
+		out.Group = append(out.Group, make([]uint32, earlierRows-len(out.Group))...)
 		out.Group = append(out.Group, groups...)
 	}
 	return err
@@ -229,21 +234,21 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) (all []func(arrow.Array) bool) {
 	out := &r.rows
 	existing := len(r.rows.Kinds)
-	rows := entry.rows
+	reserve := entry.rows
 	if entry.preaggregate {
-		rows = 0
+		reserve = 0
 	}
 
-	out.Kinds = slices.Grow(out.Kinds, rows)
+	out.Kinds = slices.Grow(out.Kinds, reserve)
 	for i := range out.Codes {
-		all = append(all, columnAppender(&out.Codes[i], rows, (*array.Uint64).Uint64Values))
+		all = append(all, columnAppender(&out.Codes[i], reserve, (*array.Uint64).Uint64Values))
 	}
 
 	if entry.preaggregate {
 		out.Group = append(out.Group, make([]uint32, existing-len(out.Group))...)
-		all = append(all, columnAppender(&out.Group, rows, (*array.Uint32).Uint32Values))
+		all = append(all, columnAppender(&out.Group, reserve, (*array.Uint32).Uint32Values))
 	} else {
-		all = append(all, columnAppender(groupHashes, rows, (*array.Uint64).Uint64Values))
+		all = append(all, columnAppender(groupHashes, reserve, (*array.Uint64).Uint64Values))
 	}
 
 	numbers := []*[]int64{&out.Failures}
@@ -262,7 +267,7 @@ func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) 
 		numbers = append(numbers, &out.Rows)
 	}
 	for _, column := range numbers {
-		all = append(all, columnAppender(column, rows, (*array.Int64).Int64Values))
+		all = append(all, columnAppender(column, reserve, (*array.Int64).Int64Values))
 	}
 	return all
 }
@@ -324,7 +329,7 @@ func (r *evidenceReader) readGenerationStats(ctx context.Context, q *loop.Eviden
 // much faster than twenty columns.
 type packedCodes struct {
 	places   []loop.CodePlace
-	numWords int // words per row
+	numWords int // words per row; places has each factor's word and bit field
 	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
 	nulls []int
 	// recoded maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
@@ -337,7 +342,8 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 	var p packedCodes
 	valueCounts := make([]int, len(space.Factors))
 	for f, factor := range space.Factors {
-		codes := append(l.codes(space, f), loop.Unknown)
+		// The ENUM has the levels of all versions of the space, so its indices may differ from this version's codes.
+		codes := append(l.codes(space, f), loop.Unknown) // by ENUM index; the last stands for NULL
 		levels := len(factor.Levels)
 		recoded := make([]uint64, len(codes))
 		same := true
@@ -393,7 +399,9 @@ func (p *packedCodes) recode(words [][]uint64) {
 		word := words[place.Word]
 		for i, codes := range word {
 			// Clear the factor's bit field, and fill it with the translation of its old value.
-			word[i] = codes&^(mask<<place.Shift) | recoded[codes>>place.Shift&mask]<<place.Shift
+			enumIndex := (codes >> place.Shift) & mask
+			otherFactors := codes &^ (mask << place.Shift)
+			word[i] = otherFactors | (recoded[enumIndex] << place.Shift)
 		}
 	}
 }

@@ -31,8 +31,8 @@ type queryLimiter struct {
 	concurrency int
 
 	mu      sync.Mutex
-	tickets []*ticket // in order of arrival
-	timer   *time.Timer
+	tickets []*ticket   // in order of arrival
+	timer   *time.Timer // calls update again while any query waits
 }
 
 // ticket tracks one query from arrival to completion. It is guarded by the limiter's mu.
@@ -60,6 +60,7 @@ func (l *queryLimiter) enqueue() *ticket {
 	return t
 }
 
+// release removes the query from the limiter, and frees its slot.
 func (t *ticket) release() {
 	l := t.limiter
 	l.update(func() { l.tickets = slices.DeleteFunc(l.tickets, func(other *ticket) bool { return other == t }) })
@@ -104,6 +105,7 @@ func (t *ticket) run(ctx context.Context, process func(context.Context) error) e
 	})
 	err := process(ctx)
 	t.limiter.update(func() {
+		// A process that finished before the preemption reached it keeps its result.
 		if t.preempted && err != nil {
 			err = errPreempted
 			t.admitted = false
@@ -127,7 +129,7 @@ func (t *ticket) runTime(now time.Time) time.Duration {
 }
 
 // preemptThreshold returns how long another query must have run before this one may preempt it. It grows with each run,
-// so that two slow queries preempt each other only a few times.
+// so that two slow queries preempt each other only a few times; a larger factor would make that fewer still.
 func (t *ticket) preemptThreshold() time.Duration { return max(slowAfter, 4*t.longestRun) }
 
 // grant gives the query a slot, with or without protection, and wakes it.
@@ -183,7 +185,9 @@ func (l *queryLimiter) protectSlow(now time.Time) {
 
 		// Queries with rows to send may take all slots but one; merely slow ones only half of them.
 		isSlow := t.runTime(now) >= slowAfter
-		if (t.sending && protected < 2*l.concurrency-1) || (isSlow && protected < l.concurrency) {
+		protectAsSending := t.sending && protected < 2*l.concurrency-1
+		protectAsSlow := isSlow && protected < l.concurrency
+		if protectAsSending || protectAsSlow {
 			protected++
 			if !t.admitted {
 				admitted++
@@ -205,7 +209,8 @@ func (l *queryLimiter) admit() (waiting []*ticket) {
 	admitted, protected := l.count()
 
 	// Two limits apply: the total number of slots, and the number of unprotected queries.
-	free := max(0, min(len(waiting), 2*l.concurrency-admitted, l.concurrency-(admitted-protected)))
+	unprotected := admitted - protected
+	free := max(0, min(len(waiting), 2*l.concurrency-admitted, l.concurrency-unprotected))
 	for _, t := range waiting[:free] {
 		t.grant(false)
 	}
@@ -214,7 +219,7 @@ func (l *queryLimiter) admit() (waiting []*ticket) {
 
 // preempt frees a slot for each waiting query that may be shorter than a running one.
 func (l *queryLimiter) preempt(waiting []*ticket, now time.Time) {
-	var running []*ticket
+	var running []*ticket // the queries that have a process, and may be preempted
 	for _, t := range l.tickets {
 		if t.preempted && len(waiting) > 0 {
 			waiting = waiting[1:] // this slot is about to be free

@@ -65,7 +65,7 @@ func (t sqlTokens) at(i int) string {
 	return strings.ToLower(t[i].text)
 }
 
-// isName reports whether token i is a quoted or bare identifier. Keywords count as identifiers.
+// isName reports whether token i is a quoted or bare identifier. Reserved words, such as WHERE, are not.
 func (t sqlTokens) isName(i int) bool {
 	text := t.at(i)
 	return text != "" && (text[0] == '"' || duck.IsBareName(text))
@@ -114,7 +114,7 @@ func (t sqlTokens) operandEnd(adjacent, step int) int {
 		}
 
 		// After these keywords, the parentheses are only the last part of the operand.
-		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(end-1)) {
+		if step < 0 && slices.Contains([]string{"over", "filter", "in"}, t.at(end-1)) { // as in f(x) OVER (w)
 			return -1
 		}
 		if step < 0 && t.isName(end-1) {
@@ -149,7 +149,9 @@ func (t sqlTokens) stringComparisons() (found []stringComparison) {
 	for i := range t {
 		switch t.at(i) {
 		case "<", "<=", ">", ">=":
-			addLeftOperand(i+1, i-1)
+			addLeftOperand(i+1, i-1) // x < 'a'
+
+			// 'a' < x. A name before the string may be its type, as in DATE '2030-01-01'.
 			end := t.operandEnd(i+1, 1)
 			if end >= 0 && t.isString(i-1) && !t.extendsOperand(i-2) && !t.isName(i-2) {
 				found = append(found, stringComparison{i - 1, i + 1, end})
@@ -178,6 +180,8 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 		return query, nil
 	}
 
+	// Columns joins the quoted, lower-case names of all ENUM columns. Types joins their definitions, such as
+	// ENUM('day', 'night'), so it contains every level as a string literal.
 	var enums struct{ Columns, Types string }
 	if err := sqlfile.ScanRow(ctx, conn, &enums, queries.Text("enums")); err != nil {
 		return "", err
@@ -202,6 +206,7 @@ func rewriteLevelComparisons(ctx context.Context, conn *sql.Conn, query string) 
 
 // explainLevelError replaces DuckDB's message about a string that is not a value of the ENUM that it was cast to.
 func explainLevelError(message string) string {
+	// The message names the ENUM by the integer type that stores it: Could not convert string 'dusk' to UINT8.
 	rest, ok := strings.CutPrefix(message, "Conversion Error: Could not convert string ")
 	text, _, found := strings.Cut(rest, " to UINT")
 	if ok && found && strings.Contains(message, "cast_to_type") {

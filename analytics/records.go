@@ -204,7 +204,7 @@ var liveTables = slices.Concat(machineTables, recordTables)
 
 // liveView is the definition of a view of a live table.
 type liveView struct {
-	table *sqlTable
+	table *sqlTable // the live table that the query reads
 	query string
 }
 
@@ -230,7 +230,8 @@ func unionOverSpaces(schemas []string, table, column string) string {
 	return strings.Join(selects, " UNION ALL BY NAME ")
 }
 
-// addRecordTables calls addTable with the rows of each record table that the query needs.
+// addRecordTables calls addTable with the rows of each record table that the query needs. mentions reports whether the
+// query may use any of the given tables.
 func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bool, addTable func(*sqlTable, any)) {
 	if !mentions(recordTables...) {
 		return
@@ -255,6 +256,7 @@ func addRecordTables(records func() loop.Records, mentions func(...*sqlTable) bo
 		&reviewsTable:   r.Reviews,
 	}
 	for table, rows := range tables {
+		// The views spending and gates read the table campaigns.
 		if mentions(table) || (table == &campaignsTable && mentions(&spendingView, &gatesView)) {
 			addTable(table, rows)
 		}

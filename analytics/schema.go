@@ -136,6 +136,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 }
 
 // builtinName returns the name of a built-in column in this space.
+// It differs from the usual name if the space uses that for a column of its own.
 func (l *layout) builtinName(column string) string {
 	return cmp.Or(l.builtinNames[column], column)
 }

@@ -46,12 +46,12 @@ type store struct {
 	// the bytes of purged rows (C35).
 	purged  uint64
 	tainted atomic.Bool
-	// writing is held during a transaction that applies changes, and checkpointing while no other goroutine may
-	// checkpoint.
+	// writing is held during a transaction that applies changes. Holding checkpointing keeps other goroutines from
+	// checkpointing, as while the file is copied.
 	writing, checkpointing sync.Mutex
-	// bulk is set while the merging of row groups is disabled.
+	// bulk is set while the merging of row groups is disabled; see setVacuum.
 	bulk bool
-	// onlyViews is set for a union file, which has a view in place of each table.
+	// onlyViews is set for a union file (see union.go), which has a view in place of each table.
 	onlyViews bool
 }
 
@@ -101,6 +101,7 @@ func openStore(ctx context.Context, path, settings, cluster string) (s *store, r
 	return s, rebuildReason, removeErr
 }
 
+// tryOpen opens the file, or creates it if it does not exist. settings are DuckDB's, in the form of a URL's query.
 func tryOpen(ctx context.Context, path, settings, cluster string) (*store, error) {
 	_, err := os.Stat(path)
 	exists := err == nil
@@ -131,9 +132,11 @@ func removeFile(path string) error {
 	return nil
 }
 
+// create creates the tables and views that belong to no space, in an empty file.
 func (s *store) create(ctx context.Context, cluster string) error {
 	statements := []string{
 		viewTable.createSQL(),
+		// The values are the fields of viewState: no change has been applied yet.
 		"INSERT INTO _view VALUES " + valuesRow(format(), cluster, 0, 0, 0, false),
 	}
 	for i := range sharedTables {
@@ -154,7 +157,7 @@ func (s *store) execAll(ctx context.Context, statements []string) error {
 	})
 }
 
-// viewState is the row of the table _view.
+// viewState is the row of the table _view. Whole is the stored name of store.completeAt.
 type viewState struct {
 	Format                  int32
 	Cluster                 string
@@ -162,6 +165,7 @@ type viewState struct {
 	Tainted                 bool
 }
 
+// load reads an existing file's position in the catalogue, and derives the layouts from its versions of spaces.
 func (s *store) load(ctx context.Context, cluster string) error {
 	var state viewState
 	if err := sqlfile.ScanRow(ctx, s.db, &state, queries.Text("view_state")); err != nil {

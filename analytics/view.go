@@ -183,6 +183,8 @@ func New(o Options) (*View, error) {
 // assets of any size.
 const minFollowerMemory = 128 << 20
 
+// newFollower returns a follower for the named file in the view's directory. It starts with one thread, and uses up to
+// maxThreads for large operations.
 func (v *View) newFollower(name string, memory int64, maxThreads int) *follower {
 	return &follower{
 		path:         filepath.Join(v.o.Dir, name),
@@ -214,6 +216,7 @@ func kibibytes(bytes int64) string { return strconv.FormatInt(bytes>>10, 10) + "
 // queries have ended and all files are closed. Call it only once.
 func (v *View) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, v.close()) }()
+	// The deferred close above wakes waiting readers even if the directory cannot be locked. Closing twice is harmless.
 	if err := os.MkdirAll(v.o.Dir, 0o755); err != nil {
 		return fmt.Errorf("analytics: %w", err)
 	}
@@ -224,7 +227,7 @@ func (v *View) Run(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, v.close(), lock.Close()) }() // close the files before the unlock
 
 	// Remove the files of queries and of a rewrite that were killed with their server, and the two whole copies that
-	// earlier releases kept for each audience.
+	// earlier releases kept for each scope (_copy0-HASH and _copy1-HASH).
 	for _, pattern := range []string{queryDir + "*", nextFile + "*", "_copy?-*"} {
 		leftovers, _ := filepath.Glob(filepath.Join(v.o.Dir, pattern))
 		for _, path := range leftovers {
@@ -285,23 +288,26 @@ func (v *View) Run(ctx context.Context) (err error) {
 	return nil
 }
 
-// batchDelay returns the next batching delay. last is the previous delay; in the time since, n changes arrived, with
-// the given number of rows. An isolated change is applied soon. Under load, when each transaction slows down other
-// work, many changes share one. If a row group fills within seconds, a transaction gets at least a full group (see
-// rowGroup).
-func (o *Options) batchDelay(last, since time.Duration, n uint64, rows int64) time.Duration {
+// batchDelay returns how long to collect changes before the next transaction. The previous iteration of Run slept for
+// lastDelay, took elapsed in all, and applied the given numbers of changes and rows.
+//
+// An isolated change is applied soon. Under load, when each transaction slows down other work, many changes share one.
+// If a row group fills within seconds, a transaction gets at least a full group (see rowGroup).
+func (o *Options) batchDelay(lastDelay, elapsed time.Duration, changes uint64, rows int64) time.Duration {
 	maxDelay := 10 * o.BatchDelay
 
 	// fillTime is how long a row group, plus a quarter, takes to arrive at the current rate. It is a float, because it
 	// would overflow a Duration after a long idle time.
-	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(since)
+	fillTime := 1.25 * rowGroup / float64(max(rows, 1)) * float64(elapsed)
 	switch {
-	case n >= uint64(o.Batch):
+	case changes >= uint64(o.Batch):
 		return 0 // the view is far behind: a full batch is ready
 	case fillTime <= float64(3*maxDelay):
-		return max(time.Duration(fillTime)-max(since-last, 0), 0) // more changes arrive while these are applied
-	case since < 2*maxDelay: // changes keep arriving
-		return min(max(2*last, o.BatchDelay), maxDelay)
+		// A bulk load. Rows also arrive while a batch is applied, so sleep only for the rest of fillTime.
+		applyTime := max(elapsed-lastDelay, 0)
+		return max(time.Duration(fillTime)-applyTime, 0)
+	case elapsed < 2*maxDelay: // changes keep arriving
+		return min(max(2*lastDelay, o.BatchDelay), maxDelay)
 	default:
 		return o.BatchDelay
 	}
@@ -322,6 +328,7 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	stepCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
+	// The cause of stepCtx tells why the step was interrupted: errPurged here, and errReadFatal below.
 	if v.rewrite != nil {
 		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errPurged) })()
 	}
@@ -425,7 +432,8 @@ func (v *View) Wait(ctx context.Context, sequence uint64) error {
 	return err
 }
 
-// wait blocks until the view has reached both the sequence and its own high-water mark.
+// wait blocks until the view has reached both the sequence and its own high-water mark, so that a read during a rebuild
+// is never older than an earlier one. It returns the sequence reached.
 func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 	select {
 	case <-v.opened:
@@ -458,6 +466,7 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 			return 0, &StalledError{lastErr}
 		}
 
+		// A registered waiter ends the batching delay (see sleepForBatch), until wait returns.
 		if !registered {
 			registered = true
 			defer v.addWaiter()()
@@ -498,7 +507,8 @@ func (e *StalledError) Unwrap() []error {
 	return []error{api.NewProblem(http.StatusServiceUnavailable, e.Error()), e.Reason}
 }
 
-// copyFailureTTL is how long a query's failure to get a copy is reported. Only another query could show its end.
+// copyFailureTTL is how long a query's failure to get a copy is reported. Only a later query can show that the failure
+// is over, and there may be none.
 const copyFailureTTL = 2 * time.Minute
 
 // Failure says why the view or its copy for analysts cannot be updated, or returns "".

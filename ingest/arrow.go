@@ -16,6 +16,9 @@ import (
 	"hone/loop"
 )
 
+// This file decodes Arrow tables into a builder. A row has row fields (the built-in columns, such as example and
+// correct), factors and metrics. The decoder fills in the builder's draft, its current row, between begin and end.
+
 // decodeArrow reads an Arrow IPC stream with one column per row field, factor and metric. It returns the reader's
 // error, errTooManyRows, or a *malformedError. A panic in the Arrow library becomes a *malformedError.
 func decodeArrow(r io.Reader, b *builder) (err error) {
@@ -120,7 +123,7 @@ func (cb *columnBinder) resolve(name string) (c column, known bool) {
 		c.metric = index
 		cb.hasThresholdMetric = cb.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
-		c.field = index
+		c.field = index // a table has a column per factor, and so no scenario object
 	} else {
 		cb.invalid = true
 		if b.errs.countIfFull() {
@@ -144,7 +147,8 @@ func (cb *columnBinder) resolve(name string) (c column, known bool) {
 func (cb *columnBinder) checkRequired(booleans string) bool {
 	b := cb.b
 
-	// Decide whether the column correct is missing. An empty case accepts a table without it.
+	// An outcome needs the column correct, unless other columns decide whether it failed: those of the space's
+	// criterion, a metric with a failure threshold, or a prediction. An empty case accepts the table in this respect.
 	switch {
 	case b.isScores:
 		for _, name := range []string{sampleColumn, scoreColumn} {
@@ -188,6 +192,7 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 		if !known {
 			continue
 		}
+		// A column of the type null has no values, so it fits anywhere.
 		if allowed := c.typeMismatch(field.Type, b); allowed != "" && field.Type.ID() != arrow.NULL {
 			binder.addError(field.Name, "the column has type %s; it must hold %s", field.Type, allowed)
 		}
@@ -276,7 +281,8 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 	return nil
 }
 
-// setCell puts the value of column col in the given row into the draft.
+// setCell puts the value of column col in the given row into the draft. Which of the reader's accessors is set tells
+// the column's type. A class (a label or a prediction) is stored as text, whatever its type.
 func (b *builder) setCell(col *column, cells *cellReader, row int) {
 	switch {
 	case col.factor >= 0 && cells.text != nil:

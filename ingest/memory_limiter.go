@@ -68,7 +68,7 @@ func (m *memoryLimiter) open(ctx context.Context, r io.Reader, limit, length int
 // charge charges the post n more bytes of memory, waiting until they are available.
 func (b *body) charge(n int64) error {
 	freed, err := b.limiter.tryCharge(b, n)
-	if freed == nil {
+	if freed == nil { // the post was charged, or is too large: there is nothing to wait for
 		return err
 	}
 
@@ -79,7 +79,7 @@ func (b *body) charge(n int64) error {
 	for wait.For(ctx, freed) {
 		freed, err = b.limiter.tryCharge(b, n)
 		if freed == nil {
-			b.timeout -= time.Since(start)
+			b.timeout -= time.Since(start) // all waits of a post share one timeout
 			return err
 		}
 	}

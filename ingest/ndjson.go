@@ -71,7 +71,9 @@ func decodeNDJSON(r io.Reader, b *builder) error {
 }
 
 // readRow reads a line's object into the draft. Invalid JSON is returned as an error and aborts the post. Valid JSON
-// that is not a valid row is recorded as a validation error.
+// that is not a valid row is recorded as a validation error. isRow is false if the line is not an object.
+//
+// The draft is the builder's current row. Its row fields are the built-in columns, such as example and correct.
 func readRow(c *scanner, b *builder) (isRow bool, err error) {
 	if c.peek() != '{' {
 		if err := c.skip(0); err != nil {
@@ -288,7 +290,7 @@ func readScenario(c *scanner, b *builder) error {
 		}
 
 		if !isFactor {
-			if err := c.skip(1); err != nil {
+			if err := c.skip(1); err != nil { // the argument is the value's depth of nesting
 				return err
 			}
 			continue
@@ -309,6 +311,7 @@ func (b *builder) readFactor(c *scanner, f int) error {
 	}
 	b.factorSetAt[f] = b.rows
 
+	// So only label can have a level already, and its two values must agree.
 	before := b.draft.codes[f]
 	err := readFactorValue(c, b, f)
 	if before != loop.Unknown && before != b.draft.codes[f] {
@@ -324,6 +327,7 @@ func readFactorValue(c *scanner, b *builder, f int) error {
 		return c.literal("null")
 	case 't', 'f':
 		value := first == 't'
+		// If the factor has no level for a boolean, the value is reported below as having the wrong type.
 		if b.setBool(f, value) {
 			return c.literal(strconv.FormatBool(value))
 		}

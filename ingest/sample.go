@@ -26,6 +26,7 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		digests := slices.SortedFunc(maps.Keys(b.digests), func(x, y loop.Digest) int {
 			return slices.Compare(x[:], y[:])
 		})
+		// Outcomes refer to the samples of their evaluation set. Scores refer to the training samples of any dataset.
 		set := evalSet
 		if b.isScores {
 			set = loop.AnyTrainingSet
@@ -96,8 +97,10 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			}
 		}
 
+		// A row with a metric of the whole set is about none of its examples.
+		namesImportedExample := imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out)
 		switch {
-		case imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out):
+		case namesImportedExample:
 			sample, ok = byExample[out.Example]
 			if !ok {
 				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
@@ -153,7 +156,7 @@ func (b *builder) unresolvedPlaces(byDigest map[loop.Digest]loop.Resolved) (plac
 	return places
 }
 
-// hasOnlyDigest reports whether a row has only a sample digest and no example name.
+// hasOnlyDigest reports whether a row has only a sample digest and no example name. Its Example is then the digest.
 func hasOnlyDigest(out *loop.Outcome) bool {
 	return !out.Sample.IsZero() && out.Example == out.Sample.String()
 }
@@ -170,6 +173,7 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 	// Only an imported sample has an Example, and a sample is Ambiguous if several share its digest.
 	values := b.noValues
 	for f, code := range sample.Scenario.Codes {
+		// A numeric value follows from the scenario, unless the sample lists its values. NaN stands for none.
 		value, hasValue := b.space.Value(f, sample.Scenario)
 		if f < len(sample.Values) {
 			value = sample.Values[f]
