@@ -18,7 +18,7 @@ import (
 	"hone/loop"
 )
 
-// outcomeParts writes ingest's parts under the open epoch.
+// outcomeParts writes ingest's parts (files of rows) under the open epoch, which garbage collection spares (C18).
 type outcomeParts struct {
 	lake  *lake.Lake
 	coord *coordinator.Coordinator
@@ -77,7 +77,7 @@ func (v currentView) ResolveExamples(
 	ctx context.Context, space, evalSet string, examples []string,
 ) (map[string]loop.Resolved, bool, error) {
 	set, version, err := coordinator.Imported(v.node, space, evalSet)
-	if set == "" || err != nil {
+	if set == "" || err != nil { // set is empty unless evalSet is an imported dataset
 		return nil, set != "", err
 	}
 	if err := v.Wait(ctx, v.node.Sequence()); err != nil {
@@ -131,6 +131,7 @@ type queries struct {
 	internal bool
 }
 
+// Query runs a user's SQL in the sandbox, and internal SQL without it.
 func (q queries) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
 	run := q.TrustedQuery
 	if !q.internal {

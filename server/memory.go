@@ -18,7 +18,8 @@ import (
 // budget is a server's memory budget in bytes, for request bodies, the view and the query processes. It does not
 // cover gate programs.
 type budget struct {
-	// total limits a single request; shared is divided among concurrent work.
+	// total limits a single request; shared is divided among concurrent work. Ingestion, other request bodies and the
+	// view each get an eighth of shared, and each query a twentieth. The Go heap aims to stay within half of it.
 	total, shared int64
 }
 
@@ -58,7 +59,7 @@ func (b budget) configureView(o *analytics.Options) {
 
 // limitHeap sets Go's soft memory limit, to leave memory for the other consumers, unless GOMEMLIMIT is set.
 func (b budget) limitHeap() {
-	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
+	if debug.SetMemoryLimit(-1) == math.MaxInt64 { // -1 only reads the limit, which is MaxInt64 if none is set
 		debug.SetMemoryLimit(b.shared / 2)
 	}
 }

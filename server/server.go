@@ -54,7 +54,8 @@ type Options struct {
 	// DefaultCollection leaves the interval of garbage collection to the data directory: see collectsByDefault.
 	DefaultCollection bool
 
-	Peers  PeerOptions
+	Peers PeerOptions
+	// Listen is the address of the HTTP API.
 	Listen string
 	// Flight is the Arrow Flight SQL address; "" disables it.
 	Flight string
@@ -140,6 +141,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	p.stopStartingServer = serveStarting(p.listener, p.secure, 10*time.Second)
 	defer p.stopStartingServer()
 
+	// Gate programs may read from the server's API, through credentials that cannot change anything.
 	p.self = selfClient(p.listener.Addr(), p.secure)
 	o.Programs.Credentials = (*program.Credentials)(child.ReadOnly(p.self, o.PassEnv))
 	o.Programs.Dir = filepath.Join(o.Dir, "programs")
@@ -170,7 +172,7 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 	if err != nil {
 		return err
 	}
-	if peers != nil {
+	if peers != nil { // nil unless the node is clustered
 		p.secure.securePeers(peers)
 		defer peers.Listener.Close()
 	}
@@ -256,9 +258,10 @@ func (p *process) serve(
 	if err != nil {
 		return err
 	}
-	current := currentView{view, node, store}
+	current := currentView{view, node, store} // its lookups first wait for this node's commits
 
-	// The gates: the stage runs them on this node, and the pool adds the gate machines.
+	// The gates are the quality checks of samples. The stage runs them on this node, and the pool adds the gate
+	// machines, which are remote processes that run gates.
 	stage := gate.New(gate.Options{
 		Lake:       store,
 		Gates:      gates,
@@ -275,7 +278,7 @@ func (p *process) serve(
 		Logger:    o.Logger,
 	})
 
-	// The coordinator.
+	// The coordinator. It takes many narrow interfaces, most of which the lake (store) or the view implements.
 	disk := &diskUsageCache{
 		ctx:          ctx,
 		dir:          o.Dir,
@@ -381,7 +384,8 @@ func (p *process) serve(
 
 	p.stopStartingServer()
 
-	// The parts stop in this order, so the leadership moves while everything else still runs.
+	// The parts stop in this order, so the leadership moves while everything else still runs. A part that returns stops
+	// them all, so one with nothing to do waits for its context.
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
 			<-ctx.Done()
@@ -470,10 +474,11 @@ func transferLeadership(node *replica.Node) {
 	}
 }
 
+// transferTimeout is how long a shutdown waits for the transfer of leadership.
 const transferTimeout = 2 * time.Second
 
-// smallBundle is the size limit for a bundle that is sent inline with its delivery, which is faster than syncing a
-// file.
+// smallBundle is the size limit for a bundle (the tar of a unit's samples) that a worker sends inline with its
+// delivery, which is faster than syncing a file.
 const smallBundle = 64 << 10
 
 // runInOrder runs all parts until ctx ends or one returns. It then stops them in the given order, waiting for

@@ -12,7 +12,7 @@ import (
 )
 
 // labelColumn returns the SQL for an outcome's label, a VARCHAR that is NULL if there is none. It reads the columns
-// label and object.
+// label and object. A factor or a metric of the space that is named label takes the place of the built-in column.
 func (s *Source) labelColumn() string {
 	if !s.Space.HasColumn("label") {
 		return `"label"`
@@ -43,9 +43,9 @@ const NoClass = "(none)"
 
 // Limits of a [Confusion].
 const (
-	matrixClasses  = 10
-	listedClasses  = 1001
-	listedMistakes = 6
+	matrixClasses  = 10   // of Shown
+	listedClasses  = 1001 // of Classes
+	listedMistakes = 6    // of Mistakes
 )
 
 // Cell is a cell of a confusion matrix. In a [Listing] an empty class matches any; in a [Confusion] it stands for all
@@ -89,7 +89,8 @@ type confusionRow struct {
 	Mistake
 }
 
-// Confusion counts the outcomes of the second side's model in a slice. The classes of the selected cell are shown.
+// Confusion counts the outcomes in a slice of the model under inspection, Sides[1][0]; the first side is its control.
+// The classes of the selected cell are shown.
 func (r *Request) Confusion(ctx context.Context, set *Set, slice loop.Slice, selected Cell) (Confusion, error) {
 	rows, err := Rows[confusionRow](ctx, &r.Source, queries.Text("confusion",
 		r.identifiedOutcomes(r.Sides[1][0], set),

@@ -73,13 +73,14 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 	summaries := lists.Map(r.models(), func(m Model) string {
 		return queries.Text("example_summary", r.identifiedOutcomes(m, &set))
 	})
+	// A set is simple if each model has one outcome for each of the same examples, which allows cheaper queries.
 	isSimple, err := Rows[bool](ctx, &r.Source, queries.Text("is_simple", sqlfile.UnionAll(summaries)))
 	set.simple = err == nil && isSimple[0]
 	return set, err
 }
 
-// Examples lists the examples of the second side's model on a set. With a control, it lists those that both models were
-// evaluated on.
+// Examples lists the examples of a model on a set. The model is Sides[1][0], and its optional control is Sides[0][0].
+// With a control, it lists the examples that both were evaluated on.
 func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Page, error) {
 	model := r.Sides[1][0]
 	value, join, err := r.sortValue(listing.Sort, OfModels(model.String()))
@@ -107,6 +108,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Pag
 	if listing.Real {
 		where += " AND origin = 'real'"
 	}
+	// Each example carries the one column that its sort value needs: its loss, or the digest by which scores are joined.
 	sortColumn := "_loss"
 	if join != "" {
 		sortColumn = "_digest"
@@ -186,6 +188,7 @@ func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
 		WithRemedy("use loss, score or gate:NAME, with a leading - for descending order")
 }
 
+// order returns the ORDER BY list of a listing. Examples with equal values stay in the order in which they were stored.
 func order(sort string) string {
 	if strings.HasPrefix(sort, "-") {
 		return "_value DESC NULLS LAST, _position"

@@ -10,6 +10,7 @@ import (
 	"hone/loop"
 )
 
+// counted returns a number with its noun, as in "1 seed" or "3 seeds".
 func counted(n int, noun string) string {
 	return humanize.Thousands(n) + " " + humanize.Plural(n, noun)
 }
@@ -83,14 +84,14 @@ func (r *Result) Sentence(name, control string) string {
 func (r *Result) Scope() string {
 	set := "the evaluation set " + describe(r.EvalSet)
 	switch {
-	case r.Set.Own:
+	case r.Set.Own: // each model was evaluated on the set that its own campaign generated
 		set += " and the same scenarios in the control's own set"
 	case r.EvalSet == loop.NoEvalSet:
 		set = "the outcomes that name no evaluation set"
 	}
 	text := "Paired by example on " + set + ". "
 	examples := "and the sampling of examples"
-	if r.Examples == 0 {
+	if r.Examples == 0 { // a metric of the whole set has no examples to pair
 		text = "Measured on " + set + ". "
 		examples = "but not the choice of that set's examples"
 	}
@@ -115,7 +116,7 @@ func (r *Result) Outlook() string {
 		return fmt.Sprintf("In a project, %s trains %s, and reuses the finished runs.", command, more)
 	case r.MoreSeeds > 0:
 		return fmt.Sprintf("If the gain and its variation stay as they are, about %s will decide: %s.", more, command)
-	case math.Abs(r.Gain) < r.exampleMargin:
+	case math.Abs(r.Gain) < r.exampleMargin: // the sampling of examples alone makes the interval include 0
 		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."
 	}
 	return fmt.Sprintf("The difference is so small beside its variation that even %d seeds are unlikely to decide.",

@@ -32,6 +32,7 @@ type RequestLog struct {
 
 // NewRequestLog returns a request log that writes to logger at the info level.
 func NewRequestLog(logger *slog.Logger) *RequestLog {
+	// These two counts are reported from the start, even while they are 0.
 	return &RequestLog{logger: logger, responses: map[int]uint64{http.StatusOK: 0, http.StatusInternalServerError: 0}}
 }
 
@@ -55,7 +56,7 @@ func (l *RequestLog) Wrap(next http.Handler) http.Handler {
 		start := time.Now()
 		response := &recordedResponse{ResponseWriter: w, id: id}
 		defer func() { // also if the handler aborts the connection
-			response.recordStatus(http.StatusOK)
+			response.recordStatus(http.StatusOK) // the status if the handler has written nothing
 			l.mu.Lock()
 			l.responses[response.status]++
 			l.mu.Unlock()

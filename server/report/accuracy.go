@@ -12,12 +12,13 @@ import (
 // accuracyRow is a row of the query accuracy.
 type accuracyRow struct {
 	AccuracyPoint
-	Slice   int
+	Slice   int // an index into the wanted slices, or their number for all outcomes
 	Correct float64
 }
 
 // accuracy returns a curve for each wanted slice, with a point for each version of the model line that an arm (a
-// campaign or its control) learns from. wanted[0] is the whole space.
+// campaign or its control) learns from. wanted[0] is the whole space. If evalSet is empty, the outcomes are those that
+// the campaign learns from.
 func accuracy(
 	ctx context.Context, sql Query, a *arm, wanted []SliceAccuracy, evalSet string,
 ) ([][]AccuracyPoint, error) {
@@ -51,6 +52,7 @@ func accuracy(
 	for i, s := range wanted[1:] {
 		// The control's version of the space may lack the slice's factors or levels.
 		if slice, ok := sliceOf(a.space, s.Slice); ok {
+			// StandsFor excludes the samples of narrower boosted slices, which would bias this slice's accuracy.
 			condition := api.InSlice(a.space, slice) + " AND " + api.StandsFor(a.space, slice, a.config.QuotaBy)
 			subqueries = append(subqueries, queries.Text("slice_accuracy", i+1, condition))
 		}
@@ -74,6 +76,7 @@ func accuracy(
 		p.Groups = row.Groups
 		p.Examples = row.Examples
 		p.Accuracy = row.Correct / float64(max(1, p.Rows))
+		// The outcomes of one group, such as the frames of a clip, are not independent, and count as one.
 		p.Lower, p.Upper = wilson(p.Accuracy, float64(min(p.Groups, p.Rows)))
 
 		if pointsBySlice[row.Slice] == nil {

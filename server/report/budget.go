@@ -13,7 +13,7 @@ import (
 // budgetChart is a stacked bar chart of each round's samples by slice.
 type budgetChart struct {
 	Width, Height int
-	Bottom, Left  float64
+	Bottom, Left  float64 // the edges of the plot area, in SVG coordinates: y grows downwards
 	Bars          []budgetBar
 	Segments      []budgetSegment
 	Legend        []budgetLegend
@@ -21,22 +21,25 @@ type budgetChart struct {
 	Label         string
 }
 
+// budgetBar is a round's label on the x axis. X is the bar's centre, and Text is empty if there is no room for it.
 type budgetBar struct {
 	X, Width float64
 	Text     string
 }
 
+// budgetSegment is the rectangle of one slice in one round. Class is a CSS class, and Title the tooltip.
 type budgetSegment struct {
 	X, Y, Width, Height float64
 	Class, Title        string
 }
 
+// budgetLegend is a row of the legend: a slice's totals over all rounds.
 type budgetLegend struct {
 	Class, Name string
 	Samples     int64
 	Share       float64
 	Rounds      string
-	// Sentence is the explanation from the first round that boosted the slice.
+	// Sentence is the explanation from the first round that boosted the slice, and First is that round.
 	Sentence string
 	First    int
 }
@@ -104,14 +107,15 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	}
 
 	chart.Legend = legend
+	plotHeight := chart.Bottom - 10 // leaves a margin at the top
 	for _, v := range []float64{0, .5, 1} {
 		chart.YTicks = append(chart.YTicks, chartTick{
-			chart.Bottom - v*(chart.Bottom-10),
+			chart.Bottom - v*plotHeight,
 			strconv.Itoa(int(100*v)) + "%",
 		})
 	}
 
-	// Lay out one bar per round.
+	// Lay out one bar per round, in pixels. A bar fills most of its step, and at most 16 bars have a label.
 	step := (float64(chart.Width) - chart.Left - 8) / float64(max(1, len(rounds)))
 	width := min(step*.8, 56)
 	for i, r := range rounds {
@@ -133,7 +137,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 					continue
 				}
 
-				height := (chart.Bottom - 10) * float64(p.Samples) / float64(max(1, r.Samples))
+				height := plotHeight * float64(p.Samples) / float64(max(1, r.Samples))
 				y -= height
 				chart.Segments = append(chart.Segments, budgetSegment{
 					X:      x,

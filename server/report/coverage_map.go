@@ -33,6 +33,7 @@ type Missing struct {
 // Coverage compares the training samples with the target, and with the samples that the rounds requested, by two
 // factors.
 func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, error) {
+	// choosePairs and shownLevels take a report's Numbers, so put the boosted slices and the decision into that form.
 	numbers := &Numbers{Accuracy: s.charted(q.Boosted), latest: q.Latest}
 	pair := q.Pair
 
@@ -70,6 +71,7 @@ func (s *Source) Coverage(ctx context.Context, q CoverageQuery) (api.Coverage, e
 	columns := shown[pair[1]]
 
 	cellOf := counted.locator(s.Space, pair)
+	// The keys are the addresses of the cells in counted.Cells.
 	pending := map[*CoverageCell]float64{}
 	abandoned := map[*CoverageCell]float64{}
 	for _, m := range q.Missing {

@@ -70,7 +70,7 @@ func (q *querier) thumbnails(ctx context.Context, n *Numbers) error {
 			q.arm.schema, q.arm.Name, i, api.InSlice(q.arm.space, s.slice), maxSampleBytes, imagesPerSlice))
 	}
 
-	budget := maxThumbnailBytes
+	budget := maxThumbnailBytes // the bytes that are left for all galleries together
 	if len(subqueries) > 0 {
 		rows, err := queryRows[sampleRow](ctx, q, sqlfile.UnionAll(subqueries))
 		if err != nil {
@@ -139,11 +139,12 @@ func (q *querier) fetchThumbnails(
 		if err != nil {
 			return err
 		}
+		// Thumbnail draws the labels that it finds among the members, so pass it only the image to omit them.
 		if m, ok := annotation.MainImage(sample.Members); ok && gallery.noLabels {
 			sample.Members = []loop.Member{m}
 		}
 
-		// Skip samples without a decodable image.
+		// A sample without an image is shown as an excerpt of its text.
 		thumbnail, width, height, err := Thumbnail(sample.Members, thumbnailSide)
 		if err != nil {
 			gallery.Missing = "its newest image cannot be shown: " + err.Error()

@@ -28,7 +28,7 @@ func Preview(members []loop.Member) api.SamplePreview {
 	img, m, err := decodeImage(members)
 	if img != nil {
 		shown := &api.PreviewImage{Member: m.Ext, Width: img.Bounds().Dx(), Height: img.Bounds().Dy(), Bits: 8}
-		if imagefile.Orientation(m.Bytes) >= 5 { // turned by a right angle
+		if imagefile.Orientation(m.Bytes) >= 5 { // the Exif orientations 5 to 8 swap the axes
 			shown.Width, shown.Height = shown.Height, shown.Width
 		}
 
@@ -70,6 +70,7 @@ func addText(file *api.PreviewFile, m loop.Member, maxBytes int) {
 	if file.Turns != nil {
 		return
 	}
+	// The member is not a conversation. Convert only what is needed: one byte beyond the limit shows that there is more.
 	file.Text, file.Truncated = clipText(string(m.Bytes[:min(len(m.Bytes), maxBytes+1)]), maxBytes)
 }
 

@@ -48,7 +48,8 @@ type sampleRow struct {
 	Weight       float64
 }
 
-// budget queries the sample allocation of the latest rounds. The base counts as one part, even if quota_by splits it.
+// budget queries the sample allocation of the latest rounds. The base (the samples drawn from the whole space) counts
+// as one part, even if quota_by splits it by the levels of a factor.
 func (q *querier) budget(ctx context.Context) ([]RoundBudget, error) {
 	type part struct {
 		Round int
@@ -70,13 +71,15 @@ func (q *querier) budget(ctx context.Context) ([]RoundBudget, error) {
 	return out, err
 }
 
-// holds queries the holds placed on the campaign's workers between its first decision and its last sample.
+// holds queries the holds placed on the campaign's workers between its first decision and its last sample. A held
+// worker is cordoned: it gets no work.
 func (q *querier) holds(ctx context.Context) ([]HeldWorker, error) {
 	return queryRows[HeldWorker](ctx, q, queries.Text("holds", q.arm.schema, q.arm.Name, maxRows))
 }
 
 // gates queries the pass rates by gate, by worker and by slice.
 func (q *querier) gates(ctx context.Context, n *Numbers, boosts []SliceAccuracy) error {
+	// One query has all groupings. A row's Slice is an index into boosts, or byWorker for a worker's total.
 	const byWorker = -1
 	parts := []string{queries.Text("attempts", q.arm.schema, q.arm.Name, byWorker, true)}
 	for i, b := range boosts {
@@ -149,7 +152,7 @@ func (q *querier) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, err
 func (q *querier) cost(ctx context.Context, price *loop.Price) (Cost, error) {
 	type costRow struct {
 		CostShare
-		IsSlice                bool
+		IsSlice                bool // otherwise the row is a round's total, and Name is its number
 		Millis, TrainingMillis float64
 	}
 	rows, err := queryRows[costRow](ctx, q, queries.Text("cost", q.arm.schema, q.arm.Name))

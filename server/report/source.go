@@ -23,6 +23,7 @@ type Source struct {
 	Sequence uint64
 }
 
+// querier presents the source as an arm (one campaign of a report), which is what the report's queries take.
 func (s *Source) querier() *querier {
 	a := &arm{
 		Campaign: api.Campaign{Name: s.Campaign.Name, Sequence: s.Sequence},

@@ -13,7 +13,7 @@ import (
 
 // throughput is a chart of stacked bars. In its coordinates, a step is 10 wide and the top is 1,000 high.
 type throughput struct {
-	By    string
+	By    string // what the series are split by
 	Width int
 	// Top is the rate at the top of the chart, and Mean the rate of all committed samples; both are per second.
 	Top, Mean float64
@@ -35,6 +35,7 @@ const (
 	seriesColours = 8
 )
 
+// newThroughput lays out the chart. rates has a count of samples for each series and each step of time.
 func newThroughput(rates *api.Rates) throughput {
 	steps := len(rates.Rejected)
 	bars := max(steps, minBars)
@@ -70,7 +71,8 @@ func newThroughput(rates *api.Rates) throughput {
 		plotted := series{Name: s.Level, Class: fmt.Sprintf("series%d", min(seriesIndex, seriesColours))}
 		for i, n := range s.Samples {
 			if n > 0 {
-				fmt.Fprintf(&path, "M%d %dV%d", 10*(bars-steps+i)+5, y(totals[i]), y(totals[i]+n))
+				centre := 10*(bars-steps+i) + 5
+				fmt.Fprintf(&path, "M%d %dV%d", centre, y(totals[i]), y(totals[i]+n))
 			}
 			totals[i] += n
 			plotted.Mean += float64(n) / step.Seconds() / float64(steps)

@@ -33,6 +33,7 @@ type confusionView struct {
 	Filters  filters
 }
 
+// confusionCell is a cell of the matrix. Current marks the one by which the listed examples are filtered.
 type confusionCell struct {
 	comparison.Cell
 	Outcomes int
@@ -89,7 +90,7 @@ func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) 
 	out.Filters = r.filters("class",
 		newChoice("label", "label", listing.Cell.Label, matrix.Classes, option{Text: "all"}),
 		newChoice("prediction", "predicted", listing.Cell.Prediction, matrix.Classes, option{Text: "all"}))
-	out.Filters.Kept.Del("offset")
+	out.Filters.Kept.Del("offset") // another class starts at the first page
 	return out, nil
 }
 
@@ -100,7 +101,7 @@ func shadeRow(row []confusionCell) {
 		cell := &row[i]
 		share := float64(cell.Outcomes) / float64(total)
 		switch {
-		case cell.URL == "":
+		case cell.URL == "": // the cell is empty, or stands for all other classes
 			cell.Shade = "fewer"
 		case cell.Label == cell.Prediction:
 			cell.Shade = "agreed"

@@ -28,6 +28,7 @@ type drift struct {
 	Behind          bool
 }
 
+// drift loads the drift of the campaign's space, and the forms that the visitor may use to act on it.
 func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	r := f.r
 	name, usedVersion := splitVersion(f.Space)
@@ -89,6 +90,7 @@ func (f *campaignFrame) drift(ctx context.Context) (drift, error) {
 	return d, nil
 }
 
+// retargetSpace handles the form Retarget: it creates a version of the space whose target fits the observations.
 func retargetSpace(r *request) (result, error) {
 	because, err := r.because()
 	if err != nil {
@@ -104,6 +106,7 @@ func retargetSpace(r *request) (result, error) {
 	}, err
 }
 
+// adoptSpace handles the form Adopt: it switches the campaign to another version of its space.
 func adoptSpace(r *request) (result, error) {
 	version, err := postedNumber("version", r.PostFormValue("version"))
 	if err != nil {

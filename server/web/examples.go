@@ -45,8 +45,8 @@ var (
 	queries  = sqlfile.MustParse(sqlFiles)
 )
 
-// cachedCurrent is like [cached], for a result that the visitor may just have changed: a first paint gets it as of the
-// node's sequence, so that it never shows an erased example.
+// cachedCurrent is like [cached], for a result that the visitor may just have changed. A first paint (a page's initial
+// load, unlike its live updates) gets it as of the node's sequence, so that it never shows an erased example.
 func cachedCurrent[T any](
 	ctx context.Context, r *request, key []any, fetch func(context.Context) (T, error),
 ) (T, error) {
@@ -106,7 +106,7 @@ func (r *request) examples(
 	return v, err
 }
 
-// draw makes the tiles. An example without files shows its name, and its location if it has one.
+// draw makes a tile for each example. An example without files shows its name, and its location if it has one.
 func (v *examplesView) draw(
 	ctx context.Context, r *request, space *loop.Space, examples []comparison.Example, sort string,
 ) error {
@@ -171,7 +171,7 @@ func (v *examplesView) addAnswer(t *tile, answer comparison.Answer, model string
 	}
 
 	// Mark the missed objects in the thumbnail, and on the page that it links to.
-	v.HasMissed = v.Gallery.Labelled
+	v.HasMissed = v.Gallery.Labelled // only a thumbnail with labels can mark them
 	t.Image = withMissed(t.Image, answer)
 	path, query, _ := strings.Cut(t.URL, "?")
 	t.URL = strings.TrimSuffix(path+"?model="+url.QueryEscape(model)+"&"+query, "&")

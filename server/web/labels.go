@@ -14,10 +14,10 @@ import (
 	"hone/server/comparison"
 )
 
-// classKeys are the keys of a request's first classes. The page's other controls have 0, b, j and u.
+// classKeys are the keyboard shortcuts of a request's first classes. The page's other controls have 0, b, j and u.
 const classKeys = "123456789acdefghiklmnopqrstvwxyz"
 
-// labelsView is a label request, open at one example.
+// labelsView is a label request, with one example shown. An example is open until it has a label.
 type labelsView struct {
 	api.LabelRequest
 	// Item is nil if every example has a label. Sample is nil if Hone does not have the item's files.
@@ -29,7 +29,7 @@ type labelsView struct {
 	Skip, Last, Action string
 }
 
-// Key returns the key of class i, or "".
+// Key returns the keyboard shortcut of class i, or "".
 func (labelsView) Key(i int) string {
 	if i >= len(classKeys) {
 		return ""
@@ -106,6 +106,7 @@ func (r *request) importedSample(space, dataset, example string) (*shownSample, 
 	return r.showSample(example, found[0])
 }
 
+// recordLabel handles the form of a label. The query of its URL, labelsView.Action, selects the next example.
 func recordLabel(r *request) (result, error) {
 	space := r.PathValue("space")
 	label := api.Label{

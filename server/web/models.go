@@ -73,8 +73,8 @@ func (r *request) models(ctx context.Context) ([]modelRow, error) {
 	return rows, err
 }
 
-// cachedForModels is like [cached], for a result that depends only on the outcomes of some models. A first paint
-// includes their latest posts.
+// cachedForModels is like [cached], for a result that depends only on the outcomes of some models. A page's initial
+// load includes their latest posts, whereas a live update (r.Live) may use an older result.
 func cachedForModels[T any](
 	ctx context.Context, r *request, models []modelRow, key []any, fetch func(context.Context) (T, error),
 ) (T, error) {
@@ -103,6 +103,7 @@ func modelNames(models []modelRow) []string {
 	return lists.Map(models, func(m modelRow) string { return m.Name })
 }
 
+// loadModels shows a page of the model versions whose names contain the parameter q.
 func loadModels(r *request) (page, error) {
 	all, err := r.models(r.Context())
 	if err != nil {
@@ -121,6 +122,7 @@ func loadModels(r *request) (page, error) {
 	return page{Title: "Models", JSON: "/v1/models", Command: command("model", "list"), Data: v}, nil
 }
 
+// modelResults queries the accuracies of some models, and finds those that can be compared with a control.
 func (r *request) modelResults(ctx context.Context, models []modelRow) (modelResults, error) {
 	out := modelResults{Accuracies: map[string][]modelAccuracy{}}
 	names := modelNames(models)
@@ -132,7 +134,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 	// Find each campaign's newest sealed model. The list is walked from the oldest, so a newer one overwrites an older.
 	newest := map[string]string{}
 	for _, e := range slices.Backward(evaluated) {
-		if e.Sealed && e.Entry == 0 {
+		if e.Sealed && e.Entry == 0 { // only the first model line that the campaign learns from counts
 			newest[e.Campaign] = e.String()
 		}
 	}
@@ -164,6 +166,7 @@ func (r *request) modelResults(ctx context.Context, models []modelRow) (modelRes
 			return out, err
 		}
 
+		// The limit allows for 100 evaluation sets per model.
 		found, err := cachedForModels(ctx, r, models, []any{e.Space},
 			func(ctx context.Context) ([]comparison.Accuracy, error) {
 				return s.Accuracies(ctx, comparison.OfModels(names...), 100*pageSize)

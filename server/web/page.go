@@ -91,6 +91,7 @@ func (r *request) load(v *view) (*page, error) {
 	return &p, err
 }
 
+// servePage identifies the visitor, and responds with a view as a whole document.
 func (h *Handler) servePage(w http.ResponseWriter, httpRequest *http.Request, v *view) {
 	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
@@ -150,7 +151,8 @@ func (h *Handler) writePage(w http.ResponseWriter, status int, name string, p *p
 // contain them, because its quotes are escaped.
 var urlAttributes = []string{` href="`, ` src="`, ` action="`, ` formaction="`}
 
-// render executes a part of the layout with a view's template.
+// render executes a part of the layout with a view's template: the whole "document", or the "content" that updates
+// replace. It makes URLs relative, so that the UI also works under a proxy's path prefix.
 func (p *page) render(name, part string) ([]byte, error) {
 	t, ok := templates()[name]
 	if !ok {

@@ -31,6 +31,9 @@ func (h *Handler) serveLogin(w http.ResponseWriter, httpRequest *http.Request) {
 
 // serveSignOn sends the browser to the identity provider, and signs it in when it returns. In between, a cookie holds
 // the flow and the next page, so the provider's response works only in this browser, and on any node.
+//
+// It thus serves two requests. Only the second has the provider's parameter state. The flow is a secret that the
+// API returns for the first, and needs again to verify the second.
 func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) {
 	r, cancel := h.newRequest(httpRequest, nil)
 	defer cancel()
@@ -44,7 +47,7 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 		Secure:   true,
 		HttpOnly: true,
 		SameSite: http.SameSiteLaxMode,
-		MaxAge:   600,
+		MaxAge:   600, // seconds for signing in at the provider
 	}
 
 	if stored, err := r.Cookie(cookie.Name); err == nil && signOn.State != "" {
@@ -73,7 +76,7 @@ func (h *Handler) serveSignOn(w http.ResponseWriter, httpRequest *http.Request) 
 
 	if err != nil {
 		problem := h.problem(r, err)
-		r.Form = url.Values{"next": {next}}
+		r.Form = url.Values{"next": {next}} // loginPage reads it from the form
 		h.writePage(w, problem.Status, "login", loginPage(r, problem))
 		return
 	}
@@ -125,7 +128,8 @@ func signOut(r *request) (result, error) {
 	return result{Next: "/login", Leave: true, cookies: cookies}, err
 }
 
-// session calls the route that sets and clears the cookie, which api.Client has no use for.
+// session calls the route that sets and clears the session's cookie, and returns its Set-Cookie headers. api.Client has
+// no method for it. The transport serves the request in process, and ignores the URL's host.
 func (r *request) session(method string, body *api.SignIn) (cookies []string, err error) {
 	var content []byte
 	if body != nil {

@@ -36,7 +36,8 @@ const (
 	eventReload = "reload"
 )
 
-// serveStream sends a view whenever it changes, until the client disconnects.
+// serveStream sends a view whenever it changes, until the client disconnects. It renders the view once per tick, a
+// period within which the streams of one audience (visitors who see the same data) share their renderings.
 func (h *Handler) serveStream(w http.ResponseWriter, r *http.Request, v *view) {
 	setHeaders(w, eventStream, "no-store")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
@@ -76,8 +77,9 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 	r, cancel := h.newRequest(httpRequest, t)
 	defer cancel()
 
-	// An update within a tick counts towards that tick's cost.
 	r.Live = true
+
+	// An update within a tick counts towards that tick's cost.
 	if t != nil {
 		done := t.measure()
 		defer done()
@@ -107,7 +109,8 @@ func (h *Handler) update(httpRequest *http.Request, v *view, t *tick, shown bool
 
 	problem := h.problem(r, err)
 
-	// A worker is never private, and is missing for a moment whenever it reconnects.
+	// A 404 for a page that was just shown means that its subject was deleted or hidden. The section Fleet is exempt: a
+	// worker is never private, and is missing for a moment whenever it reconnects.
 	subjectGone := shown && problem.Status == http.StatusNotFound && v.section != "Fleet"
 	if problem.Status == http.StatusUnauthorized || subjectGone {
 		return event{kind: eventReload}

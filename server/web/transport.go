@@ -30,6 +30,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	var recorded *response
 	var err error
 	if t.tick != nil && r.Method == http.MethodGet {
+		// do runs the function once per key, and shares its result if the bool is true.
 		recorded, err = t.tick.responses.do(t.audience+"\n"+r.URL.RequestURI(), func() (*response, bool, error) {
 			recorded, err := t.serve(r)
 			return recorded, err == nil && recorded.status == http.StatusOK, err
@@ -58,7 +59,7 @@ func (t *transport) serve(r *http.Request) (recorded *response, err error) {
 	defer cancel()
 
 	recorded = &response{header: http.Header{}, status: http.StatusOK}
-	if strings.HasSuffix(r.URL.Path, "/rows") {
+	if strings.HasSuffix(r.URL.Path, "/rows") { // a dataset's rows may not fit in memory; see maxRowBytes
 		recorded.cancelWhenFull = cancel
 	}
 

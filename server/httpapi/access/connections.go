@@ -16,12 +16,15 @@ type connections struct {
 	open map[*connection]struct{}
 }
 
+// connection is one open request, stream or socket. Its credential is checked when it opens, but may end (be revoked or
+// expire) while it is open.
 type connection struct {
 	credential credential
 	// terminate must not block. It may be called repeatedly, but not after the connection was removed.
 	terminate func()
 }
 
+// add registers a connection until remove is called.
 func (c *connections) add(cred credential, terminate func()) (remove func()) {
 	added := &connection{cred, terminate}
 	c.mu.Lock()
@@ -40,7 +43,7 @@ func (c *connections) add(cred credential, terminate func()) (remove func()) {
 }
 
 // sweep ends the connections whose credential has ended. It calls ended without the lock, since that may wait for
-// Apply.
+// the replicated state while Raft applies a command.
 func (c *connections) sweep(ended func(credential) bool) {
 	isEnded := map[credential]bool{}
 	anyEnded := false
@@ -77,7 +80,7 @@ func (c *connections) addRequest(
 	controller := http.NewResponseController(w)
 	remove := c.add(cred, func() {
 		// The deadlines unblock a handler that waits for the client, and keep a cut response from looking complete.
-		// They are unsupported only without a connection.
+		// Any time in the past expires them at once. They are unsupported only without a connection.
 		_ = controller.SetWriteDeadline(time.Unix(1, 0))
 		_ = controller.SetReadDeadline(time.Unix(1, 0))
 		cancel()
@@ -112,8 +115,9 @@ func (t *hijackTracker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 func closeQuietly(c io.Closer) { _ = c.Close() }
 
 // Unwrap supports [http.ResponseController].
-func (u *hijackTracker) Unwrap() http.ResponseWriter { return u.ResponseWriter }
+func (t *hijackTracker) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
+// trackedConn is a hijacked connection that unregisters itself when it is closed.
 type trackedConn struct {
 	net.Conn
 	remove func()

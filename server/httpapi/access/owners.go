@@ -20,11 +20,13 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// An owner is a name, such as a team's, that resources belong to. A token that lists owners may change only their
+// resources. It claims each name that it creates: the command that creates the resource also assigns its owner.
+
 // ownership is what the state says about a resource's owner.
 type ownership struct {
 	exists bool
-	// declared is the owner that the latest version names. assigned is the owner that an operator has set, or that a
-	// claim has: a token that has owners claims each name that it creates.
+	// declared is the owner that the latest version's document names. assigned comes from an operator or from a claim.
 	declared, assigned string
 	// learnerOwner is the owner of the campaign that learns from a model line without versions.
 	learnerOwner string
@@ -32,8 +34,10 @@ type ownership struct {
 	campaign string
 }
 
+// owner returns the effective owner, or "" if there is none.
 func (o ownership) owner() string { return cmp.Or(o.declared, o.assigned, o.learnerOwner) }
 
+// ownershipOf looks up the ownership of a name, whose resource need not exist.
 func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	o := ownership{assigned: s.AssignedOwner(kind, name)}
 	switch kind {
@@ -105,14 +109,14 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	if named, ok := resourceInPath(c); ok {
 		r.kind = named.kind
 		r.name = named.name
-		if allows(api.RoleViewer, op) {
+		if allows(api.RoleViewer, op) { // a route that viewers may use changes nothing
 			return nil
 		}
 		if r.kind != route.Model {
 			return r.checkOwner(ctx, r.kind, r.name, "", false)
 		}
 
-		// A model line exists from its first mention.
+		// A model line exists from its first mention, so this request may create it and must claim it.
 		return cmp.Or(r.RequireOwner(ctx, r.kind, r.name, ""), r.checkVersionVisible(r.name, c.Param("version")))
 	}
 
@@ -131,6 +135,7 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 	return r.checkOwner(ctx, route.Space, c.Query("space"), "", false)
 }
 
+// RequireOwner implements [route.Access]. declared is the owner that the request gives the resource, or "".
 func (r *request) RequireOwner(ctx context.Context, kind route.Kind, name, declared string) error {
 	if kind == route.Worker {
 		return r.bindWorkerName(ctx, name)
@@ -138,10 +143,10 @@ func (r *request) RequireOwner(ctx context.Context, kind route.Kind, name, decla
 	return r.checkOwner(ctx, kind, name, declared, true)
 }
 
-// checkOwner implements RequireOwner. With claim, the command that creates the resource also assigns it to the caller's
-// owner.
+// checkOwner returns an error unless the caller may change a resource. With claim, the command that creates the
+// resource also assigns it to the caller's owner. Without it, the resource is only checked.
 func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
-	if r.kind == "" {
+	if r.kind == "" { // the audit log names the first resource of a request
 		r.kind = kind
 		r.name = name
 	}
@@ -176,7 +181,8 @@ func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declare
 			restriction, kind, name)
 	}
 
-	// A campaign always names its owner, and the state claims the names that it uses.
+	// Claim the name, unless it has this owner already. A campaign and its datasets need no claim: a campaign always
+	// names its owner, and the state claims the names that it uses.
 	owner := cmp.Or(declared, o.owner(), owners[0])
 	if !claim || owner == o.assigned || kind == route.Campaign || o.campaign != "" {
 		return nil
@@ -211,7 +217,8 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 	}
 
 	// Only a connection binds the name. The loop repeats if another request has changed the binding meanwhile.
-	connects := !strings.Contains(r.operation, "stage") // an upload may still be refused
+	// The routes of staged files have "stage" in their IDs. They bind nothing, since an upload may still be refused.
+	connects := !strings.Contains(r.operation, "stage")
 	for {
 		var holder string
 		var taken bool
@@ -221,7 +228,9 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 		})
 
 		switch {
-		case holder == r.caller.Name, taken && r.caller.Has(api.RoleOperator), !taken && !connects:
+		case holder == r.caller.Name, // the name is the caller's
+			taken && r.caller.Has(api.RoleOperator), // an operator may use another token's name
+			!taken && !connects:                     // the name is free, and stays so
 			return nil
 		case taken:
 			return r.forbid(wrongOwner,
@@ -287,6 +296,8 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 	return api.OwnershipList{Owners: list}, nil
 }
 
+// setOwner assigns a resource to an owner, or clears the assignment if the owner is empty. The owner of a worker's name
+// is the name of a token.
 func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (api.Ownership, error) {
 	body := in.Body
 	r := requestOf(ctx)
@@ -302,6 +313,7 @@ func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (a
 			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence",
 				body.Kind, body.Name, o.declared)
 		case !o.exists && o.assigned == "" && body.Owner != "" && body.Kind != route.Worker && body.Kind != route.Model:
+			// Only the name of a worker or a model line can get an owner before it is used.
 			return state.Command{}, loop.NotFound("name", "there is no %s %q", body.Kind, body.Name)
 		case body.Kind == route.Worker && body.Owner != "" && !s.HasActiveToken(body.Owner, time.Now().UnixMicro()):
 			return state.Command{}, loop.NotFound("owner", "there is no active token named %q", body.Owner)

@@ -67,7 +67,8 @@ func (c *routes) importAssets(ctx context.Context, in *batch) (api.AssetsImporte
 	return out, err
 }
 
-// store writes a batch to the lake, and then commits it (C17).
+// store writes a batch to the lake, and then commits it (C17). It writes two objects: the pack, a tar of the contents
+// and thumbnails, and the list, which has a JSON line per asset with its addresses in the pack.
 func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImported, err error) {
 	assets, err := c.readList(ctx, in)
 	if err != nil {
@@ -75,7 +76,7 @@ func (c *routes) store(ctx context.Context, in *tar.Reader) (out api.AssetsImpor
 	}
 
 	var change loop.AssetImport
-	epoch := c.Node.Epoch()
+	epoch := c.Node.Epoch() // the commit fails if garbage collection closes this epoch meanwhile (C18)
 	change.Pack, err = c.Assets.PutPack(ctx, epoch, int64(len(assets)), func(w io.Writer) error {
 		return pack(w, in, assets)
 	})
@@ -195,7 +196,7 @@ func pack(w io.Writer, in *tar.Reader, assets []loop.StoredAsset) error {
 		address = loop.Address{Offset: counted.n, Length: header.Size}
 		sum := sha256.New()
 		if _, err := io.CopyN(io.MultiWriter(out, sum), in, header.Size); err != nil {
-			if counted.err == nil {
+			if counted.err == nil { // writing succeeded, so reading failed
 				err = malformed("entry %s is cut short", header.Name)
 			}
 			return address, digest, err

@@ -72,6 +72,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (api.WebhookList, error)
 	return out, nil
 }
 
+// describe returns a webhook's status, without its URL and secret.
 func (c *routes) describe(w *state.Webhook) api.Webhook {
 	status := c.Webhooks.Status(w.Name)
 	out := api.Webhook{
@@ -113,6 +114,7 @@ func (c *routes) remove(ctx context.Context, in *route.Named) (api.WebhookList, 
 	return c.list(ctx, nil)
 }
 
+// propose stores a webhook, or removes it if the endpoint has no URL.
 func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
 	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		return state.Command{PutWebhook: &state.PutWebhook{Endpoint: endpoint, Version: s.ConfigVersion()}}, nil
@@ -120,6 +122,7 @@ func (c *routes) propose(ctx context.Context, endpoint state.Endpoint) error {
 	return err
 }
 
+// test sends a test message. The response's Problem is about that message, and not about earlier announcements.
 func (c *routes) test(ctx context.Context, in *route.Named) (api.Webhook, error) {
 	var hook state.Webhook
 	var ok bool

@@ -17,6 +17,7 @@ type coverageRequest struct {
 	api.CoverageOptions
 }
 
+// coverage returns a table that compares a campaign's samples with its target, by the levels of two factors.
 func (c *routes) coverage(ctx context.Context, in *coverageRequest) (api.Coverage, error) {
 	subject, _, err := c.selected(ctx, in.Name, api.Selection{AtLeast: in.AtLeast})
 	if err != nil {
@@ -94,10 +95,10 @@ func (c *routes) missing(ctx context.Context, campaign string) (all []report.Mis
 }
 
 // target draws scenarios from the campaign's target. For a campaign that lists its scenarios they are those of its
-// samples: all of them, or evenly spaced ones if there are too many.
+// samples: all of them, or evenly spaced ones if there are too many. basis says which: "space" or "request".
 func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 	if len(k.Campaign.Make) == 0 || k.latest == nil {
-		drawn, err = k.Space.Draw(nil, report.CoverageDraws, 1)
+		drawn, err = k.Space.Draw(nil, report.CoverageDraws, 1) // from the whole space, with a fixed seed
 		return "space", drawn, err
 	}
 
@@ -127,8 +128,8 @@ func (k *campaign) target() (basis string, drawn []loop.Scenario, err error) {
 	return "request", drawn, nil
 }
 
-// boosted returns the slices that the campaign has boosted, by descending number of samples, followed by the others
-// that have a component in the latest round. Their order changes little between rounds.
+// boosted returns the slices that the campaign has boosted (given extra samples), by descending number of samples,
+// followed by the others that have a component in the latest round. Their order changes little between rounds.
 func (k *campaign) boosted() (out []loop.Slice) {
 	if k.latest == nil {
 		return nil

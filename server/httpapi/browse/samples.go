@@ -34,15 +34,16 @@ type sampleRow struct {
 	Matching int64
 }
 
+// list returns one page of a campaign's committed samples.
 func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, error) {
 	subject, slice, err := c.selected(ctx, in.Name, in.Selection)
 	if err != nil {
 		return api.SampleList{}, err
 	}
 
-	page := "true"
+	afterCondition := "true"
 	if in.After != "" {
-		page, err = afterCursor(in.After)
+		afterCondition, err = afterCursor(in.After)
 		if err != nil {
 			return api.SampleList{}, err
 		}
@@ -52,7 +53,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 	readPage := func(ctx context.Context) (api.SampleList, error) {
 		// One row more than the limit shows whether there is a next page.
 		query := queries.Text("samples", subject.Schema, subject.Campaign.Name, api.InSlice(subject.Space, slice),
-			in.Split, in.Round, humanize.List(levels), page, in.Limit+1)
+			in.Split, in.Round, humanize.List(levels), afterCondition, in.Limit+1)
 		rows, err := route.Select[sampleRow](ctx, c.Queries, query, subject.Sequence)
 
 		out := api.SampleList{Samples: []api.ListedSample{}, Sequence: subject.Sequence}
@@ -67,7 +68,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (api.SampleList, err
 		return out, err
 	}
 
-	parameters := []any{slice, in.Split, in.Round, page, in.Limit}
+	parameters := []any{slice, in.Split, in.Round, afterCondition, in.Limit}
 	return cachedResult(ctx, c, subject, subject.samples, in.AtLeast, parameters, readPage)
 }
 

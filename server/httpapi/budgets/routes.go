@@ -89,6 +89,8 @@ func (c *routes) remove(ctx context.Context, in *removeRequest) (api.BudgetList,
 	return c.propose(ctx, state.SetBudget{Budget: state.Budget{Owner: in.Owner}})
 }
 
+// propose stores a budget, or removes it if its limit is 0, and returns all budgets. The command carries the version of
+// the configuration, so that a delayed copy of it cannot undo a newer one (C10).
 func (c *routes) propose(ctx context.Context, command state.SetBudget) (api.BudgetList, error) {
 	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		next := command

@@ -17,6 +17,9 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// A canary is a version of a policy that decides only a share of each round, while the last stable version decides the
+// rest. These two are the round's arms. A version's field Canary is that share in millionths, and 0 for a stable one.
+
 // registerCanaries adds the routes that compare, promote and withdraw a canary policy.
 func (c *routes) registerCanaries(to huma.API) {
 	route.Add(to, c, c.policyCanary,
@@ -57,7 +60,7 @@ func (c *routes) endCanary(
 		}
 
 		versions := s.PolicyVersions(in.Name)
-		i := latest.Policy.Version - 1
+		i := latest.Policy.Version - 1           // versions are numbered from 1
 		for !promote && versions[i].Canary > 0 { // the first version is never a canary
 			i--
 		}
@@ -109,6 +112,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 		return 0, err
 	}
 
+	// A dry run decides a round, so prepare them under the state's lock, and run them after it is released.
 	var dryRuns []func() error
 	var err error
 	c.View(ctx, func(s *state.State) {
@@ -123,6 +127,7 @@ func (c *routes) canaryShare(ctx context.Context, policy *loop.Policy, share flo
 			return
 		}
 
+		// Every version is older than MaxInt, so these are all campaigns with this policy and with rounds to decide.
 		users := canaryUsers(s, campaignsBehind(s, policy.Name, math.MaxInt))
 		for _, user := range lists.Head(users, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)

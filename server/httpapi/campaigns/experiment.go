@@ -30,6 +30,7 @@ func (c *routes) registerExperiments(to huma.API) {
 			"Compare the accuracy and cost of an experiment's arms", "Campaigns", api.RoleViewer))
 }
 
+// showExperiment describes each arm of an experiment, and compares its settings and its models with the control's.
 func (c *routes) showExperiment(ctx context.Context, in *experimentRequest) (api.Experiment, error) {
 	out := api.Experiment{Experiment: in.Name, Arms: []api.ExperimentArm{}}
 	var names []string
@@ -127,6 +128,7 @@ func (c *routes) arm(ctx context.Context, experiment, name string) (api.Experime
 			return
 		}
 
+		// Boosted is the share of the latest round's training samples that goes to specific slices.
 		for _, component := range round.Decision.Components {
 			if component.Domain == loop.Train.String() && len(component.Slice) > 0 {
 				out.Boosted += component.Share

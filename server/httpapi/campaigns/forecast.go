@@ -54,6 +54,7 @@ type forecastRequest struct {
 	Money   float64 `query:"money" minimum:"0" maximum:"1e12" doc:"Forecast as many samples as this amount buys, at the campaign's price and the cost per sample so far"`
 }
 
+// readForecastInputs reads a campaign's inputs from one state, with the default number of additional samples.
 func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs forecastInputs, err error) {
 	inputs.sealed = map[string][]string{}
 	inputs.extraSamples = forecastSamples
@@ -88,8 +89,9 @@ func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs fo
 	return inputs, err
 }
 
-// Boosted returns the slices that a campaign has ever boosted. Those in its latest round or in quarantine come
-// first. Within each group, slices are sorted by descending sample count.
+// Boosted returns up to forecastSlices of the slices that a campaign has ever boosted (given extra samples). Those in
+// its latest round or in quarantine (suspended, because boosting did not help) come first. Within each group, slices
+// are sorted by descending sample count.
 func Boosted(rounds []state.Round) []loop.Slice {
 	type sliceUsage struct {
 		slice       loop.Slice
@@ -141,6 +143,7 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
+// forecast predicts the effect and the cost of more samples, given as a number or as an amount of money.
 func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecast, error) {
 	inputs, err := c.readForecastInputs(ctx, in.Name)
 	if err != nil {
@@ -177,7 +180,7 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 
 	// Forecast each slice for each learn_from entry. forecastedSlices is parallel to out.Slices.
 	var forecastedSlices []loop.Slice
-	schema := ""
+	schema := "" // looked up on first use: without a sealed version, there are no outcomes to query
 	for entry := range inputs.campaign.LearnFrom {
 		curves := newLearningCurves(&inputs, entry)
 		if len(inputs.sealed[curves.modelLine]) > 0 {
@@ -208,8 +211,8 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 
 	out.Flat = spent.flatSlices(inputs.space, out.Slices, forecastedSlices)
 
-	// A slice is flat if, for example, damping found no progress since it was first boosted. Its curve covers all
-	// versions and may still fall, so do not claim that more samples pay.
+	// A slice is flat if more samples do not help it, as when it has made no progress since it was first boosted. Its
+	// curve also covers the versions before that, and so may still fall. Do not claim then that more samples pay.
 	for i := range out.Slices {
 		f := &out.Slices[i]
 		isFlat := slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool { return flat.Name == f.Name })

@@ -27,11 +27,11 @@ type listEntry struct {
 	*state.Campaign
 	state                          string
 	requested, committed, rejected uint64
-	rate                           float64
+	rate                           float64 // the current throughput; 0 unless the campaign is running
 }
 
 func newListEntry(s *state.State, l *coordinator.Leadership, c *state.Campaign) listEntry {
-	domain := countedDomain(c.Campaign)
+	domain := countedDomain(c.Campaign) // training, unless the campaign has only evaluation samples
 	e := listEntry{
 		Campaign:  c,
 		state:     coordinator.StateOf(s, c),
@@ -132,6 +132,7 @@ func Summaries(ctx context.Context, c *route.Server) []api.CampaignSummary {
 	return out
 }
 
+// summary converts a list entry to its API form, with the field Progress if progress is set.
 func summary(
 	c *route.Server, s *state.State, l *coordinator.Leadership, e *listEntry, progress bool,
 ) api.CampaignSummary {

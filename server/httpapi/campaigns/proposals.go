@@ -18,6 +18,7 @@ import (
 
 // A campaign that needs approval does not open its rounds itself. Each decided round becomes a proposal, which a user
 // approves, rejects or amends. That is the proposal's ruling. A campaign's proposals have serial numbers, from 1.
+// An amendment adds pins, which give a slice a fixed share of the round, and bans, which deny it extra samples.
 
 // roundRequest is a request with a body about the round that the path names.
 type roundRequest[T any] struct {
@@ -81,6 +82,8 @@ func proposalResponse(campaign string, space *loop.Space, p *state.Proposal) api
 	return out
 }
 
+// shareChanges converts the changes in the shares of a round's components to their API form. A component is named by
+// its slice, except for the curriculum and the replay of failures.
 func shareChanges(space *loop.Space, changes []loop.ShareChange) (out []api.ShareChange) {
 	const fixedPointOne = 1 << 32
 	for _, change := range changes {
@@ -214,6 +217,8 @@ func checkRoundDue(
 		return campaign, nil, loop.Conflict("round", "all %d rounds of campaign %q are decided", campaign.Round, name)
 	}
 
+	// The first round is due at once. A later one needs the previous round to be complete, a new sealed version of each
+	// model line, and any sign-off.
 	round, ok := s.Round(name, campaign.Round)
 	if !ok {
 		return campaign, nil, nil
@@ -231,8 +236,8 @@ func checkRoundDue(
 	return campaign, &round, nil
 }
 
-// isAmended reports whether a proposal's budget has pins or bans from a user. The leader adds bans of its own for
-// sign-off.
+// isAmended reports whether a proposal's budget (the sizes and constraints that it was decided with) has pins or bans
+// from a user. The leader adds bans of its own for sign-off.
 func isAmended(b *loop.Budget) bool {
 	return b != nil && (len(b.Pins) > 0 || lists.Count(b.Bans, leader.IsSignOffBan) < len(b.Bans))
 }
@@ -263,8 +268,8 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 		if err == nil {
 			// A retry after a lost response must not create another proposal (C10). The request is one if the last
 			// proposal is current, still waits, has the same author and reason, and has no pins or bans from a user.
-			last, exists, changed := leader.Proposed(s, &campaign, &models)
-			waits := exists && changed == "" && last.Ruling == nil
+			last, exists, changedInputs := leader.Proposed(s, &campaign, &models)
+			waits := exists && changedInputs == "" && last.Ruling == nil
 			isRetry = waits && last.Author == next.Author && last.Reason == next.Reason && !isAmended(last.Open.Budget)
 		}
 	})

@@ -34,12 +34,13 @@ func (c *routes) adoptSpace(ctx context.Context, in *campaignRequest[api.AdoptSp
 				})
 			}
 
-			// Dry-run the next round only if the switch is possible. Otherwise the state machine decides about it.
+			// Dry-run the next round only if the switch is possible. Otherwise the state machine decides about it. A
+			// campaign that lists its scenarios (Make) has no policy to dry-run.
 			var check func() error
 			version := space.Space.Version
 			current, _ := s.Space(campaign.Campaign.Space, campaign.SpaceVersion)
 			if len(campaign.Campaign.Make) == 0 && s.Adoptable(current.Space, space.Space) {
-				campaign.SpaceVersion = version
+				campaign.SpaceVersion = version // in amend's copy of the campaign, for the dry run
 				check = dryRun(s, campaign, leader.ArmsOf(s, campaign),
 					fmt.Sprintf("follow %s@%d", campaign.Campaign.Space, version))
 			}
@@ -64,6 +65,7 @@ func targetMoves(s *state.State, round *state.Round) (all []api.TargetMove) {
 
 	before, hasBefore := s.Space(decided.Space, last.Decided.Round.SpaceVersion)
 	current, hasCurrent := s.Space(decided.Space, decided.Round.SpaceVersion)
+	// The shares below are compared by index, so both versions must have the same factors and levels.
 	if !hasBefore || !hasCurrent || !before.Space.SameButDependence(current.Space) {
 		return nil
 	}

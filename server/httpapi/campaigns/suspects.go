@@ -16,6 +16,9 @@ import (
 	"hone/spec"
 )
 
+// If extra samples do not help a slice, a campaign damps it: it multiplies the slice's boost by Damping, which is 1 for
+// an undamped slice. It quarantines a heavily damped slice, which suspends the boost.
+
 // suspectSlices is the maximum number of slices in a response. Each needs a scan of the outcomes.
 const suspectSlices = 24
 
@@ -65,6 +68,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
 	}
 
+	// Without a sealed model version, there are no outcomes to query, and no schema is needed.
 	schema := ""
 	if slices.ContainsFunc(inputs.modelLines(), func(line string) bool { return len(inputs.sealed[line]) > 0 }) {
 		schema, err = c.schema(ctx, &inputs)
@@ -122,7 +126,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 // suspectEntry is a slice with suspect failures, for one entry of learn_from.
 type suspectEntry struct {
 	api.SuspectSlice
-	entry int
+	entry int // an index into the campaign's LearnFrom
 }
 
 // newSuspectEntry returns the entry of a slice, without its failures.
@@ -186,7 +190,7 @@ func damped(memory []loop.Remembered) []loop.Remembered {
 // failureRow is a row of the query failures.
 type failureRow struct {
 	api.Failure
-	Total int64
+	Total int64 // the number of groups that failed, including those that are not listed
 }
 
 // failures returns failures of the newest version in a slice, and the number of groups that failed. It lists one

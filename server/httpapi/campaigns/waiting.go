@@ -19,6 +19,8 @@ import (
 // waiting describes what a campaign is waiting for, or returns "" if it is not waiting. The text completes the sentence
 // "the campaign waits for". If there are several causes, the first in this function is reported.
 func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacles, models *leader.Models) string {
+	// pending counts the samples that the campaign's rounds still need. A unit is a batch of them, and is in flight from
+	// its lease to a worker until its verdict. InFlight counts such samples by domain.
 	pending := campaign.Total.Pending
 	name := campaign.Campaign.Name
 	number := campaign.Round
@@ -26,7 +28,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 
 	// First the causes that stop the whole campaign.
 	switch {
-	case campaign.Steered.Halt:
+	case campaign.Steered.Halt: // Hone has paused the campaign itself
 		return "a user to fix and resume it: " + campaign.Steered.Reason
 	case campaign.State == state.Paused && inFlight:
 		return "the units in flight, and then to be resumed"
@@ -67,7 +69,7 @@ func waiting(s *state.State, campaign *state.Campaign, obstacles *leader.Obstacl
 	case obstacles.Staging.Full() && pending > lists.Sum(obstacles.InFlight[:]):
 		return "staging space: its samples in flight fill the server's --staging-limit of " +
 			humanize.Size(obstacles.Staging.Limit)
-	case pending > 0 && (inFlight || obstacles.HasWorker):
+	case pending > 0 && (inFlight || obstacles.HasWorker): // samples are being generated
 		return ""
 	case pending > 0:
 		return api.WaitsForWorker + campaign.Campaign.Generator
@@ -112,7 +114,8 @@ func waitingForApproval(s *state.State, name string) string {
 	return ""
 }
 
-// describeUnfinished describes the newest versions of these lines that are still waiting for some ranks of their job.
+// describeUnfinished describes the newest unsealed versions of these lines for which some ranks (processes of a
+// distributed training job) have finished, but not all.
 func describeUnfinished(s *state.State, lines []string) (text string) {
 	for _, name := range lines {
 		line, _ := s.ModelLine(name)

@@ -19,6 +19,9 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// A unit is a batch of samples that one worker generates. The worker stages (uploads) the unit's files, and then
+// reports its delivery. The files wait in the staging area until the gates have checked them.
+
 // stageRequest is the upload of one file of a unit. Its body is streamed.
 type stageRequest struct {
 	Worker string `path:"worker"`
@@ -110,6 +113,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.St
 	return api.Staged{Bytes: size, Digest: loop.Digest(hash.Sum(nil))}, nil
 }
 
+// stage stores one file of a unit in the staging area.
 func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, error) {
 	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
 		return stagedBytes{}, err
@@ -121,8 +125,9 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 	}
 
 	// A worker's unit must belong to a round. An import has none, so the caller must own its dataset instead.
-	known := in.Worker == api.ImportWorker // its dataset does not exist yet
-	if !known {
+	isImport := in.Worker == api.ImportWorker
+	known := isImport
+	if !isImport {
 		c.View(ctx, func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
 	} else if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, ""); err != nil {
 		return stagedBytes{}, err
@@ -162,7 +167,7 @@ type uploadBody struct {
 	lastHeartbeat time.Time
 }
 
-// heartbeatInterval is the heartbeat interval, well below the shortest time that a lease can have left.
+// heartbeatInterval is well below the shortest time that a lease can have left, so that none expires during an upload.
 const heartbeatInterval = 10 * time.Second
 
 func (s *uploadBody) Read(p []byte) (int, error) {

@@ -131,7 +131,8 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
 
-	// Point to the revised version, in which other samples replace the withdrawn ones.
+	// Point to the revised version, in which other samples replace the withdrawn ones. Revised is its number, and
+	// Revise is set while some replacements are still to be published.
 	if d.Revised != 0 && !d.Revise {
 		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
 		out.Advisory += "; " + out.Revised + " has their replacements"
@@ -149,6 +150,7 @@ func advisory(d *state.DatasetVersion) string {
 		return fmt.Sprintf("%d of its samples were", n)
 	}
 
+	// Revoked includes the erased samples, which are described separately below.
 	if revoked := d.Revoked(); revoked > d.Erased() {
 		all = append(all, samplesWere(revoked-d.Erased())+" withdrawn after it was published")
 		if len(d.Withdrawn) > 0 {
@@ -201,7 +203,7 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 
 // publish publishes a subset of a version's samples under another name. This explicit request is the only way for
 // probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
-// committed in the same attempt.
+// committed in the same attempt, that is, those that have not been withdrawn or replaced since.
 func (c *routes) publish(
 	ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc,
 ) (api.Published, error) {

@@ -113,6 +113,7 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 				return nil, 0, invalid.Errorf("from", "%s@%d belongs to split %s, but %s@%d to %s", o.Name, o.Version,
 					o.Split, from.Name, from.Version, from.Split).WithRemedy("mix only versions of the same split")
 			case o.Campaign == from.Campaign && (o.Campaign != "" || o.Name == from.Name):
+				// They come from one campaign, or are versions of one imported dataset, which has no campaign.
 				return nil, 0, invalid.Errorf("from", "%s@%d and %s@%d may contain the same samples", o.Name,
 					o.Version, from.Name, from.Version).
 					WithRemedy("take one of them: a campaign's latest version has all of its rounds")
@@ -125,7 +126,8 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 	return all, sequence, nil
 }
 
-// allocateShares sets how many samples to take from each source: all of them, or as many as the shares allow.
+// allocateShares sets how many samples to take from each source: all of them, or as many as the shares allow. For
+// example, 100 real and 1,000 synthetic samples with the mix {"real": 0.25} give 100 and 300.
 func allocateShares(all []mixSource, mix map[string]float64) error {
 	for i := range all {
 		all[i].take = all[i].available
@@ -151,23 +153,23 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 	var groups []group
 	add := func(share float64, sources []*mixSource) {
 		g := group{share: share, sources: sources}
-		for _, x := range sources {
-			g.available += x.available
+		for _, source := range sources {
+			g.available += source.available
 		}
 		groups = append(groups, g)
 	}
 
 	for _, key := range lists.SortedKeys(mix) {
 		share := mix[key]
-		if !(share > 0 && share <= 1) {
+		if !(share > 0 && share <= 1) { // also rejects NaN
 			return invalid.Errorf("mix."+key, "%v is not a valid share", share).
 				WithRemedy("a number above 0 and at most 1")
 		}
 
-		matches := func(x *mixSource) bool { return x.from.Name == key || string(x.origin) == key }
+		matches := func(source *mixSource) bool { return source.from.Name == key || string(source.origin) == key }
 		matched := lists.Filter(rest, matches)
 		if len(matched) == 0 {
-			names := lists.Map(all, func(x mixSource) string { return x.from.Name })
+			names := lists.Map(all, func(source mixSource) string { return source.from.Name })
 			return invalid.Errorf("mix."+key, "no source has the name or origin %q", key).
 				WithRemedy("say %s, real or synthetic", humanize.List(names))
 		}
@@ -176,6 +178,7 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		shareLeft -= share
 	}
 
+	// A share must be left exactly if sources are left. The tolerance allows for rounding errors.
 	switch {
 	case len(rest) > 0 && shareLeft > 1e-9:
 		add(shareLeft, rest)
@@ -195,16 +198,17 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 		take := math.Round(samples * g.share)
 		cumulative := uint64(0)
 		taken := uint64(0)
-		for _, x := range g.sources {
-			cumulative += x.available
-			x.take = min(uint64(math.Round(take*float64(cumulative)/float64(g.available)))-taken, x.available)
-			taken += x.take
+		for _, source := range g.sources {
+			cumulative += source.available
+			dueSoFar := uint64(math.Round(take * float64(cumulative) / float64(g.available)))
+			source.take = min(dueSoFar-taken, source.available)
+			taken += source.take
 		}
 	}
 
-	x := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) })
-	if x.take == 0 {
-		return invalid.Errorf("mix", "no sample of %s@%d is left at these shares", x.from.Name, x.from.Version).
+	least := slices.MinFunc(all, func(a, b mixSource) int { return cmp.Compare(a.take, b.take) })
+	if least.take == 0 {
+		return invalid.Errorf("mix", "no sample of %s@%d is left at these shares", least.from.Name, least.from.Version).
 			WithRemedy("take more of it, or leave it out")
 	}
 	return nil
@@ -212,11 +216,12 @@ func allocateShares(all []mixSource, mix map[string]float64) error {
 
 // selection picks the samples by systematic sampling, so that rounds and components keep their shares and the
 // result is deterministic.
-func (x *mixSource) selection() (out []state.Selected) {
+func (m *mixSource) selection() (out []state.Selected) {
 	visited := uint64(0)
-	for _, selected := range x.from.Selection {
+	for _, selected := range m.from.Selection {
+		// Each entry has the indices of one component. The advisory lists those that were revoked after publication.
 		var revoked state.Indices
-		for _, a := range x.from.Advisory {
+		for _, a := range m.from.Advisory {
 			if a.Round == selected.Round && a.Domain == selected.Domain && a.Component == selected.Component {
 				revoked = a.Indices
 			}
@@ -229,7 +234,7 @@ func (x *mixSource) selection() (out []state.Selected) {
 			}
 			// Take a sample whenever take/available of the samples visited reaches the next whole number.
 			visited++
-			if visited*x.take/x.available > (visited-1)*x.take/x.available {
+			if visited*m.take/m.available > (visited-1)*m.take/m.available {
 				indices = append(indices, index)
 			}
 		}

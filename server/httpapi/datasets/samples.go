@@ -61,6 +61,7 @@ func (c *routes) manySamples(ctx context.Context, in *samplesRequest) (*huma.Str
 	return c.send(ctx, addresses), nil
 }
 
+// wantedAddresses returns the lake addresses of the samples that a request names, by digest or by row of a dataset.
 func (c *routes) wantedAddresses(ctx context.Context, w *api.Wanted) ([]loop.Address, error) {
 	switch {
 	case len(w.Digests)+len(w.Rows) == 0: // minItems does not apply to null
@@ -127,7 +128,7 @@ func (c *routes) send(ctx context.Context, samples []loop.Address) *huma.StreamR
 			}
 		}
 
-		// Two empty blocks end a tar.
+		// The samples are stored as tar entries, so only the end marker is missing: two empty blocks of 512 bytes.
 		_, _ = to.Write(make([]byte, 1024))
 	}}
 }

@@ -23,13 +23,15 @@ type withdrawRequest struct {
 func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Withdrawn, err error) {
 	for tries := 0; ; tries++ {
 		command := state.Revoke{Author: in.Body.Author, Reason: in.Body.Reason}
+		// Have the affected dataset versions republished with replacements, if all nodes can read that request (C25).
 		command.Revise = c.Node.EncodingVersion() >= state.Revising
 		if err = c.addSamplesToRevoke(ctx, &in.Body, &command); err != nil {
 			return out, err
 		}
 
 		event, err := c.Node.Propose(ctx, state.Command{Revoke: &command})
-		// Parts were merged, or another request revoked samples concurrently.
+		// The command names rows by their positions in parts. It is stale if parts were merged meanwhile, or if another
+		// request revoked the samples.
 		if errors.Is(err, replica.ErrStale) && tries < 3 && ctx.Err() == nil {
 			continue
 		}
@@ -39,6 +41,7 @@ func (c *routes) withdraw(ctx context.Context, in *withdrawRequest) (out api.Wit
 
 		out.Versions = []string{}
 		if revoked, ok := event.(state.Revoked); ok {
+			// A generated sample is reopened, so that its campaign replaces it. An imported one cannot be replaced.
 			out.Samples = len(revoked.Reopened) + len(revoked.Imported)
 			for _, x := range revoked.Reopened {
 				out.Names = append(out.Names, sampleName(x.Campaign, x.Name))
@@ -62,13 +65,13 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 	digests := request.Digests
 	var sequence uint64
 	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
-	kept, err := c.Samples.SamplesByDigest(ctx, digests, sequence)
+	committed, err := c.Samples.SamplesByDigest(ctx, digests, sequence)
 	if err != nil {
 		return err
 	}
 
 	for _, digest := range digests {
-		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return k.Digest == digest }) {
+		if !slices.ContainsFunc(committed, func(k loop.KeptSample) bool { return k.Digest == digest }) {
 			return notCommitted("digests", digest)
 		}
 	}
@@ -78,13 +81,13 @@ func (c *routes) addSamplesToRevoke(ctx context.Context, request *api.Withdraw, 
 		return only == k.Campaign || only == sampleName(k.Campaign, k.Name)
 	}
 	for _, only := range request.Only {
-		if !slices.ContainsFunc(kept, func(k loop.KeptSample) bool { return matches(k, only) }) {
+		if !slices.ContainsFunc(committed, func(k loop.KeptSample) bool { return matches(k, only) }) {
 			return loop.NotFound("only",
 				"no committed sample with these digests is %q or is of that campaign; hone sample why lists their names", only)
 		}
 	}
 
-	for _, k := range kept {
+	for _, k := range committed {
 		if len(request.Only) > 0 &&
 			!slices.ContainsFunc(request.Only, func(only string) bool { return matches(k, only) }) {
 			continue

@@ -30,12 +30,12 @@ type component struct {
 	name   loop.Name
 }
 
-// rowsAt returns the rows of a version that hold the given indices, which must ascend. It needs no manifest, whose
-// order is that of the selections.
+// rowsAt returns the numbers of the manifest rows that hold the given sample indices, which must ascend. It need not
+// read the manifest: a version has a selection of indices per component, and the manifest lists them in that order.
 func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uint64) {
 	sources := v.Sources
 	end := uint64(0)
-	if len(sources) == 0 {
+	if len(sources) == 0 { // a version that is not a mixture is its own only source
 		sources = []state.Mixed{{Source: state.Source{Dataset: v.Name, Campaign: v.Campaign, Selection: v.Selection}}}
 	}
 
@@ -139,7 +139,8 @@ func (c *routes) locate(ctx context.Context, v *state.DatasetVersion, pending []
 
 // unusedSamples reads and hashes the samples in packs that nothing refers to.
 func (c *routes) unusedSamples(ctx context.Context) (found []occurrence, _ error) {
-	ranges, err := c.Coordinator.UnusedRanges(ctx, c.Node.Epoch(), true)
+	const includeUnusedPacks = true // also the packs without any sample in use
+	ranges, err := c.Coordinator.UnusedRanges(ctx, c.Node.Epoch(), includeUnusedPacks)
 	for campaign, all := range ranges {
 		for _, a := range all {
 			entries, err := c.Objects.ReadRange(ctx, a.Key, a.Offset, a.Length)

@@ -188,11 +188,13 @@ func answerOf(field string, label *api.Label) (state.Answer, error) {
 	answer := state.Answer{Class: label.Class, Annotation: canonical(label.Annotation)}
 	var problem string
 	switch {
+	// An answer is "none" if it has neither a class nor an annotation.
 	case label.None != answer.None(), answer.Class != "" && answer.Annotation != "":
 		problem = "needs exactly one of class, none and annotation"
 	case len(answer.Annotation) > maxAnnotationBytes:
 		problem = "has an annotation of more than 1 MiB"
 	default:
+		// An empty class is valid, so the example's name is checked in its place.
 		return answer, checkNames(field, label.Example, cmp.Or(label.Class, label.Example))
 	}
 	return answer, invalid.Errorf(field, "example %.80q %s", label.Example, problem)

@@ -101,7 +101,8 @@ func summarise(
 	return out, err
 }
 
-// factorSummary returns the SQL expression that summarises a factor.
+// factorSummary returns the SQL expression that summarises a factor. A numeric value outside the factor's range has no
+// level; below and above are the conditions for such values.
 func factorSummary(f loop.Factor) string {
 	level := api.LevelColumn(&f)
 	below := "false"

@@ -19,7 +19,8 @@ import (
 	"hone/coordinator/replica"
 )
 
-// Begin starts an operation with the permissions of a request, or joins the running one that has the same key.
+// Begin starts an operation with the permissions of a request, or joins the running one that has the same key. The key
+// is any value that encodes as JSON. audience says who may see the operation.
 func (c *Server) Begin(
 	requestCtx context.Context, description api.Operation, audience operations.Audience, key any, work operations.Work,
 ) (*operations.Operation, error) {
@@ -54,6 +55,7 @@ func (c *Server) Begin(
 // asyncAfter is how long a client that prefers an asynchronous response waits for the result.
 const asyncAfter = time.Second
 
+// asyncKey is the context key of a bool: whether the request has the header Prefer: respond-async.
 type asyncKey struct{}
 
 // accepted is the response 202. It is an error because huma lets only errors change the type of a response's body.
@@ -105,13 +107,14 @@ func RegisterLong[I, O any](
 		// Requests with equal keys share one operation, so that a retry joins the operation that it has started.
 		key := []any{o.OperationID, caller.Name, in}
 
-		// A deletion without an ID is not a retry, so it must not join an earlier one: it must also find the rows that
-		// arrived after that one's search.
+		// I must be a struct with a field Body. The body of a deletion has an idempotency key, ID. A deletion without
+		// one is not a retry, so it must not join an earlier one: it must also find the rows that arrived after that
+		// one's search.
 		if id := reflect.ValueOf(in).Elem().FieldByName("Body").FieldByName("ID"); id.IsValid() && id.IsZero() {
 			key = append(key, rand.Text())
 		}
 
-		// The kind is collect for every such route; Request tells them apart.
+		// Every such route has the kind of a garbage collection, collect; Request tells them apart.
 		running, err := c.Begin(ctx, api.Operation{Kind: "collect", Request: o.OperationID},
 			operations.Audience{Private: true, Caller: caller.Name}, key,
 			func(ctx context.Context, _ operations.ProgressFunc) (result api.OperationResult, _ error) {

@@ -15,7 +15,8 @@ import (
 const (
 	// maxPairs is the number of level pairs that fit in a query result. Factors that come first in the space take
 	// precedence.
-	maxPairs         = 4000
+	maxPairs = 4000
+	// maxNotableSlices limits the slices that are tested for drift; see notableSlices.
 	maxNotableSlices = 100
 )
 
@@ -23,10 +24,13 @@ const (
 type levelPair struct {
 	FirstFactor, SecondFactor int
 	FirstLevel, SecondLevel   string
-	Things                    *float64
+	// Things is the total weight of the observations that have both levels.
+	Things *float64
 }
 
-// addJointDrift adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs.
+// addJointDrift adds the drift of factor pairs and of notable slices to out, and returns the drift of the pairs. Drift
+// is a difference between what was observed in deployment and the space's target. A combination of levels can drift
+// although each factor alone does not.
 func (c *routes) addJointDrift(
 	ctx context.Context, space *loop.Space, in *driftRequest, schema string, atLeast uint64, out *api.Drift,
 ) ([]loop.PairDrift, error) {
@@ -61,6 +65,7 @@ func (c *routes) addJointDrift(
 		}
 
 		for _, row := range rows {
+			// Held returns the index of the level with that name or former name, or -1 if the space no longer has it.
 			first := space.Factors[row.FirstFactor].Held(row.FirstLevel)
 			second := space.Factors[row.SecondFactor].Held(row.SecondLevel)
 			if row.Things != nil && first >= 0 && second >= 0 {
@@ -81,7 +86,7 @@ func (c *routes) addJointDrift(
 	}
 	var sliceSightings []loop.SliceSighting
 	for i, presence := range presences {
-		if presence.Of > 0 {
+		if presence.Of > 0 { // some observations have all of the slice's factors
 			sliceSightings = append(sliceSightings, loop.SliceSighting{Slice: notableSlices[i], Seen: presence})
 		}
 	}
@@ -123,10 +128,11 @@ func (c *routes) notableSlices(ctx context.Context, space *loop.Space) (all []lo
 				continue
 			}
 
+			// A component with a reason is a boost. Its slice is in terms of the round's version of the space.
 			roundSpace, _ := s.Space(space.Name, round.Decided.Round.SpaceVersion)
-			for _, k := range round.Decided.Round.Components {
-				if k.Reason != nil && roundSpace.Space != nil {
-					if slice, ok := space.Translate(roundSpace.Space, k.Slice); ok {
+			for _, component := range round.Decided.Round.Components {
+				if component.Reason != nil && roundSpace.Space != nil {
+					if slice, ok := space.Translate(roundSpace.Space, component.Slice); ok {
 						add(slice)
 					}
 				}
