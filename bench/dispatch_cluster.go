@@ -20,12 +20,14 @@ import (
 	"hone/server/ca"
 )
 
-// cycle selects how a delivery is processed: by the full product, or by the coordinator alone.
+// cycle selects how much of Hone takes part in a unit's cycle of lease, delivery and commit.
 type cycle string
 
 const (
+	// product runs hone serve.
 	product cycle = "product"
-	core    cycle = "core"
+	// core runs the coordinator alone, in this program's command core-node.
+	core cycle = "core"
 	// secure is the product with TLS and tokens.
 	secure cycle = "secure"
 )
@@ -348,12 +350,12 @@ make: [{count: %d}]
 unit_size: %d
 `
 
-// startCampaign creates a campaign that is too large to finish during the benchmark.
-func (c *cluster) startCampaign(ctx context.Context, unit int) error {
+// startCampaign creates a campaign that is too large to finish during the benchmark, with unitSize samples per unit.
+func (c *cluster) startCampaign(ctx context.Context, unitSize int) error {
 	if _, err := c.client.PutSpace(ctx, []byte(dispatchSpace)); err != nil {
 		return err
 	}
-	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, dispatchCampaign, 1<<30, unit)); err != nil {
+	if _, err := c.client.CreateCampaign(ctx, fmt.Appendf(nil, dispatchCampaign, 1<<30, unitSize)); err != nil {
 		return err
 	}
 	return waitUntil(ctx, startTimeout, "the round opens", func() bool {

@@ -22,7 +22,8 @@ import (
 	"hone/loop"
 )
 
-// worker is a simulated worker connection. In a closed loop it answers each lease with a delivery immediately.
+// worker is a simulated worker connection. It sends credits, the server answers each with the lease of a unit (a batch
+// of samples), and the worker delivers the unit. In a closed loop it answers each lease with a delivery immediately.
 // Otherwise it sends the delivery with its next request, as an agent does. A real agent spools to disk and runs
 // generators, and with a thousand agents on one machine that work would dominate the measurement.
 type worker struct {
@@ -135,7 +136,7 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	}
 
 	w.maxInline = f.Welcome.MaxInline
-	w.tcp.beforeRead = w.flush
+	w.tcp.beforeRead = w.flush // from now on, also send the pending credits
 	return nil
 }
 
@@ -211,7 +212,7 @@ func (w *worker) work(ctx context.Context) error {
 			w.handleLeases(ctx, f.Lease.Leases)
 		case f.Committed != nil:
 			w.handleResponses(f.Committed, &w.load.loadStats.committed)
-		case f.Again != nil:
+		case f.Again != nil: // the server lacks the unit's staged bytes
 			w.handleResponses(f.Again, &w.load.loadStats.lost)
 		case f.Refused != nil:
 			return fmt.Errorf("%s: refused: %s", w.name, f.Refused[0].Problem)
@@ -322,7 +323,7 @@ func (batch *deliveryBatch) send() {
 	batch.samples = nil
 }
 
-// handleResponses counts responses and, in a closed loop, requests as many new units.
+// handleResponses adds the responses to deliveries to *count and, in a closed loop, requests as many new units.
 func (w *worker) handleResponses(responses []wire.UnitStatus, count *uint64) {
 	now := time.Now()
 	w.mu.Lock()
@@ -346,6 +347,7 @@ func (c *loadGenerator) generate(u loop.Unit) (samples []loop.Staged, bundle []b
 	content := make([]byte, c.payload)
 	for i := range u.Count {
 		s := loop.Staged{Index: u.First + uint64(i), Offset: int64(len(bundle))}
+		// Without bytes, the index serves as a digest. With bytes, the sample's key makes each content distinct.
 		binary.BigEndian.PutUint64(s.Digest[:], s.Index)
 		if c.sendBytes {
 			copy(content, u.Name(i).Key())

@@ -51,9 +51,12 @@ func lineageCommand() *cli.Command {
 	}
 }
 
-// tracedCampaign is the campaign whose samples are traced.
+// tracedCampaign is the campaign whose samples are traced. A sample's lineage leads from it to the round that requested
+// it, and to the outcomes that caused that decision.
 const tracedCampaign = "traced"
 
+// measureLineage fills a lake in dir with samples, and times lineage queries on it. An empty binary is built first, and
+// an empty dir stands for a temporary one.
 func measureLineage(ctx context.Context, binary, dir string, samples uint64) (all []measure.Measure, err error) {
 	if dir == "" {
 		dir, err = os.MkdirTemp("", "hone-lineage-")
@@ -211,6 +214,7 @@ type sampleCommitter struct {
 	remaining uint64
 }
 
+// run commits c.remaining training samples of the campaign's first round, and publishes them.
 func (c *sampleCommitter) run(ctx context.Context) error {
 	var round state.Round
 	var space *loop.Space
@@ -269,6 +273,7 @@ func (c *sampleCommitter) commit(
 	ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64,
 ) error {
 	const unitSize = 512
+	const sampleBytes = 16 << 10 // only claimed: the pack has no such bytes
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
 		name := loop.Name{Domain: loop.Train, Round: 1, Component: component, Index: first + uint64(i)}
@@ -284,7 +289,7 @@ func (c *sampleCommitter) commit(
 			Scenario:  scenario,
 			Weight:    1,
 			Digest:    tracedDigest(component, name.Index),
-			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unitSize) << 14, Length: 1 << 14},
+			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unitSize) * sampleBytes, Length: sampleBytes},
 			Worker:    fmt.Sprint("gpu-", i/unitSize%100),
 			Generator: "none@1",
 			Millis:    250,
@@ -375,7 +380,8 @@ func traceSamples(
 	timeQuery := func(name string, times int, goal float64, query func(loop.Digest) error) error {
 		var latencies []float64
 		for i := range times {
-			digest := tracedDigest(0, uint64(i)*samples/uint64(4*times)) // from the base component, the largest
+			// Spread the indices over a quarter of the samples, so that the base component, the largest, has them all.
+			digest := tracedDigest(0, uint64(i)*samples/uint64(4*times))
 			began := time.Now()
 			if err := query(digest); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
@@ -441,8 +447,10 @@ func traceSamples(
 		timeQuery("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
+		// hone version makes no request, so it shows how much of the figure above is the start of the process.
 		timeQuery("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
 		timeQuery("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
+		// Here the digest is not a literal. The last condition only uses up the format's second argument.
 		timeQuery("sql/subselect", measure.OrQuick(5, 1), 0,
 			sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)

@@ -63,6 +63,7 @@ skipped: delete the lines that a change of code outdates. Run it in the reposito
 	}
 }
 
+// runReal computes the selected results that the store lacks, and then reports on all of the tasks and seeds.
 func runReal(c *cli.Context) error {
 	if c.Int("seeds") < 1 || c.Int("first") < 0 || c.Int("jobs") < 1 {
 		return errors.New("--seeds and --jobs must be at least 1, and --first at least 0")
@@ -100,6 +101,7 @@ func runReal(c *cli.Context) error {
 	return reportReal(c, results)
 }
 
+// reportReal prints the tables, and writes the files that the flags ask for.
 func reportReal(c *cli.Context, results []realResult) error {
 	if c.Int("seeds") == 1 {
 		fmt.Printf("The results are in %s. Tables and figures need at least two seeds.\n", c.String("store"))
@@ -178,6 +180,7 @@ func (b *realBench) plan() (jobs []realJob, err error) {
 	return jobs, nil
 }
 
+// missingCells returns the selected cells of a task and seed that have no stored result, as ARM:LABELS.
 func (b *realBench) missingCells(stored []realResult, task realTask, seed int) (cells []string) {
 	for _, arm := range b.arms {
 		for _, labels := range task.labels[arm] {

@@ -14,13 +14,13 @@ import (
 // The layout of the steering figure, in pixels.
 const (
 	barTitles = 220.0 // the width of the column with the arms' titles
-	barPanel  = 276.0
+	barPanel  = 276.0 // the width of a task's panel
 	barAxis   = 206.0 // the part of a panel's width that the intervals span
-	barTop    = 140.0
-	barRow    = 28.0
+	barTop    = 140.0 // the y of the first row
+	barRow    = 28.0  // the height of an arm's row
 )
 
-// barArms are the rows of the steering figure.
+// barArms are the rows of the steering figure. An arm is a way to choose samples; bench/REAL.md describes them.
 var barArms = []string{"like", "usefulness", "like-search", "optuna", "filtered", "eye"}
 
 // plotSteering draws each arm's gain over uniform samples as an SVG, with a panel for each task with wide ranges.
@@ -60,6 +60,7 @@ func (c realCurves) bars(b *strings.Builder, task realTask) {
 	}
 	writeText(b, 0, barTop-15, "soft", fmt.Sprintf("uniform samples: %.1f %%", stat.Mean(uniform, nil)))
 
+	// The axis spans all confidence intervals, and at least the gains from 0 to 1 point.
 	low := 0.0
 	high := 1.0
 	for _, arm := range barArms {
@@ -81,9 +82,10 @@ func (c realCurves) bars(b *strings.Builder, task realTask) {
 		}
 
 		fill := `fill="var(--uniform)" opacity=".35"`
-		if realArmNamed(arm).tilted {
+		if realArmNamed(arm).tilted { // Hone steers this arm
 			fill = `fill="var(--hone)" opacity=".8"`
 		}
+		// Draw a bar from 0 to the mean, a whisker for the interval, and the mean as text.
 		mean, lower, upper := measure.Interval(gains)
 		width := math.Abs(x(mean) - x(0))
 		fmt.Fprintf(b, `<rect x="%.1f" y="%.0f" width="%.1f" height="18" %s/>`, x(min(0, mean)), y-9, width, fill)

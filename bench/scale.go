@@ -30,6 +30,7 @@ type scaleOptions struct {
 
 func scaleCommand() *cli.Command {
 	var names []string
+	// The first step generates the campaign, and cannot be skipped.
 	for _, s := range scaleSteps[1:] {
 		names = append(names, s.name)
 	}

@@ -18,8 +18,8 @@ type browser struct {
 	commandPipe  *os.File
 	responsePipe *os.File
 	lines        *bufio.Reader
-	session      string
-	lastID       int
+	session      string // the tab's DevTools session
+	lastID       int    // the ID of the last command, which its response repeats
 }
 
 func startBrowser(ctx context.Context, command, dir string) (*browser, error) {
@@ -135,6 +135,7 @@ type pageLoad struct {
 	Failed bool
 }
 
+// measurePage is a script that waits until the page has loaded, and returns a pageLoad.
 const measurePage = `(async () => {
 	const paint = await new Promise((done) => new PerformanceObserver((list) =>
 		list.getEntriesByName("first-contentful-paint").forEach(done)).observe({type: "paint", buffered: true}));

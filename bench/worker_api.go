@@ -18,6 +18,8 @@ import (
 	"hone/bench/measure"
 )
 
+// caller is a script that calls a chat API: as a generator (write), as a gate (judge), or without Hone (alone).
+//
 //go:embed caller.py
 var caller []byte
 
@@ -58,7 +60,7 @@ func (m *mockAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.traffic = traffic{first: time.Now(), inFlight: map[string]int{}, maxInFlight: map[string]int{}}
 	}
 
-	inFlight := m.inFlight
+	inFlight := m.inFlight // take may replace m.inFlight while this request sleeps
 	inFlight[request.Model]++
 	m.maxInFlight[request.Model] = max(m.maxInFlight[request.Model], inFlight[request.Model])
 	m.mu.Unlock()
@@ -129,7 +131,7 @@ func (s *workerBench) alternateCallers(
 	var ratios, honeRates, baselineRates []float64
 	maxInFlight := 0
 
-	// rate returns the samples a second of the last run, which must not have paid for any call twice.
+	// rate returns the samples a second of the last run. It fails unless the mock has answered each call exactly once.
 	rate := func(mode string) (float64, error) {
 		observed := mock.take()
 		if mode == "hone" {

@@ -29,6 +29,7 @@ type arm struct {
 
 // settings identify a campaign: equal settings give equal results.
 type settings struct {
+	// World names the synthetic learning task. With Null, no failure slices are planted in it.
 	World    string `json:"world"`
 	Null     bool   `json:"null,omitempty"`
 	Strategy string `json:"strategy"`
@@ -40,9 +41,12 @@ type settings struct {
 	Samples uint64 `json:"samples"`
 	// First is the size of the first round if rounds grow. Samples is then the mean size of the first Rounds rounds,
 	// and the size of each later one.
-	First      uint64 `json:"first,omitempty"`
+	First uint64 `json:"first,omitempty"`
+	// Evaluation is the number of evaluation samples per round. If it is 0, the evidence comes from testing each
+	// training sample before the learner trains on it.
 	Evaluation uint64 `json:"evaluation"`
-	Steps      int    `json:"steps"`
+	// Steps is the number of training steps per round.
+	Steps int `json:"steps"`
 	// Temper is the exponent that the learner applies to importance weights.
 	Temper float64 `json:"temper"`
 }
@@ -96,6 +100,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 	a.policy.Version = 1
 	a.policy.Strategy = a.Strategy
 	if a.Evaluation == 0 {
+		// A round then yields only as many outcomes as it has training samples, so the policy must act on fewer.
 		a.policy.MinimumRows = shapes.MinimumRows
 		a.policy.Search.MinimumSupport = shapes.MinimumSupport
 	}
@@ -232,6 +237,7 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 }
 
 // outcome returns the evidence line for one synthetic sample.
+// Weights and losses are in millionths, and a weight is clamped to be positive and at most a million.
 func outcome(codes []loop.Code, source loop.Source, weight float64, j shapes.Judgement) loop.Line {
 	line := loop.Line{
 		Codes:  codes,

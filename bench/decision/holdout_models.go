@@ -15,8 +15,9 @@ import (
 	"hone/loop"
 )
 
-// realErrors searches the errors of models trained on the remaining rows, and has other packages find the same number
-// of slices in the same tables.
+// realErrors measures whether slices of real models' errors replicate. A script splits the data set Adult into rows to
+// search, rows to verify the findings on, and remaining rows on which it trains the models. Other packages then find
+// the same number of slices in the same tables.
 func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.Measure, error) {
 	fmt.Fprintln(o.log, "holdout: training models")
 	output, err := o.runScript(ctx, "bench/peers/adult_errors.py",
@@ -58,6 +59,7 @@ func realErrors(ctx context.Context, o *options, codings []encoding) ([]measure.
 	}
 
 	total := replicationMeasures("holdout/models/all", nil, all)
+	// The first measure is the fraction of findings that replicate.
 	total[0] = total[0].WithGoal(total[0].Value >= .95, ">= 0.95")
 	total[0].Note = fmt.Sprintf("two scikit-learn models, %d splits each, on raw columns and on categories",
 		measure.OrQuick(splitsPerModel, 1))
@@ -128,7 +130,7 @@ func otherPackages(
 		{"divexplorer", "likewise, by divergence; support 0.05, redundancy 0.01"},
 	} {
 		tables := make([][]verdict, len(splits))
-		earlier := make([][]loop.Slice, len(splits))
+		earlier := make([][]loop.Slice, len(splits)) // the package's higher-ranked slices, by table
 
 		// Each line is a table's number, a package's name, and a slice as FACTOR=LEVEL pairs of numbers.
 		for line := range strings.Lines(output) {
@@ -148,7 +150,7 @@ func otherPackages(
 				if _, err := fmt.Sscanf(word, "%d=%d", &p.Factor, &p.Level); err != nil {
 					return nil, fmt.Errorf("bench/peers/slices_peer.py printed %q: %w", line, err)
 				}
-				p.Level-- // 0 is unknown
+				p.Level-- // writeCodes counts levels from 1
 				slice = slice.With(p)
 			}
 

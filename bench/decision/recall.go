@@ -23,8 +23,8 @@ func (recall) name() string { return "recall" }
 const (
 	tablesPerSeed = 5
 	plantedSlices = 4
-	tableRate     = .08
-	plantedRate   = .35
+	tableRate     = .08 // the failure rate outside the planted slices
+	plantedRate   = .35 // and within them
 )
 
 // tableLevels is the number of levels of each factor of a table.
@@ -48,7 +48,8 @@ type trial struct {
 	// runs plants ranges of adjacent levels; longestRun is the longest range that the search considers.
 	runs       bool
 	longestRun int
-	find       func(t *table) ([]loop.Slice, error)
+	// find is the search method.
+	find func(t *table) ([]loop.Slice, error)
 
 	recall, maxFalseSlices float64 // goals; 0: none
 }
@@ -217,7 +218,7 @@ func (t *trial) table(seed, n uint64) *table {
 		for l := range levels {
 			factor.Levels = append(factor.Levels, loop.Level{
 				Name:   fmt.Sprintf("l%d", l),
-				Target: .4 + out.random.Float64(),
+				Target: .4 + out.random.Float64(), // the offset keeps any level from being very rare
 			})
 			sum += factor.Levels[l].Target
 		}
@@ -268,6 +269,7 @@ func (t *table) draw() {
 	for row := range t.rows {
 		if t.clip > 0 {
 			if row%t.clip == 0 { // a beta-distributed rate per clip gives the requested correlation
+				// In a beta-binomial model, the correlation is 1/(α+β+1). a is α+β.
 				a := (1 - t.correlation) / t.correlation
 				rate = distuv.Beta{Alpha: tableRate * a, Beta: (1 - tableRate) * a, Src: t.random}.Rand()
 			}
@@ -380,6 +382,7 @@ func (t *table) decide() ([]loop.Slice, error) {
 }
 
 // probe decides on the first nine tenths of the rows, spends the last tenth on the requested probes, and decides again.
+// A probe is an evaluation sample from a slice that the first decision suspects, but cannot confirm.
 func (t *table) probe() ([]loop.Slice, error) {
 	probes := len(t.errors) / 10
 	t.truncate(len(t.errors) - probes)
@@ -445,6 +448,7 @@ func boosted(round *loop.Round) []loop.Slice {
 	return out
 }
 
+// evidence returns the table's rows as outcomes on samples that were drawn from the target.
 func (t *table) evidence() *loop.Evidence {
 	e := &loop.Evidence{}
 	for row := range t.errors {
@@ -453,7 +457,7 @@ func (t *table) evidence() *loop.Evidence {
 			l.Codes = append(l.Codes, t.codes[f][row])
 		}
 		if t.groups != nil {
-			l.Group = t.groups[row] + 1
+			l.Group = t.groups[row] + 1 // 0 means no group
 		}
 		e.Append(l)
 	}
@@ -462,6 +466,7 @@ func (t *table) evidence() *loop.Evidence {
 	return e
 }
 
+// round decides a first round, without probes.
 func (t *table) round(e *loop.Evidence) (*loop.Round, error) { return t.next(e, nil, 0) }
 
 // next decides the round that follows previous, which may be nil, with a budget of probes.

@@ -44,6 +44,7 @@ func openStore(path string) (*store, error) {
 	return s, scanner.Err()
 }
 
+// find returns the stored campaign with these settings, or nil.
 func (s *store) find(wanted settings) *campaign {
 	for _, c := range s.done {
 		if c.settings == wanted {

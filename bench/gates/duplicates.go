@@ -51,7 +51,8 @@ func runDuplicates(ctx context.Context, o *options) ([]Measure, error) {
 		return nil, err
 	}
 
-	// The script writes the images of the groups kept, valid and one per fault, and runs the other tools on them.
+	// The script writes the images of the groups kept, valid and one per fault, and runs the other tools on them. A
+	// fault is a way to alter a copy, and duplicateRecall explains the groups.
 	args := []string{o.dir, fmt.Sprint(o.seed), fmt.Sprint(o.orQuick(9000, 180))}
 	if file := o.flags.String("fashion-images"); file != "" {
 		args = append(args, file)
@@ -163,7 +164,7 @@ func (g fingerprinter) editedTexts(
 	texts = slices.Clone(texts)
 	random.Shuffle(len(texts), func(i, j int) { texts[i], texts[j] = texts[j], texts[i] })
 
-	kept := texts[:len(texts)*7/9]
+	kept := texts[:len(texts)*7/9] // the other two ninths are the new, valid samples
 	groups := map[string][]string{"kept": kept, "valid": texts[len(kept):]}
 	for _, text := range kept[:min(len(kept), 1000)] {
 		letters := []rune(text)
@@ -211,6 +212,8 @@ func duplicateRecall(
 		}
 
 		for _, f := range group {
+			// A fingerprint carries its search radius, Distance, which is the gate's default so far. Near is set if it
+			// has a similarity hash; otherwise it matches only exact copies.
 			nearest := maxDistance + 1
 			if f.Near {
 				defaultDistance = int(f.Distance)
@@ -258,6 +261,7 @@ func duplicateRecall(
 	return measures
 }
 
+// percentWithin returns the percentage of the distances that are at most the threshold.
 func percentWithin(distances []int, threshold int) float64 {
 	n := 0
 	for _, d := range distances {

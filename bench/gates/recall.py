@@ -36,6 +36,7 @@ PHOTOGRAPHS = [
     "moon",
     "rocket",
 ]
+# The issue types for which cleanvision scores each crop.
 SCORES = ["blurry", "dark", "light", "low_information"]
 
 
@@ -68,6 +69,7 @@ def patch(side: int, sigma: float) -> Change:
     return copy
 
 
+# A slice is a legitimate condition, which a gate should pass. A fault is a defect, which it should reject.
 SLICES: dict[str, Change] = {
     "plain": lambda image, _: image,
     "dark": lambda image, rng: noise(2)(0.15 * image, rng),
@@ -87,6 +89,7 @@ FAULTS: dict[str, Change] = {
 
 
 def crop(photograph: Pixels, condition: str, fault: str, rng: np.random.Generator) -> Image.Image:
+    """Cuts a random square, and applies a slice's condition and then the fault, unless that is empty."""
     whole = SIDE + 2 * MARGIN
     y, x = (rng.integers(0, size - whole + 1) for size in photograph.shape[:2])
     image = SLICES[condition](photograph[y : y + whole, x : x + whole], rng)
@@ -97,7 +100,10 @@ def crop(photograph: Pixels, condition: str, fault: str, rng: np.random.Generato
 
 
 def groups(references: int, valid: int, faulty: int) -> Iterator[tuple[str, str, bool, int]]:
-    """Yields slice, fault, whether the crops are references, and their number per class."""
+    """Yields slice, fault, whether the crops are references, and their number per class.
+
+    References are valid crops on which a gate is calibrated; the others test it.
+    """
     for condition in SLICES:
         yield condition, "", True, references
         yield condition, "", False, valid

@@ -34,6 +34,8 @@ type measure struct {
 	Note  string  `json:"note,omitempty"`
 }
 
+// run measures the peer (job queue) that the flags name, and prints its figures. With the argument nats-server, the
+// process is that peer's server instead.
 func run(ctx context.Context, args []string) error {
 	if len(args) > 0 && args[0] == "nats-server" {
 		return natsServer(ctx, args[1:])

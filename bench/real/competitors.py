@@ -19,7 +19,11 @@ TRIALS = 64
 
 
 def generate(arm: str, task: Task, seed: int) -> Data:
-    """The training samples of the arm uniform, eye, optuna or filtered."""
+    """The training samples of an arm, which is one of these ways to get the campaign's n samples.
+
+    uniform draws from the whole space, and eye from ranges that were narrowed by eye. optuna spends 2n further samples
+    on a search for ranges. filtered draws 3n samples, and keeps the third that is most like the real images.
+    """
     assert task.wide is not None
     assert task.images is not None
     sampler = Sampler(task, seed)
@@ -28,11 +32,12 @@ def generate(arm: str, task: Task, seed: int) -> Data:
 
     if arm == "optuna":
         factors = _search(sampler, factors, 2 * samples, Features(task.images), seed)
-    made = sampler.draw(factors, 3 * samples if arm == "filtered" else samples)
+    images, labels = sampler.draw(factors, 3 * samples if arm == "filtered" else samples)
     if arm == "filtered":
-        classes = made[1] if sampler.class_factor else np.zeros(3 * samples)
-        made = taken(made, _best_third(Features(task.images).likeness(made[0]), classes))
-    return task.wide.encode(made[0]), made[1]
+        classes = labels if sampler.class_factor else np.zeros(3 * samples)
+        best = _best_third(Features(task.images).likeness(images), classes)
+        images, labels = taken((images, labels), best)
+    return task.wide.encode(images), labels
 
 
 class Sampler:
@@ -81,7 +86,10 @@ def _best_third(scores: NDArray[Any], classes: NDArray[Any]) -> NDArray[Any]:
 
 
 def _search(sampler: Sampler, factors: list[Factor], samples: int, features: Features, seed: int) -> list[Factor]:
-    """Lets TPE choose both ends of each range, and each level's weight, for the least energy distance."""
+    """Lets Optuna's TPE sampler choose both ends of each range, and each level's weight.
+
+    It minimises the energy distance between generated and real images. The trials share the given number of samples.
+    """
 
     def narrowed(factor: Factor, parameters: dict[str, float]) -> Factor:
         values = [parameters[name] for name in _parameters(factor, sampler.class_factor)]

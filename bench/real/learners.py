@@ -1,4 +1,7 @@
-"""The classifiers. Each trains from scratch on hone.mixed_batches, and returns embeddings and probabilities."""
+"""The classifiers. Each trains from scratch on hone.mixed_batches, and returns embeddings and probabilities.
+
+A learner takes the generated samples (made) and the labelled real ones (real), each as a pair of inputs and labels.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +24,11 @@ class Training:
 
     seed: int
     share: float
+    """The share of real samples in a batch."""
     effort: float
+    """A factor on the number of steps."""
     weights: Floats | None
+    """The weight of each sample in the loss, the generated ones first. None weights them equally."""
 
     def batches(self, made: Data, real: Data, size: int, steps: int) -> Iterator[tuple[Floats, Labels, Floats, float]]:
         """Each step's inputs, labels, weights, and learning rate factor, which decays linearly in the second half."""
@@ -41,6 +47,7 @@ def perceptron(made: Data, real: Data, how: Training) -> Predict:
     """196-128-10, by Adam. Unlike scikit-learn's, it has a learning rate schedule, and takes half of the time."""
     random = np.random.default_rng(how.seed)
     shapes = ((196, 128), (1, 128), (128, 10), (1, 10))
+    # Glorot's uniform initialisation.
     layers = [(random.uniform(-1, 1, shape) * (6 / sum(shape)) ** 0.5).astype(np.float32) for shape in shapes]
     first, first_bias, second, second_bias = layers
     moments = [np.full((2, *shape), 1e-20, np.float32) for shape in shapes]
@@ -50,6 +57,7 @@ def perceptron(made: Data, real: Data, how: Training) -> Predict:
         return hidden, _softmax(hidden @ second + second_bias)
 
     for step, (inputs, labels, weights, rate) in enumerate(how.batches(made, real, 100, 600), 1):
+        # Backpropagation. The gradient of the cross-entropy by the logits is the probabilities minus the one-hot label.
         hidden, errors = predict(inputs)
         errors[np.arange(len(labels)), labels] -= 1
         errors *= weights[:, None] / len(labels)
@@ -112,6 +120,7 @@ def sign_cnn(made: Data, real: Data, how: Training) -> Predict:
     full_steps = 300
     steps = round(full_steps * how.effort)
     for step, (inputs, labels, _, _) in enumerate(how.batches(made, real, 64, full_steps)):
+        # The learning rate rises linearly for 15 % of the steps, and then falls linearly to 0.
         optimiser.param_groups[0]["lr"] = 0.012 * min((step + 1) / 0.15, (steps - step) / 0.85) / steps
         optimiser.zero_grad()
         shifted = np.roll(inputs, tuple(rng.integers(-2, 3, 2)), axis=(1, 2))
@@ -130,7 +139,7 @@ def sign_cnn(made: Data, real: Data, how: Training) -> Predict:
 
 def logistic(made: Data, real: Data, how: Training) -> Predict:
     """Logistic regression on unit-length sentence embeddings, by SGD with momentum."""
-    scale = 4
+    scale = 4  # multiplies the logits, which are small for unit-length inputs
     classes = 77
     coefficients, momentum = np.zeros((2, real[0].shape[1], classes), np.float32)
     for inputs, labels, weights, rate in how.batches(made, real, 256, 150):

@@ -15,13 +15,14 @@ import (
 // separately, minus the clock's overhead. The result is the lowest median of five runs, because other programs share
 // the CPU and its cache. Plans take long enough to be measured in CPU time.
 func decisions() []measure.Measure {
-	small, _ := newWorkload(1000, 20, 3)
+	small, _ := newWorkload(1000, 20, 3) // workers, generators, and campaigns per generator
 	var lowest []measure.Measure
 	workers := measure.OrQuick(10_000, 1000)
 	generators := measure.OrQuick(200, 20)
 	for range measure.OrQuick(5, 1) {
 		same, changed, whole := timeLeases(workers, generators)
 		smallFleet, _, _ := timeLeases(1000, 20)
+		// The last argument is the goal in microseconds, or 0 for none.
 		run := []measure.Measure{
 			medianMeasure("same-generator", same, .5),
 			medianMeasure("other-generator", changed, 3),
@@ -79,7 +80,9 @@ func newWorkload(workers, generators, campaigns int) (*schedule.Schedule, []loop
 			at := schedule.Place{Campaign: fmt.Sprintf("campaign-%03d-%d", g, c), Round: 1}
 
 			// Some campaigns are so small that workers must switch to other generators.
-			samples := uint64(unitSize*workers*unitsPerWorker/generators/campaigns*2*(g+1)/generators) + 1
+			// The sizes grow with g, from nearly nothing to twice the mean.
+			meanSamples := unitSize * workers * unitsPerWorker / generators / campaigns
+			samples := uint64(meanSamples*2*(g+1)/generators) + 1
 			terms := schedule.Terms{Remaining: samples}
 			if campaigns > 1 { // the deadlines need nearly all workers
 				terms.Deadline = fleet.Start.Add(
@@ -133,7 +136,8 @@ func timeLeases(count, generators int) (same, changed, whole []time.Duration) {
 			now = now.Add(4 * time.Millisecond)
 			began := time.Now()
 			if last.Unit.Count > 0 {
-				s.Staged(last.Unit, w, 40_000, now)
+				const unitMillis = 40_000 // the generation time that the worker reports
+				s.Staged(last.Unit, w, unitMillis, now)
 				s.Done(last.Unit, now)
 			}
 

@@ -20,7 +20,8 @@ import (
 
 // contestant is a scheduler under test.
 type contestant struct {
-	name  string
+	name string
+	// build returns the scheduler. A baseline is given the durations of units, with this much error (see scenario).
 	build func(f *fleet.Fleet, durationError float64) fleet.Schedule
 }
 
@@ -226,22 +227,23 @@ func (s *scenario) simulate(
 	return runs, nil
 }
 
-// simulationResult is the result of a simulation and the lower bound on its makespan.
+// simulationResult is the result of a simulation and the lower bound on its makespan, the time until all campaigns end.
 type simulationResult struct {
 	fleet.Stats
 	lowerBound time.Duration
 	// slowdown is the mean slowdown of campaigns relative to running alone, or 0 if all start together.
 	slowdown float64
 	// available is, for a fleet with faulty workers, the capacity of the connected and not held workers divided by the
-	// demand.
+	// demand, over the whole run. A held worker is one that the scheduler has cordoned. 1 means that none was wasted.
 	available float64
 }
 
-// capacityOverDemand computes available for a fleet with one campaign.
+// capacityOverDemand computes available for a fleet with one campaign: the samples that the usable workers could have
+// generated, divided by those that the campaign needs.
 func capacityOverDemand(f *fleet.Fleet, stats *fleet.Stats) float64 {
 	units := 0.0
 	g := &f.Generators[0]
-	samplesPerUnit := g.Overhead + float64(f.Campaigns[0].UnitSize)
+	samplesPerUnit := g.Overhead + float64(f.Campaigns[0].UnitSize) // a unit's cost, in the time of one sample
 	for i, steps := range stats.Timeline.Pools {
 		for _, step := range steps {
 			units += float64(step.Online-step.Held) / float64(g.PerSample[f.Pools[i].Type]) / samplesPerUnit

@@ -22,7 +22,8 @@ type View struct {
 	Node *replica.Node
 	Lake *Lake
 
-	mu         sync.Mutex
+	mu sync.Mutex
+	// Asked lists the calls of Evidence, and EvidenceOf, if set, computes their results.
 	Asked      []loop.EvidenceQuery
 	EvidenceOf func(loop.EvidenceQuery) (loop.Evidence, error)
 	// Hide omits a sample, to simulate a faulty view.
@@ -203,6 +204,7 @@ func (v *View) SamplesByDigest(
 
 // eachRow visits the committed samples, with their positions and the sequences that first added them.
 func (v *View) eachRow(visit func(r *loop.SampleRow, reference uint64, row uint32, added uint64)) {
+	// Rows leaves out the void rows, but has no positions. So collect its names, and find them in the parts again.
 	counted := map[string]bool{}
 	for _, row := range v.Rows() {
 		counted[row.Campaign+row.Name.Key()] = true
@@ -274,6 +276,7 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 		slices.SortFunc(all, func(x, y loop.Fingerprinted) int {
 			a := x.Name
 			b := y.Name
+			// The domains are in descending order, which puts evaluation before training (C28).
 			return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt,
 				a.Component-b.Component, cmp.Compare(a.Index, b.Index))
 		})
@@ -286,7 +289,8 @@ func (v *View) Fingerprints(ctx context.Context, q loop.FingerprintQuery) iter.S
 	}
 }
 
-// ImportedSamples reads the samples of an imported version.
+// ImportedSamples reads the samples of an imported version. Their rows have the dataset in place of a campaign, and the
+// version in place of a round.
 func (v *View) ImportedSamples(
 	ctx context.Context, space, set string, version int, from uint64, limit int, atLeast uint64,
 ) (latestSpace *loop.Space, samples []loop.ImportedSample, err error) {
@@ -312,7 +316,8 @@ func (v *View) ImportedSamples(
 	return latestSpace, samples, nil
 }
 
-// Query stands in for analysts' SQL.
+// Query stands in for analysts' SQL. It answers "select 1", rejects "selec" as a syntax error, and looks any other
+// query up in Tables. Without a match it fails with an internal error.
 func (v *View) Query(ctx context.Context, query string, atLeast uint64) (api.Table, error) {
 	var duration time.Duration
 	v.Set(func(v *View) { duration = v.QueryTime })

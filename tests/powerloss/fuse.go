@@ -11,13 +11,14 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// fuseFS serves the kernel's FUSE requests from a Disk.
+// fuseFS serves the kernel's FUSE requests from a Disk. The bytes of a file are in a backing file at Disk.path, and
+// directories exist only in memory. Disk.set changes a directory's entries, which are durable only after Disk.settle.
 type fuseFS struct {
 	fuse.RawFileSystem
 	disk *Disk
 }
 
-// The kernel may cache entries and attributes, because all changes go through it.
+// valid is how long the kernel may cache entries and attributes. It can be long, because all changes go through it.
 const valid = 3600 // seconds
 
 func (n *fuseFS) String() string { return "powerloss" }
@@ -34,6 +35,7 @@ func (d *Disk) dir(id uint64) (*inode, fuse.Status) {
 	return in, fuse.OK
 }
 
+// attr fills in an inode's attributes. A file's size and times are those of its backing file.
 func (d *Disk) attr(in *inode, out *fuse.Attr) fuse.Status {
 	if !in.isDir() {
 		var s syscall.Stat_t
@@ -103,7 +105,7 @@ func (n *fuseFS) SetAttr(_ <-chan struct{}, input *fuse.SetAttrIn, out *fuse.Att
 		return fuse.ENOENT
 	}
 	if mode, ok := input.GetMode(); ok {
-		in.mode = in.mode&syscall.S_IFMT | mode&^syscall.S_IFMT
+		in.mode = (in.mode & syscall.S_IFMT) | (mode &^ syscall.S_IFMT) // keep the type, and replace the permissions
 	}
 
 	path := d.path(in)
@@ -203,6 +205,7 @@ func (n *fuseFS) Rmdir(_ <-chan struct{}, header *fuse.InHeader, name string) fu
 	return n.remove(header, name, true)
 }
 
+// remove removes a name, which must be that of an empty directory if isDir is set, and otherwise that of a file.
 func (n *fuseFS) remove(header *fuse.InHeader, name string, isDir bool) fuse.Status {
 	d := n.disk
 	d.mu.Lock()
@@ -399,6 +402,7 @@ func (n *fuseFS) OpenDir(_ <-chan struct{}, input *fuse.OpenIn, out *fuse.OpenOu
 		return status
 	}
 	out.Fh = d.hold(dir, nil)
+	// The handle keeps a snapshot of the entries, so that ReadDir's offsets stay valid while the directory changes.
 	d.open[out.Fh].listing = list(dir)
 	return fuse.OK
 }

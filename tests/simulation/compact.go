@@ -12,6 +12,7 @@ import (
 // which means revoked. Rows may be voided concurrently.
 func (n *node) compact(reply func(response, error)) {
 	w := n.w
+	// Parts of samples are chosen twice as often as each other kind. lab is the simulation's space.
 	parts := n.state.Parts(pick(w, []loop.PartKind{
 		loop.SampleParts, loop.SampleParts, loop.OutcomeParts, loop.VerdictParts,
 	}), "lab")
@@ -86,6 +87,7 @@ func (v *view) replace(w *world, c *loop.Change) {
 	oldSamples := make(map[sample]visibleRow)
 	oldPosts := make(map[string]int)
 	for reference, p := range v.parts {
+		// A part is replaced if the sequences that first added its rows lie within First to Last.
 		if p.gone || p.part.Kind != replacement.Part.Kind || p.first < replacement.First || p.last > replacement.Last {
 			continue
 		}

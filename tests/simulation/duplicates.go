@@ -13,14 +13,15 @@ import (
 )
 
 // fingerprintOf returns the fingerprint of a sample, or nil. A third of the campaigns have fingerprints. Their first
-// attempts have few distinct contents, and in a third of those campaigns very few.
+// two attempts have only 50 distinct contents, so that duplicates occur, and in a third of those campaigns only 3.
+// Later attempts are practically unique.
 func (w *world) fingerprintOf(campaign string, n loop.Name) []byte {
 	seed := w.ledger.campaign(campaign).Seed
 	if seed%3 != 0 || w.reference.Version() < state.Deduplicating {
 		return nil
 	}
 
-	content := loop.SampleSeed(97, n)
+	content := loop.SampleSeed(97, n) // a hash of the name, under an arbitrary seed
 	if n.Attempt < 2 && seed%9 == 0 {
 		content %= 3
 	} else if n.Attempt < 2 {
@@ -41,6 +42,7 @@ func (w *world) fingerprints(v *view, q loop.FingerprintQuery) []visibleRow {
 	slices.SortStableFunc(all, func(x, y visibleRow) int {
 		a := x.row.sample.name
 		b := y.row.sample.name
+		// The domains are in descending order, which puts evaluation before training (C28).
 		return cmp.Or(a.Round-b.Round, int(b.Domain)-int(a.Domain), a.Attempt-b.Attempt)
 	})
 	return all
@@ -103,7 +105,8 @@ func (c *campaignDriver) rejectDuplicates() {
 	propose := func() {
 		t.n.propose(state.Command{Deduplicate: &command}, func(event state.Event, err error) {
 			applied, ok := event.(state.Deduplicated)
-			if ok && err == nil && t.n.term == t {
+			stillLeads := t.n.term == t
+			if ok && err == nil && stillLeads {
 				c.duplicates.Recorded(&command, applied)
 				if command.More {
 					t.after(t.w.between(0, maxStepDelay), "rejects more duplicates", c.rejectDuplicates)

@@ -18,7 +18,7 @@ type lake struct {
 	objects map[string]content
 	keys    []string // in order of first write
 	staged  map[string]staging
-	marks   map[string]mark // by tenure
+	marks   map[string]mark // the leaders' marks, by tenure; see copy.go
 }
 
 // content is an object's content: text, sample rows or post rows.
@@ -34,7 +34,7 @@ type row struct {
 	worker      string
 	pack        string
 	fingerprint string
-	// judge is the gate machine that passed the sample, and judged the state's time when its row was written.
+	// judge is the gate machine that passed the sample, and judgedAt the state's time when its row was written.
 	judge    string
 	judgedAt int64
 }
@@ -73,10 +73,10 @@ func (c *content) digest() loop.Digest {
 var errLakeUnavailable = errors.New("the lake is unavailable")
 
 // put stores an object under the epoch that the node believes to be open. That epoch may close before the write
-// completes (C18).
+// completes (C18). An epoch is a generation of objects: garbage collection deletes only those of closed epochs.
 func (t *term) put(kind string, c content, rows int64, then func(loop.Object, error)) {
 	t.n.put(kind, c, rows, func(o loop.Object, err error) {
-		if t.n.term == t {
+		if t.n.term == t { // the node still leads in the same term
 			then(o, err)
 		}
 	})
@@ -124,6 +124,7 @@ func (w *world) stage(worker string, u loop.Unit, s staging) {
 
 // sweep removes a staging area after its last verdict, and not before (C9).
 func (w *world) sweep(worker string, u loop.Unit) {
+	// A fresh sample is one whose index is still open. It may lose its bytes only if they are faulty.
 	standing := w.reference.ClassifyUnit(u)
 	isFaultless := w.lake.staged[stagingKey(worker, u)] == staging{}
 	if standing.Fresh > 0 && isFaultless {

@@ -94,7 +94,7 @@ func (n *node) propose(c state.Command, answer func(state.Event, error)) {
 	p := &proposal{command: c, callback: answer}
 	n.batch = append(n.batch, p)
 	n.w.after(proposeTimeout, &n.actor, "gives up on a proposal", func() { p.resolve(nil, errUnknown) })
-	if len(n.batch) == 1 {
+	if len(n.batch) == 1 { // the first proposal of a batch schedules its flush
 		n.w.after(n.w.between(0, 2*time.Millisecond), &n.actor, "proposes", n.flush)
 	}
 }
@@ -127,7 +127,7 @@ func (n *node) flush() {
 		}
 
 		// Once sent, the entry is committed even if the node crashes, but then no proposer gets a result.
-		incarnation := n.incarnation
+		incarnation := n.incarnation // changes with every restart
 		w.after(d, nil, "enters the log", func() {
 			index := w.commitEntry(encoded)
 			w.cover("an entry is committed after its proposal timed out", group[0].resolved)

@@ -19,7 +19,10 @@ func (l *ledger) checkDerivedState(n *node) {
 					Domain:    p.Domain,
 					Component: p.Component,
 				}
-				if open := l.countOpen(n.state, at); p.Quota != p.Committed+p.Abandoned+open+p.Quota-p.Reserved {
+				// Each index of the quota is committed, abandoned, open, or not reserved yet.
+				open := l.countOpen(n.state, at)
+				unreserved := p.Quota - p.Reserved
+				if p.Quota != p.Committed+p.Abandoned+open+unreserved {
 					violation("I3: on %s the quota of %+v is %d: %+v, %d open", n.name, at, p.Quota, *p, open)
 				}
 			}
@@ -32,6 +35,7 @@ func (l *ledger) checkDerivedState(n *node) {
 		}
 	}
 
+	// Only a node that has applied the whole log can be compared with the reference state.
 	if n.applied == len(l.w.log.entries) {
 		for _, key := range l.w.lake.keys {
 			if n.state.References(key) != l.w.reference.References(key) {
@@ -59,7 +63,8 @@ func (l *ledger) checkView(v *view, s *state.State) {
 	}
 }
 
-// checkFinalState checks the final state.
+// checkFinalState checks, once all campaigns have ended, that every requested sample is committed or abandoned (I3),
+// that all rows of acknowledged posts count (I1), and that all nodes have the same state (I6).
 func (l *ledger) checkFinalState() {
 	w := l.w
 	s := l.w.reference
@@ -91,10 +96,10 @@ func (l *ledger) checkFinalState() {
 	}
 
 	want := s.Digest()
-	for _, counts := range w.nodes {
-		if counts.state.Digest() != want {
-			violation("I6: in the end node %s has diverged from the others", counts.name)
+	for _, n := range w.nodes {
+		if n.state.Digest() != want {
+			violation("I6: in the end node %s has diverged from the others", n.name)
 		}
-		l.checkDerivedState(counts)
+		l.checkDerivedState(n)
 	}
 }

@@ -85,6 +85,7 @@ func (p *post) id() string {
 	return fmt.Sprintf("%s %s %s %x", p.post.ModelLine, p.post.Version, p.post.Key, p.post.Body[:4])
 }
 
+// post sends a post to a node, which queues it. The first post in the queue schedules the ingestion of all.
 func (c *client) post(p *post, done func(state.PostResult)) {
 	c.request("a post", func(n *node, reply func(response, error)) {
 		received := *p

@@ -32,8 +32,10 @@ type worker struct {
 	node *node // the node that it is connected to
 	// requestNumber numbers the requests, so that responses to earlier ones are ignored.
 	requestNumber int
-	session       string                // empty without one
-	meters        map[string]loop.Meter // by campaign
+	session       string // empty without one
+	// meters are the running totals of what this incarnation (one start of the process) has spent, by campaign. A
+	// reading is a meter's value at some moment (C14).
+	meters map[string]loop.Meter
 }
 
 // pendingUnit is a unit that has no verdict yet.
@@ -45,6 +47,7 @@ type pendingUnit struct {
 	meter *loop.Meter
 }
 
+// newWorker returns a worker with random properties and a crash handler, and schedules its start.
 func newWorker(w *world, name string) *worker {
 	k := &worker{
 		actor:       actor{name: name},
@@ -75,10 +78,11 @@ func newWorker(w *world, name string) *worker {
 	return k
 }
 
+// start runs after each start of the process. The units on disk are resumed once a session is open.
 func (k *worker) start() {
 	k.node = pick(k.w, k.w.nodes)
-	for _, h := range k.units {
-		h.inProgress = false
+	for _, pending := range k.units {
+		pending.inProgress = false
 	}
 	k.connect()
 }
@@ -134,8 +138,8 @@ func (k *worker) connect() {
 		Generators: []loop.Generator{generator},
 	}
 
-	for _, h := range k.units {
-		hello.Holds = append(hello.Holds, h.unit)
+	for _, pending := range k.units {
+		hello.Holds = append(hello.Holds, pending.unit)
 	}
 
 	k.request("hello", 2*time.Second, func(n *node, respond func(func())) {
@@ -161,9 +165,9 @@ func (k *worker) connect() {
 		respond(func() {
 			k.session = s.id
 			k.sendMeters()
-			for _, h := range slices.Clone(k.units) {
-				h.inProgress = false
-				k.resume(h)
+			for _, pending := range slices.Clone(k.units) {
+				pending.inProgress = false
+				k.resume(pending)
 			}
 			k.poll()
 		})
@@ -226,8 +230,8 @@ func (k *worker) poll() {
 // units.
 func (k *worker) freeSlots() int {
 	making := 0
-	for _, h := range k.units {
-		if !h.staged {
+	for _, pending := range k.units {
+		if !pending.staged {
 			making++
 		}
 	}
@@ -237,31 +241,32 @@ func (k *worker) freeSlots() int {
 
 // acceptLease records a leased unit and starts it.
 func (k *worker) acceptLease(u loop.Unit) {
-	for _, h := range k.units {
-		if h.unit == u {
+	for _, pending := range k.units {
+		if pending.unit == u {
 			return
 		}
 	}
 
-	h := &pendingUnit{unit: u}
-	k.units = append(k.units, h)
+	pending := &pendingUnit{unit: u}
+	k.units = append(k.units, pending)
+	// A worker may return a unit without starting it. That fault shares its rate with crashes.
 	if k.w.injectFault(k.w.rates.crash) {
 		k.w.cover("a worker returns an unstarted unit", true)
-		k.fail(h, "")
+		k.fail(pending, "")
 		return
 	}
-	k.resume(h)
+	k.resume(pending)
 }
 
 // resume generates a unit or, if it is staged, delivers it.
-func (k *worker) resume(h *pendingUnit) {
-	if h.inProgress {
+func (k *worker) resume(pending *pendingUnit) {
+	if pending.inProgress {
 		return
 	}
 
-	h.inProgress = true
-	if h.staged {
-		k.deliver(h)
+	pending.inProgress = true
+	if pending.staged {
+		k.deliver(pending)
 		return
 	}
 
@@ -271,28 +276,29 @@ func (k *worker) resume(h *pendingUnit) {
 	}
 
 	k.w.after(k.w.between(maxTime/4, maxTime), &k.actor, "has made a unit", func() {
-		h.meter = k.spend(h.unit)
-		for i := range h.unit.Count {
-			if k.w.crashesGenerator(h.unit.Campaign, h.unit.Name(i)) {
+		pending.meter = k.spend(pending.unit)
+		for i := range pending.unit.Count {
+			if k.w.crashesGenerator(pending.unit.Campaign, pending.unit.Name(i)) {
 				k.sendMeters()
-				k.fail(h, "it dies")
+				k.fail(pending, "it dies")
 				return
 			}
 		}
 
-		h.staged = true
-		k.generated = append(k.generated, h.unit)
+		pending.staged = true
+		k.generated = append(k.generated, pending.unit)
 		if k.w.injectFault(k.w.rates.loseStaging) {
-			k.w.note("the staging of %s is lost", lazyUnitID(h.unit))
-			delete(k.w.lake.staged, stagingKey(k.name, h.unit))
+			k.w.note("the staging of %s is lost", lazyUnitID(pending.unit))
+			delete(k.w.lake.staged, stagingKey(k.name, pending.unit))
 		} else {
-			k.w.stage(k.name, h.unit, staging{corrupt: k.lies && k.w.injectFault(k.w.rates.lie/4), blank: k.faulty})
+			corrupt := k.lies && k.w.injectFault(k.w.rates.lie/4)
+			k.w.stage(k.name, pending.unit, staging{corrupt: corrupt, blank: k.faulty})
 		}
 
 		if k.lies && k.w.injectFault(k.w.rates.lie) {
 			k.lie()
 		}
-		k.deliver(h)
+		k.deliver(pending)
 	})
 }
 
@@ -308,25 +314,25 @@ func (k *worker) sendMeters() {
 }
 
 // fail reports that the generator crashed on a unit or, if problem is empty, that the worker returns it unstarted.
-func (k *worker) fail(h *pendingUnit, problem string) {
+func (k *worker) fail(pending *pendingUnit, problem string) {
 	session := k.session
 	n := k.node
 	k.w.send(&n.actor, "a failure of "+k.name, func() {
 		if n.leads() {
-			n.term.fail(session, h.unit, problem)
+			n.term.fail(session, pending.unit, problem)
 		}
 	})
-	k.drop(h)
+	k.drop(pending)
 }
 
 // deliver delivers a staged unit, and retries until it gets a verdict.
-func (k *worker) deliver(h *pendingUnit) {
+func (k *worker) deliver(pending *pendingUnit) {
 	w := k.w
 	n := k.node
 	session := k.session
 	incarnation := k.incarnation
 	if session == "" {
-		h.inProgress = false // retried in the next session
+		pending.inProgress = false // retried in the next session
 		return
 	}
 
@@ -334,8 +340,8 @@ func (k *worker) deliver(h *pendingUnit) {
 	attemptEnded := false
 	retry := func() {
 		w.after(w.between(time.Second/2, 2*time.Second), &k.actor, "delivers again", func() {
-			if slices.Contains(k.units, h) {
-				k.deliver(h)
+			if slices.Contains(k.units, pending) {
+				k.deliver(pending)
 			}
 		})
 	}
@@ -344,9 +350,9 @@ func (k *worker) deliver(h *pendingUnit) {
 			return // the connection is broken, as the worker will notice
 		}
 
-		n.term.deliver(session, k.delivery(h.unit, h.meter), func(standing loop.Standing, err error) {
+		n.term.deliver(session, k.delivery(pending.unit, pending.meter), func(standing loop.Standing, err error) {
 			w.send(&k.actor, "a verdict", func() {
-				if k.incarnation != incarnation || attemptEnded || !slices.Contains(k.units, h) {
+				if k.incarnation != incarnation || attemptEnded || !slices.Contains(k.units, pending) {
 					return
 				}
 
@@ -355,24 +361,25 @@ func (k *worker) deliver(h *pendingUnit) {
 				case errors.Is(err, errUnknown):
 					retry()
 				case err != nil:
-					w.ledger.checkRejection(k, h.unit)
-					k.drop(h)
+					w.ledger.checkRejection(k, pending.unit)
+					k.drop(pending)
 				case standing.Again: // the staged bytes are gone; dropping the unit reopens its indices
-					w.note("%s is told to drop %s", k.name, lazyUnitID(h.unit))
-					k.drop(h)
+					w.note("%s is told to drop %s", k.name, lazyUnitID(pending.unit))
+					k.drop(pending)
 				default:
+					// standing counts the unit's samples by their status. Only fresh ones were counted by this delivery.
 					if standing.Fresh > 0 {
-						w.books.acknowledged(h.meter)
+						w.books.acknowledged(pending.meter)
 					}
-					w.ledger.acknowledged(k.name, h.unit, standing)
-					k.drop(h)
+					w.ledger.acknowledged(k.name, pending.unit, standing)
+					k.drop(pending)
 				}
 			})
 		})
 	})
 
 	w.after(15*time.Second, &k.actor, "has no verdict", func() {
-		if !attemptEnded && slices.Contains(k.units, h) {
+		if !attemptEnded && slices.Contains(k.units, pending) {
 			attemptEnded = true
 			retry()
 		}
@@ -398,8 +405,8 @@ func (k *worker) delivery(u loop.Unit, reading *loop.Meter) loop.Delivery {
 }
 
 // drop forgets a unit, and asks for more work.
-func (k *worker) drop(h *pendingUnit) {
-	k.units = slices.DeleteFunc(k.units, func(x *pendingUnit) bool { return x == h })
+func (k *worker) drop(pending *pendingUnit) {
+	k.units = slices.DeleteFunc(k.units, func(x *pendingUnit) bool { return x == pending })
 	if k.session != "" {
 		k.poll()
 	}
