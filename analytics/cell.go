@@ -98,6 +98,7 @@ func fastEncoder(column arrow.Array) func(to []byte, row int) []byte {
 func appendJSONString(to []byte, text string) []byte {
 	for i := range len(text) {
 		c := text[i]
+		// json.Marshal also escapes the characters that are special in HTML.
 		if c < ' ' || c >= utf8.RuneSelf || strings.IndexByte(`"\<>&`, c) >= 0 {
 			escaped, _ := json.Marshal(text)
 			return append(to, escaped...)
@@ -134,7 +135,8 @@ func columnAccessor(column arrow.Array) func(row int) any {
 	}
 }
 
-// nonNullAccessor is columnAccessor for rows that are not NULL.
+// nonNullAccessor is columnAccessor for rows that are not NULL. jsonValue, jsonFloat and jsonTime convert a Go value to
+// the form that a JSON result shows. A type without a case yields Arrow's text for the value.
 func nonNullAccessor(column arrow.Array) func(row int) any {
 	switch c := column.(type) {
 	case *array.Boolean:

@@ -17,7 +17,8 @@ import (
 // DuckDB takes about a millisecond per COMMENT statement, and a space has more than a hundred columns. Comments are
 // therefore written lazily, when a query on the copy first needs them.
 
-// wantsComments reports whether a query may read SQL comments.
+// wantsComments reports whether a query may read SQL comments, which DuckDB shows in its duckdb_* functions and in
+// information_schema. A false positive only costs time.
 func (s *statement) wantsComments() bool {
 	text := strings.ToLower(s.text)
 	return slices.ContainsFunc([]string{"duckdb_", "information_schema", "comment"}, func(word string) bool {
@@ -32,7 +33,7 @@ func (s *store) writeComments(ctx context.Context) error {
 		tables = append(tables, s.spaces[name].tablesAndViews()...)
 	}
 
-	// The comment on _view ends in a checksum of all comments.
+	// The comment on _view, which is tables[0], ends in a checksum of all comments. If that comment is stored, all are.
 	sum := crc32.NewIEEE()
 	fmt.Fprint(sum, tables)
 	tables[0].comment += fmt.Sprintf(" Its comments are %08x.", sum.Sum32())
@@ -46,7 +47,7 @@ func (s *store) writeComments(ctx context.Context) error {
 
 	return s.transact(ctx, func(conn *sql.Conn) error {
 		for i := range tables {
-			tables[i].view = tables[i].view || s.onlyViews
+			tables[i].view = tables[i].view || s.onlyViews // a union file has a view in place of each table
 			if err := tables[i].commentOn(ctx, conn); err != nil {
 				return fmt.Errorf("comment on %s: %w", tables[i].name, err)
 			}
@@ -81,6 +82,7 @@ func (l *layout) tablesAndViews() []sqlTable {
 		all = append(all, t)
 	}
 
+	// These views have columns that depend on the space, so complete a copy of each definition.
 	examined := examinedView
 	judged := judgedView
 	lineage := lineageView

@@ -24,7 +24,8 @@ type cursor struct {
 	conn bindings.Connection
 }
 
-// openCursor connects to an instance that this process has open with the same limits.
+// openCursor connects to a DuckDB instance that this process has already opened through the driver. It finds the
+// instance in the driver's cache, so limits must yield the settings with which the instance was opened.
 func openCursor(path string, limits QueryLimits) (*cursor, error) {
 	var config bindings.Config
 	defer bindings.DestroyConfig(&config)
@@ -106,6 +107,7 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 	if n == 0 {
 		return nil, duckError(bindings.ExtractStatementsError(statements))
 	}
+	// Several statements without a semicolon are not the user's, but the expansion of a PIVOT.
 	if n > 1 && strings.Contains(text, ";") {
 		return nil, errMultipleStatements
 	}
@@ -122,6 +124,7 @@ func (c *cursor) prepare(text string) (*prepared, error) {
 			return q, nil
 		}
 
+		// Run an earlier statement. Its message must be read before the result is destroyed.
 		var r bindings.Result
 		state := bindings.ExecutePrepared(q.statement, &r)
 		err := duckError(bindings.ResultError(&r))
@@ -159,7 +162,7 @@ func (q *prepared) castExpressions(casts map[bindings.Type]string) []string {
 }
 
 // nestedEnumCast returns the cast for a list or other nested type that contains ENUMs, which clients would show as
-// integers. It returns "" if no cast is needed.
+// integers. A cast is an SQL template, as in castExpressions. It returns "" if no cast is needed.
 func nestedEnumCast(logicalType bindings.LogicalType) string {
 	var children []bindings.LogicalType
 	switch bindings.GetTypeId(logicalType) {

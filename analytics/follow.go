@@ -37,11 +37,11 @@ type Parts interface {
 // of the store hold mu for reading.
 type follower struct {
 	path      string
-	settings  string
+	settings  string // DuckDB's, for opening the file
 	cluster   string
 	catalogue Catalogue
 	parts     Parts
-	batchSize int
+	batchSize int // the most changes that are fetched at once
 	logger    *slog.Logger
 	threads   *threads
 	// scope, if set, limits the file to some spaces.
@@ -133,7 +133,8 @@ func (f *follower) advance(ctx context.Context) error {
 
 	changes, err := f.next(ctx, after, limit)
 
-	// A gap is acceptable only if the change after it says when the file will be complete again.
+	// Compaction leaves gaps in the catalogue. A gap is acceptable only if the change after it says, in Whole, at which
+	// sequence the file will be complete again. Otherwise a file that is not empty starts again from the first change.
 	if err == nil && len(changes) > 0 && changes[0].Sequence != after+1 && changes[0].Whole == 0 {
 		err = fmt.Errorf("%w: change %d follows %d", ErrBehind, changes[0].Sequence, after)
 	}
@@ -145,7 +146,8 @@ func (f *follower) advance(ctx context.Context) error {
 		return fmt.Errorf("changes after %d: %w", after, err)
 	}
 
-	// A new purge taints the file, unless the file is empty.
+	// Each change carries, in Purged, the sequence of the catalogue's last purge. One that the file does not know of
+	// taints it, unless the file is empty.
 	if len(changes) > 0 && changes[0].Purged != f.store.purged {
 		f.store.tainted.Store(after > 0)
 		if f.beforePurge != nil {
@@ -156,8 +158,10 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 
 	// A purge takes the notices of deleted rows out of the catalogue, so a file that has missed one cannot continue.
-	missed := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
-	if f.store.tainted.Load() && (f.beforePurge == nil || slices.ContainsFunc(changes, missed)) {
+	// It may have missed one if there is a gap before the purge.
+	followsPurgedGap := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
+	callerReplacesFile := f.beforePurge != nil
+	if f.store.tainted.Load() && (!callerReplacesFile || slices.ContainsFunc(changes, followsPurgedGap)) {
 		return f.rebuild(ctx, errPurged)
 	}
 
@@ -205,7 +209,8 @@ func (f *follower) next(ctx context.Context, after uint64, limit int) ([]loop.Ch
 	idleCtx, cancel := context.WithTimeout(ctx, f.idleTime)
 	changes, err := f.catalogue.Changes(idleCtx, after, limit)
 	cancel()
-	if err == nil || ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
+	wasIdle := errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+	if !wasIdle {
 		return changes, err
 	}
 
@@ -292,7 +297,8 @@ func (f *follower) lockExclusive(ctx context.Context) {
 const lockPollTimeout = time.Minute
 
 // handleFailure decides what follows a failure to apply changes: a retry, a rebuild, or further retries if a
-// rebuild has not helped.
+// rebuild has not helped. An error is fatal if the DuckDB instance or its file is no longer usable. handleFailure
+// returns an error to make the caller back off before the retry.
 func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.Change) error {
 	position := f.store.sequence
 

@@ -60,7 +60,8 @@ var thingsView = sqlTable{
 	},
 }
 
-// unionOverFactors returns the UNION ALL of one query per factor of the current version.
+// unionOverFactors returns the UNION ALL of one query per factor of the space's current version. query receives the
+// factor, and the SQL expression for the name of its level.
 func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) string) string {
 	var all []string
 	for i := range l.current.Factors {
@@ -70,7 +71,8 @@ func (l *layout) unionOverFactors(query func(f *loop.Factor, level string) strin
 	return strings.Join(all, "\nUNION ALL ")
 }
 
-// observedQuery returns the rows of the view observed for one factor.
+// observedQuery returns the rows of the view observed for one factor. The column new_values is a JSON object that has,
+// by factor name, the observed values that matched no level.
 func (l *layout) observedQuery(f *loop.Factor, level string) string {
 	return queries.Text("observed_values", f.Name, level,
 		l.builtinName("new_values"), `$."`+f.Name+`"`,
@@ -78,7 +80,8 @@ func (l *layout) observedQuery(f *loop.Factor, level string) string {
 		l.builtinName("weight"), l.builtinName("count"), l.schema)
 }
 
-// driftDDL returns the statement that creates the view drift.
+// driftDDL returns the statement that creates the view drift. Earlier rounds stored their requests under the names that
+// factors and levels had then, so the statement maps those to the current names.
 func (l *layout) driftDDL() string {
 	count := func(table, where string) string {
 		return l.unionOverFactors(func(f *loop.Factor, level string) string {
@@ -115,7 +118,7 @@ func (b *batch) insertTargets(ctx context.Context, s *loop.Space) error {
 // insertRequested stores how many samples of each level a round requests. It stores nothing if constraints couple too
 // many factors to compute that.
 func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Space) error {
-	levels := s.EachLevel()
+	levels := s.EachLevel() // one slice for each level of each factor
 	sampler, err := loop.NewSampler(s, r)
 	if err != nil {
 		return nil //nolint:nilerr // the view drift then lacks this round
@@ -129,9 +132,10 @@ func (b *batch) insertRequested(ctx context.Context, r *loop.Round, s *loop.Spac
 	var rows []string
 	for i, n := range samples {
 		if n > 0 {
-			f := &s.Factors[levels[i][0].Factor]
+			predicate := levels[i][0] // the slice's only one
+			f := &s.Factors[predicate.Factor]
 			rows = append(rows, fmt.Sprintf("(%s, %d, %s, %s, %s, %v::DOUBLE)", literal(r.Campaign),
-				r.Number, literal(s.Name), literal(f.Name), literal(f.Levels[levels[i][0].Level].Name), n))
+				r.Number, literal(s.Name), literal(f.Name), literal(f.Levels[predicate.Level].Name), n))
 		}
 	}
 

@@ -17,14 +17,15 @@ import (
 )
 
 // This file counts the outcomes that clients have posted for a model version. A client that retries may post an outcome
-// twice. The latest row then counts, and CountPosted returns voids for the earlier rows.
+// twice. The latest row then counts, and CountPosted returns voids for the earlier rows. A void names its part by a
+// reference, which is the sequence of the change that added the part, so voids are collected in maps by reference.
 
 // CountPosted counts the outcomes of a model version, at sequence atLeast or later, and finds duplicates: rows of the
 // same task and evaluation set that agree in the key columns of [loop.OutcomeColumns] and in the level of every factor.
 func (v *View) CountPosted(ctx context.Context, line, version string, atLeast uint64) (loop.Posted, error) {
 	var posted loop.Posted
 	_, err := v.read(ctx, atLeast, func(ctx context.Context, conn *sql.Conn, spaces map[string]*layout) error {
-		posted = loop.Posted{}
+		posted = loop.Posted{} // the read may be retried
 		voids := map[uint64]*loop.Void{}
 		scoreVoids := map[uint64]*loop.Void{}
 		for _, l := range sortedLayouts(spaces) {
@@ -56,6 +57,7 @@ func (v *View) CountPosted(ctx context.Context, line, version string, atLeast ui
 					continue
 				}
 
+				// Some rows are duplicates: void all but the latest of each key.
 				// Partition by MD5 digests, because a window over ten million long names would not fit in memory.
 				key := l.keySQL(func(column string) string { return "md5_number(" + ident(column) + ")" })
 				if err := voidSuperseded(ctx, conn, outcomes, key, args, voids); err != nil {
@@ -93,6 +95,7 @@ type postedSet struct {
 
 // postedSets returns the counts of each set of a model version's outcomes.
 func (l *layout) postedSets(ctx context.Context, conn *sql.Conn, line, version string) ([]postedSet, error) {
+	// Build two SQL conditions. usesOtherKeys is true for a row with any key column but the first, which is example.
 	usesOtherKeys := "false"
 	for _, column := range l.keyColumns()[1:] {
 		usesOtherKeys += " OR " + ident(column) + " IS NOT NULL"
@@ -175,6 +178,7 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 				continue
 			}
 
+			// A missing value is "" in the post and NULL in the table, hence the coalesce.
 			texts := make([]string, len(post.Rows))
 			for r := range post.Rows {
 				texts[r] = c.Get(p, &post.Rows[r]).Text

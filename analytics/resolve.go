@@ -19,6 +19,12 @@ import (
 // This file finds the scenarios of committed samples. A client may post an outcome with only a sample's digest or an
 // example's name; the server then "resolves" it here to get the levels of its factors. A sample's place is its round,
 // component and index in its campaign.
+//
+// An evaluation set is written NAME or NAME@VERSION. It is one of:
+//   - CAMPAIGN.eval, the campaign's evaluation samples;
+//   - CAMPAIGN, its training samples;
+//   - an imported dataset. Only imported samples have an example name. In the table of samples, their campaign is the
+//     dataset's name and their round is its version.
 
 // Resolve looks up committed samples of a space by digest, thousands at a time. Unknown digests are
 // omitted from the result.
@@ -34,7 +40,7 @@ func (v *View) Resolve(
 ) (map[loop.Digest]loop.Resolved, error) {
 	resolved := make(map[loop.Digest]loop.Resolved, len(digests))
 	set, version, _ := strings.Cut(evalSet, "@")
-	campaign := loop.EvaluatedCampaign(evalSet)
+	evaluatedCampaign := loop.EvaluatedCampaign(evalSet) // "" unless the set is CAMPAIGN.eval
 
 	// lookup resolves the remaining digests among the samples that match an SQL condition.
 	lookup := func(condition string, args ...any) error {
@@ -80,9 +86,10 @@ func (v *View) Resolve(
 
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
+		// The first line matches an import or a campaign's training samples, and the second its evaluation samples.
 		const inSet = `round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train')
 			OR campaign = ? AND split = 'evaluation')`
-		if err := lookup(inSet, round, set, campaign); err != nil {
+		if err := lookup(inSet, round, set, evaluatedCampaign); err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
@@ -93,7 +100,8 @@ func (v *View) Resolve(
 	return resolved, nil
 }
 
-// preferSetArgs returns the arguments of the fragment prefer_set.
+// preferSetArgs returns the arguments of the fragment prefer_set, which sorts an evaluation set's samples first: the
+// campaign whose samples come first, the campaign whose training samples come next, and whether those of any do.
 func preferSetArgs(evalSet string) []any {
 	set, _, _ := strings.Cut(evalSet, "@")
 	return []any{loop.EvaluatedCampaign(evalSet), set, evalSet == loop.AnyTrainingSet}
@@ -121,17 +129,17 @@ func (v *View) ResolvePlaced(
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
 	digests := make([]string, len(samples))
 	places := make([]string, len(samples))
-	first := math.MaxInt32
-	last := 0
+	firstRound := math.MaxInt32
+	lastRound := 0
 	for i, s := range samples {
 		digests[i] = s.Digest.String()
 		places[i] = s.Place.String()
-		first = min(first, s.Place.Round)
-		last = max(last, s.Place.Round)
+		firstRound = min(firstRound, s.Place.Round)
+		lastRound = max(lastRound, s.Place.Round)
 	}
 
 	placed := func(schema string) string { return queries.Text("samples_at_places", schema, api.PlaceOf("samples")) }
-	args := append([]any{digests, places, first, last}, preferSetArgs(evalSet)...)
+	args := append([]any{digests, places, firstRound, lastRound}, preferSetArgs(evalSet)...)
 	keepFirst := func(sample *loop.Resolved, _ string) {
 		key := loop.PlacedSample{Digest: sample.Digest, Place: sample.Place}
 		if _, ok := found[key]; !ok {

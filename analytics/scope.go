@@ -59,6 +59,7 @@ func (s *Scope) parts() []*Scope {
 	}
 
 	// Each copy names its schemas by itself. If two would get the same name, one copy must have all spaces.
+	// Each space has one schema, so a shorter difference means that a name occurs in both.
 	if len(difference(public.schemas(), private.schemas())) < len(private.Spaces) {
 		return []*Scope{s}
 	}
@@ -113,7 +114,7 @@ func (s *Scope) matches(file *store) bool {
 	return s == nil || slices.Equal(s.Spaces, lists.SortedKeys(file.spaces))
 }
 
-// suffix distinguishes the audience's files.
+// suffix returns the part of a file name that distinguishes the scope's copies from those of other audiences.
 func (s *Scope) suffix() string {
 	if s == nil {
 		return ""
@@ -131,7 +132,8 @@ func (b *batch) skips(c *loop.Change) bool {
 	case c.Assets != nil:
 		return b.scope.private // the public copy has them
 	case c.Space != nil:
-		return b.scope.excludes(c.Space.Name) || (c.Space.Version > 1 && b.spaces[c.Space.Name] == nil)
+		skippedFirstVersion := c.Space.Version > 1 && b.spaces[c.Space.Name] == nil
+		return b.scope.excludes(c.Space.Name) || skippedFirstVersion
 	case c.Round != nil:
 		space = c.Round.Space
 	case c.Part != nil:

@@ -48,9 +48,9 @@ func forbiddenCall(text string) string {
 	for i := 0; i < len(text); {
 		n, blank := duck.Token(text[i:])
 		switch token := text[i : i+n]; {
-		case blank:
-			// A parenthesis after a forbidden name is a call, unless that name is inside a string literal.
+		case blank: // white space and comments may separate a name from its parenthesis
 		case token == "(" && !strings.HasSuffix(name, "'") && forbidden.MatchString(name):
+			// A parenthesis after a forbidden name is a call, unless that name is inside a string literal.
 			return forbidden.FindStringSubmatch(name)[1]
 		case strings.ContainsFunc(token, func(r rune) bool { return r < utf8.RuneSelf }):
 			name = token
@@ -69,8 +69,8 @@ func parseStatement(text string) (statement, error) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
 
-	// Scan the tokens for the first word, the word after EXPLAIN and its option, and the first semicolon (end), which
-	// only more semicolons may follow.
+	// Scan the tokens for the first word, the word after EXPLAIN or EXPLAIN ANALYZE, and the position of the first
+	// semicolon (end), which only more semicolons may follow. A blank token is white space or a comment.
 	s := statement{text: text}
 	end := -1
 	for i := 0; i < len(text); {
@@ -103,6 +103,7 @@ func parseStatement(text string) (statement, error) {
 	}
 
 	// The explained statement may run and write, even to the database file itself, which the lockdown does not protect.
+	// A parenthesis is rejected too: it may open EXPLAIN's list of options, which any statement could follow.
 	if s.first == "explain" && (s.explained == "(" || !slices.Contains(subqueryKeywords, s.explained)) {
 		return invalid("follow it by SELECT, WITH, FROM, VALUES, TABLE or PIVOT",
 			"only queries are explained here, not %.40q", strings.ToUpper(s.explained))
@@ -158,6 +159,7 @@ func checkSingleStatement(conn *sql.Conn, text string) (types []duckdb.TypeInfo,
 	return types, err
 }
 
+// columnTypes returns the types of a statement's result columns, with nil for those that the driver cannot describe.
 func columnTypes(s *duckdb.Stmt) []duckdb.TypeInfo {
 	n, err := s.ColumnCount()
 	if err != nil {

@@ -36,6 +36,7 @@ func attachSQL(paths []string) (statements []string) {
 
 // queryFiles are the files of one query, until release.
 type queryFiles struct {
+	// refs keep the copies in use: one, or the public and then the private one.
 	refs []*replicaRef
 	// request has the fields that name the files.
 	request request
@@ -52,18 +53,20 @@ func (f *queryFiles) release() {
 	_ = os.RemoveAll(f.unionDir) // or else at the next start
 }
 
-// acquire gets the files for a query in a scope. The caller must call release, even after an error.
+// acquire gets the files for a query in a scope. If comments is set, the file that the query opens gets its SQL
+// comments: that is the union file, or else the only copy. The caller must call release, even after an error.
 func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast uint64, comments bool) (err error) {
 	parts := scope.parts()
 	var paths []string
 	for _, part := range parts {
+		// An analyst maintains the copies of one scope.
 		ref, err := v.analyst(part).acquire(ctx, part, atLeast, comments && len(parts) == 1)
 		if err != nil {
 			return err
 		}
 		f.refs = append(f.refs, ref)
 		paths = append(paths, ref.path)
-		if ref.linked {
+		if ref.linked { // the path is the query's own hard link, which its process removes once it is open (C35)
 			f.request.Unlink = append(f.request.Unlink, ref.path)
 		}
 	}
@@ -86,9 +89,10 @@ func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast
 
 // unionFile caches an audience's union file, which changes only with the versions of its spaces.
 type unionFile struct {
-	mu        sync.Mutex
+	mu sync.Mutex
+	// versions is the cache key: it lists the spaces and versions for which content was built.
 	versions  string
-	commented bool
+	commented bool // whether content has SQL comments
 	content   []byte
 }
 
@@ -175,6 +179,7 @@ func (v *View) Prepare(ctx context.Context, scope Scope) error {
 	return v.whenReached(ctx, scope.Sequence, func(ctx context.Context) error {
 		var files queryFiles
 		defer files.release()
-		return files.acquire(ctx, v, &scope, 0, false)
+		const atLeast, comments = 0, false
+		return files.acquire(ctx, v, &scope, atLeast, comments)
 	})
 }

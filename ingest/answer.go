@@ -12,7 +12,8 @@ import (
 )
 
 // This file handles a row's answer: its label (the true class) and its prediction (the model's class). A row that has
-// both may omit the column correct. Such a row is "undecided" until completeAnswers compares the two.
+// both may omit the column correct. Such a row is "undecided" until completeAnswers compares the two; builder.undecided
+// has the indexes of those rows, ascending.
 
 const (
 	labelColumn      = "label"
@@ -52,7 +53,7 @@ func readClass(c *scanner, b *builder, index int) error {
 
 	start := c.pos
 	v, err := c.number()
-	if math.Abs(v) < 1<<53 {
+	if math.Abs(v) < 1<<53 { // up to here a float64 holds every integer
 		b.setClassNumber(index, v)
 	} else { // a float64 would merge neighbouring IDs
 		b.setString(index, string(c.data[start:c.pos]))
@@ -123,6 +124,7 @@ var booleanSpellings = [][]string{{"false", "true"}, {"False", "True"}, {"FALSE"
 // spellLike returns a whole number or a boolean in the label's spelling, as when the label is 1 and the prediction is
 // 1.0 or true. Other predictions are unchanged.
 func spellLike(label, prediction string) string {
+	// A whole number gets the suffix .0 if and only if the label has it.
 	whole := strings.TrimSuffix(prediction, ".0")
 	if whole != "" && strings.Trim(whole, "-0123456789") == "" {
 		prediction = whole
@@ -150,8 +152,9 @@ func spellLike(label, prediction string) string {
 	return booleanSpellings[i][0]
 }
 
-// inferDetection gives a row without an answer the one that its object implies: true:CLASS:N is an object that was
-// found or missed, and false:CLASS:N a false detection.
+// inferDetection gives a row without an answer the one that its column object implies. A detector has one row per
+// object: true:CLASS:N is a real object, which it found if the row is correct, and false:CLASS:N is a false detection.
+// A real object has CLASS as its label, and whatever was detected has CLASS as its prediction.
 func (b *builder) inferDetection(out *loop.Outcome) {
 	kind, rest, _ := strings.Cut(out.Object, ":")
 	class, numbered := strings.CutSuffix(strings.TrimRight(rest, "0123456789"), ":")
@@ -159,6 +162,7 @@ func (b *builder) inferDetection(out *loop.Outcome) {
 		return
 	}
 
+	// b.fields lacks a column if the space uses its name, as for a factor named label.
 	if _, ok := b.fields[labelColumn]; ok && kind == "true" {
 		out.Label = class
 	}

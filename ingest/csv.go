@@ -52,7 +52,7 @@ func decodeCSV(r io.Reader, b *builder) error {
 	}
 
 	for line := 1; ; {
-		limit.start = reader.InputOffset()
+		limit.start = reader.InputOffset() // the length of the next row counts from here
 		cells, err := reader.Read()
 		if err == io.EOF {
 			return nil
@@ -88,7 +88,8 @@ func csvError(err error, line int) error {
 	return err
 }
 
-// setCSVCell parses a cell of column c into the draft.
+// setCSVCell parses a cell of column c into the draft. The column is a factor, a metric, or a field (a built-in column
+// such as correct): exactly one of c's three indexes is not negative.
 func (b *builder) setCSVCell(c *column, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)

@@ -43,7 +43,8 @@ type Log interface {
 // maxBody is the default of Options.MaxBody.
 const maxBody = 256 << 20
 
-// Options of an Ingest. The four interfaces are required.
+// Options of an Ingest. The four interfaces are required. A group is the concurrent posts for one space that are
+// written as one part, and appended to the log as one entry.
 type Options struct {
 	Spaces  Spaces
 	Samples Samples

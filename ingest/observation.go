@@ -19,6 +19,9 @@ import (
 
 // This file handles observations: rows that say how often each scenario occurs in deployment. A row is one observed
 // thing, a combination of levels with its count, or a single factor's level with its count (a marginal count).
+//
+// Observations reuse the types of outcomes: a row is a loop.Outcome with Observed set, and Post.Run holds the source,
+// such as a camera.
 
 // ObservationsPath is where observations are posted.
 const ObservationsPath = "/v1/observations"
@@ -98,7 +101,8 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 // windowKeyPrefix is the prefix of the key assigned to a post that has a time window but no key.
 const windowKeyPrefix = reservedKeyPrefix + "window:"
 
-// readObserved parses the parameters shared by all rows of a post of observations.
+// readObserved parses the parameters shared by all rows of a post of observations. The observation that it returns has
+// the defaults from which each row starts.
 func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation, *api.Problem) {
 	errs := &validationErrors{limit: 20}
 	post := &loop.Post{Space: c.Query("space"), Run: c.Query("source"), Key: c.Header("Idempotency-Key")}
@@ -213,7 +217,7 @@ func parseRowTime(text string) (at time.Time, isDate, ok bool) {
 // observedExamples converts the outcomes on real examples into observations. Examples with the same name count once,
 // however many models are evaluated on them.
 func (b *builder) observedExamples(now time.Time) (observations []loop.Outcome, problem *api.Problem) {
-	if b.observer == "" {
+	if b.observer == "" { // the parameter observed_by, with which a post says that its examples represent deployment
 		return nil, nil
 	}
 
@@ -270,7 +274,7 @@ func (in *Ingest) commitObservations(
 	return err
 }
 
-// addNewValue records a value that matches no level of the space.
+// addNewValue records in the draft a value of factor f that matches none of its levels.
 func (b *builder) addNewValue(f int, value string) {
 	if len(value) > maxNewValue {
 		b.addError(b.factorNames[f], value, "a value of %d bytes is too long for a level of %q (at most %d)",
@@ -283,7 +287,7 @@ func (b *builder) addNewValue(f int, value string) {
 		b.draft.newValues = map[string]string{}
 	}
 	b.draft.newValues[b.factorNames[f]] = value
-	b.uncharged += int64(len(value)) + 64
+	b.uncharged += int64(len(value)) + 64 // with an allowance for the map's entry
 }
 
 // endObservation validates the draft and, if it is valid, keeps it as an observation.
@@ -293,7 +297,7 @@ func (b *builder) endObservation() {
 	d.out.Observed = &observation
 	b.copyNonNumeric()
 	b.checkTexts()
-	d.out.Group = cmp.Or(d.out.Group, d.out.Example)
+	d.out.Group = cmp.Or(d.out.Group, d.out.Example) // the rows of a group, or else of an example, are one thing
 
 	if count := d.raw[countIndex]; count.Known {
 		if !(count.Number >= 0 && count.Number <= loop.MaxCount && count.Number == math.Trunc(count.Number)) {
@@ -311,27 +315,7 @@ func (b *builder) endObservation() {
 		b.setObservedAt(at)
 	}
 
-	// A row may give one factor in the columns factor and level. Its count is then a marginal count of that factor.
-	factor := d.raw[factorIndex]
-	level := d.raw[levelIndex]
-	f, ok := b.factors[factor.Text]
-	switch {
-	case !factor.Known && level.Known:
-		b.addError(levelColumn, level.Text, "a level without its factor")
-	case !factor.Known:
-	case !ok:
-		if b.reject() {
-			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s",
-				quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
-		}
-	case d.codes[f] != loop.Unknown || d.newValues != nil:
-		b.addError(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
-	default:
-		if level.Known {
-			b.setLevel(f, level.Text)
-		}
-		b.marginalCounts[f] += d.out.Observed.Count
-	}
+	b.setMarginalLevel()
 
 	if d.out.Observed.Count == 0 { // tools list levels that never occurred; ignore the row's levels
 		for f := range d.codes {
@@ -353,6 +337,32 @@ func (b *builder) endObservation() {
 
 	b.uncharged += observationBytes
 	b.appendRow()
+}
+
+// setMarginalLevel handles a draft that gives one factor in the columns factor and level. Its count is then a marginal
+// count of that factor.
+func (b *builder) setMarginalLevel() {
+	d := &b.draft
+	factor := d.raw[factorIndex]
+	level := d.raw[levelIndex]
+	f, isFactor := b.factors[factor.Text]
+	switch {
+	case !factor.Known && level.Known:
+		b.addError(levelColumn, level.Text, "a level without its factor")
+	case !factor.Known: // an ordinary row
+	case !isFactor:
+		if b.reject() { // build the suggestion only if the error will be listed
+			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s",
+				quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
+		}
+	case d.codes[f] != loop.Unknown || d.newValues != nil:
+		b.addError(factorColumn, factor.Text, "the row sets %s twice", factor.Text)
+	default:
+		if level.Known {
+			b.setLevel(f, level.Text)
+		}
+		b.marginalCounts[f] += d.out.Observed.Count
+	}
 }
 
 // checkCounts rejects a post in which only some rows have a count, because the weight of the others is unknown. It also

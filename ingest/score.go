@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// This file handles scores: rows that say how useful a training sample is for a model version. A score is stored as a
+// loop.Outcome with Scored set.
+
 // ScoresPath is where sample scores are posted.
 const ScoresPath = "/v1/scores"
 
@@ -98,13 +101,14 @@ func (b *builder) applyScoredSample(out *loop.Outcome, r *loop.Resolved) {
 			"this is an evaluation sample (only training samples have scores; post outcomes for it)")
 		return
 	}
-	example := out.Example
+	example := out.Example // keep the posted name, from which averageScores reads the sample's place
 	b.applySample(out, r)
 	out.Example = example
 }
 
 // averageScores gives the rows that share a digest the mean of their scores, since a decision reads one score for each
-// digest. It counts the samples whose rows differed, except where the rows may be of distinct samples with equal bytes.
+// digest. For a warning, it counts in b.averaged the samples whose rows differed, except where the rows may be of
+// distinct samples with equal bytes.
 func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 	if len(b.digests) == len(b.outcomes) { // no digest occurs twice
 		return
@@ -134,7 +138,8 @@ func (b *builder) averageScores(byDigest map[loop.Digest]loop.Resolved) {
 			o.Score = max(-math.MaxFloat64, min(mean, math.MaxFloat64)) // rounding may overflow
 		}
 
-		// The rows are of distinct samples if each names its own position, or if none does and the digest is ambiguous.
+		// The rows are of distinct samples if each names its own place (round, component and index), or if none does
+		// and the digest is ambiguous: several samples have it.
 		distinct := len(places) == len(duplicates) || (len(places) == 0 && byDigest[digest].Ambiguous)
 		if !distinct {
 			b.averaged++
