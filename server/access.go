@@ -47,6 +47,7 @@ type nameAuthoriser struct{}
 
 // Authorise returns a rejection as a *loop.Error, which workers and gate machines do not retry.
 func (nameAuthoriser) Authorise(ctx context.Context, name string) error {
+	// The last argument would be the owner that the request declares. A connection declares none.
 	err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, name, "")
 	if p, ok := errors.AsType[*api.Problem](err); ok && p.Status == http.StatusForbidden {
 		return &loop.Error{Problem: p.Detail}
@@ -95,7 +96,8 @@ func (f *firstToken) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// create writes the file before it proposes the token, so that a crash cannot lose the cluster's only token.
+// create returns once the cluster has a token, from this node or another. It writes the file before it proposes the
+// token, so that a crash cannot lose the cluster's only token.
 func (f *firstToken) create(ctx context.Context) error {
 	node := f.coord.Node()
 	token := api.GenerateToken()

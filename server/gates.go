@@ -22,6 +22,10 @@ import (
 	"hone/program"
 )
 
+// A gate accepts or rejects samples. A gate program is a user's gate, which runs as a subprocess (--gate-cmd). The
+// stage (see package gate) runs all gates. A gate's references are the datasets that its parameters name, such as real
+// images to compare samples with.
+
 // gateProgram adapts a gate program to [gate.Gate].
 type gateProgram struct{ *program.Gate }
 
@@ -56,7 +60,7 @@ func (g configurableProgram) Configure(*loop.Space, json.RawMessage) (gate.Plan,
 	}}, nil
 }
 
-// load copies the references for the program.
+// load returns the program configured with a campaign's setup, and with a copy of the samples of its references.
 func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, error) {
 	loaded, err := g.With(data.Space, data.Setup, func(parameter string) iter.Seq2[program.TestSample, error] {
 		return func(yield func(program.TestSample, error) bool) {
@@ -74,7 +78,8 @@ func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, er
 	return gateProgram{loaded}, err
 }
 
-// calibratedProgram is a gate program that declares checks: it scores, and the stage sets the thresholds.
+// calibratedProgram is a gate program that declares checks. A check is a named score: the program computes it, and the
+// stage calibrates the threshold at which it rejects a sample.
 type calibratedProgram struct{ gateProgram }
 
 func (g calibratedProgram) Parameters() []loop.GateParameter {

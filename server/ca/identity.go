@@ -75,7 +75,7 @@ func (i *Identity) Certificate() (*tls.Certificate, error) {
 		}
 	}
 
-	issuer := i.authority.certificates[0]
+	issuer := i.authority.certificates[0] // the CA's own; a second one is its successor's
 	leaf, err := x509.CreateCertificate(rand.Reader, template, issuer, &key.PublicKey, i.authority.key)
 	if err != nil {
 		return nil, fmt.Errorf("issue the node's certificate: %w", err)
@@ -108,7 +108,7 @@ func (i *Identity) ServerConfig(protocol string, public *KeyPair) *tls.Config {
 
 // PeerConfig returns the configuration of both ends of a connection between nodes: mutual TLS with the cluster's CA.
 func (i *Identity) PeerConfig() *tls.Config {
-	pins := i.authority.Pins()[:1]
+	pins := i.authority.Pins()[:1] // the hash that identifies the CA, without that of an announced successor
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS13,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return i.Certificate() },

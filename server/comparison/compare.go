@@ -13,7 +13,10 @@ import (
 	"hone/loop/statistics"
 )
 
-// Request selects a comparison of two sides. A side is a list of model versions, one per training run.
+// Request selects a comparison of two sides. A side is a list of model versions, one per training run; side 0 is the
+// control. An example is paired if all models have an outcome on it. A group is the examples that are not independent
+// of each other, and so count as one for the interval. The target is the distribution that deployment is expected to
+// have.
 type Request struct {
 	Source
 	// Sides holds the control's models, and those that are compared with them.
@@ -109,7 +112,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			Set:      set,
 			Sides:    r.Sides,
 			EvalSet:  set.Name,
-			HeldOut:  set.Used == "",
+			HeldOut:  set.Used == "", // Used says why a set is not held out
 			Seeds:    min(len(r.Sides[0]), len(r.Sides[1])),
 			Warnings: []string{},
 		}
@@ -169,7 +172,7 @@ func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool
 	}
 
 	isEmpty := func(c statistics.Count) bool { return c.N == 0 }
-	runs := slices.Concat(sums.Runs[0], sums.Runs[1])
+	runs := slices.Concat(sums.Runs[0], sums.Runs[1]) // one count of outcomes per model
 	lacksModel := len(runs) < len(r.models()) || slices.ContainsFunc(runs, isEmpty)
 	if min(sums.Groups[0], sums.Groups[1]) < minGroups || lacksModel {
 		return false, nil
@@ -195,7 +198,7 @@ func (r *Result) summariseAccuracy(sums statistics.Difference, bySeed bool) {
 		r.Control = 1 - sums.K[0]/sums.N[0]
 		r.Accuracy = 1 - sums.K[1]/sums.N[1]
 		r.Gain = r.Accuracy - r.Control
-		r.hasInterval = len(sums.Runs[0])+len(sums.Runs[1]) > 2
+		r.hasInterval = len(sums.Runs[0])+len(sums.Runs[1]) > 2 // some side has two runs, whose variation shows
 		r.conclude(halfWidth())
 		return
 	}
@@ -223,7 +226,7 @@ func (r *Request) warn(out *Result) {
 	}
 
 	for i, m := range r.Sides[1] {
-		control := r.Sides[0][i%len(r.Sides[0])]
+		control := r.Sides[0][i%len(r.Sides[0])] // without BySeed, the control's side may be shorter
 		if r.BySeed && m.Round != control.Round {
 			add("The models are from different rounds: %s from round %d, and %s from round %d.",
 				m, m.Round, control, control.Round)
@@ -241,7 +244,8 @@ func (s *Set) Caveats() []string {
 	return []string{"Accuracy is measured on " + describe(s.Name) + ".", fmt.Sprintf(notHeldOut, s.Used)}
 }
 
-// Obstacle returns the sentence that says why models cannot be compared. If err has another cause, it returns err.
+// Obstacle returns the sentence that says why models cannot be compared, if err is a validation error with a remedy.
+// Otherwise it returns "" and err, which may be nil.
 func Obstacle(err error) (string, error) {
 	if e, ok := invalid.As(err); ok && e.Remedy != "" {
 		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil

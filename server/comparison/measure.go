@@ -12,9 +12,10 @@ import (
 )
 
 const (
-	// folds is the number of parts into which the jackknife divides the groups of examples.
+	// folds is the number of subsets into which the jackknife divides the groups of examples. It recomputes a figure
+	// without each fold in turn, and estimates the figure's sampling error from the spread of the results.
 	folds = 20
-	// noFold stands for a figure that omits no examples.
+	// noFold stands for a figure that omits no examples. It precedes fold 0, so that a range of folds can include it.
 	noFold = -1
 	// Limits of one query: the outcomes of a model that it summarises, the cells that it returns, and its parts.
 	maxMeasuredRows = 4 * partitionRows
@@ -22,7 +23,8 @@ const (
 	maxParts        = 3
 )
 
-// cell has the figures of one seed's two models in one slice.
+// cell has the figures of one seed's two models in one slice. A seed is an index into the sides: it stands for the
+// control and the model that were trained with the same seed.
 type cell struct {
 	Seed           int
 	Slice          string // FACTOR=LEVEL, or "" for all examples
@@ -94,6 +96,7 @@ func (r *Request) measure(ctx context.Context, set *Set, factors []string, omitt
 		}
 	}
 
+	// If a seed's passes fit into one part, several seeds may share a query. Otherwise each part is a query.
 	seedsPerQuery := passesPerQuery / (omittedFolds + 1)
 	for batch := range slices.Chunk(parts, max(1, min(maxParts, seedsPerQuery))) {
 		if err := r.addCells(ctx, bySeed, batch...); err != nil {

@@ -39,7 +39,8 @@ func (s *Source) examinedColumns() string {
 
 // outcomes returns the query for those of a model's outcomes that the request's figure is computed from.
 func (r *Request) outcomes(m Model) string {
-	// Outcomes in which this column is NULL are left out.
+	// Outcomes in which this column is NULL are left out. m.failed, if set, is the model's own SQL condition for a
+	// failure.
 	required := "_failed"
 	if !r.measuresCorrectness() {
 		required = r.Criterion.Metric

@@ -68,6 +68,7 @@ func followsRedirects(r *http.Request) bool {
 		return false
 	}
 
+	// The header Upgrade marks a WebSocket connection, such as a worker's.
 	agent := r.UserAgent()
 	return r.TLS == nil || agent == "hone" || agent == "hone-python" || r.Header.Get("Upgrade") != ""
 }
@@ -84,6 +85,7 @@ func (p *leaderProxy) serve(w http.ResponseWriter, r *http.Request, leader state
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 
+	// Watch for a new leader, which is this node or one at another address, until the request ends.
 	go func() {
 		for {
 			leaderChanged := p.coordinator.LeaderChanged()

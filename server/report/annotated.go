@@ -22,8 +22,8 @@ func classColour(class string) color.RGBA {
 	// The hue is in sixths of the colour wheel. A channel is full within 1 of its own hue, and dimmest from 2 on.
 	hue := float64(h.Sum32()%360) / 60
 	channel := func(at float64) uint8 { // at is the channel's hue: 0 for red, 2 for green, 4 for blue
-		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)
-		return uint8(55 + 200*min(1, max(0, 2-distance)))
+		distance := math.Abs(math.Mod(hue-at+9, 6) - 3)   // the shorter way round the wheel, from 0 to 3
+		return uint8(55 + 200*min(1, max(0, 2-distance))) // from 55 to 255
 	}
 	return color.RGBA{channel(0), channel(2), channel(4), 255}
 }
@@ -38,7 +38,8 @@ func readLabels(members []loop.Member) (*annotation.Picture, error) {
 }
 
 // annotated draws a sample's annotations over its possibly downscaled image: masks as tints, boxes as outlines and
-// keypoints as dots. If there is nothing to draw, it returns the image unchanged. missed is as in [Drawing].
+// keypoints as dots. If there is nothing to draw, it returns the image unchanged. name is that of the image's member.
+// missed lists the objects that a model missed, as in [Drawing]: those are then red, and all others white.
 func annotated(img image.Image, name string, members []loop.Member, missed string) image.Image {
 	labels, err := readLabels(members)
 	if err != nil || labels == nil || len(labels.Objects) == 0 {
@@ -76,7 +77,7 @@ func annotated(img image.Image, name string, members []loop.Member, missed strin
 			drawOutline(out, box, colour)
 		}
 		if isMissed[i] && object.HasArea() { // thickness marks it without relying on colour
-			for ring := range 2 + bounds.Dx()/200 {
+			for ring := range 2 + bounds.Dx()/200 { // two pixels, and one more for each 200 of the image's width
 				drawOutline(out, box.Inset(-ring), colour)
 			}
 		}
@@ -96,8 +97,9 @@ var (
 	foundColour  = color.RGBA{R: 255, G: 255, B: 255, A: 255}
 )
 
-// findMissed returns the positions of the objects in a comma-separated list of CLASS:N. It returns nil unless all are
-// found: the model was then evaluated on other annotations, and the wrong objects would be marked.
+// findMissed returns the positions of the objects in a comma-separated list of CLASS:N, where N is the position. It
+// returns nil if any is not found: the model was then evaluated on other annotations, and the wrong objects would be
+// marked.
 func findMissed(objects []annotation.Object, missed string) map[int]bool {
 	found := map[int]bool{}
 	// Each object that is found is removed from the list, so that only a comma remains if all are.

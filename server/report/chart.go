@@ -14,8 +14,9 @@ import (
 
 // lineChart is a chart of accuracy against training samples, in SVG coordinates.
 type lineChart struct {
-	Title, Label              string
-	Width, Height             int
+	Title, Label  string // Label summarises the curve in words
+	Width, Height int
+	// These are the edges of the plot area. The margins hold the axes' labels.
 	Left, Right               float64
 	Top, Bottom               float64
 	Segments, ControlSegments []chartSegment
@@ -29,7 +30,7 @@ type lineChart struct {
 	HasControl bool
 	// Asked is true if the evaluation set pins the slice. Linked is true if the dots are links.
 	Asked, Linked bool
-	Rows          int64
+	Rows          int64 // the outcomes behind the latest point
 }
 
 // chartSegment joins consecutive points that are on the same examples. Band is the polygon of their confidence band.
@@ -74,7 +75,8 @@ func Chart(
 	return template.HTML(svg.String()), err // the template has escaped it
 }
 
-// newLineChart lays out the chart of one slice, with a y axis from low to high.
+// newLineChart lays out the chart of one slice, with a y axis from low to high. control names the campaign that the
+// second curve belongs to.
 func newLineChart(s *SliceAccuracy, width, height int, low, high float64, control string) lineChart {
 	chart := lineChart{
 		Title:      s.Name,
@@ -141,26 +143,29 @@ func newLineChart(s *SliceAccuracy, width, height int, low, high float64, contro
 
 	chart.XTicks = []chartTick{{x(0), "0"}, {x(maxSamples), humanize.Thousands(maxSamples)}}
 
-	// Summarise the curve in words.
-	chart.Label = s.Name + ": no model was evaluated on it yet."
+	chart.summarise(s, control)
+	return chart
+}
+
+// summarise sets the chart's label and figures from the latest point of the campaign's curve.
+func (c *lineChart) summarise(s *SliceAccuracy, control string) {
+	c.Label = s.Name + ": no model was evaluated on it yet."
 	if newest, ok := last(s.Campaign); ok {
 		if sameExamples := trend(s.Campaign); len(sameExamples) > 1 {
-			chart.Start = humanize.Percent(sameExamples[0].Accuracy)
+			c.Start = humanize.Percent(sameExamples[0].Accuracy)
 		}
 
 		clause, _ := describeChange(s.Campaign)
-		chart.Now = humanize.Percent(newest.Accuracy)
-		chart.Rows = newest.Rows
-		chart.Label = fmt.Sprintf("%s: accuracy %s after %s samples",
+		c.Now = humanize.Percent(newest.Accuracy)
+		c.Rows = newest.Rows
+		c.Label = fmt.Sprintf("%s: accuracy %s after %s samples",
 			s.Name, clause, humanize.Thousands(newest.Samples))
 		if controlPoint := Counterpart(s.Control, &newest); controlPoint != nil {
-			chart.Control = humanize.Percent(controlPoint.Accuracy)
-			chart.Label += fmt.Sprintf("; %s reached %s", control, chart.Control)
+			c.Control = humanize.Percent(controlPoint.Accuracy)
+			c.Label += fmt.Sprintf("; %s reached %s", control, c.Control)
 		}
-		chart.Label += "."
+		c.Label += "."
 	}
-
-	return chart
 }
 
 func (c *lineChart) dotTitle(p *AccuracyPoint) string {

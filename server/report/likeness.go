@@ -27,7 +27,7 @@ import (
 // The gate likeness scores how much a sample resembles a reference set of real images. Some of those images are held
 // out from the scoring, so they can measure whether the tilt brought the samples closer to reality: see [Gap].
 type GateTilt struct {
-	By string `json:"by"`
+	By string `json:"by"` // the gate's name
 	// Tilted counts the tilted rounds. Notes say why there is none, which factors are protected, or why Likeness is
 	// missing.
 	Tilted int      `json:"tilted_rounds"`
@@ -61,8 +61,8 @@ type Likeness struct {
 	// Far names the real images that no compared sample is near, the farthest first.
 	Far []string `json:"far"`
 
-	framing neighbours.Framing
-	strips  []sliceGallery
+	framing neighbours.Framing // whether the real images were compared whole or in tiles
+	strips  []sliceGallery     // rows of thumbnails, one per set of images
 }
 
 // Gap has the mean distance from a held-out real image to the nearest image in equally large sets of the first round's
@@ -79,14 +79,15 @@ type Gap struct {
 
 // Limits on the comparison and on its description.
 const (
-	likenessSamples = 2000
+	likenessSamples = 2000      // compared of the whole dataset; of the first round, half as many
 	likenessBytes   = 512 << 20 // of each set of images
-	minHeldOut      = 4
-	namedLevels     = 4
-	namedImages     = 5
+	minHeldOut      = 4         // real images, to measure a Gap
+	namedLevels     = 4         // moved levels that the text names
+	namedImages     = 5         // far images that the text names
 )
 
-// gateTilt returns nil for a campaign without tilt_by, or without a round.
+// gateTilt builds the section for the querier's campaign, q.arm. It returns nil for a campaign without tilt_by, or
+// without a round.
 func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	if q.arm.config.TiltBy == "" || q.arm.Round == 0 {
 		return nil, nil //nolint:nilnil // the report has no such section
@@ -101,6 +102,7 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 	}
 
 	out := &GateTilt{By: q.arm.config.TiltBy, Tilted: count}
+	// Of a tilted round's notes, show those on protected factors. Without a tilt, show all: they say why there is none.
 	if round.Decision != nil && count > 0 {
 		out.Advice = round.Decision.Advice
 		if protections := tilting.Protections(round.Decision.Notes); protections != nil {
@@ -154,6 +156,7 @@ type imageSet struct {
 func readSet(
 	samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing,
 ) (set imageSet, err error) {
+	// A first pass finds the value that stands for white in 16-bit images. imagesOf stores a read error in err.
 	white := imagefile.WhiteLevel(imagesOf(samples, &err))
 	if err != nil {
 		return set, err
@@ -165,7 +168,7 @@ func readSet(
 			return set, err
 		}
 
-		m, _ := annotation.MainImage(sample.Members)
+		m, _ := annotation.MainImage(sample.Members) // only for its size
 		if img := imageOf(sample.Members); img != nil {
 			imagefile.Stretch(img, 0, white)
 			set.names = append(set.names, names[0])
@@ -249,7 +252,7 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 
 	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
 	inDataset := "true"
-	if search := q.arm.config.SearchRounds; q.arm.Round > search {
+	if search := q.arm.config.SearchRounds; q.arm.Round > search { // the dataset omits the rounds of a search
 		inDataset = fmt.Sprintf("round > %d", search)
 	}
 
@@ -299,7 +302,7 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 		out.Far = append(out.Far, real.names[i].title)
 	}
 
-	// Fetch a strip of thumbnails of each set.
+	// Fetch a strip of thumbnails of each set. titles is in the order of the sets.
 	budget := maxThumbnailBytes
 	titles := []string{
 		"Real images",
@@ -321,7 +324,8 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 }
 
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
-// cut into parts as large as the smallest, whose distances are averaged.
+// cut into parts as large as the smallest, whose distances are averaged. The sets are the first round's samples
+// (untilted), all samples (dataset), and the real images that are not held out. metric measures distances.
 func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
 	size := min(len(untilted), len(dataset), len(real))
 	n := float64(len(heldOut))

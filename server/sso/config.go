@@ -24,17 +24,19 @@ type Config struct {
 	DeviceClientID         string `yaml:"device_client_id"`
 	DeviceClientSecretFile string `yaml:"device_client_secret_file"`
 	// RedirectURLs are the addresses of the web UI's /login/sso that are registered with the provider.
-	RedirectURLs []string      `yaml:"redirect_urls"`
-	Scopes       []string      `yaml:"scopes"`
-	NameClaim    string        `yaml:"name_claim"`
-	GroupsClaim  string        `yaml:"groups_claim"`
-	Lifetime     time.Duration `yaml:"lifetime"`
-	Groups       []Grant       `yaml:"groups"`
+	RedirectURLs []string `yaml:"redirect_urls"`
+	Scopes       []string `yaml:"scopes"`
+	// NameClaim and GroupsClaim name the provider's claims that have a person's name and groups.
+	NameClaim   string `yaml:"name_claim"`
+	GroupsClaim string `yaml:"groups_claim"`
+	// Lifetime is that of the token which a person gets.
+	Lifetime time.Duration `yaml:"lifetime"`
+	Groups   []Grant       `yaml:"groups"`
 
 	secret, deviceSecret string
 }
 
-// Grant gives the members of a group a role and owners.
+// Grant gives the members of a group a role. Owners, if there are any, limit the role to those owners' resources.
 type Grant struct {
 	Group  string   `yaml:"group"`
 	Role   api.Role `yaml:"role"`

@@ -12,9 +12,9 @@ type budgetsView struct {
 	Budgets []budgetRow
 	// Costs is a page of the cost report, grouped By one dimension.
 	Costs           []costRow
-	Totals          []api.CostRow
-	By, ShareOf     string
-	Groups, Periods []link
+	Totals          []api.CostRow // one per currency
+	By, ShareOf     string        // ShareOf is "cost" or "time": see costRow.Share
+	Groups, Periods []link        // the choices of By and of the period
 	Pager           pager
 }
 
@@ -86,6 +86,7 @@ func loadBudgets(r *request) (page, error) {
 		})
 	}
 
+	// For segments, a link's URL is only the parameter's value, and the empty one is the default.
 	v.Groups = r.segments("by",
 		link{Text: "Campaign"},
 		link{Text: "Owner", URL: api.ByOwner},

@@ -11,7 +11,8 @@ import (
 	"hone/loop"
 )
 
-// campaignView is a campaign's progress.
+// campaignView is the data of a campaign's progress page. campaignFrame has what all pages of a campaign share, and
+// each deferred field is a panel that loads in the background.
 type campaignView struct {
 	*campaignFrame
 	Progress   api.CampaignProgress
@@ -63,6 +64,7 @@ func loadCampaign(r *request, f *campaignFrame) (page, error) {
 	if v.Mixture != nil {
 		v.Mixture.Remarks = remarks(v.Mixture.Decision, v.hasControl())
 	}
+	// "hone run" creates two campaigns, the arms of an experiment: its own, and a control.
 	if strings.HasSuffix(f.Name, ".control") {
 		v.ControlOf = f.otherArm("hone")
 	}
@@ -99,7 +101,7 @@ func (v *campaignView) addFilters(space *loop.Space) {
 		v.Filters["coverage"] = v.r.filters("coverage",
 			newChoice("rows", "Rows", c.Rows, factors),
 			newChoice("columns", "Columns", c.Columns, factors))
-		v.Filters["coverage"].Kept.Del("levels")
+		v.Filters["coverage"].Kept.Del("levels") // other factors start at their first page of levels
 	}
 }
 
@@ -119,7 +121,7 @@ func (f *campaignFrame) Limit() statusNotice {
 			Link: "See the proposal",
 			URL:  f.URL + "/decisions",
 		}
-	case steered != nil && steered.Halt:
+	case steered != nil && steered.Halt: // Hone paused it, not a user
 		return statusNotice{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
 		return statusNotice{
@@ -127,7 +129,7 @@ func (f *campaignFrame) Limit() statusNotice {
 			Tone: "warn",
 			Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": ")),
 		}
-	case f.Halt != "":
+	case f.Halt != "": // why it makes no progress
 		return statusNotice{
 			Icon: "alert",
 			Tone: "bad",

@@ -14,7 +14,8 @@ import (
 	"hone/server/report"
 )
 
-// coverageMap is a coverage response as the rows of a table, for the component "coverage".
+// coverageMap is a coverage response as the rows of a table, for the component "coverage". The rows and columns are the
+// levels of two factors, and a cell compares the samples made of that pair with its share of the target.
 type coverageMap struct {
 	api.Coverage
 	Grid [][]coverageCell
@@ -37,7 +38,7 @@ type coverageCell struct {
 // coverage loads the map that the request's URL selects.
 func (f *campaignFrame) coverage(ctx context.Context) (view coverageMap, err error) {
 	options := api.CoverageOptions{Rows: f.r.query("rows"), Columns: f.r.query("columns"), Find: f.r.query("find")}
-	options.Page, err = f.r.intParameter("levels")
+	options.Page, err = f.r.intParameter("levels") // the number of the page of levels, from 0
 	if err != nil {
 		return view, err
 	}
@@ -92,6 +93,8 @@ func cellClass(cell api.Covered, committed, requested float64) string {
 	}
 
 	made := float64(cell.Made)
+	// A count's variance is about its size. The target is estimated from CoverageDraws scenarios and scaled to the
+	// committed samples, which adds committed/CoverageDraws times that variance.
 	noise := 2 * math.Sqrt(max(expected, made)*(1+committed/report.CoverageDraws))
 	switch {
 	case cell.Short > 0:

@@ -41,9 +41,9 @@ type decisionsView struct {
 // proposal is a preview of the next round.
 type proposal struct {
 	api.Preview
-	Changes []shareChange
-	Omitted int
-	Shifts  []levelShift
+	Changes []shareChange // the slices whose share changes, up to maxParts
+	Omitted int           // the number of further ones
+	Shifts  []levelShift  // the levels whose share changes most
 	Remarks []string
 	Actions []form
 }
@@ -101,7 +101,8 @@ func loadDecisions(r *request, f *campaignFrame) (_ page, err error) {
 
 // proposal loads the preview of the next round. Its forms carry the digest of what it shows.
 func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
-	// A dry run is outdated by any change of the state, but a waiting proposal is identified by its serial number.
+	// The preview is cached until its key or its revision changes. A dry run is outdated by any change of the state. A
+	// waiting proposal is identified by its serial number in the key, so its revision has no inputs.
 	revision := revisionAt(f.Sequence)
 	serial := 0
 	if f.Proposed() { // a proposal depends on nothing else in the state, apart from the estimate of its cost
@@ -125,10 +126,12 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	view := proposal{Preview: preview, Omitted: max(0, len(preview.Slices)-maxParts)}
 	view.Remarks = remarks(preview.Decision, f.otherArm("control") != "")
 
-	canDecide := f.CanTune && f.Proposed() && preview.Void == ""
+	canDecide := f.CanTune && f.Proposed() && preview.Void == "" // Void says why a proposal can no longer be opened
 	parts := f.parts(preview.Decision)
 	for _, change := range lists.Head(preview.Slices, maxParts) {
 		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
+		// The reason is that of the slice's part of the proposed mixture. A slice without a part and without a share
+		// has lost its boost.
 		i := slices.IndexFunc(parts, func(part mixturePart) bool {
 			return part.Name == change.Name || (len(part.Slice) > 0 && maps.Equal(part.Slice, change.Slice))
 		})
@@ -174,7 +177,8 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	return view, nil
 }
 
-// rulingForm returns a form that acts on a proposal only if it is still the one that was previewed.
+// rulingForm returns a form that acts on a proposal only if it is still the one that was previewed. Reason adds the
+// standard field for a reason; forms that require one replace it with requiredReason.
 func (f *campaignFrame) rulingForm(p *api.Preview, verb, label string) form {
 	round := strconv.Itoa(p.Round)
 	digest := p.Digest.String()
@@ -225,6 +229,7 @@ func onSlice(f form, slice map[string]string) form {
 	where := api.Where(slice)
 	f.Title = strings.Replace(f.Title, "a slice", sliceName(slice), 1)
 	f.URL = withWhere(f.URL, where)
+	// command quotes its arguments, and starts with the program's name, which f.Command already has.
 	f.Command += strings.TrimPrefix(command("--where", strings.Join(where, " & ")), "hone")
 	return f
 }

@@ -33,7 +33,7 @@ type modelView struct {
 	r *request
 	// rows has the control, if any, and then the model.
 	rows    []modelRow
-	request comparison.Request
+	request comparison.Request // selects the comparison, whereas r is the HTTP request
 	// set is the one of the model's sets that is shown.
 	set  comparison.Set
 	sets []string
@@ -69,6 +69,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 
 	// Look up the control and then the model, so that the model is the one that remains in modelRow.
+	// The control is the version that the model is compared with.
 	view := &modelView{r: r}
 	for _, wanted := range nonEmpty(control, name) {
 		index := slices.IndexFunc(all, func(model modelRow) bool { return model.Name == wanted })
@@ -95,7 +96,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	}
 
 	setName, _ := splitVersion(set)
-	isRequestedSet := func(s string) bool { return strings.HasPrefix(s+"@", setName+"@") }
+	isRequestedSet := func(s string) bool { return strings.HasPrefix(s+"@", setName+"@") } // NAME or NAME@VERSION
 	model := inSpaces[0]
 	for _, e := range inSpaces {
 		view.sets = append(view.sets, e.Sets...)
@@ -104,7 +105,8 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		}
 	}
 
-	// Build the comparison. Every other version with outcomes in the same space is offered as a control.
+	// Build the comparison: Sides[0] is the control, and Sides[1] the model. Every other version with outcomes in the
+	// same space is offered as a control.
 	view.Campaign = model.Campaign
 	view.request = comparison.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
@@ -203,7 +205,8 @@ func loadModel(r *request) (page, error) {
 		return page{}, err
 	}
 
-	// Offer the filters by result, with their counts, and those by level.
+	// Offer the filters by result, with their counts, and those by level. An example is fixed if the control failed on
+	// it and the model does not, and broken in the opposite case. For segments, a link's URL is the parameter's value.
 	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
 		if n, ok := v.Examples.Counts[result]; ok {
 			v.Examples.Results = append(v.Examples.Results, link{
@@ -235,7 +238,7 @@ func loadModel(r *request) (page, error) {
 func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error) {
 	request := v.request
 	space := v.request.Space
-	where := map[string]string{}
+	where := map[string]string{} // from a slice's name to its URL parameter
 
 	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the
 	// number of all levels, and those that are shown are subtracted at the end.
@@ -300,7 +303,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 			row.Change = badge{Text: "lower"}
 		}
 
-		if !impact.Differs {
+		if !impact.Differs { // the change is not significant
 			row.Change = badge{}
 		}
 

@@ -20,6 +20,7 @@ type reviewView struct {
 	Queues []link
 	// Sample is nil if the queue is empty.
 	Sample *shownSample
+	// Coming has the thumbnails of the queue's page.
 	Coming deferred[gallery]
 	// Previous and Next are the URLs of its neighbours, and Last that of the sample whose verdict led here.
 	Previous, Next, Last string
@@ -41,6 +42,9 @@ var queueNames = []link{
 // pendingReviews returns the number of samples without a verdict in all queues. q.Pending omits the tilt queue.
 func pendingReviews(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
 
+// loadReview loads the review page. Its URL has four parameters: queue names the queue, after the sample that the page
+// of the queue follows, sample the one that is open, and last the one that has just received a verdict. r.with returns
+// the URL with pairs of parameter and value replaced; an empty value removes the parameter.
 func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	v := reviewView{campaignFrame: f}
 	filter := api.ReviewFilter{Queue: r.query("queue"), After: r.query("after"), Limit: reviewPage}
@@ -64,7 +68,7 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 		return page{}, err
 	}
 
-	f.Queued.Value = new(pendingReviews(&v.Queue))
+	f.Queued.Value = new(pendingReviews(&v.Queue)) // the frame shows this count
 
 	// Link to the queues that have samples.
 	for _, queue := range queueNames {
@@ -126,7 +130,7 @@ func (v *reviewView) open(after string) error {
 	index := slices.IndexFunc(items, func(item api.ReviewItem) bool {
 		return requested == "" || item.Sample == requested
 	})
-	if index < 0 && requested == "" {
+	if index < 0 && requested == "" { // the page is empty
 		return nil
 	}
 
@@ -144,7 +148,7 @@ func (v *reviewView) open(after string) error {
 	if index > 0 {
 		v.Previous = v.sampleURL(after, items[index-1].Sample)
 	} else if after != "" {
-		v.Previous = v.sampleURL("", "")
+		v.Previous = v.sampleURL("", "") // pages link only forwards, so return to the start of the queue
 	}
 
 	// The next sample is on this page, or else is the first of the page that starts after this sample.

@@ -84,7 +84,7 @@ func bearer(header string) string {
 	return text
 }
 
-// verify checks a token string.
+// verify identifies the holder of a token string. The reason is "" on success.
 func (g *Guard) verify(text string) (principal, reason) {
 	if text == "" {
 		return principal{}, noToken
@@ -130,7 +130,8 @@ func (g *Guard) token(id string) (t state.Token, ok bool) {
 	return t, ok
 }
 
-// principalOf returns the principal of a token whose secret the caller has proved to know.
+// principalOf returns the principal of a token whose secret the caller has proved to know. Every token also has a
+// read-only form, with a secret of its own and the role viewer; readOnly says that the caller presented that form.
 func principalOf(t *state.Token, readOnly bool) (principal, reason) {
 	caller := principal{Caller: api.Caller{Name: t.Name, TokenID: t.ID}, readOnly: readOnly, used: t.Holder != ""}
 	switch {
@@ -193,6 +194,7 @@ func (g *Guard) authenticateCurrent(r *http.Request) (principal, reason) {
 	for {
 		applied := g.node.Changed()
 		caller, authFailure := g.authenticate(r)
+		// The leader has every token that was returned, and a node that is still starting does not wait.
 		if authFailure != unknownToken || g.leads() || !g.started() || time.Now().After(deadline) {
 			return caller, authFailure
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // signOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on
-// the provider.
+// the identity provider. A person's subject identifies the account, whereas two accounts may have the same name.
 func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.SignOnStep, error) {
 	config := c.guard.options.SSO
 	r := requestOf(ctx)
@@ -35,7 +35,7 @@ func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.Si
 	}
 
 	lifetime := config.Lifetime
-	if in.Body.Host != "" { // a browser keeps only the cookie
+	if in.Body.Host != "" { // the request is a browser's, which keeps only the session's cookie
 		lifetime = min(lifetime, sessionLifetime)
 	}
 

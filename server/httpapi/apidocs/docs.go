@@ -79,6 +79,7 @@ type docsGroup struct {
 	Routes            []docsRoute
 }
 
+// docsRoute is one operation. Bodies are its requests, Answers its successful responses, and Refusals its errors.
 type docsRoute struct {
 	ID, Method, Path, Summary, Description, Curl string
 	Parameters                                   []docsField
@@ -86,7 +87,7 @@ type docsRoute struct {
 	Refusals                                     []docsRefusal
 }
 
-// docsBody is a request or response body in one content type.
+// docsBody is a request or response body in one content type, which is Kind. Status is empty for a request.
 type docsBody struct {
 	Status, Description, Kind, Example string
 	Type                               typeDescription
@@ -212,6 +213,7 @@ func (d *docs) route(method, path string, o *huma.Operation) docsRoute {
 	return r
 }
 
+// body describes a request or response body. A JSON body without an example gets one that is built from its schema.
 func (d *docs) body(status, description, contentType string, m *huma.MediaType) docsBody {
 	b := docsBody{Status: status, Description: description, Kind: contentType}
 	if b.Description == "OK" {
@@ -259,7 +261,7 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 	}
 
 	if len(r.Bodies) > 0 {
-		// Show the content type that is easiest to type.
+		// The content types are sorted, and the last is the easiest to type.
 		body := r.Bodies[len(r.Bodies)-1]
 		fmt.Fprintf(&b, " -X %s -H 'Content-Type: %s'", r.Method, body.Kind)
 		if body.Kind == "application/json" {

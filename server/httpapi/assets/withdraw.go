@@ -18,7 +18,8 @@ import (
 // maxNamed bounds the samples that a response names.
 const maxNamed = 100_000
 
-// withdraw withdraws assets first, so that workers stop using them, and then finds their samples (C37).
+// withdraw withdraws assets, the files such as meshes and textures from which generators make samples. It records the
+// withdrawal first, so that workers stop using them, and then finds the samples that contain them (C37).
 func (c *routes) withdraw(
 	ctx context.Context, in *struct{ Body api.WithdrawAssets },
 ) (out api.AssetsWithdrawn, err error) {
@@ -66,6 +67,7 @@ func (c *routes) withdraw(
 		}
 	}
 
+	// In both calls, the empty campaign name selects all campaigns.
 	if in.Body.DryRun || !withdrawal.Samples {
 		kept, total, err := c.Assets.SamplesContaining(ctx, withdrawal.Digests, "", maxNamed, c.Node.Sequence())
 		addNamed(kept)
@@ -90,8 +92,9 @@ func (c *routes) withdraw(
 // tarBlock is the size of an entry's header in a pack, and the alignment of entries.
 const tarBlock = 512
 
-// delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). It reads the lists of all imports,
-// because the view knows only the latest copy of an asset that was imported twice.
+// delete deletes the bytes of withdrawn assets, unless an earlier request has (C35). Each import stores its assets in
+// packs (tar files), and their addresses in a list. delete reads the lists of all imports, because the analytics view
+// knows only the latest copy of an asset that was imported twice.
 func (c *routes) delete(ctx context.Context, withdrawal *loop.AssetWithdrawal) error {
 	command := &state.Delete{
 		ID:     rand.Text(),

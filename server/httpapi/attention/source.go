@@ -38,14 +38,14 @@ const (
 func (o *Source) List(ctx context.Context) []api.Attention {
 	now := time.Now()
 	facts := Facts{Now: now, Node: o.server.Node.Name(), Problems: o.server.Problems()}
-	verdicts := map[string]int{}
+	verdicts := map[string]int{} // the number of reviewers' verdicts, by campaign
 	facts.Budgets = o.server.Budgets(ctx)
 	o.server.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
 		facts.Held = heldWorkers(s, l, now)
 		facts.Labels = awaitedLabels(s, now)
 		for _, c := range s.Campaigns() {
 			name := c.Campaign.Name
-			latestVersion, _ := s.Dataset(name, 0)
+			latestVersion, _ := s.Dataset(name, 0) // a campaign's dataset has its name, and 0 means the latest
 
 			// Skip a campaign that has ended and is not stalled, if it was closed or its review queue is past
 			// retention.
@@ -73,6 +73,7 @@ func (o *Source) List(ctx context.Context) []api.Attention {
 	return List(&facts)
 }
 
+// readCampaign returns a campaign's facts, except for the number of flagged samples.
 func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) Campaign {
 	out := Campaign{Campaign: *c, Stalled: l.Stalled(s, c)}
 	name := c.Campaign.Name
@@ -83,6 +84,7 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 		out.Completion = l.Completion(s, c)
 	}
 
+	// A proposed round waits for a user until it has a ruling, such as an approval or a rejection.
 	if p, _, ok := s.Proposed(name); ok && p.Ruling == nil {
 		out.Proposal = &p
 		for _, earlier := range s.Proposals(name) {
@@ -92,6 +94,7 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 		}
 	}
 
+	// Once its samples are generated, the next round may wait for a sign-off: reviews of samples of new slices.
 	if c.Total.Pending == 0 && leader.AwaitedSignOff(s, c) != "" {
 		for _, n := range leader.NewSlices(s, c) {
 			if n.SignOff == leader.SignOffWaiting {
@@ -102,8 +105,9 @@ func readCampaign(s *state.State, l *coordinator.Leadership, c *state.Campaign) 
 	return out
 }
 
-// awaitedLabels returns an item for each request that has open examples. A request is listed while its campaign runs or
-// is paused, and never once that is closed. Any other request is listed for reviewRetention.
+// awaitedLabels returns an item for each request for labels that has open (unlabelled) examples. A request is listed
+// while its campaign runs or is paused, and never once that is closed or deleted. Any other request is listed for
+// reviewRetention.
 func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 	for _, labelling := range s.Labellings() {
 		space, _ := s.Space(labelling.Space, 0)
@@ -143,7 +147,8 @@ func awaitedLabels(s *state.State, now time.Time) (items []api.Attention) {
 	return items
 }
 
-// heldWorkers returns the automatic holds that have not expired, and users' holds of workers that are connected.
+// heldWorkers returns the held (cordoned) workers: those whose automatic hold has not expired, and the connected ones
+// that a user has held.
 func heldWorkers(s *state.State, l *coordinator.Leadership, now time.Time) (all []Held) {
 	for _, h := range s.Holds() {
 		if h.Until > now.UnixMicro() {
@@ -166,7 +171,8 @@ type flagCount struct {
 	at                   time.Time
 }
 
-// countFlagged queries the view only if the campaign has changed. If the view does not respond, the last count stands.
+// countFlagged returns the size of a campaign's review queue. It calls count, which queries the analytics view, only if
+// the campaign has changed. If the view does not respond, the last count stands.
 func (o *Source) countFlagged(
 	ctx context.Context, c *state.Campaign, verdicts int, count func(string) (int, error),
 ) int {

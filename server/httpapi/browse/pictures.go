@@ -45,13 +45,13 @@ type renderCache struct {
 	youngBytes int // the memory that young takes
 }
 
-// renderKey has a zero drawing for a preview.
+// renderKey identifies a picture by its sample and its options. A preview has the zero drawing.
 type renderKey struct {
 	digest  loop.Digest
 	drawing report.Drawing
 }
 
-// picture is an encoded thumbnail, or a preview.
+// picture is an encoded thumbnail, or a preview, which has a sample's class and text.
 type picture struct {
 	encoded []byte
 	preview api.SamplePreview
@@ -101,6 +101,8 @@ func (c *routes) locate(ctx context.Context, digest loop.Digest, campaign string
 		return address, err
 	}
 
+	// The sample is not committed, so search the campaign's rejected attempts. Space stays empty for an unknown
+	// campaign.
 	query := loop.ReviewQuery{Campaign: campaign, Rejected: true}
 	c.View(ctx, func(s *state.State) {
 		if requested, ok := s.CampaignSpec(campaign); ok {
@@ -141,6 +143,7 @@ func (c *routes) renderCached(
 		return nil, err
 	}
 
+	// Locate the sample before looking in the cache, which may still have the picture of a deleted one.
 	address, err := c.locate(ctx, key.digest, campaign)
 	if err != nil {
 		return nil, err
@@ -234,7 +237,8 @@ func encode(drawn image.Image, size int) ([]byte, error) {
 	var err error
 	opaquer, ok := drawn.(interface{ Opaque() bool })
 	longer := max(drawn.Bounds().Dx(), drawn.Bounds().Dy())
-	if longer == size && size <= maxLossy && ok && opaquer.Opaque() {
+	fillsSmallThumbnail := longer == size && size <= maxLossy
+	if fillsSmallThumbnail && ok && opaquer.Opaque() { // JPEG has no transparency
 		err = jpeg.Encode(&out, drawn, &jpeg.Options{Quality: 90})
 	} else {
 		err = (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&out, drawn)

@@ -16,7 +16,9 @@ import (
 )
 
 // amendRound recomputes a proposed round from the same evidence with a user's pins and bans, and proposes the
-// result in its place.
+// result in its place. A pin fixes a slice's share of the round and a ban excludes a slice; both are overrides, which a
+// round's budget carries. A proposal's Open is the command that would open its round, and its Ruling says how it was
+// resolved, or is nil while it waits.
 func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (api.Proposal, error) {
 	pins := withDefaultAuthor(&in.Body, in.Body.Pins)
 	bans := withDefaultAuthor(&in.Body, in.Body.Bans)
@@ -28,7 +30,8 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	// Find the proposal that the user has reviewed, and the inputs from which it was decided.
 	var proposal state.Proposal
 	var inputs decisionInputs
-	var unitSize, retriedSerial int
+	var unitSize int
+	var retriedSerial int // for a retry, the serial number of the proposal that the first attempt made
 	var err error
 	c.View(ctx, func(s *state.State) {
 		proposal, err = reviewedProposal(s, in.Name, in.Number, in.Body.Digest)
@@ -76,6 +79,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		})
 	})
 
+	// c.proposal responds with err if there is one, and otherwise with the proposal of that serial number.
 	if err != nil || retriedSerial > 0 {
 		return c.proposal(ctx, in.Name, retriedSerial, err)
 	}
@@ -96,7 +100,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 	open := *proposal.Open
 	open.Round = round
 	open.Budget = &inputs.budget
-	open.FirstReserve = leader.FirstReserve(&round, unitSize)
+	open.FirstReserve = leader.FirstReserve(&round, unitSize) // the indices that the round reserves as it opens (C2)
 	_, err = c.Node.Propose(ctx, state.Command{ProposeRound: &state.ProposeRound{
 		Open:   open,
 		Serial: proposal.Serial + 1,

@@ -65,9 +65,9 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 	for i := range c.points {
 		condition := "_source = 'target'"
 		switch {
-		case i == len(c.slices):
+		case i == len(c.slices): // the fallback
 			condition = "true"
-		case i > 0:
+		case i > 0: // a slice: StandsFor omits rows that were drawn for a narrower slice, and so would bias it
 			condition = api.InSlice(c.space, c.slices[i]) +
 				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
@@ -139,7 +139,8 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		Curve:     c.points[i],
 	}
 	if c.campaign.SearchRounds > 0 {
-		// The versions that were trained on the search have none of the training set's samples.
+		// The first rounds are a search, whose samples are not part of the training set. The versions that were trained
+		// on those have none of the training set's samples, and are left out.
 		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
 		out.Curve = out.Curve[searchVersions:]
 	}
@@ -155,7 +156,8 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.Samples = max(out.Samples, point.Samples)
 	}
 
-	// The overall curve (i == 0) has exact counts, and gets all additional samples. A slice's part is rounded.
+	// The overall curve (i == 0) has exact counts, and gets all additional samples. A slice's counts are estimates if
+	// only a subset of the samples was read (the zero Sampling reads all), and its part is rounded.
 	out.Estimated = i > 0 && c.sampling != Sampling{}
 	if total := uint64(c.latestRoundSamples[0]); i == 0 {
 		out.More = c.extraSamples

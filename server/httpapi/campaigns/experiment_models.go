@@ -11,7 +11,8 @@ import (
 	"hone/server/comparison"
 )
 
-// armModel is an arm's newest sealed model version.
+// armModel is an arm's newest sealed model version. An arm is one of an experiment's campaigns, and a version is sealed
+// once all its outcomes are posted.
 type armModel struct {
 	comparison.Model
 	arm *api.ExperimentArm
@@ -20,7 +21,7 @@ type armModel struct {
 // addModels adds each arm's newest sealed model version of one learn_from entry, once per task.
 func addModels(ctx context.Context, e *api.Experiment, source comparison.Source, entry int, evalSet string) error {
 	// Group the models by the tasks that they have outcomes for. An obstacle is an error that only says why models
-	// cannot be compared; any other error is fatal.
+	// cannot be compared. comparison.Obstacle returns its sentence, and passes on any other error, which is fatal.
 	tasks := map[string][]armModel{}
 	for i := range e.Arms {
 		m, err := source.Newest(ctx, e.Arms[i].Campaign, entry)
@@ -75,6 +76,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 	}
 
 	for i, model := range models {
+		// Sides[1] is the model, and Sides[0] its control, if any.
 		pairwise := request
 		pairwise.Sides = [2][]comparison.Model{nil, {model.Model}}
 		pairwise.BySeed = true
@@ -117,7 +119,7 @@ func addTask(ctx context.Context, e *api.Experiment, request comparison.Request,
 		}
 
 		out.EvalSet = set.Of(model.Model)
-		out.HeldOut = set.Used == ""
+		out.HeldOut = set.Used == "" // Used says why the set is not held out
 		if err := addRates(ctx, &request.Source, request.Outcomes(model.Model, request.Task), &out); err != nil {
 			return err
 		}
@@ -148,7 +150,7 @@ func addRates(ctx context.Context, source *comparison.Source, outcomes string, m
 			m.Rows = int64(row.N)
 			m.Accuracy = &loop.Interval{Expected: 1 - rate.Expected, Lower: 1 - rate.Upper, Upper: 1 - rate.Lower}
 		} else {
-			m.Yield = &rate
+			m.Yield = &rate // the failure rate on the arm's own mixture
 		}
 	}
 	return err

@@ -20,7 +20,8 @@ import (
 // images to compare samples with. A reference is pinned to one version, so that later versions do not change the gate.
 
 // pinGates validates a campaign's gates and their parameters, and pins their references. A dataset that is named
-// without a version gets the version in keep, if it is there, and otherwise its latest.
+// without a version (version 0) gets the version in keep, the references that are already pinned, if it is there, and
+// otherwise its latest.
 func (c *routes) pinGates(
 	ctx context.Context, space *loop.Space, campaign *loop.Campaign, keep []loop.Reference,
 ) (err error) {
@@ -160,7 +161,7 @@ func (c *routes) addGateStatus(ctx context.Context, out *api.Campaign) {
 	}
 }
 
-// amendedGates describes the gates after a change.
+// amendedGates describes in words the gates that a campaign has after an amendment, with their parameters.
 func amendedGates(a *state.Amendment) string {
 	gates := slices.Clone(a.Gates)
 	for i, name := range gates {

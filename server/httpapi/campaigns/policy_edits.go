@@ -14,20 +14,21 @@ import (
 	"hone/spec"
 )
 
-// editPolicy stores the version that edit derives from the latest one, and returns the diff.
+// editPolicy stores the policy version that edit derives from the latest one, and returns the diff. meta has the author
+// and the reason. A version whose Canary is not 0 is on trial, with that share of each round in millionths.
 func (c *routes) editPolicy(
 	ctx context.Context,
 	name string,
 	meta api.Because,
 	edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
 ) (out api.PolicyEdited, err error) {
-	from := 0
+	editedVersion := 0
 	out.PolicyPut, err = c.newPolicy(ctx, name, meta,
 		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 			if latest == nil {
 				return nil, missingPolicy(name, 0)
 			}
-			from = latest.Policy.Version
+			editedVersion = latest.Policy.Version
 			put, err := edit(s, latest)
 			if err != nil && isRetry(s, latest, meta, edit) {
 				// Storing the same content again is a no-op that returns the existing version.
@@ -40,9 +41,9 @@ func (c *routes) editPolicy(
 	}
 
 	c.View(ctx, func(s *state.State) {
-		a, _ := s.Policy(name, min(from, out.Version))
-		b, _ := s.Policy(name, out.Version)
-		out.Diff = policyDiff(&a, &b)
+		before, _ := s.Policy(name, min(editedVersion, out.Version))
+		after, _ := s.Policy(name, out.Version)
+		out.Diff = policyDiff(&before, &after)
 	})
 	return out, nil
 }
@@ -63,6 +64,8 @@ func isRetry(
 	return err == nil && put.Canary == latest.Canary && len(put.Policy.Changes(latest.Policy)) == 0
 }
 
+// rollbackPolicy stores an earlier version's content as a new version. That also ends a canary, so it is allowed for a
+// canary even if the content is the same.
 func (c *routes) rollbackPolicy(ctx context.Context, in *policyRequest[api.Rollback]) (api.PolicyEdited, error) {
 	return c.editPolicy(ctx, in.Name, in.Body.Because,
 		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
@@ -99,6 +102,8 @@ func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.
 	})
 }
 
+// setOverride adds a pin (a slice with a fixed share) or a ban (an excluded slice) to a policy's document. list is
+// spec.Pins or spec.Bans.
 func (c *routes) setOverride(
 	ctx context.Context, name, list string, meta api.Because, o loop.Override,
 ) (api.PolicyEdited, error) {
@@ -117,6 +122,7 @@ func (c *routes) setOverride(
 // checkSliceKnown rejects a slice that is unknown to every campaign that uses the policy and still has rounds to
 // decide. If there is no such campaign, the slice cannot be checked.
 func checkSliceKnown(s *state.State, policy string, o *loop.Override) (err error) {
+	// Every campaign of the policy is behind version math.MaxInt.
 	for _, user := range campaignsBehind(s, policy, math.MaxInt) {
 		campaign, _ := s.Campaign(user.Campaign)
 		space := s.CampaignSpace(&campaign)

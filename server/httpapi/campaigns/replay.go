@@ -33,7 +33,7 @@ func (c *routes) registerReplays(to huma.API) {
 type decisionInputs struct {
 	decided  *loop.DecidedRound
 	space    *loop.Space
-	arms     loop.Arms   // empty if the campaign lists its samples explicitly
+	arms     loop.Arms   // the policy and its canary, if any; empty if the campaign lists its samples explicitly
 	previous *loop.Round // nil for the first round
 	budget   loop.Budget
 	seed     uint64
@@ -61,13 +61,13 @@ func decisionInputsOf(s *state.State, decided *loop.DecidedRound) (inputs decisi
 		}
 
 		inputs.arms.Stable = policy.Policy
-		if k := r.Canary; k != nil {
-			canary, ok := s.Policy(decided.Policy, k.PolicyVersion)
+		if trial := r.Canary; trial != nil {
+			canary, ok := s.Policy(decided.Policy, trial.PolicyVersion)
 			if !ok {
-				return inputs, fmt.Errorf("there is no version %d of policy %q", k.PolicyVersion, decided.Policy)
+				return inputs, fmt.Errorf("there is no version %d of policy %q", trial.PolicyVersion, decided.Policy)
 			}
 			inputs.arms.Canary = canary.Policy
-			inputs.arms.Share = k.Share
+			inputs.arms.Share = trial.Share
 		}
 	}
 
@@ -168,7 +168,7 @@ func (c *routes) replayRound(ctx context.Context, in *RoundPath) (api.Replay, er
 		out.Evidence = api.EvidenceMissing
 		out.Problem = strings.TrimPrefix(err.Error(), "round: ")
 		return out, nil
-	case err != nil && ctx.Err() != nil:
+	case err != nil && ctx.Err() != nil: // the request has ended, which says nothing about the evidence
 		return out, err
 	case err != nil:
 		out.Problem = err.Error()

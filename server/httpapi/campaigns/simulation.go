@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,11 @@ import (
 
 // A simulation is a what-if analysis that decides rounds without opening them. Only one runs at a time, which
 // bounds memory, and each has a time limit.
+//
+// It estimates how often the model would fail on a simulated round by reweighting the evidence's outcomes (see
+// loop.OffPolicy). That is optimistic if the same rows decided the round, so it cross-validates: the rows are divided
+// into folds, and the round is decided again without each fold. A view is the whole evidence, or the evidence without
+// one fold. Lists of views, and of the rounds decided from them, begin with the whole evidence.
 const (
 	simulationTimeout = 90 * time.Second
 	// maxPastRounds is the number of recent rounds that the evidence rows may have been drawn from.
@@ -42,10 +48,10 @@ func (c *routes) registerSimulations(to huma.API) {
 type simulationInputs struct {
 	campaign  state.Campaign
 	space     *loop.Space
-	candidate *loop.Policy
-	current   *loop.Policy
-	rounds    []state.Round
-	query     loop.EvidenceQuery
+	candidate *loop.Policy       // from the request
+	current   *loop.Policy       // the campaign's own
+	rounds    []state.Round      // the campaign's rounds so far
+	query     loop.EvidenceQuery // selects the evidence that both policies need
 	// past has the samplers of the recent rounds, from which the evidence's rows may have been drawn.
 	past []*loop.Sampler
 }
@@ -59,7 +65,7 @@ func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]
 	ctx, cancel := context.WithTimeout(ctx, simulationTimeout)
 	defer cancel()
 
-	if !wait.Send(ctx, c.simulating, struct{}{}) {
+	if !wait.Send(ctx, c.simulating, struct{}{}) { // a semaphore with one slot
 		return api.Simulation{}, timeoutError(ctx)
 	}
 	defer func() { <-c.simulating }()
@@ -168,7 +174,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	result := loop.NewSimulation(sim.space)
 	// Each round is decided once for each view of the evidence: all rows, and then all but one fold at a time.
 	views := evidence.Views()
-	quota := sim.campaign.Domains[loop.Train].Quota
+	quota := sim.campaign.Domains[loop.Train].Quota // the training samples of all rounds so far
 	for i := range rounds {
 		if err := ctx.Err(); err != nil {
 			return api.Simulation{}, err
@@ -196,7 +202,8 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	out.Rows = evidence.TotalRows()
 
 	// List the caveats: what the simulation cannot predict.
-	out.Unpredicted = result.Unpredicted(false)
+	const replay = false
+	out.Unpredicted = result.Unpredicted(replay)
 	if sim.campaign.Canary > 0 {
 		out.Unpredicted = append(out.Unpredicted,
 			fmt.Sprintf("The campaign tries %s@%d as a canary: the current policy shown here is %[1]s@%[3]d alone.",
@@ -216,7 +223,8 @@ func (sim *simulationInputs) chain(p *loop.Policy) *loop.Chain {
 	return &loop.Chain{Space: sim.space, Policy: p, Seed: sim.campaign.Campaign.Seed}
 }
 
-// budget returns the budget of a future round. Beyond the last round it assumes that the campaign is extended.
+// budget returns the budget of a future round. decided is the sum of the earlier rounds' training quotas. Beyond the
+// last round it assumes that the campaign is extended by rounds of that round's size.
 func (sim *simulationInputs) budget(number int, decided uint64) loop.Budget {
 	c := sim.campaign.Campaign
 	extended := *c
@@ -275,7 +283,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		reported := i >= len(sim.rounds)-rounds
 
 		// A round is decided once for each view of its evidence: all rows, and then all but one fold at a time.
-		views := []*loop.Evidence{nil}
+		views := []*loop.Evidence{nil} // a round without evidence is decided once, from nil
 		var outcomes *loop.OffPolicy
 		if evidence != nil {
 			views = evidence.Views()
@@ -299,7 +307,8 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			continue
 		}
 
-		// Decide the same views with the policy that the round had. For the full evidence, the stored round stands.
+		// Decide the same views with the policy that the round had. For the full evidence, the stored round stands,
+		// unless a second policy version, the canary, decided a part of it.
 		actual := loop.Chain{Space: past.space, Policy: past.arms.Stable, Seed: past.seed}
 		if past.previous != nil {
 			actual.Last = []*loop.Round{past.previous}
@@ -326,7 +335,7 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 	}
 
 	out.Replay = true
-	out.Unpredicted = result.Unpredicted(true)
+	out.Unpredicted = result.Unpredicted(out.Replay)
 	if len(canaryRoundNumbers) > 0 {
 		out.Unpredicted = append(out.Unpredicted,
 			fmt.Sprintf("Rounds with a canary (%s) are shown as their stable policy alone would have decided them.",
@@ -365,9 +374,8 @@ func (sim *simulationInputs) withNames(out api.Simulation, models []loop.Evidenc
 	out.Current = humanize.Versioned(sim.current.Name, sim.current.Version)
 	out.Models = []string{}
 	for _, m := range models {
-		if name := m.ModelLine + "@" + m.Version; len(out.Models) == 0 || out.Models[len(out.Models)-1] != name {
-			out.Models = append(out.Models, name)
-		}
+		out.Models = append(out.Models, m.ModelLine+"@"+m.Version)
 	}
+	out.Models = slices.Compact(out.Models)
 	return out
 }

@@ -48,8 +48,8 @@ var workerOrders = route.SortKeys[workerKeys]{
 	"temperature": route.By(func(k workerKeys) int { return k.maxCelsius }),
 }
 
-// Severities order workers by health. Those below severityDraining are rejection rates in steps of 10%, which are
-// coarse so that the order of healthy workers is stable.
+// Severities order workers by health; higher is worse. 0 to 10 are rejection rates in steps of 10%, which are coarse so
+// that the order of healthy workers is stable. Doubted means suspect, on trial means on probation, and held cordoned.
 const (
 	severityDraining = 11 + iota
 	severityDoubted
@@ -81,6 +81,7 @@ func keysOf(w *leader.Worker, now time.Time) workerKeys {
 	return k
 }
 
+// listWorkers returns a page of the connected workers, and the totals of all.
 func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, error) {
 	page, err := route.NewPage(in.ListQuery, "health", workerOrders)
 	if err != nil {
@@ -90,7 +91,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 	out := api.Fleet{Workers: []api.FleetWorker{}}
 	now := time.Now()
 	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
-		if l == nil {
+		if l == nil { // this node does not lead, so no workers are connected to it
 			return
 		}
 
@@ -148,7 +149,7 @@ func oneIf(b bool) int {
 
 func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWorker, error) {
 	w, connected := c.worker(ctx, in.Name)
-	if !connected && w.Standing == "" {
+	if !connected && w.Standing == "" { // a disconnected worker has a standing only if a user held or drained it
 		return api.FleetWorker{}, loop.NotFound("worker", "no worker %q is connected", in.Name)
 	}
 	return w.FleetWorker, nil

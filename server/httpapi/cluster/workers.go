@@ -49,6 +49,8 @@ func (c *routes) registerWorkers(to huma.API) {
 		"Ends a hold, whether a user or Hone set it. Hone also discards its evidence against the worker.")
 }
 
+// steerWorker holds, drains or releases a worker, and returns it. A drain names the worker's process, so that a restart
+// ends it.
 func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.WorkerState) (api.Worker, error) {
 	if !loop.ValidName(in.Name) {
 		return api.Worker{}, invalid.Errorf("name", "%q is not a valid worker name", in.Name)
@@ -73,6 +75,7 @@ func (c *routes) steerWorker(ctx context.Context, in *workerRequest, to state.Wo
 		command.Reason = in.Body.Reason
 	}
 	_, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
+		// With the version, a delayed command cannot undo a newer one (C10).
 		next := command
 		next.Version = s.SteeredWorker(in.Name).Version
 		return state.Command{SteerWorker: &next}, nil

@@ -82,7 +82,7 @@ type valueCounts struct {
 }
 
 func newCounts() valueCounts {
-	return valueCounts{map[string]int64{}, map[string]string{}, map[string]int64{}}
+	return valueCounts{byValue: map[string]int64{}, attributeOf: map[string]string{}, known: map[string]int64{}}
 }
 
 func (c *valueCounts) add(key, attribute string, n int64) {
@@ -129,7 +129,7 @@ type tally struct {
 	versions, settings, gates valueCounts
 	split                     string
 	// digests has the first 64 bits of each sample's digest, and contents those of its content
-	// digest, or 0; contents is nil if no sample has one.
+	// digest, or 0; contents is nil if no sample has one. Only imported samples have a content digest.
 	digests, contents []uint64
 }
 
@@ -161,6 +161,7 @@ func (t *tally) sharedWith(other *tally) (n int64) {
 
 // tallyVersion counts a version's samples by scenario and provenance, and records their digests.
 func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*tally, error) {
+	// An expansion recomputes the scenarios of a version's manifest rows.
 	x, err := c.newExpansion(ctx, d)
 	if err != nil {
 		return nil, err
@@ -185,7 +186,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		split:      d.Split,
 	}
 
-	made, err := c.madeCounts(ctx, d)
+	made, err := c.madeCounts(ctx, d) // the generated samples, by provenance
 	if err != nil {
 		return nil, err
 	}
@@ -196,7 +197,8 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 		t.gates.addKnown(cmp.Or(m.Gates, "none recorded"), m.Samples)
 	}
 
-	// Count the scenarios of the samples that are not erased, separately for each source of a mixed version.
+	// Count the scenarios of the samples that are not erased. A mixed version combines other versions, its sources,
+	// which are counted separately.
 	counted := map[*expansion]*codeCounts{}
 	rowsRead := uint64(0)
 	for row, err := range api.DecodeManifest(manifest) {
@@ -242,7 +244,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 // codeCounts counts by level code. Codes are cheap to compare, but are meaningful only within one space.
 type codeCounts struct {
 	byCodes map[codePair]int64
-	rounds  map[int]int64
+	rounds  map[int]int64 // samples by round
 }
 
 // codePair is a pair of levels of two factors or, if otherFactor is noFactor, a single level. With anyLevel in place of
@@ -254,6 +256,8 @@ const (
 	anyLevel = -2
 )
 
+// add counts one sample under each of its levels and pairs of levels. A factor that is absent (it does not apply to the
+// sample) is known but has no level, so it counts only in the denominators. An unknown factor counts nowhere.
 func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 	n.rounds[round]++
 	for f, code := range codesByFactor {
@@ -286,11 +290,11 @@ func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *
 		f := key.factor
 		g := key.otherFactor
 		switch {
-		case g == noFactor && key.level == anyLevel:
+		case g == noFactor && key.level == anyLevel: // the denominator of a factor's levels
 			t.levels.known[factor(f)] += n
 		case g == noFactor:
 			t.levels.add(level(f, key.level), factor(f), n)
-		case key.level == anyLevel:
+		case key.level == anyLevel: // the denominator of two factors' pairs; the joined names are only a key
 			t.slices.known[factor(f)+factor(g)] += n
 		default:
 			t.slices.add(level(f, key.level)+" ∧ "+level(g, key.otherLevel), factor(f)+factor(g), n)

@@ -11,7 +11,8 @@ import (
 	"hone/loop"
 )
 
-// mixedSources maps the rows of a mixed version to the rows of its sources.
+// mixedSources maps the rows of a mixed version to the rows of its sources: the dataset versions from which it selects
+// its samples.
 type mixedSources struct {
 	sources []*expansion
 	// names has one iterator per source, which yields the selected samples' names in that source, in row order.

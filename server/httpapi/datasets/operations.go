@@ -77,6 +77,7 @@ func (c *routes) listOperations(ctx context.Context, in *listOperationsRequest) 
 	out := api.OperationList{Operations: []api.Operation{}}
 	for _, o := range all {
 		// Clients of earlier releases would mistake a private operation for a garbage collection.
+		// The list never has the results of deletions and withdrawals.
 		if status := o.Status(); in.All || !o.Private {
 			status.Result.Deleted = nil
 			status.Result.Withdrawn = nil
@@ -86,6 +87,8 @@ func (c *routes) listOperations(ctx context.Context, in *listOperationsRequest) 
 	return out, err
 }
 
+// visibleOperations returns the operations that the caller may see. A private one, such as a deletion, is visible only
+// to operators and to the token that started it.
 func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation, error) {
 	registry, err := c.Coordinator.Operations()
 	if err != nil {
@@ -188,7 +191,8 @@ func authoriseOperation(ctx context.Context, spec *api.Operate) error {
 	return access.Require(api.RoleOperator, "collect garbage")
 }
 
-// operationFor returns the function that performs the request. It resolves a source without a version to the latest.
+// operationFor returns a request's description, and the function that performs it. It resolves a source without a
+// version to the latest, and writes that into spec, by which begin recognises an identical request.
 func (c *routes) operationFor(
 	requestCtx context.Context, spec *api.Operate,
 ) (description api.Operation, work operations.Work, err error) {

@@ -16,7 +16,8 @@ import (
 
 // An erasure may select its samples by a SQL condition. A sample that was withdrawn has no row for the condition to
 // match, but its bytes may still exist. So the search builds a row for it from its name, with the columns that follow
-// from the name, and evaluates the condition on that.
+// from the name, and evaluates the condition on that. The search collects the matching digests in s.wanted. An
+// occurrence is a sample in a dataset version, or in a pack (a tar file of samples in the lake).
 
 // lostColumns matches the columns whose values are gone with the row of a withdrawn sample.
 var lostColumns = regexp.MustCompile(
@@ -38,12 +39,14 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 
 	// First the samples that have a row: the committed and the rejected ones.
 	attempts := queries.Text("attempts", schema)
-	err = s.match(ctx, attempts, false)
+	const strict = false // these rows have all their columns
+	err = s.match(ctx, attempts, strict)
 
 	// Then those that were withdrawn after a version published them, which only its manifest knows.
 	var published []occurrence
 	for _, v := range s.versions() {
-		// The samples of a mixture are in its sources too.
+		// Read only campaigns' versions: the samples of a mixture are in its sources too. Erased samples count as
+		// revoked, so the comparison asks for samples that are withdrawn and still have their bytes.
 		if err == nil && v.Campaign != "" && v.Revoked() > v.Erased() {
 			var found []occurrence
 			found, err = s.withdrawnFrom(ctx, &v)
@@ -96,7 +99,7 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
 func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
 	// Build a row for each sample of the space, with the columns that follow from its name.
-	rows := map[string]map[string]any{}
+	rows := map[string]map[string]any{} // by sample, which may occur in several versions
 	samplers := map[component]*loop.Sampler{}
 	for _, sample := range all {
 		var definition loop.Definition
@@ -107,7 +110,8 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 			continue
 		}
 
-		round := component{sample.campaign, loop.Name{Round: sample.name.Round}}
+		// A round's sampler recomputes a scenario from a name. The key names only the campaign and the round.
+		round := component{origin: sample.campaign, name: loop.Name{Round: sample.name.Round}}
 		if samplers[round] == nil {
 			var err error
 			samplers[round], err = loop.NewSampler(&definition.Space, &definition.Round)

@@ -17,6 +17,10 @@ import (
 	"hone/server/httpapi/route"
 )
 
+// A deletion has two stages (C35). The handlers here find what to delete, and commit a command that hides it at once.
+// Garbage collection later purges it: it removes the bytes from the lake. The view is the analytics view, in which the
+// handlers look up the rows.
+
 // routes is the receiver of the package's handlers.
 type routes struct{ *route.Server }
 
@@ -87,7 +91,8 @@ func (c *routes) deleteTracked(
 	return d, err
 }
 
-// delete runs a deletion. find completes the command, and is called again if its result has become stale.
+// delete runs a deletion. find adds to the command what is to be deleted, and is called again if its result has become
+// stale. A retry of an earlier request, recognised by its ID, gets that deletion with Repeated set.
 func (c *routes) delete(
 	ctx context.Context, request *api.Delete, kind state.DeletionKind, name string, find func(*state.Delete) error,
 ) (api.Deletion, error) {
@@ -97,6 +102,7 @@ func (c *routes) delete(
 		reason = cmp.Or(reason, "dry run")
 	}
 
+	// The query awaitView only waits until the view has applied a sequence.
 	affectsView := kind != state.DeleteSeal && kind != state.DeleteRejected
 	if affectsView {
 		// Let the view catch up before compaction pauses.
@@ -114,6 +120,7 @@ func (c *routes) delete(
 			Author: request.Author,
 			Reason: reason,
 		}
+		// A version that is published after this point may hold samples that find misses.
 		c.Node.View(func(s *state.State) { command.Published = s.PublishedVersions() })
 		err := find(command)
 
@@ -200,7 +207,8 @@ func checkRetry(
 	}
 }
 
-// Describe converts a record to its API form. purged is the number of purged deletions.
+// Describe converts a record to its API form. Deletions are numbered in order, and purged is the number up to which
+// garbage collection has purged them. A caller that knows that d is not purged may pass 0.
 func Describe(d *state.Deletion, purged int) api.Deletion {
 	out := api.Deletion{
 		Number:   d.Number,
@@ -253,7 +261,7 @@ func (c *routes) list(ctx context.Context, _ *struct{}) (out api.DeletionList, _
 		}
 
 		for _, request := range s.BegunDeletions() {
-			d := Describe(&request, -1)
+			d := Describe(&request, -1) // a request has the number 0, which must not count as purged
 			d.Unfinished = "nothing was deleted; unless hone operation list shows it running, repeat it with the same reason"
 			out.Unfinished = append(out.Unfinished, d)
 		}
@@ -267,6 +275,7 @@ type datasetRequest struct {
 	Body api.DeleteDataset
 }
 
+// deleteDataset deletes one version of a dataset, or all if the request's version is 0.
 func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Deletion, error) {
 	return c.delete(ctx, &in.Body.Delete, state.DeleteDataset, in.Name, func(command *state.Delete) error {
 		command.Version = in.Body.Version
@@ -298,7 +307,7 @@ func (c *routes) deleteDataset(ctx context.Context, in *datasetRequest) (api.Del
 				row++
 			}
 		}
-		if space == "" {
+		if space == "" { // no imported version is deleted, so no rows are
 			return nil
 		}
 
@@ -321,6 +330,7 @@ type campaignRequest struct {
 // campaignSize is the row of the query campaignSize.
 type campaignSize struct{ Samples, Bytes uint64 }
 
+// deleteCampaign deletes a campaign with its samples and verdicts, or only the rejected attempts that it kept.
 func (c *routes) deleteCampaign(ctx context.Context, in *campaignRequest) (api.Deletion, error) {
 	if in.Body.OnlyRejected {
 		return c.delete(ctx, &in.Body.Delete, state.DeleteRejected, in.Name, func(*state.Delete) error { return nil })

@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// This file has the interfaces on which the handlers depend. A parameter named atLeast is a sequence, a position in the
+// replicated catalogue: the call waits until the analytics view has applied it.
+
 // Gates is the registry of gates. The stage in package gate implements it.
 type Gates interface {
 	// CheckGates returns an error if a name is not a known gate.
@@ -69,6 +72,7 @@ type Samples interface {
 
 // Assets stores and finds assets. The lake and the view implement it together.
 type Assets interface {
+	// PutPack stores a tar file of assets, and PutList the list of an import's assets and their addresses.
 	PutPack(ctx context.Context, epoch uint64, rows int64, write func(io.Writer) error) (loop.Object, error)
 	PutList(ctx context.Context, epoch uint64, rows int64, write func(io.Writer) error) (loop.Object, error)
 	// Assets returns the licences and addresses of the assets with these digests. It omits unknown digests.

@@ -38,7 +38,7 @@ func (c *routes) addLevelUses(ctx context.Context, schema string, atLeast uint64
 	return nil
 }
 
-// share returns a presence's share, or nil if there is nothing to take a share of.
+// share returns the share of the counted rows that are in a slice, or nil if no rows were counted.
 func share(presence loop.Presence) *float64 {
 	if presence.Of > 0 {
 		return new(presence.Share())
@@ -105,7 +105,7 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 	total := 0.0
 	for _, past := range rounds {
 		var translated []loop.Slice // in the round's space version
-		var positions []int
+		var positions []int         // the index in wanted of each translated slice
 		for i, slice := range wanted {
 			if roundSlice, ok := past.space.Translate(space, slice); ok {
 				translated = append(translated, roundSlice)
@@ -137,7 +137,8 @@ func (c *routes) requestedShares(ctx context.Context, space *loop.Space, wanted 
 	return shares
 }
 
-// addJointUses adds the shares from sliceUses to the level pairs and slices in out.
+// addJointUses adds the shares from sliceUses to the level pairs and slices in out. out was built from pairs and
+// sliceDrifts, and keeps their order.
 func (c *routes) addJointUses(
 	ctx context.Context,
 	space *loop.Space,
@@ -148,7 +149,7 @@ func (c *routes) addJointUses(
 	out *api.Drift,
 ) error {
 	var wanted []loop.Slice
-	var targets []*api.Uses
+	var targets []*api.Uses // where in out the uses of each wanted slice go
 
 	// out.Pairs has only the pairs that drifted.
 	for i, pair := range lists.Filter(pairs, func(p loop.PairDrift) bool { return p.Drifted }) {

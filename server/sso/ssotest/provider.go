@@ -44,7 +44,8 @@ type Provider struct {
 	keyID  string
 	keys   oidctest.Server
 	person Claims
-	// grants holds the authorisation requests, by code or device code.
+	// grants holds the authorisation requests, by code or device code. The provider adds the key "pending" to a
+	// device's request: the error that its polls get, or "" once the person has confirmed.
 	grants map[string]url.Values
 }
 
@@ -192,6 +193,7 @@ func (p *Provider) client(r *http.Request) string {
 	return ""
 }
 
+// redeem is the token endpoint: it exchanges a code or a device code, once, for the person's ID token.
 func (p *Provider) redeem(r *http.Request, issuer string) Claims {
 	code := r.FormValue("code")
 	if r.FormValue("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
