@@ -77,7 +77,7 @@ type demoResult struct {
 }
 
 // demoArm is the result of one of the demo's two campaigns: Hone's loop, or uniform sampling. Noise is the share of the
-// samples that were spent on the unlearnable slice.
+// samples that were spent on the unlearnable slice. ToWorst35 counts the samples until the worst slice reached 35 %.
 type demoArm struct {
 	Worst     float64 `json:"worst_slice_accuracy"`
 	Mean      float64 `json:"mean_accuracy"`
@@ -205,6 +205,7 @@ func (a *acceptance) checkCriteria(w io.Writer, results []demoResult) error {
 	for seed := a.first; seed < a.first+uint64(a.seeds); seed++ {
 		plantedRun := findResult(results, planted, seed)
 		nullRun := findResult(results, null, seed)
+		// The floor of 1e-3 keeps the ratio finite if uniform's accuracy is 0.
 		worstSliceRatios = append(worstSliceRatios, plantedRun.Loop.Worst/math.Max(plantedRun.Uniform.Worst, 1e-3))
 		losses = append(losses, 100*(plantedRun.Uniform.Mean-plantedRun.Loop.Mean))
 		nullLosses = append(nullLosses, 100*(nullRun.Uniform.Mean-nullRun.Loop.Mean))

@@ -29,9 +29,9 @@ LEVELS = {
     "belt": ["dry", "wet"],
     "distance": ["near", "far"],
 }
-SAMPLES = 1000
-REAL = 1200
-SIDE = 96
+SAMPLES = 1000  # images of the first belt, which stand for synthetic samples
+REAL = 1200  # images of the second belt, which stand for real photographs
+SIDE = 96  # pixels
 
 
 def rendered(hall: studio.Studio, count: int, seed: int) -> tuple[list[Any], list[list[int]]]:
@@ -66,7 +66,7 @@ def elsewhere() -> studio.Studio:
 
 
 def photographed(picture: Any, random: np.random.Generator) -> Any:
-    """Degrades an image like a cheap camera."""
+    """Degrades an image like a cheap camera: with blur, a warm colour cast, noise and JPEG compression."""
     blurred = np.asarray(Image.fromarray(picture).filter(ImageFilter.GaussianBlur(0.6)), dtype=np.float64)
     noisy = blurred * random.normal([1.05, 1.0, 0.92], 0.03) + random.normal(0, 5, picture.shape)
     jpeg = io.BytesIO()
@@ -75,6 +75,7 @@ def photographed(picture: Any, random: np.random.Generator) -> Any:
 
 
 def main() -> None:
+    """Writes both sets of images. The arrays `made` and `shown` have the levels of `samples` and of `real`."""
     samples, sample_levels = rendered(studio.Studio(studio.Film(SIDE, rays=8, denoise=False)), SAMPLES, 1)
     real, real_levels = rendered(elsewhere(), REAL, 2)
     random = np.random.default_rng(3)

@@ -48,7 +48,7 @@ func (p failoverPart) run(ctx context.Context, o *dispatchOptions) (all []measur
 func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ []measure.Measure, err error) {
 	sized := *o
 	sized.nodes = size
-	cluster, err := sized.start(ctx, product)
+	cluster, err := sized.start(ctx, product) // the full product, not the coordinator alone
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +206,8 @@ type acknowledgements struct {
 	connected, first, leased time.Time
 }
 
-// ackLogHandler is a slog.Handler that records the commit of one unit.
+// ackLogHandler is a slog.Handler that turns a worker's log into acknowledgements. unit is the logger's attribute of
+// that name: the unit that its messages are about.
 type ackLogHandler struct {
 	acks *acknowledgements
 	unit string

@@ -97,7 +97,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		measures = append(measures, last[configuration].measures...)
 	}
 
-	// If both cycles ran, report what TLS and tokens cost.
+	// If the product ran both with and without TLS and tokens, report what they cost.
 	for _, n := range o.connections {
 		secureName := fmt.Sprint("peak/hone-secure/", n)
 		plainName := fmt.Sprint("peak/hone-product/", n)
@@ -111,7 +111,8 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 	return measures, err
 }
 
-// honeContender runs Hone in one of its cycles.
+// honeContender runs Hone in one of its cycles. A cycle is how much of Hone processes a delivery: the coordinator alone
+// (core), the full product (product), or the product with TLS and tokens (secure).
 type honeContender struct {
 	o       *dispatchOptions
 	cluster *cluster
@@ -135,7 +136,8 @@ func (h *honeContender) close() error { return h.cluster.stop() }
 func (h *honeContender) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	// window is the number of units in flight per worker.
 	window := max(1, min(1000, h.o.window/connections))
-	load, err := h.o.connectWorkers(ctx, h.cluster, connections, window, true)
+	const closedLoop = true
+	load, err := h.o.connectWorkers(ctx, h.cluster, connections, window, closedLoop)
 	if err != nil {
 		return r, err
 	}
@@ -148,6 +150,7 @@ func (h *honeContender) runOnce(ctx context.Context, connections int) (r runResu
 	if err := load.sleep(measure.OrQuick(peakWarmUp, peakWarmUp/20)); err != nil {
 		return r, err
 	}
+	// Read the nodes' CPU time and the length of the log before and after the measured period.
 	before, err := h.cluster.usage()
 	if err != nil {
 		return r, err
@@ -192,7 +195,8 @@ func (h *honeContender) runOnce(ctx context.Context, connections int) (r runResu
 		measure.Measure{Name: name + "/lost", Value: float64(result.lost + result.later), Unit: "units"})
 	r.measures = append(r.measures, quantiles(name+"/start", result.leaseLatencies)...)
 	r.measures = append(r.measures, quantiles(name+"/commit", result.commitLatencies)...)
-	r.measures = append(r.measures, h.cluster.cpuMeasures(name, before, after, result.seconds, false)...)
+	const withGoal = false
+	r.measures = append(r.measures, h.cluster.cpuMeasures(name, before, after, result.seconds, withGoal)...)
 	return r, nil
 }
 

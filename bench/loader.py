@@ -1,6 +1,10 @@
 """Measures loader throughput: samples from Hone's server, and the same samples in tars read by webdataset.
 
 The two alternate. Each output line has the case, Hone's samples per second, and webdataset's.
+
+    loader.py DATASET FOLDER TURNS WORKERS    reads from the server, and the tars in FOLDER
+    loader.py bucket... FOLDER URL SEED       reads from a bucket: sample by sample for "bucket", or else in batches
+    loader.py generate                        serves the generator of the bucket's samples
 """
 
 from __future__ import annotations
@@ -36,6 +40,7 @@ def rate(items: Iterable[Any], size: int) -> float:
 
 
 def decoded(sample: dict[str, Any]) -> dict[str, Any]:
+    """Decodes a sample from a tar, so that webdataset's batches include the cost of decoding."""
     pixels = np.array(Image.open(io.BytesIO(sample["image.png"])))
     metadata = json.loads(sample["hone.json"])
     return {

@@ -62,7 +62,8 @@ func selectRealArms(values []string) (selected []string, err error) {
 	return selected, nil
 }
 
-// realTask is a task of bench/real/arms.py.
+// realTask is a task of bench/real/arms.py. There are two kinds. One measures the choice of real examples to label. The
+// other has wide ranges of its factors, and measures how well steering narrows them to those of the real data.
 type realTask struct {
 	name, title string
 	// folder holds its data, within --data. It is empty if a Python package ships them.

@@ -20,7 +20,8 @@ import (
 //go:embed scale.py
 var scaleScript string
 
-// scaleStep is one operation of bench scale.
+// scaleStep is one operation of bench scale. The steps share the space s, the campaign c and its dataset of that name,
+// and the model line m: see scaleSpace and scaleCampaign.
 type scaleStep struct {
 	// name selects the step in --skip, and operation is its row in the table. needs names a step that must have
 	// succeeded.
@@ -163,7 +164,7 @@ func (r *scaleRun) generate(ctx context.Context) error {
 			return err
 		}
 
-		if r.rounds == scaleRounds/2 {
+		if r.rounds == scaleRounds/2 { // five and a half of ten rounds are 11/20 of the samples
 			if err := r.killLeader(ctx, uint64(r.size)*11/20); err != nil {
 				return err
 			}
@@ -320,13 +321,14 @@ func (r *scaleRun) sql(ctx context.Context, query string) ([]any, error) {
 // checkCounts checks that the state, the latest version and the view agree on the requested number of samples, and that
 // no two samples have the same content.
 func (r *scaleRun) checkCounts(ctx context.Context) error {
-	want := r.size + 100*(r.rounds-scaleRounds)
+	want := r.size + 100*(r.rounds-scaleRounds) // see runExtraRound
 	all, err := r.client.Campaigns(ctx)
 	if err != nil {
 		return err
 	}
 
-	// Millions of whole digests exceed the memory of a query; distinct prefixes imply distinct digests.
+	// Millions of whole digests exceed the memory of a query. _digest is a prefix, and distinct prefixes imply distinct
+	// digests.
 	row, err := r.sql(ctx, "SELECT count(*)::VARCHAR, count(DISTINCT _digest)::VARCHAR FROM s.samples")
 	if err != nil {
 		return err
@@ -346,6 +348,7 @@ func (r *scaleRun) checkCounts(ctx context.Context) error {
 	return err
 }
 
+// runExtraRound extends the campaign by a round of 100 samples, and waits until that is published.
 func (r *scaleRun) runExtraRound(ctx context.Context) error {
 	if err := r.evaluate(ctx); err != nil {
 		return err

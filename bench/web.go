@@ -136,7 +136,8 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 	if err := cluster.createCampaigns(ctx, c.Int("campaigns")); err != nil {
 		return nil, err
 	}
-	load, err := o.connectWorkers(ctx, cluster, c.Int("workers"), 8, false)
+	const slots, closedLoop = 8, false // a worker requests a unit only when it is told to, below
+	load, err := o.connectWorkers(ctx, cluster, c.Int("workers"), slots, closedLoop)
 	if err != nil {
 		return nil, err
 	}
@@ -177,14 +178,16 @@ func measureWeb(c *cli.Context) (measures []measure.Measure, err error) {
 
 // createCampaigns creates the campaign bench, and further ones like it until there are n.
 func (c *cluster) createCampaigns(ctx context.Context, n int) error {
-	if err := c.startCampaign(ctx, 1); err != nil {
+	const samples, unitSize = 1 << 30, 1 // so many samples that no campaign ends
+	if err := c.startCampaign(ctx, unitSize); err != nil {
 		return err
 	}
 
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(8)
 	for i := 1; i < n; i++ {
-		document := strings.Replace(fmt.Sprintf(dispatchCampaign, 1<<30, 1), "bench", fmt.Sprintf("campaign-%d", i), 1)
+		document := fmt.Sprintf(dispatchCampaign, samples, unitSize)
+		document = strings.Replace(document, "bench", fmt.Sprintf("campaign-%d", i), 1) // the campaign's name
 		group.Go(func() error {
 			_, err := c.client.CreateCampaign(ctx, []byte(document))
 			return err

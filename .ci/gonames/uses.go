@@ -16,6 +16,13 @@ import (
 // package stays compatible, such as
 //
 //	var _ func(string) *api.Client = api.New
+//
+// To support generic names, it uses these helpers:
+//   - An instance is an exported name as the program writes it, such as api.QueryRows[T], with its type in kind.
+//   - within emits declarations where an instance's type parameters are in scope.
+//   - implies(inst, a, b) emits an assertion that every type that satisfies the constraint a also satisfies b.
+//   - requirement returns a declaration that compiles only if a type satisfies a constraint.
+//   - expanded replaces the unexported interfaces in an interface by their definitions.
 type uses struct {
 	pkg     *types.Package
 	facades map[string]*types.Package // see facadesOf
@@ -78,17 +85,17 @@ import (
 func (u *uses) line(form string, args ...any) { fmt.Fprintf(&u.body, form+"\n", args...) }
 
 // has emits an assertion that a value has exactly this type. The type is omitted if only its own package can name it.
-func (u *uses) has(kind, value string) {
-	if strings.Contains(kind, unnameable) {
-		kind = ""
+func (u *uses) has(typeText, value string) {
+	if strings.Contains(typeText, unnameable) {
+		typeText = ""
 	}
-	u.line("var _ %s = %s", kind, value)
+	u.line("var _ %s = %s", typeText, value)
 }
 
 // unnameable stands for a type that only its own package can name.
 const unnameable = "?"
 
-// text returns a type as it is written in the generated program.
+// text returns a type as it is written in the generated program, and records the imports that it needs.
 func (u *uses) text(t types.Type) string {
 	if hidden(t, map[types.Type]bool{}) {
 		return unnameable
@@ -97,7 +104,7 @@ func (u *uses) text(t types.Type) string {
 	text := types.TypeString(t, func(p *types.Package) string {
 		p = cmp.Or(u.facades[p.Path()], p)
 		name := p.Name()
-		for u.imports[name] != "" && u.imports[name] != p.Path() {
+		for u.imports[name] != "" && u.imports[name] != p.Path() { // another package has this name
 			name += "_"
 		}
 		u.imports[name] = p.Path()
@@ -181,18 +188,18 @@ func (u *uses) typeName(inst instance) {
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
 		// Callers must still find every method, and existing implementations must still satisfy the interface.
-		kind := u.text(expanded(under))
+		typeText := u.text(expanded(under))
 		switch {
-		case kind == unnameable: // its definition cannot be repeated
+		case typeText == unnameable: // its definition cannot be repeated
 		case under.IsMethodSet():
 			u.within(inst, func() {
-				u.line("var _ %s = %s(nil)", kind, name)
-				u.line("var _ %s = (%s)(nil)", name, kind)
+				u.line("var _ %s = %s(nil)", typeText, name)
+				u.line("var _ %s = (%s)(nil)", name, typeText)
 			})
 			return
 		default: // a constraint has no values
-			u.implies(inst, kind, name)
-			u.implies(inst, name, kind)
+			u.implies(inst, typeText, name)
+			u.implies(inst, name, typeText)
 			return
 		}
 
@@ -201,16 +208,17 @@ func (u *uses) typeName(inst instance) {
 			return
 		}
 	case *types.Struct:
+		// Assert each exported field's type through its address, since pointers to different types are not assignable.
 		var fields []string
 		for f := range under.Fields() {
 			if f.Exported() {
-				kind := u.text(f.Type())
-				if kind == unnameable {
-					kind = ""
+				typeText := u.text(f.Type())
+				if typeText == unnameable {
+					typeText = ""
 				} else {
-					kind = "*" + kind
+					typeText = "*" + typeText
 				}
-				fields = append(fields, fmt.Sprintf("var _ %s = &x.%s", kind, f.Name()))
+				fields = append(fields, fmt.Sprintf("var _ %s = &x.%s", typeText, f.Name()))
 			}
 		}
 
@@ -218,8 +226,9 @@ func (u *uses) typeName(inst instance) {
 			u.line("func _%s(x %s) {\n%s\n}", bracketed(inst.parameters), name, strings.Join(fields, "\n"))
 		}
 	default:
-		if kind := u.text(under); kind != unnameable {
-			satisfies := u.requirement(inst, "interface{ ~"+kind+" }", name)
+		// Any other type must keep its underlying type.
+		if typeText := u.text(under); typeText != unnameable {
+			satisfies := u.requirement(inst, "interface{ ~"+typeText+" }", name)
 			u.within(inst, func() { u.line("%s", satisfies) })
 		}
 	}
@@ -232,8 +241,9 @@ func (u *uses) typeName(inst instance) {
 	})
 }
 
-// identical emits an assertion that an alias and the promised type that it names stay the same type. A program may mix
-// the two, such as the old and the new name of a renamed type.
+// identical emits an assertion that an alias and the type that it names stay the same type, if that type is in a
+// promised package: one with a compatibility guarantee. A program may mix the two, such as the old and the new name of
+// a renamed type.
 func (u *uses) identical(inst instance, alias *types.Alias) {
 	target, ok := alias.Rhs().(interface{ Obj() *types.TypeName })
 	if !ok || target.Obj().Pkg() == nil {

@@ -1,4 +1,8 @@
-"""The tasks of reasoning.py. As a program, this is their generator."""
+"""The tasks of reasoning.py. As a program, this is their generator.
+
+An entry is one problem of reasoning-gym. A task's solver follows the written algorithm, but lets the simulated model
+produce each digit: write(context, right) returns the model's digit, given the step's inputs and the correct digit.
+"""
 
 from __future__ import annotations
 

@@ -42,6 +42,7 @@ def cpu_seconds(pid: int) -> float:
             fields = Path(f"/proc/{number}/stat").read_text().rpartition(")")[2].split()
         except OSError:  # it has ended
             continue
+        # The fields follow the command's name: 1 is the parent's ID, 11 the user time and 12 the system time.
         if number == pid or int(fields[1]) in family:
             family.add(number)
             ticks += int(fields[11]) + int(fields[12])
@@ -60,6 +61,7 @@ def train(client: hone.Client, options: argparse.Namespace) -> list[float]:
 
             started = time.perf_counter()
             for problem in batch:
+                # The JSON has one comma per term. Each term makes one more rollout fail, so longer sums are harder.
                 terms = problem.members["problem.json"].count(b",")
                 problems.report(problem, [rollout >= terms for rollout in range(ROLLOUTS)])
             overheads.append(taking + time.perf_counter() - started)

@@ -47,7 +47,7 @@ func readTable(paths ...string) (table [][]string, err error) {
 
 		reader := csv.NewReader(file)
 		reader.TrimLeadingSpace = true
-		reader.FieldsPerRecord = -1
+		reader.FieldsPerRecord = -1 // lines of another length are skipped below, and are no error
 
 		for {
 			record, err := reader.Read()
@@ -171,7 +171,7 @@ func quantileFactor(table [][]string, column int, name string) (loop.Factor, []l
 	codes := make([]loop.Code, len(table))
 	for i, x := range values {
 		index, found := slices.BinarySearch(edges, x)
-		if !found {
+		if !found { // x is in the bin of the previous edge
 			index--
 		}
 		codes[i] = loop.Code(index)

@@ -24,12 +24,13 @@ const (
 	splitsPerModel = 6
 )
 
-// splitTable is a table with a search split and a verification split.
+// splitTable is a table with a search split and a verification split. The search yields findings: slices (combinations
+// of levels) with a high failure rate. A verdict says whether a finding holds on the verification split.
 type splitTable struct {
 	rows *loop.Rows // all of them
 	// failureProbs has each row's true failure probability, or is nil if they are unknown.
 	failureProbs   []float64
-	search, verify []int
+	search, verify []int // indices into rows
 }
 
 // part returns the rows with the given indices.
@@ -96,7 +97,8 @@ func (holdout) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 	return append(out, ofModels...), err
 }
 
-// knownTruth searches tables whose errors are drawn from known probabilities, several per seed.
+// knownTruth searches tables whose errors are drawn from known probabilities: one for each error model, seed and
+// encoding. predictions has a classifier's probability of a high income for each row.
 func knownTruth(ctx context.Context, o *options, codings []encoding, predictions []float64) ([]measure.Measure, error) {
 	var out []measure.Measure
 	var all [][]verdict
@@ -220,7 +222,7 @@ func effects(r *loop.Rows, random *rand.Rand, order int, size float64) []float64
 
 	for f := range r.Codes {
 		if order == 1 {
-			add(f, f)
+			add(f, f) // a factor paired with itself has one combination per level
 			continue
 		}
 		for g := range f {

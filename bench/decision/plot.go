@@ -82,7 +82,7 @@ func (p *plot) legend(strategies []string) {
 	x := 24.0
 	y := 72
 	for _, s := range strategies {
-		entryWidth := 27 + 6.6*float64(len(s)) + 20
+		entryWidth := 27 + 6.6*float64(len(s)) + 20 // the stroke, the text at 6.6 pixels a character, and a gap
 		if x+entryWidth > float64(p.width) {
 			x = 24
 			y += 18
@@ -120,16 +120,18 @@ func (p *plot) panel(left float64, world string, campaigns []*campaign, strategi
 		`<path d="M%.1f %.1fH%.1f" class="mark"/><text x="%.1f" y="%.1f" text-anchor="end" class="soft">%.2f</text>`,
 		plotLeft, plotY(targetAccuracy), plotRight, plotRight, plotY(targetAccuracy)-5, targetAccuracy)
 
+	const null = false // only the worlds with planted slices are drawn
+
 	// The main strategies are drawn last, on top.
 	for i := len(strategies) - 1; i >= 0; i-- {
 		if !prominent(strategies[i]) {
-			p.line(campaignsOf(campaigns, world, false, strategies[i]), strategies[i])
+			p.line(campaignsOf(campaigns, world, null, strategies[i]), strategies[i])
 		}
 	}
 
 	for _, s := range strategies {
 		if prominent(s) {
-			p.line(campaignsOf(campaigns, world, false, s), s)
+			p.line(campaignsOf(campaigns, world, null, s), s)
 		}
 	}
 	p.b.WriteString("</g>")
@@ -144,20 +146,20 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 	}
 
 	var path, upperBand, lowerBand strings.Builder
-	var x, lower, upper float64
+	var x, lower, upper float64 // after the loop, those of the last round, where the whisker is drawn
 	for round := range rounds {
 		worst := mapCampaigns(campaigns, func(c *campaign) float64 {
 			return c.Points[min(round, len(c.Points)-1)].worst()
 		})
 		for _, c := range campaigns {
-			if round < len(c.Points) {
+			if round < len(c.Points) { // take the number of samples from a campaign that ran this round
 				x = plotX(float64(c.Points[round].Samples))
 			}
 		}
 
 		var meanWorst float64
 		meanWorst, lower, upper = measure.Interval(worst)
-		if math.IsNaN(lower) {
+		if math.IsNaN(lower) { // a single seed has no interval
 			lower = meanWorst
 			upper = meanWorst
 		}

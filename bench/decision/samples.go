@@ -12,7 +12,13 @@ import (
 
 // samples compares the sample efficiency of strategies on the same seeds, test sets and numbers of evaluation rows. The
 // "charged" measures also count evaluation rows, for the strategies that use them.
+//
+// A world is a synthetic learning task with planted slices, on which the model fails: some it learns from extra
+// samples, and one is unlearnable. The null variant of a world has no planted slices, so steering can only lose there.
 type samples struct{}
+
+// These name the two values of a world's parameter null.
+const withPlantedSlices, withoutPlantedSlices = false, true
 
 func (samples) name() string { return "samples" }
 
@@ -24,7 +30,7 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 
 	var out []measure.Measure
 	for _, name := range o.worlds {
-		w, err := newWorld(name, false)
+		w, err := newWorld(name, withPlantedSlices)
 		if err != nil {
 			return nil, err
 		}
@@ -34,12 +40,12 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			return nil, err
 		}
 
-		uniform := campaignsOf(campaigns, name, false, loop.StrategyUniform)
+		uniform := campaignsOf(campaigns, name, withPlantedSlices, loop.StrategyUniform)
 		for _, strategy := range o.comparedStrategies() {
 			c := comparison{
 				name:           "samples/" + name + "/" + strategy,
 				seeds:          o.seedList(),
-				treatment:      campaignsOf(campaigns, name, false, strategy),
+				treatment:      campaignsOf(campaigns, name, withPlantedSlices, strategy),
 				uniform:        uniform,
 				deploymentMass: deploymentMass,
 				goals:          strategy == loop.StrategyHone,
@@ -47,9 +53,9 @@ func (samples) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			out = append(out, c.measures()...)
 		}
 
-		if hone := campaignsOf(campaigns, name, true, loop.StrategyHone); len(hone) > 0 {
+		if hone := campaignsOf(campaigns, name, withoutPlantedSlices, loop.StrategyHone); len(hone) > 0 {
 			out = append(out, nullWorldLoss("samples/"+name, o.seedList(),
-				hone, campaignsOf(campaigns, name, true, loop.StrategyUniform)))
+				hone, campaignsOf(campaigns, name, withoutPlantedSlices, loop.StrategyUniform)))
 		}
 	}
 
@@ -74,11 +80,11 @@ func (o *options) samplesSettings() []settings {
 	for _, seed := range o.seedList() {
 		for _, world := range o.worlds {
 			for _, strategy := range o.comparedStrategies() {
-				out = append(out, o.settings(world, strategy, seed, false))
+				out = append(out, o.settings(world, strategy, seed, withPlantedSlices))
 			}
 			if slices.Contains(o.strategies, loop.StrategyHone) {
-				out = append(out, o.settings(world, loop.StrategyHone, seed, true),
-					o.settings(world, loop.StrategyUniform, seed, true))
+				out = append(out, o.settings(world, loop.StrategyHone, seed, withoutPlantedSlices),
+					o.settings(world, loop.StrategyUniform, seed, withoutPlantedSlices))
 			}
 		}
 	}
@@ -102,7 +108,7 @@ func (o *options) settings(world, strategy string, seed uint64, null bool) setti
 		Temper:     separateTemper,
 	}
 	if strategy == loop.StrategyUniform && !null {
-		s.Long = o.maxRounds
+		s.Long = o.maxRounds // uniform goes on until its worst slice reaches targetAccuracy, or for this many rounds
 	}
 	return s
 }
@@ -127,7 +133,10 @@ type comparison struct {
 }
 
 func (c *comparison) measures() []measure.Measure {
-	out := []measure.Measure{c.worst(), c.accuracyLost(), c.noise(), c.samplesToTarget(false), c.samplesToTarget(true)}
+	const uncharged, charged = false, true
+	out := []measure.Measure{
+		c.worst(), c.accuracyLost(), c.noise(), c.samplesToTarget(uncharged), c.samplesToTarget(charged),
+	}
 	for i := range out {
 		out[i].Seeds = c.seeds
 	}
@@ -157,7 +166,7 @@ func (c *comparison) worst() measure.Measure {
 	uniform := mapCampaigns(c.uniform, worst)
 	ratios := make([]float64, len(treatment))
 	for i := range ratios {
-		ratios[i] = treatment[i] / max(uniform[i], 1e-3)
+		ratios[i] = treatment[i] / max(uniform[i], 1e-3) // finite even if uniform's accuracy is 0
 	}
 
 	ratio, lower, upper := measure.Interval(ratios)
@@ -231,7 +240,7 @@ func (c *comparison) noise() measure.Measure {
 // the campaign is uniform's and understates it otherwise; the note says so.
 func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	name := c.name + "/to-mark"
-	goal := 1.0 / 12
+	goal := 1.0 / 12 // the highest ratio to uniform's samples that passes the regression check
 	count := func(treatmentPoint *point) float64 { return float64(treatmentPoint.Samples) }
 	if charged {
 		name += "-charged"
@@ -254,7 +263,7 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 		}
 
 		spent := count(treatmentPoint)
-		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) {
+		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) { // it needs no evaluation rows
 			spent = float64(treatmentPoint.Samples)
 		}
 		treatment = append(treatment, spent)
@@ -268,7 +277,7 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
 		Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio
-	if c.treatment[0].Strategy == loop.StrategyUniform {
+	if c.treatment[0].Strategy == loop.StrategyUniform { // both sides are the same campaigns, so report them once
 		uniformCensored = 0
 	}
 

@@ -23,7 +23,7 @@ from cleanvision import Imagelab
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
-COPIES = 300
+COPIES = 300  # the most altered copies per fault
 PHOTOS = "astronaut brick camera cat cell coffee coins grass gravel hubble_deep_field immunohistochemistry moon rocket"
 
 
@@ -39,6 +39,8 @@ def photo_crops() -> list[Image.Image]:
 
 
 def faults(random: np.random.Generator) -> dict[str, Callable[[Image.Image], Image.Image]]:
+    """Returns, by name, the ways to turn an image into a near duplicate."""
+
     def add(image: Image.Image, levels: NDArray[Any] | int) -> Image.Image:
         return Image.fromarray(np.clip(np.asarray(image, float) + levels, 0, 255).round().astype(np.uint8))
 
@@ -59,6 +61,7 @@ def faults(random: np.random.Generator) -> dict[str, Callable[[Image.Image], Ima
 
 
 def write(folder: Path, images: list[Image.Image], random: np.random.Generator) -> dict[str, list[Path]]:
+    """Writes the groups of one set, and returns their files. 7/9 of the images are kept: a ninth for each fault."""
     folder.mkdir()
     images = [images[i] for i in random.permutation(len(images))]
     kept = images[: len(images) * 7 // 9]
@@ -78,6 +81,8 @@ def write(folder: Path, images: list[Image.Image], random: np.random.Generator) 
 
 
 def phash(paths: dict[str, list[Path]], size: int) -> dict[str, list[int]]:
+    """Returns each image's Hamming distance to the nearest kept one, by a perceptual hash of size x size bits."""
+
     def hashes(group: str) -> NDArray[Any]:
         bits = [imagehash.phash(Image.open(path), size).hash.ravel() for path in paths[group]]
         return np.packbits(bits, axis=1).view(np.uint64)
@@ -107,6 +112,7 @@ def main() -> None:
     most = int(sys.argv[3])
     sets = {"photos": photo_crops()[:most]}
     if len(sys.argv) > 4:
+        # The file is in the IDX format: a header of 16 bytes, and then the pixels.
         pixels = np.frombuffer(gzip.decompress(Path(sys.argv[4]).read_bytes()), np.uint8, offset=16).reshape(-1, 28, 28)
         sets["fashion"] = [Image.fromarray(image) for image in pixels[:most]]
 

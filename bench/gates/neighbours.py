@@ -4,6 +4,9 @@ Usage: neighbours.py PART DIRECTORY
 
 The directory has files GROUP-N.png. Each method compares images with the group `reference`, and gets the threshold that
 rejects at most 1 % of the group `calibration`. Prints the percentage of each group that each method rejects.
+
+A record is an image of `reference`. For alignment, an image is bad if it is far from all records. For privacy it is bad
+if it is near one, so the distances are negated.
 """
 
 import contextlib
@@ -24,7 +27,7 @@ QUALITY = ("blurry", "dark", "light", "low_information")
 
 
 def rejected(scores: Scores) -> dict[str, float]:
-    """A higher score is worse."""
+    """Returns the percentage of each group that scores above the calibrated threshold. A higher score is worse."""
     threshold = np.quantile(scores["calibration"], 0.99, method="higher")
     return {group: 100 * float((each > threshold).mean()) for group, each in scores.items()}
 
@@ -59,7 +62,10 @@ def examine(paths: list[Path], issues: tuple[str, ...]) -> Imagelab:
 
 
 def alignment(groups: Groups) -> dict[str, dict[str, float]]:
-    """cleanvision has no such check. Each group gets the highest rate of any of its four scores, each at 1 %."""
+    """Returns the rejection rates of the baselines for alignment.
+
+    cleanvision has no such check. Each group gets the highest rate of any of its four scores, each at 1 %.
+    """
     scored = {name: paths for name, paths in groups.items() if name != "reference"}
     table = examine([path for paths in scored.values() for path in paths], QUALITY).issues
 
@@ -75,7 +81,10 @@ def alignment(groups: Groups) -> dict[str, dict[str, float]]:
 
 
 def privacy(groups: Groups) -> dict[str, dict[str, float]]:
-    """cleanvision has no threshold: it rejects an image that it puts in a set of duplicates with a record."""
+    """Returns the rejection rates of the baselines for privacy.
+
+    cleanvision has no threshold: it rejects an image that it puts in a set of duplicates with a record.
+    """
     issues = ("exact_duplicates", "near_duplicates")
     lab = examine([path for name, paths in groups.items() if name != "calibration" for path in paths], issues)
 

@@ -34,13 +34,14 @@ var recallPart = part{
 const recallBudget = 0.01
 
 // The number of crops per class: references and valid ones in each slice, and those with each fault. Four checks that
-// share the budget need 399 references.
+// share the budget need 399 references: a threshold from n references rejects at least 1/(n+1) of valid images, and
+// each check may reject 1/400.
 const referenceCrops, validCrops, faultyCrops = 400, 200, 40
 
 // plainSlice is the slice of unaltered crops.
 const plainSlice = "plain"
 
-// crop is an image that recall.py wrote.
+// crop is an image that recall.py wrote. A reference is a valid crop that calibrates thresholds, and is not tested.
 type crop struct {
 	File, Class, Slice string
 	// Fault is empty for a valid image.
@@ -98,7 +99,8 @@ func artifactRecall(ctx context.Context, o *options) ([]Measure, error) {
 	stage := gate.New(gate.Options{Gates: gate.BuiltIn(), References: references})
 	defer stage.Close()
 
-	// Calibrate the gate three ways: with one threshold, by class, and by class and slice.
+	// Calibrate the gate three ways: with one threshold, by class, and by class and slice. The first two use only the
+	// plain references.
 	pooled, err := calibratedArtifacts(ctx, stage, space, "plain", `[]`)
 	if err != nil {
 		return nil, err

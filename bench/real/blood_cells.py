@@ -27,7 +27,12 @@ EXAMPLE = Path(detector.__file__).parent
 
 
 class BloodCells:
-    """A task.Task. The pool is the split train, and the generator cuts from four of its images."""
+    """Implements task.Task, which documents the attributes and methods.
+
+    The pool, the real images that may be labelled, is the split train. The generator cuts cells from four of its
+    images, the library. Data is a pair of feature maps and boxes, and `made` is that of the synthetic samples. With
+    `wide`, the space has wide ranges, which steering has to narrow.
+    """
 
     scores_need_model = False
 
@@ -35,7 +40,7 @@ class BloodCells:
         self.space = (SPACES / "detection.yaml" if wide else EXAMPLE / "space.yaml").read_text()
         self.generator = EXAMPLE / "generator.py"
         self.campaign: Mapping[str, Any] = {"samples": 320}
-        self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}
+        self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}  # the real share of a batch, by number of labels
         annotations = reader.read(data, reader.Notes())[1]
 
         def split(name: str) -> images.Labelled:

@@ -1,4 +1,8 @@
-"""The image features with which the competitors compare samples and real images. They need no network."""
+"""The image features with which the competitors compare samples and real images. They need no network.
+
+Images are an array of shape (count, height, width), with a last axis for colour if they have it. The small constants
+that are added before a logarithm or a division keep flat and black images finite; larger ones would mute faint detail.
+"""
 
 from __future__ import annotations
 
@@ -45,9 +49,9 @@ def _squared_distances(a: Array, b: Array) -> Array:
 
 def _nearest(points: Array, others: Array, skip: int) -> Array:
     """The mean squared distance to the nearest others. skip is 1 if each point is among them."""
-    neighbours = max(2, round(0.4 * len(others) ** 0.5))
+    neighbours = max(2, round(0.4 * len(others) ** 0.5))  # more would smooth the distance
     distances = _squared_distances(points, others)
-    distances.partition(neighbours + skip, axis=1)
+    distances.partition(neighbours + skip, axis=1)  # a point's distance to itself is 0, and adds nothing to the sum
     return np.asarray(distances[:, : neighbours + skip].sum(axis=1) / neighbours)
 
 
@@ -60,6 +64,7 @@ def _describe(images: Array) -> tuple[Array, Array]:
         luma = pixels @ np.full(3, 1 / 3, np.float32) if pixels.ndim == 4 else pixels
         down, across = map(np.asarray, np.gradient(luma, axis=(1, 2)))
         edges = np.sqrt(across**2 + down**2)
+        # Positive if the image changes more from side to side than from top to bottom.
         direction = np.log((_deviation(across) + 0.002) / (_deviation(down) + 0.002))
         layouts.append(np.hstack([_thumbnails(luma), _thumbnails(edges)]))
         statistics.append(np.hstack([direction, *_statistics(pixels, luma)]))
@@ -67,11 +72,13 @@ def _describe(images: Array) -> tuple[Array, Array]:
 
 
 def _statistics(pixels: Array, luma: Array) -> list[Array]:
+    """Blocks of columns with a row per image: tone, contrast, colour, and detail at four scales."""
     brightness = luma.mean(axis=(1, 2))[:, None] + 0.02
     contrast = _deviation(luma) + 0.004
     columns = [np.log(_quantiles(luma) + 0.02), np.log(contrast / brightness)]
 
     if pixels.ndim == 4:
+        # For red against green, and blue against luma: the extremes and the median, and the noise between neighbours.
         for chroma in (pixels[..., 0] - pixels[..., 1], pixels[..., 2] - luma):
             columns.append(np.arcsinh(4 * _quantiles(chroma)[:, ::2] / brightness))
             columns.append(np.log(_deviation(np.diff(chroma, axis=2)) / contrast + 0.01))

@@ -1,6 +1,10 @@
 """Measures hone.to_label on pools with out-of-scope examples, and on a pool of 100,000.
 
 A model is trained on 2,000 synthetic samples, gets 100 labels in three batches, and is retrained after each.
+
+The pool is the real examples that may be labelled; one is out of scope if it belongs to none of the classes. An arm is
+a way to choose among them. Data is a pair of inputs and labels, and a model's outputs are a pair of embeddings and
+class probabilities.
 """
 
 from __future__ import annotations
@@ -39,16 +43,16 @@ Arm = Callable[[Any, int, list[int], list[int]], list[int]]
 class Problem:
     """The data and the learner of one seed."""
 
-    made: Data
+    made: Data  # the synthetic samples
     pool: Data
     test: Data
     learner: learners.Learner
-    share: float
+    share: float  # the real examples' share of a training batch
     seed: int
 
     def fit(self, rows: list[int]) -> learners.Predict:
         real = taken(self.pool, [row for row in rows if self.pool[1][row] != NONE])
-        return self.learner(self.made, real, learners.Training(self.seed, self.share, 0.5, None))
+        return self.learner(self.made, real, learners.Training(self.seed, self.share, effort=0.5, weights=None))
 
     def measure(self, arms: dict[str, Arm]) -> Iterator[tuple[float, float]]:
         """For each arm, the percentage of its labels that were out of scope, and its accuracy."""
@@ -140,6 +144,7 @@ def features(images: Data) -> Data:
 
 
 def digits_and_signs(data: Path, seed: int) -> Problem:
+    """Handwritten digits, with traffic signs as outliers. The signs are cropped and made grey to match the digits."""
     random = np.random.default_rng(seed)
     signs = np.load(data / "gtsrb/pool.npz")["images"][:, 2:-2, 2:-2].mean(axis=3)
     signs -= signs.min(axis=(1, 2), keepdims=True)
@@ -229,6 +234,7 @@ def main() -> None:
         results = np.array([list(problem(options.data, seed).measure(arms)) for seed in seeds])
         for index, arm in enumerate(arms):
             outside, accuracy = results[:, index].T
+            # results is indexed by seed, arm and figure, so [:, 1, 1] has the second arm's accuracies.
             cells = name, arm, summary(outside), summary(accuracy), summary(accuracy - results[:, 1, 1])
             print("|", " | ".join(cells), "|", flush=True)
 

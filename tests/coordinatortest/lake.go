@@ -25,6 +25,8 @@ import (
 // Lake is an in-memory fake with only the methods that a coordinator needs. Like a real lake, it survives node
 // restarts.
 type Lake struct {
+	// Mu guards the maps, which are by object key. Bytes has every object. A part's bytes are only a placeholder: its
+	// rows are in Samples or Verdicts.
 	Mu       sync.Mutex
 	Bytes    map[string][]byte
 	Samples  map[string][]loop.SampleRow
@@ -33,7 +35,7 @@ type Lake struct {
 	added map[string][]uint64
 	// Addressed holds the contents of address objects.
 	Addressed map[string][]loop.Address
-	staged    map[string][]byte
+	staged    map[string][]byte    // workers' uploads, by worker/unit/name
 	stagedAt  map[string]time.Time // by worker/unit
 	// fail is called before every write of a part, manifest or evidence object.
 	fail func(kind string) error
@@ -374,7 +376,9 @@ func (l *Lake) Packs(_ context.Context, key string, _ map[string]bool) (packs []
 	return packs, nil
 }
 
-// Merge merges parts of one kind. It skips outcome parts, which have no real rows in tests.
+// Merge merges parts of one kind, and returns the new part and the number of parts that it has dealt with. The object
+// is zero if no rows are left. It skips outcome parts, which have no real rows in tests, by dealing with one and no
+// object.
 func (l *Lake) Merge(_ context.Context, epoch uint64, parts []loop.Added) (loop.Object, int, error) {
 	if l.Merging != nil {
 		l.Merging()

@@ -52,7 +52,7 @@ func (in *inode) isDir() bool { return in.mode&syscall.S_IFDIR != 0 }
 // remember saves the old contents of a range that is about to change. The caller holds in.mu.
 func (in *inode) remember(file *os.File, from, to int64) error {
 	for at := from / page * page; at < to; at += page {
-		if in.old[at] != nil {
+		if in.old[at] != nil { // an earlier change has saved the synced contents
 			continue
 		}
 
@@ -114,6 +114,7 @@ func (in *inode) allocate(file *os.File, mode uint32, at, length int64) error {
 	return syscall.Fallocate(int(file.Fd()), mode, at, length)
 }
 
+// sync makes the file's current contents its durable state.
 func (in *inode) sync(file *os.File) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -126,7 +127,8 @@ func (in *inode) sync(file *os.File) error {
 	return nil
 }
 
-// lose reverts the file to its last synced state. With random, each changed sector and the size may survive.
+// lose simulates a power loss: it reverts the file to its last synced state, and returns the bytes that it reverted. If
+// random is not nil, each changed sector and the new size survive with a probability of one half.
 func (in *inode) lose(file *os.File, random *rand.Rand) (lost int64, err error) {
 	now, err := file.Stat()
 	if err != nil {

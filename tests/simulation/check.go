@@ -10,7 +10,11 @@ import (
 )
 
 // This file has the checks that the ledger runs after each log entry. They compare the reference state with the rows
-// that the ledger has counted itself. doc.go defines the terms.
+// that the ledger has counted itself. doc.go defines the terms. A failed check calls violation; w.cover only counts
+// that a situation has occurred. An event's field Duplicate means that its command had been applied before.
+//
+// State.Classify says how the state would judge a delivery of a sample now: fresh if its index is open at that attempt,
+// duplicate if it is committed, stale if the index is at another attempt, and closed if it was abandoned.
 
 // noLimit is a limit that is never reached.
 const noLimit = 1 << 30
@@ -76,6 +80,7 @@ func (l *ledger) checkEvent(c *state.Command, event state.Event, later []state.E
 			w.cover("a sample is a duplicate", standing.Duplicate > 0)
 			w.cover("a sample is stale", standing.Stale > 0)
 			w.cover("a sample is closed", standing.Closed > 0)
+			// Both numbers count the changes of the campaign's gates, and so identify a version of them.
 			if _, gatings := w.reference.Gates(d.Unit.Campaign); d.Gates != gatings {
 				violation("I7: %s was judged by gates %d of %s, which has gates %d",
 					d.Unit.ID(), d.Gates, d.Unit.Campaign, gatings)
@@ -311,7 +316,7 @@ func (l *ledger) countOpen(s *state.State, at schedule.Place) (open uint64) {
 // checkAttempt checks that every earlier attempt of an index was rejected by the gates or revoked (C4, C13).
 func (l *ledger) checkAttempt(x sample) {
 	index := anyAttempt(x)
-	known := l.attempts[index]
+	known := l.attempts[index] // the highest attempt so far; the earlier ones are already checked
 	if x.name.Attempt < known {
 		violation("C4: %s is open, and was at attempt %d", x, known)
 	}
@@ -347,7 +352,7 @@ func (l *ledger) checkAbandoned(s *state.State, at schedule.Place, count uint64)
 				at.Campaign,
 				loop.Name{Domain: at.Domain, Round: at.Round, Component: at.Component, Index: index},
 			}
-			last.name.Attempt = l.attempts[last]
+			last.name.Attempt = l.attempts[last] // an index is keyed by its attempt 0
 			wasRejected := l.mayBeRejected(last) || l.duplicates[last]
 			hasAttemptsLeft := last.name.Attempt+1 < campaign.Campaign.MaxAttempts
 

@@ -8,7 +8,7 @@ import (
 )
 
 // failureModel checks that the leader detects two failures by itself: a campaign whose gates keep failing, and a worker
-// that produces only bad samples.
+// that produces only bad samples. leaseModel embeds it, and has the methods that use it; m.t is the leader's term.
 type failureModel struct {
 	// failedDeliveries holds, per campaign, the deliveries that the gates failed to judge. failureStreak counts the
 	// distinct failures since the last success.
@@ -97,7 +97,7 @@ func (m *leaseModel) judged(d *delivery, standing loop.Standing) {
 	case standing.Rejected < standing.Fresh: // some sample was accepted
 		m.rejectionStreak[d.Session] = 0
 		return
-	case d.Unit.Attempt > 0 || standing.Rejected == 0:
+	case d.Unit.Attempt > 0 || standing.Rejected == 0: // only rejected first attempts count
 		return
 	}
 
@@ -119,7 +119,8 @@ func (m *leaseModel) judged(d *delivery, standing loop.Standing) {
 	}
 }
 
-// othersPass reports whether most of the other workers' samples in a unit's component pass.
+// othersPass reports whether most of the other workers' samples in a unit's component pass: at least ten, and at least
+// twice as many as were rejected apart from the worker's own.
 func (m *leaseModel) othersPass(u loop.Unit, ownRejections uint64) bool {
 	round, _ := m.t.n.state.Round(u.Campaign, u.Round)
 	for _, p := range round.Components {

@@ -15,7 +15,8 @@ import (
 
 // This file simulates gate machines, which run the gates in place of the server (C29). One of them may be faulty. The
 // production auditor finds that machine by asking other judges for second opinions. The leader then holds the machine,
-// which means that it gets no more work, and withdraws the samples that it passed.
+// which means that it gets no more work, and withdraws the samples that it passed. A parameter named blank says that a
+// delivery's samples are blank, so that correct gates reject them all.
 
 // gatePool is the gate machines of a seed. Most seeds have none.
 type gatePool struct {
@@ -38,7 +39,7 @@ type gateMachine struct {
 
 // drawGatePool uses a separate random source, so that it does not change the simulation's other draws.
 func drawGatePool(seed uint64) (p gatePool) {
-	random := rand.New(rand.NewPCG(seed, 0x706f6f6c))
+	random := rand.New(rand.NewPCG(seed, 0x706f6f6c)) // "pool" in ASCII
 	if random.IntN(4) > 0 {
 		return p
 	}
@@ -47,6 +48,8 @@ func drawGatePool(seed uint64) (p gatePool) {
 		p.machines = append(p.machines, &gateMachine{name: fmt.Sprint("g", i+1)})
 	}
 
+	// The first machine is lenient in half of the seeds, harsh in a quarter, and otherwise sound. A product of two
+	// draws is often 0, so a fault or a machine is often there from the start.
 	faulty := p.machines[0]
 	kind := random.IntN(4)
 	faulty.lenient = kind < 2
@@ -150,7 +153,8 @@ func (t *term) runGates(d *delivery, blank bool, done func()) {
 		case t.pendingHolds[machine.name] || d.JudgeHeld(t.n.state): // the verdicts do not count: start again
 			t.runGates(d, blank, done)
 		default:
-			// Only a rejection that no other judge could check may be wrong (C29).
+			// Tell the ledger of the wrong verdicts. Only a rejection that no other judge could check may be wrong
+			// (C29): marking it as blank excuses it.
 			for i, v := range d.Judged.Verdicts {
 				x := sample{d.Unit.Campaign, d.Unit.Name(i)}
 				if v.Accepted != w.verdict(nil, x.campaign, x.name, blank).Accepted {

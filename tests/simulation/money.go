@@ -84,7 +84,7 @@ func (b *books) acknowledged(m *loop.Meter) {
 // crashed records the final readings of a worker's process.
 func (b *books) crashed(readings []*loop.Meter) {
 	for _, m := range readings {
-		safe := b.committed[meterKey{m.Process, m.Campaign}]
+		safe := b.committed[meterKey{m.Process, m.Campaign}] // what the crash cannot have lost
 		lost := b.lost[m.Campaign]
 		b.lost[m.Campaign] = cost{
 			lost.millis + uint64(m.Millis) - safe.millis,
@@ -162,10 +162,10 @@ func treasurer(w *world) func(*client) {
 		faultsStopped := w.faultsStopped()
 		switch {
 		case hasBudget && (faultsStopped || w.chance(0.3)):
-		// An amount of zero removes the budget.
+			// Leave the amount at zero, which removes the budget.
 		case !hasBudget && !faultsStopped && budgetsLeft > 0:
 			budgetsLeft--
-			command.Budget.Micros = 1
+			command.Budget.Micros = 1 // a millionth of a euro
 		default:
 			return
 		}
@@ -179,7 +179,7 @@ func (t *term) recordReplacement(campaign string) {
 	s := t.n.state
 	c, _ := s.Campaign(campaign)
 	needed := c.Requested[loop.Train] + c.Requested[loop.Evaluation] - c.Total.Abandoned
-	budgetIsSpent := len(s.Budgets()) > 0 && c.Spent.Micros > 0
+	budgetIsSpent := len(s.Budgets()) > 0 && c.Spent.Micros > 0 // any spending exhausts the treasurer's budget
 
 	// A campaign with a limit of its own may have reached it, and one whose last samples await the gates needs no more.
 	runsWithoutLimit := c.State == state.Running && c.Campaign.Money == 0

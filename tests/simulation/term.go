@@ -64,10 +64,10 @@ type term struct {
 	timerAt time.Duration
 	// reserving is set while a reservation is being proposed.
 	reserving bool
-	inbox     []*delivery // waiting for the gates
-	judged    []*delivery // waiting for the commit
-	drivers   []*campaignDriver
-	model     *leaseModel
+	inbox     []*delivery       // waiting for the gates
+	judged    []*delivery       // waiting for the commit
+	drivers   []*campaignDriver // each takes the steps of one campaign
+	model     *leaseModel       // the simulation's own record of the leases, against which the leader's are checked
 	// awaitingBudget are the campaigns whose replacements wait for the budget.
 	awaitingBudget map[string]bool
 	// auditor audits the gate machines, pendingHolds has those whose hold is being proposed, and capacity is what the
@@ -102,10 +102,13 @@ func newTerm(n *node, number int) *term {
 // leads reports whether a node's term has begun.
 func (n *node) leads() bool { return n.term != nil && n.term.leader != nil }
 
-// after schedules an action that is cancelled if the term ends.
+// isCurrent reports whether the term has not ended: it is still the term of its node.
+func (t *term) isCurrent() bool { return t.n.term == t }
+
+// after schedules an action that is cancelled if the term ends. what describes it in the trace.
 func (t *term) after(d time.Duration, what string, do func()) {
 	t.w.after(d, &t.n.actor, what, func() {
-		if t.n.term == t {
+		if t.isCurrent() {
 			do()
 		}
 	})
@@ -141,7 +144,7 @@ func (t *term) begin() {
 
 // end ends the term when its node learns of a new leader.
 func (t *term) end() {
-	if t.n.term != t {
+	if !t.isCurrent() {
 		return
 	}
 
@@ -226,7 +229,7 @@ func (t *term) setTimer() {
 	}
 
 	at := max(t.w.now+time.Millisecond, due.Sub(startTime))
-	if t.timerAt > t.w.now && t.timerAt <= at {
+	if t.timerAt > t.w.now && t.timerAt <= at { // a pending timer fires in time
 		return
 	}
 
@@ -237,7 +240,7 @@ func (t *term) setTimer() {
 		}
 
 		t.callLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-			for _, g := range l.Tick(s, now) {
+			for _, g := range l.Tick(s, now) { // the leases that have expired
 				if from := t.sessionOfWorker(g.Worker); from != nil {
 					t.recordUnanswered(from, g.Lease.Unit)
 				}
@@ -308,7 +311,7 @@ func (t *term) reserve() {
 	t.reserving = true
 	t.w.cover("more is reserved", true)
 	t.n.propose(state.Command{Commit: &state.Commit{Extensions: extensions}}, func(_ state.Event, err error) {
-		if t.n.term != t {
+		if !t.isCurrent() {
 			return
 		}
 		t.reserving = false
@@ -336,7 +339,7 @@ func (t *term) reportUsage() {
 
 	if len(readings) > 0 {
 		t.n.propose(state.Command{Account: &state.Account{Meters: readings}}, func(_ state.Event, err error) {
-			if err == nil && t.n.term == t {
+			if err == nil && t.isCurrent() {
 				t.callLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.Accounted(s, readings) })
 			}
 		})

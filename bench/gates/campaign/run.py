@@ -70,7 +70,7 @@ def start_cluster(stack: ExitStack) -> None:
     time.sleep(1)
 
     start(stack, "server", "hone", "serve", "--data", "server", "--listen", server, "--lake", LAKE)
-    for _ in range(300):
+    for _ in range(300):  # wait for the server, for a minute or so
         if subprocess.run(["hone", "status"], check=False, capture_output=True).returncode == 0:
             break
         time.sleep(0.2)
@@ -124,6 +124,7 @@ def report_rejections() -> None:
 
     rows = hone("sql", "SELECT gate, reason, judge FROM discs.verdicts")
     print(f"{len(rows)} rejections, by judge: {dict(Counter(row['judge'] or 'server' for row in rows))}")
+    # Numbers become N, so that reasons which differ only in their figures count together.
     reasons = Counter(f"{row['gate']}: {re.sub(r'[0-9][0-9.,e+]*', 'N', row['reason'])}" for row in rows)
     for reason, count in reasons.most_common():
         print(f"{count:6} {reason}")
@@ -134,6 +135,7 @@ def report_rejections() -> None:
 
 
 def main() -> None:
+    # A multiple of 4, so that the quotas of 25 % and 75 % are whole numbers.
     samples = int(sys.argv[1]) // 4 * 4 if len(sys.argv) > 1 else 4000
     os.environ["PYTHONPATH"] = str(HERE.parents[2] / "python/src")
     os.environ.update(ROOT_ACCESS_KEY="bench", ROOT_SECRET_KEY="bench", OPENBLAS_NUM_THREADS="1")
