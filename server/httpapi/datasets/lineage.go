@@ -24,6 +24,7 @@ func (c *routes) why(ctx context.Context, in *route.DigestPath) (out api.Why, er
 		return out, err
 	}
 
+	// The last argument is the sequence to wait for. Try without waiting first.
 	samples, err := c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, 0)
 	if err == nil && len(samples) == 0 { // it may have been committed just now
 		samples, err = c.Samples.SamplesByDigest(ctx, []loop.Digest{digest}, c.Node.Sequence())
@@ -133,6 +134,7 @@ func (c *routes) scoresOf(ctx context.Context, campaign string, digest loop.Dige
 		column = fmt.Sprintf("score_%d", n)
 	}
 
+	// The first 64 bits of the digest are the lookup column _digest, which is faster to search than the whole text.
 	query := queries.Text("scores", schema, column, binary.BigEndian.Uint64(digest[:]), digest.String())
 	return route.Select[api.SampleScore](ctx, c.Queries, query, sequence)
 }
@@ -223,28 +225,35 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 			}
 		}
 
-		for i := range decided.Round.Components {
-			component := &decided.Round.Components[i]
-			if component.Domain != sample.Name.Domain || component.Number != sample.Name.Component {
-				continue
-			}
-
-			out.Sentence = "deployment shows such scenarios"
-			if fixed := component.Fixed(); len(fixed) > 0 {
-				out.Slice = expanded.space.Describe(fixed)
-				out.AskedFor += ", for " + out.Slice
-			}
-			if t := decided.Round.TiltOf(component); t != nil {
-				out.Sentence = "the base draws such scenarios, more often those whose samples scored high"
-				out.TiltedBy = t.Models
-			}
-			if component.Reason != nil {
-				out.Sentence = component.Reason.Sentence
-			}
-		}
+		explainComponent(&out, expanded.space, &decided.Round, sample.Name)
 	})
 
 	return out, nil
+}
+
+// explainComponent adds why a round had the component of the named sample. A component is one part of a round: the base
+// distribution, or a slice with a quota of its own.
+func explainComponent(out *api.Made, space *loop.Space, round *loop.Round, name loop.Name) {
+	for i := range round.Components {
+		component := &round.Components[i]
+		if component.Domain != name.Domain || component.Number != name.Component {
+			continue
+		}
+
+		// Each more specific explanation replaces the one before it.
+		out.Sentence = "deployment shows such scenarios"
+		if fixed := component.Fixed(); len(fixed) > 0 {
+			out.Slice = space.Describe(fixed)
+			out.AskedFor += ", for " + out.Slice
+		}
+		if t := round.TiltOf(component); t != nil {
+			out.Sentence = "the base draws such scenarios, more often those whose samples scored high"
+			out.TiltedBy = t.Models
+		}
+		if component.Reason != nil {
+			out.Sentence = component.Reason.Sentence
+		}
+	}
 }
 
 // versionsContaining returns the dataset versions that contain a sample, sorted by name.

@@ -72,6 +72,7 @@ type entry struct {
 	unbiased []string
 }
 
+// add puts the entry into a queue, with a formatted reason.
 func (e *entry) add(queue, format string, args ...any) {
 	if !slices.Contains(e.queues, queue) {
 		e.queues = append(e.queues, queue)
@@ -161,7 +162,30 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		return nil, err
 	}
 
-	// Put each row into the queue for the first reason that applies.
+	if err := q.addRows(ctx, rows, query.Flags, gates, sliceAt); err != nil {
+		return nil, err
+	}
+
+	// The remaining samples of tilted rounds form the last queue.
+	for place, e := range q.entries {
+		place.Attempt = 0
+		// These calibrate no gate, because a gate's scores may have tilted the round.
+		if len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[place] {
+			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
+		}
+	}
+	return q, nil
+}
+
+// addRows puts each row into the queue for the first reason that applies. flags are those of the query that returned
+// the rows, gates are the campaign's, and sliceAt has the new slice of each place that awaits sign-off.
+func (q *queue) addRows(
+	ctx context.Context,
+	rows []loop.ReviewRow,
+	flags []loop.ReviewFlag,
+	gates []string,
+	sliceAt map[loop.Name]*leader.NewSlice,
+) error {
 	strata := map[string]*stratum{}
 	for i := range rows {
 		row := &rows[i]
@@ -173,8 +197,8 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 		switch {
 		case row.RejectedBy != "":
 			e.add(api.QueueRejected, "rejected by %s: %s", row.RejectedBy, row.Reason)
-		case row.Flag >= 0:
-			score := query.Flags[row.Flag].Score
+		case row.Flag >= 0: // the index in flags of the flag that selected the row
+			score := flags[row.Flag].Score
 			if gate, suspected := strings.CutSuffix(score, suspectedLabelScore); suspected {
 				e.add(api.QueueSuspectedLabel, "%s suspects a wrong label", gate)
 				continue
@@ -182,25 +206,17 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 
 			gate := strings.TrimSuffix(score, uncalibratedScore)
 			if err := q.addUncalibrated(ctx, e, gate, strata); err != nil {
-				return nil, err
+				return err
 			}
 		case sliceAt[place] != nil:
 			e.add(api.QueueSlice, "new slice %s", q.space.Describe(sliceAt[place].Slice))
 			e.unbiased = append(e.unbiased, gates...)
 		}
 	}
-
-	for place, e := range q.entries {
-		place.Attempt = 0
-		// These calibrate no gate, because a gate's scores may have tilted the round.
-		if len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[place] {
-			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
-		}
-	}
-	return q, nil
+	return nil
 }
 
-// rows reads the view.
+// rows reads the samples that a query selects from the view, without the rejected ones whose bytes are gone.
 func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.ReviewRow, error) {
 	view, ok := c.Samples.(Rows)
 	if !ok {
@@ -216,6 +232,7 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 	return rows, err
 }
 
+// entry returns a sample's entry, which it creates if necessary.
 func (q *queue) entry(name loop.Name) *entry {
 	if q.entries[name] == nil {
 		q.entries[name] = &entry{name: name}
@@ -228,7 +245,7 @@ type stratum struct{ seen, missing int }
 
 // addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
 func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, strata map[string]*stratum) error {
-	gateStrata, calibrated := q.strata[gate]
+	gateStrata, calibrated := q.strata[gate] // whether the gate is of the kind that learns thresholds from reviews
 	levels, err := q.levels(ctx, e.name, gateStrata.By)
 	if err != nil {
 		return err
@@ -237,6 +254,7 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 	labels := lists.Map(gateStrata.By, func(factor string) string { return factor + "=" + levels[factor] })
 	reason := gate + " asks for a review"
 	if calibrated {
+		// Without stratifying factors, the sentence ends after "threshold".
 		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
 	}
 
@@ -341,7 +359,7 @@ func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
 		Withdrawn: e.row == nil,
 	}
 
-	// The released API schema lacks this queue.
+	// The released API schema does not list QueueTilt among the values of Queues, so leave it out.
 	out.Queues = slices.DeleteFunc(out.Queues, func(queue string) bool { return queue == api.QueueTilt })
 	if e.review != nil {
 		out.Digest = e.review.Sample.Digest
