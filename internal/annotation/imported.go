@@ -266,9 +266,11 @@ func isAngle(x float64) bool { return x < 0 || (x > 1 && x != math.Trunc(x)) }
 // coordinates.
 func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 	text := strings.TrimPrefix(string(file.Bytes), "\ufeff") // without a byte order mark
-	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 
-	for n, line := range lines {
+	// Empty lines are kept, so that an error has the line number that an editor shows.
+	text = strings.ReplaceAll(text, "\r\n", "\n")
+	text = strings.ReplaceAll(text, "\r", "\n")
+	for n, line := range strings.Split(text, "\n") {
 		var values []float64
 		valid := true
 		for word := range strings.FieldsSeq(line) {

@@ -83,3 +83,13 @@ func TestPlaceholderKeypointsAreUnlabelled(t *testing.T) {
 		}
 	}
 }
+
+func TestYOLOErrorCountsEmptyLines(t *testing.T) {
+	for _, lineEnd := range []string{"\n", "\r\n", "\r"} {
+		text := strings.Join([]string{"", "", "bad"}, lineEnd)
+		err := new(Picture).addYOLO(loop.Member{Ext: "txt", Bytes: []byte(text)}, &YOLOLabel{})
+		if err == nil || !strings.Contains(err.Error(), "line 3 ") {
+			t.Errorf("%q: got %v, want an error on line 3", text, err)
+		}
+	}
+}
