@@ -101,7 +101,7 @@ def learn_from(
         labels = [levels.get(name, ABSENT) for levels in shown]
         levels = [level for level in sorted(set(labels), key=_level_sort_key) if labels.count(level) >= MIN_PER_LEVEL]
         if len(levels) < 2:
-            print(f"{name} is skipped: all samples have the same level", file=sys.stderr)
+            print(f"{name} is skipped: it needs two levels with {MIN_PER_LEVEL} samples each", file=sys.stderr)
             continue
 
         # Train a tagger on each view, without the samples of levels that are too rare, whose ``truth`` is -1.
