@@ -161,6 +161,7 @@ func (n *node) start(ctx context.Context) error {
 	n.process.Stderr = n.log
 	n.exited = make(chan struct{})
 	if err := n.process.Start(); err != nil {
+		close(n.exited) // so that stop does not wait for the process
 		return fmt.Errorf("start %s: %w", n.name, err)
 	}
 
