@@ -13,15 +13,21 @@ import (
 	"hone/loop"
 )
 
+// An asset is an input file that a space draws for its samples. A user may withdraw assets, and with them the samples
+// that contain them. This file revokes those samples, which reopens their indices (C37).
+
 // AssetSamples finds the samples of assets. Package analytics implements it.
 type AssetSamples interface {
 	// SamplesContaining returns the first limit committed samples that contain any of the assets, and their total
-	// number. An empty campaign stands for all campaigns.
+	// number. An empty campaign stands for all campaigns. It first waits until the view has reached sequence atLeast.
 	SamplesContaining(ctx context.Context, assets []loop.Digest, campaign string, limit int, atLeast uint64) ([]loop.KeptSample, int64, error)
 }
 
 // maxRevokedPerCommand bounds the samples of one command.
 const maxRevokedPerCommand = 4096
+
+// maxFruitlessRetries is how often in a row RevokeContaining tries again after a command that revoked nothing.
+const maxFruitlessRetries = 3
 
 // RevokeContaining revokes the committed samples that contain a withdrawal's assets, of one campaign or, if that is
 // empty, of all (C37). It calls onRevoked with the samples of every command and its result. It revokes in batches until
@@ -51,7 +57,7 @@ func (c *Coordinator) RevokeContaining(
 			onRevoked(samples, revoked)
 		case err != nil && !errors.Is(err, replica.ErrStale):
 			return err
-		case staleRetries == 3:
+		case staleRetries == maxFruitlessRetries:
 			return fmt.Errorf("the samples of the assets keep changing: %w", errors.Join(loop.ErrUnavailable, err))
 		default: // parts were merged, or another request revoked the samples
 			staleRetries++

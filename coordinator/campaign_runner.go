@@ -78,11 +78,12 @@ type campaignRunner struct {
 	reconciler *leader.Reconciler
 	// changed is signalled when the campaign or a model has changed.
 	changed chan struct{}
-	// audits holds the latest audit of each split in this term.
+	// audits holds this term's latest privacy audit of the training and of the evaluation set (C31).
 	audits map[loop.Domain]*auditProgress
 	// duplicates holds the index of the campaign's fingerprints for this term.
 	duplicates leader.Deduplicator
-	// reviseAfter is the earliest start of the next revised version.
+	// reviseAfter is the earliest start of the next revised version: one that is published again, with replacements
+	// for its withdrawn samples.
 	reviseAfter time.Time
 	// ended is set if the campaign had ended when it last had nothing to do.
 	ended bool
@@ -122,7 +123,7 @@ func (c *campaignRunner) run(ctx context.Context) error {
 				}
 			case leader.WaitBriefly:
 				timer = time.After(pollEvery)
-			default:
+			default: // a step was executed, so the next may be due at once
 				continue
 			}
 		}
@@ -196,7 +197,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		current := step.Campaign.State
 		c.ended = current == state.Done || current == state.DoneShort || current == state.Closed
 		if c.ended {
-			clear(c.audits) // release the protected records
+			clear(c.audits) // an audit keeps the records that it attacks in memory
 		}
 	}
 
@@ -268,8 +269,10 @@ func (t *term) decide(
 	d.Open.Build = t.options.Build
 	d.Open.Architecture = runtime.GOARCH
 
-	// Read the evidence, if the campaign learns from models or is tilted by a gate's scores. Unless this is a dry run,
-	// also store it in the lake, so that the decision can be replayed.
+	// The evidence is the outcomes and scores that the decision is based on. There is some only if the campaign learns
+	// from models, or is tilted (draws some levels more often) by a gate's scores. Unless this is a dry run, it is also
+	// stored in the lake, so that the decision can be replayed.
+	dryRun := options.epoch == 0
 	var evidence *loop.Evidence
 	var digest loop.Digest
 	var upload errgroup.Group
@@ -288,7 +291,7 @@ func (t *term) decide(
 			evidence = &read
 		}
 
-		if !read.Empty() && options.epoch > 0 {
+		if !read.Empty() && !dryRun {
 			encoded := read.Encode()
 			digest = sha256.Sum256(encoded)
 			upload.Go(func() error { // concurrently with the decision
@@ -299,10 +302,13 @@ func (t *term) decide(
 		}
 	}
 
-	// Such a round may be tilted within numeric bins, but only if all workers can draw that.
+	// With an accumulating tilt or an objective, the round may also be tilted within numeric bins (a shape).
+	// WholeBins forbids that if some worker cannot draw shapes. A tilt needs scores, so only then is it worth waiting
+	// for workers to reconnect.
 	if d.Budget.Accumulate || d.Query.Objective != "" {
 		scored := evidence != nil && len(evidence.Scores) > 0
-		d.Budget.WholeBins = t.wholeBins(ctx, campaign, scored && options.epoch > 0)
+		awaitWorkers := scored && !dryRun
+		d.Budget.WholeBins = t.wholeBins(ctx, campaign, awaitWorkers)
 	}
 
 	// The decision uses half of the CPUs, which leaves the others for deliveries.

@@ -24,7 +24,7 @@ type Gates interface {
 	// that its samples must pass. An error means that the stage itself failed and nothing was judged.
 	Judge(ctx context.Context, lookup func(campaign string, round int) (*loop.Definition, []string, error),
 		epoch uint64, deliveries []loop.Delivery) ([]loop.Judged, error)
-	// Members lists all gates, each with the members without which it rejects a sample.
+	// Members lists all gates, each with the members (files of a sample) without which it rejects a sample.
 	Members() map[string][]string
 	// Import rehashes and packs staged samples that Hone did not generate.
 	Import(ctx context.Context, epoch uint64, d loop.Delivery) (loop.Judged, error)
@@ -87,7 +87,8 @@ type Options struct {
 	Collection Collection
 	Merger     Merger
 	View       View
-	// Marks may be nil: then the leader does not notice a copy of its data directory. It needs Snapshots.
+	// Marks stores the marks by which a leader notices that a copy of its data directory writes to the same lake. It
+	// may be nil, and needs Snapshots.
 	Marks Marks
 	// Snapshots may be nil: then Maintenance takes no snapshots.
 	Snapshots   Snapshots
@@ -138,11 +139,12 @@ type Coordinator struct {
 	importSlot chan struct{}
 	// finishRankSlot is held while a rank's launch is chosen and recorded: see finishRank.
 	finishRankSlot chan struct{}
-	// snapshotMu is held from the freezing of the state until its snapshot is in the lake (C38).
+	// snapshotMu is held from the moment a snapshot of the state is taken until it is in the lake (C38).
 	snapshotMu sync.Mutex
 	// sessionCounter numbers sessions uniquely across terms.
 	sessionCounter atomic.Uint64
 
+	// mu guards term and leaderChanged.
 	mu sync.Mutex
 	// term is the current one, nil while this node does not lead.
 	term *term

@@ -19,6 +19,9 @@ import (
 	"hone/loop"
 )
 
+// An importer stages its data in units. Each unit has a file of rows, with one JSON line per sample: its example's
+// name, its digest and size, and its scenario. This file reads and validates those rows.
+
 // validateRows validates and counts all rows.
 func (i *importJob) validateRows(ctx context.Context) (samples uint64, err error) {
 	i.fieldErrors = nil
@@ -115,6 +118,7 @@ func (i *importJob) unitMissingError(id string) error {
 	return loop.Conflict("units", "unit %s is no longer staged, or differs from the request; stage it again", id)
 }
 
+// addFieldError records a mistake in a row. Beyond maxImportFieldErrors, mistakes are only counted.
 func (i *importJob) addFieldError(example, column, format string, args ...any) {
 	if len(i.fieldErrors) == maxImportFieldErrors {
 		i.unlistedErrors++
@@ -140,7 +144,8 @@ func (i *importJob) checkRow(row *api.ImportRow) {
 	}
 }
 
-// values returns a row's own values of the numeric factors, by factor; NaN for a factor that has none.
+// values returns the exact values that a row's scenario gives for the numeric factors, in the order of the space's
+// factors. The entry of any other factor is NaN.
 func (i *importJob) values(scenario map[string]any) []float64 {
 	values := make([]float64, len(i.space.Factors))
 	for f := range values {

@@ -34,7 +34,8 @@ const spacingFactor = 16
 // batchSpacing returns the minimum interval between partial batches. There is none in the first second after a failover
 // or restart: workers reconnect one by one, and each gets new leases only when one of its units has been judged.
 func (t *term) batchSpacing() time.Duration {
-	if t.startSequence > 0 && time.Since(t.startTime) < time.Second {
+	hasHistory := t.startSequence > 0 // a new cluster has no workers that reconnect
+	if hasHistory && time.Since(t.startTime) < time.Second {
 		return 0
 	}
 	return spacingFactor * t.options.Linger
@@ -48,7 +49,6 @@ func (t *term) judgeLoop(ctx context.Context) error {
 	var nextBatchAt time.Time
 	for wait.For(ctx, t.inbox.arrived) {
 		// Wait for more deliveries, until they fill a pack or the timer fires.
-
 		timer := time.NewTimer(max(t.options.Linger, time.Until(nextBatchAt)))
 		for lingering := true; lingering && !t.inbox.fillsPack(); {
 			select {
@@ -106,11 +106,12 @@ func gather[T any](ctx context.Context, from <-chan T, linger time.Duration, tak
 
 // judgeBatch runs a batch through the gates, and passes the judged deliveries to commitLoop.
 func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
-	// Register the batch before dropErased reads the state: an erasure is then seen either there or by interruptErased.
+	// No pack may be written with a sample that a user has erased. dropErased removes such deliveries now, and
+	// interruptErased cancels a registered batch later. Registering before dropErased reads the state leaves no gap.
 	gateCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	original := batch
+	original := batch // its address is the key, and batch is reassigned below
 	done := make(chan struct{})
 	t.batchesAtGates.Store(&original, func() {
 		cancel(loop.ErrRerouted)
@@ -119,7 +120,8 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	defer t.batchesAtGates.Delete(&original)
 	defer close(done)
 
-	batch = t.applyBreaker(t.dropErased(batch))
+	batch = t.dropErased(batch)
+	batch = t.applyBreaker(batch)
 	if len(batch) == 0 {
 		return
 	}
@@ -142,7 +144,7 @@ func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
 	campaign := ""
 	space := ""
 	for _, d := range judged {
-		if d.Unit.Campaign != campaign {
+		if d.Unit.Campaign != campaign { // consecutive deliveries of a campaign share one lookup
 			campaign = d.Unit.Campaign
 			space = t.spaceOf(d.Unit.Campaign)
 		}
@@ -201,9 +203,12 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 	rejection, isRejection := invalid.As(err)
 	isStageFailure := errors.Is(err, loop.ErrNotFound) || errors.Is(err, loop.ErrConflict) ||
 		errors.Is(err, loop.ErrUnavailable)
+
+	// The delivery may be the probe with which an open circuit breaker tests the gates. If its error says nothing about
+	// them, the breaker may send another probe at once.
 	inconclusive := func(l *leader.Leader, _ *state.State, _ time.Time) { l.ProbeInconclusive(d.Unit.Campaign) }
 	switch {
-	case errors.Is(err, loop.ErrRerouted):
+	case errors.Is(err, loop.ErrRerouted): // judging was called off, so queue the delivery again
 		t.withLeader(inconclusive)
 		t.route([]*delivery{d})
 	case errors.Is(err, loop.ErrStagingGone):
@@ -215,7 +220,7 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.respondStagingGone(d)
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
-		t.retryLater(d, false, err)
+		t.retryLater(d, false, err) // waiting for a gate to load does not exhaust the worker's retries
 	case isRejection && !isStageFailure:
 		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(inconclusive)

@@ -62,7 +62,7 @@ func (c *Coordinator) FailingJobs() map[string]bool {
 func (t *term) runEvery(
 	ctx context.Context, name string, interval time.Duration, atStart bool, job func(context.Context) error,
 ) error {
-	var err error
+	var err error // of the previous run
 	for ; ; atStart = false {
 		t.jobFailed.Store(name, err != nil)
 		delay := time.Until(time.Now().Truncate(interval).Add(interval))
@@ -121,7 +121,9 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	defer t.coordinator.snapshotMu.Unlock()
 	defer t.options.OnMaintenance()
 
-	if err := t.checkMarks(ctx); err != nil { // a restore would take the snapshot of an outdated copy for the latest
+	// A leader that runs on an outdated copy of the data directory must store nothing, because a restore would take its
+	// snapshot for the latest. checkMarks detects that.
+	if err := t.checkMarks(ctx); err != nil {
 		return err
 	}
 	snapshot, err := t.node.Snapshot()
@@ -169,6 +171,8 @@ func (t *term) storedSnapshots(ctx context.Context) ([]time.Time, error) {
 //
 // The caller must read the state's own references first. A snapshot that is not listed here then has a newer state than
 // the one that the caller read, and so references nothing that the caller takes for garbage.
+//
+// cache saves reading the objects that the state and the snapshots share again, and aside collects unreadable objects.
 func (t *term) pinnedKeys(ctx context.Context, cache packLists, aside setAside) (map[string]bool, error) {
 	stored, err := t.storedSnapshots(ctx)
 	if err != nil {

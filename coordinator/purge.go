@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
 	"slices"
 	"time"
 
@@ -35,7 +34,7 @@ type purge struct {
 // skippedPack is a pack that could not be rewritten, and why.
 type skippedPack struct {
 	err error
-	// erased and unused count the ranges to overwrite.
+	// erased and unused count the ranges to overwrite: those that a deletion lists, and those that nothing refers to.
 	erased, unused int
 }
 
@@ -70,10 +69,11 @@ func (p *purge) rewrite(ctx context.Context) error {
 	return nil
 }
 
-// record tells the state which deletions are purged, after the sweep. kept are the keys that the state references.
+// record tells the state which deletions are purged, once the collection has deleted the unreferenced objects. kept are
+// the keys that the state references. If the purge cannot be recorded as complete, the next collection repeats it.
 func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 	// An object that was set aside so far may hold the data of any deletion. And if it is a part, no view could be
-	// rebuilt from it.
+	// rebuilt from it. The skipped packs, which are added below, are different: the command names them as exceptions.
 	verified := len(p.aside) == 0
 	node := p.t.node
 
@@ -91,6 +91,8 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 			return err
 		}
 	}
+
+	// Earlier encoding versions cannot record exceptions.
 	if !verified || (len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions) {
 		return nil
 	}
@@ -109,8 +111,9 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 func (t *term) sweepCopies(ctx context.Context, idle time.Duration) error {
 	t.interruptErased()
 	staged, err := t.listStaged(ctx)
-	_, _, sweepErr := t.sweepSettled(ctx, staged, true, false)
-	_, importsErr := t.sweepAbandonedImports(ctx, idle, false)
+	const partlySettled, dryRun = true, false
+	_, _, sweepErr := t.sweepSettled(ctx, staged, partlySettled, dryRun)
+	_, importsErr := t.sweepAbandonedImports(ctx, idle, dryRun)
 	return errors.Join(err, sweepErr, importsErr)
 }
 
@@ -134,7 +137,8 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 	// Collect the byte ranges to overwrite, by pack.
 	ranges := map[string][]loop.Address{}
 	if includeUnused {
-		found, err := t.coordinator.UnusedRanges(ctx, p.lastEpoch, false)
+		const wholePacks = false // the collection deletes a pack that has no sample in use
+		found, err := t.coordinator.UnusedRanges(ctx, p.lastEpoch, wholePacks)
 		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
 			return err
 		}
@@ -177,7 +181,8 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 
 // rewriteParts rewrites the parts that are older than the last deletion and have void rows. That includes rows that
 // were void before, such as those of a repeated post: no query finds them, but they may be about the same person. It
-// also rewrites the parts that name a replaced pack, so that SQL shows where the samples are.
+// also rewrites the parts that name a replaced pack, so that SQL shows where the samples are. It looks for those only
+// if erased is set, which means that one of the deletions erases samples.
 func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	t := p.t
 
@@ -211,8 +216,9 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	return nil
 }
 
-// rewritePart rewrites a part if it still exists, and has void rows or, with forwards, names a replaced pack.
-func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool) error {
+// rewritePart rewrites a part if it still exists and has void rows. With checkPacks, it also rewrites a part that names
+// a replaced pack.
+func (p *purge) rewritePart(ctx context.Context, reference uint64, checkPacks bool) error {
 	t := p.t
 	var part loop.Added
 	var exists bool
@@ -221,7 +227,7 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 	// Check once without the lock, to skip most parts cheaply, and again with it: a compaction may have replaced the
 	// part.
 	t.node.View(read)
-	if !exists || (len(part.Part.Void) == 0 && !forwards) {
+	if !exists || (len(part.Part.Void) == 0 && !checkPacks) {
 		return nil
 	}
 	unlock, err := t.lockParts(ctx)
@@ -247,7 +253,8 @@ func (p *purge) rewritePart(ctx context.Context, reference uint64, forwards bool
 	}
 
 	if rewrite {
-		_, _, err = t.merge(ctx, []loop.Added{part}, true)
+		const evenWithoutVoidRows = true
+		_, _, err = t.merge(ctx, []loop.Added{part}, evenWithoutVoidRows) // merging one part rewrites it
 	}
 	return p.aside.add(ctx, part.Part.Object.Key, err)
 }

@@ -40,7 +40,7 @@ func (c *Coordinator) PublishSubset(
 	p := &republication{Subset: subset, t: t, progress: progress}
 	for tries := 0; ; tries++ {
 		v, created, revoked, err = p.publish(ctx)
-		// A concurrent revoke or publish invalidates the selection.
+		// A concurrent revoke or publish invalidates the selection. If the state has changed, try up to 3 more times.
 		if err != nil && tries < 3 && ctx.Err() == nil && p.changed() {
 			continue
 		}
@@ -53,7 +53,8 @@ type republication struct {
 	Subset
 	t        *term
 	progress operations.ProgressFunc
-	// sequence, latest and epoch are the values that the last attempt read.
+	// sequence, latest and epoch are what the last attempt read: the catalogue's sequence, the number of the target
+	// dataset's latest version, and the lake's epoch.
 	sequence uint64
 	latest   int
 	epoch    uint64
@@ -98,14 +99,19 @@ func (p *republication) publish(
 		return latest, false, 0, err
 	}
 
+	// Remember what this attempt has read, for changed.
 	latest, _ = snapshot.Dataset(p.Name, 0)
-	from, _ := snapshot.Dataset(p.From.Name, p.From.Version) // its advisory may have grown
-	command.Sequence = snapshot.Sequence()
 	p.epoch = snapshot.Epoch()
-	p.sequence = command.Sequence
+	p.sequence = snapshot.Sequence()
 	p.latest = latest.Version
+
+	// Unlike latest, LastVersion includes deleted versions, whose numbers are never used again.
+	command.Sequence = p.sequence
 	command.ExpectedLatest = snapshot.LastVersion(p.Name)
 	command.Version = command.ExpectedLatest + 1
+
+	// Read the source again, because its advisory (the list of its revoked samples) may have grown.
+	from, _ := snapshot.Dataset(p.From.Name, p.From.Version)
 	command.Selection, revoked, err = p.selection(&from)
 	if err != nil {
 		return latest, false, 0, err

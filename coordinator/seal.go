@@ -46,9 +46,10 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 		return SealResult{ModelVersion: v}, nil // by another rank
 	}
 
+	// An attempt is stale if the parts that it inspected were compacted meanwhile. Make up to five.
 	sealed, err := c.trySeal(ctx, in, version)
 	for tries := 1; errors.Is(err, replica.ErrStale) && tries < 5 && ctx.Err() == nil; tries++ {
-		sealed, err = c.trySeal(ctx, in, version) // the inspected parts were compacted meanwhile
+		sealed, err = c.trySeal(ctx, in, version)
 	}
 
 	if errors.Is(err, loop.ErrConflict) && distributed {
@@ -60,7 +61,7 @@ func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, er
 }
 
 // trySeal makes one attempt to seal a version. In a distributed job every rank (process) calls it, and it returns the
-// version unsealed while it waits for other ranks.
+// version unsealed while it waits for other ranks. version reads the model version's current state.
 func (c *Coordinator) trySeal(
 	ctx context.Context, in *SealRequest, version func() state.ModelVersion,
 ) (SealResult, error) {
@@ -84,13 +85,14 @@ func (c *Coordinator) trySeal(
 		}
 	}
 
-	// repeated counts the rows whose examples were posted again later.
+	// v.Rows counts all posted rows, and repeated those whose examples were posted again later.
 	repeated := countRepeated(&posted)
+	distinct := v.Rows - repeated
 	sizes := c.evalSetSizes(posted.Sets)
 	if in.Ranks > 1 {
 		var err error
 		complete := allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)
-		rows, err = rowsOfRanks(&v, v.Rows-repeated, maxObjects(posted.Sets), complete)
+		rows, err = rowsOfRanks(&v, distinct, maxObjects(posted.Sets), complete)
 		if err != nil || rows == ranksPending {
 			return SealResult{ModelVersion: v}, err
 		}
@@ -98,16 +100,17 @@ func (c *Coordinator) trySeal(
 
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 
-	// Void the repeated outcomes if that number leaves them out. Repeated scores are always voided.
-	dropRepeats := repeated > 0 && rows != v.Rows && rows == v.Rows-repeated
+	// Void the repeated outcomes if the number of rows leaves them out. Repeated scores are always voided.
+	const ofScores = true
+	dropRepeats := repeated > 0 && rows == distinct
 	if dropRepeats {
-		if err := c.voidRows(ctx, in, posted.Repeated, false); err != nil {
+		if err := c.voidRows(ctx, in, posted.Repeated, !ofScores); err != nil {
 			return SealResult{}, err
 		}
 	}
 
 	if len(posted.RepeatedScores) > 0 {
-		if err := c.voidRows(ctx, in, posted.RepeatedScores, true); err != nil {
+		if err := c.voidRows(ctx, in, posted.RepeatedScores, ofScores); err != nil {
 			return SealResult{}, err
 		}
 	}
@@ -118,19 +121,20 @@ func (c *Coordinator) trySeal(
 		}
 	})
 
+	// The state rejects a wrong number of rows. If there are repeats, tell the user the two numbers that are valid.
 	event, err := c.node.Propose(ctx, state.Command{SealModel: seal})
 	rejection, ok := invalid.As(err)
 	if ok && repeated > 0 && rejection.Field == "rows" {
 		return SealResult{}, loop.Conflict("rows",
 			"%d rows, but %d were posted for %s@%s, of which %d are of examples that were posted again: "+
 				"seal with %d to count each example once, as it was posted last, or with %d to count all",
-			rows, v.Rows, in.Line, in.Version, repeated, v.Rows-repeated, v.Rows)
+			rows, v.Rows, in.Line, in.Version, repeated, distinct, v.Rows)
 	}
 
 	if err != nil {
 		return SealResult{}, err
 	}
-	_ = event.(state.ModelSealed)
+	_ = event.(state.ModelSealed) // asserts the type of the result
 	return SealResult{version(), c.sealWarnings(ctx, in.Line, &posted)}, nil
 }
 
@@ -144,8 +148,8 @@ func (c *Coordinator) sealWarnings(ctx context.Context, line string, posted *loo
 				posted.Rescored))
 	}
 
-	if posted.Scores > 0 || len(posted.Sets) == 0 ||
-		slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless }) {
+	hasFactors := slices.ContainsFunc(posted.Sets, func(s loop.PostedSet) bool { return !s.Factorless })
+	if posted.Scores > 0 || len(posted.Sets) == 0 || hasFactors {
 		return warnings
 	}
 
@@ -207,10 +211,12 @@ func maxObjects(sets []loop.PostedSet) uint64 {
 }
 
 // rowsOfRanks returns the number of rows that count for a version posted by several ranks, once all have finished.
-// distinct is the number of rows after deduplication, and objects the maximum per example. Three cases are valid: the
-// ranks shard the set, each repeating at most one example as padding; every rank evaluates the whole set; or a single
-// rank does, which is detectable if the set's size is known. Anything else is rejected, because ranks that each number
-// their examples from 0 give different examples the same names.
+// distinct is the number of rows after deduplication, and objects the maximum number of rows per example. complete
+// means that all examples, and all scores if there are any, are known to be posted.
+//
+// Three cases are valid: the ranks shard the set, each repeating at most one example as padding; every rank evaluates
+// the whole set; or a single rank does, which is detectable if the set's size is known. Anything else is rejected,
+// because ranks that each number their examples from 0 give different examples the same names.
 func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool) (uint64, error) {
 	sum := uint64(0)
 	largest := uint64(0)
@@ -244,8 +250,11 @@ func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 			name, versionText, _ := strings.Cut(set.EvalSet, "@")
 			version, err := strconv.Atoi(versionText)
 			d, ok := s.Dataset(name, version)
-			unseen := set.Mixture && d.Campaign == name // only a training set's newest samples can be unseen
-			if ok && err == nil && version > 0 && !unseen {
+
+			// Outcomes of the source mixture on a campaign's training set are for samples that the model has not seen.
+			// Only the set's newest samples can be unseen, so its size does not say how many to expect.
+			onlyUnseen := set.Mixture && d.Campaign == name
+			if ok && err == nil && version > 0 && !onlyUnseen {
 				sizes[i] = int64(d.Samples - d.Erased())
 			}
 		}
@@ -280,6 +289,9 @@ func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts []state.PartialSet) {
 	for i, set := range sets {
 		examples := set.Examples
+
+		// Unnamed examples are told apart by digest, so samples with equal bytes look like one. If repeats are kept and
+		// no example has several outcomes, the rows are the better count.
 		if set.Unnamed && !dropRepeats && set.Objects == 0 {
 			examples = set.Rows
 		}

@@ -65,8 +65,8 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 		attacked.Add(a.protected.At(i * a.protected.Len() / attacked.members))
 	}
 
-	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each
-	// record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
+	// Take about maxAttacked holdout records. Four bytes of a digest, from offset 8, serve as a uniform number in
+	// [0, 1), so each record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
 	holdout := a.data.Setup.References["holdout"]
 	inSubset := func(d loop.Digest) bool {
 		return uniformOf(d, 8)*float64(holdout.Samples) < maxAttacked
@@ -122,7 +122,7 @@ func (s *Stage) NewAudit(
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
 
-	// Gates that only gate machines have do not matter, except for their share of the budget.
+	// Gates that only gate machines have do not matter, except for their share of the budget of false rejections.
 	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
@@ -175,8 +175,8 @@ func (a *audit) Limit() uint64 {
 	p := a.parameters
 	switch {
 	case p.AuditSamples != nil:
-		return uint64(min(*p.AuditSamples, 1<<53))
-	case p.MaxTPR != nil: // a subset would understate the leak
+		return uint64(min(*p.AuditSamples, 1<<53)) // the parameter is a float, and must not overflow the conversion
+	case p.MaxTPR != nil: // the attack's true-positive rate is bounded, and a subset of samples would understate it
 		return math.MaxUint64
 	}
 	return defaultAuditSamples

@@ -25,7 +25,8 @@ import (
 var (
 	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question or text.
 	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt|input|query|text)"\s*:\s*"`)
-	// literal matches a value such as a number, date or URL, in which one character changes the meaning.
+	// literal matches a value such as a number, date or URL, in which one character changes the meaning: printable ASCII
+	// without spaces, with at least one digit or slash.
 	literal = regexp.MustCompile(`^[!-~]*[0-9/][!-~]*$`)
 	// symbol matches what a hash of words would miss in a question: a number, an operator or an emoji.
 	symbol = regexp.MustCompile(`\d+|\p{So}|\p{Sm}|\s[-*/%^&!]+\s`)
@@ -36,6 +37,7 @@ var (
 // maxTag is the size below which a text file beside JSON is taken for a tag, such as a topic.
 const maxTag = 20
 
+// isUTF8 reports whether a member is text: valid UTF-8 without NUL bytes.
 func isUTF8(m loop.Member) bool { return utf8.Valid(m.Bytes) && bytes.IndexByte(m.Bytes, 0) < 0 }
 
 func isDialogue(m loop.Member) bool { return suffix(m) == ".json" && dialogueKey.Match(m.Bytes) }
@@ -52,18 +54,19 @@ func hasRoles(m loop.Member) bool { return isDialogue(m) && bytes.Contains(m.Byt
 func defaultMembers(all []loop.Member) (members []loop.Member) {
 	inputs := loop.InputMembers(all)
 	onlyText := !slices.ContainsFunc(inputs, func(m loop.Member) bool { return !isUTF8(m) })
-	onlyTags := onlyText && !slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag }) &&
-		!slices.ContainsFunc(all, isDialogue)
+	hasLongInput := slices.ContainsFunc(inputs, func(m loop.Member) bool { return len(m.Bytes) >= maxTag })
+	onlyTags := onlyText && !hasLongInput && !slices.ContainsFunc(all, isDialogue)
 
 	for _, m := range all {
+		// By default a member is compared if it is among the inputs. Ext is its name within the sample.
 		compared := slices.ContainsFunc(inputs, func(input loop.Member) bool { return input.Ext == m.Ext })
 		switch {
 		case isDialogue(m):
 			compared = onlyText || hasRoles(m)
 		case onlyText && suffix(m) == ".txt":
 			canBeInput := loop.InputMembers([]loop.Member{m}) != nil
-			tagsConversation := len(m.Bytes) < maxTag && slices.ContainsFunc(all, hasRoles)
-			compared = canBeInput && !tagsConversation
+			isTagOfConversation := len(m.Bytes) < maxTag && slices.ContainsFunc(all, hasRoles)
+			compared = canBeInput && !isTagOfConversation
 		case onlyTags && inputs != nil && suffix(m) == ".json":
 			compared = !strings.HasPrefix(m.Ext, "label")
 		}
@@ -77,7 +80,7 @@ func defaultMembers(all []loop.Member) (members []loop.Member) {
 }
 
 // isText reports whether a member is hashed as text. Records that differ in one field are distinct, so by default only
-// prose and conversations are: other UTF-8 files must be named in members.
+// prose and dialogues are. Other UTF-8 files are text only if the user has named the members to compare (g.members).
 func (g *fingerprinter) isText(m loop.Member) bool {
 	isProse := suffix(m) == ".txt" || suffix(m) == ".md"
 	return (g.members != nil || isProse || isDialogue(m)) && isUTF8(m)

@@ -66,11 +66,11 @@ type simulator struct {
 	generators        map[string]*Generator
 	workers           []*worker
 	byName            map[string]*worker
-	idle              []*worker
-	dispatchScheduled bool
-	ledger            ledger
+	idle              []*worker // workers with free slots, which ask again at the next dispatch
+	dispatchScheduled bool      // a dispatch is in the event queue
+	ledger            ledger    // which samples are committed
 	campaigns         []*progress
-	unfinished        int
+	unfinished        int // campaigns that still lack samples
 	healthTracker     *health.Tracker
 	reservations      reservations
 	gates             gates
@@ -132,7 +132,7 @@ func Simulate(f *Fleet, s Schedule) (Stats, error) {
 
 // run processes events until all campaigns have finished.
 func (sim *simulator) run() error {
-	timerFirings := 0
+	timerFirings := 0 // since the last event; a million means that the scheduler is in a livelock
 	for iteration := 0; sim.unfinished > 0; iteration++ {
 		if iteration%1000 == 0 && sim.fleet.Stopped != nil {
 			if err := sim.fleet.Stopped(); err != nil {
@@ -255,7 +255,8 @@ func (sim *simulator) scheduleDispatch() {
 	})
 }
 
-// deliver submits a finished unit to the gates, and commits or rejects its samples when the verdict is due.
+// deliver submits a finished unit to the gates, and commits or rejects its samples when the verdict is due. loading is
+// the time that the worker spent on loading the model, and elapsed the time that it spent on the unit.
 func (sim *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Duration) {
 	u := l.Unit
 	sim.tally.Units++
@@ -274,13 +275,16 @@ func (sim *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Dur
 	verdictDelay := sim.gates.enqueue(sim.now, u.Count)
 	sim.tally.Gates = max(sim.tally.Gates, verdictDelay)
 	w.atGates++
-	badRate := 0.0
+
+	badRate := 0.0 // the rejection rate of a faulty worker; 0 for a healthy one
 	if w.broken(sim.now) {
 		badRate = sim.fleet.Noise.BadFraction
 	}
 
 	sim.after(verdictDelay, func() {
 		w.atGates--
+
+		// The time for samples that another delivery has settled meanwhile was wasted.
 		pending := comp.countPending(u)
 		sim.tally.GPUTime.Duplicated += elapsed * time.Duration(u.Count-pending) / time.Duration(u.Count)
 		rejected := sim.gates.reject(comp, u, badRate)
@@ -289,10 +293,12 @@ func (sim *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Dur
 		}
 
 		// None of a held worker's samples count: a rate of 1 rejects those that passed.
-		if sim.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed) {
+		held := sim.reportHealth(w, u, l.Generator, pending, len(rejected), elapsed)
+		if held {
 			rejected = append(rejected, sim.gates.reject(comp, u, 1)...)
 		}
 
+		// Commit what is still pending, and offer the next attempts of the rejected samples to other workers.
 		comp.forEachPendingRange(u, comp.commit)
 		sim.schedule.Done(u, sim.now)
 		for _, run := range rejected {
@@ -300,6 +306,7 @@ func (sim *simulator) deliver(w *worker, l loop.Lease, loading, elapsed time.Dur
 			sim.schedule.Offer(run, sim.now)
 		}
 
+		// Only a delivery with pending samples can finish the campaign, so it is counted as finished once.
 		if pending > 0 {
 			sim.updateTerms(comp.campaign)
 			if comp.campaign.remaining == 0 {

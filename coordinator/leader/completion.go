@@ -125,13 +125,15 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 		}
 	}
 
-	o.forecasts = simulate(o.demands, false)
-	o.urgentForecasts = simulate(o.demands, true)
+	const allUrgent = true
+	o.forecasts = simulate(o.demands, !allUrgent)
+	o.urgentForecasts = simulate(o.demands, allUrgent)
 	l.outlook = o
 	return o
 }
 
-// earlyBias corrects early throughput estimates, which are too high because the fastest workers deliver first.
+// earlyBias corrects early throughput estimates, which are too high because the fastest workers deliver first. A
+// duration is lengthened by this fraction, times the share of workers whose throughput is not known yet.
 const earlyBias = .3
 
 // maxForecast caps forecasts, in seconds.
@@ -178,7 +180,8 @@ func (o *outlook) deadlineStatus(name string) (worst DeadlineState) {
 	return worst
 }
 
-// demand returns a campaign's demand on workers; ok is false while its throughput is unknown.
+// demand returns a campaign's demand on workers; ok is false while its throughput is unknown. terms are what the
+// scheduler knows of the campaign: its priority, deadline and remaining samples. All times are in seconds from o.at.
 func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
 	capacity := o.capacity[c.Generator]
 	samples := terms.Total()
@@ -255,7 +258,7 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 	case d.gate:
 		c.Bottleneck = ByGates
 	case f.waitTime <= d.duration: // it works for longer than it waits, so the workers are the limit
-	case f.urgentWait > f.waitTime/2:
+	case f.urgentWait > f.waitTime/2: // it mostly waits for campaigns with urgent deadlines
 		c.Bottleneck = ByDeadlines
 	default:
 		c.Bottleneck = ByOtherCampaigns
@@ -270,7 +273,7 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, exp
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]
 	onWorkers := o.demandsOf[name][0]
-	neededMillis := o.demands[onWorkers].duration * float64(capacity.Slots) * 1000
+	neededMillis := o.demands[onWorkers].duration * float64(capacity.Slots) * 1000 // generator time, over all slots
 	switch {
 	case spec.Money > 0 && spec.Price.Known() && neededMillis > l.affordableMillis(spec, spent):
 		return ByBudget
@@ -295,13 +298,16 @@ func (l *Leader) AdmitDeadline(
 	if len(own) == 0 {
 		return DeadlineUnknown, time.Time{}
 	}
-	status, after := admit(append(own, others...), 0)
-	return status, forecastTime(now, after)
+
+	// Demand 0, the first of own, identifies the campaign to admit.
+	status, earliestSeconds := admit(append(own, others...), 0)
+	return status, forecastTime(now, earliestSeconds)
 }
 
 // splitDemands returns the demands of all other campaigns, and those of c with the given deadline.
 func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now time.Time) (others, own []demand) {
 	o := l.currentOutlook(s, now)
+	// A new campaign has all its samples ahead of it. For one that has begun, the leader knows how many remain.
 	terms := schedule.Terms{Remaining: c.Samples + uint64(c.Rounds)*c.Evaluation.Samples()}
 	if info := l.campaignInfos[c.Name]; info != nil && info.terms.Total() > 0 {
 		terms = info.terms
@@ -313,7 +319,8 @@ func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now ti
 	return others, l.demands(s, o, c, terms)
 }
 
-// Endangers lists the campaigns whose deadlines are at risk or missed because of a running one.
+// Endangers lists the campaigns whose deadlines are at risk or missed because of the running campaign c: those whose
+// forecast is worse with c than without it.
 func (l *Leader) Endangers(s *state.State, c *state.Campaign, now time.Time) (names []string) {
 	o := l.currentOutlook(s, now)
 	if c.State != state.Running || !slices.ContainsFunc(o.demands, demand.hasDeadline) {

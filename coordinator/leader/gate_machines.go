@@ -11,8 +11,11 @@ import (
 	"hone/loop"
 )
 
-// GatesChanged updates the gates' required members, and reconsiders backpressure, leasing and ETAs, after gate machines
-// have joined or left.
+// A gate machine is a remote process that runs gates for the server. If it gives a wrong verdict it is held: it gets no
+// more batches, and the samples that it has passed since it was last known to work are withdrawn (C29).
+
+// GatesChanged updates the files that each gate requires of a sample (Options.Members), and reconsiders backpressure,
+// leasing and ETAs, after gate machines have joined or left.
 func (l *Leader) GatesChanged(s *state.State, members map[string][]string) {
 	l.options.Members = members
 	l.outlook = nil
@@ -53,6 +56,7 @@ func (l *Leader) GateQueues(s *state.State) (queues []loop.GateQueue) {
 // JudgeHeld reports whether the gate machine that judged the delivery is held. Its verdicts must then be discarded, so
 // that its rejections cost no attempt (C29).
 func (d *Delivery) JudgeHeld(s *state.State) bool {
+	// One judge decides a whole delivery, so any of its verdicts names it. The server as a judge has no name.
 	machine := ""
 	if len(d.Judged.Samples) > 0 {
 		machine = d.Judged.Samples[0].Judge
@@ -93,7 +97,8 @@ func GateHolds(s *state.State) []state.Hold {
 	})
 }
 
-// WithdrawPassed returns the command, of an encoding version, that withdraws samples that a held gate machine passed.
+// WithdrawPassed returns the command that withdraws samples that a held gate machine passed. version is the cluster's
+// encoding version.
 func WithdrawPassed(h state.Hold, rows []loop.KeptSample, version int) *state.Revoke {
 	c := &state.Revoke{
 		Author: state.SystemAuthor,

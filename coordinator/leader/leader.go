@@ -55,7 +55,8 @@ type Leader struct {
 
 	campaignInfos map[string]*campaignInfo // by campaign
 	places        map[schedule.Place]*place
-	// inheritUntil is when inherited reservations may be leased to any worker; zero after that.
+	// Indices that an earlier leader reserved are inherited: its workers may still hold them. inheritUntil is when
+	// those that no worker has announced may be leased to any worker; zero after that.
 	inheritUntil time.Time
 	// starvedGenerators are the generators of workers that got fewer leases than they requested since the last
 	// reservation.
@@ -76,7 +77,8 @@ type Leader struct {
 	steps map[string]stepStatus
 	// keptRejections counts each campaign's kept rejected samples, including those whose commit is in flight.
 	keptRejections map[string]state.Kept
-	// lastDrewShapes says, by generator, whether the worker that last joined or left draws shapes.
+	// lastDrewShapes says, by generator, whether the worker that last joined or left supports tilts within numeric
+	// bins (shapes): see [Leader.WholeBins].
 	lastDrewShapes map[string]bool
 	// outputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why its
 	// generator cannot serve it.
@@ -85,7 +87,7 @@ type Leader struct {
 
 	// health distinguishes faulty workers from hard samples.
 	health *health.Tracker
-	// gpuReadings is a ring buffer that starts at index oldestReading.
+	// gpuReadings is a ring buffer of the workers' GPU telemetry, which starts at index oldestReading.
 	gpuReadings   []loop.Reading
 	oldestReading int
 	// holdsRestored means that the worker holds in state have been loaded into health.
@@ -212,8 +214,10 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 		}
 	}
 
+	// Give up on the workers whose reconnect window has ended. An entry is outdated if its worker has reconnected
+	// since: reconnectBy then has no deadline for it, or a later one.
 	for len(l.disconnected) > 0 && !l.disconnected[0].until.After(now) {
-		if entry := l.disconnected[0]; l.reconnectBy[entry.worker].Equal(entry.until) { // it has not reconnected since
+		if entry := l.disconnected[0]; l.reconnectBy[entry.worker].Equal(entry.until) {
 			delete(l.reconnectBy, entry.worker)
 			l.schedule.Leave(entry.worker, now)
 		}

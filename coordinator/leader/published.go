@@ -9,6 +9,9 @@ import (
 
 // This file defines the stages at the end of a round. A round is terminal if it has no open index, settled if it lacks
 // only replacements for samples that reviewers have rejected, and published once its dataset versions exist.
+//
+// Round n publishes version n of each dataset. A version that fails its privacy audit is withheld: it is not published,
+// and closing the campaign then gives it up (C31).
 
 // Dataset is a dataset that gets a new version from each round of a campaign.
 type Dataset struct {
@@ -36,6 +39,7 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 	}
 
 	if steered.To != state.Closed {
+		// The latest training version (0) carries over, unless this round's training set starts anew after it.
 		earlier, _ := s.Dataset(campaign, 0)
 		spec, ok := s.CampaignSpec(campaign)
 		if ok && earlier.Samples > 0 && earlier.Version >= spec.DatasetStart(round.Decided.Round.Number) {
@@ -43,8 +47,8 @@ func Unpublished(s *state.State, campaign string, round *state.Round) (unpublish
 		}
 
 		if s.Version() < state.Halting {
-			// Clients of that version wait for every round's version, and take an empty one
-			// for "there are no samples".
+			// Clients from before that encoding version wait for a dataset version from every round, and take an empty
+			// one to mean that there are no samples.
 			hasSamples[loop.Train] = true
 			hasSamples[loop.Evaluation] = true
 		}
@@ -94,8 +98,9 @@ func EndedEmpty(s *state.State, campaign string, round *state.Round) bool {
 	return !hasVersion(s, campaign, round) && !hasVersion(s, loop.EvaluationSet(campaign), round)
 }
 
-// awaitsModel reports whether a published round has a training set or, if it has no training quota, an evaluation set.
-// Otherwise the campaign does not wait for a model.
+// awaitsModel reports whether a round has published the dataset version on which users train or evaluate the next
+// model: its training set or, if it has no training quota, its evaluation set. Without that version, the campaign does
+// not wait for a model.
 func awaitsModel(s *state.State, campaign string, round *state.Round) bool {
 	set := campaign
 	if round.Decided.Round.Quota(loop.Train) == 0 {

@@ -29,7 +29,8 @@ type session struct {
 	idle                      bool
 	// leased maps the worker's leased units to their lease times.
 	leased map[loop.Unit]time.Time
-	// kept are the units that could not be judged, and since when; nil while there are none.
+	// kept are the units that could not be judged, which the worker keeps for redelivery, and since when; nil while
+	// there are none.
 	kept map[loop.Unit]time.Time
 	// committed and rejected count the samples of its deliveries.
 	committed, rejected uint64
@@ -65,7 +66,8 @@ type Assignment struct {
 // Join registers a session, replacing the worker's previous one. The units that the worker announces are leased to it,
 // except those settled in state: the worker learns of these when it delivers them.
 func (l *Leader) Join(s *state.State, id string, w loop.Worker, now time.Time) {
-	w.Holds = slices.DeleteFunc(slices.Clone(w.Holds), func(u loop.Unit) bool { return s.ClassifyUnit(u).Fresh == 0 })
+	isSettled := func(u loop.Unit) bool { return s.ClassifyUnit(u).Fresh == 0 }
+	w.Holds = slices.DeleteFunc(slices.Clone(w.Holds), isSettled)
 	l.countOutputs(s, &w, 1) // before ending the old session, which declared the same outputs
 	if old := l.workers[w.Name]; old != nil {
 		l.endSession(s, old, now)
@@ -111,10 +113,10 @@ func (l *Leader) Leave(s *state.State, id string, now time.Time) (worker string,
 
 // endSession removes a session and charges for the units that its worker may have started: one per slot.
 func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
-	units := slices.SortedFunc(maps.Keys(sess.leased), func(a, b loop.Unit) int {
+	oldestFirst := slices.SortedFunc(maps.Keys(sess.leased), func(a, b loop.Unit) int {
 		return cmp.Or(sess.leased[a].Compare(sess.leased[b]), cmp.Compare(a.ID(), b.ID()))
 	})
-	for _, u := range lists.Head(units, sess.worker.Slots) {
+	for _, u := range lists.Head(oldestFirst, sess.worker.Slots) {
 		l.chargeTime(s, sess, u, now)
 	}
 
@@ -152,10 +154,12 @@ func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignmen
 // grantLeases grants a session the leases available now, and adds it to the idle list if it has capacity left.
 func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	limit := l.leaseLimit(sess)
-	if l.schedule.PlanPending(now) {
+	if l.schedule.PlanPending(now) { // after the plan, the worker might have to switch models at once
 		limit = 0
 	}
-	if limit < sess.requested { // this limit can change without the schedule's knowledge
+
+	// The limit can rise without the schedule's knowledge, so it must not conclude that this worker has had its chance.
+	if limit < sess.requested {
 		l.schedule.MarkSkipped()
 	}
 
@@ -223,6 +227,7 @@ func (l *Leader) Dispatch(now time.Time) (out []Assignment) {
 		}
 	}
 
+	// If every waiting worker could take all that it asked for, polling again is pointless until something changes.
 	if !limited {
 		l.schedule.MarkPolled()
 	}

@@ -4,8 +4,8 @@ import "hone/coordinator/state"
 
 // Touched records what applied entries have changed, so that the leader rescans only that.
 type Touched struct {
-	// Campaigns are the campaigns whose next step or supply may have changed. The value is true if settled indices
-	// were reopened.
+	// Campaigns are the campaigns whose next step or supply (the open, reserved indices) may have changed. The value is
+	// true if settled indices were reopened.
 	Campaigns map[string]bool
 	// All means that any campaign may be affected: a model version was sealed, or a policy was put, which may start or
 	// end a canary.

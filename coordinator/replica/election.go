@@ -61,6 +61,7 @@ func (n *Node) detectSilence(ctx context.Context) error {
 			n.notifyLeaderChanged()
 		}
 
+		// Lowering the timeout makes raft start an election. It is raised again once the silence has ended.
 		timeout := defaultTimeout
 		if silence >= leaderLease {
 			timeout = leaderLease
@@ -92,6 +93,7 @@ type electionTransport struct {
 func (t electionTransport) RequestPreVote(
 	id raft.ServerID, to raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	// Only a candidate that has just lost its leader changes the timing. Any other call is passed through.
 	lost := t.n.lostLeader.Load()
 	for {
 		sentAt := time.Now()

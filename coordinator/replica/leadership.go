@@ -60,6 +60,7 @@ func (n *Node) leadershipLoop(ctx context.Context, lead func(context.Context) er
 	}
 }
 
+// isLeaderIn reports whether this node leads, and still in the given Raft term.
 func (n *Node) isLeaderIn(term uint64) bool {
 	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
@@ -113,6 +114,7 @@ func (n *Node) trackInFlight(f raft.Future) raft.Future {
 	return inFlightFuture{f, n}
 }
 
+// inFlightFuture decrements Node.inFlight when its Error returns. Error must therefore be called exactly once.
 type inFlightFuture struct {
 	raft.Future
 	n *Node

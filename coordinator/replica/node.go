@@ -277,11 +277,13 @@ func (n *Node) start(ctx context.Context) (err error) {
 		}
 	}
 
+	// The state machine must be able to tell the entries that it replays at startup from new ones.
 	n.machine.replayed, err = n.log.LastIndex()
 	if err != nil {
 		return fmt.Errorf("open log: %w", err)
 	}
 
+	// One wrapper times the pre-votes (election.go), and the other records the peers' confirmations for Verify.
 	wrapped := electionTransport{confirmingTransport{transport, n}, n}
 	n.raft, err = raft.NewRaft(config, n.machine, n.log, n.log, snapshots, wrapped)
 	if err != nil {
@@ -450,11 +452,11 @@ func (n *Node) Changed() <-chan struct{} {
 	return n.machine.changed
 }
 
-// Changes returns up to max catalogue changes after a sequence, with Learn filled in for rounds. It blocks until there
-// is a change or ctx ends.
+// Changes returns up to max catalogue changes after a sequence. To a change that opens a round it adds Learn, the model
+// lines that the campaign learns from. It blocks until there is a change or ctx ends.
 func (n *Node) Changes(ctx context.Context, after uint64, max int) ([]loop.Change, error) {
 	for {
-		changed := n.Changed()
+		changed := n.Changed() // before reading the state, so that no entry is missed in between
 		var changes []loop.Change
 		n.View(func(s *state.State) {
 			changes = s.Changes(after, max)

@@ -7,11 +7,16 @@ import (
 	"hone/coordinator/schedule/simplex"
 )
 
+// The future is divided into intervals, and interval k ends at ends[k], in milliseconds from now. A demand is one
+// generator's work: due[k] samples must be done by the end of interval k, and steady[k] would be at a constant pace.
+// perSample[pool] is its time per sample on one slot, or 0 if the pool cannot run it. Prices are per slot.
+
 // solve sets the size of each pool so that the work finishes on time at the lowest cost.
 func (r *AutoscaleProblem) solve(machines []int) {
 	lp := rentalProgramme{AutoscaleProblem: r, price: r.prices()}
 	for _, d := range r.demands {
-		least, _ := lp.cost(&d, d.due[len(r.ends)-1])
+		allSamples := d.due[len(r.ends)-1]
+		least, _ := lp.cost(&d, allSamples)
 		lp.leastCost += least
 	}
 
@@ -22,7 +27,7 @@ func (r *AutoscaleProblem) solve(machines []int) {
 	lp.addVariables()
 	lp.requireDueWork()
 	lp.limitMachines()
-	solution, _ := lp.Programme.Solve(maxStepsPerRow * len(lp.Rows))
+	solution, _ := lp.Programme.Solve(maxStepsPerRow * len(lp.Rows)) // feasible, even if it is not optimal
 
 	// Only the first interval is acted on: the caller asks again before the later ones begin.
 	sizes := make([]float64, len(r.pools))
@@ -122,7 +127,8 @@ func (r *rentalProgramme) addVariables() {
 				cost := r.price[pool] * r.maxSlots(pool) * r.lengths[k]
 				upperBound := 1.0
 
-				// A pool whose rate is a guess, while others are measured, looks cheaper but is limited to one machine.
+				// To explore a pool whose rate is a guess while others are measured, make it look cheaper, but limit it
+				// to one machine.
 				if !d.measured[pool] && slices.Contains(d.measured, true) {
 					cost /= explorationDiscount
 					upperBound = 1 / float64(r.pools[pool].Max)
@@ -141,7 +147,10 @@ func (r *rentalProgramme) addVariables() {
 	}
 }
 
-// requireDueWork bounds each fraction that is done by the work of the pools up to its interval.
+// requireDueWork limits each dueFraction to the samples that the pools make for its demand up to its interval.
+// AddRow(limit) adds the constraint that the row's weighted sum of the variables is at most limit, here:
+//
+//	fraction - Σ use · (samples that the whole pool makes in the use's interval) / fraction.samples ≤ 0
 func (r *rentalProgramme) requireDueWork() {
 	for _, fraction := range r.fractions {
 		row := r.AddRow(0)

@@ -8,6 +8,10 @@ import (
 
 // This file handles the ways in which a lease ends: delivery (Staged, then Done), failure (Failed), return by the
 // worker (Returned), loss of the delivered bytes (Requeue) and timeout (Expire). The package comment has the diagram.
+//
+// Ending a lease takes two steps. release removes the lease itself, but leaves its indices in flight. takeBack, or
+// reopen, which puts them at the front of the queue, then makes them available again. A released lease stays readable
+// until the next one is created.
 
 // Staged records that a worker has delivered a unit and that its bytes are safely queued. From now on the unit is not
 // requeued when the worker leaves, but only by Requeue or Failed, or after StagedLease. millis, measured by the worker,
@@ -18,6 +22,8 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 	t := s.track(PlaceOf(u), u.Attempt)
 	if w := s.workers[workerName]; w != nil && t.gen != nil {
 		s.learn(w, t, u.Count, millis)
+
+		// One more of the worker's slots has the model loaded.
 		if w.warm == nil {
 			w.warm = make(map[*generator]int)
 		}
@@ -47,8 +53,8 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 	}
 
 	// Claim the unit's indices, except those that only a later attempt has: for them the delivery is stale, which the
-	// state machine handles.
-	claimable := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) | t.knownWord(i) }
+	// state machine handles. claimable returns a word of 64 bits, one per index.
+	claimable := func(word uint64) uint64 { return ^s.knownAtOrAfter(t, word) | t.knownWord(word) }
 	claimed := false
 	eachRun(u.First, l.end(), claimable, func(from, to uint64) {
 		t.markInFlight(from, to, l.seq)
@@ -156,7 +162,8 @@ func (s *Schedule) requeueUnfinished(l *lease, avoid string) {
 	s.takeBack(l, func(sp span) {
 		l.track.pending.add(sp.from, sp.to)
 		for _, piece := range s.retrySpans(l, sp) {
-			s.enqueue(l.track, piece, avoid, l.fails == 0)
+			atFront := l.fails == 0
+			s.enqueue(l.track, piece, avoid, atFront)
 		}
 	})
 }
@@ -211,7 +218,7 @@ func (s *Schedule) AwaitRedelivery(u loop.Unit, name string, now time.Time) bool
 	s.release(staged)
 	l.eachRunInFlight(func(from, to uint64) {
 		kept := s.grant(w, l.track, from, to, l.fails)
-		s.reserve(l.track.campaign, -kept.reservation)
+		s.reserve(l.track.campaign, -kept.reservation) // undo grant's reservation: nothing is generated again
 		kept.reservation = 0
 		kept.redelivering = true
 	})

@@ -13,16 +13,18 @@ type worker struct {
 	name       string
 	hwType     string // hardware type
 	slots      int
-	generators []string
+	generators []string                // sorted
 	needs      map[string]loop.Need    // batch size and GPU memory, by generator
-	settings   map[string]loop.Choices // likewise
+	settings   map[string]loop.Choices // the settings that it supports, by generator
 	// supportsRules means that it applies a campaign's rules for settings.
 	supportsRules bool
 	versions      []loop.Generator // its generators with their versions
-	supportsTilts bool             // it supports tilted rounds
-	drawsShapes   bool             // it supports tilts with shapes
-	fetchesAssets bool             // it fetches assets
-	reportsUsage  bool             // it reports usage
+	// A worker may lack these features. [Run] says which runs require them.
+	supportsTilts bool // it supports rounds that draw some levels more often
+	drawsShapes   bool // it supports tilts within numeric bins
+	fetchesAssets bool
+	reportsUsage  bool
+	// leaseSet holds its leases.
 	leaseSet
 	// eligible is the set of generators whose units it may be leased.
 	eligible generatorSet
@@ -51,7 +53,8 @@ type worker struct {
 	// watched are the generators for which it gets small units.
 	watched generatorSet
 
-	// assignments has an [assignment] per generator name, and is shared by all workers of the hardware type.
+	// An [assignment] tracks the slots that one hardware type devotes to one generator. assignments has one per
+	// generator name, and is shared by all workers of the hardware type.
 	assignments map[string]*assignment
 	// current is the assignment of the newest lease, and currentEligible says whether the worker is still eligible for
 	// its generator.
@@ -135,8 +138,8 @@ func (l *lease) end() uint64 { return l.unit.First + uint64(l.unit.Count) }
 
 // holds reports whether a sample index is still in flight under the lease.
 func (l *lease) holds(index uint64) bool {
-	word := l.track.leasedWord(index>>6, l.seq)
-	return word>>(index&63)&1 != 0
+	word := l.track.leasedWord(index/64, l.seq)
+	return word&(1<<(index%64)) != 0
 }
 
 // eachRunInFlight calls f for every run of indices that are still in flight under the lease.
@@ -173,7 +176,7 @@ func (h leaseHeap) Swap(i, j int) {
 // Push implements heap.Interface.
 func (h *leaseHeap) Push(x any) { *h = append(*h, x.(deadlineEntry)) }
 
-// Pop implements heap.Interface.
+// Pop implements heap.Interface. It returns nil in place of the entry, which no caller needs.
 func (h *leaseHeap) Pop() any {
 	last := len(*h) - 1
 	(*h)[last] = deadlineEntry{}

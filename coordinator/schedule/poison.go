@@ -6,6 +6,9 @@ import (
 	"hone/loop"
 )
 
+// A poison sample makes every unit that contains it fail, on any worker. Failed halves such a unit repeatedly (bisects
+// it) until the sample is alone. This file decides when bisecting is worthwhile, and when to give the sample up.
+
 // sampleID identifies a sample across attempts.
 type sampleID struct {
 	place Place
@@ -31,7 +34,8 @@ const (
 )
 
 // IsPoison reports whether a failing unit is a poison sample: a single sample that has exhausted its retries although
-// its generator produces others. The caller rejects it, as a gate would.
+// its generator produces others. The caller rejects it, as a gate would. name is the worker on which it has just
+// failed. A true result counts against maxPoison.
 func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 	if u.Count != 1 {
 		return false
@@ -44,7 +48,7 @@ func (s *Schedule) IsPoison(u loop.Unit, name string) bool {
 		}
 	}
 
-	if l == nil || l.fails+1 < poisonFails {
+	if l == nil || l.fails+1 < poisonFails { // l.fails does not include this failure
 		return false
 	}
 

@@ -56,9 +56,10 @@ type Run struct {
 	// of the run's component, whose throughput is estimated separately.
 	Rules loop.SettingsRules
 	Own   loop.Settings
-	// Tilted means that the round has a tilt: only workers that support tilts are leased the run.
+	// Tilted means that the round has a tilt, which draws some levels more often: only workers that support tilts are
+	// leased the run.
 	Tilted bool
-	// Shaped means that the tilt has a shape: only workers that draw shapes are leased the run.
+	// Shaped means that the tilt also applies within numeric bins: only workers that draw shapes are leased the run.
 	Shaped bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
@@ -153,7 +154,7 @@ func New(o Options) *Schedule {
 // unchanged. Earlier attempts at the same indices are dropped.
 func (s *Schedule) Offer(r Run, now time.Time) {
 	s.advance(now)
-	r.Count = min(r.Count, loop.MaxQuota-min(r.First, loop.MaxQuota))
+	r.Count = min(r.Count, loop.MaxQuota-min(r.First, loop.MaxQuota)) // drop the indices from MaxQuota on
 	if r.Count == 0 {
 		return
 	}
@@ -187,7 +188,8 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		}
 	}
 
-	// Only the indices that are not known yet become pending.
+	// Only the indices that are not known (waiting or in flight) yet become pending. fresh returns word i of their bit
+	// set. fault.Planted is true only in tests that inject that bug.
 	fresh := func(i uint64) uint64 { return ^s.knownAtOrAfter(t, i) }
 	if fault.Planted("lease what is in flight") {
 		fresh = func(i uint64) uint64 { return ^t.waitingWord(i) }
@@ -195,7 +197,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 
 	eachRun(r.First, end, fresh, func(from, to uint64) {
 		t.pending.add(from, to)
-		s.enqueue(t, span{from: from, to: to}, r.Avoid, false)
+		s.enqueue(t, span{from: from, to: to}, r.Avoid, false) // at the back
 		s.addOffered(t.campaign, to-from)
 	})
 	s.pruneTracks(r.Place)
@@ -260,8 +262,8 @@ func (s *Schedule) InFlight(p Place) (inFlight, pending uint64) {
 type suspension uint8
 
 const (
-	byHold suspension = 1 << iota
-	byThrottle
+	byHold     suspension = 1 << iota // set by Suspend
+	byThrottle                        // set by Throttle
 )
 
 // Suspend stops leasing for a campaign until Resume. Current leases continue, and requeued units wait.
@@ -279,6 +281,7 @@ func (s *Schedule) Throttle(campaign string, on bool) {
 	}
 }
 
+// setHolds sets the reasons for which a campaign is suspended, and removes or restores its queues accordingly.
 func (s *Schedule) setHolds(campaign string, to suspension) {
 	if s.holds[campaign] == to {
 		return
@@ -347,10 +350,13 @@ func (s *Schedule) track(p Place, attempt int) *track {
 	}
 
 	t := &track{place: p, attempt: attempt, campaign: s.campaignState(p.Campaign)}
+
+	// The sets keep the campaign's totals up to date as they change.
 	t.pending.sharedCount = &t.campaign.pending
 	t.inFlight.sharedCount = &t.campaign.inFlight
 
 	if len(tracks) > 0 {
+		// All attempts at a place share these.
 		t.gen = tracks[0].gen
 		t.rateKey = tracks[0].rateKey
 		t.unitSize = tracks[0].unitSize

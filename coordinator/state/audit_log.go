@@ -26,7 +26,8 @@ type Request struct {
 	// Version and Space are the model version and the space that the URL names, if any (C39).
 	Version string `cbor:"10,keyasint,omitempty" json:"-"`
 	Space   string `cbor:"11,keyasint,omitempty" json:"-"`
-	// Claim is moved into the command by [Command.Attribute].
+	// Claim, if set, assigns the resource that the request creates to its owner. [Command.Attribute] moves it into the
+	// command.
 	Claim *AssignOwner `cbor:"-" json:"-"`
 }
 
@@ -54,14 +55,14 @@ type auditLog struct {
 	entries []AuditEntry
 	// counts has the number of entries by verified author. It is derived.
 	counts map[string]int
-	// hiddenUntil is set in a partial state. It has the time at which each private dataset was deleted, since a public
-	// one may have taken the name.
+	// hiddenUntil is set only in a partial state, which is what one reader may see ([State.VisibleTo]). It has the time
+	// at which each private dataset was deleted: a public one may have taken the name, and must not reveal its entries.
 	hiddenUntil map[resource]int64
 }
 
 // verifiedAuthor returns the author if a token proves it. All stated authors share "", since a client can invent them.
 func (r *Request) verifiedAuthor() string {
-	if r.Role == "" {
+	if r.Role == "" { // only a token has a role
 		return ""
 	}
 	return r.Author
@@ -154,9 +155,9 @@ func (c *Command) Attribute(r Request) {
 		r.Reason = "visibility: " + c.PutSpace.Space.Visibility
 	}
 
-	c.By = &r
 	c.Claim = r.Claim
 	r.Claim = nil
+	c.By = &r
 }
 
 // tookEffect reports whether a command took effect. An event says that its command was a repetition by a true field

@@ -81,12 +81,13 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	// All names of the campaign's datasets must be free.
 	sets := campaignSets(campaignName)
 	if s.version < Claiming {
-		// Before that version, the names of the revised sets were not reserved.
+		// Before that version only the training and the evaluation set were reserved, and not their revised sets.
 		sets = sets[:2]
 	}
 
+	includeRevised := s.version >= Claiming
 	for _, set := range sets {
-		if other := s.publisher(set, s.version >= Claiming); other != "" {
+		if other := s.publisher(set, includeRevised); other != "" {
 			return *refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
 				remedy(anotherName)
 		}
@@ -100,7 +101,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	}
 
 	// The policy comes last, so that the proposer can tell that only a built-in policy is missing.
-	if len(c.Campaign.Make) > 0 {
+	if len(c.Campaign.Make) > 0 { // the campaign lists its scenarios explicitly
 		if c.Campaign.Policy != "" || c.PolicyVersion != 0 {
 			return *refused(Invalid, "policy", "a campaign that makes what it lists has no policy")
 		}
@@ -174,7 +175,7 @@ func (c *campaign) anyComponent(match func(*component) bool) bool {
 	return slices.ContainsFunc(c.rounds, func(r *round) bool { return slices.ContainsFunc(r.components, match) })
 }
 
-// requested returns the number of samples requested over all rounds, by domain.
+// requested returns the number of samples requested over all rounds, by domain. The third domain, probe, has none.
 func (c *campaign) requested() [3]uint64 {
 	return [3]uint64{loop.Train: c.spec.Samples, loop.Evaluation: uint64(c.spec.Rounds) * c.evaluationQuota()}
 }
@@ -296,8 +297,8 @@ type Uncommitted struct {
 }
 
 // Uncommitted returns a campaign's abandoned and pending training indices, in the order of their rounds. If there are
-// more than limit of either kind, each component contributes its first ones, in proportion: every range of a
-// component's indices is balanced in each factor.
+// more than limit of either kind, each component contributes its first ones, in proportion. These are representative,
+// because every range of a component's indices is balanced in each factor.
 func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 	view, ok := s.Campaign(campaign)
 	if !ok {
@@ -314,7 +315,8 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 			// take adds this component's share of the limit, count/total * min(limit, total), rounded up. count is the
 			// component's number of abandoned or pending indices, and total the campaign's.
 			take := func(indices *set, count, total uint64, abandoned bool) {
-				taken := (count*min(limit, total) + max(total, 1) - 1) / max(total, 1)
+				divisor := max(total, 1)
+				taken := (count*min(limit, total) + divisor - 1) / divisor
 				from := uint64(0)
 				for range taken {
 					index, found := indices.next(from)
@@ -326,8 +328,10 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 					from = index + 1
 				}
 			}
+
+			pending := comp.quota - comp.committed.count - comp.abandoned.count
 			take(&comp.abandoned, comp.abandoned.count, total.Abandoned, true)
-			take(&comp.open, comp.quota-comp.committed.count-comp.abandoned.count, total.Pending, false)
+			take(&comp.open, pending, total.Pending, false)
 		}
 	}
 

@@ -33,7 +33,8 @@ func (s *State) commit(c *Commit) Event {
 	if samples.anyFresh {
 		event.Samples = s.addChange(loop.Change{Part: newPart(loop.SampleParts, space, *c.Samples, samples.void)})
 
-		// Newly accepted samples with fingerprints are due for the check for duplicates (C28).
+		// Newly accepted samples with fingerprints are due for the check for duplicates (C28). Fresh includes the
+		// rejected samples, so a delivery has accepted ones if it exceeds Rejected.
 		for i := range c.Deliveries {
 			if d := &c.Deliveries[i]; d.Fingerprinted && statuses[i].Fresh > statuses[i].Rejected {
 				s.mutableCampaign(d.Unit.Campaign).deduplication.Committed = event.Samples
@@ -61,6 +62,7 @@ type rowTally struct {
 	void     []uint32
 }
 
+// record counts a fresh row, and marks any other as void.
 func (tally *rowTally) record(row uint32, j Judgement) {
 	if j == JudgedFresh || (j == JudgedDuplicate && fault.Planted("count duplicates")) {
 		tally.anyFresh = true
@@ -75,6 +77,8 @@ func (s *State) judgeDelivery(d *Delivered, samples, verdicts *rowTally) loop.St
 	var status loop.Standing
 	unit := &d.Unit
 	comp := s.mutableComponent(unit.Campaign, unit.Round, unit.Domain, unit.Component)
+
+	// judge classifies the sample at an offset in the unit, and counts it in status.
 	judge := func(offset int) Judgement {
 		judgement := JudgedClosed
 		if comp != nil {
@@ -218,6 +222,7 @@ func (s *State) ClassifyUnit(u loop.Unit) loop.Standing {
 	return status
 }
 
+// countJudgement increments the counter of s that corresponds to j.
 func countJudgement(s *loop.Standing, j Judgement) {
 	switch j {
 	case JudgedFresh:

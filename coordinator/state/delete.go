@@ -58,12 +58,12 @@ type Delete struct {
 	Bytes   uint64 `cbor:"9,keyasint,omitempty"`
 	// Published is [State.PublishedVersions] at the lookup. A later version may hold samples that the lookup missed.
 	Published int `cbor:"10,keyasint,omitempty"`
-	// Withdraw, Erased, Addresses and Kept describe erased samples: their names, their rows in manifests, their bytes,
-	// and the packs of rejected samples that hold one of them.
+	// Withdraw names the samples to erase, Erased lists their rows in manifests, and Addresses locates their bytes.
 	Withdraw  Revoke         `cbor:"11,keyasint,omitzero"`
 	Erased    []ErasedRows   `cbor:"12,keyasint,omitempty"`
 	Addresses []loop.Address `cbor:"13,keyasint,omitempty"`
-	Kept      []string       `cbor:"14,keyasint,omitempty"`
+	// Kept are the keys of the packs of rejected samples, kept for review, that hold a sample to erase.
+	Kept []string `cbor:"14,keyasint,omitempty"`
 	// Quoting names the campaigns that lose verdicts, and whose state may have a gate's reason that quotes a sample.
 	Quoting []string `cbor:"15,keyasint,omitempty"`
 	// Assets are the assets whose bytes lie at Addresses.
@@ -124,7 +124,8 @@ type Deletion struct {
 	Rows uint64 `cbor:"14,keyasint,omitempty"`
 	// External is set if the data may be personal, so that no node may keep a copy in the files of its view.
 	External bool `cbor:"15,keyasint,omitempty"`
-	// Rewritten is 0 until the deletion is purged. A snapshot from before that time may reference the deleted data.
+	// Rewritten is the log time from which the state references none of the deleted data, as an earlier snapshot may.
+	// It is 0 until the deletion is purged.
 	Rewritten int64 `cbor:"16,keyasint,omitempty"`
 	// Spaces lists the spaces that lost data, so that the record stays as private as they are (C39). Before encoding
 	// version TracingSpaces, it lists only those that were private.
@@ -137,7 +138,8 @@ type Deletion struct {
 	SetAside []string `cbor:"19,keyasint,omitempty"`
 }
 
-// Purged reports whether the lake holds no more of the deletion's data. through is a result of [State.Deletions].
+// Purged reports whether the lake holds no more of the deletion's data. through is the number of the last deletion that
+// a purge has covered, as [State.Deletions] returns it.
 func (d *Deletion) Purged(through int) bool { return d.Number <= through && len(d.SetAside) == 0 }
 
 // Deleted is the result of Delete.
@@ -221,7 +223,7 @@ func (s *State) delete(c *Delete) Event {
 	s.epoch++
 	d.Sequence = s.addChange(loop.Change{Deleted: &change})
 	s.retention.record(d)
-	s.retention.endBegun(&d)
+	s.retention.endBegun(&d) // the request is no longer unfinished: see TrackDeletion
 	return Deleted{Deletion: d}
 }
 
@@ -287,7 +289,7 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 		r = s.checkErase(c, &d)
 	case DeleteAssets:
 		d.Assets = c.Assets
-		r = s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock)
+		r = s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock) // an address includes the tar header
 	case DeleteSeal:
 		r = s.checkUnseal(c.Name, &d)
 	default:
@@ -429,7 +431,8 @@ func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
 
 		hasRows := x.Rows.Count() > 0 && x.Rows.set.end() <= v.Samples
 		inOrder := i == 0 || compareDatasets(c.Erased[i-1].Dataset, x.Dataset) < 0
-		if v.Version != x.Dataset.Version || !hasRows || !inOrder {
+		isExplicit := v.Version == x.Dataset.Version // version 0 would have found the latest
+		if !isExplicit || !hasRows || !inOrder {
 			return refused(Invalid, "erased", "%s is out of order, or has no such rows", x.Dataset)
 		}
 		d.Datasets = append(d.Datasets, x.Dataset)
@@ -550,6 +553,7 @@ func (s *State) checkUnseal(name string, d *Deletion) *Refused {
 	return nil
 }
 
+// unseal reopens a model version, and removes it from its line's sealing order.
 func (s *State) unseal(m ModelName) {
 	v := s.mutableVersion(m.Line, m.Version)
 	v.Sealed = false

@@ -109,7 +109,7 @@ func (s *set) bitmap() *roaring.Bitmap {
 				copy(dense[i*leafWords:], l.words[:])
 			}
 		}
-		b.FromDense(dense, false)
+		b.FromDense(dense, false) // false: without copying
 	}
 
 	b.RunOptimize()
@@ -118,7 +118,7 @@ func (s *set) bitmap() *roaring.Bitmap {
 
 // setOf is the inverse of [set.bitmap].
 func setOf(b *roaring.Bitmap) (s set) {
-	if b.GetCardinality() < b.DenseSize() {
+	if b.GetCardinality() < b.DenseSize() { // sparse: fewer indices than words
 		for it := b.Iterator(); it.HasNext(); {
 			s.add(uint64(it.Next()))
 		}
@@ -201,6 +201,8 @@ type set struct {
 	count  uint64
 }
 
+// leaf holds the bits of leafBits consecutive indices, of which count are set. Only a set of the same generation may
+// modify it.
 type leaf struct {
 	generation uint64
 	count      int
@@ -240,7 +242,11 @@ func (s *set) clone() set {
 
 func (s *set) contains(index uint64) bool {
 	i := index / leafBits
-	return i < uint64(len(s.leaves)) && s.leaves[i] != nil && s.leaves[i].words[index%leafBits/64]>>(index%64)&1 != 0
+	if i >= uint64(len(s.leaves)) || s.leaves[i] == nil {
+		return false
+	}
+	word := s.leaves[i].words[index%leafBits/64]
+	return word&(1<<(index%64)) != 0
 }
 
 // add adds an index and reports whether it was absent.
@@ -344,18 +350,22 @@ func (s *set) intersectionCount(t *set) (n uint64) {
 
 // countBetween counts the indices in [from, to).
 func (s *set) countBetween(from, to uint64) (n uint64) {
-	for to = min(to, uint64(len(s.leaves))*leafBits); from < to; {
-		end := min(to, (from/64+1)*64)
+	to = min(to, uint64(len(s.leaves))*leafBits)
+	for from < to {
+		end := min(to, (from/64+1)*64) // count one word at a time
 		if l := s.leaves[from/leafBits]; l != nil {
 			// The two shifts discard the word's bits below from, and those from end on.
-			n += uint64(bits.OnesCount64(l.words[from%leafBits/64] >> (from % 64) << (64 - (end - from))))
+			word := l.words[from%leafBits/64] >> (from % 64)
+			word <<= 64 - (end - from)
+			n += uint64(bits.OnesCount64(word))
 		}
 		from = end
 	}
 	return n
 }
 
-// next returns the smallest index that is at least from.
+// next returns the smallest index that is at least from. It advances from to the start of each further word and leaf,
+// so that only the first word is read in part.
 func (s *set) next(from uint64) (index uint64, ok bool) {
 	for i := from / leafBits; i < uint64(len(s.leaves)); i++ {
 		if l := s.leaves[i]; l != nil {

@@ -39,6 +39,7 @@ func (s *State) References(key string) bool {
 func (s *State) Referenced() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for key := range s.referenced {
+			// Skip the evidence that a deletion has released, and name a rewritten pack by its current key.
 			if !s.retention.evidence[key] && !yield(s.Forwarded(key)) {
 				return
 			}
@@ -68,7 +69,7 @@ func (s *State) PackLists() []string {
 			isBase := func(earlier *DatasetVersion) bool { return earlier.Version == v.Base }
 			if v.Base != 0 && !slices.ContainsFunc(versions[:i], isBase) {
 				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
-			} else if v.Revoked() > 0 && len(v.Packs) == 0 {
+			} else if v.Revoked() > 0 && len(v.Packs) == 0 { // a version with Packs references them directly
 				keys = append(keys, v.Addresses.Key)
 			}
 		}
@@ -167,7 +168,8 @@ func (s *State) admitObject(field string, o *loop.Object) *Refused {
 	if r := s.admitKey(field+".key", o.Key); r != nil {
 		return r
 	}
-	if m := keyPattern.FindStringSubmatch(o.Key); m[4] != hex.EncodeToString(o.Digest[:]) {
+	digestInKey := keyPattern.FindStringSubmatch(o.Key)[4] // admitKey has checked that the key matches
+	if digestInKey != hex.EncodeToString(o.Digest[:]) {
 		return refused(Invalid, field+".digest", "%s is not the digest in the key %q", o.Digest, o.Key)
 	}
 	if o.Bytes < 0 || o.Rows < 0 || o.Rows > math.MaxUint32 {
@@ -177,7 +179,8 @@ func (s *State) admitObject(field string, o *loop.Object) *Refused {
 }
 
 // Tenure is a period in which one leader writes to the lake. Its random ID distinguishes histories that began as copies
-// of one data directory (C18).
+// of one data directory (C18). The leader keeps a mark in the lake, with its tenure and position. A state that does not
+// include a mark (see [State.Includes]) is of another history than the lake.
 type Tenure struct {
 	ID string `cbor:"1,keyasint"`
 	// Start is the [State.Position] at which it began, and the previous tenure ended.
@@ -197,6 +200,7 @@ func (TenureBegun) event() {}
 // tenuresKept bounds the tenures in the state. A leader removes the marks of earlier ones from the lake.
 const tenuresKept = 1000
 
+// beginTenure appends a tenure, and drops the oldest beyond tenuresKept. A repeated command returns the same tenure.
 func (s *State) beginTenure(c *BeginTenure) Event {
 	if i := s.tenureIndex(c.ID); i >= 0 {
 		return TenureBegun{s.tenures[i]}
@@ -217,6 +221,7 @@ func (s *State) Position() uint64 { return s.sequence + uint64(s.PublishedVersio
 
 // TenurePosition returns the last position of a tenure in this history, and whether the history has the tenure.
 func (s *State) TenurePosition(id string) (position uint64, known bool) {
+	// A tenure ends where the next starts, and the latest extends to the present.
 	i := s.tenureIndex(id)
 	if i+1 < len(s.tenures) {
 		return s.tenures[i+1].Start, i >= 0

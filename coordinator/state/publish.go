@@ -14,7 +14,10 @@ import (
 // of the samples' bytes. Both may be stored as deltas of an earlier version.
 //
 // A version comes from one campaign, is imported (import.go), or mixes other versions, its sources. A sample that is
-// revoked later stays in the version, and is listed in the version's advisory.
+// revoked later stays in the version, and is listed in the version's advisory. To revise a version is to publish it
+// again with the replacements of such samples, in a separate dataset ([RevisedSet]).
+//
+// A campaign's training set has the campaign's name, and its version n is that of round n.
 
 // mixed is the split of a version with samples of several domains.
 const mixed = "mixed"
@@ -72,7 +75,8 @@ func (s *State) publish(c *Publish) Event {
 	}
 
 	// A version that did not wait for the replacements of rejected samples must be revised once they arrive (C32).
-	if c.Checked && c.Name == c.Campaign {
+	isTrainingSet := c.Name == c.Campaign
+	if c.Checked && isTrainingSet {
 		version.Revise = s.expectedSamples(c.Campaign, c.Version) > version.Samples
 	}
 
@@ -109,7 +113,8 @@ func (s *State) mutableDataset(name DatasetName) *DatasetVersion {
 	return versions[i]
 }
 
-// expectedSamples counts a campaign's committed and pending training samples, from the first round of a version on.
+// expectedSamples counts a campaign's committed and pending training samples, from the first round that the given
+// version of its training set includes.
 func (s *State) expectedSamples(campaign string, version int) (n uint64) {
 	spec, _ := s.CampaignSpec(campaign)
 	for i, round := range s.Rounds(campaign) {
@@ -289,6 +294,7 @@ func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	return base, number
 }
 
+// lastRound returns the latest round of a selection, or 0 if it is empty.
 func lastRound(selection []Selected) int {
 	if len(selection) == 0 {
 		return 0
@@ -317,7 +323,8 @@ func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 		}
 	}
 
-	if campaign := s.publisher(name, s.version >= Claiming); campaign != "" && campaign != wanted.campaign {
+	includeRevised := s.version >= Claiming // before, the names of revised sets were not reserved
+	if campaign := s.publisher(name, includeRevised); campaign != "" && campaign != wanted.campaign {
 		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).
 			remedy(anotherName)
 	}
@@ -337,6 +344,8 @@ func (s *State) checkSources(c *Publish) *Refused {
 		if !ok || source.Version == 0 {
 			return refused(NotFound, field, "there is no dataset %s@%d", source.Dataset, source.Version)
 		}
+
+		// A source must state its campaign correctly, must not be a mixture itself, and must have the others' split.
 		if from.Campaign != source.Campaign || len(from.Sources) > 0 ||
 			splitOf(source.Selection) != splitOf(c.Sources[0].Selection) {
 			return refused(Invalid, field, "%s@%d cannot be mixed with the others", source.Dataset, source.Version)
@@ -345,6 +354,7 @@ func (s *State) checkSources(c *Publish) *Refused {
 			return refused(Invalid, field, "%s@%d is protected", source.Dataset, source.Version)
 		}
 
+		// Two sources may overlap if they are of one campaign or, having none, of one imported dataset.
 		for _, other := range c.Sources[:i] {
 			if other.Campaign == source.Campaign && (other.Campaign != "" || other.Dataset == source.Dataset) {
 				return refused(Invalid, field, "%s@%d and %s@%d may hold the same samples",
@@ -451,6 +461,7 @@ type source struct {
 
 // addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
 // does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
+// The versions that get one are added to affected.
 func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
 	for _, dataset := range lists.SortedKeys(s.datasets) {
 		versions := s.datasets[dataset]
@@ -484,6 +495,7 @@ func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affec
 
 // withAdvisory returns a copy of v with an advisory for the named samples that it contains, or nil if it contains none.
 func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *DatasetVersion {
+	// v is of the origin's campaign, or is the imported dataset itself.
 	if v.Campaign == origin.campaign && (origin.campaign != "" || v.Name == origin.dataset) {
 		contained := selectedNames(v.Selection, names)
 		if len(contained) == 0 {

@@ -35,13 +35,14 @@ type State struct {
 	keys     idempotencyKeys
 	access   access
 	auditLog auditLog
-	// retention holds the deletions.
+	// retention holds the deletions, and what garbage collection must still do for them (C35).
 	retention retention
 	// nodes are the members of the cluster.
 	nodes map[string]Node
 	// removedInstances holds the instance IDs of removed nodes, oldest first.
 	removedInstances []string
 
+	// budgeting holds the budgets and the webhooks.
 	budgeting budgeting
 
 	// workers holds the workers that users have held, drained or released.
@@ -67,7 +68,7 @@ type State struct {
 	void map[uint64]*roaring.Bitmap
 	// assets indexes the changes that import and withdraw assets (C37).
 	assets assetIndex
-	// hidden is set only in a result of VisibleTo.
+	// hidden holds the resources that a reader may not see. It is set only in a partial state, a result of VisibleTo.
 	hidden map[resource]bool
 }
 
@@ -109,7 +110,7 @@ func (s *State) Apply(e Entry) []Event {
 	s.logTime = max(s.logTime, e.At)
 	events := make([]Event, len(e.Commands))
 	for i := range e.Commands {
-		events[i] = s.applyClaiming(&e.Commands[i])
+		events[i] = s.applyClaiming(&e.Commands[i]) // apply, which also assigns a new resource to its owner
 		if e.Commands[i].By != nil && tookEffect(events[i]) {
 			s.audit(&e.Commands[i], e.Index, events[i])
 		}
@@ -298,6 +299,7 @@ func (s *State) beginWrite() {
 // Check returns the event with which Apply would reject a client's command at the time now, or nil. The leader then
 // responds without a log entry (C33). Check runs the code of Apply up to its first write, so it only reads the state.
 func (s *State) Check(c *Command, now int64) Event {
+	// Only posts (Append) and the checkable commands of API requests are checked. By.Command names the command's kind.
 	if c.Append == nil && (c.By == nil || !slices.Contains(checkable, c.By.Command)) {
 		return nil
 	}

@@ -18,7 +18,8 @@ type Endpoint struct {
 	Owner string `cbor:"5,keyasint,omitempty"`
 }
 
-// Webhook is an endpoint, with the record of the items that were announced to it.
+// Webhook is an endpoint, with the record of the items that were announced to it. An item is something that needs a
+// user's attention, such as a stalled campaign.
 type Webhook struct {
 	Endpoint `cbor:"1,keyasint"`
 	// Announced holds the sorted IDs of the items that the endpoint has acknowledged. It is replaced, never modified.
@@ -32,7 +33,8 @@ type Webhook struct {
 // its announcements. The command is idempotent. Result: Configured.
 type PutWebhook struct {
 	Endpoint Endpoint `cbor:"1,keyasint"`
-	// Version works like SetBudget.Version.
+	// Version is the number of changes to budgets and webhooks that the proposer saw. The command is stale if there has
+	// been another since.
 	Version int `cbor:"2,keyasint,omitempty"`
 }
 
@@ -54,7 +56,7 @@ func (s *State) putWebhook(c *PutWebhook) Event {
 	switch {
 	case !loop.ValidName(next.Name):
 		return *refuseName("name", next.Name)
-	case hook.Endpoint == next, !exists && next.URL == "":
+	case hook.Endpoint == next, !exists && next.URL == "": // it is stored already, or removed already
 		return Configured{Duplicate: true}
 	case c.Version != s.budgeting.version:
 		return *refused(Stale, "version", "budgets or webhooks were changed since")

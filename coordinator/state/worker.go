@@ -146,13 +146,14 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 	// It is a duplicate to hold a worker that is held, or to cancel a hold that is not active.
 	held := slices.ContainsFunc(s.holds, isActive)
 	cancels := c.Until == 0
-	if held != cancels {
+	if (held && !cancels) || (!held && cancels) {
 		return WorkerHeldBack{Name: c.Worker, Duplicate: true}
 	}
 
 	holds := slices.Clone(s.holds) // a snapshot may share the slice
 	if len(holds) >= maxHolds {
-		// Drop the oldest, but do not release a gate machine by doing so.
+		// Drop the oldest hold that is not an active one of a gate machine, which would release it. If all are, drop the
+		// first.
 		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.logTime }))
 		holds = slices.Delete(holds, oldest, oldest+1)
 	}

@@ -37,7 +37,8 @@ type Options struct {
 }
 
 const (
-	// pollInterval is how often the list is read, and so the least time between two messages to an endpoint.
+	// pollInterval is how often the list of items (Options.Items) is read, and so the least time between two messages
+	// to an endpoint.
 	pollInterval = 5 * time.Second
 	maxBackoff   = 10 * time.Minute
 	// forgetAfter is how long an item must stay off the list before its return is announced again. A flapping item, or
@@ -67,8 +68,9 @@ type Status struct {
 // endpoint is the soft state of a webhook.
 type endpoint struct {
 	Status
-	config  state.Endpoint
-	busy    bool
+	config state.Endpoint
+	busy   bool // a call of deliver is running
+	// After a failure, nothing is sent before retryAt. backoff doubles with each failure, and is 0 after a success.
 	backoff time.Duration
 	retryAt time.Time
 }
@@ -228,7 +230,8 @@ func (a *Announcer) webhooks() (all []state.Webhook) {
 	return all
 }
 
-// deliver sends one message about the unannounced items, and records its acknowledgement (C36).
+// deliver sends one message about the unannounced items, and records its acknowledgement (C36). The same command
+// removes the IDs in forget, of resolved items, from the webhook's record.
 func (a *Announcer) deliver(
 	ctx context.Context, e *endpoint, hook *state.Webhook, unannounced []api.Attention, forget []string,
 ) {

@@ -32,6 +32,7 @@ type Cluster struct {
 // Member is one node, running or not.
 type Member struct {
 	*replica.Node
+	// End makes the node's Run return, and Done receives its result.
 	End  context.CancelFunc
 	Done chan error
 }
@@ -148,7 +149,7 @@ func (c *Cluster) Stop(name string) {
 	if err := <-m.Done; err != nil {
 		c.T.Errorf("%s: Run: %v", name, err)
 	}
-	m.Done <- nil
+	m.Done <- nil // for stopAll, which receives from every member
 	c.Network.Serve(name, nil)
 }
 

@@ -23,8 +23,8 @@ const Server = ""
 const (
 	// fullAuditRate is the probability that a batch is judged twice in full.
 	fullAuditRate = 0.01
-	// probationBatches is the last batch of a new machine that is checked in part; minChecked is the smallest such
-	// part.
+	// A new machine's batches 1, 2, 4 and so on, up to number probationBatches, are checked in part: a quarter of the
+	// accepted samples, but at least minChecked.
 	probationBatches = 64
 	minChecked       = 8
 	// canaryInterval is how many samples a machine may judge without a rejection by a gate before it is shown a known
@@ -45,7 +45,8 @@ type Batch struct {
 	Verdicts []loop.Verdict
 	// Peers are the other machines that have the same versions of the campaign's gates.
 	Peers []string
-	// Server says that the server has them too, and ServerLimit is how many samples it may check without a dispute.
+	// Server says that the server has those gates too. ServerLimit is how many samples it checks at most if there are
+	// no peers; settling a dispute may take more.
 	Server      bool
 	ServerLimit int
 }
@@ -89,6 +90,7 @@ type Auditor struct {
 
 // machineRecord is what the auditor knows about one machine.
 type machineRecord struct {
+	// batches and samples count what it has judged as the first judge.
 	batches, samples int
 	// lastAsked orders machines by when they last gave a second opinion.
 	lastAsked int
@@ -245,7 +247,8 @@ func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
 	return samples
 }
 
-// compare records the rejections that a second opinion agrees with, and returns the dispute, if there is one.
+// compare returns the dispute between a batch and a second opinion, which has one verdict per sample of the request. If
+// there is none, it records the rejections on which the two agree, and returns nil.
 func (a *Auditor) compare(b *Batch, request Request, second []loop.Verdict, now time.Time) *dispute {
 	d := &dispute{batch: b, other: request.Judge}
 	agreed := map[string]bool{}
@@ -287,7 +290,8 @@ func (a *Auditor) compare(b *Batch, request Request, second []loop.Verdict, now 
 	return nil
 }
 
-// lastKnownGood returns when a machine's gate was last known to work.
+// lastKnownGood returns when a machine's gate was last known to work: at the first of its last rejectionsForProof agreed
+// rejections, but no longer ago than Lookback.
 func (a *Auditor) lastKnownGood(machine, gate string, now time.Time) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
