@@ -131,8 +131,9 @@ func (s *Stage) NewAudit(
 
 	// Load and calibrate the gate privacy, because the attacks need to know its threshold.
 	privacy := &all[slices.Index(names, privacyGate)]
-	loaded := s.findLoad(space, privacy, true)
-	if err := loaded.wait(ctx, 0); err != nil {
+	const startIfMissing, noTimeout = true, 0
+	loaded := s.findLoad(space, privacy, startIfMissing)
+	if err := loaded.wait(ctx, noTimeout); err != nil {
 		return nil, err
 	}
 

@@ -25,8 +25,8 @@ import (
 var (
 	// dialogueKey matches a key of OpenAI's messages, of ShareGPT's, of Alpaca's records, or of a question or text.
 	dialogueKey = regexp.MustCompile(`"(role|from|instruction|question|prompt|input|query|text)"\s*:\s*"`)
-	// literal matches a value such as a number, date or URL, in which one character changes the meaning: printable ASCII
-	// without spaces, with at least one digit or slash.
+	// literal matches a value such as a number, date or URL, in which one character changes the meaning: printable
+	// ASCII without spaces, with at least one digit or slash.
 	literal = regexp.MustCompile(`^[!-~]*[0-9/][!-~]*$`)
 	// symbol matches what a hash of words would miss in a question: a number, an operator or an emoji.
 	symbol = regexp.MustCompile(`\d+|\p{So}|\p{Sm}|\s[-*/%^&!]+\s`)

@@ -17,6 +17,11 @@ import (
 	"hone/loop"
 )
 
+// Some gates must read reference datasets before they can judge; their plan says how. A calibrated gate scores samples,
+// and rejects those beyond a threshold for each of its checks. It derives the thresholds from the scores of the
+// reference, separately for each stratum (group of samples), so that a check rejects a valid sample with a probability
+// of at most alpha.
+
 // loadCache caches configured gates by setup. Each is loaded by its own goroutine, which outlives the call that started
 // it.
 type loadCache struct {
@@ -39,7 +44,8 @@ type load struct {
 	previousErr error
 
 	// The results, which are valid once done is closed. gate is set for a plan with Load; scorer, reference and
-	// rescored for a calibrated gate; and auditor for the gate privacy.
+	// rescored for a calibrated gate; and auditor for the gate privacy. rescored has this version's scores of the
+	// reviewed samples that another version of the gate scored.
 	gate      Gate
 	scorer    Scorer
 	reference strataScores
@@ -83,7 +89,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 			existing.lastUsed = now
 			return existing
 		}
-		previousErr = errors.New(existing.err.Error())
+		previousErr = errors.New(existing.err.Error()) // as plain text: see load.result
 	}
 
 	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
@@ -120,7 +126,6 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 }
 
 // needsReference reports whether some check has no explicit threshold, and so must be calibrated.
-
 func (c *configuredGate) needsReference() bool { return len(c.explicit) < len(c.plan.Checks) }
 
 // Forget drops what the gates have loaded from a dataset version, NAME@VERSION, that was deleted or lost samples (C35).
@@ -179,7 +184,8 @@ func (s *Stage) load(
 	for i := range all {
 		labels[i] = all[i].label()
 		if all[i].plan != nil {
-			started[i] = s.findLoad(space, &all[i], true)
+			const startIfMissing = true
+			started[i] = s.findLoad(space, &all[i], startIfMissing)
 		}
 	}
 
@@ -225,7 +231,8 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 }
 
 // result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
-// delivery, unless it is about tilt_by: that error pauses the campaign.
+// delivery, unless it is about the campaign's field tilt_by: that error pauses the campaign. alpha is each check's
+// share of the campaign's budget of false rejections.
 func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating, alpha float64) (Gate, error) {
 	if fieldErr, ok := invalid.As(l.err); ok && fieldErr.Field == "tilt_by" {
 		return nil, fieldErr
@@ -240,6 +247,7 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 		return g, nil
 	}
 
+	// Calibrate anew, from the reference and from the samples that people have reviewed.
 	g := &Calibrated{
 		configuredGate: c,
 		scorer:         l.scorer,
@@ -252,7 +260,7 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 		return nil, err
 	}
 
-	// A private gate has one stratum, and cannot get its missing thresholds from reviews.
+	// A private gate shows no scores, so it cannot get missing thresholds from reviews. It has one stratum, "".
 	for _, t := range g.Thresholds("") {
 		if c.plan.Private && !t.Set {
 			return nil, fmt.Errorf(

@@ -68,7 +68,7 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 	defer bundle.Close()
 
 	singles := make([]loop.Delivery, len(e.Offsets))
-	position := int64(0)
+	position := int64(0) // in the bundle, the archive of the unit's samples
 	for i, offset := range e.Offsets {
 		outOfOrder := i > 0 && offset <= e.Offsets[i-1]
 		if offset < 0 || offset >= len(e.Delivery.Samples) || outOfOrder {
@@ -91,6 +91,8 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 		}
 
 		position = staged.Offset + staged.Length
+
+		// The new delivery's bundle holds only this sample.
 		staged.Offset = 0
 		single.Unit.First = staged.Index
 		single.Unit.Count = 1
@@ -132,11 +134,14 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 		generated := staged.Error == ""
 		needsGate := definition != nil && generated
 
+		// A verdict needs a row of its kind, and only a generated sample can be accepted.
+		contradicted := (v.Accepted && (len(accepted) == 0 || !generated)) || (!v.Accepted && len(rejected) == 0)
+
 		var err error
 		switch {
 		case v.Index != name.Index:
 			err = fmt.Errorf("the verdict is for index %d", v.Index)
-		case v.Accepted && (len(accepted) == 0 || !generated), !v.Accepted && len(rejected) == 0:
+		case contradicted:
 			err = errors.New("the verdict contradicts the rows or the delivery")
 		case v.Accepted:
 			err = judge.verifyRow(i, &accepted[0])
@@ -148,14 +153,14 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 		case len(v.Reason) > maxReason, rejected[0].Gate != v.Gate, needsGate && !slices.Contains(gates, v.Gate):
 			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason",
 				v.Gate)
-		default:
+		default: // a valid rejection
 			r := &rejected[0]
 			err = judge.verifyIdentity(i, &loop.SampleRow{
 				Campaign: r.Campaign,
 				Name:     r.Name,
 				Worker:   r.Worker,
 				Scenario: r.Scenario,
-			}, false)
+			}, v.Accepted)
 			rejected = rejected[1:]
 		}
 
@@ -186,7 +191,7 @@ func (dj *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted boo
 		return nil
 	}
 
-	want, err := dj.expand(i)
+	want, err := dj.expand(i) // derives the scenario, seed and weight from the round's definition
 	if err != nil {
 		return err
 	}

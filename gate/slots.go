@@ -48,6 +48,7 @@ type waiter struct {
 	*batchable
 }
 
+// acquire waits for a slot, for a sample that shares its call with no other.
 func (s *slots) acquire(ctx context.Context, r rank) error { return s.wait(ctx, &waiter{rank: r}) }
 
 // wait returns nil once the waiter has a slot, or has been taken into a batch that has ended.
@@ -79,9 +80,9 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 	}
 	s.mu.Unlock()
 
-	// The context has ended. A waiter that was still queued holds nothing; any other got a slot or a batch meanwhile.
+	// The context has ended, but the waiter may have got a slot or been taken into a batch meanwhile.
 	switch {
-	case at >= 0:
+	case at >= 0: // it was still queued, and holds nothing
 	case w.batchable != nil && w.taken:
 		<-w.ready // the gate is still reading the sample
 	default: // the slot was granted concurrently
@@ -115,6 +116,7 @@ type latency struct {
 	calls int
 }
 
+// observe adds one sample's time to the mean of a gate and generator. slots is the gate's number of concurrent calls.
 func (l *latencies) observe(gate, generator string, slots int, elapsed time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,8 +136,10 @@ func (l *latencies) observe(gate, generator string, slots int, elapsed time.Dura
 		n -= slots
 	}
 
-	// A plain mean of the first calls, and then a moving average.
-	m.mean += (float64(elapsed) - m.mean) / float64(min(n, 128+4*slots))
+	// A plain mean of the first calls, and then a moving average over about window calls. A larger window is steadier,
+	// but follows a change more slowly.
+	window := 128 + 4*slots
+	m.mean += (float64(elapsed) - m.mean) / float64(min(n, window))
 }
 
 // Slots returns how many samples each [Slotted] gate judges at a time, by name: its slots times its batch size.

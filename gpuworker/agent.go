@@ -96,13 +96,14 @@ type Agent struct {
 	process string
 	spool   *spool
 	assets  assetProvider
-	// tasks is the queue of units that wait for a slot.
+	// tasks is the queue of units that wait for a slot. Its capacity also bounds busy, so a send never blocks.
 	tasks chan task
 	// uploads is a semaphore that limits concurrent bundle uploads.
 	uploads chan struct{}
 	// customStage reports that the options have a Stage, which then receives every bundle.
 	customStage bool
-	breaker     uploadBreaker
+	// breaker suspends direct uploads into the lake after they have failed.
+	breaker uploadBreaker
 	// wg tracks all goroutines that Run starts.
 	wg sync.WaitGroup
 	// stopCtx is done when the agent is asked to stop, and runCtx when Run abandons its remaining work. fail cancels
@@ -217,22 +218,26 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		a.cooldowns[name] = &cooldown{backoff: wait.Backoff{Min: o.MinBackoff, Max: o.MaxBackoff}}
 	}
 
-	// Fail early on a hello that the hub would reject.
+	// Fail early on a hello that the hub would reject. The real instance ID is in the spool directory, which is not
+	// open yet, so use a placeholder of the minimum length.
 	if _, err := a.hello(strings.Repeat("0", 16)).Parse(); err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
-// hello builds the agent's hello frame. The caller holds the lock, or has exclusive access to the agent.
+// hello builds the agent's hello frame. instance is the secret by which the hub recognises a reconnecting worker. The
+// caller holds the lock, or has exclusive access to the agent.
 func (a *Agent) hello(instance string) *wire.Hello {
 	frame := &wire.Hello{
-		Name:        a.o.Name,
-		Instance:    instance,
-		Slots:       a.o.Slots,
-		Type:        a.o.Type,
-		Process:     a.process,
-		Memory:      a.o.Memory,
+		Name:     a.o.Name,
+		Instance: instance,
+		Slots:    a.o.Slots,
+		Type:     a.o.Type,
+		Process:  a.process,
+		Memory:   a.o.Memory,
+
+		// The optional features of the protocol, all of which this build supports.
 		SettingsFor: true,
 		Tilts:       true,
 		Shapes:      true,
@@ -365,7 +370,8 @@ func (a *Agent) post(f wire.Frame) {
 	}
 }
 
-// sendCredits sends the hub credits for capacity that it does not know of yet. The caller holds the lock.
+// sendCredits sends the hub credits for capacity that it does not know of yet. A credit lets the hub lease one unit,
+// and link.credit counts those that it has not used. The caller holds the lock.
 func (a *Agent) sendCredits() { a.sendCreditsWith((*socket).post) }
 
 // sendCreditsWith is like sendCredits, but queues the frame with post.

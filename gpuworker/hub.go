@@ -73,7 +73,7 @@ type Hub struct {
 	judging     int                 // deliveries that await the gates' verdicts
 	inlineBytes int                 // of the bundles being judged
 	sessions    map[string]*session // by worker
-	// definitions caches the latest encoded definitions.
+	// definitions caches the encoded definitions of recent rounds, each as a list of chunks.
 	definitions map[roundKey][][]byte
 	// terms is the set of active leadership terms in which a session was admitted.
 	terms map[context.Context]bool
@@ -104,6 +104,7 @@ func NewHub(o HubOptions) *Hub {
 	}
 }
 
+// timingOf returns a socket's timing, with defaults for ping, pong and write where they are 0.
 func timingOf(heartbeat, ping, pong, write time.Duration) timing {
 	return timing{heartbeat, cmp.Or(ping, defaultPing), cmp.Or(pong, defaultPong), cmp.Or(write, defaultWrite)}
 }
@@ -203,7 +204,7 @@ func (h *Hub) bindToTerm(s *session, term context.Context) {
 		delete(h.terms, term)
 		for s := range h.open {
 			if s.term == term {
-				s.socket.endWithFault(err, false)
+				s.socket.endWithFault(err, false) // not final: the worker reconnects to the next leader
 			}
 		}
 	})
@@ -228,6 +229,7 @@ func (h *Hub) beginDelivery(inlineBytes int) bool {
 	return true
 }
 
+// endDelivery undoes beginDelivery, once the delivery has had its final response.
 func (h *Hub) endDelivery(inlineBytes int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -246,9 +248,9 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// claimName makes s the only session of its worker. An existing session of the same instance is a dead connection
-// that has not been noticed yet: claimName closes it, and s inherits its dispatcher state. A different instance
-// with the same name is rejected.
+// claimName makes s the only session of its worker. An existing session of the same instance (with the same spool
+// directory) is a dead connection that has not been noticed yet: claimName closes it, and s inherits its dispatcher
+// state. A different instance with the same name is rejected.
 func (h *Hub) claimName(ctx context.Context, s *session) error {
 	for {
 		h.mu.Lock()
@@ -278,6 +280,7 @@ func (h *Hub) claimName(ctx context.Context, s *session) error {
 	}
 }
 
+// releaseName undoes claimName, unless another session has the name by now.
 func (h *Hub) releaseName(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -77,7 +77,7 @@ func (s *session) leave(err error) {
 
 	s.socket.end(err)
 	cause := context.Cause(s.socket.ctx) // the first reason, if there were two
-	if !errors.Is(cause, errReplaced) {
+	if !errors.Is(cause, errReplaced) {  // otherwise the Join of the new connection ends the dispatcher's session
 		s.hub.o.Dispatcher.Leave(s.id, cause)
 	}
 	s.hub.releaseName(s)
@@ -171,7 +171,9 @@ func (s *session) listen() {
 			return
 		}
 		if s.isIdle() {
-			go s.listen() // switch to a fresh goroutine to release the grown stack
+			// Handling a frame has grown this goroutine's stack. Thousands of workers may be idle, so wait for the next
+			// frame on a new goroutine with a small one.
+			go s.listen()
 			return
 		}
 	}
@@ -190,6 +192,8 @@ func (s *session) handleNext() error {
 	if err != nil {
 		return err
 	}
+
+	// One goroutine at a time writes. If none does now, take that role, and write what handle has queued.
 	isWriter := s.socket.claimWriter()
 	err = s.handle(&f)
 	if isWriter {
@@ -221,6 +225,7 @@ func (s *session) handle(f *wire.Frame) error {
 	return &loop.Error{Problem: "a frame that a worker does not send, or not now"}
 }
 
+// handleGPUs bounds a worker's GPU telemetry, and passes it to the dispatcher.
 func (s *session) handleGPUs(gpus []loop.Card) error {
 	if len(gpus) > wire.MaxGPUs {
 		return invalid.TooMany("cards", len(gpus), "cards", wire.MaxGPUs)
@@ -237,6 +242,7 @@ func (s *session) handleGPUs(gpus []loop.Card) error {
 	return nil
 }
 
+// handleCredit handles a request for n more units.
 func (s *session) handleCredit(n int) error {
 	s.mu.Lock()
 	// A worker may ask ahead of its slots, but not without bound.
@@ -261,8 +267,8 @@ func (s *session) forwardCredits(n int) error {
 	return nil
 }
 
-// handleDelivery submits a delivery for asynchronous judging. Its units need not be leased to this worker: Apply
-// judges by name (I5).
+// handleDelivery submits a delivery for asynchronous judging. Its units need not be leased to this worker: the
+// replicated state decides by a sample's name alone whether it counts (I5).
 func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	if delivery.Worker != s.worker.Name {
 		return invalid.Errorf("delivery.worker", "a delivery of %q from %q", wire.Clip(delivery.Worker), s.worker.Name).
@@ -299,7 +305,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 	s.mu.Unlock()
 
 	if full || !s.hub.beginDelivery(inlineBytes) {
-		if !full {
+		if !full { // only the hub is full, so undo the worker's count
 			s.endJudging(len(deliveries))
 		}
 		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus {
@@ -436,6 +442,7 @@ func (s *session) handleFailed(status *wire.UnitStatus) error {
 		keeper.Used(s.id, u, status.Usage)
 	}
 
+	// A unit that was begun, and is returned without a problem, was interrupted because the worker is stopping.
 	keeper, ok := s.hub.o.Receiver.(Timekeeper)
 	if ok && status.Begun && problem == "" {
 		keeper.Unfinished(s.id, u)

@@ -138,6 +138,7 @@ type evictingDisk struct {
 	cache *cache
 }
 
+// checkFull shrinks the cache if err says that the disk or a quota is full, and returns err.
 func (d evictingDisk) checkFull(err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		d.cache.onDiskFull()
@@ -216,8 +217,8 @@ func (entry *cacheEntry) lock(ctx context.Context) (unlock func(), err error) {
 	}
 }
 
-// install renames a finished draft into the cache. The caller holds the entry's lock. The rename need not survive a
-// power loss, and missing directories are recreated.
+// install renames a finished draft (a temporary file) into the cache. The caller holds the entry's lock. The rename
+// need not survive a power loss, and missing directories are recreated.
 func (c *cache) install(entry *cacheEntry, draft string, key Key, size int64) error {
 	err := c.lake.root.MkdirAll(key.folder(), 0o755)
 	if err == nil {

@@ -87,8 +87,8 @@ func profileAddressingStyle(env config.EnvConfig) (style string) {
 	return style
 }
 
-// bucketLookup says whether the bucket's name goes into the host name or the path. As in AWS's
-// tools, it stays in the path of an IP address, and where its dots would not match a certificate.
+// bucketLookup says whether the bucket's name goes into the host name or the path. As in AWS's tools, even the style
+// "virtual" uses the path if the endpoint is an IP address, or if dots in the name would not match a TLS certificate.
 func bucketLookup(style string, endpoint *url.URL, bucket string) minio.BucketLookupType {
 	switch {
 	case style == "":

@@ -74,6 +74,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 		rows += parts[i].Part.Object.Rows - int64(len(parts[i].Part.Void))
 	}
 
+	// One of several parts is not worth copying. A caller that passes a single part wants it rewritten.
 	if taken < min(2, len(parts)) || rows == 0 {
 		return object, taken, nil
 	}
@@ -168,10 +169,11 @@ func unionFields(a, b []field) (union []field, ok bool) {
 	union = slices.Clone(a)
 	for _, f := range b {
 		i := slices.IndexFunc(a, func(g field) bool { return g.name == f.name })
+		onlyInB := i < 0
 		switch {
-		case i < 0 && !f.nullable, i >= 0 && !arrow.TypeEqual(a[i].kind, f.kind):
+		case onlyInB && !f.nullable, !onlyInB && !arrow.TypeEqual(a[i].kind, f.kind):
 			return nil, false
-		case i < 0:
+		case onlyInB:
 			union = append(union, f)
 		default:
 			union[i].nullable = a[i].nullable || f.nullable
@@ -193,8 +195,9 @@ func namesConflict(a, b []field) bool {
 		return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
 	}
 	return slices.ContainsFunc(a, func(f field) bool {
-		number, ok := strings.CutSuffix(f.name, LevelSuffix)
-		if ok && hasField(a, number) && hasField(b, number) && !hasField(b, f.name) {
+		// A numeric factor has two columns: its value under its name, and its level under that name plus LevelSuffix.
+		factor, isLevelColumn := strings.CutSuffix(f.name, LevelSuffix)
+		if isLevelColumn && hasField(a, factor) && hasField(b, factor) && !hasField(b, f.name) {
 			return true
 		}
 		return slices.ContainsFunc(b, func(g field) bool {
@@ -208,7 +211,7 @@ type mergeWriter struct {
 	schema *arrow.Schema
 	out    *pqarrow.FileWriter
 	rows   int64
-	// currentKey returns the current key of a pack.
+	// currentKey returns the current key of a pack (an archive of samples), which changes when samples are erased.
 	currentKey func(string) string
 }
 
@@ -320,5 +323,7 @@ func (m *mergeWriter) write(batch arrow.RecordBatch, part *loop.Added) error {
 // repeated returns a column with n copies of value.
 func repeated[T int64 | uint64](kind arrow.DataType, value T, n int) arrow.Array {
 	values := memory.NewBufferBytes(arrow.GetBytes(slices.Repeat([]T{value}, n)))
+
+	// The first buffer would be the validity bitmap. There are no nulls, no children and no offset.
 	return array.MakeFromData(array.NewData(kind, n, []*memory.Buffer{nil, values}, nil, 0, 0))
 }

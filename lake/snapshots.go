@@ -38,6 +38,7 @@ func (l *Lake) putNamed(ctx context.Context, name string, write func(io.Writer) 
 		}
 	}()
 
+	// Write a temporary file, and then upload it to the bucket or rename it into place.
 	d, err := l.draft(ctx)
 	if err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 	"hone/loop"
 )
 
-// tablesPath is a SQL script that lets DuckDB read the lake's rows without Hone. Only the catalogue knows which parts
-// and rows are live, so reading all files would return some rows twice.
+// tablesPath is a SQL script that lets DuckDB read the lake's rows without Hone. Only the catalogue, in the replicated
+// state, knows which parts (Parquet files) and rows are live, so reading all files would return some rows twice.
 const tablesPath = "tables.sql"
 
 //go:embed *.sql
@@ -83,7 +83,8 @@ func tables(prefix string, parts []loop.Added) string {
 }
 
 // splitDuplicates splits parts into lists in which no object occurs twice. One object may be added repeatedly, with
-// different live rows (C20).
+// different live rows (C20). A SELECT excludes void rows by file name, so it cannot read a file in two ways. The n-th
+// occurrence of an object goes into the n-th list.
 func splitDuplicates(parts []loop.Part) (lists [][]loop.Part) {
 	occurrences := map[string]int{}
 	for i := range parts {

@@ -175,6 +175,7 @@ func (d *download) Seek(offset int64, whence int) (int64, error) {
 	return offset, d.reopen(offset)
 }
 
+// reopen replaces the response body by one that starts at offset.
 func (d *download) reopen(offset int64) error {
 	rest := minio.GetObjectOptions{}
 	rest.Set("Range", fmt.Sprintf("bytes=%d-", offset))

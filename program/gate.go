@@ -19,7 +19,8 @@ type Gate struct {
 	lastID *atomic.Int64 // of a request; shared with the gates that With returns
 	// verifyFiles makes the gate verify that the program did not modify a sample's files.
 	verifyFiles bool
-	// setup and warmUp (see [request]) are set by With. references maps datasets to their *referenceDir.
+	// setup, which every "judge" message carries, and warmUp (see [request]) are set by With. references maps datasets
+	// to their *referenceDir.
 	setup      *gateSetup
 	warmUp     string
 	references *sync.Map
@@ -164,6 +165,7 @@ func receiveVerdicts(ctx context.Context, x *exchange, positions map[uint64]int)
 	}
 
 	for {
+		// next decodes a message into the variable for its type: one "verdict" per sample, and then "done" or "failed".
 		var (
 			response verdict
 			end      done

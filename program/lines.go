@@ -74,7 +74,7 @@ func (w *outputLog) consume(r io.Reader) {
 	w.logDropped()
 }
 
-// logLine adds a line to the tail and logs it, subject to the rate limit.
+// logLine adds a line to the tail and logs it, subject to the rate limit. It returns the line as valid, bounded text.
 func (w *outputLog) logLine(line []byte) (text string) {
 	text = strings.TrimRight(strings.ToValidUTF8(string(line[:min(len(line), maxLogLine)]), "\uFFFD"), "\r")
 	w.mu.Lock()
@@ -96,6 +96,7 @@ func (w *outputLog) logLine(line []byte) (text string) {
 	return text
 }
 
+// logDropped logs how many lines the rate limit has dropped, if any. The caller holds mu.
 func (w *outputLog) logDropped() {
 	if w.dropped > 0 {
 		w.log.Info("program output exceeded the log rate limit", "lines_left_out", w.dropped)

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -124,28 +123,32 @@ func (p *placement) decide(now time.Time) (decisions []decision) {
 			return false
 		}
 
-		// Plan to load a new process: release the victims' memory, and charge its own.
-		res := &resident{tenant: t.tenant, slot: target.slot}
-		gpu := &gpus[p.gpuOf(res.slot)]
 		if len(target.victims) > 0 {
 			p.lastEviction = now
 		}
-
-		for _, victim := range target.victims {
-			spare[victim.tenant]--
-			gpu.usedMemory -= p.need(victim.tenant, res.slot)
-		}
-
-		gpu.usedMemory += p.need(t.tenant, res.slot)
-		gpu.unknownNeed = gpu.unknownNeed || t.tenant.memory == 0
-
-		isVictim := func(other *resident) bool { return slices.Contains(target.victims, other) }
-		p.residents = append(slices.DeleteFunc(p.residents, isVictim), res)
-		decisions = append(decisions, decision{resident: res, victims: target.victims})
+		decisions = append(decisions, p.planLoad(t.tenant, target, gpus, spare))
 		return false
 	})
 
 	return decisions
+}
+
+// planLoad replaces a vacancy's victims by a new, loading process of t, and returns that decision. It updates gpus and
+// spare: it releases the victims' memory, and charges that of the new process.
+func (p *placement) planLoad(t *tenant, target vacancy, gpus []gpuUsage, spare map[*tenant]int) decision {
+	res := &resident{tenant: t, slot: target.slot}
+	gpu := &gpus[p.gpuOf(res.slot)]
+	for _, victim := range target.victims {
+		spare[victim.tenant]--
+		gpu.usedMemory -= p.need(victim.tenant, res.slot)
+	}
+
+	gpu.usedMemory += p.need(t, res.slot)
+	gpu.unknownNeed = gpu.unknownNeed || t.memory == 0
+
+	isVictim := func(other *resident) bool { return slices.Contains(target.victims, other) }
+	p.residents = append(slices.DeleteFunc(p.residents, isVictim), res)
+	return decision{resident: res, victims: target.victims}
 }
 
 // gpuOf returns the index of the GPU that a slot is on.
@@ -162,7 +165,7 @@ type gpuUsage struct {
 }
 
 // utilisation returns the utilisation of each GPU and, for each program, the number of loading processes and the
-// number of idle processes minus queued units.
+// number of spare ones: idle processes minus queued units, which may be negative.
 func (p *placement) utilisation() (gpus []gpuUsage, loading, spare map[*tenant]int) {
 	gpus = make([]gpuUsage, len(p.sizes))
 	loading = make(map[*tenant]int)
@@ -203,7 +206,8 @@ func (p *placement) need(t *tenant, slot int) int64 {
 	return min(need, size)
 }
 
-// maxConcurrent returns how many units of a program may run concurrently on a GPU: the number of its slots there.
+// maxConcurrent returns how many units of a program may run concurrently on a GPU: the number of its slots there. With
+// n GPUs, these are gpuIndex, gpuIndex+n and so on, so the count is (slots-gpuIndex)/n, rounded up.
 func (p *placement) maxConcurrent(t *tenant, gpuIndex int) int {
 	return (t.slots - gpuIndex + len(p.sizes) - 1) / len(p.sizes)
 }
@@ -218,7 +222,13 @@ func (p *placement) bestIdle(t *tenant, gpus []gpuUsage) (best *resident) {
 		if res.tenant != t || res.state != stateIdle || !gpuAvailable {
 			continue
 		}
-		if best == nil || cmp.Or(gpu.busy-gpus[p.gpuOf(best.slot)].busy, best.lastUsed.Compare(res.lastUsed)) < 0 {
+		if best == nil {
+			best = res
+			continue
+		}
+
+		bestBusy := gpus[p.gpuOf(best.slot)].busy
+		if gpu.busy < bestBusy || (gpu.busy == bestBusy && res.lastUsed.After(best.lastUsed)) {
 			best = res
 		}
 	}
@@ -266,7 +276,8 @@ func (p *placement) findVacancy(
 		}
 
 		// Prefer a GPU that can run another unit now; then one that needs no eviction, or whose victims were least
-		// recently used; then the least loaded.
+		// recently used; then the least busy; then the one with the least memory in use. Ranks are compared element by
+		// element in that order, and the lowest wins.
 		rank := []int64{0, 0, int64(gpu.busy), gpu.usedMemory}
 		if full {
 			rank[0] = 1

@@ -89,7 +89,7 @@ func (r *Room) acquire(ctx context.Context, p *pool) (*process, error) {
 		r.schedule()
 		select {
 		case granted := <-t.result:
-			if granted.err != nil || p.claimIfIdle(granted.process) {
+			if granted.err != nil || p.claimIfIdle(granted.process) { // the claim fails if the process has exited
 				return granted.process, granted.err
 			}
 		case <-ctx.Done():
@@ -151,6 +151,8 @@ func (r *Room) evictAndLoad(d decision) {
 	evictions.Wait()
 
 	p := d.resident.tenant.pool
+
+	// While the GPU has none of the Room's processes, a measurement gives its baseline.
 	if r.aloneOnGPU(d.resident) {
 		r.measure(p.ctx, d.resident)
 	}
@@ -180,7 +182,7 @@ func (r *Room) evictAndLoad(d decision) {
 		process.awaitEnd()
 		r.remove(d.resident)
 	})
-	p.release(process)
+	p.release(process) // it is idle now, so the waiting ticket can get it
 }
 
 // remove removes a process that has exited.
@@ -205,6 +207,8 @@ func (r *Room) failLoad(res *resident, err error) {
 		r.queue = slices.Delete(r.queue, i, i+1)
 	}
 	r.mu.Unlock()
+
+	// No process of the program is loaded during its backoff, so decide again when that ends.
 	time.AfterFunc(time.Until(backoffUntil), r.schedule)
 	r.remove(res)
 }
@@ -294,6 +298,7 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	}
 
 	for _, res := range r.residents {
+		// A resident has no process until it has loaded.
 		if res.process == nil {
 			continue
 		}
@@ -310,7 +315,7 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 		if mib > 0 {
 			res.tenant.peakMemory = max(res.tenant.peakMemory, mib)
 			res.tenant.memory = max(res.tenant.memory, mib)
-			res.tenant.exclusive = false
+			res.tenant.exclusive = false // its need is known now, so it may share a GPU on which it fits
 		}
 	}
 }

@@ -27,8 +27,9 @@ var (
 	strayPunctuation = regexp.MustCompile(`[_.-]*\.[_.-]*`)
 )
 
-// collect turns the adapter's response, which has an exit status, into a program's: files, or the sample's error. It
-// returns an error if the whole unit has failed.
+// collect completes the response for one sample. The shell that speaks the protocol for the script puts only the
+// command's exit status there, in Error. collect replaces that by the sample's files, or by its error. It returns an
+// error if the whole unit has failed.
 func (s *script) collect(dir string, u *Unit, response *sample) error {
 	row := slices.IndexFunc(u.Samples, func(x Sample) bool { return x.Index == *response.Index })
 	status := *response.Error
@@ -37,7 +38,7 @@ func (s *script) collect(dir string, u *Unit, response *sample) error {
 	var err error
 	if status != "0" {
 		err = fmt.Errorf("the command exited with status %s%s", status, lastLineOf(filepath.Join(dir, s.logOf(row))))
-	} else if s.perUnit && row == 0 {
+	} else if s.perUnit && row == 0 { // one call has made all rows, so sort its files once
 		err = sortIntoRows(dir, u.Samples)
 	}
 
@@ -130,6 +131,8 @@ func membersOf(dir string, row int, seed uint64) (map[string]string, error) {
 	}
 
 	names := lists.Map(paths, func(path string) string { return memberName(path, seed) })
+
+	// A file is an image if its name says so, or if it has an image's extension and no other known kind's name.
 	isImage := func(name string) bool {
 		kind := annotation.KindOf(name)
 		return kind == annotation.Image || (kind == "" && annotation.KindOf("image"+filepath.Ext(name)) != "")
@@ -161,7 +164,7 @@ func memberName(path string, id uint64) string {
 
 	name := notInName.ReplaceAllString(strings.ToLower(stem+extension), "_")
 	name = strings.TrimLeft(strayPunctuation.ReplaceAllString(name, "."), "_-")
-	if strings.HasPrefix(name, ".") {
+	if strings.HasPrefix(name, ".") { // only the extension is left
 		return "file" + name
 	}
 	return name

@@ -152,8 +152,8 @@ func (s *State) holdWorker(c *HoldWorker) Event {
 
 	holds := slices.Clone(s.holds) // a snapshot may share the slice
 	if len(holds) >= maxHolds {
-		// Drop the oldest hold that is not an active one of a gate machine, which would release it. If all are, drop the
-		// first.
+		// Drop the oldest hold that is not an active one of a gate machine, which would release it. If all are, drop
+		// the first.
 		oldest := max(0, slices.IndexFunc(holds, func(h Hold) bool { return h.Gate == "" || h.Until <= s.logTime }))
 		holds = slices.Delete(holds, oldest, oldest+1)
 	}

@@ -54,23 +54,26 @@ type hello struct {
 	Build   string
 	Slots   int
 	Gates   map[string]gate.Declaration
-	// Shapes says that the machine expands scenarios by a tilt's shapes. Older builds would ignore them.
+	// Shapes says that the machine derives scenarios correctly for rounds that draw unevenly within numeric bins (a
+	// tilt's shapes). Older builds would ignore the shapes.
 	Shapes bool
 	// Rescores says that the machine scores again the reviewed samples that another version of a gate scored. Older
 	// builds would ignore them, and accept everything.
 	Rescores bool
 }
 
-// request asks a machine to judge deliveries, to recheck samples of them, or to repack them.
+// request asks a machine to judge deliveries, unless Recheck or Repack is set.
 type request struct {
-	ID    uint64
-	Epoch uint64
+	ID    uint64 // repeated in the response
+	Epoch uint64 // the lake's epoch, under which packs are written
 	Gates []string
 	// Rounds are the definitions of the deliveries' rounds, as JSON.
 	Rounds     [][]byte
 	Deliveries []wireDelivery
-	Recheck    bool
-	Repack     bool
+	// Recheck asks for a second opinion on some samples, without packs.
+	Recheck bool
+	// Repack asks to write the accepted samples of judged deliveries into new packs, under Epoch.
+	Repack bool
 }
 
 // wireDelivery is a delivery with the fields that its own encoding omits.
@@ -202,6 +205,7 @@ func (s *socket) send(f *frame) error {
 	return err
 }
 
+// writeChunk is the number of bytes that must be written within silenceLimit.
 const writeChunk = 256 << 10
 
 // receive returns the next frame that is not a heartbeat.

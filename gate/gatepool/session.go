@@ -24,7 +24,8 @@ type session struct {
 
 	// status is empty if the machine may get batches, and reason explains it otherwise.
 	status, reason string
-	draining       bool
+	// draining means that the machine is stopping: it gets no more batches, and is disconnected after its last.
+	draining bool
 	// avoidUntil is the time until which other machines are preferred, and lastError the cause. failures counts such
 	// periods since its last result.
 	avoidUntil time.Time
@@ -34,8 +35,9 @@ type session struct {
 	pending map[uint64]chan *response
 	// batches counts the batches from their request until the end of their audit.
 	batches int
-	load    load
-	// warm has the kinds of batch that the machine has finished.
+	// load counts its samples in flight, and measures the slot time that they get.
+	load load
+	// warm has the kinds of batch (gates and generator) of which the machine has finished at least one.
 	warm map[costKey]bool
 	// judged and rejected count samples.
 	judged, rejected uint64
@@ -215,7 +217,8 @@ func (p *Pool) refresh(s *session) {
 
 	status, reason := p.o.Leader.GateMachineStatus(name, process)
 
-	// The status just read may predate a hold that this pool is recording or has just recorded, and must not undo it.
+	// The status just read may predate a hold, by which this pool stops using a faulty machine, and must not undo it.
+	// pendingHolds counts the holds that are being recorded, and finishedHolds grows when one has been.
 	p.mu.Lock()
 	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
 	if changed {
@@ -232,8 +235,9 @@ func (p *Pool) refresh(s *session) {
 	}
 }
 
-// call sends a job to a machine whose load already includes it, and waits for the response. It returns the slot time
-// that each sample took, which a deferred function sets.
+// call sends a job to a machine, and waits for the response. The caller has already added the job's samples to s.load.
+// slotTime is how long each sample occupied a slot, if all samples in flight share the slots equally. A deferred
+// function sets it, so the return statements give 0.
 func (p *Pool) call(ctx context.Context, s *session, j *job) (resp *response, slotTime time.Duration, err error) {
 	responses := make(chan *response, 1)
 	p.mu.Lock()

@@ -17,7 +17,7 @@ import (
 	"hone/internal/lists"
 )
 
-// Device is a GPU or a MIG instance of one.
+// Device is a GPU, or a MIG (Multi-Instance GPU) instance: a partition of an NVIDIA GPU that acts as one.
 type Device struct {
 	// Index is the GPU's number on the machine, from 0. MIG instances have the index of their GPU.
 	Index int
@@ -36,7 +36,7 @@ type Device struct {
 	// Fault says why the GPU was unusable when it was discovered; empty if it works.
 	Fault string
 
-	// ordinal is an AMD GPU's number for HIP, or a MIG instance's number within its GPU.
+	// ordinal is an AMD GPU's number for HIP (AMD's counterpart of CUDA), or a MIG instance's number within its GPU.
 	ordinal int
 }
 
@@ -58,8 +58,8 @@ func (d *Device) Environment() []string {
 		// CUDA_VISIBLE_DEVICES as an alias, and some frameworks require the two to agree.
 		env = []string{fmt.Sprint(hipVisible, "=", d.ordinal), fmt.Sprint(cudaVisible, "=", d.ordinal)}
 	} else {
-		// A UUID names the same GPU after another one is lost; a number may not. The order makes
-		// HONE_GPU_INDEX a valid substitute for programs that need a number.
+		// A UUID names the same GPU after another one is lost; a number may not. Having CUDA number the GPUs by PCI
+		// address makes HONE_GPU_INDEX a valid substitute for programs that need a number.
 		device := d.ID
 		if !isUUID(device) {
 			device = strconv.Itoa(d.Index)
@@ -138,6 +138,8 @@ func Choose(devices []Device, selection string) ([]Device, error) {
 			return nil, invalid.Errorf("--gpus", "there is no GPU %q", word).
 				WithRemedy("all, or some of %s", describeDevices(devices))
 		}
+
+		// Several matches are fine if they are instances of one GPU.
 		if len(found) > 1 && found[0].Index != found[len(found)-1].Index {
 			return nil, invalid.Errorf("--gpus", "%d GPUs have IDs that begin with %q", len(found), word).
 				WithRemedy("give a longer prefix")

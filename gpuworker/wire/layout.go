@@ -9,13 +9,14 @@ import (
 	"hone/loop"
 )
 
-// layout holds the column offsets in a stream from writeRows. All such streams with the same number of rows
-// have the same layout, and differ only in the values of their four columns. So rows can be encoded by patching a
-// cached stream, and decoded at fixed offsets, without Arrow's much slower writer and reader.
+// layout holds the column offsets in an Arrow IPC stream of a delivery's rows, as writeRows encodes it. All such
+// streams with the same number of rows have the same layout, and differ only in the values of their four columns. So
+// rows can be encoded by patching a cached stream, and decoded at fixed offsets, without Arrow's much slower writer and
+// reader.
 type layout struct {
 	stream []byte // a complete stream, which serves as the template
 	count  int    // of rows
-	// The start of each column, and the end of the last.
+	// The byte offset of each column, and the end of the last. A digest has 32 bytes, and any other value 8.
 	index, digest, offset, length, end int
 }
 
@@ -81,9 +82,10 @@ func (l *layout) read(b []byte) (samples []loop.Staged, ok bool) {
 	word := func(at, i int) uint64 { return binary.LittleEndian.Uint64(b[at+8*i:]) }
 	samples = make([]loop.Staged, l.count)
 	for i := range samples {
+		digestAt := l.digest + len(loop.Digest{})*i
 		samples[i] = loop.Staged{
 			Index:  word(l.index, i),
-			Digest: loop.Digest(b[l.digest+len(loop.Digest{})*i:][:len(loop.Digest{})]),
+			Digest: loop.Digest(b[digestAt : digestAt+len(loop.Digest{})]),
 			Offset: int64(word(l.offset, i)),
 			Length: int64(word(l.length, i)),
 		}

@@ -40,7 +40,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Usage:       h.Usage,
 	}
 
-	// Meters are kept by process, so they need a valid process ID.
+	// A meter counts what one process has spent on a campaign, so metering needs a valid process ID.
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 
 	switch {
@@ -70,8 +70,6 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		}
 	}
 
-	// Each generator may declare what it needs to run, its settings, and the members of its samples. The worker's maps
-	// stay nil until a generator declares something.
 	seen := make(map[string]bool)
 	for _, item := range h.Generators {
 		g, err := item.Parse()
@@ -84,45 +82,12 @@ func (h *Hello) Parse() (loop.Worker, error) {
 
 		seen[g.Name] = true
 		w.Generators = append(w.Generators, g)
-		if need := (loop.Need{Batch: item.Batch, Memory: item.Memory}); need != (loop.Need{}) {
-			if err := need.Validate(); err != nil {
-				return w, fmt.Errorf("generator %s: %w", g.Name, err)
-			}
-			if w.Needs == nil {
-				w.Needs = make(map[string]loop.Need)
-			}
-			w.Needs[g.Name] = need
-		}
-
-		if len(item.Settings) > 0 {
-			if err := item.Settings.Validate(); err != nil {
-				return w, fmt.Errorf("generator %s: %w", g.Name, err)
-			}
-			if w.Settings == nil {
-				w.Settings = make(map[string]loop.Choices)
-			}
-			w.Settings[g.Name] = item.Settings
-		}
-
-		if outputs := h.Outputs[g.Name]; len(outputs) > 0 {
-			if len(outputs) > loop.MaxMembers {
-				return w, invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed",
-					len(outputs), g.Name, loop.MaxMembers)
-			}
-
-			// Hashing an empty member validates its name.
-			for _, name := range outputs {
-				if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
-					return w, err
-				}
-			}
-			if w.Outputs == nil {
-				w.Outputs = make(map[string][]string)
-			}
-			w.Outputs[g.Name] = outputs
+		if err := addDeclarations(&w, item, h.Outputs[g.Name]); err != nil {
+			return w, err
 		}
 	}
 
+	// The worker's past throughput, and the units that it still has from an earlier connection.
 	w.Paces = h.Throughput
 	for i := range w.Paces {
 		if err := w.Paces[i].Validate(); err != nil {
@@ -138,6 +103,49 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		w.Holds = append(w.Holds, u)
 	}
 	return w, nil
+}
+
+// addDeclarations validates what a generator declares, and adds it to w: what the generator needs to run, its settings,
+// and outputs, the members (files) of its samples. The worker's maps stay nil until a generator declares something.
+func addDeclarations(w *loop.Worker, item Generator, outputs []string) error {
+	if need := (loop.Need{Batch: item.Batch, Memory: item.Memory}); need != (loop.Need{}) {
+		if err := need.Validate(); err != nil {
+			return fmt.Errorf("generator %s: %w", item.Name, err)
+		}
+		if w.Needs == nil {
+			w.Needs = make(map[string]loop.Need)
+		}
+		w.Needs[item.Name] = need
+	}
+
+	if len(item.Settings) > 0 {
+		if err := item.Settings.Validate(); err != nil {
+			return fmt.Errorf("generator %s: %w", item.Name, err)
+		}
+		if w.Settings == nil {
+			w.Settings = make(map[string]loop.Choices)
+		}
+		w.Settings[item.Name] = item.Settings
+	}
+
+	if len(outputs) > 0 {
+		if len(outputs) > loop.MaxMembers {
+			return invalid.Errorf("outputs", "%d of generator %s; at most %d are allowed",
+				len(outputs), item.Name, loop.MaxMembers)
+		}
+
+		// Hashing an empty member validates its name.
+		for _, name := range outputs {
+			if _, err := loop.SampleDigest([]loop.Member{{Ext: Clip(name)}}); err != nil {
+				return err
+			}
+		}
+		if w.Outputs == nil {
+			w.Outputs = make(map[string][]string)
+		}
+		w.Outputs[item.Name] = outputs
+	}
+	return nil
 }
 
 // Parse validates a delivery and converts it.

@@ -93,7 +93,8 @@ func Bucket(t testing.TB) (url, dir string) {
 	return "s3://hone", filepath.Join(files, "hone")
 }
 
-// script returns the path of the script that installs and runs the server.
+// script returns the path of the script that installs and runs the server. It searches upwards from the test's
+// directory to the module's root; the limit on the path's length ends the search outside a module.
 func script(t testing.TB) string {
 	t.Helper()
 	for dir := "."; ; dir = filepath.Join(dir, "..") {

@@ -290,8 +290,8 @@ func (a *Auditor) compare(b *Batch, request Request, second []loop.Verdict, now 
 	return nil
 }
 
-// lastKnownGood returns when a machine's gate was last known to work: at the first of its last rejectionsForProof agreed
-// rejections, but no longer ago than Lookback.
+// lastKnownGood returns when a machine's gate was last known to work: at the first of its last rejectionsForProof
+// agreed rejections, but no longer ago than Lookback.
 func (a *Auditor) lastKnownGood(machine, gate string, now time.Time) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
