@@ -12,6 +12,10 @@ import (
 	"hone/loop"
 )
 
+// A membership-inference audit attacks a dataset version before it is published: it tries to tell from the samples
+// which protected records the generator was trained on. If the best attack's true-positive rate may exceed the
+// campaign's bound, the version is withheld.
+
 // Auditor starts the membership-inference audits of dataset versions (C31). Package gate's Stage implements it.
 type Auditor interface {
 	// NewAudit returns nil if the gates have no audit.
@@ -25,8 +29,8 @@ type Packs interface {
 
 // auditInputs identifies everything that an audit depends on besides its rounds.
 type auditInputs struct {
-	gateChanges int
-	lastRevoke  uint64
+	gateChanges int    // grows with each change of the campaign's gates
+	lastRevoke  uint64 // changes when a committed sample is withdrawn
 }
 
 func auditInputsOf(c *state.Campaign) auditInputs { return auditInputs{c.GateChanges, c.LastRevoke} }
@@ -67,7 +71,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		space = s.CampaignSpace(&campaign)
 		gates, _ = s.Gates(c.name)
 		gating = s.Gating(c.name)
-		selection.AtLeast = s.Sequence()
+		selection.AtLeast = s.Sequence() // the view must have caught up with this state
 	})
 
 	if campaign.Campaign == nil {
@@ -107,7 +111,8 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	// An audit reads a limited number of samples. Beyond that limit it takes them at equal intervals. The interval
 	// changes with each version, so the samples that the previous audit took cannot be reused.
 	limit := min(samples, progress.Limit())
-	if limit < samples && progress.last >= progress.first {
+	hasReadRounds := progress.last >= progress.first
+	if limit < samples && hasReadRounds {
 		if err := restart(); err != nil {
 			return nil, err
 		}
@@ -140,6 +145,7 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 	return result, nil
 }
 
+// errAuditStale means that an audit no longer describes its version, and must be repeated.
 var errAuditStale = errors.New("the samples or gates changed during the audit")
 
 // readSamples yields the bytes of the selected samples that take accepts. It lists their addresses first, at 32 bytes
@@ -192,9 +198,9 @@ func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditR
 
 	remedy := "The generator reproduces its training records: retrain it, and start a new campaign"
 	switch {
-	case a.Lower <= membership.FalsePositives:
+	case a.Lower <= membership.FalsePositives: // the confidence interval includes the rate of guessing
 		remedy = "The audit can neither show nor exclude a leak: use more protected and holdout records"
-	case a.Attack == membership.Hole:
+	case a.Attack == membership.Hole: // the attack exploits the gate that rejects copies, not the generator
 		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
 	}
 

@@ -18,13 +18,16 @@ import (
 	"hone/loop"
 )
 
-// maxPartRows bounds the rows of one part of samples. enoughRows amortises the cost of writing a part, syncing it and
-// loading it into every node's view, so a batch of that size does not wait for more. A batch of large units that are
-// not urgent waits until it has bulkRows, the size from which a part is rarely compacted (see tierLimits).
+// Sizes of a batch, in samples. Each batch is written as one part, with a row per sample.
 const (
+	// maxPartRows is the size at which a batch stops growing.
 	maxPartRows = 8192
-	enoughRows  = 1024
-	bulkRows    = 4096
+	// enoughRows amortises the cost of writing a part, syncing it and loading it into every node's view, so a batch of
+	// that size does not wait for more.
+	enoughRows = 1024
+	// bulkRows replaces enoughRows for a batch of large units that are not urgent. From this size on, a part is rarely
+	// compacted (see tierLimits).
+	bulkRows = 4096
 )
 
 // bulkInterval is the interval between the commits of deliveries that can wait: see [leader.Leader.CanWait]. Each
@@ -107,7 +110,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 		for acquired := false; !acquired; {
 			arrivals := t.judged
 			if !batch.isBelow(maxPartRows) {
-				arrivals = nil
+				arrivals = nil // a nil channel is never selected
 			}
 
 			select {
@@ -131,6 +134,7 @@ func (t *term) commitLoop(ctx context.Context) error {
 
 // canWait reports whether a batch may wait for more deliveries: see [leader.Leader.CanWait].
 func (t *term) canWait(batch []*delivery) (can bool) {
+	// Only direct uploads, which workers write to the lake themselves, can wait. Others need not take the leader's lock.
 	if batch[0].Direct {
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(unwrapAll(batch)) })
 	}
@@ -140,7 +144,7 @@ func (t *term) canWait(batch []*delivery) (can bool) {
 // spaceOf returns the space version that a campaign is pinned to, which determines the columns of a part.
 func (t *term) spaceOf(campaign string) (space string) {
 	t.node.View(func(s *state.State) {
-		if d, ok := s.Definition(campaign, 1); ok {
+		if d, ok := s.Definition(campaign, 1); ok { // of the first round
 			space = humanize.Versioned(d.Space.Name, d.Space.Version)
 		}
 	})
@@ -157,7 +161,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 
 	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and
 	// each call may drop deliveries from the batch.
-	var readings []state.Meter
+	var readings []state.Meter // the meter readings that the last prepared command carries
 	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)
 		packed, err := t.ensurePacked(ctx, epoch, batch)
@@ -193,7 +197,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 
 	fault.Point("commit-answered")
 	committed := event.(state.Committed)
-	if slices.ContainsFunc(batch, t.gateMachineHeld) { // the hold entered the log first
+	// If a gate machine was held while this commit was in flight, the hold's withdrawal may have missed these samples.
+	if slices.ContainsFunc(batch, t.gateMachineHeld) {
 		signal(t.withdrawalNeeded)
 	}
 
@@ -284,7 +289,7 @@ func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (rep
 
 // buildCommit makes the rows of a batch durable under the epoch, and returns the commit command.
 func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery) (command state.Commit, err error) {
-	if len(batch) == 0 { // all were handled elsewhere
+	if len(batch) == 0 { // all were erased, sent back to the gates, or could not be repacked
 		return command, nil
 	}
 

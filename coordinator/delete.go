@@ -37,7 +37,7 @@ func (c *Coordinator) Delete(
 
 	for attempt := range deleteAttempts {
 		// A new dataset version makes the lookup stale. Others may publish faster than it runs, so they must now wait.
-		if attempt == 1 {
+		if attempt == 1 { // the first retry
 			resume = c.node.PausePublishing(ctx)
 		}
 
@@ -51,6 +51,7 @@ func (c *Coordinator) Delete(
 		var rejection *state.Refused
 		c.node.View(func(s *state.State) { d, rejection = s.CheckDelete(command) })
 		if rejection != nil {
+			// Redact turns the rejection into an error that reveals nothing that the caller may not see.
 			err = c.node.Redact(ctx, &state.Command{Delete: command}, *rejection)
 			if rejection.Reason == state.Stale {
 				continue
@@ -73,6 +74,7 @@ func (c *Coordinator) Delete(
 		if d.Kind == state.DeleteRejected {
 			t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.RecountKept(d.Name) })
 		}
+		// Staging may still have copies of the erased samples. An import's files are swept once idle for a minute.
 		if d.Kind == state.DeleteSamples {
 			if err := t.sweepCopies(ctx, time.Minute); err != nil {
 				c.log.WarnContext(ctx,
@@ -86,8 +88,9 @@ func (c *Coordinator) Delete(
 	return d, fmt.Errorf("%w: %w", loop.ErrConflict, err)
 }
 
-// TrackDeletion lists a request as unfinished until it is applied (C35). Otherwise call failed: with the error, or
-// with nil if an earlier deletion has done the work.
+// TrackDeletion records a deletion request in the state before its work begins, so that an interrupted one stays listed
+// as unfinished (C35). Applying the deletion removes it from the list. If no deletion is applied, the caller calls
+// failed: with the error, or with nil if an earlier deletion has already done the work.
 func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(error), _ error) {
 	t, err := c.currentTerm()
 	if err != nil || c.node.EncodingVersion() < state.UnfinishedDeletions {
@@ -99,8 +102,8 @@ func (c *Coordinator) TrackDeletion(request state.TrackDeletion) (failed func(er
 	return func(cause error) {
 		// A rejection ends a request that was made for the first time. It does not end a repeated request: the
 		// interrupted original may have had another condition, and stays unfinished.
-		_, rejected := invalid.As(cause)
-		rejected = rejected && !errors.Is(cause, loop.ErrUnavailable)
+		_, isInvalid := invalid.As(cause)
+		rejected := isInvalid && !errors.Is(cause, loop.ErrUnavailable) // unavailability is temporary
 		if cause == nil || (rejected && !event.(state.DeletionTracked).Repeated) {
 			end := request
 			end.Ended = true

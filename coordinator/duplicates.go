@@ -20,6 +20,10 @@ import (
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began := time.Now()
 	deduplicator := &c.duplicates
+	// The deduplicator has an in-memory index of the fingerprints of the samples that earlier passes kept, which a new
+	// term must rebuild. Each unchecked sample is then looked up in it.
+	//
+	// Classify says how a delivery of a name would be judged, so JudgedDuplicate means that it is still committed.
 	rebuild := deduplicator.Begin(pass, func(name loop.Name) (withdrawn bool) {
 		c.t.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
 		return withdrawn
@@ -63,6 +67,7 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 	return nil
 }
 
+// eachFingerprint calls visit for each sample that the query selects from the view, until an error or the end of ctx.
 func (c *campaignRunner) eachFingerprint(
 	ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error,
 ) error {
@@ -110,13 +115,15 @@ func (c *campaignRunner) rejectDuplicates(
 		var campaign state.Campaign
 		node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 		rowsMoved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
-		if ctx.Err() != nil || (!rowsMoved && campaign.LastRevoke == command.LastRevoke) {
+		revoked := campaign.LastRevoke != command.LastRevoke
+		if ctx.Err() != nil || (!rowsMoved && !revoked) {
 			return state.Deduplicated{}, err
 		}
 	}
 }
 
-// locateRows sets the command's rows, and writes its verdicts.
+// locateRows looks up the part and row of each duplicate, writes a part with a rejecting verdict for each, and puts
+// both into the command.
 func (c *campaignRunner) locateRows(
 	ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate,
 ) error {

@@ -15,6 +15,9 @@ import (
 	"hone/loop"
 )
 
+// A gate machine is a remote process that runs gates for the server. One that is caught judging wrongly is held: it
+// gets no more batches, and the samples that it passed are withdrawn, which reopens their indices (C29).
+
 // PooledGates is a gate stage that sends batches to gate machines (C29). Package gatepool implements it.
 type PooledGates interface {
 	// Capacity says where samples with the gates are judged now. It must not call the coordinator.
@@ -28,7 +31,8 @@ type GateRows interface {
 	PassedBy(ctx context.Context, machine string, since, until time.Time, limit int, atLeast uint64) ([]loop.KeptSample, error)
 }
 
-// AdmitGateMachine returns a context that ends with the term. Its error wraps loop.ErrUnavailable.
+// AdmitGateMachine checks that this node can accept a gate machine's connection, and returns a context that ends with
+// the term. Its error wraps loop.ErrUnavailable.
 func (c *Coordinator) AdmitGateMachine() (context.Context, error) {
 	t, err := c.currentTerm()
 	if err != nil {
@@ -75,9 +79,8 @@ func (c *Coordinator) HoldGateMachine(name, gate, reason string, since time.Time
 			return nil
 		}
 		if _, rejected := invalid.As(err); rejected && !errors.Is(err, loop.ErrUnavailable) {
-			return err
+			return err // a retry would be rejected too
 		}
-
 		if !wait.Sleep(t.ctx, retryAfter) {
 			return err
 		}
@@ -135,6 +138,7 @@ func (t *term) withdrawMisjudged(ctx context.Context) error {
 
 // withdrawAll withdraws the samples that held gate machines passed, and reports whether nothing is left to withdraw.
 func (t *term) withdrawAll(ctx context.Context) (done bool) {
+	// One withdrawal runs at a time.
 	select {
 	case t.withdrawalSlot <- struct{}{}:
 		defer func() { <-t.withdrawalSlot }()
@@ -182,7 +186,7 @@ func (t *term) withdrawPassed(ctx context.Context, h state.Hold) error {
 }
 
 // reroute queues the waiting deliveries again, because gate machines or campaigns' gates may have changed. A closed
-// campaign does not wait for a gate machine.
+// campaign does not wait for a gate machine: its deliveries are rejected if one of their gates is missing.
 func (t *term) reroute() {
 	waiting := slices.DeleteFunc(t.lanes.takeAll(), func(d *delivery) bool {
 		var steered state.Steered

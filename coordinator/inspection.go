@@ -55,9 +55,11 @@ type inspection struct {
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
 	needsLikeness := q.TiltBy == loop.LikenessGate
-	scored := len(e.Scores) > 0 && e.Scores[0].View != evidence.Measured
+	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores
+	// other than an objective's measured values.
+	hasTiltScores := len(e.Scores) > 0 && e.Scores[0].View != evidence.Measured
 	canRead := q.LastRound > 0 && c.options.Comparer != nil
-	needsLabels := canRead && q.Accumulate && (needsLikeness || scored)
+	needsLabels := canRead && q.Accumulate && (needsLikeness || hasTiltScores)
 	if !needsLikeness && !needsLabels {
 		return nil
 	}
@@ -102,7 +104,7 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 	return x, nil
 }
 
-// likeness scores the samples of all rounds in a single view.
+// likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
 func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
 	var names []loop.Name
 	samples := x.read(ctx, 1, x.query.LastRound, maxCompared, &names)
@@ -118,7 +120,8 @@ func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) 
 	return []loop.SampleScores{x.pair(x.query.TiltBy, scenarios, values)}, nil
 }
 
-// views scores the samples of the recent rounds in several views.
+// views scores the samples of the recent rounds once per view. A view is here one way of comparing images, not the
+// analytics database.
 func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
 	// Go back until there are enough samples, by at most recentRounds.
 	last := x.query.LastRound
@@ -128,6 +131,7 @@ func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
 	}
 
 	var names []loop.Name
+	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
 	untilted := x.read(ctx, 1, 1, neighbours.FramingImages, new([]loop.Name))
 	recent := x.read(ctx, first, last, maxRecent, &names)
 	comparisons, usable, err := x.c.options.Comparer.CompareViews(ctx, x.space, x.gating, untilted, recent)
@@ -205,7 +209,8 @@ func (x *inspection) read(
 		*names = nil // the samples may be read repeatedly
 		take := evenlySpaced(total, limit)
 		if x.query.Accumulate {
-			// Every second point of a low-discrepancy sequence may cover only half of a range, so choose by a hash.
+			// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's
+			// range. So choose by a hash instead, with probability limit/total.
 			take = func(name loop.Name) bool {
 				hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
 				return hash%max(1, total) < limit
@@ -256,7 +261,9 @@ func (x *inspection) scenarios(names []loop.Name) (_ []loop.Scenario, err error)
 	return scenarios, nil
 }
 
-// pair joins scenarios with their values, and leaves out those whose value is NaN.
+// pair joins scenarios with their values, and leaves out those whose value is NaN. model names what the values measure.
+// The result has a column per factor: each sample's level (Codes) and, for a tilt that accumulates, its position
+// within that level's numeric bin (Positions).
 func (x *inspection) pair(model string, scenarios []loop.Scenario, values []float64) loop.SampleScores {
 	out := loop.SampleScores{Model: model, Codes: make([][]loop.Code, len(x.space.Factors))}
 	if x.query.Accumulate {

@@ -77,6 +77,7 @@ func (t *term) keepMark(ctx context.Context) error {
 	for {
 		sequence := t.node.Sequence()
 		var err error
+		// Until a checkMarks has run with marks in use, lastListedAt stays zero, so updateMark needs no such test.
 		if time.Since(lastListedAt) < listInterval {
 			err = t.updateMark(ctx)
 		} else {
@@ -93,7 +94,7 @@ func (t *term) keepMark(ctx context.Context) error {
 		// A change is marked at once, but changes in quick succession share a mark.
 		tick, cancel := context.WithTimeout(ctx, markInterval)
 		wait.Sleep(tick, markInterval/5)
-		_, _ = t.node.Changes(tick, sequence, 1)
+		_, _ = t.node.Changes(tick, sequence, 1) // only waits: for the next change, or the end of the tick
 		cancel()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -101,6 +102,7 @@ func (t *term) keepMark(ctx context.Context) error {
 	}
 }
 
+// usesMarks reports whether the lake can store marks, and the cluster's encoding version has tenures.
 func (t *term) usesMarks() bool {
 	return t.options.Marks != nil && t.node.EncodingVersion() >= state.Tenures
 }
@@ -144,7 +146,8 @@ func (t *term) updateMark(ctx context.Context) error {
 		return nil
 	}
 
-	// An outdated copy that has stored nothing leaves no mark, so the original continues to collect.
+	// A term whose history has not advanced yet writes its first mark only if no mark is foreign. So an outdated copy
+	// that has stored nothing leaves no mark, and the original continues to collect garbage.
 	if !m.marked && position == m.tenure.Start {
 		if _, err := t.readMarks(ctx); err != nil {
 			return err
@@ -191,7 +194,7 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 		})
 	})
 
-	// The other is a snapshot that is ahead. An unreadable one stops collection by itself.
+	// The other sign is that the newest snapshot, stored[0], is ahead. An unreadable one stops collection by itself.
 	stored, err := t.options.Snapshots.Snapshots(ctx)
 	if len(stored) > 0 {
 		if latest, err := t.readSnapshot(ctx, stored[0]); err == nil {
@@ -205,6 +208,7 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	if !behind {
 		return err
 	}
+	// No tenure has this ID, so the mark is foreign whatever its position.
 	return t.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
 }
 
@@ -279,7 +283,7 @@ func (t *term) confirmOwnership(ctx context.Context) error {
 		t.marker.mu.Lock()
 		safeFrom := t.marker.takenOver.Add(takeoverWait)
 		t.marker.mu.Unlock()
-		if !began.Before(safeFrom) {
+		if !began.Before(safeFrom) { // only a check that began after the wait would have seen an objection
 			return nil
 		}
 		if !wait.Sleep(ctx, time.Until(safeFrom)) {

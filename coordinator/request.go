@@ -31,7 +31,7 @@ func (c *Coordinator) ProposeRound(
 	return t.propose(ctx, campaign, previous, p)
 }
 
-// CampaignSteered tells the leader that a user has steered a campaign. Later leases reflect the change.
+// CampaignSteered tells the leader that a user has paused, resumed or closed a campaign. Later leases reflect that.
 func (c *Coordinator) CampaignSteered(campaign string) {
 	t, err := c.currentTerm()
 	if err != nil {
@@ -39,7 +39,8 @@ func (c *Coordinator) CampaignSteered(campaign string) {
 	}
 	// The user may have fixed the cause of the rejections.
 	t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { l.ClearSuspects(campaign) })
-	t.rescan(campaign, false)
+	const reopened = false // steering opens no settled index
+	t.rescan(campaign, reopened)
 }
 
 // WorkerSteered tells the leader that an operator has made a decision about a worker.
@@ -72,6 +73,7 @@ func (c *Coordinator) Incompatibility(campaign *loop.Campaign) error {
 	}
 	t.mu.Lock()
 	defer t.unlock()
+	// The result is a *loop.Error. Returned directly, a nil one would become a non-nil error.
 	if err := t.leader.Incompatibility(campaign); err != nil {
 		return err
 	}

@@ -15,7 +15,8 @@ import (
 	"hone/loop"
 )
 
-// Uploads is the lake's interface for bundles that workers upload directly (C19). Package lake implements it.
+// Uploads is the lake's interface for bundles that workers upload directly (C19). A bundle is one object with all the
+// samples of a unit. Package lake implements it.
 type Uploads interface {
 	// UploadTarget authorises the upload of one bundle.
 	UploadTarget(ctx context.Context, worker, unitID string, size int64) (loop.UploadTarget, error)
@@ -37,7 +38,7 @@ func (c *Coordinator) UploadTarget(
 	if !known || worker == api.ImportWorker {
 		return loop.UploadTarget{}, invalid.Errorf("unit", "%s is not a unit of this cluster", u.ID())
 	}
-	c.Brings(worker)
+	c.Brings(worker) // tells the leader that the worker is uploading, which may take long
 	return c.options.Uploads.UploadTarget(ctx, worker, u.ID(), size)
 }
 
@@ -109,6 +110,7 @@ func (t *term) sweepLeftovers(ctx context.Context, w *loop.Worker) {
 	t.node.View(func(s *state.State) {
 		staged = slices.DeleteFunc(staged, func(u loop.Unit) bool {
 			_, known := s.Round(u.Campaign, u.Round)
+			// The staged data stays if the round is unknown, the worker announces the unit, or an index is still open.
 			return !known || slices.Contains(w.Holds, u) || s.ClassifyUnit(u).Fresh > 0
 		})
 	})
@@ -137,7 +139,8 @@ func (t *term) sweepPeriodically(ctx context.Context) error {
 		if err == nil && len(staged) > 0 {
 			err = t.node.Barrier()
 			if err == nil {
-				_, _, err = t.sweepSettled(ctx, staged, false, false)
+				const partly, dryRun = false, false
+				_, _, err = t.sweepSettled(ctx, staged, partly, dryRun)
 			}
 		}
 
@@ -194,7 +197,7 @@ func (t *term) sweepSettled(
 	for _, s := range staged {
 		_, status := t.unitStatus(s.unit)
 
-		// A unit of an unknown round is never accepted.
+		// Fresh counts the open indices. A unit of an unknown round has none and is swept, as it is never accepted.
 		if status.Fresh == s.unit.Count || (status.Fresh > 0 && !partly) {
 			kept++
 			continue

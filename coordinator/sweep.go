@@ -33,7 +33,8 @@ func isObjectFault(ctx context.Context, err error) bool {
 	return err != nil && ctx.Err() == nil && !errors.Is(err, loop.ErrUnavailable) && !isStale(err)
 }
 
-// isStale reports whether a step of a purge was overtaken by another change, and can be repeated.
+// isStale reports whether a step of a purge was overtaken by another change, and can be repeated. The purge is the
+// phase of a collection that rewrites objects without their deleted content.
 func isStale(err error) bool {
 	return errors.Is(err, replica.ErrStale) || errors.Is(err, errIncompatible)
 }
@@ -55,12 +56,14 @@ type sweeper struct {
 	t *term
 	// kept are the keys that the state references, and pinned those that snapshots in the lake reference.
 	kept, pinned map[string]bool
-	lastEpoch    uint64
+	// lastEpoch is the last closed epoch; the next one is open.
+	lastEpoch uint64
 	// verify makes the sweeper check that the deleted objects are gone.
 	verify   bool
 	aside    setAside
 	progress operations.ProgressFunc
 
+	// scanned counts the objects listed so far, of all kinds.
 	scanned int64
 }
 
@@ -76,7 +79,7 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 			return err
 		}
 		s.scanned++
-		s.progress(s.scanned, 0)
+		s.progress(s.scanned, 0) // the total is unknown
 
 		switch {
 		case s.kept[object.Key] || s.pinned[object.Key]:
@@ -108,7 +111,8 @@ func (s *sweeper) sweep(ctx context.Context, kind string, out *api.Collected) er
 func (s *sweeper) delete(ctx context.Context, kind string, garbage map[string]bool) error {
 	lake := s.t.options.Collection
 
-	// Ownership is confirmed after the listing, which may have found the objects of a copy that started meanwhile.
+	// A server that started from a copy of this data directory may share the lake, and its objects would look like
+	// garbage (see marks.go). So ownership of the lake is confirmed after the listing, and again at intervals.
 	var confirmed time.Time
 	for _, key := range lists.SortedKeys(garbage) {
 		if time.Since(confirmed) > listInterval {

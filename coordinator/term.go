@@ -32,6 +32,7 @@ type term struct {
 	startSequence uint64
 	startTime     time.Time
 	// inbox receives deliveries, and judged carries the gates' results, in batches of one space version.
+	// lanes has separate queues for the deliveries that wait for slotted gates or gate machines.
 	inbox  *inbox
 	lanes  *lanes
 	judged chan []*delivery
@@ -43,11 +44,11 @@ type term struct {
 	// withdrawalNeeded is signalled when samples that a held gate machine passed may have to be withdrawn, and
 	// withdrawalSlot is a semaphore that allows one withdrawal at a time.
 	withdrawalNeeded, withdrawalSlot chan struct{}
-	// partsLock is the semaphore of lockParts.
+	// partsLock is the semaphore of lockParts, which keeps compaction from moving rows that a deletion has looked up.
 	partsLock chan struct{}
 	// marker keeps the leader's mark in the lake.
 	marker marker
-	// plans holds the newest unsolved planning problem.
+	// plans holds the newest unsolved planning problem: how to divide the workers among the campaigns.
 	plans chan *schedule.Problem
 	// operations are the term's long-running operations.
 	operations *operations.Registry
@@ -69,7 +70,7 @@ type term struct {
 
 // newTerm returns a term that ends with ctx. It starts nothing; run does.
 func newTerm(ctx context.Context, c *Coordinator) *term {
-	var members map[string][]string
+	var members map[string][]string // the files that each gate requires of a sample
 	if c.options.Gates != nil {
 		members = c.options.Gates.Members()
 	}
@@ -108,7 +109,7 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 			Schedule:        c.options.Schedule,
 			ReconnectWindow: c.options.ReconnectWindow,
 			StagingLimit:    c.options.StagingLimit,
-			Run:             rand.Text()[:13],
+			Run:             rand.Text()[:13], // a unique ID of the term: 65 random bits
 			Members:         members,
 			Gates:           load,
 		}),
@@ -259,7 +260,7 @@ func (t *term) feedLeader(ctx context.Context) error {
 		}
 
 		t.mu.Lock()
-		extensions := t.leader.Extensions()
+		extensions := t.leader.Extensions() // each raises the number of reserved indices of one component
 		t.unlock()
 
 		var retry <-chan time.Time

@@ -64,7 +64,7 @@ func (sim *simulator) applyHealthChanges(changes []health.Change) {
 		sim.accountUptime(w)
 		w.held = c.Status == health.Held
 		if w.held && previous != health.Held {
-			if w.broken(sim.now) {
+			if w.broken(sim.now) { // the simulation knows whether the hold is right
 				sim.tally.HeldBroken++
 			} else {
 				sim.tally.HeldHealthy++
@@ -78,6 +78,7 @@ func (sim *simulator) applyHealthChanges(changes []health.Change) {
 // in flight.
 func (sim *simulator) limitSuspect(w *worker, free int) int {
 	for generator, status := range w.statuses {
+		// MaxUnits is -1 for a healthy worker, and 0 for a held one, which the scheduler blocks anyway.
 		if status.MaxUnits() > 0 && sim.healthTracker.WorseThanPeers(w.Name, generator) {
 			inFlight := len(w.queue) + w.atGates
 			if w.running != nil {

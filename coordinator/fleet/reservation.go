@@ -15,11 +15,15 @@ type inFlightCounter interface {
 
 // reservations tracks the components that are not yet fully offered to the scheduler.
 type reservations struct {
-	inFlightCounter
-	components []*component    // in arrival order
-	starved    map[string]bool // generators of workers that got fewer leases than they requested
-	scheduled  bool            // a call of reserve is in the event queue
+	inFlightCounter                 // nil if the scheduler is none
+	components      []*component    // in arrival order
+	starved         map[string]bool // generators of workers that got fewer leases than they requested
+	scheduled       bool            // a call of reserve is in the event queue
 }
+
+// blockUnits returns the size of a block, in units, for a fleet with that many slots. It follows the leader's rule:
+// four units per slot, and at least eight.
+func blockUnits(slots int) int { return max(8, 4*slots) }
 
 // reserve offers the scheduler another block of each component that is running low, as the leader does. A block has
 // several units per worker slot. The next block is offered when less than half a block is pending, or when a worker was
@@ -37,7 +41,7 @@ func (sim *simulator) reserve() {
 
 	// A component leaves the list once it is fully offered.
 	offered := false
-	unitsPerBlock := uint64(max(8, 4*slots))
+	unitsPerBlock := uint64(blockUnits(slots))
 	sim.reservations.components = slices.DeleteFunc(sim.reservations.components, func(comp *component) bool {
 		c := comp.campaign
 		block := comp.quota
@@ -82,12 +86,14 @@ func (sim *simulator) noteLeases(w *worker, free int, leases []loop.Lease) {
 		}
 	}
 
-	// Work is also low if a leased component has less than half a block pending.
+	// Work is also low if a leased component has less than half a block pending. This estimate counts one slot per
+	// worker.
 	for i := 0; i < len(leases) && !low; i++ {
 		comp := sim.ledger.components[schedule.PlaceOf(leases[i].Unit)]
 		if comp.reserved < comp.quota {
 			_, pending := sim.reservations.InFlight(comp.at)
-			low = pending < uint64(comp.campaign.UnitSize*max(8, 4*len(sim.workers)))/2
+			block := uint64(comp.campaign.UnitSize * blockUnits(len(sim.workers)))
+			low = pending < block/2
 		}
 	}
 

@@ -31,12 +31,13 @@ func (r *counts) add(u observation) {
 
 func (r *counts) halved() counts { return counts{r.samples / 2, r.rejected / 2, r.units / 2} }
 
-// pool holds the statistics of all workers of one generator. They are the baseline against which each worker's chart
-// compares it: the counts of a class, less the worker's own, give the rejection rate of its peers.
+// pool holds the statistics of all workers of one generator. Each worker has a chart, its running score of being worse
+// than its peers. The pool is the baseline for that comparison: the counts of a class (a group of samples with its own
+// rejection rate), less the worker's own, give the rejection rate of its peers.
 type pool struct {
-	overall [2]counts // of whole units, and of samples
+	overall [2]counts // summed over the classes, by observationKind
 	classes map[Class]*counts
-	charts  map[string]*chart
+	charts  map[string]*chart // by worker
 	// uncompared are the charts with units that wait for a peer to be compared with.
 	uncompared map[*chart]bool
 	// holdTimes lists the times of recent holds.
@@ -44,7 +45,8 @@ type pool struct {
 	timingsByType map[string]*timingTotals // by hardware type
 }
 
-// observationKind is 0 for whole units, and 1 for their samples.
+// observationKind returns a class's index in pool.overall. The zero Class counts whether whole units fail, and has
+// index 0. All others count samples that the gates reject, and have index 1. The two rates are not comparable.
 func observationKind(class Class) int {
 	if class == (Class{}) {
 		return 0
@@ -85,7 +87,8 @@ func (p *pool) add(c *chart, u observation) {
 	}
 }
 
-// peerRate returns the mean and precision of the peers' rejection rate for a class; known is false without peers.
+// peerRate returns the peers' rejection rate for a class, as the mean and precision (α+β) of a beta distribution.
+// known is false without peers.
 func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known bool) {
 	// Subtract the worker's own counts, from those of the generator as a whole and from those of the class.
 	peers := counts{}
@@ -117,12 +120,14 @@ func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known b
 	return min(mean, .999), 1/correlation - 1, true
 }
 
-// seenByOthers reports whether other workers have made enough samples of a class to know its rate.
+// seenByOthers reports whether other workers have made enough samples of a class to know its rate: enough to outweigh
+// the prior four times.
 func (p *pool) seenByOthers(c *chart, class Class) bool {
 	total := p.classes[class]
 	return total != nil && subtract(*total, c.ownRates[class]).samples >= 4*priorSamples
 }
 
+// subtract returns a - b, with no count below 0.
 func subtract(a, b counts) counts {
 	return counts{max(0, a.samples-b.samples), max(0, a.rejected-b.rejected), max(0, a.units-b.units)}
 }
@@ -171,7 +176,8 @@ func (p *pool) drop(c *chart) {
 	}
 }
 
-// allowHold reports whether the rate limit allows one more hold, and records it.
+// allowHold reports whether one more worker may be held, and records the hold. Within a window, at most a third of the
+// workers are held, but one always may be.
 func (p *pool) allowHold(now time.Time, window time.Duration) bool {
 	p.holdTimes = slices.DeleteFunc(p.holdTimes, func(at time.Time) bool { return now.Sub(at) >= window })
 	if len(p.holdTimes) >= max(1, len(p.charts)/3) {
@@ -221,7 +227,7 @@ func (p *pool) recordTiming(c *chart, observed timing) {
 // ignored, because they mostly reflect other load on the machine.
 func (p *pool) implausiblyFast(c *chart) bool {
 	totals := p.timingsByType[c.hardwareType]
-	if c.timedUnits < 3 || totals.charts < 2 {
+	if c.timedUnits < 3 || totals.charts < 2 { // too few timings, or no peer
 		return false
 	}
 	peerLogSeconds := (totals.sum - c.logSeconds) / float64(totals.charts-1)

@@ -44,7 +44,8 @@ func (p Timeouts) OrDefault() Timeouts {
 //   - open (openUntil is set): leasing is suspended, and only occasional probes go to the gates.
 //   - half-open (backoff is set, openUntil is not): leasing has resumed, but the next failure opens it again.
 //
-// In every state, a committed delivery deletes the breaker.
+// In every state, a committed delivery deletes the breaker. [Leader.GateLoading] uses a fourth combination, openUntil
+// without a backoff: leasing is suspended, but every delivery goes to the gates.
 type breaker struct {
 	// consecutiveFailures counts the consecutive units that could not be judged.
 	consecutiveFailures int
@@ -70,7 +71,7 @@ func (l *Leader) recordUnjudged(
 ) (exhausted bool) {
 	campaign := u.Campaign
 	l.recordFailure(u, cause.Error(), now)
-	l.recordExhausted(campaign, cause.Error())
+	l.recordExhausted(campaign, cause.Error()) // pauses the campaign if the cause is an exhausted API quota
 	b := l.breakers[campaign]
 	if b == nil {
 		b = new(breaker)
@@ -78,7 +79,8 @@ func (l *Leader) recordUnjudged(
 	}
 
 	// A redelivery of a kept unit counts as another failure only after the breaker has tripped.
-	if sess == nil || sess.kept[u].IsZero() || b.backoff > 0 {
+	isRedelivery := sess != nil && !sess.kept[u].IsZero()
+	if !isRedelivery || b.backoff > 0 {
 		b.consecutiveFailures++
 	}
 
@@ -112,7 +114,8 @@ func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
 		// The worker keeps too many. But while the breaker is half-open the gates are being probed, so wait for the
 		// result.
-		return b.backoff == 0 || !b.openUntil.IsZero()
+		halfOpen := b.backoff != 0 && b.openUntil.IsZero()
+		return !halfOpen
 	}
 
 	if sess.kept == nil {
@@ -142,7 +145,7 @@ func (l *Leader) resetBreaker(s *state.State, campaign string) {
 }
 
 // probeFailed records that the gates could not judge a probe. A hanging gate blocks other deliveries, so probes may
-// take at most a fifth of the time.
+// take at most a fifth of the time: the pause is at least four times as long as the probe took.
 func (b *breaker) probeFailed(now time.Time, timeouts *Timeouts) {
 	if !b.probeStarted.IsZero() {
 		b.nextProbe = now.Add(max(timeouts.ProbeInterval, 4*now.Sub(b.probeStarted)))
@@ -169,8 +172,8 @@ func (b *breaker) startProbe(now time.Time) bool {
 	return true
 }
 
-// ShortCircuited records that the breaker kept a delivery from the gates, and returns the gates' last error. Otherwise
-// it is like InDoubt.
+// ShortCircuited records that the breaker kept a delivery from the gates, and returns the gates' last error. As with
+// [Leader.InDoubt], the worker keeps the unit for redelivery, unless exhausted says that it should give the unit up.
 func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
 	l.dequeue(s, d)
 	cause = errors.New(l.failures[d.Unit.Campaign].problem)
@@ -222,7 +225,7 @@ func (b *breaker) tryHalfOpen(now time.Time) bool {
 		b.openUntil = b.nextProbe
 		return false
 	}
-	b.consecutiveFailures = tripThreshold - 1
+	b.consecutiveFailures = tripThreshold - 1 // one more failure trips it
 	b.openUntil = time.Time{}
 	return true
 }

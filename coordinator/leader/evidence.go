@@ -29,6 +29,7 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 	covering := *p
 	covering.Objective = cmp.Or(p.Objective, other.Objective)
 	covering.Window = max(p.Window, other.Window)
+	// A policy that weighs cost by time needs the samples' timings: see Timed in EvidenceQuery.
 	if other.Value.Cost && other.Value.Time {
 		covering.Value = other.Value
 	}
@@ -36,11 +37,12 @@ func CoveringPolicy(p, other *loop.Policy) *loop.Policy {
 }
 
 // EvidenceQuery builds the query for a decision's inputs: the outcomes of the newest sealed versions that count for
-// the campaign, and the cost of its latest rounds. The policy's window limits both.
+// the campaign, and the cost of its latest rounds. The policy's window limits both. The versions are those of the
+// models that the campaign learns from; one is sealed once all of its outcomes are posted.
 func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy, models *Models) loop.EvidenceQuery {
 	c := campaign.Campaign
 	if len(c.LearnFrom) == 0 && c.TiltBy == "" {
-		return loop.EvidenceQuery{Space: c.Space}
+		return loop.EvidenceQuery{Space: c.Space} // the campaign uses no evidence
 	}
 
 	q := loop.EvidenceQuery{
@@ -79,15 +81,17 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 		q.AtLeast = s.Sequence()
 	}
 
-	// List each line's versions in the window, newest first, once for each evaluation set that counts.
-	for from, source := range c.LearnFrom {
+	// List each model line's versions in the window, newest first, once for each evaluation set that counts. A version's
+	// age is the number of newer ones, and is stored in a byte.
+	for sourceIndex, source := range c.LearnFrom {
 		sealed := models.Sealed(s, source.ModelLine)
 		for age := 0; age < len(sealed) && age < policy.Window && age <= math.MaxUint8; age++ {
 			version := sealed[len(sealed)-1-age]
 			q.AtLeast = max(q.AtLeast, version.Sequence)
 			sets := models.EvalSetsFor(&source, version.Version)
-			if policy.Objective != "" && source.EvalSet != "" && source.EvalSet != c.Name {
-				// An objective always learns from the campaign's own training samples.
+			namesOtherSet := source.EvalSet != "" && source.EvalSet != c.Name
+			if policy.Objective != "" && namesOtherSet {
+				// An objective always learns from the campaign's own training samples: the set with the campaign's name.
 				sets = []string{source.EvalSet, c.Name}
 			}
 
@@ -98,7 +102,7 @@ func EvidenceQuery(s *state.State, campaign *state.Campaign, policy *loop.Policy
 					Age:       uint8(age),
 					EvalSet:   set,
 					Task:      source.Task,
-					From:      uint8(from),
+					From:      uint8(sourceIndex),
 					Metric:    source.Metric,
 				})
 			}

@@ -13,8 +13,8 @@ import (
 )
 
 // Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
-func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Time) {
-	if sess := l.sessions[id]; sess != nil && !sess.worker.Metered {
+func (l *Leader) Unfinished(s *state.State, sessionID string, u loop.Unit, now time.Time) {
+	if sess := l.sessions[sessionID]; sess != nil && !sess.worker.Metered {
 		l.chargeTime(s, sess, u, now)
 	}
 }
@@ -23,15 +23,16 @@ func (l *Leader) Unfinished(s *state.State, id string, u loop.Unit, now time.Tim
 // and returns the unit. ok is false if the session has ended. If the unit is a poison sample, Fail returns a delivery
 // that rejects it, for the caller to commit.
 func (l *Leader) Fail(
-	s *state.State, id string, u loop.Unit, problem string, now time.Time,
+	s *state.State, sessionID string, u loop.Unit, problem string, now time.Time,
 ) (rejection *Delivery, ok bool) {
-	sess := l.sessions[id]
+	sess := l.sessions[sessionID]
 	if sess == nil {
 		return nil, false
 	}
 
 	l.wants.Dispatch = true
-	if problem == "" || l.recordExhausted(u.Campaign, problem) { // neither the unit nor the worker is at fault
+	// If the worker is stopping, or an API quota is exhausted, neither the unit nor the worker is at fault.
+	if problem == "" || l.recordExhausted(u.Campaign, problem) {
 		delete(sess.leased, u)
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true
@@ -40,12 +41,13 @@ func (l *Leader) Fail(
 	l.logLine("unit failed", "worker", sess.worker.Name, "unit", u.ID(), "problem", problem)
 	l.recordFailure(u, problem, now)
 	l.extendFailureStreak(sess, u.Campaign, now)
-	l.Unfinished(s, id, u, now)
+	l.Unfinished(s, sessionID, u, now)
 	delete(sess.leased, u)
 	delete(l.meters.charged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
 	l.applyHealthChanges(l.health.Failed(sess.worker.Name, l.generatorOf(u.Campaign), now))
 	if d := l.rejectPoison(s, sess, u, problem); d != nil {
-		l.schedule.Staged(u, "", 0, now) // in flight until that is committed
+		// Keep the unit in flight until the rejection is committed. There is no worker or duration to learn from.
+		l.schedule.Staged(u, "", 0, now)
 		return d, true
 	}
 
@@ -57,6 +59,7 @@ func (l *Leader) Fail(
 // crashing, while it produces others. Like a sample rejected by a gate, it gets a limited number of attempts, each
 // with a fresh seed, and is then abandoned with the generator's error as the reason (C4).
 func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, problem string) *Delivery {
+	// Until some sample of the campaign has a final result, the generator itself may be broken.
 	if !s.AnyJudged(u.Campaign) || !l.schedule.IsPoison(u, sess.worker.Name) ||
 		fault.Planted("try for ever what nobody can make") {
 		return nil
@@ -72,7 +75,7 @@ func (l *Leader) rejectPoison(s *state.State, sess *session, u loop.Unit, proble
 		return nil
 	}
 
-	name := u.Name(0)
+	name := u.Name(0) // a poison unit has a single sample
 	scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
 	if err != nil {
 		return nil

@@ -62,7 +62,8 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 	return groups
 }
 
-// gateDemands derives a campaign's demands on its gates from its demand on workers. The slots of each gate form a
+// gateDemands derives a campaign's demands on its gates from its demand on workers. A demand is the remaining work on
+// one resource, from which the leader forecasts when the campaign finishes. The slots of each gate form a
 // separate resource, and every uncommitted sample has yet to pass them.
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
 	for _, group := range l.options.Gates.groups(gates, c.Generator) {
@@ -71,12 +72,13 @@ func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, 
 		interval := group.interval
 		d.resource = "gate " + group.name
 		d.gate = true
-		d.share = 1
-		d.unmeasured = 0
-		d.planned = -1
+		d.share = 1      // all of the gate's slots can serve it
+		d.unmeasured = 0 // groups returns only those of known throughput
+		d.planned = -1   // no plan
 
 		// A batch is committed as a whole, so on average half of one is judged already.
-		d.unitTime = interval * float64(min(samples, uint64(max(c.UnitSize, group.slots))))
+		batchSamples := min(samples, uint64(max(c.UnitSize, group.slots)))
+		d.unitTime = interval * float64(batchSamples)
 		d.duration = min(interval*float64(samples)-d.unitTime/2, maxForecast)
 		if info := l.campaignInfos[c.Name]; info == nil || info.queued == 0 {
 			d.loadTime += workers.unitTime // the gate waits for the first unit
@@ -98,7 +100,7 @@ func (l *Leader) RankAtGates(s *state.State, campaigns []string, now time.Time) 
 	}
 
 	l.schedule.Rank(campaigns)
-	o := l.currentOutlook(s, now)
+	o := l.currentOutlook(s, now) // all campaigns' demands, each with its forecast
 
 	// due is the time left until a campaign's deadline if that is urgent at a gate, and otherwise infinite.
 	due := func(name string) float64 {
@@ -142,8 +144,11 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	full := false
 	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
 		drainSeconds := float64(info.queued) * group.interval
-		if group.slots > 0 && drainSeconds > (maxGateQueue+2*info.unitTime).Seconds() {
+		refillTime := 2 * info.unitTime
+		if group.slots > 0 && drainSeconds > (maxGateQueue+refillTime).Seconds() {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
+			// So the queue is full only beyond a few samples per slot plus a few units. Larger factors would leave more
+			// uncommitted units with the workers.
 			slow = true
 			full = full || info.queued > 5*group.slots+4*info.campaign.UnitSize
 		}
@@ -163,7 +168,8 @@ func (l *Leader) throttled(campaign string) bool {
 	return info != nil && info.throttled
 }
 
-// awaitsVerdict reports whether a verdict on a worker's samples is expected soon.
+// awaitsVerdict reports whether a verdict on a worker's samples is expected soon: one of its units is at the gates, in
+// a queue that is not slow.
 func (l *Leader) awaitsVerdict(sess *session) bool {
 	for u := range sess.judging {
 		if info := l.campaignInfos[u.Campaign]; info == nil || !info.slow {

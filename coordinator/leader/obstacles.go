@@ -45,6 +45,7 @@ type workerFeature struct {
 	problem string
 }
 
+// workerFeatures lists those features. A tilt shifts a round's mixture towards the scenarios that score well.
 var workerFeatures = []workerFeature{
 	{
 		supportedBy: func(w *loop.Worker) bool { return w.Tilts },
@@ -82,7 +83,8 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 		HasWorker:       l.hasWorkerFor(campaign.Generator),
 		MissingGate:     l.missingGate(s, name),
 		Staging:         l.Staging(name),
-		Retrying:        !lastFailure.loading && s.ClassifyUnit(lastFailure.unit).Fresh > 0,
+		// Waiting for a gate to load is no failure. Fresh counts the unit's indices that are still open.
+		Retrying: !lastFailure.loading && s.ClassifyUnit(lastFailure.unit).Fresh > 0,
 	}
 	if info := l.campaignInfos[name]; info != nil {
 		o.RateLimit = info.rateLimit.reason
@@ -128,7 +130,7 @@ func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
 
 // outdated reports whether a campaign has a round open that needs a feature which no worker of its generator has.
 func (l *Leader) outdated(s *state.State, campaign *loop.Campaign, feature workerFeature) bool {
-	// The places are checked first, because lists call this for every campaign, and there may be many workers.
+	// The places are checked first, because a listing calls this for every campaign, and there may be many workers.
 	if !l.anyPlace(s, campaign.Name, feature.neededBy) {
 		return false
 	}

@@ -11,9 +11,12 @@ import (
 	"hone/loop"
 )
 
-// This file has the leader's part in human review (C32). When a slice is first boosted, its first samples are queued
-// for reviewers. If the policy requires a sign-off, the next round waits for their verdicts, and bans the slice if too
-// few were accepted. The last functions limit how many rejected samples are kept for reviewers to see.
+// This file has the leader's part in human review (C32). A slice is a region of the space, and a round boosts it by
+// giving it training components of its own. A pin forces that, and a ban forbids it.
+//
+// When a slice is first boosted, its first samples are queued for reviewers. If the policy requires a sign-off, the
+// next round waits for their verdicts, and bans the slice if too few were accepted. The last functions limit how many
+// rejected samples are kept for reviewers to see.
 
 // SignOffState is the status of a boosted slice's sign-off (C32).
 type SignOffState string
@@ -45,7 +48,7 @@ type NewSlice struct {
 func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 	name := campaign.Campaign.Name
 	required, exempt := signOffOf(s, campaign)
-	size := cmp.Or(required.Samples, loop.DefaultSignOff().Samples)
+	size := cmp.Or(required.Samples, loop.DefaultSignOff().Samples) // samples are queued even without a sign-off
 	verdicts := firstVerdicts(s.Reviews(name))
 	seen := map[string]bool{}
 	for _, round := range s.Rounds(name) {
@@ -67,6 +70,7 @@ func NewSlices(s *state.State, campaign *state.Campaign) (all []NewSlice) {
 			case len(slice.Unreviewed) > 0:
 				slice.SignOff = SignOffWaiting
 			case float64(slice.Accepted) >= required.Accepted*float64(slice.Reviewed)-1e-9:
+				// required.Accepted is a fraction, and 1e-9 absorbs the rounding of the product.
 				slice.SignOff = SignOffPassed
 			default:
 				slice.SignOff = SignOffFailed
@@ -108,8 +112,9 @@ func TiltedSamples(s *state.State, campaign *state.Campaign) (all []loop.Name) {
 // maxAbandoned bounds how many abandoned indices are skipped in search of a slice's samples.
 const maxAbandoned = 1 << 14
 
-// fillQueue takes the first indices of the slice's components in turn. That is a stratified sample: the components are
-// the levels of quota_by, and every prefix of a component is balanced in each factor.
+// fillQueue chooses up to size indices for review, and counts each as reviewed or lists it as unreviewed. It takes the
+// first indices of the slice's components in turn. That is a stratified sample: there is a component per level of the
+// factor named by quota_by, and every prefix of a component is balanced in each factor.
 func (n *NewSlice) fillQueue(
 	s *state.State, campaign string, components []*loop.Component, size int, verdicts map[loop.Name]*state.Review,
 ) {
@@ -129,7 +134,7 @@ func (n *NewSlice) fillQueue(
 				if review.Verdict == loop.ReviewAccept {
 					n.Accepted++
 				}
-			case s.Classify(campaign, name) == state.JudgedClosed:
+			case s.Classify(campaign, name) == state.JudgedClosed: // the index has no sample to review
 				skipped++
 			default:
 				n.Unreviewed = append(n.Unreviewed, name)
@@ -145,7 +150,8 @@ func firstVerdicts(reviews []state.Review) map[loop.Name]*state.Review {
 		firstAttempt := name
 		firstAttempt.Attempt = 0
 		before := first[firstAttempt]
-		if review.Sample.RejectedBy == "" && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
+		wasCommitted := review.Sample.RejectedBy == "" // reviewers also see samples that a gate rejected
+		if wasCommitted && (before == nil || name.Attempt < before.Sample.Name.Attempt) {
 			first[firstAttempt] = review
 		}
 	}
@@ -201,6 +207,7 @@ func pinnedSlices(space *loop.Space, pins []loop.Override, day int) (all []loop.
 	return all
 }
 
+// containsAny reports whether one of the others lies within slice.
 func containsAny(slice loop.Slice, others []loop.Slice) bool {
 	return slices.ContainsFunc(others, func(other loop.Slice) bool { return other.Within(slice) })
 }
@@ -246,7 +253,7 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 	d.Budget.Bans = nil
 	var banned []loop.Slice
 	for _, ban := range bans {
-		if IsSignOffBan(ban) { // from an earlier proposal
+		if IsSignOffBan(ban) { // from an earlier proposal; such bans are derived anew below
 			continue
 		}
 		d.Budget.Bans = append(d.Budget.Bans, ban)
@@ -287,6 +294,7 @@ func keptPack(j *loop.Judged) *loop.Object {
 func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 	for _, d := range deliveries {
 		pack := keptPack(&d.Judged)
+		// Count a pack that is not counted yet, if it fits the limit. keptKey then names it.
 		if pack != nil && d.keptKey != pack.Key {
 			name := d.Unit.Campaign
 			kept, limit := l.keptOf(s, name)
@@ -297,6 +305,7 @@ func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
 			}
 		}
 
+		// A rejected sample outside the counted pack keeps its verdict, but no reference to its bytes.
 		for i := range d.Judged.Rejected {
 			if r := &d.Judged.Rejected[i]; pack == nil || r.Address.Key != d.keptKey {
 				r.Digest = loop.Digest{}

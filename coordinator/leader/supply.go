@@ -27,7 +27,7 @@ type campaignInfo struct {
 	open []int
 	// decided counts the training samples that the rounds ask for.
 	decided uint64
-	// terms are the terms last passed to the schedule.
+	// terms are the priority, deadline and remaining work that were last passed to the schedule.
 	terms schedule.Terms
 	// queued counts its samples in the gate queue. slow means that the queue takes long to drain, and throttled that
 	// it is also full. unitTime is the generation time of its last unit.
@@ -43,7 +43,7 @@ type campaignInfo struct {
 	// pauseReason is the reason to pause it because of an error that no retry fixes, or "".
 	pauseReason string
 	progress    progress
-	// sticky are the sticky factors of the space of round stickyRound.
+	// sticky caches the sticky factors, whose levels many consecutive samples share, of the space of round stickyRound.
 	sticky      []int
 	stickyRound int
 }
@@ -67,7 +67,8 @@ func (l *Leader) Begin(s *state.State, now time.Time) {
 	l.inheritUntil = now.Add(l.options.ReconnectWindow)
 	for _, c := range s.Campaigns() {
 		l.campaignInfos[c.Campaign.Name] = &campaignInfo{campaign: c.Campaign}
-		l.scan(s, c.Campaign.Name, true, now)
+		const inherit = true
+		l.scan(s, c.Campaign.Name, inherit, now)
 	}
 	l.restoreHolds(s, now)
 	l.OverBudget(s, now)
@@ -86,6 +87,7 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 		l.campaignInfos[name] = info
 	}
 
+	// Replacing withdrawn samples costs budget (C36), and the entry may have let a waiting campaign fit its budget.
 	if (reopened && !fault.Planted("lease replacements without admission")) || slices.Contains(l.overBudget, name) {
 		l.OverBudget(s, now)
 	}
@@ -141,7 +143,7 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 			at := schedule.Place{Campaign: name, Round: number, Domain: p.Domain, Component: p.Component}
 			if round.Terminal {
 				delete(l.places, at)
-				// Drop the indices that were given up.
+				// Drop the indices that were given up, by reporting a unit that spans the whole quota as done.
 				l.schedule.Done(loop.Unit{
 					Campaign:  name,
 					Round:     number,
@@ -177,6 +179,7 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 	}
 
 	if spec, ok := s.CampaignSpec(info.campaign.Name); ok {
+		// Future work is the evaluation samples of the rounds to come, and the training samples not yet in a round.
 		terms.Future = uint64(max(0, spec.Rounds-info.rounds)) * spec.Evaluation.Samples()
 		if spec.Samples > info.decided {
 			terms.Future += spec.Samples - info.decided
@@ -185,7 +188,7 @@ func (l *Leader) updateTerms(s *state.State, info *campaignInfo, remaining uint6
 
 	if terms != info.terms {
 		if terms.Priority != info.terms.Priority || !terms.Deadline.Equal(info.terms.Deadline) {
-			l.outlook = nil
+			l.outlook = nil // the cached forecasts depend on both
 		}
 		info.terms = terms
 		l.schedule.SetTerms(info.campaign.Name, terms, now)

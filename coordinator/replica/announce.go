@@ -66,7 +66,8 @@ func (n *Node) announce(ctx context.Context) error {
 
 	lastLogged := ""
 	for {
-		err := n.register(ctx, true)
+		const admitted = true
+		err := n.register(ctx, admitted)
 		if errors.Is(err, loop.ErrConflict) {
 			return fmt.Errorf("join: %w", err)
 		}
@@ -94,7 +95,8 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 
 	lastLogged := ""
 	for {
-		err := n.register(ctx, false)
+		const admitted = false
+		err := n.register(ctx, admitted)
 		if err == nil {
 			return nil
 		}
@@ -188,7 +190,8 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 	return errors.New(strings.Join(problems, "; "))
 }
 
-// addressInConfiguration reports whether raft's configuration also has this node's current address.
+// addressInConfiguration reports whether raft's configuration also has this node's current address. It is false only if
+// there is a wrong address to correct, so it is true if the configuration is unavailable or lacks the node.
 func (n *Node) addressInConfiguration(address string) bool {
 	servers, err := n.configuration()
 	if err != nil || address == "" {

@@ -76,7 +76,9 @@ func (c *clock) read() (time.Time, error) {
 
 	// A clock that is behind the log is always skewed. One that is ahead is skewed only if the last entry was applied
 	// live: a replayed entry may simply be old.
-	if ahead >= -clockTolerance && (ahead <= clockTolerance || !c.live) {
+	tooFarBehind := ahead < -clockTolerance
+	tooFarAhead := ahead > clockTolerance && c.live
+	if !tooFarBehind && !tooFarAhead {
 		return now, nil
 	}
 
@@ -95,7 +97,7 @@ func (c *clock) suspendedTime() time.Duration {
 		return math.MaxInt64
 	}
 	now := time.Now()
-	suspended := uptime - c.uptime - now.Sub(c.sampledAt)
+	suspended := uptime - c.uptime - now.Sub(c.sampledAt) // what the uptime has gained on the monotonic clock
 	c.sampledAt = now
 	c.uptime = uptime
 	return max(0, suspended)

@@ -18,6 +18,10 @@ import (
 	"hone/loop"
 )
 
+// This file is the leader's side of cluster membership. A node is registered if the replicated state has its metadata,
+// and a member if raft's configuration has it. Its instance is the random ID of its data directory, and n.pilot checks
+// the nodes' health. Every change of the configuration passes 0 as raft's prevIndex, which makes it unconditional.
+
 // metadata returns this node's metadata for registration.
 func (n *Node) metadata() state.Node {
 	return state.Node{
@@ -54,6 +58,7 @@ func (n *Node) configuration() ([]raft.Server, error) {
 	return f.Configuration().Servers, nil
 }
 
+// memberOf finds a node in raft's configuration.
 func memberOf(servers []raft.Server, name string) (raft.Server, bool) {
 	return lists.First(servers, func(s raft.Server) bool { return string(s.ID) == name })
 }
@@ -203,7 +208,8 @@ func (n *Node) freeAddress(servers []raft.Server, address string, depth int) err
 		current, known := n.registered(string(s.ID))
 
 		// Do not re-add a node that is being removed.
-		if string(s.Address) != address || current.Address == address || !known {
+		hasMovedAway := string(s.Address) == address && current.Address != address
+		if !hasMovedAway || !known {
 			continue
 		}
 
@@ -258,7 +264,7 @@ func (n *Node) Promote(ctx context.Context, name string) error {
 
 // describePromotion describes, for error messages, when non-voters will be promoted.
 func describePromotion(servers []raft.Server) string {
-	if len(servers) == 2 {
+	if len(servers) == 2 { // two voters would tolerate no failure, and double the chance of one
 		return "when a third node has joined"
 	}
 	return fmt.Sprintf("when it has been healthy for %v", stableAfter)
@@ -298,9 +304,8 @@ func (n *Node) Remove(ctx context.Context, name, instance string) error {
 		return loop.NotFound("node", "no node is called %q", name)
 	}
 	if instance != "" && registered && stored.Instance != instance {
-		return nil
+		return nil // that instance is gone already
 	}
-
 	if isMember && member.Suffrage == raft.Voter {
 		if err := n.checkQuorumWithout(servers, name); err != nil {
 			return err
@@ -411,7 +416,7 @@ func (n *Node) Self() api.Node {
 		Role:          "starting",
 		Version:       self.Version,
 		Build:         self.Build,
-		ContactMillis: -1,
+		ContactMillis: -1, // no contact with a leader yet
 	}
 	n.View(func(s *state.State) { out.Sequence = s.Sequence() })
 	out.Checkpoint = n.machine.checkpoint()

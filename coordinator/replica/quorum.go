@@ -39,7 +39,8 @@ func (n *Node) Verify() error {
 		time.Sleep(pause)
 	}
 
-	// A re-elected leader may not yet have applied the entries committed while it was deposed.
+	// A re-elected leader may not yet have applied the entries committed while it was deposed. serving is the raft term
+	// in which it last finished applying them.
 	if n.serving.Load() != n.raft.CurrentTerm() {
 		return fmt.Errorf("this node was just elected and is not serving yet: %w", loop.ErrUnavailable)
 	}
@@ -70,6 +71,7 @@ type confirmingTransport struct {
 	n *Node
 }
 
+// AppendEntries reads the call number before it sends, so a response confirms only calls that began before the request.
 func (t confirmingTransport) AppendEntries(
 	id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {

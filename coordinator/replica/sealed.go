@@ -22,6 +22,7 @@ type recoveringMetaStore struct {
 	checkEnd func(last uint64) error
 }
 
+// Load returns the log's metadata, after repairing a last segment whose file is sealed but whose metadata is not.
 func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 	meta, err := m.MetaStore.Load(dir)
 	if err != nil || len(meta.Segments) == 0 {
@@ -32,7 +33,7 @@ func (m recoveringMetaStore) Load(dir string) (types.PersistentState, error) {
 	if m.checkEnd == nil {
 		m.checkEnd = func(uint64) error { return nil }
 	}
-	if !last.SealTime.IsZero() {
+	if !last.SealTime.IsZero() { // the metadata has recorded the seal
 		return meta, nil
 	}
 

@@ -13,6 +13,7 @@ import (
 // Pool is a group of identical on-demand machines.
 type Pool struct {
 	loop.Pool
+	// Type is the hardware type of its workers.
 	Type string
 	// Max is the maximum number of machines, Current the current number of workers, and Slots the slots per worker.
 	Max, Current, Slots int
@@ -73,7 +74,7 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		c := s.campaigns[campaign]
 		remaining := float64(c.pending + c.inFlight)
 		if c.hasTerms {
-			remaining = float64(c.terms.Remaining)
+			remaining = float64(c.terms.Remaining) // includes the indices that are not offered yet
 		}
 		if remaining <= 0 || c.gen == nil || c.suspended() {
 			continue
@@ -89,12 +90,13 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 		if !c.terms.Deadline.IsZero() {
 			// The open rounds get only their share of the time until the deadline: future rounds need the rest.
 			until := float64(c.terms.Deadline.Sub(s.now).Milliseconds())
-			at = s.withMargin(until*remaining/(remaining+float64(c.terms.Future)), autoscaleMargin)
+			share := until * remaining / (remaining + float64(c.terms.Future))
+			at = s.withMargin(share, autoscaleMargin)
 		}
 
 		requests = append(requests, request{
 			generator: c.gen.name,
-			samples:   remaining * s.rates.relativeCost(c),
+			samples:   remaining * s.rates.relativeCost(c), // in samples of the generator's average cost
 			at:        max(at, minIntervalMillis),
 		})
 	}
@@ -161,6 +163,7 @@ func (s *Schedule) demand(
 		if eligible[i] {
 			// A preemption loses half a unit on average, and the replacement must start and load the model.
 			lostMillis := startupMillis + s.rates.loadMillis(generator) + float64(s.options.UnitTime.Milliseconds())/2
+			// Preemptions is a rate per hour.
 			lostShare := pool.Preemptions * lostMillis / float64(time.Hour.Milliseconds())
 			d.perSample[i] = perSample(pool.Type, generator) * (1 + lostShare)
 		}

@@ -13,11 +13,11 @@ type Capacity struct {
 	Rate float64
 	// Loading is the estimated mean load time per slot, in seconds. Workers that have started count as 0.
 	Loading float64
-	// ColdShare is the fraction of slots whose workers have not delivered a unit yet: they must load it, and their
-	// speed is unknown.
+	// ColdShare is the fraction of slots whose workers have not delivered a unit yet: they must load the generator,
+	// and their speed is unknown.
 	ColdShare float64
-	// Group identifies the group of generators that share these workers by its first name, and GroupSlots is the number
-	// of slots that serve any generator of the group.
+	// Group identifies the group of generators that share these workers by its alphabetically first name, and GroupSlots
+	// is the number of slots that serve any generator of the group.
 	Group      string
 	GroupSlots int
 }
@@ -52,13 +52,14 @@ func (s *Schedule) Capacities() map[string]Capacity {
 				perSample, ok = s.rates.mean(name)
 			}
 			if ok {
-				capacity.Rate += 1000 * float64(w.slots) / perSample
+				capacity.Rate += 1000 * float64(w.slots) / perSample // perSample is in milliseconds
 			}
-			if w.warm[gen] == 0 {
+			if w.warm[gen] == 0 { // it has not delivered a unit of the generator
 				capacity.ColdShare += float64(w.slots)
 			}
 
-			if !slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen }) {
+			hasStarted := slices.ContainsFunc(w.leases, func(l *lease) bool { return l.track.gen == gen })
+			if !hasStarted {
 				capacity.Loading += float64(w.slots) * s.loadMillis(w, gen) / 1000
 			}
 
@@ -98,6 +99,9 @@ func (s *Schedule) Capacities() map[string]Capacity {
 
 // VirtualTime returns a campaign's remaining virtual time. Among non-urgent campaigns of equal priority, the lowest
 // value is served first. An unknown campaign is treated as if it requested the given number of samples now.
+//
+// Virtual time is the clock of fair queueing: the worker time, in milliseconds, that each campaign would have received
+// if all shared the workers equally.
 func (s *Schedule) VirtualTime(campaign, generator string, samples uint64) float64 {
 	if c := s.campaigns[campaign]; c != nil {
 		return c.finish - s.fairShare.virtualTime

@@ -2,14 +2,22 @@ package schedule
 
 import "math/bits"
 
-// indexSet is a sparse bit set of indices below 2^32, stored in pages of 4096 bits. The zero value is empty. A page has
-// 64 words of 64 bits, so an index lies in word index>>6 and page index>>12, and word i lies in page i>>6.
+// The layout of an indexSet. Words and pages are both numbered from index 0, so word i lies in page i/wordsPerPage.
+const (
+	indicesPerWord = 64
+	wordsPerPage   = 64
+	indicesPerPage = indicesPerWord * wordsPerPage
+)
+
+// indexSet is a sparse bit set of indices below 2^32, which stores only the pages with members. The zero value is
+// empty.
 type indexSet struct {
 	pages map[uint64]*page
 	// recent caches the last even and the last odd page: leasing moves on to the next page while deliveries for the
 	// previous one still arrive.
 	recent [2]recent
-	n      uint64
+	// n counts the members.
+	n uint64
 	// sharedCount, if not nil, is a member count shared by several sets.
 	sharedCount *uint64
 	// spare is an emptied page, kept for reuse.
@@ -25,17 +33,17 @@ type recent struct {
 
 // page holds the membership bits of 4096 consecutive indices; n counts the members.
 type page struct {
-	words [64]uint64
+	words [wordsPerPage]uint64
 	n     int
 	// owners records the lease under which each member is in flight, because an index that was settled and reopened
 	// may lie within two leases. The low 32 bits of the lease number suffice to tell neighbours apart. Entries of
 	// non-members are never read.
-	owners *[1 << 12]uint32
+	owners *[indicesPerPage]uint32
 }
 
 // page returns the page with the given number; nil if it has no members.
 func (s *indexSet) page(number uint64) *page {
-	if r := &s.recent[number&1]; r.number == number+1 {
+	if r := &s.recent[number%2]; r.number == number+1 {
 		return r.p
 	}
 	return s.find(number)
@@ -44,22 +52,22 @@ func (s *indexSet) page(number uint64) *page {
 // find looks a page up in the map and caches the result.
 func (s *indexSet) find(number uint64) *page {
 	p := s.pages[number]
-	s.recent[number&1] = recent{number + 1, p}
+	s.recent[number%2] = recent{number + 1, p}
 	return p
 }
 
 // word returns the membership bits of the 64 indices starting at 64*i.
 func (s *indexSet) word(i uint64) uint64 {
-	p := s.page(i >> 6)
+	p := s.page(i / wordsPerPage)
 	if p == nil {
 		return 0
 	}
-	return p.words[i&63]
+	return p.words[i%wordsPerPage]
 }
 
 // set replaces word i. It creates the page if needed, and deletes it once it is empty.
 func (s *indexSet) set(i, word uint64) {
-	number := i >> 6
+	number := i / wordsPerPage
 	p := s.page(number)
 	if p == nil {
 		if word == 0 {
@@ -75,11 +83,11 @@ func (s *indexSet) set(i, word uint64) {
 			p = new(page)
 		}
 		s.pages[number] = p
-		s.recent[number&1] = recent{number + 1, p}
+		s.recent[number%2] = recent{number + 1, p}
 	}
 
-	added := bits.OnesCount64(word) - bits.OnesCount64(p.words[i&63])
-	p.words[i&63] = word
+	added := bits.OnesCount64(word) - bits.OnesCount64(p.words[i%wordsPerPage])
+	p.words[i%wordsPerPage] = word
 	p.n += added
 	s.n += uint64(added) // a negative value wraps around, and so subtracts
 	if s.sharedCount != nil {
@@ -88,14 +96,14 @@ func (s *indexSet) set(i, word uint64) {
 
 	if p.n == 0 {
 		delete(s.pages, number)
-		s.recent[number&1].p = nil
+		s.recent[number%2].p = nil
 		s.spare = p
 	}
 }
 
 // add inserts the range [first, end).
 func (s *indexSet) add(first, end uint64) {
-	for i := first >> 6; i<<6 < end; i++ {
+	for i := first / indicesPerWord; i*indicesPerWord < end; i++ {
 		s.set(i, s.word(i)|rangeMask(i, first, end))
 	}
 }
@@ -105,7 +113,7 @@ func (s *indexSet) remove(first, end uint64) {
 	if s.n == 0 {
 		return
 	}
-	for i := first >> 6; i<<6 < end; i++ {
+	for i := first / indicesPerWord; i*indicesPerWord < end; i++ {
 		w := s.word(i)
 		mask := rangeMask(i, first, end)
 		if w&mask != 0 {
@@ -118,16 +126,17 @@ func (s *indexSet) remove(first, end uint64) {
 // indices; ok is false if there is no member.
 func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) {
 	for i := first; i < end; {
-		p := s.page(i >> 12)
+		p := s.page(i / indicesPerPage)
 		if p == nil {
-			i = (i>>12 + 1) << 12 // the start of the next page
+			i = (i/indicesPerPage + 1) * indicesPerPage // the start of the next page
 			continue
 		}
 
 		// rest has the bits of i's word from i on, with index i in bit 0.
-		rest := p.words[i>>6&63] >> (i & 63)
+		wordNumber := i / indicesPerWord
+		rest := p.words[wordNumber%wordsPerPage] >> (i % indicesPerWord)
 		if rest == 0 {
-			i = (i>>6 + 1) << 6 // the start of the next word
+			i = (wordNumber + 1) * indicesPerWord // the start of the next word
 			continue
 		}
 
@@ -140,11 +149,12 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 		end = min(end, from+limit)
 		for to = from; to < end; {
 			// The trailing zeros of the complement are the consecutive members from index to on.
-			ones := uint64(bits.TrailingZeros64(^(s.word(to>>6) >> (to & 63))))
+			bit := to % indicesPerWord
+			ones := uint64(bits.TrailingZeros64(^(s.word(to/indicesPerWord) >> bit)))
 			if ones == 0 {
 				break
 			}
-			to += min(ones, 64-to&63)
+			to += min(ones, indicesPerWord-bit)
 		}
 		return from, min(to, end), true
 	}
@@ -154,12 +164,13 @@ func (s *indexSet) nextRun(first, end, limit uint64) (from, to uint64, ok bool) 
 
 // rangeMask returns the mask of the range [first, end) in word i, which must overlap the range.
 func rangeMask(i, first, end uint64) uint64 {
+	wordStart := i * indicesPerWord
 	mask := ^uint64(0)
-	if i<<6 < first {
-		mask <<= first & 63 // the range starts inside this word
+	if wordStart < first {
+		mask <<= first % indicesPerWord // the range starts inside this word
 	}
-	if end-i<<6 < 64 {
-		mask &= 1<<(end&63) - 1 // the range ends inside this word
+	if end-wordStart < indicesPerWord {
+		mask &= (1 << (end % indicesPerWord)) - 1 // the range ends inside this word
 	}
 	return mask
 }
@@ -169,19 +180,19 @@ func rangeMask(i, first, end uint64) uint64 {
 func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint64)) {
 	from := uint64(0)
 	inRun := false
-	for i := first >> 6; i<<6 < end; i++ {
+	for i := first / indicesPerWord; i*indicesPerWord < end; i++ {
 		members := word(i) & rangeMask(i, first, end)
 
 		// Alternately skip the ones of the current run and the zeros before the next. A run that reaches the end of the
 		// word continues in the next word.
-		for bit := uint64(0); bit < 64; {
+		for bit := uint64(0); bit < indicesPerWord; {
 			if inRun {
 				ones := uint64(bits.TrailingZeros64(^(members >> bit)))
 				bit += ones
-				if bit >= 64 {
+				if bit >= indicesPerWord {
 					break
 				}
-				f(from, i<<6+bit)
+				f(from, i*indicesPerWord+bit)
 				inRun = false
 			}
 
@@ -189,7 +200,7 @@ func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint
 				break
 			}
 			bit += uint64(bits.TrailingZeros64(members >> bit))
-			from = i<<6 + bit
+			from = i*indicesPerWord + bit
 			inRun = true
 		}
 	}
@@ -199,18 +210,18 @@ func eachRun(first, end uint64, word func(i uint64) uint64, f func(from, to uint
 	}
 }
 
-// setOwner records lease as the owner of the members in [first, end).
+// setOwner records lease as the owner of the indices in [first, end), which must all be members.
 func (s *indexSet) setOwner(first, end, lease uint64) {
 	for first < end {
-		p := s.page(first >> 12)
+		p := s.page(first / indicesPerPage)
 		if p.owners == nil {
-			p.owners = new([1 << 12]uint32)
+			p.owners = new([indicesPerPage]uint32)
 		}
 
 		// Fill the part of the range that lies in this page.
-		stop := min(end, (first>>12+1)<<12)
-		offset := first & (1<<12 - 1)
-		owners := p.owners[offset:][:stop-first]
+		stop := min(end, (first/indicesPerPage+1)*indicesPerPage)
+		offset := first % indicesPerPage
+		owners := p.owners[offset : offset+stop-first]
 		for i := range owners {
 			owners[i] = uint32(lease)
 		}

@@ -22,7 +22,8 @@ type leaseSet struct {
 // minLeasesForIndex is the number of leases at which a map becomes faster than a scan.
 const minLeasesForIndex = 16
 
-// startKey hashes a unit's start position within its campaign.
+// startKey hashes the start position first in u's round and component. The shifts keep the three numbers in separate
+// bits. Keys may still collide, as across campaigns, so a lookup checks each lease of the chain.
 func startKey(u *loop.Unit, first uint64) uint64 {
 	return first ^ uint64(u.Component)<<40 ^ uint64(u.Round)<<52
 }
@@ -61,7 +62,7 @@ func (s *leaseSet) index(l *lease) {
 	s.byStart[key] = l
 }
 
-// removeLease removes a lease.
+// removeLease removes a lease, and starts the next one if a slot is free. The last lease fills the gap in w.leases.
 func (w *worker) removeLease(l *lease, now time.Time) {
 	last := w.leases[len(w.leases)-1]
 	w.leases[l.setIndex] = last
@@ -110,7 +111,8 @@ func (s *leaseSet) unlink(l *lease) {
 	l.next = nil
 }
 
-// startNext marks the worker's next lease as started if the worker has a free slot.
+// startNext marks the worker's next lease as started if the worker has a free slot. A zero now starts nothing, because
+// a zero startedAt means unstarted.
 func (w *worker) startNext(now time.Time) {
 	next := w.first
 	if next != nil && w.running < w.slots && !now.IsZero() {
@@ -132,7 +134,8 @@ func (s *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
 		return unit.Attempt == u.Attempt && PlaceOf(*unit) == PlaceOf(*u)
 	}
 
-	// Scan all leases, or look up each index of the unit as a possible start, whichever is cheaper.
+	// Scan all leases, or look up each index of the unit as a possible start, whichever is cheaper. A lookup is taken
+	// to cost as much as scanning four leases.
 	if s.byStart == nil || len(s.leases) < 4*u.Count {
 		for _, l := range s.leases {
 			if inside(l) {
@@ -149,7 +152,7 @@ func (s *leaseSet) appendWithin(u *loop.Unit, found []*lease) []*lease {
 		}
 	}
 
-	if len(found) > max(1, oldLen) {
+	if len(found) > max(1, oldLen) { // something was appended, and there are several to sort
 		slices.SortFunc(found, func(a, b *lease) int { return cmp.Compare(a.seq, b.seq) })
 	}
 	return found

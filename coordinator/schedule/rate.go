@@ -97,6 +97,7 @@ func (r *rates) observe(hwType, generator string, count int, millis int64, worke
 		return
 	}
 
+	// A unit counts as taking at most a day, whatever its worker claims.
 	measured := math.Min(float64(millis), float64((24*time.Hour).Milliseconds())) / float64(count)
 	e := r.estimate(hwType, generator)
 	weight := r.weight(generator, count)
@@ -107,11 +108,14 @@ func (r *rates) observe(hwType, generator string, count int, millis int64, worke
 	}
 
 	// The first measurements are averaged (1/n, at most the learning rate), until the divided learning rate is larger.
-	weight *= math.Max(r.learningRate/float64(max(workers, 1)), math.Min(r.learningRate, 1/float64(e.measurements)))
+	dividedRate := r.learningRate / float64(max(workers, 1))
+	averagingRate := math.Min(r.learningRate, 1/float64(e.measurements))
+	weight *= math.Max(dividedRate, averagingRate)
 	e.millis += weight * (math.Min(measured, outlierFactor*e.millis) - e.millis)
 }
 
-// learn updates the estimates with a worker's time for count samples of a track.
+// learn updates both factors of the estimate with a worker's time for count samples of a track, which is the schedule's
+// record of one attempt at one component.
 func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	if millis <= 0 || count <= 0 {
 		return
@@ -120,7 +124,8 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	measured := float64(millis) / float64(count)
 	s.verifyReported(w, t, measured)
 	if typical, ok := s.rates.perSample(w.hwType, t.rateKey); ok {
-		// The first unit counts half: it may have been slow for another reason.
+		// Move the slowdown towards the measured ratio, which is taken to be at least 0.1. slowdownUnits counts the
+		// units in that average. The first unit counts half: it may have been slow for another reason.
 		w.slowdownUnits++
 		weight := s.rates.weight(t.rateKey, count) * math.Max(s.options.Smoothing, 1/float64(w.slowdownUnits+1))
 		w.slowdown += weight * (math.Max(0.1, measured/typical) - w.slowdown)
@@ -140,7 +145,8 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 	}
 }
 
-// loadReported imports the rates that a joining worker reports.
+// loadReported imports the rates that a joining worker reports. A pace has the milliseconds per sample (Each) and to
+// load the generator (Loading).
 func (s *Schedule) loadReported(w *worker, paces loop.Paces) {
 	for i := range paces {
 		pace := &paces[i]

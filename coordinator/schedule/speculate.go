@@ -14,6 +14,10 @@ import (
 // accepts each sample name once (C10). A sample is leased to at most two workers, and the original lease is not
 // revoked. If rival is not nil, w could serve that campaign instead, and only overdue units of campaigns ordered before
 // it qualify.
+//
+// The search uses the fleet view, a cached summary of the leases in flight. It has a lagging group for each generator
+// and settings, whose candidates are the leases worth helping, those that will finish last first. A campaign is in its
+// tail when it has no pending samples.
 func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	if fault.Planted("wait for ever for who is slow") {
 		return nil
@@ -83,17 +87,19 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 	}
 
 	startDelay := s.busyTime(w) + fromMillis(s.loadMillis(w, group.gen))
+	// finishWithMargin is how long w would take, plus the saving that makes help worthwhile: a quarter, or minSaving.
 	finishWithMargin := func(samples uint64) time.Duration {
 		duration := startDelay + fromMillis(perSample*float64(samples))
 		return duration + max(duration/4, minSaving)
 	}
 
-	// The search is bounded, because it runs on the request path: at most 64 candidates, and 8 of them in detail.
+	// The search is bounded, because it runs on the request path. A try examines a candidate's samples in detail.
+	const maxCandidates, maxTries = 64, 8
 	tries := 0
-	for _, candidate := range (*candidates)[:min(len(*candidates), 64)] {
+	for _, candidate := range (*candidates)[:min(len(*candidates), maxCandidates)] {
 		l := candidate.lease
 		remaining := candidate.remaining - s.now.Sub(view.at)
-		if finishWithMargin(minSamples) >= remaining || tries == 8 {
+		if finishWithMargin(minSamples) >= remaining || tries == maxTries {
 			break // later entries finish even sooner
 		}
 
@@ -123,6 +129,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			inFlight += to - from
 		})
 
+		// If none is left, later searches can skip the lease. Nor does w help with a range that it already has.
 		l.speculated = inFlight == 0
 		overlaps := func(own *lease) bool {
 			return own.track == t && own.unit.First < l.end() && l.unit.First < own.end()
@@ -144,6 +151,7 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 				end = i
 			}
 		}
+		// The backup inherits the failure count of the lease.
 		backup := s.grant(w, t, first, end, l.fails)
 		backup.straggler = l.workerName
 		return backup
@@ -160,6 +168,7 @@ func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
 	}
 
 	if q != nil {
+		// Other work yields only to an overdue unit of another campaign that is in its tail.
 		if len(s.campaigns) == 1 || !s.inTail || len(s.viewFleet().withOverdue) == 0 {
 			return nil
 		}

@@ -12,9 +12,10 @@ func (s *State) adoptPolicy(cmd *AdoptPolicy) Event {
 	if rejection != nil {
 		return *rejection
 	}
-	if len(c.spec.Make) > 0 {
+	if len(c.spec.Make) > 0 { // a fixed list of what to generate
 		return *refused(Conflict, "campaign", "campaign %q makes what it lists, and follows no policy", cmd.Campaign)
 	}
+	// A lookup takes version 0 to mean the latest, but a command must name its version. The same holds in adoptSpace.
 	if _, ok := s.Policy(cmd.Policy, cmd.PolicyVersion); !ok || cmd.PolicyVersion == 0 {
 		return *refused(NotFound, "policy", "there is no version %d of policy %q", cmd.PolicyVersion, cmd.Policy)
 	}
@@ -44,8 +45,9 @@ func (s *State) adoptPolicy(cmd *AdoptPolicy) Event {
 	return event
 }
 
-// Adoptable reports whether a campaign may switch from one version of its space to another. Nodes older than encoding
-// version Scoring reject a change of dependence, and all replicas must agree.
+// Adoptable reports whether a campaign may switch from one version of its space to another. The two may differ in the
+// target distribution and, from encoding version Scoring on, in the dependence between factors. Older nodes reject a
+// change of dependence, and all replicas must agree.
 func (s *State) Adoptable(current, next *loop.Space) bool {
 	return current.SameButTarget(next) || (s.version >= Scoring && current.SameButDependence(next))
 }
@@ -159,7 +161,8 @@ func (c *campaign) deadline() int64 { return c.spec.Deadline.By(c.createdAt) }
 // changesTerms reports whether the amendment changed only the priority or deadline.
 func (a *Amendment) changesTerms() bool { return a.Priority != nil || a.Deadline != nil }
 
-// Resizes reports whether the amendment changed the size of the campaign's request.
+// Resizes reports whether the amendment changed the size of the campaign's request. Every amendment carries the totals,
+// so a resize is one that changed nothing else.
 func (a *Amendment) Resizes() bool {
 	return a.Policy == "" && a.SpaceVersion == 0 && !a.Gated && !a.changesTerms()
 }
@@ -176,7 +179,7 @@ func (c *campaign) decisiveVersion() int {
 	for n > 0 && c.amendments[n-1].changesTerms() {
 		n--
 	}
-	return n + 1
+	return n + 1 // version 1 is the original, so the nth amendment creates version n+1
 }
 
 // Terms returns a campaign's priority and its deadline in Unix microseconds, or 0 if it has none.

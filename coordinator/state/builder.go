@@ -16,6 +16,9 @@ import (
 //
 // Records arrive in the order of [State.records], and some belong to an earlier one: a round to the last campaign, a
 // component to the last round. Derived data, such as open indices and reference counts, is computed on the way.
+//
+// Some fields of the records keep older names than the state's: Last is logTime, Remembered the number of idempotency
+// keys per generation, Forgotten is removedInstances, Trial is streak, Spent is meters, and Spared is refunded.
 type builder struct {
 	// version is the active encoding version.
 	version int
@@ -62,6 +65,7 @@ func (b *builder) add(r *record) error {
 		b.s.generators[r.Generator.Name] = append(b.s.generators[r.Generator.Name], *r.Generator)
 		return nil
 	case r.Classes != nil:
+		// The record is the command that registered the classes, so it is applied again.
 		if _, refused := b.s.registerClasses(r.Classes).(Refused); refused {
 			return errOrder
 		}
@@ -145,6 +149,8 @@ func (b *builder) addPolicy(r *PolicyVersion) error {
 	return nil
 }
 
+// addCampaign adds a campaign, to which the following round records belong. Version 0 of a space means the latest to
+// versionAt, so it is invalid in the record, and passes in an amendment that does not change the space.
 func (b *builder) addCampaign(r *campaignRecord) error {
 	if r.Campaign == nil || b.s.campaigns[r.Campaign.Name] != nil {
 		return errOrder
@@ -167,7 +173,8 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	}
 
 	if r.Steered != nil {
-		// Resuming a running campaign increments Answers but leaves To empty.
+		// To is the state that a user has steered the campaign to. Resuming a campaign that is already running only
+		// increments the counter Answers, and leaves To empty.
 		onlyResumed := r.Steered.To == "" && r.Steered.Answers > 0
 		validState := steerable(r.Steered.To) || onlyResumed
 		if !validState || r.Steered.Answers < 0 {
@@ -309,6 +316,7 @@ func restoreAttempts(records []attemptRecord, reserved uint64) (restored attempt
 	return restored, nil
 }
 
+// addModel adds a model line. r.Sealed lists positions in r.Versions, in the order in which they were sealed.
 func (b *builder) addModel(r *modelRecord) error {
 	if b.s.models[r.Line] != nil {
 		return errOrder
@@ -334,6 +342,7 @@ func (b *builder) addModel(r *modelRecord) error {
 
 // addChange appends a change to the catalogue. The record only names a space or round, which an earlier record added.
 func (b *builder) addChange(r *changeRecord) error {
+	// A record without a sequence follows directly on the previous change.
 	c := loop.Change{Sequence: cmp.Or(r.Sequence, b.s.sequence+1), At: r.At}
 	if c.Sequence <= b.s.sequence {
 		return errOrder
@@ -346,7 +355,7 @@ func (b *builder) addChange(r *changeRecord) error {
 			return fmt.Errorf("change %d is of a space that is not there", c.Sequence)
 		}
 		c.Space = v.Space
-	case r.Round != "":
+	case r.Round != "": // the campaign's name
 		campaign := b.s.campaigns[r.Round]
 		if campaign == nil || campaign.round(r.Number) == nil || campaign.round(r.Number).sequence != 0 {
 			return fmt.Errorf("change %d is of a round that is not there", c.Sequence)
@@ -390,7 +399,8 @@ func (b *builder) addChange(r *changeRecord) error {
 	return nil
 }
 
-// addKeys adds packed idempotency keys to their generation.
+// addKeys adds packed idempotency keys to their generation, the current or the previous one. Each takes packedKey
+// bytes: the hash of the key, the hash of the request's body, and a sequence.
 func (b *builder) addKeys(r *keysRecord) error {
 	generation := &b.s.keys.current
 	if r.Previous {
@@ -428,7 +438,8 @@ func (b *builder) addDataset(r *datasetRecord) error {
 	// A version is exactly one of these: a campaign's, imported, or a mixture.
 	imported := r.Import != nil
 	mixture := len(r.Sources) > 0
-	if (imported || mixture) != (r.Campaign == "") || (imported && mixture) {
+	ofCampaign := r.Campaign != ""
+	if ofCampaign == (imported || mixture) || (imported && mixture) {
 		return errors.New("a dataset is neither a campaign's nor imported nor mixed")
 	}
 
@@ -445,7 +456,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 		}
 	}
 
-	reuseIndices(r.Selection, versions)
+	reuseIndices(r.Selection, versions) // shares equal index sets with the previous version, to save memory
 	v := &DatasetVersion{
 		Name:        r.Name,
 		Version:     r.Version,
@@ -472,7 +483,7 @@ func (b *builder) addDataset(r *datasetRecord) error {
 		Provenances: r.Provenances,
 	}
 
-	for _, x := range r.Sources {
+	for _, x := range r.Sources { // a mixture takes its split from its sources
 		v.Split = splitOf(x.Source.Selection)
 	}
 

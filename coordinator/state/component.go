@@ -61,7 +61,8 @@ func (a attempts) get(index uint64) int {
 	return 0
 }
 
-// move changes the attempt number of an index.
+// move changes the attempt number of an index. generation is the copy-on-write generation of any set that it creates.
+// Note that invariant always evaluates its condition, which here and below also makes the change.
 func (a *attempts) move(generation, index uint64, from, to int) {
 	if from != 0 {
 		i, ok := a.find(from)
@@ -80,6 +81,7 @@ func (a *attempts) move(generation, index uint64, from, to int) {
 	}
 }
 
+// find returns the position of an attempt number's set, or where it would be inserted.
 func (a *attempts) find(attempt int) (int, bool) {
 	return slices.BinarySearchFunc(*a, attempt, func(a attemptIndices, attempt int) int { return a.attempt - attempt })
 }
@@ -108,6 +110,7 @@ const (
 	otherReasons    = "other reasons"
 )
 
+// newComponent returns a component of which the first reserve indices are open.
 func newComponent(generation uint64, c *loop.Component, reserve uint64) *component {
 	comp := &component{
 		generation: generation,
@@ -195,7 +198,7 @@ func (k *component) commit(index uint64) {
 
 // reject moves a rejected fresh sample to its next attempt, or abandons it after the last one (C4).
 func (k *component) reject(index uint64, attempt, maxAttempts int, gate, reason string) {
-	if attempt+1 >= maxAttempts+k.refunded.get(index) {
+	if attempt+1 >= maxAttempts+k.refunded.get(index) { // attempts are numbered from 0
 		k.rejectLast(index, attempt, gate, reason)
 		return
 	}
@@ -211,7 +214,8 @@ func (k *component) rejectRefunding(index uint64, attempt, refunded int) {
 	k.refunded.move(k.generation, index, k.refunded.get(index), refunded)
 }
 
-// skip moves a sample to its next attempt if it is fresh. The skipped attempt does not count towards the limit (C35).
+// skip moves a sample that was erased before its commit to its next attempt, if it is fresh. The skipped attempt does
+// not count towards the limit (C35).
 func (k *component) skip(index uint64, attempt int) {
 	switch {
 	case k.judge(index, attempt) != JudgedFresh:
@@ -282,8 +286,8 @@ func (k *component) abandon(index uint64, reason string) {
 	k.abandonedFor("", reason).add(index)
 }
 
-// cut lowers the quota of a superseded component. Indices below the cut are still due; the others are never generated
-// (C3).
+// cut lowers the quota to what is reserved, when a later round supersedes the component's. Indices below the cut are
+// still due; the others are never generated (C3).
 func (k *component) cut(quota uint64) {
 	invariant(quota == k.reserved || fault.Planted("let an extension slip in"), "cut %d is not what is reserved, %d",
 		quota, k.reserved)

@@ -56,7 +56,8 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 	return e, nil
 }
 
-// fieldsSet counts the fields that are set, other than By and Claim, which come first.
+// fieldsSet counts the fields that are set, other than By and Claim, which come first and may accompany any command.
+// Each other field is one kind of command, so a valid command has exactly one.
 func (c *Command) fieldsSet() (n int) {
 	fields := reflect.ValueOf(c).Elem()
 	for i := 2; i < fields.NumField(); i++ {

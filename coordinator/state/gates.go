@@ -10,21 +10,22 @@ import (
 // maxGates bounds the gates of a campaign: the quality checks that each of its samples must pass.
 const maxGates = 64
 
-// changeGates replaces a campaign's gates. The proposer has checked that the gates exist.
+// changeGates replaces a campaign's gates, their setups (parameters and reference datasets) and their budget: the share
+// of good samples that they may reject, which 0 leaves unchanged. The proposer has checked that the gates exist.
 func (s *State) changeGates(cmd *ChangeGates) Event {
-	c, r := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
-	if r != nil {
-		return *r
+	c, rejection := s.amendable(cmd.Campaign, cmd.Author, cmd.Reason)
+	if rejection != nil {
+		return *rejection
 	}
-	if r := checkGates(cmd.Gates); r != nil {
-		return *r
+	if rejection := checkGates(cmd.Gates); rejection != nil {
+		return *rejection
 	}
 
 	gating := loop.Gating{Setups: cmd.Setups, FalseRejections: cmd.FalseRejections}
 	if err := gating.Validate(cmd.Gates); err != nil {
 		return *refused(Invalid, "gates", "%v", err)
 	}
-	if !c.spec.CanTilt(cmd.Gates) {
+	if !c.spec.CanTilt(cmd.Gates) { // the campaign samples by the scores of a gate that the list lacks
 		return *refused(Invalid, "gates", "campaign %q is tilted by %s", cmd.Campaign, c.spec.TiltBy).
 			remedy("keep that gate in the list")
 	}
@@ -35,7 +36,7 @@ func (s *State) changeGates(cmd *ChangeGates) Event {
 		return GatesChanged{Name: cmd.Campaign, Version: c.version(), Duplicate: true}
 	}
 
-	c, r = s.amend(c, cmd.Version, Amendment{
+	c, rejection = s.amend(c, cmd.Version, Amendment{
 		Author:          cmd.Author,
 		Reason:          cmd.Reason,
 		Gates:           cmd.Gates,
@@ -43,8 +44,8 @@ func (s *State) changeGates(cmd *ChangeGates) Event {
 		Setups:          cmd.Setups,
 		FalseRejections: cmd.FalseRejections,
 	})
-	if r != nil {
-		return *r
+	if rejection != nil {
+		return *rejection
 	}
 	return GatesChanged{Name: cmd.Campaign, Version: c.version()}
 }
@@ -68,6 +69,7 @@ func (s *State) Gating(campaign string) *loop.Gating {
 	}
 
 	gating := c.spec.Gating()
+	// Reviewers' verdicts on scored samples calibrate the gates' thresholds, even if the gates have no setup.
 	if len(c.review.calibration) > 0 {
 		gating = cmp.Or(gating, &loop.Gating{})
 		gating.Reviewed = c.review.calibration

@@ -10,23 +10,26 @@ import (
 // version as the round, and component 0. A campaign and an imported dataset therefore cannot share a name (I2).
 func (s *State) importDataset(c *Import) Event {
 	versions := s.datasets[c.Name]
-	if r := s.checkOwner(c.Name, datasetOwner{imported: true}); r != nil {
-		return *r
+	if rejection := s.checkOwner(c.Name, datasetOwner{imported: true}); rejection != nil {
+		return *rejection
 	}
 
 	latest := s.LastVersion(c.Name)
 	for i, v := range versions {
 		// A retry may arrive after later versions. Otherwise only the latest version counts as a duplicate.
-		if v.Import.Content == c.Content && (i == len(versions)-1 || v.Version == c.ExpectedLatest+1) {
-			return v.publishedEvent(true)
+		isLatest := i == len(versions)-1
+		isRetried := v.Version == c.ExpectedLatest+1
+		if v.Import.Content == c.Content && (isLatest || isRetried) {
+			const duplicate = true
+			return v.publishedEvent(duplicate)
 		}
 	}
 
 	if c.ExpectedLatest != latest {
 		return *refused(Stale, "expected_latest", "version %d is not the latest, %d is", c.ExpectedLatest, latest)
 	}
-	if r := s.checkImport(c, versions); r != nil {
-		return *r
+	if rejection := s.checkImport(c, versions); rejection != nil {
+		return *rejection
 	}
 
 	s.beginWrite()
@@ -54,7 +57,7 @@ func (s *State) importDataset(c *Import) Event {
 	return version.publishedEvent(false)
 }
 
-// Protected reports whether the version was imported as protected (C31).
+// Protected reports whether the version was imported as protected: private records, which have no rows (C31).
 func (v *DatasetVersion) Protected() bool { return v.Import != nil && v.Import.Protected }
 
 // allBelow returns the indices 0 to n-1.
@@ -84,19 +87,19 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 		return refused(Invalid, "content", "there is no digest")
 	}
 
-	if _, ok := s.Space(c.Space, 0); !ok {
+	if _, ok := s.Space(c.Space, 0); !ok { // 0 is the latest version
 		return notFound("space", c.Space)
 	}
-	if r := s.admitObject("manifest", &c.Manifest); r != nil {
-		return r
+	if rejection := s.admitObject("manifest", &c.Manifest); rejection != nil {
+		return rejection
 	}
-	if r := s.admitObject("addresses", &c.Addresses); r != nil {
-		return r
+	if rejection := s.admitObject("addresses", &c.Addresses); rejection != nil {
+		return rejection
 	}
 
 	for i, key := range c.Packs {
-		if r := s.admitKey(element("packs", i), key); r != nil {
-			return r
+		if rejection := s.admitKey(element("packs", i), key); rejection != nil {
+			return rejection
 		}
 	}
 
@@ -104,8 +107,8 @@ func (s *State) checkImport(c *Import, versions []*DatasetVersion) *Refused {
 	rows := int64(0)
 	for i := range c.Samples {
 		field := element("samples", i)
-		if r := s.admitObject(field, &c.Samples[i]); r != nil {
-			return r
+		if rejection := s.admitObject(field, &c.Samples[i]); rejection != nil {
+			return rejection
 		}
 		if c.Samples[i].Rows == 0 {
 			return refused(Invalid, field, "a part without rows")

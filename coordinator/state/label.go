@@ -191,6 +191,7 @@ func (l *Labelling) checkSize() *Refused {
 		remedy("remove some with hone outcomes delete --table labels")
 }
 
+// requestLabels stores a request, and adds those of its examples that no earlier request has named.
 func (s *State) requestLabels(c *RequestLabels) Event {
 	labelling := s.labelling[c.Space]
 	if labelling.Request(c.Question.Name) != nil {
@@ -200,10 +201,11 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 		return *r
 	}
 
-	// l is a copy, which replaces the stored value only if it stays within the size limit.
+	// labelling is a copy, which replaces the stored value only if it stays within the size limit. Its slices are
+	// clipped, so that append copies them: [State.Check] runs this code too, and must not write to the state.
 	request := LabelRequest{LabelQuestion: c.Question, At: s.logTime}
 	known := labelling.positions(c.Examples)
-	labelling.Examples = slices.Clip(labelling.Examples) // Check must not append in place
+	labelling.Examples = slices.Clip(labelling.Examples)
 	for _, name := range c.Examples {
 		position, ok := known[name]
 		if !ok {
@@ -224,6 +226,7 @@ func (s *State) requestLabels(c *RequestLabels) Event {
 	return Configured{}
 }
 
+// checkRequest rejects a request that lists an example twice, or names a campaign or dataset that its space lacks.
 func (s *State) checkRequest(c *RequestLabels) *Refused {
 	question := &c.Question
 	campaign, hasCampaign := s.CampaignSpec(question.Campaign)
@@ -248,9 +251,10 @@ func (s *State) checkRequest(c *RequestLabels) *Refused {
 	return nil
 }
 
+// recordLabels stores a command's new labels and, if it has an ID, remembers the command as an idempotency key.
 func (s *State) recordLabels(c *RecordLabels) Event {
-	// The key covers the whole command, so other answers with the same ID are not mistaken for a retry. No model line
-	// has this name.
+	// The key covers the whole command, so other answers with the same ID are not mistaken for a retry. It shares the
+	// table of the keys of posts, under a model line name that no real one can have.
 	key := keyOf(&loop.Post{ModelLine: "/labels", Key: string(must(encoding.Marshal(c)))})
 	if _, repeated := s.keys.find(key); repeated {
 		return LabelsRecorded{Duplicate: true}
@@ -259,15 +263,15 @@ func (s *State) recordLabels(c *RecordLabels) Event {
 		return *notFound(SpaceKind, c.Space)
 	}
 
-	l := s.labelling[c.Space]
-	recorded, r := l.record(c, s.logTime)
-	if r != nil {
-		return *r
+	labelling := s.labelling[c.Space]
+	recorded, rejection := labelling.record(c, s.logTime)
+	if rejection != nil {
+		return *rejection
 	}
 
 	s.beginWrite()
 	if recorded > 0 {
-		s.labelling[c.Space] = l
+		s.labelling[c.Space] = labelling
 	}
 	if c.ID != "" {
 		s.keys.add(keyUse{key: key})
@@ -336,7 +340,7 @@ func (l *Labelling) suggest(name string) string {
 	return spec.Suggest(name, names)
 }
 
-// checkClass rejects a class that none of the example's requests offers.
+// checkClass rejects a class that none of the example's requests offers. A request that lists no classes allows any.
 func checkClass(field string, a ExampleAnswer, requests []*LabelRequest) *Refused {
 	class := a.Answer.Class
 	offers := func(r *LabelRequest) bool { return len(r.Classes) == 0 || slices.Contains(r.Classes, class) }

@@ -103,14 +103,15 @@ func (s *State) CampaignLearningFrom(line string) (first string) {
 	return first
 }
 
-// campaignSets returns the names of the datasets that a campaign publishes.
+// campaignSets returns the names of the datasets that a campaign publishes: its training and evaluation sets, and the
+// revised set of each, in which replacements stand for withdrawn samples.
 func campaignSets(name string) []string {
 	return []string{name, loop.EvaluationSet(name), RevisedSet(name), RevisedSet(loop.EvaluationSet(name))}
 }
 
 // CampaignPublishing returns the campaign for which a dataset's name is reserved, or "". A deleted campaign keeps its
 // names.
-func (s *State) CampaignPublishing(set string) string { return s.publisher(set, true) }
+func (s *State) CampaignPublishing(set string) string { return s.publisher(set, true /* revised */) }
 
 // publisher is CampaignPublishing. Without revised it ignores the names of revised sets, as before encoding version
 // Claiming. A dataset or campaign that took such a name then keeps it.
@@ -292,7 +293,15 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 		return visible.Hides(CampaignKind, key.Campaign)
 	})
 
-	// The order of the next three steps matters. First, keep only the deletions of visible spaces.
+	s.hideDeletions(&visible)
+	return &visible
+}
+
+// hideDeletions completes visible, the partial state of s: it leaves out the deletions and model versions that would
+// reveal a hidden resource. The order of its three steps matters.
+func (s *State) hideDeletions(visible *State) {
+	// First, keep only the deletions of visible spaces. For each dataset that a hidden one removed, note when: the name
+	// stays hidden in the audit log until then, although a public dataset may have taken it since.
 	visible.retention.deletions = nil
 	visible.auditLog.hiddenUntil = map[resource]int64{}
 	for _, d := range s.retention.deletions {
@@ -314,9 +323,9 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 	visible.retention.deletions = slices.DeleteFunc(visible.retention.deletions, func(d Deletion) bool {
 		return slices.ContainsFunc(d.Models, visible.hidesVersion)
 	})
-	return &visible
 }
 
+// withoutHidden returns a copy of a map of resources of one kind, without the hidden ones.
 func withoutHidden[T any](named map[string]T, kind string, hidden func(kind, name string) bool) map[string]T {
 	kept := maps.Clone(named)
 	maps.DeleteFunc(kept, func(name string, _ T) bool { return hidden(kind, name) })
@@ -360,7 +369,7 @@ func (s *State) spacesOf(d *Deletion) (spaces []string) {
 	if c != nil && (d.Kind == DeleteCampaign || d.Kind == DeleteRejected) {
 		spaces = append(spaces, c.spec.Space)
 	}
-	if d.Kind == DeleteRows {
+	if d.Kind == DeleteRows { // such a deletion has its space's name
 		spaces = append(spaces, d.Name)
 	}
 
@@ -382,6 +391,7 @@ func (s *State) affectedSpaces(c *Delete, d *Deletion) []string {
 	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 { // samples without a row may be of any space
 		spaces = slices.Collect(maps.Keys(s.spaces))
 	}
+	// Older encoding versions record only the private spaces, and replicas must agree.
 	if s.version < TracingSpaces {
 		spaces = slices.DeleteFunc(spaces, func(name string) bool { return s.PrivateTo(SpaceKind, name) == "" })
 	}

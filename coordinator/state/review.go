@@ -12,6 +12,9 @@ import (
 // In a review, a person gives a verdict on samples of a campaign (C32). A verdict other than acceptance withdraws a
 // committed sample. The gate scores of accepted samples calibrate the gates. So that people can also review what the
 // gates rejected, a campaign keeps the bytes of a limited number of rejected samples.
+//
+// [State.Classify] says how a delivery of a sample would be judged, so JudgedDuplicate below means that the sample is
+// committed.
 
 // Limits of review (C32).
 const (
@@ -84,7 +87,7 @@ type reviewState struct {
 	verdicts []Review
 	// kept are the packs of rejected samples.
 	kept []loop.Object
-	// calibration is derived from verdicts, and digests is parallel to it.
+	// calibration has the scores of the accepted samples, and digests their digests. Both are derived from verdicts.
 	calibration []loop.Reviewed
 	digests     []loop.Digest
 }
@@ -139,7 +142,8 @@ func (s *State) AllReviews() iter.Seq2[string, []Review] {
 	}
 }
 
-// recordReviews stores the new verdicts, and revokes the samples that they withdraw.
+// recordReviews stores the new verdicts, and revokes the samples that they withdraw. The revocation asks for the
+// campaign's dataset versions to be revised: published again with the replacements.
 func (s *State) recordReviews(c *RecordReviews) Event {
 	fresh, r := s.checkReviews(c)
 	if r != nil {
@@ -340,6 +344,7 @@ type reviewRecord struct {
 	Kept     []objectRecord `cbor:"2,keyasint,omitempty"`
 }
 
+// review writes a campaign's review data to a snapshot, if it has any.
 func (e *emitter) review(r *reviewState) {
 	stored := &reviewRecord{Verdicts: r.verdicts}
 	for _, pack := range r.kept {
@@ -350,6 +355,7 @@ func (e *emitter) review(r *reviewState) {
 	}
 }
 
+// addReviewing restores the review data of the last campaign read from a snapshot.
 func (b *builder) addReviewing(r *reviewRecord) error {
 	if b.campaign == nil || len(b.campaign.review.verdicts)+len(b.campaign.review.kept) > 0 {
 		return errOrder

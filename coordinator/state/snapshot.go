@@ -101,6 +101,7 @@ func (f *Snapshot) Encode(w io.Writer) error {
 // encode writes the snapshot without its checksum, and returns the checksum.
 func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 	hash := sha256.New()
+	// A bufio.Writer keeps its first error and Flush returns it, so the single writes need no check.
 	out := bufio.NewWriterSize(io.MultiWriter(hash, w), 1<<16)
 	out.WriteString(snapshotMagic)
 	out.WriteByte(byte(f.state.version))
@@ -126,7 +127,8 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 	return loop.Digest(hash.Sum(nil)), nil
 }
 
-// records emits the state as records, in snapshot order. It does not modify the state.
+// records emits the state as records, in snapshot order. It does not modify the state. Some fields of the records have
+// older names than the state's: [builder], which reads them, lists those.
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
 	e.put(&record{Header: &headerRecord{
@@ -171,8 +173,8 @@ func (s *State) records(emit func(*record) error) error {
 	}
 
 	if !fault.Planted("forget keys on restart") {
-		e.keys(&s.keys.previous.uses, true)
-		e.keys(&s.keys.current.uses, false)
+		e.keys(&s.keys.previous.uses, true /* previous */)
+		e.keys(&s.keys.current.uses, false /* previous */)
 	}
 
 	e.datasets(s.datasets)
@@ -222,6 +224,7 @@ func (e *emitter) put(r *record) {
 	}
 }
 
+// campaign writes a campaign's original definition and amendments, and then its rounds, proposals and reviews.
 func (e *emitter) campaign(c *campaign) {
 	r := &campaignRecord{
 		Campaign:      c.original,
@@ -280,6 +283,8 @@ func (e *emitter) component(comp *component) {
 	e.put(&record{Component: r})
 }
 
+// changes writes a run of the catalogue as one record. A sequence is omitted if it follows directly on the previous
+// one, and a space or round is only named, because an earlier record has it.
 func (e *emitter) changes(changes []loop.Change) {
 	records := make([]changeRecord, len(changes))
 	for i, c := range changes {
