@@ -56,6 +56,8 @@ func (dj *deliveryJudge) callBatched(
 ) (ok bool, reason string, scores []loop.Score, err error) {
 	self := &batchable{judge: dj, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
 	for {
+		// wait returns when this sample is granted a slot, or another one has taken it into a batch and finished that.
+		// If the sample then has no verdict, it queues again.
 		self.taken = false
 		if err := slots.wait(ctx, &waiter{rank: dj.rank, batchable: self}); err != nil {
 			return false, "", nil, err
@@ -128,8 +130,10 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// The even share, rounded up, of the samples that are in batches, waiting, or self.
-	size := min(s.batch, (s.inBatches+len(s.waiting)+s.size)/s.size)
+	// Divide the samples that are in batches, waiting, or self among the s.size slots, rounding up.
+	samples := s.inBatches + len(s.waiting) + 1
+	evenShare := (samples + s.size - 1) / s.size
+	size := min(s.batch, evenShare)
 	if !self.alone && size > 1 {
 		indices := map[uint64]bool{self.sample.Name.Index: true}
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
@@ -171,7 +175,7 @@ func (s *slots) finish(samples []*Sample, failed bool) {
 	s.inBatches -= len(samples)
 	if failed && len(samples) == 1 {
 		if s.suspect == nil || len(s.suspect) == maxSuspects {
-			s.suspect = make(map[loop.Digest]bool)
+			s.suspect = make(map[loop.Digest]bool) // a full set starts again
 		}
 		s.suspect[samples[0].Digest] = true
 	}

@@ -12,6 +12,11 @@ import (
 	"hone/loop"
 )
 
+// A calibrated gate only scores samples, and the stage sets the thresholds: it scores a reference dataset of valid
+// samples, and chooses thresholds that reject at most the campaign's false-rejection budget of such samples. Each
+// stratum, a combination of levels of some factors, has its own thresholds. A setup is a campaign's parameters for a
+// gate, with the dataset versions that they were pinned to.
+
 // Configurable is a gate with parameters. The stage never calls its Judge, but that of the gate that its [Plan]
 // produces; embed [Unconfigured] to satisfy [Gate].
 type Configurable interface {
@@ -165,7 +170,8 @@ func (d *Data) forFitting(digest loop.Digest) bool {
 // maxCalibration bounds the expected number of reference samples that are scored, and so the memory for their scores.
 const maxCalibration = 1_000_000
 
-// forCalibration selects the samples that Fit does not read. It thins a larger reference by other bits of the digest.
+// forCalibration selects the samples that Fit does not read. If there are more than maxCalibration, it keeps each with
+// probability maxCalibration/rest, by the next four bytes of the digest.
 func (d *Data) forCalibration(digest loop.Digest) bool {
 	rest := float64(d.Setup.References[d.plan.CalibrateOn].Samples) * (1 - d.plan.FitShare)
 	return !d.forFitting(digest) && uniformOf(digest, 4)*rest < maxCalibration

@@ -23,6 +23,9 @@ import (
 
 // deliveryJudge judges one delivery: a unit of samples that a worker has staged as one archive, the bundle. For each
 // sample it derives the scenario from the name (expand), verifies the bytes (read), and runs the gates (runGates).
+//
+// There are two kinds of slot. A worker slot is one of the stage's CPU workers in this process, and has nothing to do
+// with the worker that delivered. A slotted gate runs outside the process, and has slots of its own.
 type deliveryJudge struct {
 	stage      *Stage
 	delivery   *loop.Delivery
@@ -71,6 +74,7 @@ func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	defer bundle.Close()
 
 	in := bufio.NewReaderSize(bundle, int(min(size, 32<<10))) // saves a system call per small sample
+	// The samples lie in the bundle in order, so only the last can end beyond it.
 	if last := d.Samples[len(d.Samples)-1]; last.Offset+last.Length > size {
 		field := invalid.Index("samples", len(d.Samples)-1)
 		err := invalid.Errorf(field, "bytes %d+%d of a bundle of %d", last.Offset, last.Length, size).
@@ -214,7 +218,7 @@ func (dj *deliveryJudge) expand(i int) (result, error) {
 	}
 
 	weight := dj.sampler.ScenarioWeight(name.Domain, name.Component, scenario)
-	if !(weight > 0) || math.IsInf(weight, 0) {
+	if !(weight > 0) || math.IsInf(weight, 0) { // written so that NaN fails too
 		return result{}, fmt.Errorf("expand %s: its importance weight is %v", name.Key(), weight)
 	}
 
@@ -346,6 +350,7 @@ func (dj *deliveryJudge) callGate(
 		}
 		defer slots.release()
 
+		// A gate that declares a concurrency is taken to call an outside service.
 		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
 			ctx = dj.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
 		}

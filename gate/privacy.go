@@ -33,6 +33,7 @@ const (
 
 // privacyParameters are the parameters of the gate besides its datasets.
 type privacyParameters struct {
+	// MaxTPR bounds the true-positive rate of the audit's best attack. Both fields are nil if they are not set.
 	MaxTPR       *float64 `json:"max_tpr"`
 	AuditSamples *float64 `json:"audit_samples"`
 }
@@ -126,6 +127,7 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 	}
 
 	// With few records the audit's confidence interval is so wide that max_tpr could never be met.
+	// Members are the records that the generator was trained on. An audit attacks at most maxAttacked of each dataset.
 	members := int(min(protected.Samples, maxAttacked))
 	nonMembers := int(min(holdout.Samples, maxAttacked))
 	smallest := membership.SmallestBound(members, nonMembers)
@@ -134,7 +136,7 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 	}
 
 	remedy := fmt.Sprintf("set max_tpr to %.3f or more", math.Ceil(1000*smallest)/1000)
-	if smallest > 0.999 {
+	if smallest > 0.999 { // rounded up, it would be 1, which Configure rejects
 		remedy = "remove max_tpr"
 	}
 
@@ -151,7 +153,8 @@ func (p privacyParameters) checkReferences(references map[string]loop.Reference)
 		WithRemedy("%s", remedy)
 }
 
-// fit reads the protected records. Its errors name no record.
+// fit reads the protected records, and returns the scorer that compares an image with them. It also gives data the
+// auditor that later attacks the dataset versions. Its errors name no record.
 func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) {
 	records := new(neighbours.Records)
 	side := 0

@@ -9,7 +9,8 @@ import (
 )
 
 // This file supports human review: it keeps some rejected samples for reviewers to see, and reports how many more
-// reviewed samples each stratum needs for its thresholds (calibration.go).
+// reviewed samples each stratum needs for its thresholds (calibration.go). A stratum is a combination of levels of some
+// factors, such as one class, with its own thresholds.
 
 // privacyGate names the gate that finds copies of protected records, whether it is built in or a program.
 const privacyGate = "privacy"
@@ -19,7 +20,7 @@ const privacyGate = "privacy"
 func (dj *deliveryJudge) reviewable(rejectedBy string) bool {
 	at := slices.IndexFunc(dj.gates, func(g Gate) bool { return g.Name() == rejectedBy })
 	gating := dj.definition.Gating
-	if at < 0 || gating == nil || gating.KeepBytes <= 0 {
+	if at < 0 || gating == nil || gating.KeepBytes <= 0 { // KeepBytes is what may be kept of one delivery
 		return false
 	}
 
@@ -50,7 +51,7 @@ func (dj *deliveryJudge) keepRejected(ctx context.Context, epoch uint64, j *loop
 		if r.bytes == nil || slices.ContainsFunc(rows, sameGate) {
 			continue
 		}
-		packSize := len(pack) + len(r.bytes) + len(loop.AppendEnd(nil))
+		packSize := len(pack) + len(r.bytes) + len(loop.AppendEnd(nil)) // with the archive's end marker
 		if int64(packSize) > dj.definition.Gating.KeepBytes {
 			continue
 		}
@@ -87,11 +88,12 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 		return nil // the campaign's deliveries fail with this error, which its status shows
 	}
 
-	alpha := shareOfBudget(all, gating)
+	alpha := shareOfBudget(all, gating) // the share of valid samples that each check may reject
 	strata := map[string]loop.GateStrata{}
 	for i := range all {
 		c := &all[i]
-		if c.plan == nil || c.plan.Fit == nil || c.plan.Private {
+		isCalibrated := c.plan != nil && c.plan.Fit != nil
+		if !isCalibrated || c.plan.Private {
 			continue
 		}
 
@@ -99,8 +101,10 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 		g := &Calibrated{configuredGate: c, alpha: alpha}
 		needed := missingScores(g.Thresholds(""))
 
+		// Add the scores that exist: those of the references, if they are loaded, and those of the samples that
+		// reviewers have accepted. rescored replaces the scores that another version of the gate gave the latter.
 		var rescored map[loop.Digest][]float64
-		if l := s.findLoad(space, c, false); l != nil && l.finished() {
+		if l := s.findLoad(space, c, false /* start */); l != nil && l.finished() {
 			g.reference = l.reference
 			rescored = l.rescored
 		}

@@ -63,16 +63,16 @@ const maxImageBytes = 1 << 30
 type Stage struct {
 	lake         Lake
 	gates        map[string]Gate
-	workerSlots  chan struct{}
+	workerSlots  chan struct{}       // a semaphore of Options.Workers
 	imageMemory  *semaphore.Weighted // bytes of decoded images
 	parkedMemory *semaphore.Weighted // the same, of samples that wait for a slotted gate
 	packBytes    int64
 	samplers     samplerCache
 	slots        map[string]*slots // of the slotted gates
 	latencies    latencies
-	arrivals     atomic.Uint64
+	arrivals     atomic.Uint64 // numbers the deliveries, to order those of equal priority
 	references   References
-	loads        loadCache
+	loads        loadCache // the configured gates that are loaded or loading
 	loadWait     time.Duration
 }
 
@@ -114,8 +114,8 @@ func (s *Stage) CheckGates(names []string) error {
 	return err
 }
 
-// Members lists the stage's gates, each with the members without which it rejects a sample. A gate declares these with
-// a method like [Format.Members]. A * in a name matches any text.
+// Members lists the stage's gates, each with the members (files) without which it rejects a sample. A gate declares
+// these with a method like [Format.Members]. A * in a name matches any text.
 func (s *Stage) Members() map[string][]string {
 	all := make(map[string][]string, len(s.gates))
 	for name, g := range s.gates {
@@ -127,6 +127,7 @@ func (s *Stage) Members() map[string][]string {
 	return all
 }
 
+// lookupGates returns the named gates in order. It rejects an unknown or repeated name.
 func (s *Stage) lookupGates(names []string) ([]Gate, error) {
 	gates := make([]Gate, len(names))
 	for i, name := range names {
@@ -207,7 +208,8 @@ func (s *Stage) Judge(
 			packer.add(ctx, i, accepted)
 		})
 
-		// Without slotted gates the limit is 0, so each delivery is packed before the next starts.
+		// Keep twice as many samples in flight as the slots take, so that the next ones are already queued. Without
+		// slotted gates the limit is 0, so each delivery is packed before the next starts.
 		finishOldest(2 * judge.slots)
 	}
 

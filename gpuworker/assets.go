@@ -154,16 +154,16 @@ func (a *Agent) makeWithAssets(
 	var fitting []Work
 	var assets [][][]loop.ListedAsset // by part and sample
 	for _, part := range parts {
-		// The true tells the draft that the generator works: a withdrawn asset is not its fault.
+		const generatorWorks = true // a withdrawn asset is not the generator's fault
 		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error {
-			return d.fail(index, cause, true)
+			return d.fail(index, cause, generatorWorks)
 		})
 		if err != nil {
 			return err
 		}
 
 		for len(rest.samples) > 0 {
-			n, err := a.assets.cache.Fit(rest.assets)
+			n, err := a.assets.cache.Fit(rest.assets) // the assets of the first n ≥ 1 samples fit together
 			if err != nil {
 				return err
 			}
@@ -174,6 +174,8 @@ func (a *Agent) makeWithAssets(
 		}
 	}
 
+	// acquire puts the assets of part i into the cache, and gives its samples their local files. They stay there until
+	// release is called.
 	acquire := func(i int) (func(), error) {
 		local, release, err := a.assets.cache.Acquire(ctx, assets[i])
 		for k := range local {

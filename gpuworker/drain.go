@@ -7,6 +7,9 @@ import (
 	"hone/loop"
 )
 
+// This file shuts a worker down within the time a.o.Grace. A unit is busy from its lease until it is finished. It is
+// then spooled: kept on disk until the server's verdict arrives.
+
 // deliverGrace is how long shutdown waits for verdicts on units that the server already has; they stay spooled
 // anyway. If Grace is short, a fifth of it is reserved for this.
 const deliverGrace = 10 * time.Second
@@ -73,10 +76,11 @@ func (a *Agent) drain() {
 	// verdicts are outstanding, and the wait is cut to deliverGrace.
 	for awaitingUploads := true; ; {
 		a.mu.Lock()
-		a.cancelLateUnits(time.Until(deadline) - min(a.o.Grace/5, deliverGrace))
+		reservedForDelivery := min(a.o.Grace/5, deliverGrace)
+		a.cancelLateUnits(time.Until(deadline) - reservedForDelivery)
 		uploaded := len(a.busy)+a.uploading == 0
 		done := len(a.busy)+len(a.spooled) == 0
-		changes := a.changes
+		changes := a.changes // a.broadcast wakes those who wait on it
 		a.mu.Unlock()
 
 		if done {

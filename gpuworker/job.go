@@ -38,6 +38,7 @@ func (a *Agent) start(t task) {
 	if a.postpone(t) {
 		return
 	}
+	// A generator that pipelines takes units ahead of time and limits its own concurrency, so it needs no slot.
 	if _, pipelined := t.generator.(Ahead); pipelined {
 		a.wg.Go(func() { a.serve(t) })
 	} else {
@@ -63,7 +64,8 @@ func (a *Agent) acquireSlot(t task) bool {
 	return true
 }
 
-// markTaken records that a program has accepted a unit.
+// markTaken records that a program has accepted a unit. That may free capacity, which sendCredits reports to the hub,
+// the server's end of the connection.
 func (a *Agent) markTaken(u loop.Unit) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -139,7 +141,9 @@ func (a *Agent) freeCapacity() int {
 		}
 	}
 
-	if count[spooling]+a.uploading >= maxUploads+a.o.Slots || count[spooling]+len(a.spooled) >= a.o.MaxHeld {
+	tooManyUploads := count[spooling]+a.uploading >= maxUploads+a.o.Slots
+	spoolIsFull := count[spooling]+len(a.spooled) >= a.o.MaxHeld
+	if tooManyUploads || spoolIsFull {
 		return 0 // backpressure: the disk or the server is slower than the generators
 	}
 

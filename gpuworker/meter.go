@@ -85,11 +85,14 @@ type meterReader interface{ Metered(reading *loop.Meter) }
 // handleMeters is the hub's end: it passes the readings of the connected process to the receiver. An invalid reading is
 // an error. If the receiver does not charge by meters, the readings are ignored.
 func (s *session) handleMeters(readings []loop.Meter) error {
-	reader, ok := s.hub.o.Receiver.(meterReader)
+	reader, chargesByMeters := s.hub.o.Receiver.(meterReader)
 	for _, r := range readings {
 		r.Process = s.worker.Process
-		if err := r.Validate(); err != nil || !ok {
+		if err := r.Validate(); err != nil {
 			return err
+		}
+		if !chargesByMeters {
+			return nil
 		}
 		reader.Metered(&r)
 	}

@@ -37,6 +37,7 @@ const (
 	maxQueuedBytes = 1 << 20
 )
 
+// errSlow ends a socket whose write queue is full.
 var errSlow = errors.New("the peer reads too slowly")
 
 // socket is one end of a connection. One goroutine reads; at most one writes, and only while there is something
@@ -71,7 +72,7 @@ type socket struct {
 	ping, heartbeat, pong bool
 	pongPayload           []byte
 	timer                 *time.Timer
-	ticks                 int
+	ticks                 int // how often timer has fired; see tick
 }
 
 func newSocket(conn *websocket.Conn, intervals timing, spawn func(func())) *socket {
@@ -82,6 +83,7 @@ func newSocket(conn *websocket.Conn, intervals timing, spawn func(func())) *sock
 		dequeued: make(chan struct{}, 1),
 		closed:   make(chan struct{}),
 	}
+	// A stream coalesces small writes into one system call. Its methods that are called below accept a nil receiver.
 	s.stream, _ = conn.NetConn().(*stream)
 	if s.stream != nil { // otherwise TLS through a proxy is in between
 		s.stream.coalesce = true
@@ -172,6 +174,7 @@ func (s *socket) tick() {
 	s.urgent = true // lazily posted frames leave with the ping or heartbeat
 	s.timer.Reset(s.tickInterval())
 
+	// The timer's goroutine writes by itself, unless a writer is running.
 	isWriter := (s.ping || s.heartbeat) && !s.writing
 	s.writing = s.writing || isWriter
 	s.mu.Unlock()
@@ -183,6 +186,7 @@ func (s *socket) tick() {
 
 // heartbeatFrame is an unsolicited pong, which RFC 6455, 5.5.3, defines as a unidirectional heartbeat that
 // expects no response. Server frames are not masked, so the bytes are the same for all connections.
+// The first byte has the FIN bit and the opcode, and the second the payload's length.
 var heartbeatFrame = []byte{0x80 | websocket.PongMessage, 0}
 
 // write writes all pending frames. If the socket has ended, it then closes the connection.
@@ -227,15 +231,10 @@ func (s *socket) write() {
 		switch {
 		case frame != nil:
 			err = s.writeFrame(frame)
-		case !hasControl:
+		case !hasControl: // only buffered bytes are pending
 			err = s.stream.flush()
 		case heartbeat:
-			// Bypass the library, which would allocate for each heartbeat. This goroutine is the only writer.
-			raw := s.conn.NetConn()
-			err = raw.SetWriteDeadline(time.Now().Add(s.timing.writeWithin))
-			if err == nil {
-				_, err = raw.Write(heartbeatFrame)
-			}
+			err = s.writeHeartbeat()
 		}
 
 		if err == nil && pong {
@@ -248,6 +247,16 @@ func (s *socket) write() {
 			s.cancel(fmt.Errorf("write: %w", err))
 		}
 	}
+}
+
+// writeHeartbeat bypasses the library, which would allocate for each heartbeat. The caller is the only writer.
+func (s *socket) writeHeartbeat() error {
+	raw := s.conn.NetConn()
+	err := raw.SetWriteDeadline(time.Now().Add(s.timing.writeWithin))
+	if err == nil {
+		_, err = raw.Write(heartbeatFrame)
+	}
+	return err
 }
 
 // dequeue removes and returns the next frame, or returns nil. The caller holds the lock.
@@ -334,7 +343,7 @@ func (s *socket) closeGracefully() {
 		return
 	}
 	if raw.SetReadDeadline(deadline) == nil {
-		_, _ = io.CopyN(io.Discard, raw, 8*wire.MaxFrame)
+		_, _ = io.CopyN(io.Discard, raw, 8*wire.MaxFrame) // bounded, in case the peer keeps writing
 	}
 }
 
@@ -346,7 +355,7 @@ func (s *socket) send(ctx context.Context, f wire.Frame) error {
 		if s.ctx.Err() != nil {
 			return context.Cause(s.ctx)
 		}
-		if s.enqueue(b, true) {
+		if s.enqueue(b, true /* urgent */) {
 			return nil
 		}
 
@@ -367,14 +376,14 @@ func (s *socket) post(f wire.Frame) {
 }
 
 func (s *socket) postEncoded(b []byte) {
-	if s.ctx.Err() == nil && !s.enqueue(b, true) {
+	if s.ctx.Err() == nil && !s.enqueue(b, true /* urgent */) {
 		s.end(errSlow)
 	}
 }
 
 // postLazily queues a frame that is sent with the next urgent frame, heartbeat or ping.
 func (s *socket) postLazily(f wire.Frame) {
-	if s.ctx.Err() == nil && !s.enqueue(wire.Encode(f), false) {
+	if s.ctx.Err() == nil && !s.enqueue(wire.Encode(f), false /* urgent */) {
 		s.end(errSlow)
 	}
 }

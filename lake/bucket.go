@@ -91,7 +91,8 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 			WithRemedy("as in http://127.0.0.1:7071, without a path")
 	}
 
-	transport, err := minio.DefaultTransport(endpoint.Scheme == "https")
+	secure := endpoint.Scheme == "https"
+	transport, err := minio.DefaultTransport(secure)
 	if err != nil {
 		return nil, err
 	}
@@ -101,20 +102,11 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // concurrent range reads keep their connections
 
-	// Give each connection an idle timeout. A timeout for the whole request would limit the size of objects.
-	dial := transport.DialContext
-	limit := idleTimeout
-	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return idleTimeoutConn{conn, limit}, nil
-	}
+	limitIdleTime(transport, idleTimeout)
 
 	options := minio.Options{
 		Creds:        settings.credentials,
-		Secure:       endpoint.Scheme == "https",
+		Secure:       secure,
 		Region:       region,
 		BucketLookup: bucketLookup(settings.addressing, endpoint, name),
 		Transport:    transport,
@@ -124,7 +116,7 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 		return nil, err
 	}
 
-	options.TrailingHeaders = true
+	options.TrailingHeaders = true // the one difference between the two clients: see bucket.multipartClient
 	b.client, err = minio.New(endpoint.Host, &options)
 	if err != nil {
 		return nil, err
@@ -143,8 +135,22 @@ func openBucket(l *Lake, bucketURL string, cacheLimit int64) (*bucket, error) {
 	return b, err
 }
 
-// put succeeds once the store has acknowledged the upload. The draft then becomes the cached copy, because the writer
-// of an object is often its first reader. If caching fails, the object is fetched on demand.
+// limitIdleTime gives each of the transport's connections an idle timeout. A timeout for the whole request would limit
+// the size of objects.
+func limitIdleTime(transport *http.Transport, limit time.Duration) {
+	dial := transport.DialContext
+	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return idleTimeoutConn{conn, limit}, nil
+	}
+}
+
+// put uploads a draft, the finished temporary file of an object, and succeeds once the store has acknowledged it. The
+// draft then becomes the cached copy, because the writer of an object is often its first reader. If caching fails, the
+// object is fetched on demand.
 func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) error {
 	f, err := b.lake.root.Open(draft)
 	if err != nil {
@@ -164,7 +170,8 @@ func (b *bucket) put(ctx context.Context, draft string, key Key, size int64) err
 		defer unlock()
 	}
 
-	// Keep a valid cached copy: it must not change under its readers.
+	// install moves the draft into the cache. The draft is removed instead if the entry cannot be locked, if install
+	// fails, or if there is a valid cached copy already, which must not change under its readers.
 	if err != nil || b.cache.isValid(ctx, entry) || b.cache.install(entry, draft, key, size) != nil {
 		_ = b.lake.disk.remove(draft)
 	}
@@ -242,7 +249,7 @@ func (b *bucket) fetch(ctx context.Context, entry *cacheEntry) error {
 		return cacheError(err)
 	}
 
-	key, _ := ParseKey(entry.key)
+	key, _ := ParseKey(entry.key) // the lake has validated it
 	if _, err = io.Copy(d, in); err != nil {
 		d.discard()
 		return cacheError(err)

@@ -22,7 +22,7 @@ type draft struct {
 	path string
 	file file
 	sum  hash.Hash
-	crc  hash.Hash32 // nil unless the checksum is to be cached
+	crc  hash.Hash32 // nil unless the object's CRC-32 is to be cached, for cheap verification later
 	out  *bufio.Writer
 	size int64
 }
@@ -91,6 +91,7 @@ func (d *draft) commit(kind Kind, epoch uint64, rows int64) (loop.Object, error)
 	return loop.Object{Key: key.String(), Digest: key.Digest, Bytes: d.size, Rows: rows}, nil
 }
 
+// store makes the draft durable, and hands it to the lake's store under key.
 func (d *draft) store(key Key) error {
 	if err := d.finish(); err != nil {
 		return err

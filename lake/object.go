@@ -34,11 +34,11 @@ func (l *Lake) Path(ctx context.Context, key string) (path string, done func(), 
 	return path, done, nil
 }
 
-// OpenObject opens an object for reading and returns its size. It does not verify the digest. For
-// the delta of a manifest it returns the full manifest, and the size -1.
+// OpenObject opens an object for reading and returns its size. It does not verify the digest. A manifest may be stored
+// as a delta, its difference from an earlier one; OpenObject then returns the full manifest, and the size -1.
 func (l *Lake) OpenObject(ctx context.Context, key string) (io.ReadCloser, int64, error) {
 	if k, _ := ParseKey(key); k.Kind == ManifestDelta {
-		manifest, err := l.expand(ctx, key, 0)
+		manifest, err := l.expand(ctx, key, 0) // from the first row
 		if err != nil {
 			return nil, 0, fmt.Errorf("lake: open object: %w", err)
 		}
@@ -96,6 +96,7 @@ func (l *Lake) ReadRange(ctx context.Context, key string, offset, length int64) 
 	if _, err := ParseKey(key); err != nil {
 		return nil, fmt.Errorf("lake: read range: %w", err)
 	}
+	// A pack that was rewritten has a new key, which currentKey finds.
 	b, err := l.store.read(ctx, l.currentKey(key), offset, length)
 	if err != nil {
 		return nil, fmt.Errorf("lake: read range of %s: %w", key, err)

@@ -88,6 +88,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 			continue
 		}
 
+		// A column with many distinct values is stored plain, without a dictionary.
 		f := field{name: c.PartName(), nullable: c.Optional, plain: c.Varied}
 		switch c.Type {
 		case loop.OutcomeText:
@@ -151,7 +152,7 @@ func (l *Lake) WriteSamples(
 	imported := len(rows) > 0 && rows[0].Example != ""
 	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
 	fingerprinted := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
-	extended = extended || fingerprinted
+	extended = extended || fingerprinted // the fingerprints' column always follows the extra one
 	fields, err := sampleFields(space, imported, extended, fingerprinted)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
@@ -163,7 +164,7 @@ func (l *Lake) WriteSamples(
 		if err := checkName(r.Name); err != nil {
 			return err
 		}
-		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) {
+		if !(r.Weight > 0) || math.IsInf(r.Weight, 0) { // written so that NaN fails too
 			return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 		}
 		if err := checkFractions(r.Scenario); err != nil {
@@ -211,6 +212,7 @@ func (l *Lake) WriteSamples(
 		}
 
 		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) {
+			// A numeric factor's value is the row's own if it has one, and otherwise follows from its scenario.
 			if f < len(r.Values) {
 				return r.Values[f], true
 			}
@@ -249,7 +251,8 @@ func (c *columns) assets(slots []loop.AssetSlot) {
 // judgeColumn names the gate machine of each sample or verdict. It is the last column, and only in parts that need it.
 const judgeColumn = "_judge"
 
-// writeJudged is writePart for rows that may have a judge.
+// writeJudged is writePart for rows that a gate machine may have judged. judge returns the machine of a row, or "".
+// If any row has one, judgeColumn is appended to the columns that row writes.
 func (l *Lake) writeJudged(
 	ctx context.Context, epoch uint64, fields []field, rows int, judge func(int) string, row func(int, *columns) error,
 ) (loop.Object, error) {
@@ -282,7 +285,7 @@ func (l *Lake) WriteVerdicts(
 	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow,
 ) (loop.Object, error) {
 	kept := slices.ContainsFunc(rows, func(r loop.VerdictRow) bool { return r.Address.Key != "" })
-	fields, err := verdictFields(space, true, kept)
+	fields, err := verdictFields(space, true /* timed */, kept)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
@@ -406,6 +409,7 @@ func (c *columns) kept(r *loop.VerdictRow) {
 // keptColumns is the number of columns that kept writes.
 const keptColumns = 5
 
+// name writes the five columns of a sample's name.
 func (c *columns) name(n loop.Name) {
 	c.int32(n.Round)
 	c.int32(n.Component)

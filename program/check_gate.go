@@ -11,10 +11,11 @@ import (
 	"hone/loop"
 )
 
-// CheckGate runs a program on samples and reports how it conforms to docs/generators.md. The error is that of
-// ctx.
+// CheckGate runs a gate program on samples and reports how it conforms to docs/generators.md. The program's faults are
+// findings; the error is that of ctx, or of closing the gate.
 func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding, error) {
 	x := newChecker(ctx)
+	// The checker is shared with generators. Word two of its rules for gates.
 	x.names[RuleOutputs] = "has the scores it describes"
 	x.names[RuleFiles] = "leaves the samples' files alone"
 	g, err := OpenGate(ctx, o)
@@ -22,6 +23,8 @@ func CheckGate(ctx context.Context, o Options, samples []TestSample) ([]Finding,
 		return notStarted(err), ctx.Err()
 	}
 
+	// Have the gate check that the samples' files stay unchanged, and let the checker see what the pool has observed
+	// of the program between requests and on standard output.
 	g.verifyFiles = true
 	x.idleViolation = g.pool.idleViolation
 	x.firstPrint = g.pool.firstPrinted
@@ -122,7 +125,7 @@ func (x *checker) checkJudging(g *Gate, o Options, samples []TestSample) bool {
 		reruns["in a batch"], ok = x.judgeBatches(g, samples)
 	}
 
-	x.reportRules(programRules, 3*len(samples))
+	x.reportRules(programRules, 3*len(samples)) // the first three runs used g's process, with a request per sample
 	if !ok {
 		return false
 	}

@@ -60,7 +60,7 @@ func (g *Gate) With(
 		r := setup.References[parameter]
 
 		// Setups share a directory if they would write the same content: the same dataset version, in the same version
-		// of a space, and either all of it or only the fit share.
+		// of a space, and either all of it or only the fit share, the part that is not kept back for calibration.
 		key := fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter))
 		entry, _ := g.references.LoadOrStore(key, &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
@@ -70,6 +70,7 @@ func (g *Gate) With(
 		configured.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
 
 		// A process may be slow the first time that it sees this setup and directory, while it loads the reference.
+		// warmUp is only compared, to recognise that first time.
 		configured.warmUp += setup.Key() + dir
 	}
 	return configured, nil

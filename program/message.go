@@ -178,7 +178,7 @@ func conditionsOf(s *loop.Space, scenario loop.Scenario) (conditions, error) {
 	}
 
 	for i, level := range s.Derive(scenario.Codes) {
-		if int(level) < len(s.Derived[i].Levels) {
+		if int(level) < len(s.Derived[i].Levels) { // otherwise the label has no value in this scenario
 			c.Labels[s.Derived[i].Name] = s.Derived[i].Levels[level]
 		}
 	}
@@ -324,7 +324,8 @@ func (s *sample) validate() error {
 	return nil
 }
 
-// checkMember validates a member name, by hashing an empty member of that name.
+// checkMember validates the name of a member, one of a sample's files. It hashes an empty member of that name, because
+// the digest rejects invalid names.
 func checkMember(name string) error {
 	_, err := loop.SampleDigest([]loop.Member{{Ext: name}})
 	return err

@@ -10,6 +10,10 @@ import (
 	"hone/loop"
 )
 
+// This file runs requests on a pool of processes of one program. An exchange is the stream of responses to one request.
+// A Room, if the pool has one, shares a GPU's memory among programs, and evicts idle processes to make space. RuleMade
+// is the protocol rule that a program violates by responding "failed".
+
 // request is one task for a process, making a unit or judging samples, with the handler of its responses.
 type request struct {
 	// id is the "id" of the message.
@@ -56,7 +60,10 @@ type turn struct {
 func (p *pool) do(ctx context.Context, req request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(p.ctx, func() { cancel(context.Cause(p.ctx)) })()
+
+	// The request also ends when the pool closes.
+	stop := context.AfterFunc(p.ctx, func() { cancel(context.Cause(p.ctx)) })
+	defer stop()
 	for {
 		retry, err := p.attempt(ctx, &req)
 		if !retry {
@@ -151,7 +158,8 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		p.finish(t)
 	case isViolation:
 		p.abort(t, func() { p.discard(process, violation) })
-		p.o.Room.noteOutOfMemory(process.resident, violation) // again, now with the tail of standard error
+		// discard has added the tail of standard error to the violation, which may show that GPU memory ran out.
+		p.o.Room.noteOutOfMemory(process.resident, violation)
 	case t.finished: // the error is not the program's fault
 		p.finish(t)
 	default: // likewise, but responses are still to come
@@ -197,7 +205,7 @@ func (p *pool) succeeded(t *turn) {
 }
 
 // tolerate records a violation, and reports whether the process is kept. Only a "failed" response is tolerated, and
-// only if the process neither needs a GPU to itself nor has failed too often.
+// only if the process has not failed too often, and has not run out of memory on a shared GPU.
 func (p *pool) tolerate(process *process, violation *ProtocolViolation) bool {
 	if violation.Rule != RuleMade || p.o.Room.noteOutOfMemory(process.resident, violation) {
 		return false
@@ -214,6 +222,7 @@ func (p *pool) tolerate(process *process, violation *ProtocolViolation) bool {
 
 // canPipeline reports whether a busy process can take a request.
 func (p *pool) canPipeline(req *request) bool {
+	// eager allows a generator to request more samples; a concurrent program takes several requests anyway.
 	return (p.eager || p.description.Concurrency > 0) && !req.noPipelining
 }
 

@@ -136,7 +136,7 @@ type attempts struct {
 // run returns one result per delivery of a job. Deliveries with an error go to a second judge, whose result is final.
 func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	var a attempts
-	first := p.race(ctx, j, &a, false)
+	first := p.race(ctx, j, &a, false /* secondOpinion */)
 	if first.err != nil {
 		return lists.Map(j.deliveries, func(d wireDelivery) loop.Judged {
 			return loop.Judged{Delivery: d.delivery(), Err: first.err}
@@ -159,7 +159,7 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 		a.tried = append(a.tried, nil)
 	}
 
-	second := p.race(ctx, j.subset(failed), &a, true)
+	second := p.race(ctx, j.subset(failed), &a, true /* secondOpinion */)
 	if second.err != nil {
 		return first.judged
 	}
@@ -213,7 +213,9 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 	var running []*session
 	lastErr := errNoJudge
 	for {
-		if len(running) == 0 && !secondOpinion && !j.repack && p.Capacity(j.gates, "").Machines == 0 {
+		// The number of machines does not depend on the generator, so none is named.
+		needsMachines := !secondOpinion && !j.repack
+		if len(running) == 0 && needsMachines && p.Capacity(j.gates, "").Machines == 0 {
 			return attempt{err: loop.ErrRerouted}
 		}
 
@@ -250,7 +252,7 @@ func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool
 				return r
 			}
 
-			if errors.Is(r.err, errUndecided) {
+			if errors.Is(r.err, errUndecided) { // the audit found that judges disagree, and none is known to be at fault
 				return r
 			}
 			running = slices.Delete(running, at, at+1)
@@ -327,7 +329,9 @@ func (p *Pool) assign(s *session, j *job) time.Duration {
 	s.load.advance(time.Now(), s.Slots)
 	s.load.samples += j.samples()
 	if cost := p.costs[keyOf(j.gates, j.generator())]; cost != nil {
-		return max(p.o.HedgeDelay, 4*cost.perSample*time.Duration(1+s.load.samples/s.Slots))
+		// Wait four times as long as the machine should need for all of its load.
+		expected := cost.perSample * time.Duration(1+s.load.samples/s.Slots)
+		return max(p.o.HedgeDelay, 4*expected)
 	}
 	return p.o.HedgeDelay
 }
@@ -360,7 +364,7 @@ func (p *Pool) avoid(s *session, cause error) {
 // attempt runs a job on one judge, and verifies and audits a machine's result.
 func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
 	if s == nil { // the server
-		if !wait.Send(ctx, p.serverJobs, struct{}{}) {
+		if !wait.Send(ctx, p.serverJobs, struct{}{}) { // a semaphore
 			return nil, ctx.Err()
 		}
 		defer func() { <-p.serverJobs }()
@@ -376,7 +380,7 @@ func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, 
 	}()
 
 	p.mu.Lock()
-	warm := s.warm[keyOf(j.gates, j.generator())]
+	warm := s.warm[keyOf(j.gates, j.generator())] // the machine has finished a batch of this kind before
 	p.mu.Unlock()
 
 	r, perSample, err := p.call(ctx, s, j)

@@ -28,7 +28,7 @@ func runAMD(ctx context.Context, arguments ...string) ([]jsonObject, error) {
 		var document any
 		decoder := json.NewDecoder(strings.NewReader(rest))
 		if decoder.Decode(&document) != nil {
-			_, rest, _ = strings.Cut(rest, "\n")
+			_, rest, _ = strings.Cut(rest, "\n") // no JSON begins here: skip the line
 			continue
 		}
 		gpus = append(gpus, gpuEntries(document)...)
@@ -60,7 +60,8 @@ func gpuEntries(document any) (gpus []jsonObject) {
 	return gpus
 }
 
-// at returns the value at a path, unwrapping a {value, unit} object.
+// at returns the value at a path as text, unwrapping a {value, unit} object. It returns "" if a key is missing, and
+// stops early at a value that is no object, such as "N/A".
 func (t jsonObject) at(path ...string) string {
 	var value any = map[string]any(t)
 	for _, name := range append(path, "value") {
@@ -117,7 +118,7 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 			Index:  parseNumber[int](entry.at("gpu")),
 			ID:     entry.at("uuid"),
 			Bus:    entry.at("bdf"),
-			Memory: -1,
+			Memory: -1, // unknown until findAMD reads it
 			Vendor: AMD,
 		}
 
@@ -133,6 +134,8 @@ func listAMD(ctx context.Context) ([]amdGPU, error) {
 	return gpus, err
 }
 
+// findAMD returns the GPUs that HIP, AMD's counterpart of CUDA, would show to this process, with their names, memory
+// and driver. It may return both devices and an error.
 func findAMD(ctx context.Context) ([]Device, error) {
 	gpus, err := listAMD(ctx)
 	gpus = visibleToHIP(gpus)
@@ -169,7 +172,7 @@ func readAMD(ctx context.Context, devices []Device) ([]Reading, error) {
 	metrics, err := runAMD(ctx, "metric", "-g", "all")
 	var out []Reading
 	for _, d := range devices {
-		// The numbers shift when a GPU is lost, and with them synthetic IDs; the address stays.
+		// Match by ID or else by bus address: the numbers shift when a GPU is lost, and with them synthetic IDs.
 		i := slices.IndexFunc(listed, func(g amdGPU) bool { return g.ID == d.ID })
 		if i < 0 {
 			i = slices.IndexFunc(listed, func(g amdGPU) bool { return g.Bus == d.Bus })

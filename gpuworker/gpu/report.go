@@ -9,7 +9,8 @@ import (
 )
 
 // report is the output of nvidia-smi -q -x, by the UUID of each GPU. It has what the CSV queries
-// lack: the memory of MIG instances, and processes that use only OpenGL or Vulkan.
+// lack: the memory of MIG instances, and processes that use only OpenGL or Vulkan. MIG (Multi-Instance GPU)
+// partitions one GPU into instances, each of which appears as a device.
 type report map[string]gpuReport
 
 type gpuReport struct {
@@ -42,6 +43,7 @@ type instanceReport struct {
 	Memory memoryReport `xml:"fb_memory_usage"`
 }
 
+// queryReport runs nvidia-smi for the devices. After an error it still returns what could be parsed.
 func queryReport(ctx context.Context, devices []Device) (report, error) {
 	if len(devices) == 0 {
 		return nil, nil
@@ -70,7 +72,7 @@ func parseReport(out string) report {
 	}
 }
 
-// instance is the MIG instance with a number of nvidia-smi -L.
+// instance returns the MIG instance that nvidia-smi -L lists under the given number.
 func (g gpuReport) instance(index int) (instanceReport, bool) {
 	return lists.First(g.Instances, func(in instanceReport) bool { return parseNumber[int](in.Index) == index })
 }
@@ -78,7 +80,7 @@ func (g gpuReport) instance(index int) (instanceReport, bool) {
 // instanceMemory is a MIG instance's size and use in MiB, or -1. Compute instances that share the
 // memory of one GPU instance get equal parts of it, and the use of each is unknown.
 func (g gpuReport) instanceMemory(index int) (size, used int64) {
-	in, _ := g.instance(index)
+	in, _ := g.instance(index) // the empty fields of a missing one parse as -1
 	size = parseNumber[int64](in.Memory.Total)
 	used = parseNumber[int64](in.Memory.Used)
 	sharing := int64(lists.Count(g.Instances, func(other instanceReport) bool {

@@ -28,7 +28,8 @@ const (
 	maxRowMemory = 1 << 20
 )
 
-// EncodeRows returns the Arrow IPC stream for [Delivery].Rows.
+// EncodeRows returns the Arrow IPC stream for [Delivery].Rows. Streams with the same number of rows differ only in
+// their values, so a cached template for that number, a layout, is filled in if there is one.
 func EncodeRows(samples []loop.Staged) ([]byte, error) {
 	if l := layoutOf(len(samples)); l != nil {
 		return l.write(samples), nil

@@ -65,6 +65,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 		requests = append(requests, Request{b.Machine, d.samples}, Request{d.other, d.samples})
 	}
 
+	firstJuror := len(requests)
 	for _, judge := range d.jury(o) {
 		requests = append(requests, Request{judge, d.samples})
 	}
@@ -78,7 +79,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 			rejection = second
 		}
 
-		if judge, ok := contradicts(requests[:2*repeats], responses, i, first.Accepted); ok {
+		if judge, ok := contradicts(requests[:firstJuror], responses, i, first.Accepted); ok {
 			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s",
 				rejection.Gate, first.Index, displayName(judge))
 			continue
@@ -90,7 +91,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 			margin = -serverVotes
 		}
 
-		for q := 2 * repeats; q < len(requests); q++ {
+		for q := firstJuror; q < len(requests); q++ {
 			margin += vote(requests[q].Judge, responses[q], i, first.Accepted)
 		}
 
@@ -109,6 +110,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 			return
 		}
 
+		// The loser's finding reaches back to when its gate was last known to be good.
 		wrong := b.Machine
 		right := d.other
 		wronglyAccepted := first.Accepted
@@ -137,7 +139,8 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 // serverVotes outweighs any jury.
 const serverVotes = maxJury + 1
 
-// jury returns the judges that are asked to decide.
+// jury returns the judges that are asked to decide: other machines that the outcome does not blame yet, and the server
+// if it can judge the batch. A dispute with the server needs none.
 func (d *dispute) jury(o *Outcome) []string {
 	if d.other == Server {
 		return nil
@@ -155,7 +158,8 @@ func (d *dispute) jury(o *Outcome) []string {
 func contradicts(requests []Request, responses [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
 	for q := range requests {
 		// The parties disagreed, so the other judge's first verdict is the opposite.
-		firstVerdict := accepted == (q%2 == 0)
+		isBatchMachine := q%2 == 0
+		firstVerdict := accepted == isBatchMachine
 		if responses[q] != nil && responses[q][sample].Accepted != firstVerdict {
 			return requests[q].Judge, true
 		}
@@ -163,7 +167,8 @@ func contradicts(requests []Request, responses [][]loop.Verdict, sample int, acc
 	return "", false
 }
 
-// vote returns a judge's votes for the verdict of the batch's machine; they are negative if it disagrees.
+// vote returns a judge's votes for the verdict of the batch's machine; they are negative if it disagrees. A nil
+// response means that the judge did not answer.
 func vote(judge string, response []loop.Verdict, sample int, accepted bool) int {
 	votes := 1
 	if judge == Server {
@@ -193,4 +198,5 @@ func (d *dispute) breakTie(firstAccepted bool) int {
 	}
 }
 
+// displayName names a judge in a message. The server's name, [Server], is empty.
 func displayName(judge string) string { return cmp.Or(judge, "the server") }
