@@ -21,20 +21,25 @@ import (
 // refer to an unreferenced object of that epoch. It then marks the keys that the state and its snapshots reference
 // (liveKeys), and deletes all other objects of closed epochs (sweep.go). If users have deleted data, the objects that
 // hold it are rewritten first (purge.go), so that the same collection removes the originals.
+//
+// The state does not name every pack itself. It references pack lists: objects whose rows name packs, such as parts of
+// samples and the address objects of dataset versions. Such an object may be a delta, which copies rows from another
+// object, its base. An object that cannot be read, rewritten or deleted is set aside: the collection continues, and
+// reports it at the end.
 
 // Collection is the lake's interface for garbage collection. Package lake implements it.
 type Collection interface {
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, lastEpoch uint64) iter.Seq2[loop.Object, error]
 	// Packs returns the keys of the packs that a part of samples or an address object references, and the bases of a
-	// delta. It may omit the packs of a base that is listed.
+	// delta. listed holds the objects that the caller also asks about; it may omit the packs of a base among them.
 	Packs(ctx context.Context, key string, listed map[string]bool) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
 	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
 	// UnusedRanges returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists
-	// refers.
+	// refers. whole includes the packs that have no sample in use.
 	UnusedRanges(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
@@ -82,6 +87,9 @@ func (t *term) collect(
 		deletions = slices.DeleteFunc(slices.Clone(all), func(d state.Deletion) bool { return d.Purged(purged) })
 	})
 	out.Deletions = len(deletions)
+
+	// A server that runs on a copy of the data directory would take the original's new objects for garbage. The
+	// leaders' marks in the lake, which are unrelated to the mark phase, reveal such a copy (C18).
 	if err := t.checkMarks(ctx); err != nil {
 		return out, err
 	}
@@ -118,7 +126,8 @@ func (t *term) collect(
 	}
 
 	// Remove the staged data that nothing will commit: that of settled units, and of abandoned imports.
-	out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, false, dryRun)
+	const includePartlySettled = false
+	out.Staged.Units, out.Staged.Kept, err = t.sweepSettled(ctx, staged, includePartlySettled, dryRun)
 	if err != nil {
 		return out, failed(err)
 	}
@@ -236,7 +245,7 @@ func (t *term) liveKeys(
 	if options.ReplaceSnapshots && !options.DryRun {
 		stored, err := t.storedSnapshots(ctx)
 		if len(stored) > 0 {
-			err = t.snapshot(ctx, 1)
+			err = t.snapshot(ctx, 1) // keeps only the new snapshot
 		}
 		if err != nil {
 			return nil, nil, err
@@ -287,7 +296,8 @@ func (t *term) listableKeys(ctx context.Context) (keys []string, _ error) {
 var errObjectLost = errors.New("lost object")
 
 // referencedKeys returns the keys that are live at one sequence: those referenced by state, and the packs that
-// referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows.
+// referenced objects list. Voided rows count too: their packs stay until a compaction drops the rows. view gives access
+// to the state. If an object vanishes while it is being read, the search starts again from a newer state.
 func (t *term) referencedKeys(
 	ctx context.Context, view func(func(*state.State)), cache packLists, aside setAside,
 ) (kept map[string]bool, sequence uint64, err error) {
@@ -319,7 +329,9 @@ func (t *term) referencedKeys(
 				return nil, 0, err
 			}
 
-			view(func(s *state.State) { // a replaced pack is garbage for ever, so a later state will do
+			// A purge may have replaced a listed pack by a copy, and Forwarded gives the copy's key. A replaced pack is
+			// garbage for ever, so a later state will do.
+			view(func(s *state.State) {
 				for _, pack := range packs {
 					kept[s.Forwarded(pack)] = true
 				}

@@ -14,6 +14,9 @@ import (
 	"hone/loop"
 )
 
+// This file receives deliveries and responds to them. A delivery with an open index is queued for the gates; any other
+// is settled, and is answered at once. A pack's worth of samples, which the gates get as one batch, is loop.MaxUnit.
+
 // delivery is one delivery on its way through gates and commit.
 type delivery struct {
 	leader.Delivery
@@ -36,12 +39,14 @@ type deliveryRequest struct {
 	// deliveries are as the worker sent them, and are never modified.
 	deliveries []loop.Delivery
 
+	// mu guards the rest. responses and responded are parallel to deliveries; pending counts those without a response.
 	mu        sync.Mutex
 	responses []loop.Answer
 	responded []bool
 	pending   int
 }
 
+// respond sets the response to one delivery, unless it has one. The last response completes the request.
 func (r *deliveryRequest) respond(index int, a loop.Answer) {
 	r.mu.Lock()
 	if r.responded[index] {
@@ -75,10 +80,10 @@ type inbox struct {
 
 	mu          sync.Mutex
 	waiting     []*delivery
-	samples     int            // total over waiting
-	perCampaign map[string]int // waiting deliveries by campaign
-	open        map[*deliveryRequest]bool
-	closeErr    error // set once the inbox is closed
+	samples     int                       // total over waiting
+	perCampaign map[string]int            // waiting deliveries by campaign
+	open        map[*deliveryRequest]bool // requests that lack a response
+	closeErr    error                     // set once the inbox is closed
 }
 
 func newInbox() *inbox {
@@ -89,7 +94,7 @@ func newInbox() *inbox {
 	}
 }
 
-// newRequest registers a request.
+// newRequest registers a request. If the inbox is closed, it fails the request at once.
 func (b *inbox) newRequest(deliveries []loop.Delivery, onResponses func([]loop.Answer)) *deliveryRequest {
 	request := &deliveryRequest{
 		inbox:       b,
@@ -154,7 +159,7 @@ func (b *inbox) fillsPack() bool {
 }
 
 // take dequeues up to a pack's worth of samples: by campaign in the order given by rank, then oldest first. Ranking is
-// skipped if everything fits.
+// skipped if everything fits. rank sorts its argument in place.
 func (b *inbox) take(rank func(campaigns []string)) []*delivery {
 	b.mu.Lock()
 	if len(b.perCampaign) > 1 && b.samples > loop.MaxUnit {
@@ -213,7 +218,8 @@ func (b *inbox) failAll(err error) {
 
 // Deliver runs finished units through the gates and commits them (C9). It does not block: onResponses is called once,
 // when every delivery has a response. The session may have ended, and a unit may be leased to another worker, because
-// samples are identified by name alone (I5).
+// samples are identified by name alone (I5). onStaged is called before Deliver returns if it has queued any delivery
+// for the gates.
 func (c *Coordinator) Deliver(
 	session string, deliveries []loop.Delivery, onStaged func(), onResponses func([]loop.Answer),
 ) {
@@ -266,7 +272,8 @@ func (t *term) enqueue(deliveries []*delivery) {
 	t.route(deliveries)
 }
 
-// partition splits deliveries into those with open indices and the rest.
+// partition splits deliveries into those with open indices, which the state calls fresh, and the rest. It updates the
+// deletionsSeen of the former.
 func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 	open = make([]*delivery, 0, len(deliveries))
 	t.node.View(func(s *state.State) {
@@ -284,7 +291,8 @@ func (t *term) partition(deliveries []*delivery) (open, settled []*delivery) {
 }
 
 // respondSettled responds to deliveries that appear to have no open indices. The response is final, so it needs a
-// barrier first: a deposed or lagging leader may not know the round or the attempt yet.
+// Raft barrier first, which confirms that this node leads and has applied all earlier entries: a deposed or lagging
+// leader may not know the round or the attempt yet.
 func (t *term) respondSettled(deliveries []*delivery) {
 	if !fault.Planted("settle a unit by what a deposed leader has") {
 		if err := t.node.Barrier(); err != nil {
@@ -303,7 +311,7 @@ func (t *term) respondSettled(deliveries []*delivery) {
 	for _, d := range settled {
 		known, status := t.unitStatus(d.Unit)
 		if !known {
-			t.coordinator.Metered(d.Meter) // its campaign may have been deleted
+			t.coordinator.Metered(d.Meter) // still report the worker's meter; the campaign may have been deleted
 			d.respond(loop.Answer{Err: invalid.Errorf("unit", "%s is not a unit of this cluster", d.Unit.ID())})
 			continue
 		}

@@ -18,7 +18,9 @@ import (
 func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (leader.Action, error) {
 	began := time.Now()
 
-	// A round's own version is announced to AwaitPublishing. A revision instead waits for the pause after the last one.
+	// A step publishes either the latest round's own version, or a revision: an earlier version again, with replacements
+	// for its withdrawn samples. The first is announced to AwaitPublishing. A revision instead waits for the pause
+	// after the last one.
 	if step.Revises == 0 {
 		done := make(chan struct{})
 		c.t.publishing.Store(c.name, done)
@@ -32,6 +34,7 @@ func (c *campaignRunner) publishStep(ctx context.Context, step *leader.Step) (le
 		c.reviseAfter = time.Now().Add(revisionPause * time.Since(began))
 	}
 
+	// The step is superseded if samples were revoked since it was decided, or now await the check for duplicates.
 	var superseded bool
 	c.t.node.View(func(s *state.State) {
 		current, _ := s.Campaign(c.name)
@@ -67,10 +70,10 @@ func (c *Coordinator) AwaitPublishing(ctx context.Context, campaign string) {
 	}
 }
 
-// publish makes the latest round's dataset version: all training samples so
-// far but those of a finished search, or this round's evaluation samples (C26). If revises is not 0, it publishes
-// that round's version again, with the replacements of its withdrawn samples (C13). A version whose audit exceeds
-// its bound is withheld instead (C31).
+// publish makes the latest round's dataset version of a domain (C26). A training version is cumulative, from the round
+// that the campaign's DatasetStart gives; an evaluation version has only this round's samples. If revises is not 0, it
+// publishes that round's version again, with the replacements of its withdrawn samples (C13). A version whose privacy
+// audit exceeds its bound is withheld instead (C31).
 func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, domain loop.Domain, revises int) error {
 	t := c.t
 	name := campaign.Campaign.Name
@@ -83,7 +86,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 		LastRound:  round,
 	}
 
-	set := name
+	set := name // the dataset
 	if domain == loop.Evaluation {
 		set = loop.EvaluationSet(name)
 		selection.FirstRound = round
@@ -116,6 +119,7 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			return state.Command{}, err
 		}
 
+		// A round's own version has the round's number. Revisions are numbered consecutively, in a dataset of their own.
 		command.ExpectedLatest = snapshot.LastVersion(command.Name)
 		if revises != 0 {
 			command.Version = command.ExpectedLatest + 1
@@ -135,7 +139,8 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			return state.Command{}, errSuperseded
 		}
 
-		// Checked keeps the command valid if pending replacements are committed before it is applied.
+		// Checked states that the selection has passed the check for duplicates. That keeps the command valid if pending
+		// replacements are committed before it is applied. Older encoding versions lack the field.
 		command.Checked = campaign.Total.Pending > 0 && t.node.EncodingVersion() >= state.PublishingUnderReview
 		if audit != nil {
 			if err := audit.checkCurrent(&current, state.Count(command.Selection)); err != nil {
@@ -144,7 +149,8 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 			command.Audit = &audit.Audit
 		}
 
-		err = t.writeManifest(ctx, snapshot, epoch, selection.Space, &command, func(int64, int64) {})
+		ignoreProgress := func(int64, int64) {}
+		err = t.writeManifest(ctx, snapshot, epoch, selection.Space, &command, ignoreProgress)
 		fault.Point("publish-written")
 		return state.Command{Publish: &command}, err
 	})

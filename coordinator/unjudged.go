@@ -13,6 +13,9 @@ import (
 	"hone/loop"
 )
 
+// This file serves the erasure of samples (C35) that are delivered but not yet judged. They have no row in the lake, so
+// they are found by their digests in the staged bundles (the workers' archives), and are then kept out of all packs.
+
 // UnjudgedUnits returns the units with open indices that contain wanted samples, and adds those samples to found (C35).
 // It searches the deliveries that await a response, and reads the bundles that are staged without a delivery, as after
 // a failover.
@@ -43,7 +46,8 @@ func (c *Coordinator) UnjudgedUnits(
 		}
 	}
 
-	// Search the other staged units that have an open index, by reading their bundles.
+	// Search the other staged units that have an open index, by reading their bundles. An error of the listing is
+	// returned at the end.
 	staged, err := t.listStaged(ctx)
 	for _, s := range staged {
 		_, status := t.unitStatus(s.unit)
@@ -68,7 +72,7 @@ func (c *Coordinator) UnjudgedUnits(
 		}
 	}
 
-	return slices.Compact(units), err
+	return slices.Compact(units), err // a unit was appended once for each wanted sample
 }
 
 // InFlight counts the leased or staged samples of a space's campaigns; 0 on a follower.
@@ -109,6 +113,7 @@ func (t *term) dropErased(batch []*delivery) (rest []*delivery) {
 // interruptErased stops the batches at the gates that have an erased delivery, and waits for them, because they would
 // write a pack after the purge. Their other deliveries are judged again.
 func (t *term) interruptErased() {
+	// The map's keys are *[]*delivery, and each value is a func() that interrupts that batch and waits for it.
 	for batch, interrupt := range t.batchesAtGates.Range {
 		if slices.ContainsFunc(*batch.(*[]*delivery), t.isErased) {
 			interrupt.(func())()

@@ -10,6 +10,13 @@ import (
 	"hone/loop"
 )
 
+// This file decides whether campaigns may run under the budgets (C36). Each running campaign has a reservation: what it
+// is expected to spend from now on, or 0 if that is unknown. It fits a budget if its reservation, those of the other
+// campaigns and the money already spent stay within the limit. Spending, reservations and limits are in millionths of
+// the currency. add and subtract saturate.
+//
+// A budget covers the campaigns of its owner. It applies to those of them that have a price in its currency.
+
 // ApplyPrice raises a campaign's price of generator time to that of its owner's budget, or else to that of the
 // installation's. If the campaign already exists, the price that it was created with is used instead, so that a
 // repeated request stays a duplicate.
@@ -38,7 +45,8 @@ func (l *Ledger) CheckCreate(c *loop.Campaign) error {
 	if l.find(c.Name) != nil {
 		return nil
 	}
-	return cmp.Or(l.checkPrice(c), l.admit(c, 0, l.reservation(&state.Campaign{Campaign: c})))
+	needed := l.reservation(&state.Campaign{Campaign: c})
+	return cmp.Or(l.checkPrice(c), l.admit(c, 0, needed)) // it has reserved nothing yet
 }
 
 // CheckExtend returns an error if an extension would exceed a budget. An extension that needs no more money is always
@@ -88,6 +96,7 @@ func (l *Ledger) CheckResume(name string) error {
 	return l.admit(c.Campaign, 0, l.reservation(c))
 }
 
+// find returns the campaign with a name, or nil. The campaigns are sorted by name.
 func (l *Ledger) find(name string) *state.Campaign {
 	i, ok := slices.BinarySearchFunc(l.campaigns, name, func(c state.Campaign, name string) int {
 		return cmp.Compare(c.Campaign.Name, name)
@@ -164,6 +173,7 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 		}
 	}
 
+	// l.finished is 1 for a finished campaign and otherwise 0, so the difference sorts finished campaigns last.
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
 		return cmp.Or(l.finished[x.Campaign.Name]-l.finished[y.Campaign.Name],
 			cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
@@ -173,7 +183,7 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 	granted := make([]uint64, len(l.Statuses))
 	for _, c := range running {
 		needed := l.reservation(c)
-		reason := ""
+		reason := "" // why the campaign does not fit, if it does not
 		for i, s := range l.Statuses {
 			// A campaign that needs nothing more is left to finish. But needed is also 0 if the cost is unknown: the
 			// campaign has no limit of its own, and too few samples for an estimate. Such a campaign is paused once the

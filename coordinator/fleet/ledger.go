@@ -14,22 +14,23 @@ type ledger struct {
 	components map[schedule.Place]*component
 }
 
-// component tracks the committed samples of a round's component, and the attempt numbers of its rejected samples.
+// component tracks the committed samples of a round's component, and the attempt numbers of its rejected samples. In
+// its bitsets, sample i is bit i%64 of word i/64.
 type component struct {
 	at        schedule.Place
 	campaign  *progress
 	quota     uint64
-	reserved  uint64   // samples offered to the scheduler so far
-	committed []uint64 // bitset of the committed samples
-	count     uint64   // number of bits set in committed
-	retried   []uint64 // bitset of the samples that have an entry in attempts
-	attempts  map[uint64]int
+	reserved  uint64         // samples offered to the scheduler so far
+	committed []uint64       // bitset of the committed samples
+	count     uint64         // number of bits set in committed
+	retried   []uint64       // bitset of the samples that have an entry in attempts
+	attempts  map[uint64]int // current attempt by index; 0 without an entry
 }
 
 // progress tracks a running campaign.
 type progress struct {
 	*Campaign
-	remaining uint64
+	remaining uint64 // samples that are not committed yet
 	ended     time.Time
 }
 
@@ -57,8 +58,8 @@ func (c *component) commit(from, to uint64) {
 	before := c.count
 	for i := from; i < to; {
 		// Set the n bits of the range that lie in this word, and count those that were clear.
-		word := i >> 6
-		first := i & 63
+		word := i / 64
+		first := i % 64
 		n := min(64-first, to-i)
 		mask := (^uint64(0) >> (64 - n)) << first
 		c.count += uint64(bits.OnesCount64(mask &^ c.committed[word]))
@@ -74,13 +75,14 @@ func (c *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 	end := u.First + uint64(u.Count)
 	start := u.First
 	for i := u.First; i < end; i++ {
-		word := i >> 6
-		bit := uint64(1) << (i & 63)
+		word := i / 64
+		bit := uint64(1) << (i % 64)
 		attempt := 0
 		if c.retried[word]&bit != 0 {
 			attempt = c.attempts[i]
 		}
 
+		// A sample that is not pending ends the range that began at start.
 		if c.committed[word]&bit != 0 || attempt != u.Attempt {
 			if start < i {
 				do(start, i)
@@ -96,7 +98,7 @@ func (c *component) forEachPendingRange(u loop.Unit, do func(from, to uint64)) {
 
 // reject records that a gate rejected a sample, which begins its next attempt.
 func (c *component) reject(index uint64) {
-	c.retried[index>>6] |= 1 << (index & 63)
+	c.retried[index/64] |= 1 << (index % 64)
 	c.attempts[index]++
 }
 

@@ -36,11 +36,11 @@ type worker struct {
 	atGates        int       // units waiting for a verdict
 	accountedUntil time.Time // start of the uptime that is not yet accounted for
 
-	loaded        []string // loaded models, least recently used first
-	queue         []loop.Lease
-	running       *runningUnit
-	idle          bool // listed in simulator.idle
-	finishingSoon bool // the running unit is about to end, so the worker may prefetch
+	loaded        []string     // loaded models, least recently used first
+	queue         []loop.Lease // leased, but not started
+	running       *runningUnit // nil between units
+	idle          bool         // listed in simulator.idle
+	finishingSoon bool         // the running unit is about to end, so the worker may prefetch
 }
 
 // runningUnit is the unit that a worker is running. Generation starts at began, after the model has loaded.
@@ -64,7 +64,7 @@ func (sim *simulator) createWorkers() {
 	for i := range sim.fleet.Pools {
 		pool := &sim.fleet.Pools[i]
 		var supported []loop.Generator
-		for _, g := range sim.fleet.Generators {
+		for _, g := range sim.fleet.Generators { // a pool supports those that run on its hardware and fit its memory
 			if g.PerSample[pool.Type] > 0 && g.Memory <= pool.Memory {
 				supported = append(supported, loop.Generator{Name: g.Name, Version: "1"})
 			}
@@ -110,6 +110,7 @@ func (sim *simulator) newWorker(poolIndex int, name string, supported []loop.Gen
 		w.Needs[g.Name] = loop.Need{Memory: need}
 	}
 
+	// The slowdown is log-normal, with a median of 1.
 	w.slowdown = math.Exp(sim.fleet.Noise.Worker * w.durationRNG.NormFloat64())
 	if noise := &sim.fleet.Noise; noise.Broken > 0 && w.faultRNG.Float64() < noise.Broken {
 		w.breaksAt = Start.Add(noise.Breaks)
@@ -120,10 +121,11 @@ func (sim *simulator) newWorker(poolIndex int, name string, supported []loop.Gen
 	return w
 }
 
-// seedThroughput gives a worker the timings of a few earlier units for each of its generators.
+// seedThroughput gives a worker the timings of a few earlier units for each of its generators, so that the scheduler
+// knows its speed (Paces) from the start. A generator's Overhead is counted in samples.
 func (sim *simulator) seedThroughput(w *worker) {
 	const units = 5
-	const size = 50
+	const size = 50 // samples per unit
 	for _, gen := range w.Generators {
 		g := sim.generators[gen.Name]
 		elapsed := units * (size + g.Overhead) * float64(g.PerSample[w.Type]) * w.slowdown
@@ -142,6 +144,7 @@ func (sim *simulator) join(w *worker) {
 		sim.schedule.SetBlocked(w.Name, g.Name, w.statuses[g.Name] == health.Held) // rejoining does not lift a hold
 	}
 
+	// Preemptions are a Poisson process, so the time until the next is exponential.
 	if w.pool.PreemptionRate > 0 {
 		hours := w.faultRNG.ExpFloat64() / w.pool.PreemptionRate
 		sim.afterInIncarnation(w, time.Duration(hours*float64(time.Hour)), func() { sim.preempt(w) })
@@ -242,7 +245,9 @@ func (sim *simulator) startNextUnit(w *worker) {
 	loading := sim.load(w, g)
 	unit.began = sim.now.Add(loading)
 
-	// Draw the unit's actual duration: the expected one with noise, unless the unit straggles or hangs.
+	// Draw the unit's actual duration, in nanoseconds: the expected one with log-normal noise. A straggler takes 2 to 6
+	// times as long. A unit that hangs fails when the worker times out, after five times the expected duration plus a
+	// minute.
 	noise := &sim.fleet.Noise
 	expected := float64(g.PerSample[w.Type]) * (float64(unit.Unit.Count) + g.Overhead) * w.slowdown
 	elapsed := expected * math.Exp(noise.Unit*w.durationRNG.NormFloat64())
@@ -281,6 +286,7 @@ func (sim *simulator) load(w *worker, g *Generator) time.Duration {
 		used += sim.generators[name].Memory
 	}
 
+	// used includes the new model. A pool's Models is 0 if only memory limits their number.
 	for len(w.loaded) > 0 && (used > w.pool.Memory || len(w.loaded) == w.pool.Models) {
 		used -= sim.generators[w.loaded[0]].Memory
 		w.loaded = slices.Delete(w.loaded, 0, 1)

@@ -11,6 +11,14 @@ import (
 	"hone/loop"
 )
 
+// This file turns statistics into a status for each worker and generator. A chart is one worker's CUSUM (cumulative
+// sum) test: its score stays near 0 while the worker's results are like those of its peers, and climbs while they are
+// worse. A pool holds the charts of one generator, and the counts that they are compared with. Statuses change thus:
+//
+//	Healthy ⇄ Suspect ─▶ Held ⇄ Probation ─▶ Healthy
+//
+// A score that rises fast enough takes a worker from Healthy straight to Held.
+
 // Status is a worker's health status.
 type Status int
 
@@ -22,13 +30,14 @@ const (
 	Held             // cordoned: it gets no work of this generator
 )
 
+// String returns the name under which users see the status.
 func (s Status) String() string {
 	return [...]string{"sound", "on trial", "doubted", "held"}[s]
 }
 
 // MaxUnits returns how many units a worker with this status may have at a time; -1 means unlimited. A suspect worker
 // gets small units, and generates the next while the last is judged.
-func (s Status) MaxUnits() int { return [...]int{-1, 1, 2, 0}[s] }
+func (s Status) MaxUnits() int { return [...]int{Healthy: -1, Probation: 1, Suspect: 2, Held: 0}[s] }
 
 // Options tune the test; the zero value is the default.
 type Options struct {
@@ -120,7 +129,8 @@ func (t *Tracker) Failed(worker, generator string, now time.Time) []Change {
 	return t.observe(worker, generator, timing{}, now, observation{samples: 1, rejected: 1})
 }
 
-// observe charts observations. An observation without a class is of a whole unit: 1 rejected of 1 is a failure.
+// observe adds observations to a worker's chart, and returns the status changes. An observation with a class counts the
+// samples that the gates judged. One without is of a whole unit: 0 rejected of 1 is a success, and 1 of 1 a failure.
 func (t *Tracker) observe(
 	worker, generator string, timing timing, now time.Time, units ...observation,
 ) (changes []Change) {
@@ -159,7 +169,7 @@ func (t *Tracker) observe(
 		if c.status == Held {
 			t.held[c] = generator
 		}
-		if c.status != previous && c.status != Held {
+		if c.status != previous && c.status != Held { // chart.hold sets the time of a hold
 			c.since = now
 		}
 		if c.status != previous || (c.statusReason != previousReason && c.status == Held) {
@@ -200,12 +210,12 @@ func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 // updateStatus advances a worker's chart and updates its status. It returns false if holding the worker would exceed
 // the rate limit, which indicates a fleet-wide cause.
 func (t *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Time) bool {
-	samples := c.step(p, now)
+	samples := c.step(p, now) // those that could now be compared with peers
 	score := t.score(p, c)
 	holdThreshold := t.options.HoldThreshold + math.Log(float64(len(p.charts)))
 	switch {
 	case c.status == Held: // units leased before the hold add no information
-	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2:
+	case score >= holdThreshold, c.status == Probation && score >= holdThreshold/2: // a relapse needs less evidence
 		if !p.allowHold(now, t.options.Window) {
 			return false
 		}
@@ -214,7 +224,7 @@ func (t *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Tim
 		c.probationProgress += samples
 		if c.probationProgress >= probationSamples && score == 0 {
 			c.setHealthy()
-			c.backoff = 0
+			c.backoff = 0 // the next hold lasts MinHold again
 		}
 	case score >= t.options.SuspectThreshold:
 		c.status = Suspect

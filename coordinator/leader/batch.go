@@ -50,7 +50,7 @@ func BatchOf(deliveries []*Delivery) (b Batch) {
 		delivered.Fingerprinted = slices.ContainsFunc(d.Judged.Samples, func(r loop.SampleRow) bool {
 			return len(r.Fingerprint) > 0
 		})
-		delivered.Kept = keptPack(&d.Judged)
+		delivered.Kept = keptPack(&d.Judged) // the pack of its rejected samples, if there is one
 		b.Samples = append(b.Samples, d.Judged.Samples...)
 		b.Verdicts = append(b.Verdicts, d.Judged.Rejected...)
 		b.Commit.Deliveries = append(b.Commit.Deliveries, delivered)
@@ -82,11 +82,15 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 	for i, d := range deliveries {
 		delivered := &c.Deliveries[i]
 		hasRejections := len(d.Judged.Rejected) > 0
+
+		// A doubted worker's rejections use up no attempts (C4), from encoding version Halting on. A poison sample,
+		// which the generator cannot produce, is not the worker's fault, so its rejection counts.
 		delivered.Doubted = s.Version() >= state.Halting && !d.poison && hasRejections &&
 			l.health.WorseThanPeers(d.Worker, l.generatorOf(d.Unit.Campaign))
 
 		// A reason may quote its sample, and cannot be erased from the log (C35). So omit it unless the state needs it.
-		if hasRejections && !s.NeedsReasons(d.Unit, len(d.Judged.Samples) > 0) {
+		hasAccepted := len(d.Judged.Samples) > 0
+		if hasRejections && !s.NeedsReasons(d.Unit, hasAccepted) {
 			for r := range delivered.Rejected {
 				delivered.Rejected[r].Reason = ""
 			}

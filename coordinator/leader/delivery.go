@@ -10,6 +10,10 @@ import (
 
 // This file follows a delivery. One that has no open index is Settled at once. Any other is Staged, and then ends in
 // one of four ways: Committed, Rejected as a whole, DeliveryLost, or InDoubt.
+//
+// Meanwhile its unit moves through the sets of the worker's session: leased while it is generated, judging from Staged
+// until a verdict, and kept if it could not be judged and awaits redelivery. A session that has ended is nil. A unit's
+// status counts its samples: Fresh ones are those whose index was open, and the Rejected ones are among them.
 
 // Delivery is a finished unit on its way through the gates into the log.
 type Delivery struct {
@@ -119,12 +123,13 @@ func (l *Leader) Rejected(s *state.State, d *Delivery, cause string, now time.Ti
 // status if an earlier delivery settled it and the bytes were then deleted, or otherwise Again (C9).
 func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.Standing {
 	if sess := l.sessions[d.Session]; sess != nil {
-		delete(sess.kept, d.Unit) // keep the charge: the worker may redeliver the same unit
+		// Unlike dropRedeliveryState, remember what was charged: the worker may redeliver the same unit.
+		delete(sess.kept, d.Unit)
 	}
 
 	l.endJudging(d)
 	l.dequeue(s, d)
-	l.ProbeInconclusive(d.Unit.Campaign)
+	l.ProbeInconclusive(d.Unit.Campaign) // tells the circuit breaker nothing about the gates
 	l.requeue(s, d.Unit, "", now)
 	status := s.ClassifyUnit(d.Unit)
 	if status.Fresh > 0 && !fault.Planted("answer committed instead of again") {

@@ -10,6 +10,9 @@ import (
 	"hone/loop"
 )
 
+// This file pauses campaigns that cannot succeed until a user acts: either a cause is known that no retry fixes
+// (campaignInfo.pauseReason), or the generator has failed every unit for a while (failureStreak).
+
 // failureStreak counts the units of a campaign that have failed since its last delivery.
 type failureStreak struct {
 	since time.Time
@@ -38,8 +41,8 @@ func (l *Leader) extendFailureStreak(sess *session, campaign string, now time.Ti
 // pays. It is part of the program protocol, and is text so that workers and gate machines of any release pass it on.
 const quotaMarker = "API quota exhausted"
 
-// recordExhausted reports whether a problem is an exhausted quota, and if so marks the campaign for
-// [Leader.PauseCommands].
+// recordExhausted reports whether a problem is an exhausted quota of an outside service, and if so marks the campaign
+// for [Leader.PauseCommands].
 func (l *Leader) recordExhausted(campaign, problem string) bool {
 	_, detail, found := strings.Cut(problem, quotaMarker)
 	if info := l.campaignInfos[campaign]; found && info != nil {
@@ -49,11 +52,14 @@ func (l *Leader) recordExhausted(campaign, problem string) bool {
 	return found
 }
 
-// PauseCommands returns commands that pause each campaign whose generator or gate has exhausted a quota or whose
-// tilt_by is invalid, and each whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of
-// that if the campaign has no sample yet. Failures do not pause a campaign while a worker that has not failed is
-// generating one of its units, nor for its last few samples if others have succeeded: those are abandoned individually
-// (C4).
+// PauseCommands returns commands that pause each campaign
+//   - whose generator or gate has exhausted a quota,
+//   - whose field tilt_by is invalid (see [Leader.StepFailed]), or
+//   - whose generator has failed every unit for Timeouts.FailureTimeout, or for a fifth of that if the campaign has no
+//     sample yet.
+//
+// Failures do not pause a campaign while a worker that has not failed is generating one of its units, nor for its last
+// few samples if others have succeeded: those are abandoned individually (C4).
 func (l *Leader) PauseCommands(s *state.State, now time.Time) (pauses []*state.SteerCampaign) {
 	for _, name := range lists.SortedKeys(l.campaignInfos) {
 		info := l.campaignInfos[name]
@@ -110,7 +116,8 @@ func (l *Leader) streakPauseReason(s *state.State, info *campaignInfo, now time.
 		info.campaign.Generator, streak.units, duration.Round(time.Second), summarise(l.failures[name].problem))
 }
 
-// maxPoisonTail is the number of remaining samples that may all be poison samples.
+// maxPoisonTail is the number of remaining samples that may all be poison samples, which no worker can generate. With
+// so few left, a failure streak does not show that the generator is broken.
 const maxPoisonTail = loop.MaxUnit / 8
 
 // newWorkerIsTrying reports whether a worker that has not failed a unit of the campaign is making one.

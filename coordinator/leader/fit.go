@@ -12,6 +12,10 @@ import (
 	"hone/loop"
 )
 
+// This file checks whether the connected workers fit a campaign, going by what they declared when they joined. A
+// campaign's Settings apply to all its samples, and SettingsFor holds its rules for varying them. A member is one of a
+// sample's files, and a generator's outputs are the members that it makes.
+
 // Incompatibility explains why, going by the connected workers' declarations, a campaign's generator cannot serve it:
 // no worker supports its settings, no GPU has enough memory, or a gate would reject every sample. It returns nil if no
 // such problem is known.
@@ -41,7 +45,8 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 
 		choices := s.worker.Settings[spec.Generator]
 		err := cmp.Or(choices.Allow(spec.Generator, spec.Settings), spec.SettingsFor.AllowedBy(choices, spec.Generator))
-		if err == nil && len(spec.SettingsFor) > 0 && !s.worker.SettingsFor {
+		canVarySettings := s.worker.SettingsFor
+		if err == nil && len(spec.SettingsFor) > 0 && !canVarySettings {
 			err = invalid.Errorf("settings_for",
 				"the workers with generator %s run a release that cannot vary settings", spec.Generator).
 				WithRemedy("upgrade them")
@@ -50,6 +55,8 @@ func (l *Leader) checkSettings(spec *loop.Campaign) (mismatch *loop.Error) {
 		if err == nil {
 			return nil
 		}
+
+		// Keep the error of the worker with the most settings. Ties go to the greater text, to be deterministic.
 		settingCount := len(choices)
 		winsTie := mismatch != nil && settingCount == mostSettings && err.Error() > mismatch.Error()
 		if mismatch == nil || settingCount > mostSettings || winsTie {
@@ -78,8 +85,7 @@ func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 	declared := l.outputs[generator]
 
-	// The keys of declared are the workers' lists of output files, joined by spaces; "" is for workers that declare
-	// none.
+	// declared counts the workers by their list of output files, joined by spaces; "" is for workers that declare none.
 	if len(declared) == 0 || declared[""] > 0 {
 		return nil
 	}
@@ -93,7 +99,7 @@ func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
 
 			// One worker that makes the member is enough. Otherwise the message quotes the greatest list of outputs, so
 			// that it does not depend on map order.
-			lacking := ""
+			lacking := "" // a list of outputs without the member; empty if some worker makes it
 			for outputs := range declared {
 				if slices.ContainsFunc(strings.Fields(outputs), matchesMember) {
 					lacking = ""

@@ -19,7 +19,9 @@ import (
 // that is sent twice is not charged twice.
 //
 // A worker process keeps a meter for each campaign, so a new leader needs no record of the deliveries that were
-// charged. The term has a meter of its own, for the usage of gates and for workers of older builds.
+// charged. The term has a meter of its own, for the usage of gates and for workers of older builds, whose deliveries
+// carry no reading. Usage is what a generator or gate consumes besides time, such as tokens. Micros are millionths of
+// the campaign's currency.
 type meters struct {
 	byKey map[meterKey]*meter
 	// unreported holds each campaign's milliseconds that are not yet in state.
@@ -41,10 +43,11 @@ type workerUnit struct {
 	unit   loop.Unit
 }
 
-// meterKey identifies a meter: connection is a worker process, or Options.Run.
+// meterKey identifies a meter: connection is the ID of a worker process or, for the term's own meter, Options.Run.
 type meterKey struct{ connection, campaign string }
 
-// meter is the current reading, and the part of it that is in state. Their Micros are not kept up to date.
+// meter is the current reading, and the part of it that is in state. Their Micros are not kept up to date: readings
+// computes the cost from the time and the usage.
 type meter struct{ current, replicated state.Meter }
 
 func newMeters() meters {
@@ -99,14 +102,17 @@ func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 
 	key := workerUnit{d.Worker, d.Unit}
 	l.charge(s, key, d.Millis, d.Loading)
+
+	// A unit that was generated again has another duration, and its usage is charged again.
 	millis, seen := l.meters.usageCharged[key]
-	if len(d.Usage) > 0 && (!seen || millis != d.Millis) {
+	isRedelivery := seen && millis == d.Millis
+	if len(d.Usage) > 0 && !isRedelivery {
 		l.meters.usageCharged[key] = d.Millis
 		l.RecordUsage(s, d.Unit.Campaign, d.Usage)
 	}
 }
 
-// maxCharge caps the charge for a unit, because a worker's clock is not trusted.
+// maxCharge caps the charge for a unit, in milliseconds, because a worker's clock is not trusted.
 const maxCharge = int64(7 * 24 * time.Hour / time.Millisecond)
 
 // charge adds a unit's generation and load time to the term's meter. A unit that is charged again pays only the
@@ -139,7 +145,7 @@ func (l *Leader) chargeTime(s *state.State, sess *session, u loop.Unit, now time
 	}
 }
 
-// maxReadings bounds the readings of an entry.
+// maxReadings bounds the readings of one command. The others stay pending.
 const maxReadings = 4096
 
 // PendingMeters returns the readings that no commit has carried: those of failed units and wasted work. It also
@@ -169,7 +175,7 @@ func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 // readings returns the readings of the given meters that are not yet in state; none until all nodes support them
 // (C25).
 func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.Meter) {
-	if s.Version() < 2 {
+	if s.Version() < 2 { // the encoding version that added meters
 		return nil
 	}
 
@@ -190,7 +196,7 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 		reading.Campaign = key.campaign
 		timeCost := toMicros(spec.Price.Of(float64(reading.Millis)))
 		reading.Micros = min(uint64(timeCost)+reading.UsageMicros, state.MaxMicros)
-		if s.Version() < state.Halting {
+		if s.Version() < state.Halting { // the encoding version that added Loading
 			reading.Loading = 0
 		}
 		out = append(out, reading)
@@ -230,7 +236,8 @@ func (l *Leader) updateAllowance(s *state.State, name string) {
 	}
 	spent, _ := s.Spent(name)
 	remaining := l.affordableMillis(spec, spent)
-	clamped := int64(max(-1, min(remaining, math.MaxInt64/2))) // remaining may be infinite
+	// remaining may be infinite. Any negative budget stops leasing, so -1 stands for all of them.
+	clamped := int64(max(-1, min(remaining, math.MaxInt64/2)))
 	l.wakeIfResumed(name, func() { l.schedule.SetBudget(name, clamped) })
 	l.meters.exhausted[name] = remaining < 1
 }
@@ -241,7 +248,7 @@ func (l *Leader) affordableMillis(spec *loop.Campaign, spent state.Spent) float6
 		return l.affordableWithUsage(spec, spent)
 	}
 	unspentMicros := toMicros(spec.Money) - float64(spent.Micros)
-	microsPerMilli := 1e6 * spec.Price.Of(1)
+	microsPerMilli := 1e6 * spec.Price.Of(1) // Of takes milliseconds
 	return math.Floor(unspentMicros/microsPerMilli) - float64(l.meters.unreported[spec.Name])
 }
 

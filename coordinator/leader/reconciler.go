@@ -13,6 +13,8 @@ import (
 //
 // A round is opened, generated until it is settled, checked for duplicates, and published; then the next is opened.
 // Settled means that no sample is missing, except replacements for those that reviewers have rejected (see [Settled]).
+// A published version never changes, so replacements that arrive later go into a revision: a further version that
+// repeats it with them.
 type Reconciler struct {
 	leader *Leader
 	name   string
@@ -81,7 +83,8 @@ type Proposal struct {
 	Pins, Bans []loop.Override
 }
 
-// Next returns the campaign's next step. models is nil on the first call; see FindModels.
+// Next returns the campaign's next step. The caller passes nil for models, unless the last step was FindModels: looking
+// them up is I/O, so Next asks for them only when a decision depends on them.
 func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// Catch up with the rounds that were opened since the last call.
 	for {
@@ -100,7 +103,8 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		c.endingSince = time.Time{}
 	}
 
-	round, started := s.Round(c.name, c.round) // not after the campaign is deleted
+	// started is false before the first round, and after the campaign is deleted.
+	round, started := s.Round(c.name, c.round)
 	dedup := s.Deduplication(c.name)
 
 	// Wait while the latest round is being generated, unless the campaign must end, or a pass for duplicates was left
@@ -144,13 +148,14 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		return step // a revoke may have opened an index of an earlier round, too
 	}
 
+	// From here on the campaign is settled, so any pending samples are replacements.
 	pending := campaign.Total.Pending > 0
 
-	// From here on the campaign is settled, so any pending samples are replacements. The next round comes before them,
-	// and before revised versions (C32). It may begin if the latest round has no version left to publish, no version is
-	// withheld by a failed privacy audit, and either no replacement or check for duplicates is outstanding, or the
-	// round has published its versions regardless. (That nothing is unpublished is weaker: a round without samples has
-	// nothing to publish yet.)
+	// The next round comes before replacements and revisions (C32). It may begin if all of these hold:
+	//   - the latest round has no version left to publish;
+	//   - no version is withheld by a failed privacy audit;
+	//   - the round is complete, or has published its versions regardless. The first condition does not imply this: a
+	//     round that has no samples yet has nothing to publish.
 	unpublished := Unpublished(s, c.name, &round)
 	nothingToPublish := len(unpublished) == 0
 	isComplete := !pending && !dedup.Due()
@@ -179,7 +184,7 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
 		step.Action = Publish
 		step.Domain = unpublished[len(unpublished)-1]
-	default:
+	default: // all is published, but a version may need a revision
 		if v, ok := s.NextToRevise(c.name); ok {
 			step.Action = Publish
 			step.Domain = v.Selection[0].Domain
@@ -213,7 +218,8 @@ func (c *Reconciler) towardsNextRound(s *state.State, step Step, models *Models,
 		return step
 	}
 
-	// Wait until every model line has a version that was sealed after the round was published.
+	// Wait until every model line has a version that was sealed, which means that its evaluation is complete, after the
+	// round was published.
 	if awaitsModel(s, c.name, &round) && len(Unsealed(s, &campaign, &round, models)) > 0 {
 		return step
 	}
@@ -236,7 +242,7 @@ func (c *Reconciler) giveUp(s *state.State, step *Step, command *state.GiveUp, n
 	}
 	step.Action = GiveUp
 	step.GiveUp = command
-	anyInFlight := c.leader.InFlight(s, c.name) != [3]uint64{}
+	anyInFlight := c.leader.InFlight(s, c.name) != [3]uint64{} // one count per domain
 	if anyInFlight || now.Sub(c.endingSince) < c.leader.options.ReconnectWindow {
 		step.Action = WaitBriefly
 	}
@@ -256,6 +262,7 @@ func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
 		return *step
 	}
 
+	// changed says why the last proposal must be replaced, and is empty if it stands.
 	last, exists, changed := Proposed(s, &step.Campaign, models)
 	if exists && changed == "" {
 		return *step

@@ -66,8 +66,8 @@ func (l *Leader) StepStarted(campaign string, action Action, now time.Time) {
 	l.steps[campaign] = step
 }
 
-// StepFailed records why a campaign's last step failed. No retry fixes an invalid tilt_by, so [Leader.PauseCommands]
-// pauses that campaign.
+// StepFailed records why a campaign's last step failed. No retry fixes an error in the campaign's field tilt_by, so
+// [Leader.PauseCommands] pauses that campaign.
 func (l *Leader) StepFailed(campaign string, cause error, now time.Time) {
 	last := l.steps[campaign]
 	if last.lastError != cause.Error() {
@@ -82,7 +82,8 @@ func (l *Leader) StepFailed(campaign string, cause error, now time.Time) {
 
 	invalid, ok := errors.AsType[*loop.Error](cause)
 	if ok && invalid.Field == "tilt_by" && l.campaignInfos[campaign] != nil {
-		l.campaignInfos[campaign].pauseReason = fmt.Sprintf("%.250s", invalid) // fits a reason
+		// 250 characters of up to 4 bytes fit the state's limit on a reason.
+		l.campaignInfos[campaign].pauseReason = fmt.Sprintf("%.250s", invalid)
 	}
 }
 
@@ -104,9 +105,12 @@ func (l *Leader) resetIdleTimer(s *state.State, info *campaignInfo, now time.Tim
 	c := info.campaign
 	p := &info.progress
 	steered, _ := s.Steered(c.Name)
-	if len(info.open) == 0 || p.at.IsZero() || steered.To == state.Paused || !l.hasWorkerFor(c.Generator) {
+	switch {
+	case p.at.IsZero(), len(info.open) == 0, steered.To == state.Paused, !l.hasWorkerFor(c.Generator):
+		// The clock has not started yet, or nothing can be generated. Earlier failures are forgotten too.
 		*p = progress{at: now}
-	} else if p.lastFailure.IsZero() && l.InFlight(s, c.Name) == [3]uint64{} && l.busy(c.Generator) {
+	case p.lastFailure.IsZero() && l.InFlight(s, c.Name) == [3]uint64{} && l.busy(c.Generator):
+		// Nothing has failed or is in flight in any domain, and workers are busy: the campaign waits for its turn.
 		p.at = now
 	}
 }
@@ -130,15 +134,15 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	info := l.campaignInfos[name]
 
 	// First look at the steps between rounds, then at known obstacles, and last at the time since the latest commit.
-	took := now.Sub(step.began)
+	stepTime := now.Sub(step.began)
 	switch {
 	case c.State == state.Paused:
 		return "", ""
 	case step.lastFailure.Sub(step.firstFailure) >= stepFailureTimeout:
 		return "step", step.lastError
-	case stepNames[step.action] != "" && took >= stepTimeout+time.Duration(c.Total.Committed)*stepPerSample:
+	case stepNames[step.action] != "" && stepTime >= stepTimeout+time.Duration(c.Total.Committed)*stepPerSample:
 		return "step", fmt.Sprintf("it has been %s for %d min; check the leader's access to the lake",
-			stepNames[step.action], took/time.Minute)
+			stepNames[step.action], stepTime/time.Minute)
 	case c.State != state.Running || c.Total.Pending == 0 || info == nil:
 		return "", ""
 	}
@@ -155,14 +159,15 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 		return "workers", "no connected worker has generator " + c.Campaign.Generator
 	}
 
+	// idleLimit is how long the campaign may commit nothing without a known cause.
 	units := info.progress
 	unitTime := info.unitTime
-	limit := firstCommitTimeout
+	idleLimit := firstCommitTimeout
 
-	// A new leader has timed no unit, but knows the time per sample.
+	// A new leader has timed no unit, but knows the mean time per sample, and a unit takes at least that long.
 	if attempts := c.Total.Committed + c.Total.Rejected; attempts > 0 {
 		unitTime = max(unitTime, time.Duration(c.Spent.Millis/attempts)*time.Millisecond)
-		limit = idleTimeout
+		idleLimit = idleTimeout
 	}
 
 	idle := now.Sub(cmp.Or(units.at, now))
@@ -182,9 +187,9 @@ func (l *Leader) Stalled(s *state.State, c *state.Campaign, now time.Time) (kind
 	case idle < slowUnits*unitTime: // too early to tell, for a generator this slow
 	case obstacles.RateLimit != "" && idle >= rateLimitTimeout:
 		return "rate_limit", noProgress + ", because a service limits the rate of its generator: " + obstacles.RateLimit
-	case failing || (!units.lastFailure.IsZero() && idle >= limit):
+	case failing || (!units.lastFailure.IsZero() && idle >= idleLimit):
 		return "units", noProgress + "; the last failure: " + obstacles.Problem
-	case idle >= limit:
+	case idle >= idleLimit:
 		return "unknown", fmt.Sprintf(
 			"%s, and no error was reported (%d samples are in flight, %d of them at the gates)",
 			noProgress, lists.Sum(obstacles.InFlight[:]), info.queued)

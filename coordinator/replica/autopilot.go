@@ -32,7 +32,8 @@ type pilot struct {
 	statuses map[raft.ServerID]api.Node
 }
 
-// contact is when an instance of a node last responded. A replacement instance starts with a fresh timer.
+// contact is when an instance of a node last responded. An instance is the random ID of a node's data directory, so a
+// node that is replaced keeps its name but has a new instance, which starts with a fresh timer.
 type contact struct {
 	instance string
 	at       time.Time
@@ -41,7 +42,8 @@ type contact struct {
 // Health check settings.
 const (
 	healthCheckInterval = time.Second
-	stableAfter         = 10 * time.Second
+	// stableAfter is how long a non-voter must be healthy before it is promoted.
+	stableAfter = 10 * time.Second
 	// A healthy node has heard from the leader within maxContact, and is at most maxTrailing log entries behind.
 	maxContact  = 5 * time.Second
 	maxTrailing = 4096
@@ -154,7 +156,7 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 				Name:        string(member.ID),
 				Address:     member.Address,
 				Version:     node.Build,
-				RaftVersion: 3,
+				RaftVersion: 3, // of hashicorp/raft's protocol
 				IsLeader:    string(member.ID) == p.n.o.Name,
 				NodeType:    autopilot.NodeVoter,
 			}
@@ -174,7 +176,7 @@ func (p *pilot) KnownServers() map[raft.ServerID]*autopilot.Server {
 			p.lastContact[id] = last
 		}
 
-		switch silence := now.Sub(last.at); {
+		switch silence := now.Sub(last.at); { // a DeadAfter of 0 disables the removal of nodes
 		case p.n.o.DeadAfter > 0 && silence >= p.n.o.DeadAfter:
 			server.NodeStatus = autopilot.NodeFailed
 		case silence >= maxContact:
@@ -203,6 +205,7 @@ func (p *pilot) FetchServerStats(
 	termCtx := p.termCtx
 	p.mu.Unlock()
 
+	// Ask all nodes concurrently. Each response is recorded when it arrives, even after this call has returned.
 	var wg sync.WaitGroup
 	for id := range servers {
 		wg.Go(func() {
@@ -233,6 +236,7 @@ func (p *pilot) FetchServerStats(
 	}()
 	<-ctx.Done()
 
+	// Report each node's latest status, unless that is from an instance that has been replaced.
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for id := range servers {
 		if status, _, ok := p.lastStatus(string(id)); ok && status.Instance == known[id].Instance {

@@ -43,13 +43,13 @@ func openHighWaterMark(path string) (_ *highWaterMark, err error) {
 
 	m := &highWaterMark{file: file}
 
-	// After a power loss, the file may have its size but only zeros.
+	// A new file is empty, and after a power loss it may have its size but only zeros. Both leave slots zeroed.
 	valid := slots == [2 * slotSize]byte{}
 
 	// Take the greater index of the intact slots, and make the next write go to the other slot.
 	for i := range int64(2) {
 		slot := slots[i*slotSize : (i+1)*slotSize]
-		if size < int(i+1)*slotSize {
+		if size < int(i+1)*slotSize { // the file ends before the slot does
 			continue
 		}
 		if [slotSize]byte(slot) == [slotSize]byte{} { // never written, or lost in a power failure
@@ -78,6 +78,7 @@ func (m *highWaterMark) index() uint64 {
 	return m.last
 }
 
+// advance raises the mark, without fsync. The log must be on disk up to that index.
 func (m *highWaterMark) advance(to uint64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -107,7 +108,8 @@ func (m *highWaterMark) write(index uint64) error {
 	var slot [slotSize]byte
 	binary.BigEndian.PutUint64(slot[:], index)
 	binary.BigEndian.PutUint32(slot[8:], crc32.Checksum(slot[:8], castagnoli))
-	if _, err := m.file.WriteAt(slot[:], m.writes%2*slotSize); err != nil {
+	offset := (m.writes % 2) * slotSize
+	if _, err := m.file.WriteAt(slot[:], offset); err != nil {
 		return err
 	}
 	m.writes++

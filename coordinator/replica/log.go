@@ -110,7 +110,7 @@ func (d *corruptionError) Error() string {
 
 func (d *corruptionError) Unwrap() error { return d.cause }
 
-// bounds returns the indices of the first and the last entry.
+// bounds returns the indices of the first and the last entry. Indices begin at 1, and both are 0 for an empty log.
 func (l *nodeLog) bounds() (first, last uint64, err error) {
 	first, err = l.FirstIndex()
 	if err == nil {
@@ -189,6 +189,7 @@ func (l *nodeLog) checkOwner(cluster, instance string) error {
 			fmt.Errorf("its log belongs to (cluster, instance) %s, but its identity files say %s", stored, owner))
 	}
 
+	// The marker outside the log's directory names the owner too. Writing it arms checkNotLost.
 	marker := createdMarkerPath(l.path)
 	content, err := os.ReadFile(marker)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -249,7 +250,7 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 		}
 	}()
 
-	l.snapshots.justOpened.Store(false)
+	l.snapshots.justOpened.Store(false) // DeleteRange relies on this to recognise the installation of a snapshot
 	err = l.WAL.GetLog(index, entry)
 	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, wal.ErrClosed) {
 		// If the entry is a snapshot's last, return a stand-in: the leader needs its term to find where the logs
@@ -268,7 +269,7 @@ func (l *nodeLog) GetLog(index uint64, entry *raft.Log) (err error) {
 	if entry.Index != index {
 		return corrupt(l.path, fmt.Errorf("expected entry %d, found entry %d", index, entry.Index))
 	}
-	if len(entry.Extensions) == 0 && index <= l.meta.lastWithoutChecksum() {
+	if len(entry.Extensions) == 0 && index <= l.meta.lastWithoutChecksum() { // written before entries had checksums
 		return nil
 	}
 
@@ -293,7 +294,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // checksum covers the fields of an entry that raft and the state machine read.
 func checksum(e *raft.Log) uint32 {
-	var head [25]byte
+	var head [25]byte // index, term and length of the data in 8 bytes each, then the type
 	binary.BigEndian.PutUint64(head[:], e.Index)
 	binary.BigEndian.PutUint64(head[8:], e.Term)
 	binary.BigEndian.PutUint64(head[16:], uint64(len(e.Data)))
@@ -332,11 +333,12 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 	}
 
 	if err := l.WAL.StoreLogs(checksummed); err != nil {
+		// Most failed writes can simply be retried. These cannot.
+		changesMembers := slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration })
 		switch {
-		case errors.Is(err, wal.ErrSealed):
+		case errors.Is(err, wal.ErrSealed): // the last segment is full, and has no successor
 			l.requireRestart(errFull)
-		case last == 0 || l.tailTruncated.Load() ||
-			slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }):
+		case last == 0 || l.tailTruncated.Load() || changesMembers:
 			// raft-wal has left a half-created segment, or raft would continue with entries that are not on disk.
 			l.requireRestart(errGap)
 		}
@@ -382,7 +384,7 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 			}
 			conflict = entry.Term != snapshot.Term
 			if !conflict {
-				to = index
+				to = index // delete only what the snapshot covers
 			}
 		}
 	}
@@ -402,7 +404,7 @@ func (l *nodeLog) DeleteRange(from, to uint64) error {
 		return err
 	}
 
-	if removesTail && from > first {
+	if removesTail && from > first { // some entries remain
 		l.tailTruncated.Store(true)
 	}
 	if conflict {
@@ -433,6 +435,7 @@ var errFull = errors.New("cannot create the next log segment, perhaps because th
 // errGap stops a node after a partly failed write, because raft would continue from the wrong last index.
 var errGap = errors.New("after a disk error, the log does not end at the expected index: start the node again")
 
+// errConflict stops a node whose log conflicted with an installed snapshot; see DeleteRange.
 var errConflict = errors.New(
 	"a snapshot replaced uncommitted log entries that conflicted with it: start the node again")
 

@@ -25,6 +25,7 @@ type proposal struct {
 	reply  chan result
 }
 
+// result is the reply to a proposal. A rejection by the state machine is an event, not an error.
 type result struct {
 	event state.Event
 	err   error
@@ -52,6 +53,7 @@ func (n *Node) Propose(ctx context.Context, c state.Command) (state.Event, error
 		n.awaitPublishing(ctx)
 	}
 
+	// Record the API request that caused the command, for the audit log.
 	n.attribute(ctx, &c)
 	if event := n.precheck(&c); event != nil {
 		return n.eventOrError(ctx, &c, event)
@@ -70,6 +72,7 @@ func (n *Node) PausePublishing(ctx context.Context) (resume func()) {
 	return resume
 }
 
+// awaitPublishing waits until the latest pause, if there was one, has ended.
 func (n *Node) awaitPublishing(ctx context.Context) {
 	if resumed, ok := n.publishingResumes.Load().(<-chan struct{}); ok {
 		select {
@@ -109,7 +112,8 @@ func proposalUnavailable(cause error) error {
 }
 
 // precheck returns the rejection of a client's command, which then stays out of the log (C33), or nil. The request has
-// waited for the leader to be current, so the rejection is linearisable.
+// waited for the leader to be current, so the rejection is linearisable. A command is a client's if it names its API
+// request (By), or appends posted rows.
 func (n *Node) precheck(c *state.Command) (event state.Event) {
 	if (c.By != nil || c.Append != nil) && n.Leading() {
 		n.View(func(s *state.State) { event = s.Check(c, n.o.Hooks.Now().UnixMicro()) })
@@ -117,6 +121,7 @@ func (n *Node) precheck(c *state.Command) (event state.Event) {
 	return event
 }
 
+// eventOrError returns a command's event, or an error if the event is a rejection.
 func (n *Node) eventOrError(ctx context.Context, c *state.Command, event state.Event) (state.Event, error) {
 	if refused, ok := event.(state.Refused); ok {
 		return nil, RejectionError(n.Redact(ctx, c, refused))
@@ -270,7 +275,8 @@ type entry struct {
 }
 
 // encodeEntries encodes a batch, usually as one entry. It splits the batch if it is too large, or if a command does not
-// survive encoding and decoding. Only that command is rejected; in the log it would stop every node permanently.
+// survive encoding and decoding. Only that command is rejected, by a reply from here; in the log it would stop every
+// node permanently.
 func encodeEntries(batch []proposal, now time.Time) []entry {
 	encoded, err := encode(batch, now)
 	limit := maxEntryBytes
@@ -333,7 +339,7 @@ func (n *Node) deliverResults(batch []proposal, future raft.ApplyFuture) {
 
 	fault.Point("propose-answer")
 	switch events := future.Response().(type) {
-	case []state.Event:
+	case []state.Event: // one per command, in order
 		for i, p := range batch {
 			p.reply <- result{event: events[i]}
 		}

@@ -31,7 +31,8 @@ type snapshotStore struct {
 	mu          sync.Mutex
 	index, term uint64
 
-	// opened is the most recently opened snapshot; justOpened is set until the next log entry is read.
+	// opened is the most recently opened snapshot; justOpened is set until the next log entry is read. By these,
+	// nodeLog.DeleteRange recognises that raft is installing a snapshot.
 	opened     atomic.Pointer[raft.SnapshotMeta]
 	justOpened atomic.Bool
 	// firstLogIndex returns the log's first index, or 0 if the log is empty.
@@ -57,6 +58,7 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 		return s, err
 	}
 
+	// The newest snapshot is listed first. Opening it verifies its data.
 	_, state, err := s.Open(all[0].ID)
 	if err != nil {
 		return nil, err
@@ -93,7 +95,8 @@ func (s *snapshotStore) termAt(index uint64) (term uint64, ok bool) {
 	return 0, false
 }
 
-// List fails if the metadata of any snapshot is corrupt, because that snapshot may be the newest.
+// List returns the snapshots, newest first. It fails if the metadata of any is corrupt, because that snapshot may be
+// the newest.
 func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	entries, err := os.ReadDir(s.path)
 	if err != nil {
@@ -190,7 +193,7 @@ func (s *snapshotStore) Create(
 		if err != nil {
 			return nil, err
 		}
-		if first == 0 || index+1 < first {
+		if first == 0 || index+1 < first { // the log is empty, or does not continue the snapshot
 			return nil, fmt.Errorf(
 				"a snapshot that ends with entry %d is outdated: this node has one that ends with %d, and lacks the entries between",
 				index, newest)

@@ -11,6 +11,7 @@ type backlog struct {
 	byCampaign map[string]*lane
 }
 
+// lane returns a campaign's lane, or nil. A nil backlog is empty.
 func (b *backlog) lane(campaign string) *lane {
 	if b == nil {
 		return nil
@@ -46,9 +47,10 @@ func (s *Schedule) pickFromBacklog(g *generator, w *worker) (best *queue, size u
 }
 
 // pickFromLane returns the queue of l that serves w, and the unit size: 0 if the work is better left to other workers.
-// Avoidance is ignored if w is the generator's only worker.
+// A queue of retries may avoid the worker on which they failed; that is ignored if w is the generator's only worker.
 func (s *Schedule) pickFromLane(l *lane, w *worker) (*queue, uint64) {
-	q := l.best(w.name, l.gen.eligible == 1)
+	isOnlyWorker := l.gen.eligible == 1
+	q := l.best(w.name, isOnlyWorker)
 	if q == nil || !w.supports(q.track) || s.inBackoff(w, l.campaign) {
 		return nil, 0
 	}

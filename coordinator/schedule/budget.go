@@ -10,7 +10,8 @@ import (
 // timeBudget is a campaign's budget of generator time, in milliseconds. Each lease reserves its maximum expected cost
 // while it is in flight (C14).
 type timeBudget struct {
-	// unspent is the remaining budget, including reservations. It applies only if bounded is set.
+	// unspent is the remaining budget, before reservations are subtracted. It applies only if bounded is set: a campaign
+	// without a budget has a timeBudget too, to sum its reservations.
 	bounded bool
 	unspent int64
 	// reserved is the sum of the leases' reservations.
@@ -37,6 +38,8 @@ func (s *Schedule) ReservedBy(u loop.Unit, worker string) int64 {
 	return lists.SumOf(s.leasesOf(u, worker), func(l *lease) int64 { return l.reservation })
 }
 
+// timeBudget returns a campaign's budget, which it creates if necessary. The campaign's state, which may not exist yet,
+// caches the pointer.
 func (s *Schedule) timeBudget(campaign string) *timeBudget {
 	budget := s.timeBudgets[campaign]
 	if budget == nil {
@@ -67,9 +70,10 @@ func (s *Schedule) reserve(c *campaignState, millis int64) {
 
 // checkBudget suspends or resumes leasing according to the budget.
 func (s *Schedule) checkBudget(campaign string, budget *timeBudget) {
-	if exhausted := budget.bounded && budget.reserved >= budget.unspent; exhausted != budget.usedUp {
+	exhausted := budget.bounded && budget.reserved >= budget.unspent
+	if exhausted != budget.usedUp {
 		budget.usedUp = exhausted
-		s.placeAll(campaign)
+		s.placeAll(campaign) // takes its queues out of the backlog, or puts them back
 	}
 }
 

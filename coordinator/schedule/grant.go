@@ -12,11 +12,15 @@ import (
 
 // This file has the request path: workers join and leave, and Next chooses a queue for a worker, cuts a unit from it
 // and grants the lease.
+//
+// An assignment counts the workers and slots of one hardware type for one generator. Schedule.seq is a counter that
+// orders leases and turns of queues. Clearing allPolled tells the caller that idle workers may now find work. A track's
+// gen is nil if workers have announced its units, but its place has not been offered yet.
 
 // Join records that a worker has connected or reconnected. The units that it announces are leased to it unless they
 // are in flight elsewhere. The caller omits units that state knows to be settled.
 func (s *Schedule) Join(w loop.Worker, now time.Time) {
-	s.Leave(w.Name, now)
+	s.Leave(w.Name, now) // ends its previous connection, if any
 	joined := &worker{
 		name:          w.Name,
 		hwType:        w.Type,
@@ -58,10 +62,13 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 	s.slots += joined.slots
 	s.replan()
 
+	// Lease to the worker the free indices of the units that it announces.
 	for _, u := range w.Holds {
 		t := s.track(PlaceOf(u), u.Attempt)
-		// An index is free if it is waiting at this attempt, or unknown at this and all later attempts.
-		free := func(i uint64) uint64 { return ^(s.knownAtOrAfter(t, i) &^ t.waitingWord(i)) }
+
+		// free returns one word of the bit set of free indices. An index is free if it is waiting at this attempt, or
+		// unknown at this and all later attempts.
+		free := func(word uint64) uint64 { return t.waitingWord(word) | ^s.knownAtOrAfter(t, word) }
 		eachRun(u.First, u.First+uint64(u.Count), free, func(from, to uint64) {
 			s.grant(joined, t, from, to, 0)
 		})
@@ -115,7 +122,7 @@ func (s *Schedule) Leave(name string, now time.Time) {
 	s.joined = s.joined[:len(s.joined)-1]
 
 	s.replan()
-	s.fleetView.speeds = nil // the view refers to released leases
+	s.fleetView.speeds = nil // invalidates the view, which refers to released leases
 	s.allPolled = false
 }
 
@@ -170,7 +177,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 	if s.now.Sub(s.reviewedAt) >= reviewInterval {
 		s.review()
 	}
-	if len(w.reported) > 0 {
+	if len(w.reported) > 0 { // until its first delivery, only its own reports tell its speed
 		s.estimateSlowdown(w)
 	}
 
@@ -252,8 +259,9 @@ func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
 // untriedDivisor divides the unit size while a plan waits for the first timings.
 const untriedDivisor = 4
 
-// size returns the unit size for a worker and track. If the generator works in batches and a batch fits the campaign's
-// unit size, the result is a whole number of batches, because a partial batch takes just as long.
+// size returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the campaign's
+// unit size. If the generator works in batches and a batch fits the campaign's unit size, the result is a whole number
+// of batches, because a partial batch takes just as long.
 func (s *Schedule) size(w *worker, t *track) uint64 {
 	size := t.unitSize
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
@@ -272,7 +280,8 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 	return size
 }
 
-// grant leases a range of indices, which must not be in flight, to a worker.
+// grant leases the indices in [from, to), which must not be in flight, to a worker. fails is the number of times in a
+// row that the unit has failed before.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
 	duration := s.options.FirstLease
 
@@ -319,7 +328,7 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 
 	w.addLease(l, s.now)
 	w.switchTo(t.gen)
-	t.campaign.deferredAt = time.Time{}
+	t.campaign.deferredAt = time.Time{} // its samples no longer wait for a faster worker; see starved
 	t.markInFlight(from, to, l.seq)
 	s.deadlines.add(l)
 	s.reserve(t.campaign, l.reservation)
@@ -345,7 +354,7 @@ func (s *Schedule) release(l *lease) {
 	heap.Remove(&s.deadlines, l.heapIndex)
 	s.freeLeases = append(s.freeLeases, l)
 	w := l.worker
-	if w == nil {
+	if w == nil { // the unit is staged, and has no reservation any more
 		delete(s.staged, l.unit)
 		return
 	}
@@ -354,6 +363,7 @@ func (s *Schedule) release(l *lease) {
 }
 
 // reopen requeues the rest of a released lease at the front of its track, and reports whether any index was left.
+// avoid names a worker that should not get it for a while, or is empty.
 func (s *Schedule) reopen(l *lease, avoid string) bool {
 	return s.takeBack(l, func(sp span) {
 		sp.fails = l.fails

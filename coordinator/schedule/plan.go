@@ -16,6 +16,9 @@ import (
 //  2. [Problem.Solve] divides each hardware type's slots among the generators (plan_programme.go).
 //  3. [Schedule.ApplyPlan] rounds the result to whole slots, which become the targets of the assignments
 //     (assignment.go).
+//
+// A due time is hard if it comes from a deadline, and otherwise soft. The makespan is the time until all work is done,
+// and the horizon an estimate of it. Slots are active for the generator that they run now.
 
 // Problem is the input of the planner: capacity, work and due times. It shares no memory with the schedule, so it can
 // be solved concurrently.
@@ -59,8 +62,8 @@ const (
 	autoscaleMargin = 0.1
 	// intervalTolerance is the relative difference up to which due times share an interval.
 	intervalTolerance = 0.25
-	// hardWeight and softWeight weigh deadlines and fair-share finish times, in multiples of the total work. Fair
-	// shares justify few model switches.
+	// hardWeight and softWeight weigh deadlines and fair-share finish times in the programme's objective, in multiples
+	// of the total work. softWeight is small, because a fair share justifies few model switches.
 	hardWeight = 100
 	softWeight = 1.0
 	// explorationShare is the fraction of a type's slots that may explore a generator measured only on other types.
@@ -75,9 +78,9 @@ const (
 	// minPlannedBacklog is the backlog, in slot milliseconds, below which a generator with no active slots is left out
 	// of the plan, because its share would round to zero. Examples are a campaign's last samples and retries of
 	// rejected ones. They go to the next free worker.
-	minPlannedBacklog = 3e5
+	minPlannedBacklog = 3e5 // 5 minutes
 	// paybackMillis is the time, in milliseconds, within which loading a model must pay off.
-	paybackMillis = 1.8e6
+	paybackMillis = 1.8e6 // 30 minutes
 )
 
 // horizon estimates the makespan in milliseconds: all work, each generator's at the speed of its fastest hardware type,
@@ -92,7 +95,7 @@ func (p *Problem) horizon() float64 {
 			}
 		}
 		if !math.IsInf(fastest, 1) {
-			work += fastest * p.models[m].due[len(p.ends)]
+			work += fastest * p.models[m].due[len(p.ends)] // all samples are due by the last interval
 		}
 	}
 	return math.Max(work/math.Max(p.totalSlots(), 1), 1)
@@ -123,7 +126,8 @@ const (
 	measurementPoll    = 3 * time.Second
 )
 
-// replan schedules a new plan after a change.
+// replan schedules a new plan after a change. With fewer than two generators there is nothing to divide, but a plan in
+// effect must still be reconsidered.
 func (s *Schedule) replan() {
 	if len(s.backlogs) < 2 && !s.planning.active {
 		return
@@ -156,7 +160,7 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 	// generator has a small backlog and no active slots, and those that no worker is eligible for.
 	p := &Problem{}
 	dues := s.dues()
-	work := make(map[string]float64)
+	work := make(map[string]float64) // in slot milliseconds, by generator
 	for _, d := range dues {
 		work[d.campaign.gen.name] += d.samples * cmp.Or(d.campaign.perSample, defaultPerSample)
 	}
@@ -237,6 +241,8 @@ func (s *Schedule) describeHardware(p *Problem) {
 // they are due and, since model.due is cumulative, to all later ones. modelIndex maps generators to p.models.
 func (s *Schedule) describeDueWork(p *Problem, dues []due, modelIndex map[string]int) {
 	intervalStarts := starts(dues)
+	// Work must be done by the earliest due time of its group, so the start of a group ends the problem's interval. The
+	// last interval is unbounded.
 	p.ends = intervalStarts[:len(intervalStarts)-1]
 	for _, d := range dues {
 		m := &p.models[modelIndex[d.campaign.gen.name]]
@@ -245,6 +251,7 @@ func (s *Schedule) describeDueWork(p *Problem, dues []due, modelIndex map[string
 			m.hardDue = make([]float64, len(intervalStarts))
 		}
 
+		// Find the campaign's interval k: that of the last group that starts at or before its due time.
 		k := len(intervalStarts) - 1
 		for k > 0 && intervalStarts[k] > d.at {
 			k--
@@ -276,7 +283,7 @@ func (s *Schedule) isMeasuring(models []model) bool {
 }
 
 // PlanPending reports whether a first plan is imminent. A worker that gets a lease before then may have to switch
-// models right afterwards.
+// models right afterwards. Like planCanHelp, it requires two generators, and two slots for each.
 func (s *Schedule) PlanPending(now time.Time) bool {
 	due := s.planning.solving || (!s.planning.next.IsZero() && !s.planning.next.After(now))
 	return due && !s.planning.active && len(s.backlogs) > 1 && s.slots >= 2*len(s.backlogs)
@@ -337,7 +344,7 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 	// Round all shares down. sum collects the fractions, which are then handed out one slot at a time.
 	for _, g := range lists.SortedKeys(slots) {
 		if assigned := assignments[g]; assigned != nil {
-			assigned.target = int(slots[g] + 1e-6)
+			assigned.target = int(slots[g] + 1e-6) // the solver may return 2.9999999 for 3
 			sum += slots[g] - float64(assigned.target)
 			all = append(all, claimant{g, assigned, slots[g]})
 		}
@@ -369,7 +376,8 @@ func apportion(assignments map[string]*assignment, slots map[string]float64) (ta
 	return targets
 }
 
-// incumbentBias is the bias for keeping a slot over gaining one.
+// incumbentBias multiplies the priority of a generator that would otherwise lose a slot that it runs on, so that a near
+// tie switches no model.
 const incumbentBias = 1.1
 
 // dropPlan discards the current plan.
@@ -410,7 +418,7 @@ func (s *Schedule) dues() []due {
 	var all []due
 	for _, c := range s.campaigns {
 		remaining := float64(c.pending)
-		if c.hasTerms {
+		if c.hasTerms { // its terms also count the samples that have not been offered yet
 			remaining = math.Max(remaining, float64(c.terms.Remaining)-float64(c.inFlight))
 		}
 		if remaining <= 0 || c.gen == nil || c.suspended() {
@@ -463,11 +471,12 @@ func (s *Schedule) withMargin(due, margin float64) float64 {
 	return due - math.Max(margin*due, 9*float64(s.options.UnitTime.Milliseconds()))
 }
 
-// minIntervalMillis is the shortest interval, in milliseconds.
+// minIntervalMillis, two minutes, is the earliest due time that a deadline can give. A campaign that is due sooner is
+// not added to the plan.
 const minIntervalMillis = 1.2e5
 
-// starts groups similar due times into intervals and returns the earliest due time of each. An interval ends at the
-// start of the next.
+// starts groups similar due times, which must be sorted, and returns the earliest of each group. Each group becomes an
+// interval of the problem.
 func starts(dues []due) (starts []float64) {
 	for _, d := range dues {
 		if len(starts) == 0 || d.at > starts[len(starts)-1]*(1+intervalTolerance) {

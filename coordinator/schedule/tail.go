@@ -16,7 +16,7 @@ import (
 type fleetView struct {
 	at  time.Time
 	seq uint64 // Schedule.seq at the snapshot
-	// speeds lists the busy workers that are not overdue, fastest first, by generator and settings.
+	// speeds lists the busy workers that are not overdue, fastest first, by rate key. If it is nil, the view is invalid.
 	speeds map[string][]speed
 	// idle lists the workers without leases, and idleByGen caches their slot counts per generator.
 	idle      []*worker
@@ -89,7 +89,8 @@ func (s *Schedule) viewTTL() time.Duration {
 // is amortised over many decisions.
 func (s *Schedule) viewFleet() *fleetView {
 	// The view is reused until it expires, or until the number of decisions since it was built exceeds half the cost of
-	// building it, counted in workers or leases.
+	// building it. That cost is the number of workers or, if greater, of the unstaged leases beyond minLeasesForIndex
+	// per worker. s.deadlines holds all leases, and s.seq grows with every decision.
 	cost := max(len(s.joined), len(s.deadlines)-len(s.staged)-minLeasesForIndex*len(s.joined))
 	view := &s.fleetView
 	if view.speeds != nil && s.seq-view.seq <= uint64(cost/2) && s.now.Sub(view.at) < s.viewTTL() {
@@ -134,7 +135,8 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 	for _, started := range []bool{true, false} {
 		for _, l := range w.leases {
 			perSample, ok := s.perSample(w, l.track.rateKey)
-			if !ok || l.startedAt.IsZero() == started {
+			hasStarted := !l.startedAt.IsZero()
+			if !ok || hasStarted != started {
 				continue
 			}
 
@@ -143,9 +145,10 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 			if started {
 				key = l.track.rateKey
 				elapsed := s.now.Sub(l.startedAt)
+				remaining = duration - elapsed
+
 				// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
 				// longer.
-				remaining = duration - elapsed
 				if float64(elapsed) > overdue*float64(duration) {
 					onTime = false
 					remaining = max(duration, elapsed/2)
@@ -248,6 +251,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	pending := t.campaign.pending
 	workers := uint64(t.gen.eligible)
 
+	// Tails are not split if speculation is off, if there is no other worker, or if the generator is crowded.
+
 	if s.options.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
 		return size
 	}
@@ -272,26 +277,17 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		}
 	}
 
-	// share is the worker's part of the campaign's remaining samples.
+	// share is the worker's part of the campaign's remaining samples, and minSamples its smallest worthwhile unit.
 	minSamples := w.minUnitSize(t.gen)
 	share := uint64(0)
-	if !hasEstimate { // no estimate yet: split evenly
+	if !hasEstimate { // split evenly, rounding up
 		share = (pending + t.campaign.inFlight + workers - 1) / workers
 	} else {
 		view := s.viewFleet()
 		minSamples = max(minSamples, uint64(math.Ceil(minUnitMillis/perSample)))
 		loading := s.loadMillis(w, t.gen)
 
-		// Count the idle slots that could take these samples. The worker that the queue avoids gets none.
-		free := view.idleSlots(t.gen)
-		avoided := s.workers[q.avoid]
-		if avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(t.gen) {
-			free.slots = max(0, free.slots-avoided.slots)
-			if avoided.hasLoaded(t.gen) {
-				free.ready = max(0, free.ready-avoided.slots)
-			}
-		}
-
+		free := s.idleSlotsForQueue(view, q)
 		idleSlots := free.slots
 
 		// fasterRate is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the
@@ -307,6 +303,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		}
 
 		// Defer to the faster workers if they would finish all pending samples before w finishes its smallest unit.
+		// They are busy now, so their time includes one more unit of the fastest worker, at its longest before it is
+		// overdue.
 		if fasterRate > 0 {
 			othersMillis := float64(pending)/fasterRate + overdue*fastest*float64(min(t.unitSize, pending))
 			ownMillis := loading + perSample*float64(min(size, minSamples))
@@ -318,7 +316,8 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		// The worker's share is proportional to its throughput. Samples in flight count as half done.
 		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idleSlots)/perSample
 		remaining := float64(pending) + float64(t.campaign.inFlight)/2
-		share = uint64(remaining / totalRate / perSample * float64(w.slots))
+		finishMillis := remaining / totalRate // if all workers finish together
+		share = uint64(finishMillis / perSample * float64(w.slots))
 	}
 
 	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
@@ -330,6 +329,20 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 		return 0
 	}
 	return min(size, minSamples)
+}
+
+// idleSlotsForQueue counts the idle slots that could take a queue's samples: not those of the worker that it avoids.
+func (s *Schedule) idleSlotsForQueue(view *fleetView, q *queue) idle {
+	gen := q.track.gen
+	free := view.idleSlots(gen)
+	avoided := s.workers[q.avoid]
+	if avoided != nil && len(avoided.leases) == 0 && avoided.eligible.has(gen) {
+		free.slots = max(0, free.slots-avoided.slots)
+		if avoided.hasLoaded(gen) {
+			free.ready = max(0, free.ready-avoided.slots)
+		}
+	}
+	return free
 }
 
 // shrinkUnit reduces a unit's size while an earlier campaign with a deadline is in its tail, so that a worker soon
@@ -347,7 +360,7 @@ func (s *Schedule) shrinkUnit(w *worker, t *track, size uint64) uint64 {
 }
 
 // starved reports whether a campaign's samples were deferred to faster workers that have not taken them in ample time.
-// othersMillis is the time that those workers need.
+// othersMillis is the time that those workers need. The first call since the campaign's last lease starts the clock.
 func (s *Schedule) starved(c *campaignState, othersMillis float64) bool {
 	if c.deferredAt.IsZero() {
 		c.deferredAt = s.now

@@ -57,7 +57,8 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 		fresh := *withdrawal
 		fresh.Digests = slices.DeleteFunc(slices.Clone(withdrawal.Digests), func(d loop.Digest) bool {
 			withSamples, already := s.assets.withdrawn[d]
-			return already && (withSamples || !withdrawal.Samples)
+			addsSamples := withdrawal.Samples && !withSamples
+			return already && !addsSamples
 		})
 		if len(fresh.Digests) > 0 {
 			s.addChange(loop.Change{Assets: &loop.AssetChange{Withdrawal: &fresh}})
@@ -86,7 +87,8 @@ func (s *State) deriveAssets(c *loop.AssetChange) {
 }
 
 // admitAssets rejects a space whose asset queries are not frozen, or whose list may be garbage-collected (C18).
-// A query is frozen once the proposer has resolved it to a fixed set of assets.
+// A query is frozen once the proposer has resolved it to a fixed set of assets: the factor then has Cells, and the
+// space has Assets, the object that lists them.
 func (s *State) admitAssets(space *loop.Space) *Refused {
 	notFrozen := func(f loop.Factor) bool {
 		return f.Assets != nil && (f.Assets.Cells == nil || space.Assets == nil)

@@ -92,6 +92,7 @@ const (
 	MaxBudgetMicros = uint64(loop.MaxMoney * 1e6)
 )
 
+// setBudget stores, replaces or removes a budget. A command that changes nothing is a duplicate, whatever its version.
 func (s *State) setBudget(c *SetBudget) Event {
 	next := c.Budget
 	if r := cmp.Or(checkAuthorAndReason(c.Author, c.Reason), s.checkBudget(&next)); r != nil {
@@ -116,6 +117,7 @@ func (s *State) setBudget(c *SetBudget) Event {
 	return Configured{}
 }
 
+// checkBudget rejects a budget that is out of bounds, or in another currency than the others. A removal always passes.
 func (s *State) checkBudget(b *Budget) *Refused {
 	_, exists := s.budgeting.budgets[b.Owner]
 	switch {
@@ -149,7 +151,7 @@ func (s *State) Budgets() []Budget {
 	})
 }
 
-// charge adds the increase of a campaign's total spending over before to a month of the ledger (C36).
+// charge adds to a month of the ledger what a campaign has spent since its total was before (C36).
 func (s *State) charge(c *campaign, before Spent, month Month) {
 	if s.version < Budgeting || c.meters.spent == before {
 		return
@@ -182,6 +184,7 @@ func (a Spent) Plus(b Spent) Spent {
 	}
 }
 
+// minus returns a-b. No value of b may exceed that of a.
 func (a Spent) minus(b Spent) Spent {
 	return Spent{
 		Millis:      a.Millis - b.Millis,

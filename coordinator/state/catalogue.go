@@ -83,7 +83,7 @@ func (s *State) Sequence() uint64 { return s.sequence }
 
 // positionAfter returns the list position of the first change after sequence.
 func (s *State) positionAfter(sequence uint64) int {
-	if s.sequence == uint64(s.changes.len()) { // no gaps from compaction
+	if s.sequence == uint64(s.changes.len()) { // without gaps, the change with sequence n is at position n-1
 		return int(min(sequence, s.sequence))
 	}
 	return sort.Search(s.changes.len(), func(i int) bool { return s.changes.at(i).Sequence > sequence })
@@ -119,7 +119,7 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 	}
 
 	// Fill in the fields that depend on the current state. Whole is the sequence from which the reader is complete
-	// again.
+	// again, after a gap. Purged is the sequence of the last purge; a view that is older holds copies of purged data.
 	for i := range changes {
 		if changes[i].Sequence != after+1 {
 			changes[i].Whole = s.lastCompaction
@@ -153,7 +153,8 @@ func (s *State) Added(reference uint64) (loop.Added, bool) {
 	return s.describePart(change), true
 }
 
-// describePart describes the part that c adds, with its current void rows.
+// describePart describes the part that c adds, with its current void rows. First and Last bound the sequences at which
+// its rows arrived, which for a compacted part are those of its inputs.
 func (s *State) describePart(c *loop.Change) loop.Added {
 	a := loop.Added{
 		Reference: c.Sequence,
@@ -244,7 +245,8 @@ func (l *list[T]) slicesFrom(from int) iter.Seq[[]T] {
 	return func(yield func([]T) bool) {
 		for from < l.n {
 			first := from % chunkLength
-			chunk := l.chunks[from/chunkLength][first:min(chunkLength, first+l.n-from)]
+			end := min(chunkLength, first+l.n-from) // the last chunk may be partly filled
+			chunk := l.chunks[from/chunkLength][first:end]
 			if !yield(chunk) {
 				return
 			}

@@ -58,6 +58,7 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		field := element("inputs", i)
 		change, ok := s.findChange(input.Reference)
 		if !ok {
+			// The input is gone: either this is a retry of a command that was applied, or another change removed it.
 			if sequence, ok := s.findReplacement(c); ok {
 				return nil, Compacted{Sequence: sequence, Duplicate: true}, nil
 			}
@@ -79,6 +80,7 @@ func (s *State) checkCompact(c *Compact) (inputs []loop.Added, event Compacted, 
 		liveRows += added.Part.Object.Rows - int64(len(added.Part.Void))
 	}
 
+	// Rewriting a single part must achieve something: drop void rows, or name the packs that replaced purged ones.
 	if len(inputs) == 1 && len(inputs[0].Part.Void) == 0 && !c.Forwards {
 		return nil, event, refused(Invalid, "inputs", "one part alone, of which no row is void")
 	}
@@ -114,7 +116,8 @@ func (s *State) voidRowsEqual(reference uint64, rows Indices) bool {
 	return true
 }
 
-// findReplacement returns the sequence of the change that has already applied c, if any.
+// findReplacement returns the sequence of the change that has already applied c, if any. Such a change follows the
+// inputs, and its part has the same digest.
 func (s *State) findReplacement(c *Compact) (sequence uint64, ok bool) {
 	for chunk := range s.changes.slicesFrom(s.positionAfter(c.Inputs[len(c.Inputs)-1].Reference)) {
 		for i := range chunk {

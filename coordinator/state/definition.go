@@ -50,6 +50,8 @@ func (s *State) putSpace(c *PutSpace) Event {
 	if r := cmp.Or(s.checkVisibility(&space), s.admitAssets(&space)); r != nil {
 		return *r
 	}
+
+	// c.Next, unless it is 0, is the version that the proposer expects to create.
 	space.Version = len(versions) + 1
 	if c.Next != 0 && c.Next != space.Version {
 		return *refused(Stale, "version", "the next version of space %q is %d, not %d",

@@ -89,7 +89,7 @@ func (s *State) deduplicate(pass *Deduplicate) Event {
 		case c.steered.To == Closed: // nothing is generated again (C13)
 			comp.rejectLast(name.Index, name.Attempt, loop.DuplicatesGate, duplicateReason)
 		case c.steered.Halt: // no attempt so far counts towards the limit (C4)
-			comp.rejectRefunding(name.Index, name.Attempt, name.Attempt+1)
+			comp.rejectRefunding(name.Index, name.Attempt, name.Attempt+1) // attempts are numbered from 0
 		default:
 			comp.reject(name.Index, name.Attempt, c.spec.MaxAttempts, loop.DuplicatesGate, duplicateReason)
 		}
@@ -117,7 +117,8 @@ func (s *State) deduplicate(pass *Deduplicate) Event {
 	return event
 }
 
-// checkDeduplicate returns the duplicates' rows by reference.
+// checkDeduplicate rejects a pass that does not continue from the recorded progress, or whose samples cannot all be
+// revoked. It returns the set of the duplicates' row numbers in each part, by the part's reference.
 func (s *State) checkDeduplicate(pass *Deduplicate) (map[uint64]map[uint32]bool, *Refused) {
 	c := s.campaigns[pass.Campaign]
 	if c == nil {

@@ -70,6 +70,8 @@ func (s *State) reject(comp *component, d *Delivered, r *Rejected) {
 	// The campaign may be modified in place: mutableComponent has made it mutable along with comp.
 	c := s.campaigns[d.Unit.Campaign]
 	name := d.Unit.Name(int(r.Offset))
+
+	// Doubted marks a suspect worker. A refund needs a next attempt, and no sample name has one beyond loop.MaxAttempt.
 	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
 		refunded := comp.refunded.get(name.Index) + 1
 		if c.steered.Halt {
@@ -117,7 +119,8 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 		// awaited. Otherwise halt only if a dataset version would be empty.
 		reason := c.streak.haltReason(s.rejectionVerb())
 		affected := func(int, *component) bool { return true }
-		if accepted || c.streak.Rejected < haltAfterRejections || slices.Contains(commit.Awaited, name) {
+		haltsForStreak := !accepted && c.streak.Rejected >= haltAfterRejections && !slices.Contains(commit.Awaited, name)
+		if !haltsForStreak {
 			reason, affected = c.emptyVersionReason(s.rejectionVerb())
 		}
 		if accepted {
@@ -127,6 +130,7 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 			continue
 		}
 
+		// Refund the attempts of the affected components. Rounds are numbered from 1.
 		for n, r := range c.rounds {
 			for i, comp := range r.components {
 				if comp.rejected > 0 && affected(n+1, comp) {
@@ -150,12 +154,13 @@ func (s *State) halt(c *campaign, reason string) {
 		At:      s.logTime,
 		Author:  SystemAuthor,
 		Reason:  reason,
-		Answers: c.steered.Answers + 1,
+		Answers: c.steered.Answers + 1, // advances the steering version, so that commands in flight are stale
 		Halt:    true,
 	}
 }
 
-// accepted reports whether a sample of the campaign has ever passed its gates.
+// accepted reports whether a sample of the campaign has ever passed its gates: one is committed, or was and has been
+// revoked.
 func (c *campaign) accepted() bool {
 	return c.lastRevoke > 0 || c.anyComponent(func(k *component) bool { return k.committed.count > 0 })
 }
@@ -163,7 +168,8 @@ func (c *campaign) accepted() bool {
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
 // version's components. reason is empty if the version has samples or is still being generated.
 func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, comp *component) bool) {
-	if c.lastRevoke > 0 { // an abandoned index may then have been at any attempt
+	// After a revoke, an abandoned index may have been at any attempt, so refundAttempts could not tell its next.
+	if c.lastRevoke > 0 {
 		return "", nil
 	}
 
@@ -180,7 +186,7 @@ func (c *campaign) emptyVersionReason(verb string) (reason string, affected func
 }
 
 // inLatestVersion reports whether a round's samples belong to the latest round's dataset version. A training version
-// includes all rounds but those of a finished search.
+// includes all rounds from the campaign's DatasetStart on; an evaluation version only its own.
 func (c *campaign) inLatestVersion(round int, domain loop.Domain) bool {
 	if domain == loop.Train {
 		return round >= c.spec.DatasetStart(len(c.rounds))
@@ -217,8 +223,8 @@ func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason st
 // refundAttempts reopens the indices that gates abandoned, and stops all attempts so far from counting towards the
 // limit. No sample of the component may ever have been committed.
 func (k *component) refundAttempts(maxAttempts int) {
-	// Reopen and drop the groups that gates caused. otherReasons has no gate, but collects the overflow of their
-	// reasons.
+	// k.reasons groups the abandoned indices by gate and reason. Reopen and drop the groups that gates caused. The group
+	// otherReasons has no gate, but collects the overflow of their reasons.
 	k.reasons = slices.DeleteFunc(k.reasons, func(group abandonedGroup) bool {
 		if group.gate == "" && group.reason != otherReasons {
 			return false

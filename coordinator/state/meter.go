@@ -24,9 +24,9 @@ type Spent struct {
 // meters holds a campaign's spending. A meter is a cumulative counter of one connection (a worker process or a leader
 // term), and a reading is its value at one moment; only the increase over the greatest earlier reading is charged.
 //
-// The greatest readings are kept in two generations that rotate by count, like the idempotency keys. A connection is
-// kept until at least metersPerGeneration newer ones have reported. If it reports again after that, its usage counts
-// twice.
+// To bound the state, the greatest readings are kept in two generations: when current is full, it becomes previous, and
+// the old previous is dropped. So a connection is kept until at least metersPerGeneration newer ones have reported. If
+// it reports again after that, its usage counts twice.
 type meters struct {
 	spent             Spent
 	usage             loop.Usage // replaced, never modified, like Meter.Usage
@@ -203,7 +203,8 @@ func (s *State) endAtCostLimit(g *GiveUp) Event {
 	}
 
 	c = s.mutableCampaign(g.Campaign)
-	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true)}
+	const includeUnreserved = true
+	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, includeUnreserved)}
 	if c.pendingProposal() != nil {
 		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
 	}
@@ -237,17 +238,17 @@ func (c *campaign) decidedSamples() (samples uint64) {
 	return samples
 }
 
-// abandonOpen abandons the open indices and, if all is set, the unreserved ones too. It returns their number. c must
-// come from mutableCampaign.
-func (c *campaign) abandonOpen(reason string, all bool) (indices uint64) {
+// abandonOpen abandons the open indices and, if includeUnreserved is set, the rest of each quota too. It returns their
+// number. c must come from mutableCampaign.
+func (c *campaign) abandonOpen(reason string, includeUnreserved bool) (indices uint64) {
 	for n, r := range c.rounds {
 		for i, comp := range r.components {
-			if comp.open.count == 0 && (!all || comp.reserved == comp.quota) {
+			if comp.open.count == 0 && (!includeUnreserved || comp.reserved == comp.quota) {
 				continue
 			}
 			component := c.mutableRound(n + 1).mutableComponent(i)
-			if all {
-				component.reserve(component.quota)
+			if includeUnreserved {
+				component.reserve(component.quota) // opens the remaining indices
 			}
 			indices += component.open.count
 			component.abandonOpen(reason)

@@ -137,7 +137,7 @@ func (s *State) proposeRound(cmd *ProposeRound) Event {
 	}
 
 	// Resolve the proposal that this one supersedes. For a user's edit, record which shares it changes.
-	pending = c.pendingProposal()
+	pending = c.pendingProposal() // again, because mutableCampaign may have copied the proposals
 	if pending != nil {
 		to := ProposalReplaced
 		if cmd.Amends {
@@ -186,8 +186,8 @@ func (s *State) ruleProposal(ruling *RuleProposal) Event {
 	}
 
 	if ruling.Approve {
-		// The cuts or the campaign version may have changed since (C3, C15). The round must then be decided and
-		// proposed again.
+		// A round is decided for one campaign version, and cuts earlier rounds' quotas to their reserved indices. Either
+		// may have changed since (C3, C15). The round must then be decided and proposed again.
 		if r := s.checkOpening(c, proposal.Open); r != nil {
 			return *r
 		}

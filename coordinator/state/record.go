@@ -6,7 +6,8 @@ import "hone/loop"
 // named items in name order, so that equal states have identical snapshots (I6). [builder] reads them back.
 //
 // Each type named …Record is the stored form of a type of the state, whose fields are documented there. A type of the
-// state that has CBOR tags is stored as it is, so its tags are part of the format (C25).
+// state that has CBOR tags is stored as it is, so its tags are part of the format (C25). Only the numbers in the tags
+// are stored, and they must never change. They imply no order, and their gaps mean nothing.
 type record struct {
 	Header    *headerRecord    `cbor:"1,keyasint,omitempty"`
 	Space     *SpaceVersion    `cbor:"2,keyasint,omitempty"`
@@ -23,7 +24,7 @@ type record struct {
 	// Proposal belongs to the preceding campaign, and follows its rounds.
 	Proposal *Proposal `cbor:"13,keyasint,omitempty"`
 	Node     *Node     `cbor:"14,keyasint,omitempty"`
-	// These three follow Forgotten.
+	// In a snapshot, records of these three kinds follow the Forgotten record.
 	Token      *Token       `cbor:"50,keyasint,omitempty"`
 	Assignment *Assignment  `cbor:"51,keyasint,omitempty"`
 	AuditLog   []AuditEntry `cbor:"52,keyasint,omitempty"`
@@ -62,7 +63,7 @@ type campaignRecord struct {
 	At            int64          `cbor:"5,keyasint"`
 	LastRevoke    uint64         `cbor:"6,keyasint"`
 	// Campaign is the definition as created. The following fields are omitted for a campaign that was never steered or
-	// extended, which matches snapshots that predate them.
+	// extended, which matches snapshots that predate them. Trial stores campaign.streak.
 	Steered       *Steered         `cbor:"7,keyasint,omitempty"`
 	Amendments    []Amendment      `cbor:"8,keyasint,omitempty"`
 	Spent         *spentRecord     `cbor:"9,keyasint,omitempty"`
@@ -167,7 +168,8 @@ type objectRecord struct {
 	Rows   int64       `cbor:"4,keyasint"`
 }
 
-// keysRecord holds idempotency key uses of one generation, in order, each packed as key, body, sequence.
+// keysRecord holds the uses of idempotency keys of one generation: the current one or, if Previous is set, the one
+// before. Uses has them in order, each packed into packedKey bytes as key, body, sequence.
 type keysRecord struct {
 	Previous bool   `cbor:"1,keyasint,omitempty"`
 	Uses     []byte `cbor:"2,keyasint"`

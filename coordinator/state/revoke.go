@@ -35,8 +35,8 @@ func (s *State) revoke(c *Revoke) Event {
 
 	s.beginWrite()
 	event := Revoked{Imported: imported}
-	affected := map[DatasetName]bool{}
-	var sources []source // in the order of the command
+	affected := map[DatasetName]bool{} // the versions that get an advisory
+	var sources []source               // in the order of the command
 	names := map[source][]loop.Name{}
 
 	// Reopen the indices, and group the samples by their source for the advisories.
@@ -89,7 +89,7 @@ func (s *State) revoke(c *Revoke) Event {
 	return event
 }
 
-// checkRevoke returns the samples to revoke, and their rows by reference.
+// checkRevoke returns the samples to revoke, and the set of their row numbers in each part, by the part's reference.
 func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint64]map[uint32]bool, r *Refused) {
 	type sample struct {
 		campaign string
@@ -146,6 +146,7 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused) {
 	seen := map[ImportedSample]bool{}
 	for i, x := range c.Imported {
+		// An imported sample's round is its dataset version. 0 is invalid, because it would select the latest.
 		v, ok := s.Dataset(x.Dataset, x.Name.Round)
 		if !ok || v.Import == nil || x.Name.Round == 0 || !selectionContains(v.Selection, x.Name) {
 			return nil, refused(NotFound, element("imported", i), "no imported version %s@%d holds the sample",
@@ -220,7 +221,7 @@ func (s *State) linkRevision(c *Publish) {
 }
 
 // Provenance is a sample's generator version and gates, as in [loop.SampleRow]. Revoking voids the sample's row, so the
-// dataset versions that still contain the sample keep them (C13).
+// dataset versions that still contain the sample keep its provenance (C13).
 type Provenance struct {
 	Generator string `cbor:"1,keyasint,omitempty"`
 	Gates     string `cbor:"2,keyasint,omitempty"`
@@ -253,14 +254,14 @@ type KeptProvenance struct {
 }
 
 // keepProvenance records the provenance of revoked samples. It omits those that already had an advisory, because the
-// version contains an earlier attempt of them.
+// version contains an earlier attempt of them. advisory is the version's from before this revoke.
 func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, advisory []Selected) {
 	names = slices.DeleteFunc(names, func(name loop.Name) bool { return selectionContains(advisory, name) })
 	if len(names) == 0 || origin.provenance == (Provenance{}) {
 		return
 	}
 
-	v.Provenances = slices.Clone(v.Provenances)
+	v.Provenances = slices.Clone(v.Provenances) // the slice is shared
 	i := slices.IndexFunc(v.Provenances, func(k KeptProvenance) bool {
 		return k.Campaign == origin.campaign && k.Provenance == origin.provenance
 	})

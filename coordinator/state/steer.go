@@ -44,7 +44,8 @@ func (s *State) steer(c *SteerCampaign) Event {
 		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, lifecycle)
 	}
 
-	// A command that names the current version advances it even if it changes nothing: see [Steered.Version].
+	// A command that names the current version advances it, by incrementing Answers, even if it changes nothing: see
+	// [Steered.Version]. A command with version 0 is unconditional, and does not advance it.
 	versionMatches := c.Version == campaign.steered.Version()
 	if campaign.alreadyIn(c.To) {
 		if versionMatches {
@@ -101,7 +102,7 @@ func (s *State) withhold(c *SteerCampaign) Event {
 		Halt:     true,
 		Withheld: true,
 	}
-	if campaign.steered.To == Closed {
+	if campaign.steered.To == Closed { // a closed campaign stays closed, and only withholds
 		steered.To = Closed
 		steered.Halt = false
 	}
@@ -187,7 +188,7 @@ func (s *State) giveUp(g *GiveUp) Event {
 	switch {
 	case c.steered.To == Closed:
 		return GivenUp{Name: g.Campaign, Indices: s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false)}
-	case g.Reason != "":
+	case g.Reason != "": // only a command for the cost limit has a reason
 		return s.endAtCostLimit(g)
 	}
 	return *refused(Conflict, "campaign", "campaign %q is not closed", g.Campaign)
@@ -260,7 +261,7 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 		return refused(Conflict, "rounds", "all %d rounds are decided, so none is left to generate %d more samples",
 			opened, e.Samples-decided).
 			remedy("ask for more rounds, too")
-	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened):
+	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened): // each round to come needs a sample
 		return refused(Invalid, "samples", "%d samples cannot be spread over %d rounds to come",
 			e.Samples-decided, e.Rounds-opened).
 			remedy("ask for more samples or fewer rounds")

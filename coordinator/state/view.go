@@ -3,7 +3,8 @@ package state
 import "hone/loop"
 
 // This file declares the values that the getters of State return. Those with CBOR tags are also stored in snapshots.
-// The package comment defines the terms.
+// The package comment defines the terms. A field At is a time in Unix microseconds, a Document is the source text of a
+// definition, and an array of length 3 is indexed by loop.Domain.
 
 // SpaceVersion is one version of a space. Space is shared and must not be
 // modified.
@@ -92,7 +93,8 @@ type Amendment struct {
 // Campaign is a read-only view of a campaign. The field Campaign is shared and must not be modified.
 type Campaign struct {
 	Campaign *loop.Campaign
-	Version  int
+	// Version starts at 1, and grows with each amendment.
+	Version int
 	// DecisionVersion is the latest version that changed more than priority or deadline. A round decided for it or a
 	// later version is valid for Version.
 	DecisionVersion int
@@ -183,7 +185,7 @@ type Progress struct {
 // ModelLine is a model line and its versions.
 type ModelLine struct {
 	Line string
-	// Sealed are the sealed versions in the order of sealing: the last is age 0.
+	// Sealed are the versions whose outcomes are complete, in the order of sealing: the newest is last.
 	Sealed []ModelVersion
 	// Open are the others, in the order of their first post.
 	Open []ModelVersion

@@ -38,7 +38,7 @@ func announcement(hook *state.Webhook, unannounced []api.Attention) *message {
 	for _, item := range m.items {
 		identity = fmt.Appendln(identity, item.ID)
 		line := humanize.Truncate(item.Summary, maxSummary, "…") + " → " + item.Command
-		size += len(defuseMarkup.Replace(line)) + 1
+		size += len(defuseMarkup.Replace(line)) + 1 // as body will send it, with a newline
 		if size <= maxText {
 			m.lines = append(m.lines, line)
 		}
@@ -88,6 +88,6 @@ func (m *message) body(format string, now time.Time) object {
 		"type":      m.kind,
 		"timestamp": now.UTC().Format(time.RFC3339),
 		"text":      text,
-		"data":      api.AttentionList{Items: append([]api.Attention{}, m.items...)},
+		"data":      api.AttentionList{Items: append([]api.Attention{}, m.items...)}, // [] rather than null
 	}
 }
