@@ -26,9 +26,10 @@ type Alignment struct{ Unconfigured }
 // the time per sample. The rest of the dataset sets the thresholds.
 const (
 	alignmentFitShare = 0.3
-	maxNeighbours     = 20_000
-	minPerClass       = 20
-	maxPerClass       = 2_000
+	// maxNeighbours vectors are divided equally among the classes, but each class keeps minPerClass to maxPerClass.
+	maxNeighbours = 20_000
+	minPerClass   = 20
+	maxPerClass   = 2_000
 )
 
 // Name is "alignment".
@@ -64,7 +65,7 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 		return Plan{}, err
 	}
 
-	classFactor, err := classParameter(space, values)
+	classFactor, err := classParameter(space, values) // the factor's index; negative if there is none
 	if err != nil {
 		return Plan{}, err
 	}
@@ -75,6 +76,9 @@ func (Alignment) Configure(space *loop.Space, parameters json.RawMessage) (Plan,
 	}
 	if classFactor >= 0 {
 		plan.Checks[0].Problem += " images of its class"
+
+		// Flag makes label_ratio mark a sample for review instead of rejecting it. Its threshold is at least 1, below
+		// which the sample's own class is the nearest.
 		plan.Checks = append(plan.Checks, Check{Name: "label_ratio", Floor: new(1.0), Flag: ScoreSuspectedLabel})
 	}
 

@@ -50,9 +50,9 @@ func (Blank) Judge(_ context.Context, s *Sample) (bool, string, []loop.Score, er
 	}
 
 	scores := []loop.Score{{Name: "range", Value: min(1, float64(span)/float64(255*level))}}
-	if span <= 2*level {
+	if span <= 2*level { // BlankRange, in integers
 		m, _ := annotation.MainImage(s.Members)
-		levels := (span + level - 1) / level
+		levels := (span + level - 1) / level // rounded up
 		return false, fmt.Sprintf("%s is blank: no channel spans more than %d of 255 levels",
 			m.Ext, levels), scores, nil
 	}

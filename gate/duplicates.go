@@ -151,7 +151,8 @@ func (g *fingerprinter) Judge(_ context.Context, s *Sample) (bool, string, []loo
 func (s *Sample) Fingerprint() []byte { return s.fingerprint }
 
 // fingerprint digests all compared members. It hashes one image or, without an image, the texts; near duplicates must
-// agree exactly in the other members.
+// agree exactly in the other members. The result's Near is false if there is no similarity hash, so that only exact
+// copies match.
 func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err error) {
 	members, err := g.comparedMembers(s)
 	if err != nil {
@@ -181,7 +182,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 			}
 		}
 
-		all = digest.Sum(all)
+		all = digest.Sum(all) // Sum appends
 		if main < 0 && g.isText(m) {
 			texts, group = appendText(texts, group, m)
 		} else if i != main {
@@ -199,7 +200,7 @@ func (g *fingerprinter) fingerprint(s *Sample) (f fingerprint.Fingerprint, err e
 		group = binary.BigEndian.AppendUint32(group, uint32(s.Scenario.Codes[factor]))
 	}
 	f.Digest = fingerprint.Digest(sum[:])
-	f.Hash = f.Hash.Within(group)
+	f.Hash = f.Hash.Within(group) // keeps distances within a group, and makes the hashes of other groups unrelated
 	f.Distance = g.distance
 	return f, nil
 }
@@ -249,7 +250,7 @@ func isImage(m loop.Member) bool {
 }
 
 // verifyFingerprint checks the row of a sample that another process judged. Without a valid fingerprint the sample
-// would be published unchecked, or would make every pass fail.
+// would be published unchecked, or would make every one of the leader's checks for duplicates fail.
 func (s *Stage) verifyFingerprint(gates []string, row *loop.SampleRow) error {
 	_, builtIn := s.gates[loop.DuplicatesGate].(Duplicates)
 	required := builtIn && slices.Contains(gates, loop.DuplicatesGate)

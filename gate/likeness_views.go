@@ -18,6 +18,9 @@ import (
 // This file compares generated samples with the real images of the gate likeness (likeness.go) in several views. A view
 // is one description of an image as a feature vector; package neighbours defines them. The framing says whether a real
 // image is compared whole or cut into tiles of the samples' size.
+//
+// The comparison feeds the tilt, which shifts a campaign's scenarios towards those whose samples look real. The real
+// images that it learns from are said to steer; the others are held out.
 
 // maxRealViews is about the most real images, or tiles of them, that samples are compared with.
 const maxRealViews = 1500
@@ -32,8 +35,9 @@ type realViews struct {
 }
 
 // CompareViews is [Stage.Likeness] in several views of the images, for a server's accumulating tilt. first yields some
-// samples of the first round, repeatedly; they decide whether real images are compared whole or in tiles. usable marks
-// the samples that have a readable image, and so a score. With fewer than two of those, there is no comparison.
+// samples of the first round, and is iterated more than once; they decide whether real images are compared whole or in
+// tiles. usable marks the samples that have a readable image, and so a score. With fewer than two of those, or of real
+// images, there is no comparison.
 func (s *Stage) CompareViews(
 	ctx context.Context, space *loop.Space, gating *loop.Gating, first, samples iter.Seq2[[]byte, error],
 ) (_ []neighbours.Comparison, usable []bool, _ error) {
@@ -89,7 +93,7 @@ func (r *realViews) describe(ctx context.Context, framing neighbours.Framing) ([
 	var views []*neighbours.Views
 	var err error
 	perImage := max(1, maxRealViews/int(r.data.Setup.References["reference"].Samples))
-	real := steeringSamples(ctx, r.data, maxRealViews*4/3) // a quarter is held out
+	real := steeringSamples(ctx, r.data, maxRealViews*4/3) // a quarter is held out, which leaves about maxRealViews
 	for img := range imagefile.FullRange(readableImages(real, &err)) {
 		for range min(perImage, framing.Parts(img)) {
 			views = append(views, framing.Describe(framing.Part(img, len(views))))

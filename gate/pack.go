@@ -42,7 +42,8 @@ type entry struct {
 	bytes            []byte
 }
 
-// add appends the accepted samples of a delivery, in index order.
+// add appends the accepted samples of a delivery, in index order. delivery is a position in judged, and samples has the
+// bytes for each of its rows.
 func (p *packer) add(ctx context.Context, delivery int, samples [][]byte) {
 	unit := &p.judged[delivery].Delivery.Unit
 	g := group{unit.Campaign, unit.Domain}
@@ -93,7 +94,7 @@ func (p *packer) put(ctx context.Context, open *pack) {
 				return err
 			}
 		}
-		_, err := w.Write(loop.AppendEnd(nil))
+		_, err := w.Write(loop.AppendEnd(nil)) // the blocks that end a tar
 		return err
 	})
 

@@ -19,6 +19,7 @@ const (
 	anyImage = "image.*"
 )
 
+// decodedImage is a cached result of decoding a member.
 type decodedImage struct {
 	image image.Image
 	err   error
@@ -57,6 +58,8 @@ func (s *Sample) Picture(ext string) (image.Image, error) {
 
 	main, _ := annotation.MainImage(s.Members)
 	d.image, d.err = s.decode(ext)
+
+	// Only the main image and the mask are cached; decodedSize reserves memory accordingly.
 	if ext == main.Ext || ext == maskMember {
 		if s.decoded == nil {
 			s.decoded = map[string]decodedImage{}
@@ -77,7 +80,8 @@ func (s *Sample) decode(ext string) (image.Image, error) {
 		return nil, fmt.Errorf("%s %w", ext, err)
 	}
 
-	// The stored scores and fingerprints of a PNG, and a mask's labels, refer to its stored pixels.
+	// A PNG is not rotated by its EXIF orientation: its stored scores and fingerprints, and a mask's labels, refer to
+	// its pixels as they are in the file.
 	if !fastpng.HasSignature(b) {
 		decoded = imagefile.Upright(decoded, b)
 	}
@@ -116,10 +120,10 @@ func (s *Sample) decodedSize() int64 {
 // maxImageBytes, so that a slow gate program never blocks the gates of other campaigns.
 const maxParkedBytes = 256 << 20
 
-// park releases a sample's resources before it waits for a slotted gate. If keep is true and there is room, the sample
-// keeps its decoded images; otherwise a later gate decodes them again.
+// park releases a sample's resources before it waits for a slotted gate, one with its own concurrency. If keep is true
+// and there is room, the sample keeps its decoded images; otherwise a later gate decodes them again.
 func (r *resources) park(s *Sample, keep bool) {
-	size := r.memory + r.parked
+	size := r.memory + r.parked // it may still be parked from the previous gate
 	r.release()
 	if keep && len(s.decoded) > 0 && r.stage.parkedMemory.TryAcquire(size) {
 		r.parked = size
@@ -136,7 +140,8 @@ func (r *resources) unpark() {
 	}
 }
 
-// decodesAfter reports whether a gate that runs in this process follows g.
+// decodesAfter reports whether a gate that runs in this process, which is one without slots, follows g. Such a gate may
+// need the decoded images.
 func (dj *deliveryJudge) decodesAfter(g Gate) bool {
 	at := slices.IndexFunc(dj.gates, func(other Gate) bool { return other.Name() == g.Name() })
 	return slices.ContainsFunc(dj.gates[at+1:], func(later Gate) bool { return dj.stage.slots[later.Name()] == nil })

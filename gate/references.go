@@ -92,7 +92,7 @@ func (s ServerReferences) stream(
 		return nil
 	}
 
-	position := int64(-1)
+	position := int64(-1) // the row's number, counting skipped rows too
 	for row, err := range rows {
 		if err != nil {
 			return err
@@ -124,8 +124,9 @@ func (s ServerReferences) stream(
 	return flush()
 }
 
-// scenarioDecoder returns a function that codes the rows' scenarios in space. The rows may use an older or newer
-// version of the space, so it follows renamed factors and levels in both directions.
+// scenarioDecoder returns a function that converts a row's scenario, which has values by factor name, to the numeric
+// codes of space. The rows may use an older or newer version of the space, so it follows renamed factors and levels in
+// both directions.
 func (s ServerReferences) scenarioDecoder(
 	ctx context.Context, header *api.RowsHeader, space *loop.Space,
 ) (func(map[string]any) loop.Scenario, error) {
@@ -264,7 +265,7 @@ func (s *Stage) pin(
 			r, err = resolve(name, version)
 		}
 
-		showsScores := c.plan.Fit != nil && !c.plan.Private
+		showsScores := c.plan.Fit != nil && !c.plan.Private // only a calibrated gate has Fit
 		if err == nil && r.Protected && showsScores {
 			err = invalid.Errorf("",
 				"%s is protected, and this gate's scores and thresholds, which are visible in SQL, would describe its records", r).
@@ -315,6 +316,7 @@ func (s *Stage) probe(
 		missingMembers = slices.Clone(needs.Members())
 	}
 
+	// Only the dataset on which a gate is calibrated needs the factors of its strata.
 	var missingFactors []int
 	if c.plan.Fit != nil && parameter == c.plan.CalibrateOn {
 		missingFactors = slices.Clone(c.strata)

@@ -171,7 +171,7 @@ func (d *draft) complete() error {
 	return d.err
 }
 
-// finish terminates the tar archive and syncs it to disk.
+// finish terminates the tar archive and syncs it to disk. It is called after complete.
 func (d *draft) finish() (rows []loop.Staged, size int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -17,6 +17,10 @@ import (
 	"hone/loop"
 )
 
+// This file is the worker's end of its connection. The agent is the worker's process, and the hub is the leader's end.
+// The agent sends a hello, and the hub a welcome; the hub then sends definitions of rounds, leases, and replies to
+// deliveries. A unit is busy while it is generated, and spooled while its bundle waits on disk for a verdict.
+
 // maxDefinition limits the total size of a definition's chunks.
 const maxDefinition = 256 << 20
 
@@ -28,7 +32,7 @@ type link struct {
 	// The agent's lock guards welcomed and credit, the number of units requested but not yet leased.
 	welcomed bool
 	credit   int
-	// maxInline is the maximum size in bytes of an inline bundle.
+	// maxInline is the maximum size in bytes of a bundle that is sent over this connection, with its delivery.
 	maxInline int
 	// cluster is the ID of the hub's cluster.
 	cluster string
@@ -62,6 +66,7 @@ type expander struct {
 	health generatorHealth
 }
 
+// work expands a unit into its samples. The first call builds the round's sampler.
 func (e *expander) work(u loop.Unit) (Work, error) {
 	e.once.Do(func() { e.sampler, e.err = loop.NewSampler(&e.definition.Space, &e.definition.Round) })
 	if e.err != nil {
@@ -108,7 +113,7 @@ func (a *Agent) stayConnected() {
 		}
 
 		if errors.Is(err, leadersocket.ErrRejected) {
-			a.fail(err)
+			a.fail(err) // ends runCtx
 		}
 		if a.runCtx.Err() != nil {
 			return
@@ -156,6 +161,8 @@ func (a *Agent) connect() error {
 	}
 	l.socket.onRead = dialed.Watch.Heard
 
+	// Each "defer context.AfterFunc(…)()" arms its callback now, and disarms it on return.
+	//
 	// A server that ignores the close handshake must not prolong shutdown beyond Grace.
 	defer context.AfterFunc(a.graceCtx, func() { _ = dialed.Conn.Close() })()
 	defer func() { <-l.socket.closed }()
@@ -176,8 +183,9 @@ func (a *Agent) connect() error {
 	a.broadcast()
 	a.mu.Unlock()
 
-	// A fault is the hub's own reason for closing the connection, and says more than the socket's cause.
 	a.client.Servers.Failed(l.server)
+
+	// A fault is the hub's own reason for closing the connection, and says more than the socket's cause.
 	if _, ok := errors.AsType[*wire.Fault](err); ok {
 		return err
 	}
@@ -330,8 +338,8 @@ func within(u, outer loop.Unit) bool {
 }
 
 // accept queues a task. A unit that is in progress or finished is not made twice, since its delivery will
-// follow. The lease of a spooled unit is kept in case its bytes turn out to be lost: an "again" may be in
-// flight.
+// follow. The lease of a spooled unit is kept in case its bytes turn out to be lost: the reply "again", by which the
+// hub says so, may be in flight.
 func (a *Agent) accept(t task) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -12,6 +12,8 @@ import (
 // write buffer only while data is pending, and its read buffer is small, because there are thousands of workers
 // and most are idle. One goroutine at a time reads and one writes, except that the websocket library responds
 // to a close or a malformed frame from the reading goroutine.
+//
+// A socket's stream is nil if TLS through a proxy is in between, so the methods that the socket calls accept nil.
 type stream struct {
 	net.Conn
 	// reader is the buffered reader on top of the stream, or nil if unknown.
@@ -47,7 +49,8 @@ func (s *stream) skipPong() bool {
 		return false
 	}
 
-	// The first byte of a frame has its type, and the second the mask bit and the length of the payload.
+	// The first byte of a frame has its type, and the second the mask bit and the length of the payload. heartbeatFrame
+	// is a pong. Only a valid pong that is buffered whole is skipped, so that this never blocks.
 	header, _ := s.reader.Peek(min(2, s.reader.Buffered()))
 	if len(header) < 2 || header[0] != heartbeatFrame[0] || header[1]&masked == 0 {
 		return false
@@ -64,7 +67,7 @@ func (s *stream) skipPong() bool {
 // RFC 6455, 5.2 and 5.5: client frames are masked, and control frames are small.
 const (
 	masked     = 0x80
-	maxControl = 2 + 4 + 125
+	maxControl = 2 + 4 + 125 // header, mask and the longest payload
 )
 
 // Write buffers p until the next flush, or until the buffer is full.
@@ -136,6 +139,7 @@ func (s *stream) flushLocked() error {
 	return err
 }
 
+// write writes to the connection, under the deadline that SetWriteDeadline has stored. The caller holds the lock.
 func (s *stream) write(p []byte) (int, error) {
 	if err := s.Conn.SetWriteDeadline(s.deadline); err != nil {
 		return 0, err

@@ -45,7 +45,8 @@ var errNotShared = errors.New(
 	"the lake's directory is not mounted here; pass --lake if it has another path on this machine")
 
 // uploadBreaker is the circuit breaker of direct uploads. After a failure, bundles go through the leader, except for
-// one probe per backoff period. Only a verdict closes the breaker: a store may accept uploads and lose them.
+// one probe per backoff period. Only a verdict of the gates closes the breaker, which restores direct uploads: a store
+// may accept uploads and lose them.
 type uploadBreaker struct {
 	mu          sync.Mutex
 	backoff     time.Duration // 0 while closed
@@ -88,7 +89,8 @@ func (b *uploadBreaker) reset(began time.Time) {
 }
 
 // tryDirect uploads a bundle into the lake, if the hub offers that and it has not failed lately. If it reports false,
-// the caller stages through the leader (C19).
+// the caller stages through the leader (C19). A lost bundle, one that was staged but that the gates did not find, is
+// never uploaded directly.
 func (a *Agent) tryDirect(ctx context.Context, l *link, spooled *spooledUnit, bundle io.ReaderAt) bool {
 	began := time.Now()
 	if !l.direct || spooled.lost || !a.breaker.allows(began) {
@@ -108,7 +110,7 @@ func (a *Agent) tryDirect(ctx context.Context, l *link, spooled *spooledUnit, bu
 // directFailed trips the breaker, and logs the failure unless a concurrent one has already done so.
 func (a *Agent) directFailed(began time.Time, err error) {
 	level := slog.LevelWarn
-	if errors.Is(err, errNotShared) && a.o.Lake == "" {
+	if errors.Is(err, errNotShared) && a.o.Lake == "" { // without --lake, the user expects no shared directory
 		level = slog.LevelInfo
 	}
 	if backoff := a.breaker.trip(began, time.Now()); backoff > 0 {
@@ -137,7 +139,7 @@ func (a *Agent) uploadDirectly(ctx context.Context, l *link, spooled *spooledUni
 	for {
 		select {
 		case target := <-targets:
-			targets = nil
+			targets = nil // disables this case
 			go func() { done <- a.transfer(ctx, target, unit, body, spooled.size) }()
 		case err := <-done:
 			return err

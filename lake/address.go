@@ -100,7 +100,8 @@ func (l *Lake) AddressesFrom(ctx context.Context, key string, first int64) iter.
 }
 
 // addressesExcept is like AddressesFrom, but omits the rows that a delta (delta.go) copies from a base whose key is in
-// listed. Such a base is not read, and its rows arrive here with an empty key.
+// listed. Such a base is not read, and its rows arrive here with an empty key. A delta is an address object that stores
+// only its differences from an earlier one, its base; a chain holds the open files of both.
 func (l *Lake) addressesExcept(
 	ctx context.Context, key string, first int64, listed map[string]bool,
 ) iter.Seq2[loop.Address, error] {
@@ -138,7 +139,7 @@ func parseNumbers(line []byte) (numbers [3]int64, err error) {
 	inner, ok := bytes.CutPrefix(bytes.TrimSuffix(line, []byte("]\n")), []byte("["))
 	for i := 0; ok && i < len(numbers); i++ {
 		text := inner
-		if i < len(numbers)-1 {
+		if i < len(numbers)-1 { // the last number takes the rest
 			text, inner, ok = bytes.Cut(inner, []byte(","))
 		}
 		numbers[i], err = strconv.ParseInt(string(text), 10, 64)

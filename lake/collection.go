@@ -16,6 +16,7 @@ import (
 )
 
 // This file has what garbage collection needs: listing objects, finding the packs that they refer to, and deleting.
+// A delta (delta.go) is a manifest or address object that copies rows from an earlier one, its base, and so needs it.
 
 // Objects streams the objects of a folder (packs, parts, manifests or evidence) whose epoch is at most lastEpoch, in no
 // particular order. It skips foreign files and objects deleted during the listing. An error is yielded last.
@@ -100,9 +101,9 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 	return packs, err
 }
 
-// forEachAddress calls visit for every row of a part of samples, or of an address object, whose rows have no campaign.
-// A manifest's delta has no such rows. The strings are valid only during the call, because the next batch reuses their
-// memory. listed is as for Packs.
+// forEachAddress calls visit for every row of a part of samples, or of an address object. For an address object, row is
+// always 0 and campaign empty. A manifest's delta has no addresses. The strings are valid only during the call, because
+// the next batch reuses their memory. listed is as for Packs.
 func (l *Lake) forEachAddress(
 	ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address),
 ) error {
@@ -121,7 +122,6 @@ func (l *Lake) forEachAddress(
 	}
 
 	// The object is a part. Read only the four columns that are needed.
-
 	reader, err := l.openPart(ctx, key)
 	if err != nil {
 		return err

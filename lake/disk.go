@@ -101,7 +101,7 @@ func (d *directories) sync(path string) error {
 	if runsSync {
 		state.running.Lock()
 		d.mu.Lock()
-		state.next = nil // a later caller may have renamed its file after the sync below began
+		state.next = nil // later callers need a new batch: the sync below may miss their entries
 		d.mu.Unlock()
 		batch.err = d.disk.syncDir(path)
 		state.running.Unlock()

@@ -17,7 +17,7 @@ import (
 	"hone/loop"
 )
 
-// tarBlock is the size of a tar header.
+// tarBlock is the size of a tar header, and the unit to which a tar pads its files.
 const tarBlock = 512
 
 // Erase stores a copy of a pack without some of its samples or assets (C35). Each is replaced by a file of zeros, named
@@ -109,8 +109,8 @@ func forwardPacks(keys *array.String, currentKey func(string) string) arrow.Arra
 // purgedPath is the file in which a bucket's cache records the last purge that it has followed.
 const purgedPath = "purged"
 
-// PurgeCache empties the local cache of a bucket, unless it has done so for this number, which grows with every purge
-// (C35).
+// PurgeCache empties the local cache of a bucket, which may hold copies of erased data (C35). purge identifies the
+// latest purge, or is 0 if there was none. The cache is emptied once for each value.
 func (l *Lake) PurgeCache(purge uint64) error {
 	b, ok := l.store.(*bucket)
 	if !ok || purge == 0 {

@@ -59,7 +59,8 @@ func (l *Lake) WriteManifest(
 	})
 }
 
-// putManifest stores the two objects that write writes, as the given kinds.
+// putManifest stores the two objects that write writes: a manifest's lines and its addresses. The kinds say whether
+// they are whole or deltas (delta.go). Each is written to a draft, a temporary file that is committed or discarded.
 func (l *Lake) putManifest(
 	ctx context.Context,
 	epoch uint64,
@@ -85,6 +86,7 @@ func (l *Lake) putManifest(
 		return fail(err)
 	}
 
+	// A draft with a crc also caches that checksum.
 	lines.crc = crc32.NewIEEE()
 	addressOut.crc = crc32.NewIEEE()
 	if err := write(lines, addressOut); err != nil {
@@ -157,7 +159,7 @@ func checkManifestRow(r, previous loop.ManifestRow, isFirst bool) error {
 	switch {
 	case r.Split != r.Name.Domain.String():
 		return invalid.Errorf("split", "%q, but the sample is of domain %q", r.Split, r.Name.Domain)
-	case !(r.Weight > 0) || math.IsInf(r.Weight, 0):
+	case !(r.Weight > 0) || math.IsInf(r.Weight, 0): // also rejects NaN
 		return invalid.Errorf("importance_weight", "%v is not an importance weight", r.Weight)
 	case r.Digest.IsZero():
 		return invalid.Errorf("digest", "there is none")

@@ -38,7 +38,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 
 		_, delta, err := files.open(current)
 		if err == nil {
-			err = s.inFile(files.files[len(files.files)-1], missing)
+			err = s.inFile(files.files[len(files.files)-1], missing) // the file that open has just added
 		}
 		if err != nil {
 			return nil, fmt.Errorf("lake: search %s: %w", current, err)
@@ -58,7 +58,7 @@ func (l *Lake) Rows(ctx context.Context, key string, names []loop.Name) ([]loop.
 type search struct {
 	ctx   context.Context
 	names []loop.Name
-	rows  []loop.ManifestRow
+	rows  []loop.ManifestRow // parallel to names; a row that is not found yet has a zero digest
 	in    *bufio.Reader
 	file  io.ReaderAt
 }
@@ -81,6 +81,8 @@ func (s *search) between(low, high int64, wanted []int) error {
 	}
 
 	compare := func(i int, name loop.Name) int { return compareNames(s.names[i], name) }
+
+	// Scan the range if it is no longer than one read buffer for each wanted row, counting at most 64.
 	if high-low <= maxLine*int64(min(len(wanted), 64)) {
 		return s.scan(low, high, func(row loop.ManifestRow, _ int64) bool {
 			if at, ok := slices.BinarySearchFunc(wanted, row.Name, compare); ok {
@@ -91,7 +93,8 @@ func (s *search) between(low, high int64, wanted []int) error {
 	}
 
 	// Read the first row after the middle. The wanted rows before its name (wanted[:split]) lie in the left half, and
-	// the others from that row on, which begins at the offset right.
+	// the others from that row on, which begins at the offset right. A range excludes its lower bound, so the right half
+	// starts at right-1.
 	middle := low + (high-low)/2
 	split := len(wanted)
 	right := high

@@ -66,12 +66,13 @@ func (l *Lake) Stage(ctx context.Context, worker, unitID, name string, r io.Read
 	return size, nil
 }
 
+// stage writes r to a draft, which is a temporary file, and then renames that to path.
 func (l *Lake) stage(ctx context.Context, workerDir, unitDir, path string, r io.Reader) (int64, error) {
 	d, err := l.draft(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if _, err := io.Copy(d, io.LimitReader(r, l.stageLimit+1)); err != nil {
+	if _, err := io.Copy(d, io.LimitReader(r, l.stageLimit+1)); err != nil { // one byte more reveals an excess
 		d.discard()
 		return 0, err
 	}

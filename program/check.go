@@ -78,9 +78,9 @@ type checker struct {
 	otherErr error
 	// labelled counts the samples whose annotation files were validated. labelErr is the first file whose content
 	// does not match the format that its name declares.
-	labelled int
+	labelled int // at most checkSamples
 	labelErr error
-	// names maps each rule to the name of its check.
+	// names maps each rule to the name of its check. It starts as a copy of checkOf.
 	names map[Rule]string
 	// space is the name of the space that the scenarios come from.
 	space string
@@ -277,7 +277,7 @@ func (v *ProtocolViolation) gotWithStderr() string {
 // Parameters of the test unit.
 const (
 	checkSamples = 8
-	checkFirst   = 100 // indices need not start at 0
+	checkFirst   = 100 // the first index; not 0, to catch a program that assumes so
 	checkSeed    = 20260101
 	checkUnits   = 8 // maximum for measuring throughput
 )
@@ -465,7 +465,7 @@ func (x *checker) checkShutdown(p *pool) {
 	result := process.stop()
 	f := Finding{
 		Check:    checkEnds,
-		OK:       result.signalled == "",
+		OK:       result.signalled == "", // it needed no signal
 		Expected: fmt.Sprintf("its end within %v after that of standard input", p.o.grace),
 		Got:      "its end after " + result.elapsed.Round(100*time.Microsecond).String(),
 	}
@@ -489,7 +489,7 @@ func (x *checker) checkShutdown(p *pool) {
 }
 
 // checkUnit draws the test unit. absent reports that a conditional factor is absent in one of its scenarios and
-// present in another.
+// present in another. It draws far more scenarios than the unit needs, in order to find such a pair.
 func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 	drawn, err := space.Draw(nil, 256, checkSeed)
 	if err != nil {
@@ -585,10 +585,11 @@ func CheckSpace() *loop.Space {
 			{
 				Name:   "glove_colour",
 				Kind:   loop.Categorical,
-				When:   &loop.LevelSet{Factor: 2, Levels: []int{1}},
+				When:   &loop.LevelSet{Factor: 2, Levels: []int{1}}, // glove is yes
 				Levels: []loop.Level{{Name: "blue", Target: 0.5}, {Name: "orange", Target: 0.5}},
 			},
 		},
+		// visible is no if light is low, and otherwise yes.
 		Derived: []loop.Derived{{
 			Name:      "visible",
 			Levels:    []string{"no", "yes"},

@@ -56,7 +56,8 @@ type Options struct {
 	linger time.Duration
 	// maxBackoff caps the restart backoff. Default 30 s.
 	maxBackoff time.Duration
-	// eager enables pipelining: a generator may request its next unit before it finishes the current one.
+	// eager enables pipelining: a generator may request its next unit before it finishes the current one. It is set for
+	// all generators, and for no gate.
 	eager bool
 	// strict does not offer per-sample errors to a generator, so that a check sees every error.
 	strict bool
@@ -80,6 +81,10 @@ var errClosed = errors.New("the program is being stopped")
 
 // pool is the process pool of one program. This file starts, keeps and stops the processes; request.go sends them
 // requests.
+//
+// A process is owned by one goroutine at a time. While it is idle, that is its watch goroutine. acquire takes it from
+// there (claim) or starts a new one, and release gives it back. A Room limits the memory of several pools, each of
+// which is a tenant of it; it then decides when a process starts or is evicted.
 type pool struct {
 	o       Options
 	reaper  *reaper
@@ -118,7 +123,7 @@ type pool struct {
 	backoff            time.Duration
 	nextStart          time.Time          // when the next process may be started
 	firstIdleViolation *ProtocolViolation // the first violation by an idle process
-	// creditAdded is closed, and replaced, when a busy process can take more samples.
+	// creditAdded is closed, and replaced, when a busy process gains credit: it has asked for more samples.
 	creditAdded chan struct{}
 }
 
@@ -255,7 +260,7 @@ func (p *pool) removeDir(dir string) {
 	}
 }
 
-// acquire takes an idle process, or starts one.
+// acquire takes an idle process or, after any restart backoff, starts one. It skips idle processes that have failed.
 func (p *pool) acquire(ctx context.Context) (*process, error) {
 	if p.o.Room != nil {
 		return p.o.Room.acquire(ctx, p)
@@ -338,7 +343,7 @@ func (p *pool) spawn(run func()) bool {
 // release keeps a process for the next unit.
 func (p *pool) release(process *process) {
 	p.addIdle(process)
-	if process.resident != nil {
+	if process.resident != nil { // its entry in the Room
 		p.o.Room.markIdle(process.resident)
 	}
 }
@@ -456,7 +461,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	}
 
 	environment := []string{fmt.Sprint("HONE_SLOT=", slot), "HONE_EXTENSIONS=" + extensions}
-	if p.eager && !p.o.strict {
+	if p.eager && !p.o.strict { // a generator that is not being checked may fail single samples
 		environment = append(environment, "HONE_SAMPLE_ERRORS=1")
 	}
 	if p.o.Places != nil {

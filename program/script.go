@@ -28,8 +28,9 @@ type script struct {
 	perUnit bool
 }
 
-// adapter is the shell that runs a script. Its report sends the script's exit status in the place of a sample's error;
-// see [script.collect].
+// adapter is the shell that runs a script, as a format that takes the version and the batch size. It reads the request
+// "describe" and answers it, and then sources each file whose path it reads. Those files call report, which sends the
+// script's exit status in the place of a sample's error; see [script.collect].
 const adapter = `report() { echo "{\"type\":\"sample\",\"index\":$1,\"error\":\"$status\"}"; }
 read -r _ || exit 0
 echo '{"type":"description","protocol":1,"version":"%s","batch":%d}'
@@ -38,7 +39,8 @@ while read -r commands; do . "$commands"; done`
 // scriptBatch is the number of samples that share the startup time of a script that runs once per unit.
 const scriptBatch = 64
 
-// redirection matches a first command that only redirects standard error.
+// redirection matches a first command that only redirects standard error, which "hone run" puts before the user's
+// command. It stays in front of the adapter, and does not count towards the version.
 var redirection = regexp.MustCompile(`^exec 2>>\S+; `)
 
 // parseScript returns the script and the command line of its adapter. It returns nil and the unchanged line for a
@@ -52,13 +54,14 @@ func parseScript(line string) (*script, string) {
 	switch {
 	case s.perUnit:
 		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), scriptBatch)
-	case s.command.Passes("dir"):
+	case s.command.Passes("dir"): // one call per sample, so there is no batch size
 		return s, prefix + fmt.Sprintf(adapter, scriptVersion(command), 0)
 	}
 	return nil, line
 }
 
-// scriptVersion returns a digest of a command and of the small files that it names.
+// scriptVersion returns a short digest of a command and of the small files that it names by relative paths, so that
+// editing the script changes the generator's version.
 func scriptVersion(line string) string {
 	const maxFile = 4 << 20
 	content := []byte(line)

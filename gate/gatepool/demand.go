@@ -20,7 +20,8 @@ import (
 //	slots in use / utilisation + queued samples × slot time / drainTime
 
 // load measures how much slot time a machine's samples get, assuming that they share its slots equally. The slot time
-// of a sample is the increase of served between its request and its response.
+// of a sample is the increase of served between its request and its response. For example, with 8 samples in flight on
+// 4 slots, served grows by half a second each second.
 type load struct {
 	// samples counts those in flight.
 	samples int
@@ -106,8 +107,11 @@ func (p *Pool) account(s *session, j *job, judged []loop.Judged, perSample time.
 	s.warm[key] = true
 	if warm {
 		c.batches++
+		// The plain mean of the first 16 batches, and from then on an exponential moving average.
 		c.perSample += (perSample - c.perSample) / time.Duration(min(c.batches, 16))
 	}
+
+	// Adding each batch's slot time over busyWindow to a value that decays at that rate gives slot time per second.
 	c.busy = c.busyAt(now) + float64(samples)*perSample.Seconds()/busyWindow.Seconds()
 	c.at = now
 }
@@ -128,7 +132,8 @@ func (p *Pool) slotTime(q loop.GateQueue) (sum time.Duration) {
 	}
 
 	for _, name := range q.Gates {
-		// Interval is latency divided by slots. A gate without slots of its own uses the stage's workers, one per CPU.
+		// Interval is latency divided by concurrency, so multiply it back. Slots counts samples, of which Batch share a
+		// slot. A gate without slots of its own uses the stage's workers, one per CPU.
 		ownSlots := p.Slots()[name] / max(1, p.serverGates[name].Batch)
 		sum += p.Interval(name, q.Generator) * time.Duration(cmp.Or(ownSlots, runtime.GOMAXPROCS(0)))
 	}

@@ -54,11 +54,12 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	m := &Machine{
 		o: o,
 		hello: hello{
-			Name:     o.Name,
-			Process:  rand.Text(),
-			Build:    o.Build,
-			Slots:    o.Slots,
-			Gates:    o.Stage.Declarations(),
+			Name:    o.Name,
+			Process: rand.Text(),
+			Build:   o.Build,
+			Slots:   o.Slots,
+			Gates:   o.Stage.Declarations(),
+			// Features that this build has and older ones lack; see hello.
 			Shapes:   true,
 			Rescores: true,
 		},
@@ -124,6 +125,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(stop))
 	defer cancel(nil)
 
+	// disarmAbort returns false if stop has ended already.
 	disarmAbort := context.AfterFunc(stop, func() { cancel(nil) })
 	defer disarmAbort()
 
@@ -150,7 +152,7 @@ func (m *Machine) connect(stop context.Context) (err error) {
 		err = context.Cause(ctx)
 	}()
 
-	context.AfterFunc(opened.Context, s.close)
+	context.AfterFunc(opened.Context, s.close) // that context ends with ctx, or when another node becomes the leader
 	running.Go(func() { s.sendHeartbeats(ctx.Done(), func() {}) })
 
 	// The handshake: the leader names its cluster, and the machine checks its lake and then describes itself.
@@ -186,7 +188,8 @@ func (m *Machine) confirm(ctx context.Context, cluster string) error {
 	return err
 }
 
-// watch drains the connection when stop ends, and returns when the connection must close.
+// watch returns when the connection must close. Until then it checks regularly that the cluster still owns the lake.
+// When stop ends, it drains the connection: it asks the leader for no more batches, and waits for up to Grace.
 func (m *Machine) watch(ctx, stop context.Context, s *socket, cluster string) error {
 	ticker := time.NewTicker(confirmInterval)
 	defer ticker.Stop()
@@ -224,7 +227,7 @@ func (m *Machine) listen(ctx context.Context, s *socket, running *sync.WaitGroup
 			return errors.New(f.Refusal)
 		case f.Notice != "":
 			m.o.Logger.Warn(f.Notice)
-		case f.Cancel != 0:
+		case f.Cancel != 0: // the ID of a request
 			if cancel, ok := cancels.Load(f.Cancel); ok {
 				cancel.(context.CancelFunc)()
 			}

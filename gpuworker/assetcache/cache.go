@@ -25,7 +25,7 @@ type Fetch func(ctx context.Context, digest loop.Digest, size int64, to io.Write
 // Cache is a directory of assets. It is safe for concurrent use.
 type Cache struct {
 	dir    string
-	budget int64
+	budget int64 // in bytes
 	fetch  Fetch
 
 	mu      sync.Mutex
@@ -38,13 +38,15 @@ type Cache struct {
 	released chan struct{}
 }
 
-// entry is an asset that is on disk, or has room reserved.
+// entry is an asset that is on disk, or has room reserved. Its users are the Acquire calls that have not released it;
+// while it has any, it is pinned, and cannot be evicted. Its key is DIGEST-SUFFIX, as made by keyOf.
 type entry struct {
 	key     string
 	size    int64
 	users   int
 	element *list.Element // in idle
-	// lock is held while the asset is fetched or verified. It guards the remaining fields while there are users.
+	// lock is held while the asset is fetched or verified. It guards the remaining fields while there are users. It is a
+	// channel, so that waiting for it can be cancelled.
 	lock     chan struct{}
 	name     string // of the asset's directory, KEY.HASH; empty until the directory exists
 	verified bool
@@ -102,6 +104,7 @@ func Open(dir string, budget int64, fetch Fetch) (*Cache, error) {
 	return c, c.evict()
 }
 
+// add creates an entry that has no users and is not yet on the idle list.
 func (c *Cache) add(key string, size int64) *entry {
 	e := &entry{key: key, size: size, lock: make(chan struct{}, 1)}
 	c.entries[key] = e
@@ -221,7 +224,7 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 	for key, a := range wanted {
 		e := c.entries[key]
 		if e == nil {
-			e = c.add(key, 0)
+			e = c.add(key, 0) // its size is set below
 		}
 
 		// The first user takes the entry off the idle list, and accounts for it at its declared size.
@@ -241,6 +244,7 @@ func (c *Cache) pin(ctx context.Context, wanted map[string]*loop.Asset) (map[str
 	return pinned, c.evict()
 }
 
+// unpin gives up one use of each entry, and wakes the callers that wait for room.
 func (c *Cache) unpin(pinned map[string]*entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

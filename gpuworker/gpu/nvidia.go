@@ -81,7 +81,8 @@ func query(ctx context.Context, devices []Device, subject string, fields ...stri
 	return rows, err
 }
 
-// rowOf is the row that begins with the UUID of d's whole GPU, or nil.
+// rowOf is the row that begins with the UUID of d's whole GPU, or nil. A GPU without a proper UUID, such as a Jetson
+// module, has a synthetic ID that no row shows, so it matches the first row without a proper UUID.
 func rowOf(rows [][]string, d *Device) []string {
 	row, _ := lists.First(rows, func(row []string) bool {
 		return row[0] == d.PhysicalID || (!isUUID(row[0]) && !isUUID(d.PhysicalID))
@@ -99,6 +100,7 @@ var (
 		`Unable to determine the device handle.*|GPU is lost|GPU requires reset|No devices were found`)
 )
 
+// newNVIDIA returns a whole GPU whose memory is not known yet. bus is its PCI address, or empty.
 func newNVIDIA(index int, uuid, name, bus string) Device {
 	if !isUUID(uuid) {
 		uuid = syntheticID(bus, index)
@@ -120,8 +122,10 @@ func parseList(out string) (gpus []Device, instances map[string][]Device, lost [
 	instances = make(map[string][]Device)
 	for line := range strings.Lines(out) {
 		if m := gpuLine.FindStringSubmatch(line); m != nil {
+			// The groups are the index, the name and the UUID.
 			gpus = append(gpus, newNVIDIA(parseNumber[int](m[1]), m[3], m[2], ""))
 		} else if m := instanceLine.FindStringSubmatch(line); m != nil && len(gpus) > 0 {
+			// The groups are the profile, the number and the UUID. findNVIDIA fills in the rest from the parent GPU.
 			parentID := gpus[len(gpus)-1].ID
 			instances[parentID] = append(instances[parentID], Device{
 				ID:      m[3],
@@ -149,6 +153,7 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 		return nil, nil, err
 	}
 
+	// Each row has the queried fields, in that order.
 	var gpus []Device
 	for _, row := range rows {
 		d := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
