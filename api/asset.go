@@ -86,7 +86,7 @@ type AssetPage struct {
 	Total  int              `json:"total" doc:"The number of assets that match"`
 }
 
-// AssetPage returns a page of the catalogue. It ignores q.Sort.
+// AssetPage returns a page of the catalogue, which is the server's list of imported assets. It ignores q.Sort.
 func (c *Client) AssetPage(ctx context.Context, q ListQuery) (AssetPage, error) {
 	return get[AssetPage](ctx, c, "/v1/assets", q.values())
 }
@@ -140,6 +140,8 @@ func (c *Client) downloadVerified(
 ) error {
 	sum := sha256.New()
 	written := int64(0)
+
+	// readResuming calls the function again after each truncatedError, and each call asks for the missing bytes.
 	err := c.readResuming(ctx, func() (progressed bool, err error) {
 		resp, err := c.tryServers(ctx, request{
 			method: http.MethodGet,
@@ -167,8 +169,8 @@ func (c *Client) downloadVerified(
 	return err
 }
 
-// Assets yields the rows of the view assets that an SQL condition selects, by name, as of a sequence. A limit of 0
-// means all.
+// Assets yields the rows of the view assets that an SQL condition selects, sorted by name. A limit of 0 means all.
+// atLeast is a sequence, such as [AssetsImported.Sequence]: the query sees at least the changes up to it.
 func (c *Client) Assets(ctx context.Context, where string, limit int, atLeast uint64) iter.Seq2[CatalogueAsset, error] {
 	query := queries.Text("assets", where)
 	if limit > 0 {
@@ -178,6 +180,7 @@ func (c *Client) Assets(ctx context.Context, where string, limit int, atLeast ui
 }
 
 // QueryRows yields all rows of a query, each decoded from a JSON object of its columns. An error is yielded last.
+// The query sees at least the changes up to the sequence atLeast.
 func QueryRows[T any](ctx context.Context, c *Client, query string, atLeast uint64) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		body, err := c.SQLRows(ctx, query, atLeast, NDJSON)

@@ -93,9 +93,10 @@ func New(servers string) *Client {
 	return c
 }
 
-// maxWait bounds one long poll; longer waits use several. Proxies time out after a minute by default.
 const (
-	maxWait  = 45 * time.Second
+	// maxWait bounds one long poll; longer waits use several. Proxies time out after a minute by default.
+	maxWait = 45 * time.Second
+	// maxPause is the longest backoff between passes over the servers.
 	maxPause = 5 * time.Second
 	// maxElectionPause is the longest backoff while a node is reachable: if it has no leader, an election will end
 	// soon.
@@ -154,7 +155,8 @@ func (c *Client) openBody(ctx context.Context, r request) (io.ReadCloser, error)
 const maxCountedAttempt = 15 * time.Second
 
 // retry calls try, with exponential backoff and jitter, until it succeeds, fails permanently or exhausts the
-// retry budget.
+// retry budget. A failure is transient if no server responded (Problem.Unreached), or if its status is retryable. In
+// the second case a server is up and an election may be under way, so backoffs are shorter and Client.Election applies.
 func (c *Client) retry(ctx context.Context, try func() error) error {
 	var spent time.Duration
 	backoff := max(c.Pause, time.Millisecond)
@@ -172,15 +174,11 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 			spent += elapsed
 		}
 
-		// Wait between half of the backoff and all of it, or as long as the server asks if that is longer.
 		backoff = min(backoff, maxPause)
 		if !problem.Unreached {
 			backoff = min(backoff, maxElectionPause)
 		}
-		wait := backoff/2 + rand.N(backoff/2+1)
-		if problem.RetryAfter > wait {
-			wait = problem.RetryAfter + rand.N(problem.RetryAfter/8+1)
-		}
+		wait := jitteredWait(backoff, problem.RetryAfter)
 
 		budget := c.Patience
 		if !problem.Unreached {
@@ -199,6 +197,16 @@ func (c *Client) retry(ctx context.Context, try func() error) error {
 		}
 		backoff *= 2
 	}
+}
+
+// jitteredWait returns a random time between half of the backoff and all of it. If the server has asked for a longer
+// wait, it returns that, plus up to an eighth. The randomness keeps clients from retrying at the same moment.
+func jitteredWait(backoff, retryAfter time.Duration) time.Duration {
+	wait := backoff/2 + rand.N(backoff/2+1)
+	if retryAfter > wait {
+		return retryAfter + rand.N(retryAfter/8+1)
+	}
+	return wait
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
@@ -225,6 +233,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 		return nil, c.parseErr
 	}
 
+	// Only reads may be stale; an SQL query is a read although it is a POST. The caller's query is left unchanged.
 	if c.Stale && (r.method == http.MethodGet || r.path == sqlPath) {
 		r.query = maps.Clone(r.query)
 		if r.query == nil {
@@ -233,6 +242,8 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 		r.query.Set("consistency", "stale")
 	}
 
+	// Turn lists the servers, starting with the one that responded last. The inner loop follows the chain of redirects
+	// that starts at each.
 	var failures []serverFailure
 	for _, server := range c.Servers.Turn() {
 		for hops := 0; server != ""; hops++ {
@@ -250,6 +261,7 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 				next = changed.to
 			}
 
+			// Return a final response. A redirect counts as a failure of this server, and gets an error that says so.
 			switch {
 			case ctx.Err() != nil:
 				return nil, ctx.Err()
@@ -263,14 +275,14 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 			}
 
 			// This server has not served the request. Record why, and go on to next, or else to the next in the list.
-			failure := serverFailure{server, err, resp != nil}
+			failure := serverFailure{server: server, err: err, responded: resp != nil}
 			if resp != nil {
-				if err == nil {
+				if err == nil { // a retryable status
 					failure.err = ReadProblem(resp)
 				}
 				resp.Body.Close()
 			} else if !isNoResponse(err) {
-				return nil, err
+				return nil, err // the request could not be built, which another server would not change
 			}
 
 			c.Servers.Failed(server)
@@ -304,15 +316,15 @@ func (c *Client) finalResponse(resp *http.Response, server string) (*http.Respon
 
 // combineFailures combines the failures of all servers into one Problem, or a TrustError if none is trusted.
 func combineFailures(failures []serverFailure) error {
-	responded := false
-	untrusted := true
+	anyResponded := false
+	allUntrusted := true
 	for _, f := range failures {
 		_, rejected := errors.AsType[*TrustError](f.err)
-		responded = responded || f.responded
-		untrusted = untrusted && rejected
+		anyResponded = anyResponded || f.responded
+		allUntrusted = allUntrusted && rejected
 	}
 
-	if untrusted { // a retry would not help
+	if allUntrusted { // a retry would not help
 		return fmt.Errorf("%s: %w", failures[0].server, failures[0].err)
 	}
 
@@ -336,7 +348,7 @@ func combineFailures(failures []serverFailure) error {
 			fmt.Sprintf("no server answers at %s: %v", first.server, first.err))
 	}
 
-	p.Unreached = !responded
+	p.Unreached = !anyResponded
 	return p
 }
 
@@ -362,6 +374,8 @@ func (c *Client) sendWatched(ctx context.Context, r request, server string) (*ht
 		return c.sendOnce(ctx, r, server) // any node may serve a stale read
 	}
 
+	// Vigil starts a LeaderWatch, which calls back once if the server is silent and another node leads. Its method
+	// Heard restarts the timer of the silence, Rest suspends it, and End stops the watch.
 	watchedCtx, cancel := context.WithCancelCause(ctx)
 	watch := c.Vigil(server, silenceTimeout, func(leader string) {
 		c.Servers.Failed(server)
@@ -474,7 +488,8 @@ func (c *Client) call(ctx context.Context, r request, out any) error {
 	})
 }
 
-// recordingReader records any read error other than EOF.
+// recordingReader records any read error other than EOF. That tells a broken connection, which is worth a retry, from
+// an error of whatever consumes the bytes.
 type recordingReader struct {
 	io.Reader
 	err error

@@ -9,7 +9,8 @@ import (
 	"hone/loop"
 )
 
-// GateSetup is the parameters and references of a gate.
+// GateSetup is how a campaign configures a gate, which is a check that accepts or rejects each sample. Its references
+// are the dataset versions that its parameters name.
 type GateSetup struct {
 	Gate       string                    `json:"gate" example:"artifacts"`
 	ID         string                    `json:"id" example:"5d41402a" doc:"Identifies the parameters and references. Lineage lists the gate as NAME@VERSION+ID"`
@@ -56,7 +57,8 @@ const (
 	GateReady    = "ready"
 )
 
-// Uncalibrated is a stratum with too few references for a threshold.
+// Uncalibrated is a stratum with too few reference scores for a threshold. A calibrated gate sets its thresholds
+// separately in each stratum: each combination of the levels of the factors that its parameter "by" names.
 type Uncalibrated struct {
 	Stratum    string   `json:"stratum" example:"class=7,light=low" doc:"Empty if the gate has one stratum"`
 	Checks     []string `json:"checks" doc:"The checks without a threshold"`
@@ -95,7 +97,8 @@ type GatePool struct {
 	SampleSeconds float64 `json:"sample_seconds,omitempty" doc:"The measured time for which a sample occupies a core or slot, in the generating campaign with the slowest gates"`
 }
 
-// GateMachine is a connected gate machine.
+// GateMachine is a connected machine that runs gates for the server (hone gate work). Each slot judges one sample at
+// a time.
 type GateMachine struct {
 	Name     string            `json:"name" example:"cpu-7-gates"`
 	Build    string            `json:"build,omitempty"`

@@ -21,9 +21,10 @@ func (q ListQuery) values(pairs ...string) url.Values {
 	values := url.Values{}
 	pairs = append(pairs, "q", q.Search, "sort", q.Sort, "offset", number(q.Offset), "limit", number(q.Limit))
 	for i := 0; i < len(pairs); i += 2 {
+		name := pairs[i]
 		value := pairs[i+1]
-		if value != "" && (value != "0" || pairs[i] == "q") {
-			values.Set(pairs[i], value)
+		if value != "" && (value != "0" || name == "q") {
+			values.Set(name, value)
 		}
 	}
 	return values
@@ -83,7 +84,8 @@ type FleetWorker struct {
 	Loaded    []string `json:"loaded,omitempty" doc:"The generators that the scheduler has it keep in memory, most recently used first, as NAME@VERSION"`
 }
 
-// FleetTotals sums over all connected workers, whatever the query selects.
+// FleetTotals sums over all connected workers, whatever the query selects. A worker has a standing if it does not get
+// its full share of work, for example because a user has held it. A unit is a batch of samples to generate.
 type FleetTotals struct {
 	Workers     int      `json:"workers"`
 	Unhealthy   int      `json:"unhealthy" doc:"Workers that have a standing, or a GPU with a fault, ECC errors or thermal throttling"`

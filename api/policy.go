@@ -8,6 +8,10 @@ import (
 	"hone/loop"
 )
 
+// A policy decides each round's mixture: the share of the samples that each slice of the space gets. It boosts slices
+// in which the model fails. Every edit stores a new version. A canary is a version on trial: it decides a share of each
+// round (the canary arm), and the campaign's current, stable version decides the rest (the stable arm).
+
 // PolicyPut is the response to a request that creates a policy version.
 type PolicyPut struct {
 	Put
@@ -187,7 +191,8 @@ type CanaryArms struct {
 	Refused string         `json:"refused,omitempty" doc:"Why the difference could not be estimated"`
 }
 
-// CanaryYield holds the results of one arm. Unknown values are omitted.
+// CanaryYield holds the results of one arm. Unknown values are omitted. A high failure rate (the "yield") is good: it
+// means that the arm finds samples on which the models fail.
 type CanaryYield struct {
 	Samples       uint64   `json:"samples" doc:"Training samples allocated to the arm"`
 	Accepted      uint64   `json:"accepted"`

@@ -13,9 +13,12 @@ import (
 )
 
 // ReadScenario parses a scenario in the form that Describe produces: a level name for each factor, a number
-// (float64 or json.Number) for a numeric factor, and null or nothing if the value is unknown. A number beyond the
-// edges has no bin. A factor that another factor's level rules out is absent. Each error has its factor as the
-// field.
+// (float64 or json.Number) for a numeric factor, and null or nothing if the value is unknown. Each error has its factor
+// as the field.
+//
+// The result has a code for each factor: the index of a level (for a numeric factor, of a bin), loop.Unknown, or
+// loop.Absent. A number outside all bins is not an error, and gets loop.Unknown. A conditional factor exists only for
+// some levels of another factor, its parent, and is absent for the others.
 func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario, errs []*loop.Error) {
 	s = loop.Scenario{Codes: make([]loop.Code, len(space.Factors)), Fractions: make([]uint32, len(space.Factors))}
 	reject := func(f int, remedy, problem string, args ...any) {
@@ -45,7 +48,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 			s.Codes[f] = code
 			s.Fractions[f] = fraction
 		case isBeyondEdges(factor, value):
-		// Its bin is unknown, and its value is kept.
+		// The number is accepted, but no bin holds it, so the code stays Unknown.
 		case factor.Kind == loop.Numeric:
 			remedy := fmt.Sprintf("a number from %v to %v, or null",
 				factor.Levels[0].Low, factor.Levels[len(factor.Levels)-1].High)
@@ -98,7 +101,7 @@ func ReadScenario(space *loop.Space, described map[string]any) (s loop.Scenario,
 }
 
 // ReadLevel parses one value of a factor: a level name, a number for a numeric factor, "absent" or "unknown". For a
-// number, code is its bin and fraction is its position within that bin.
+// number, code is its bin and fraction is its position within that bin, as a 32-bit fixed-point fraction.
 func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32, ok bool) {
 	switch v := value.(type) {
 	case string:
@@ -119,6 +122,7 @@ func ReadLevel(factor *loop.Factor, value any) (code loop.Code, fraction uint32,
 		return ReadLevel(factor, x)
 	case float64:
 		if code, ok := factor.Code(v); ok && !math.IsNaN(v) {
+			// Wrap reduces the value of a circular factor, such as an angle, modulo its range.
 			return code, factor.Fraction(code, factor.Wrap(v)), true
 		}
 	}
@@ -133,6 +137,7 @@ func isBeyondEdges(factor *loop.Factor, value any) bool {
 	return err == nil && !isString && factor.Beyond(x) != ""
 }
 
+// quoted formats a value as JSON, for an error message.
 func quoted(value any) string {
 	text, err := json.Marshal(value)
 	if err != nil {

@@ -8,6 +8,11 @@ import (
 	"hone/loop"
 )
 
+// A simulation decides the same rounds twice: with the campaign's current policy, and with a candidate. A decision is
+// a mixture of components, each of which draws its share of the samples from a slice or from the whole space. The
+// evidence is the models' outcomes that a decision is based on, one per row. "Yield" always means a failure rate: the
+// fraction of a mixture's samples on which the model would fail. A policy that yields more finds more failures.
+
 // MaxSimulated is the maximum number of rounds in a simulation, and SimulatedRounds is the default.
 const (
 	MaxSimulated    = 20
@@ -94,7 +99,8 @@ type SimulatedPairs struct {
 	Never    Move `json:"never" doc:"Pairs without a sample"`
 }
 
-// SimulatedYield is an off-policy estimate of how often samples would fail.
+// SimulatedYield compares how often one model would fail on each policy's samples. The estimates are off-policy: they
+// reweight existing evidence, since the samples are never generated.
 type SimulatedYield struct {
 	ModelLine string         `json:"model_line"`
 	Task      string         `json:"task,omitempty"`
@@ -107,7 +113,7 @@ type SimulatedYield struct {
 	Refused    string         `json:"refused,omitempty" doc:"Why there is no estimate, and what to do"`
 }
 
-// Yield is a failure rate with its 95% confidence interval.
+// Yield is the estimated failure rate on one policy's samples, with its 95% confidence interval.
 type Yield struct {
 	loop.Interval
 	Effective float64      `json:"effective" doc:"The effective sample size of the estimate; at least 100"`
@@ -116,7 +122,7 @@ type Yield struct {
 	Slices    []SliceYield `json:"slices" doc:"The estimate for each component of the mixture"`
 }
 
-// SliceYield is a Yield of one slice.
+// SliceYield is the estimated failure rate on one part of a mixture.
 type SliceYield struct {
 	Name      string         `json:"name"`
 	Share     float64        `json:"share"`
@@ -135,8 +141,8 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 	return postJSON[Simulation](ctx, c, campaignPath(campaign, "simulate"), what)
 }
 
-// NewSimulation converts a simulation to its API form. price is the campaign's price, learned lists what the
-// evidence is about, and last is the candidate's last round.
+// NewSimulation converts a simulation to its API form. price is the campaign's price of generator time, learned has
+// the model line, task and metric of each of its learn_from entries, and last is the candidate's last round.
 func NewSimulation(
 	space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round,
 ) (Simulation, error) {
@@ -156,16 +162,16 @@ func NewSimulation(
 		simulation.Total(func(r *loop.SimulatedRound) *loop.Profile { return &r.Candidate }))
 
 	// The coverage of pairs of levels is omitted if the space has too many.
-	to, from, ok, err := simulation.Pairs()
+	candidate, current, ok, err := simulation.Pairs()
 	if err != nil {
 		return Simulation{}, err
 	}
 
 	if ok {
 		out.Total.Coverage = &SimulatedPairs{
-			Possible: to.Possible,
-			Covered:  newMove(from.Covered, to.Covered),
-			Never:    newMove(from.Never, to.Never),
+			Possible: candidate.Possible,
+			Covered:  newMove(current.Covered, candidate.Covered),
+			Never:    newMove(current.Never, candidate.Never),
 		}
 	}
 
@@ -200,10 +206,10 @@ func newSimulatedRound(
 			Rows:       y.Rows,
 			To:         newYield(space, y.Candidate),
 			From:       newYield(space, y.Current),
-			Difference: y.Above,
+			Difference: y.Above, // how far the candidate's rate is above the current policy's
 		}
 
-		// y.From is the index of a learn_from entry.
+		// Unlike the From of the API's types, y.From is the index of a learn_from entry.
 		if y.From < len(learned) {
 			l := &learned[y.From]
 			yield.ModelLine = l.ModelLine
@@ -219,6 +225,7 @@ func newSimulatedRound(
 	return out
 }
 
+// newYield converts an estimate to its API form, and names the parts of its mixture. It returns nil for nil.
 func newYield(space *loop.Space, y *loop.Yield) *Yield {
 	if y == nil {
 		return nil
@@ -235,9 +242,9 @@ func newYield(space *loop.Space, y *loop.Yield) *Yield {
 	for _, s := range y.Slices {
 		name := space.Describe(s.Slice)
 		switch {
-		case s.Cover:
+		case s.Cover: // the part that completes the policy's coverage
 			name = "coverage"
-		case s.Replay:
+		case s.Replay: // the part that replays failures on real examples; unrelated to Simulate.Replay
 			name = ReplayName
 		case s.Over == loop.OverCurriculum:
 			name += " (curriculum)"
@@ -272,22 +279,23 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 	}
 	out.Seconds, out.Money = cost(from.Seconds, to.Seconds)
 
-	// Both list the same slices in the same order.
-	for i, s := range to.Slices {
-		f := from.Slices[i]
+	// Both profiles list the same slices in the same order.
+	for i, candidate := range to.Slices {
+		current := from.Slices[i]
 		slice := SimulatedSlice{
-			Name:    space.Describe(s.Slice),
-			Slice:   space.Names(s.Slice),
-			Share:   newMove(f.Share, s.Share),
-			Quota:   newMove(f.Quota, s.Quota),
-			Samples: newMove(f.Samples, s.Samples),
+			Name:    space.Describe(candidate.Slice),
+			Slice:   space.Names(candidate.Slice),
+			Share:   newMove(current.Share, candidate.Share),
+			Quota:   newMove(current.Quota, candidate.Quota),
+			Samples: newMove(current.Samples, candidate.Samples),
 		}
-		slice.Seconds, slice.Money = cost(f.Seconds, s.Seconds)
+		slice.Seconds, slice.Money = cost(current.Seconds, candidate.Seconds)
 		out.Slices = append(out.Slices, slice)
 	}
 
 	lists.SortByDescending(out.Slices, func(s SimulatedSlice) float64 { return math.Abs(s.Quota.To - s.Quota.From) })
 
+	// Levels counts the samples by factor and level, and Spent has their generator time in seconds.
 	for f := range min(len(to.Levels), len(space.Factors)) {
 		for l, n := range to.Levels[f] {
 			level := SimulatedLevel{

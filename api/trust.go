@@ -21,6 +21,9 @@ import (
 	"hone/loop"
 )
 
+// A secure cluster has a CA of its own, which the system does not trust. A Hone token therefore carries the addresses
+// of the nodes and a pin of that CA, and a client with the token accepts the certificates that the pinned CA signed.
+
 // CAPin identifies a CA: it is the SHA-256 of its certificate's SubjectPublicKeyInfo (RFC 7469).
 type CAPin [32]byte
 
@@ -115,7 +118,8 @@ func NewWithToken(servers, token string) *Client {
 	for _, server := range c.Servers.configured {
 		u, err := url.Parse(server)
 		switch {
-		case err != nil || slices.Contains(t.Servers, server): // New has rejected an invalid URL
+		case err != nil || slices.Contains(t.Servers, server):
+			// New has already rejected an invalid URL, and the token's own servers need no exception.
 		case u.Scheme == "https":
 			public = append(public, u.Hostname())
 		case u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
@@ -130,7 +134,7 @@ func NewWithToken(servers, token string) *Client {
 	if len(t.Pins) > 0 {
 		c.pins = t.Pins
 		c.public = public
-		c.SetTransport(c.HTTP.Transport.(*http.Transport))
+		c.SetTransport(c.HTTP.Transport.(*http.Transport)) // replaces it with a copy that checks the pins
 	}
 	return c
 }
@@ -172,6 +176,7 @@ func (c *Client) verify(s tls.ConnectionState) error {
 		if verifyErr == nil {
 			return nil
 		}
+		// An invalid public certificate, such as an expired one, explains the failure better than the missing pin.
 		if _, invalid := errors.AsType[x509.CertificateInvalidError](verifyErr); invalid {
 			err = explainCertificate(verifyErr)
 		}
@@ -185,6 +190,7 @@ func (c *Client) SetTransport(t *http.Transport) {
 	if config := c.TLSConfig(); config != nil {
 		t = t.Clone()
 		t.TLSClientConfig = config
+		// config offers only HTTP/1.1, so undo the original's support for HTTP/2.
 		t.ForceAttemptHTTP2 = false
 		t.TLSNextProto = nil
 		// With the default of 2, concurrent requests would repeat handshakes.
@@ -200,7 +206,8 @@ func (c *Client) CA(ctx context.Context) ([]byte, error) {
 	return text, err
 }
 
-// fetchCA also reports whether the client reached a node itself, and not a proxy or a public certificate.
+// fetchCA returns what [Client.CA] returns. direct reports whether the connection's certificate is from a pinned CA,
+// which shows that the client reached a node itself, and not a proxy.
 func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err error) {
 	resp, err := c.send(ctx, request{method: http.MethodGet, path: CAPath})
 	if errors.Is(err, loop.ErrNotFound) {
