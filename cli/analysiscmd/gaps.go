@@ -31,7 +31,8 @@ Example:
 }
 
 // writeGaps prints a summary line and three sections: the under-represented scenarios, the slices in which the model
-// fails, and the rare but costly slices.
+// fails, and the rare but costly slices. gaps.Samples counts the campaign's training samples, and gaps.Examples the
+// outcomes of its newest models that were searched for failures.
 func writeGaps(w io.Writer, gaps *api.Gaps) {
 	deployment := "as " + gaps.Space + " says"
 	if len(gaps.Sources) > 0 {
@@ -86,8 +87,9 @@ func writeGaps(w io.Writer, gaps *api.Gaps) {
 
 	var rows [][]string
 	for _, costly := range gaps.Costly {
+		// Risk is the weight of a failure in this slice. A weight near 1 is not worth showing.
 		risk := ""
-		if costly.Risk >= 1.1 || costly.Risk <= .9 { // a weight near 1 is not worth showing
+		if costly.Risk >= 1.1 || costly.Risk <= .9 {
 			risk = fmt.Sprintf("%.3g times", costly.Risk)
 		}
 

@@ -110,7 +110,7 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 		Requested: func(column string) bool { return flagListsColumn(c, "factors", column) },
 	}
 
-	if len(encoded.Codes) == 0 {
+	if len(encoded.Codes) == 0 { // Codes has one column for each factor
 		return fmt.Errorf("%s: no column is usable as a factor: %s", path, tableinput.LeftOut(encoded.LeftOut))
 	}
 
@@ -130,7 +130,8 @@ func searchTable(c *cli.Context, path string, search loop.Search) (err error) {
 	return showSlices(c, encoded, &result, search)
 }
 
-// encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one.
+// encodeTable encodes the table's columns as factors, after pairing its rows with the baseline if there is one. Here a
+// row's "error" is how wrong the model was on it: 0 or 1, or a loss.
 func encodeTable(c *cli.Context, table *tablefile.LoadedTable) (encoded *tablefile.Encoded, err error) {
 	selection := tableinput.Selection(c)
 	selection.Error, err = errorExpression(c, table)
@@ -147,6 +148,8 @@ func encodeTable(c *cli.Context, table *tablefile.LoadedTable) (encoded *tablefi
 			"--example names the columns by which --compare pairs rows; add --compare, or use --group")
 	}
 
+	// Search adds factors for missing values, and AutoGroup groups the rows by an identifier that repeats. Both serve
+	// the significance tests, which SliceLine does not run.
 	selection.Search = c.String("objective") != objectiveSliceLine
 	selection.AutoGroup = selection.Search
 	return table.Encode(c.Context, selection)
@@ -160,7 +163,7 @@ func errorExpression(c *cli.Context, table *tablefile.LoadedTable) (string, erro
 
 	names := lists.Map(table.Columns, func(c tablefile.Column) string { return c.Name })
 	hint := ""
-	if i := spec.Alike("correct", names); i >= 0 {
+	if i := spec.Alike("correct", names); i >= 0 { // ignores case and punctuation
 		expression, invalid, err := table.FailureExpression(c.Context, names[i])
 		if expression != "" || err != nil {
 			return expression, err

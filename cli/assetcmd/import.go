@@ -136,6 +136,8 @@ func importOptions(c *cli.Context) (*importer.Options, error) {
 	return o, license.CheckList("--allow-license", o.Allowed)
 }
 
+// runImport imports the items at a path, and prints the result. It exits with 1 if an item was rejected for any other
+// reason than being a duplicate.
 func runImport(c *cli.Context, path string) error {
 	o, err := importOptions(c)
 	if err != nil {
@@ -201,7 +203,7 @@ func runImport(c *cli.Context, path string) error {
 func findItems(c *cli.Context, path, scratch string) (items []source.Item, unknown []string, err error) {
 	info, err := os.Stat(path)
 	switch {
-	case strings.Contains(path, "://"):
+	case strings.Contains(path, "://"): // a URL, like a single file below, is treated as a table of one row
 		return []source.Item{source.Row("", 1, map[string]string{"url": path})}, nil, nil
 	case err != nil:
 		return nil, nil, err
@@ -225,7 +227,8 @@ func findItems(c *cli.Context, path, scratch string) (items []source.Item, unkno
 
 // readTable returns an item for each row.
 func readTable(c *cli.Context, path, scratch string) (items []source.Item, err error) {
-	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia.
+	// Only an empty cell is missing: N/A must not become the default licence, and NA may be Namibia. So every marker
+	// but the first, which is the empty cell, is kept as a value.
 	table, err := tablefile.OpenTableFile(c.Context, path, tablefile.ReadOptions{Keep: tablefile.MissingMarkers[1:]})
 	if err != nil {
 		return nil, err
@@ -272,11 +275,13 @@ func readTable(c *cli.Context, path, scratch string) (items []source.Item, err e
 		for name, value := range values {
 			var text string // stays empty for null
 			if json.Unmarshal(value, &text) != nil {
-				text = string(value)
+				text = string(value) // not a string: a number, for example
 			}
+
 			// In these columns, a word such as N/A can only mean that there is no value.
-			if !slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) ||
-				!slices.Contains(tablefile.MissingMarkers, text) {
+			isMissing := slices.Contains([]string{"url", "sha256", "kind"}, strings.ToLower(name)) &&
+				slices.Contains(tablefile.MissingMarkers, text)
+			if !isMissing {
 				row[name] = text
 			}
 		}

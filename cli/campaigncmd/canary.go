@@ -105,61 +105,66 @@ func writeComparison(w io.Writer, comparison *api.CanaryComparison) {
 	}
 
 	for i := range comparison.Campaigns {
-		trial := &comparison.Campaigns[i]
-		state := "has ended"
-		if trial.Running {
-			state = "is running"
-		}
-
-		fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n",
-			trial.Campaign, comparison.Name, trial.Canary, humanize.Percent(trial.Share),
-			len(trial.Rounds), trial.Stable, state)
-		if len(trial.Rounds) == 0 {
-			fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
-			continue
-		}
-
-		fmt.Fprintln(w)
-		// The table has two rows for each round, and two for the total of several rounds.
-		var rows [][]string
-		for _, r := range trial.Rounds {
-			round := cmdutil.Digits(r.Round)
-			rows = append(rows, armRow(round, "stable", &r.Stable), armRow(round, "canary", &r.Canary))
-		}
-		total := &trial.Together
-		if len(trial.Rounds) > 1 {
-			rows = append(rows, armRow("all", "stable", &total.Stable), armRow("all", "canary", &total.Canary))
-		}
-
-		cmdutil.WriteTable(w, []string{
-			"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED",
-		}, rows)
-		fmt.Fprintln(w)
-
-		for _, r := range trial.Rounds {
-			if len(r.OnlyStable) > 0 {
-				cmdutil.Paragraphf(w, "", "In round %d only the stable version boosts %s.",
-					r.Round, humanize.List(r.OnlyStable))
-			}
-			if len(r.OnlyCanary) > 0 {
-				cmdutil.Paragraphf(w, "", "In round %d only the canary boosts %s.",
-					r.Round, humanize.List(r.OnlyCanary))
-			}
-		}
-
-		// Above is the canary's failure rate minus the stable version's. Without it, Refused gives the reason.
-		if difference := total.Above; difference != nil {
-			cmdutil.Paragraphf(w, "",
-				"The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
-					"A higher rate means that the arm finds more failures.",
-				humanize.Percent(*total.Canary.FailureRate), humanize.Percent(*total.Stable.FailureRate),
-				signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
-		} else {
-			cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+total.Refused+".")
-		}
-		fmt.Fprintln(w)
+		writeCanaryTrial(w, comparison.Name, &comparison.Campaigns[i])
 	}
 	cmdutil.Paragraph(w, "", comparison.Caveat)
+}
+
+// writeCanaryTrial prints one campaign's comparison: a table of both arms, the slices that only one of them boosts, and
+// the difference between their failure rates.
+func writeCanaryTrial(w io.Writer, policy string, trial *api.CanaryTrial) {
+	state := "has ended"
+	if trial.Running {
+		state = "is running"
+	}
+
+	fmt.Fprintf(w, "Campaign %s tried %s@%d on %s of %d rounds beside %[2]s@%[6]d; the canary %[7]s.\n",
+		trial.Campaign, policy, trial.Canary, humanize.Percent(trial.Share),
+		len(trial.Rounds), trial.Stable, state)
+	if len(trial.Rounds) == 0 {
+		fmt.Fprint(w, "Its next round will be the first with two arms.\n\n")
+		return
+	}
+
+	fmt.Fprintln(w)
+	// The table has two rows for each round, and two for the total of several rounds.
+	var rows [][]string
+	for _, r := range trial.Rounds {
+		round := cmdutil.Digits(r.Round)
+		rows = append(rows, armRow(round, "stable", &r.Stable), armRow(round, "canary", &r.Canary))
+	}
+	total := &trial.Together
+	if len(trial.Rounds) > 1 {
+		rows = append(rows, armRow("all", "stable", &total.Stable), armRow("all", "canary", &total.Canary))
+	}
+
+	cmdutil.WriteTable(w, []string{
+		"ROUND", "ARM", "SAMPLES", "ACCEPTED", "REJECTED", "COST EACH", "EFFECTIVE", "FAILED",
+	}, rows)
+	fmt.Fprintln(w)
+
+	for _, r := range trial.Rounds {
+		if len(r.OnlyStable) > 0 {
+			cmdutil.Paragraphf(w, "", "In round %d only the stable version boosts %s.",
+				r.Round, humanize.List(r.OnlyStable))
+		}
+		if len(r.OnlyCanary) > 0 {
+			cmdutil.Paragraphf(w, "", "In round %d only the canary boosts %s.",
+				r.Round, humanize.List(r.OnlyCanary))
+		}
+	}
+
+	// Above is the canary's failure rate minus the stable version's. Without it, Refused gives the reason.
+	if difference := total.Above; difference != nil {
+		cmdutil.Paragraphf(w, "",
+			"The models fail on %s of the canary's samples and on %s of the stable version's: a difference of %s percentage points (95%% confidence interval %s to %s). "+
+				"A higher rate means that the arm finds more failures.",
+			humanize.Percent(*total.Canary.FailureRate), humanize.Percent(*total.Stable.FailureRate),
+			signedPoints(difference.Expected), signedPoints(difference.Lower), signedPoints(difference.Upper))
+	} else {
+		cmdutil.Paragraph(w, "", "The failure rates of the two arms cannot be compared: "+total.Refused+".")
+	}
+	fmt.Fprintln(w)
 }
 
 // armRow returns the table row of one arm in a round, or in all rounds.
@@ -172,6 +177,7 @@ func armRow(round, name string, arm *api.CanaryYield) []string {
 		sampleCost(arm.Cost), humanize.Percent(arm.Effective), failed)
 }
 
+// signedPoints formats a difference of two rates in percentage points: 0.023 is +2.3.
 func signedPoints(x float64) string { return fmt.Sprintf("%+.1f", 100*x) }
 
 // sampleCost formats the cost of an accepted sample: GPU time, and money if known.
@@ -194,7 +200,8 @@ func describeCanary(c *api.Campaign) string {
 	return fmt.Sprintf("%s on %s of each round", c.Canary.Policy, humanize.Percent(c.Canary.Share))
 }
 
-// writeCanaryArm prints the tilt, memory and notes of a decision's canary arm, but not its components.
+// writeCanaryArm prints what is particular to a decision's canary arm, except its components: the tilt (the levels that
+// sample scores made more or less frequent), the memory (the slices that are damped or quarantined), and the notes.
 func writeCanaryArm(w io.Writer, arm *api.CanaryArm) {
 	if arm == nil {
 		return

@@ -79,7 +79,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 	writeUnlearnable(w, f.Slices, len(f.Slices))
 }
 
-// horizonText describes a forecast's horizon.
+// horizonText describes how far a forecast looks ahead: the number of further samples and, if known, their cost.
 func horizonText(f *api.Forecast) string {
 	text := humanize.Thousands(f.More) + " samples"
 	if f.Cost != nil {
@@ -95,7 +95,7 @@ func spentText(spent *api.Spent) string {
 	}
 
 	text := costText(&spent.Cost)
-	if spent.Most > 0 {
+	if spent.Most > 0 { // the spending limit
 		limit := api.Cost{Money: &spent.Most, Currency: spent.Currency}
 		text += " of " + limit.Text()
 	}
@@ -108,6 +108,8 @@ func spentText(spent *api.Spent) string {
 
 	text += fmt.Sprintf(" went into %s training and %s evaluation samples",
 		humanize.Thousands(spent.Samples), humanize.Thousands(spent.Evaluation))
+	// Pays is the number of samples that the remaining money buys, and Left the number still requested. Binds names the
+	// limit that the campaign will reach first.
 	if spent.Pays != nil && spent.Left != nil && *spent.Left > 0 {
 		text += fmt.Sprintf(
 			"; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s",
@@ -143,6 +145,7 @@ func writePlateaus(w io.Writer, list []api.FlatSlice) {
 			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.",
 				s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
 		}
+		// Most is the slice's largest quota in any round, and Latest its quota in the latest round.
 		if s.Most > s.Latest {
 			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.",
 				s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
@@ -165,13 +168,15 @@ func writeUnlearnable(w io.Writer, list []api.SliceForecast, maxExamples int) {
 	}
 }
 
+// writeForecastTable prints each slice's failure rate: now, after its part of the further samples (Then), and after
+// 1,000 samples of that slice alone (Best).
 func writeForecastTable(w io.Writer, list []api.SliceForecast) {
-	// If the slices belong to several models, each row names its model.
-	mixed := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
+	// If the slices belong to several models, each row names its model. Learned gives the model line, task and metric.
+	severalModels := slices.ContainsFunc(list, func(s api.SliceForecast) bool { return s.Learned() != list[0].Learned() })
 	rows := make([][]string, len(list))
 	for i, s := range list {
 		name := s.Name
-		if mixed {
+		if severalModels {
 			name += " (" + s.Learned() + ")"
 		}
 

@@ -51,8 +51,8 @@ func storedPolicy(c *cli.Context, versioned string) (policyDocument, error) {
 }
 
 // isPolicyFile reports whether an argument is a file rather than a name or version. A number is a version, and - or a
-// path with a directory is a file. Any other argument is a file if it exists or has a known extension; if mayBeName is
-// set, because a policy's name is also allowed in its position, both must hold.
+// path with a directory is a file. Any other argument is a file if it exists or has a known extension. mayBeName says
+// that the argument could also be a policy's name; it is then a file only if it both exists and has such an extension.
 func isPolicyFile(arg string, mayBeName bool) bool {
 	if _, err := strconv.Atoi(arg); err == nil {
 		return false
@@ -135,6 +135,7 @@ Example:
 					return err
 				}
 
+				// The round's size is arbitrary. Day, counted from 1970, tells which pins and bans have expired.
 				budget := loop.Budget{
 					Campaign: "check",
 					Number:   1,
@@ -143,7 +144,8 @@ Example:
 					Revision: loop.LatestRevision,
 				}
 
-				// Decide a first round, without evidence or a previous round, only to see whether that fails.
+				// Decide a first round, without a previous round or evidence and with the seed 1, only to see whether
+				// that fails.
 				if _, err := loop.Decide(&space, &policy.Policy, nil, nil, budget, 1); err != nil {
 					return fmt.Errorf("%s does not fit %s: %w", file, path, err)
 				}

@@ -90,6 +90,7 @@ func latestRoundArguments(c *cli.Context) (name string, n int, err error) {
 		return name, n, err
 	}
 	campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
+	// Round is 0 before the first decision, but rounds are numbered from 1.
 	return name, max(campaign.Round, 1), err
 }
 
@@ -99,7 +100,7 @@ func namedRound(c *cli.Context) (api.Round, error) {
 	if err != nil {
 		return api.Round{}, err
 	}
-	r, err := cmdutil.NewClient(c).Round(c.Context, campaign, n, 0)
+	r, err := cmdutil.NewClient(c).Round(c.Context, campaign, n, 0) // 0: do not wait for its publication
 	if err == nil && r.Decision == nil {
 		err = fmt.Errorf("the server sent round %d of %s without its decision", n, campaign)
 	}
@@ -114,6 +115,8 @@ func writeRounds(w io.Writer, rounds []api.Round) {
 	})
 }
 
+// writeRound prints a round's progress, and a table of the components of its mixture. A component that was boosted has
+// a reason, which supplies the last three columns.
 func writeRound(w io.Writer, r *api.Round) {
 	cmdutil.WriteFields(w,
 		"round", fmt.Sprintf("%d of campaign %s", r.Round, r.Campaign),
@@ -150,7 +153,8 @@ func writeRound(w io.Writer, r *api.Round) {
 	cmdutil.WriteTable(w, header, rows)
 }
 
-// armOf returns the arm that a component belongs to, or "" for evaluation components that both arms share.
+// armOf returns the policy version that decided a component in a round with a canary: "canary" or "stable". It returns
+// "" for evaluation components that both share, which are those that do not follow a training mixture.
 func armOf(component *api.Component) string {
 	switch {
 	case component.Canary:
@@ -161,6 +165,8 @@ func armOf(component *api.Component) string {
 	return "stable"
 }
 
+// describeEvidence says what a round was decided from. EvidenceRows counts only outcomes, so evidence that has a digest
+// but no rows consists of sample scores.
 func describeEvidence(r *api.Round) string {
 	if r.Decision.EvidenceRows == 0 && !r.Decision.Evidence.IsZero() {
 		return fmt.Sprintf("sample scores at sequence %d, and no outcomes", r.Sequence)

@@ -64,6 +64,8 @@ func writeSuspects(w io.Writer, s *api.Suspects) {
 	}
 }
 
+// writeSuspectSlice prints why a slice is suspect, and its failures. A slice that more samples do not improve is damped
+// (its value to the policy is multiplied by Damping, which is otherwise 1), or is quarantined.
 func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	sentence := s.Sentence
 	switch {
@@ -100,7 +102,8 @@ func writeSuspectSlice(w io.Writer, s *api.SuspectSlice) {
 	cmdutil.WriteTable(w, []string{"EVAL SET", "EXAMPLE", "LOSS", "OPEN"}, rows)
 }
 
-// failureName returns a failure's display name. A sample posted only by its digest gets its name in the campaign.
+// failureName returns a failure's display name. A sample that was posted only by its digest has that digest in both
+// Example and Sample, so it is shown by Made, its name in the campaign.
 func failureName(f *api.Failure) string {
 	if f.Made != "" && f.Example == f.Sample {
 		return f.Made

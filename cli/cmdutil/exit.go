@@ -67,7 +67,8 @@ func expectedValue(flags []cli.Flag, name string) string {
 	return "a valid value"
 }
 
-// SilentExit is the exit code of a child process that has already printed its own error.
+// SilentExit is an error that only sets the exit code, because the command or a child process has already reported
+// the failure.
 type SilentExit int
 
 func (t SilentExit) Error() string { return fmt.Sprintf("exit code %d", int(t)) }

@@ -133,6 +133,7 @@ func exportDataset(
 	}
 	defer e.Close()
 
+	// Erased samples are still counted in the version, but have no bytes to export.
 	bar := cmdutil.NewProgressBar(stderr, "samples exported", dataset.Samples-int64(len(dataset.Erased.Rows())))
 	defer bar.Close()
 	return e.Run(ctx, export.Progress{Exported: bar.Set, Note: bar.Note})

@@ -70,7 +70,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 // firstFew lists up to five items.
 func firstFew(items []string) string {
 	if len(items) > 5 {
-		items = append(items[:5:5], "...")
+		items = append(items[:5:5], "...") // the capacity of 5 makes append copy
 	}
 	return humanize.Printable(humanize.List(items))
 }
@@ -90,7 +90,7 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	}
 
 	// The folder is imported only if its dataset does not exist. If it does, err is nil and there is nothing to do.
-	existing, err := m.client.Dataset(c.Context, m.real.dataset, 0)
+	existing, err := m.client.Dataset(c.Context, m.real.dataset, 0) // 0 is the latest version
 	switch {
 	case err == nil && existing.Erased != nil:
 		return loop.Conflict("--like",
@@ -141,8 +141,9 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 	return err
 }
 
-// saveResults measures what the tilt has done, and writes the report and the fitted space into dir. A file that cannot
-// be written is only a warning, since the samples are complete.
+// saveResults measures the effect of the tilt, which shifts a campaign towards the scenarios whose samples score well.
+// It writes the report and the fitted space into dir. A file that cannot be written is only a warning, since the
+// samples are complete.
 func (m *makeRun) saveResults(ctx context.Context, dir string) error {
 	figures, err := report.Gather(ctx, m.client, report.Options{Campaign: m.out.Campaign, Now: time.Now()})
 	if err != nil {

@@ -22,6 +22,9 @@ import (
 	"hone/spec"
 )
 
+// A tilt shifts a campaign's later rounds towards the scenarios whose samples scored well. --tilt-by names the score.
+// A search (--search) is a number of extra samples that come first, only to find the tilt, and are not in the dataset.
+
 // makeRequest builds the campaign request from the flags.
 func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
 	samples, err := requestedSamples(c, space)
@@ -63,7 +66,8 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		options.TiltBy = loop.LikenessGate
 	}
 
-	// Check that the request can be tilted. Without --scenarios, samples has exactly one element.
+	// Check that the request can be tilted. Without --scenarios, samples has exactly one element. A predicate's Run is
+	// the number of further levels that it matches.
 	switch {
 	case options.Search > 0 && options.TiltBy == "":
 		return nil, usage.Errorf("nothing steers --search; add --like or --tilt-by")

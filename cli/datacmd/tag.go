@@ -106,8 +106,8 @@ type (
 		Factors []struct {
 			Factor string   `json:"factor"`
 			Levels []string `json:"levels"`
-			View   string   `json:"view"`
-			Right  float64  `json:"right"`
+			View   string   `json:"view"`  // the feature extractor, such as an encoder, with the most accurate tagger
+			Right  float64  `json:"right"` // that tagger's accuracy
 		} `json:"factors"`
 	}
 	checkedImages struct {
@@ -117,26 +117,28 @@ type (
 	}
 	taggedImages struct {
 		Pictures int `json:"pictures"`
-		Seen     int `json:"seen"`
+		Seen     int `json:"seen"` // how many of them the taggers ran on
 		Checked  int `json:"checked"`
 		Factors  []struct {
 			Factor string `json:"factor"`
 			Levels []struct {
 				Level string  `json:"level"`
 				Share float64 `json:"share"`
-				Low   float64 `json:"low"`
+				Low   float64 `json:"low"` // Low and High bound the share's 90% interval
 				High  float64 `json:"high"`
 			} `json:"levels"`
 			Checked int     `json:"checked"`
-			Right   int     `json:"right"`
+			Right   int     `json:"right"` // the checked images on which the tagger is right
 			View    string  `json:"view"`
-			Tagged  float64 `json:"tagged"`
+			Tagged  float64 `json:"tagged"` // the share of the images that got a tag
 		} `json:"factors"`
+		// Unclear lists the factors whose level the user could identify in too few images.
 		Unclear []struct {
 			Factor  string `json:"factor"`
 			Checked int    `json:"checked"`
 			Unclear int    `json:"unclear"`
 		} `json:"unclear"`
+		// Tags and Observations are the paths of the tables that were written, if any.
 		Tags         string `json:"tags"`
 		Observations string `json:"observations"`
 		Space        string `json:"space"`

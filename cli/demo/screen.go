@@ -22,15 +22,18 @@ import (
 
 // screen displays the demo's progress: bars on a terminal, plain lines otherwise. It writes to stderr if
 // stdout is used for JSON or YAML.
+//
+// The demo compares two arms, each a campaign with a model of its own: ArmLoop targets the model's failures, and
+// ArmUniform, the control, does not.
 type screen struct {
 	mu          sync.Mutex
-	out         io.Writer
+	out         io.Writer // the destination of text: bars, which prints it above the bars, or else file
 	file        io.Writer // the underlying writer, used when there are no bars
 	size        Size
 	bars        *mpb.Progress // nil without a terminal
 	sampleBar   *mpb.Bar
-	arms        map[string]*mpb.Bar
-	progress    map[string]shapes.Progress
+	arms        map[string]*mpb.Bar        // by campaign name
+	progress    map[string]shapes.Progress // the latest report of each arm's training job
 	lastPrinted time.Time
 }
 
@@ -77,6 +80,7 @@ func (s *screen) intro(d *demo) {
 // phases is the number of progress bar steps per round.
 const phases = 5
 
+// phaseSteps is the number of a round's steps that are complete in each phase.
 var phaseSteps = map[shapes.Phase]int{
 	shapes.PhaseWait:     0,
 	shapes.PhaseFetch:    1,
@@ -181,6 +185,7 @@ func (s *screen) result(d *demo, r *Result) {
 	s.close()
 	var b lineBuffer
 	row := func(name string, a Arm) []string {
+		// SamplesToWorst is the number of samples after which the worst slice first reached an accuracy of 0.35.
 		toGoal := "never"
 		if a.SamplesToWorst != nil {
 			toGoal = humanize.Thousands(*a.SamplesToWorst)

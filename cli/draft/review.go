@@ -14,7 +14,8 @@ type Review struct {
 	Name        string   `json:"name"`
 	Factors     []Factor `json:"factors"`
 	Constraints int      `json:"constraints"`
-	// Classes is the number of classes of a mixture target; a joint table has one per row.
+	// Classes is the number of hidden classes, if the target (the distribution in deployment) is a mixture of several
+	// distributions. A target given as a joint table has one class per row.
 	Classes    int        `json:"classes,omitempty"`
 	Scenarios  float64    `json:"scenarios"`
 	Acceptance Acceptance `json:"acceptance"`
@@ -23,7 +24,8 @@ type Review struct {
 	Drawn []map[string]any `json:"drawn"`
 }
 
-// Acceptance is the share of draws that satisfy the constraints.
+// Acceptance is the share of random scenarios that satisfy the constraints, when they are drawn from the target and
+// when all levels are equally likely.
 type Acceptance struct {
 	Target  float64 `json:"target"`
 	Uniform float64 `json:"uniform"`
@@ -34,8 +36,8 @@ type Factor struct {
 	Name   string     `json:"name"`
 	Kind   loop.Kind  `json:"kind"`
 	Scale  loop.Scale `json:"scale,omitempty"`
-	Pin    string     `json:"pin,omitempty"`
-	Sticky int        `json:"sticky,omitempty"`
+	Pin    string     `json:"pin,omitempty"`    // the level at which all generated samples fix the factor
+	Sticky int        `json:"sticky,omitempty"` // the number of consecutive samples that share one value
 	// Given is the factor on which the shares are conditional, or "the class".
 	Given  string  `json:"given,omitempty"`
 	Levels []Level `json:"levels"`
@@ -77,12 +79,12 @@ func ReviewSpace(s *loop.Space, census *loop.Census) Review {
 			}
 		}
 
-		// The shares of a conditional factor sum to the share of scenarios that have the factor.
+		// A factor with When exists only in some scenarios, and its shares sum to the share of those.
 		present := 0.0
 		zeroShare := []string{}
 		for l, share := range census.Levels[f] {
 			name := declared.Levels[l].Name
-			share = math.Round(share*1e8) / 1e8 // shares are stored as multiples of 2^-32
+			share = math.Round(share*1e8) / 1e8 // hides the error of storing shares as multiples of 2^-32
 			factor.Levels = append(factor.Levels, Level{Name: name, Share: share})
 			present += share
 			if share == 0 && declared.Pin == nil {

@@ -57,7 +57,7 @@ type (
 // finishCOCO writes the annotations of all images as one JSON document. It streams them, because the annotations of a
 // million images do not fit in memory.
 func finishCOCO(ctx context.Context, e *Export) error {
-	index, err := e.indexClasses(ctx, false)
+	index, err := e.indexClasses(ctx, false) // false: imported labels are not clipped to the image
 	if err != nil {
 		return err
 	}
@@ -141,6 +141,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	separator = "\n"
 	for i, class := range index.classes {
 		category := cocoCategory{ID: i + 1, Name: class.Name}
+		// index.keypoints is set if any object of the export has keypoints.
 		if index.keypoints && len(class.Keypoints) > 0 {
 			category.Keypoints = class.Keypoints
 			category.Skeleton = new(skeleton(&class))
@@ -169,7 +170,7 @@ func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.
 		Crowd:    boolToInt(o.Crowd),
 	}
 	if o.Segmentation != nil {
-		a.Mask = o.Segmentation
+		a.Mask = o.Segmentation // a nil value in the interface would not be omitted from the JSON
 	}
 
 	// Runs has only the object's pixels. COCO also counts the background before each run and after the last.

@@ -65,7 +65,8 @@ var memberTypes = map[string][]string{
 // timestamp matches a JSON string, with its quotes, that is an ISO 8601 date with an optional time.
 var timestamp = regexp.MustCompile(`"\d{4}-\d\d-\d\d([T ]\d\d[-+:.\dZ]*)?"`)
 
-// preciseNumber matches a JSON number that may have more than 10 decimal places.
+// preciseNumber matches a JSON number that may have more than 10 decimal places. Its alternatives are 11 digits after
+// the point, a negative exponent of two digits, and a fraction with any negative exponent.
 var preciseNumber = regexp.MustCompile(`(^|[:,\[])\s*-?\d+(\.\d{11}|(\.\d+)?[eE]-\d\d|\.\d+[eE]-)`)
 
 // featureOf infers the type of a tar member from its extension and content. It returns nil if the type is unknown.
@@ -139,6 +140,7 @@ func (f *feature) merge(g *feature) *feature {
 		Fine:    f.Fine || g.Fine,
 	}
 
+	// sameKeys is also true if neither type is a struct. No case below applies to two equal scalar types.
 	sameKeys := maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true })
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
@@ -185,7 +187,9 @@ func mergeColumnType(columns map[string]*feature, name string, f *feature) {
 func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 	out := *f
 	switch {
-	case f.Type == stringOrJSON, f.Type == "string" && f.Dates && isJSONL, f.Whole && inToolCall:
+	case f.Type == stringOrJSON, // no single type holds both the strings and the other values
+		f.Type == "string" && f.Dates && isJSONL, // the reader would turn some strings into timestamps
+		f.Whole && inToolCall:                    // float64 would turn 3 into 3.0
 		return nil
 	case f.Type == "list":
 		out.Item = f.Item.losslessType(isJSONL, inToolCall)
@@ -193,6 +197,7 @@ func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 			return &feature{Type: anyJSON}
 		}
 	case f.Type == "struct":
+		// In a conversation, the keys function and arguments hold a tool's call or schema.
 		out.Fields = make(map[string]*feature, len(f.Fields))
 		for name, field := range f.Fields {
 			out.Fields[name] = field.losslessType(isJSONL, inToolCall || name == "function" || name == "arguments")
@@ -228,7 +233,7 @@ func classFeature(h *api.RowsHeader, name string, extraNames ...string) *feature
 	return &feature{Type: "class", Names: slices.Concat(h.Levels[name], extraNames)}
 }
 
-// metadataFeature returns the type of hone.json.
+// metadataFeature returns the type of hone.json, the member that holds a sample's metadata.
 func metadataFeature(h *api.RowsHeader) *feature {
 	text := &feature{Type: "string"}
 	integer := &feature{Type: "int64"}
@@ -244,7 +249,7 @@ func metadataFeature(h *api.RowsHeader) *feature {
 		"key":               text,
 		"seed":              integer,
 	}
-	if h.Campaign == "" {
+	if h.Campaign == "" { // an imported dataset
 		fields["example"] = text
 	}
 

@@ -42,7 +42,7 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	}
 	defer manifest.Close()
 
-	nextListed, stop := iter.Pull2(api.DecodeManifest(manifest))
+	nextManifestRow, stop := iter.Pull2(api.DecodeManifest(manifest))
 	defer stop()
 
 	spooled := &listing{offsets: []int64{0}}
@@ -58,6 +58,8 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 	}()
 
 	// In one pass over the rows: check each, record what the order and the column types depend on, and spool it.
+	// cover picks a few rows that together have every factor. A shuffle puts them first, so that the first shard has
+	// all factors. sets groups the rows by their level of --shard-by, since each level gets its own set of shards.
 	cover := newFactorCover(&header)
 	sets := newGrouping(header.Levels[e.options.ShardBy])
 	lines := bufio.NewWriterSize(spooled.file.file, writeBuffer)
@@ -67,13 +69,14 @@ func (e *Export) list(ctx context.Context) (_ *listing, err error) {
 			return nil, err
 		}
 
-		listed, err, ok := nextListed()
+		manifestRow, err, ok := nextManifestRow()
 		if err != nil {
 			return nil, err
 		}
-		if !ok || row.ManifestRow != listed || row.Key != keyOf(&listed) {
+		if !ok || row.ManifestRow != manifestRow || row.Key != keyOf(&manifestRow) {
 			return nil, fmt.Errorf("row %d from the server does not match the manifest", rowNumber)
 		}
+		// An erased sample keeps its row in the manifest, but has no bytes to export (C35).
 		if row.Erased != e.erased[rowNumber] {
 			return nil, fmt.Errorf(
 				"row %d was erased after the export began: delete the export, and start again", rowNumber)

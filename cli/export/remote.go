@@ -25,7 +25,8 @@ type Remote interface {
 	Any(ctx context.Context, folder string) (string, error)
 }
 
-// openRemote opens a remote export. At most one shard at a time is stored locally.
+// openRemote opens a remote export. It works like a local export in a scratch directory, whose files are uploaded under
+// their relative paths. At most one shard at a time is stored locally. head identifies the export.
 func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 	scratch, err := os.MkdirTemp("", "hone-export-")
 	if err != nil {
@@ -55,8 +56,8 @@ func openRemote(ctx context.Context, o Options, head Head) (*target, error) {
 	return t, nil
 }
 
-// downloadState downloads the description or journal of an earlier attempt. If there is neither, it rejects a
-// destination that is not empty.
+// downloadState downloads the state of an earlier attempt: the description of a finished export, or else the journal
+// that lists the complete shards of an unfinished one. If there is neither, it rejects a destination that is not empty.
 func (t *target) downloadState(ctx context.Context) error {
 	for _, name := range []string{descriptionFile, journalFile} {
 		text, err := t.remote.Read(ctx, t.remoteName(t.metadataPath(name)))
@@ -119,7 +120,8 @@ func (t *target) digest(ctx context.Context, s Shard) (loop.Digest, error) {
 	return t.remote.Digest(ctx, t.remoteName(t.path(s.File)))
 }
 
-// publish uploads the metadata files, the description last, and then removes the remote journal.
+// publish uploads the metadata files, and then removes the remote journal. The description goes last, because it marks
+// the export as complete. card is the path of the dataset card.
 func (t *target) publish(ctx context.Context, card string, hasAttribution bool) error {
 	if t.remote == nil {
 		return nil

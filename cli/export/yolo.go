@@ -22,7 +22,7 @@ const (
 // finishYOLO writes a label file for each image, and data.yaml with the class names. If any object has keypoints, every
 // line has the keypoints of all classes.
 func finishYOLO(ctx context.Context, e *Export) error {
-	index, err := e.indexClasses(ctx, true)
+	index, err := e.indexClasses(ctx, true) // true: YOLO needs imported labels clipped to the image too
 	if err != nil {
 		return err
 	}
@@ -69,6 +69,8 @@ func finishYOLO(ctx context.Context, e *Export) error {
 
 // warnUnsupportedByYOLO warns about annotations and images that YOLO does not support.
 func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
+	// segmented counts the objects with a mask or polygons. polygons is set if the export writes polygons instead of
+	// boxes, which requires every object to have exactly one.
 	if c.segmented > 0 && !c.polygons {
 		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.",
 			c.segmented)
@@ -92,6 +94,7 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 		"# %s\ntrain: %s\nval: %s # name another export of this space here: a class has the same number in all\n",
 		dataset, imagesDir, validation)
 
+	// Each keypoint has 3 numbers: x, y and visibility. flip_idx maps each keypoint to its mirror image.
 	if len(points) > 0 {
 		fmt.Fprintf(&data, "kpt_shape: [%d, 3]\n", len(points))
 		if flip := flipIndex(points, c.classes); flip != nil {

@@ -9,8 +9,11 @@ import (
 	"hone/loop"
 )
 
-// Compare finds the slices in which the model is worse than a baseline. baseline has the baseline's error for each row.
+// Compare finds the slices in which the model is worse than a baseline. baseline has the baseline's error for each row:
+// 1 for a failure and 0 for a success, or a loss.
 func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
+	// Screen excludes the columns that are unfit for searching, except those that are Requested. result.Searched has
+	// the rows with the remaining columns.
 	result, leaks := t.Screen()
 
 	// A leak (columns that explain nearly all of the model's errors) may be where the model regressed. So screen again,
@@ -34,6 +37,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 		return result, err
 	}
 
+	// Survey is the summary of the search. The Error of a comparison or regression is the model's mean error.
 	result.Comparison = &comparison
 	result.Survey = comparison.Survey
 	result.Survey.Rate = comparison.Error
@@ -46,7 +50,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 			Effective: regression.Effective,
 			Failures:  regression.Error * float64(regression.Rows),
 			Rate:      regression.Error,
-			Q:         regression.Q,
+			Q:         regression.Q, // the q-value
 		}, Regression)
 		finding.Paired = &regression.Paired
 
@@ -61,6 +65,7 @@ func Compare(t *Table, baseline []float64, search loop.Search) (Result, error) {
 		result.Findings = append(result.Findings, finding)
 	}
 
+	// Add the slices in which the error is missing or not finite.
 	return result, result.reportUnknown(t, search)
 }
 
@@ -80,6 +85,7 @@ func (result *Result) Overall() string {
 		describePaired(c.Paired, result.Survey.Loss), verdict, c.P)
 }
 
+// describePaired compares the errors of the model and the baseline on the same rows, in a sentence without its subject.
 func describePaired(p loop.Paired, loss bool) string {
 	rates := fmt.Sprintf("fails in %s of %d rows, the baseline in %s",
 		humanize.Percent(p.Error), p.Rows, humanize.Percent(p.Baseline))

@@ -102,6 +102,7 @@ func diskByKind(uses []api.DiskUse) string {
 	return humanize.Size(total) + " (" + humanize.List(parts) + ")"
 }
 
+// writeAttention lists the problems that need the user, each with the command to run next.
 func writeAttention(w io.Writer, items []api.Attention) {
 	if len(items) > 0 {
 		fmt.Fprintln(w, "\nNeeds attention:")
@@ -128,7 +129,7 @@ func writeWorkers(w io.Writer, workers []api.Worker) {
 		return cmdutil.Row(worker.Name, worker.Type, fmt.Sprintf("%d of %d", worker.Busy, worker.Slots),
 			strings.Join(worker.Generators, " "),
 			worker.Committed, worker.Rejected, perSecond(worker.Rate), loading, poolName(worker.Pool))
-	}, "LOADING", "POOL")
+	}, "LOADING", "POOL") // these columns are left out if they are empty
 	writeWorkerStatuses(w, workers)
 }
 

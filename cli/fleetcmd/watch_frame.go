@@ -22,18 +22,21 @@ func (f *frame) add(text string) {
 	f.parts = append(f.parts, strings.Split(strings.TrimRight(text, "\n"), "\n"))
 }
 
-// watchedBoosts is how many boosts of each campaign are shown.
+// watchedBoosts is how many boosts of each campaign are shown. A boost is a slice that a round gives extra samples.
 const watchedBoosts = 3
 
+// frame lays out the view in parts: the server's status, the campaigns, the workers, and each campaign's boosts.
+// colourLine relies on that order.
 func (v *liveView) frame() *frame {
 	var f frame
 	s := &v.Status
 	head := fmt.Sprintf("Hone %s at %s, %s for %s   %s", s.Version, v.client.Servers, s.Role,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), v.At.UTC().Format(cmdutil.ClockLayout))
+	// Sequence numbers the server's latest change, and ViewSequence the latest that SQL queries see.
 	if lag := s.Sequence - min(s.Sequence, s.ViewSequence); lag > 0 {
 		head += fmt.Sprintf("   queries are %s changes behind", humanize.Thousands(lag))
 	}
-	if v.Trouble != "" {
+	if v.Trouble != "" { // an error has left the data stale
 		head += "\nOLD: " + humanize.Printable(v.Trouble)
 	}
 
@@ -145,7 +148,7 @@ func timeLeft(c *api.Campaign, rate float64) string {
 	}
 
 	seconds := float64(remaining) / rate
-	d := time.Duration(min(seconds, 1e9) * float64(time.Second))
+	d := time.Duration(min(seconds, 1e9) * float64(time.Second)) // the cap prevents an overflow
 	switch {
 	case d > 100*24*time.Hour:
 		return "> 100 days"

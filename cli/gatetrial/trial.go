@@ -37,6 +37,8 @@ type sampleVerdicts struct {
 	fingerprint []byte
 }
 
+// verdict is one gate's judgement of one sample. stratum is set only by a calibrated gate: it names the group of
+// scenarios whose thresholds applied.
 type verdict struct {
 	accepted        bool
 	reason, stratum string

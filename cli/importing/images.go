@@ -28,8 +28,9 @@ import (
 )
 
 // Images are the distinct JPEG, PNG, WebP, TIFF and BMP files below a folder, which serve as the reference of the
-// likeness gate. They have no labels or factors, and are named by their paths. If the folder has more than
-// neighbours.MaxReal, or more than maxStoredPixels, a fixed random subset is used.
+// likeness gate: the real images that samples are compared with. They have no labels or factors, and are named by their
+// paths. If the folder has more than neighbours.MaxReal images, or more than maxStoredPixels, a fixed random subset is
+// used.
 type Images struct {
 	dir   string
 	paths []string
@@ -126,6 +127,7 @@ func FindImages(ctx context.Context, dir string) (*Images, error) {
 // Len is the number of images.
 func (m *Images) Len() int { return len(m.paths) }
 
+// checkCount returns an error if n usable images are too few for the likeness gate.
 func (m *Images) checkCount(n int) error {
 	if n >= neighbours.MinReal {
 		return nil
@@ -174,7 +176,8 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 		return nil, 0, err
 	}
 
-	// Convert even a small image: a decoded JPEG would be encoded with 16 bits, which previews stretch.
+	// Copy the image even if its size stays the same. Package png would encode a decoded JPEG with 16 bits per value,
+	// and previews stretch the contrast of such images.
 	bounds := image.Rectangle{Max: storedSize(img.Bounds().Size())}
 	var stored draw.Image
 	switch img.(type) {
@@ -190,10 +193,10 @@ func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
 	} else {
 		draw.BiLinear.Scale(stored, bounds, img, img.Bounds(), draw.Src, nil)
 	}
-	_, brightest, _ := imagefile.ValueRange(stored)
+	_, brightest, _ := imagefile.ValueRange(stored) // 0 for an 8-bit image
 	usedBits = bits.Len(uint(brightest))
 
-	// A small, upright PNG is stored as it is.
+	// A PNG below 1 MiB that is upright (EXIF orientation 1) is stored as it is.
 	if file.Format == "png" && sameSize && file.Orientation == 1 && len(content) < 1<<20 {
 		return content, usedBits, nil
 	}

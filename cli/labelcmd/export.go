@@ -56,7 +56,8 @@ func writeTable(names []string, file string) error {
 
 	table := []string{"\ufeffexample,label\n"} // without the byte order mark, Excel does not read UTF-8
 	for _, name := range names {
-		// Every name is quoted, because a spreadsheet may split at semicolons too.
+		// Every name is quoted, because a spreadsheet may split at semicolons too. asText adds an apostrophe to a name
+		// that a spreadsheet would convert.
 		table = append(table, `"`+strings.ReplaceAll(asText(name), `"`, `""`)+"\",\n")
 	}
 	_, err = f.WriteString(strings.Join(table, ""))
@@ -68,6 +69,7 @@ var regionTags = map[string]string{"rectangle": "RectangleLabels", "polygon": "P
 
 // writeTasks writes Label Studio's tasks, and beside them its labelling configuration.
 func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file string) error {
+	// elements returns one XML element for each value, such as <Choice value="cat"/>.
 	elements := func(tag string, values ...string) (xml string) {
 		for _, value := range values {
 			xml += "    <" + tag + ` value="` + html.EscapeString(value) + "\"/>\n"
@@ -102,7 +104,7 @@ func writeTasks(c *cli.Context, request *api.LabelRequest, names []string, file 
 	for _, name := range names {
 		image := name // without a prefix, the name is a URL
 		if prefix := c.String("url-prefix"); prefix != "" {
-			// This escaping is valid both in a path and in a query.
+			// Escape as for a query, but write spaces as %20 and keep slashes, which is also valid in a path.
 			image = prefix + strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(name))
 		}
 		tasks = append(tasks, map[string]string{"example": name, "image": image})

@@ -65,6 +65,8 @@ func importFile(c *cli.Context, request *api.LabelRequest, file string) error {
 // resolve replaces the answers' examples and classes by the request's spellings of them. It returns an error for an
 // unknown one, and for two different answers for one example.
 func resolve(request *api.LabelRequest, answers []answer) error {
+	// examples and classes map each text that a spreadsheet may have made of a name to that name. Their method find
+	// returns "" for an unknown or ambiguous text.
 	names := lists.Map(request.Examples, func(item api.LabelledItem) string { return item.Example })
 	examples := spellingsOf(names)
 	offered := append(request.Classes, noneOfThese)
@@ -92,7 +94,7 @@ func resolve(request *api.LabelRequest, answers []answer) error {
 			}
 		}
 		if a.Class != "" {
-			folded, _ := spec.LevelOf(a.Class, offered)
+			folded, _ := spec.LevelOf(a.Class, offered) // a looser match, as for the levels of a factor
 			class := cmp.Or(classes.find(a.Class), folded)
 			if class == "" && len(request.Classes) > 0 {
 				return unknown("class", a.Class, offered)

@@ -85,9 +85,12 @@ func (t *OutcomeTable) PostObservations(
 	})
 }
 
-// post sends the batches. If bodyIsKey is set, the body itself identifies a batch and no content key is generated.
+// post sends the batches, and returns the sum of their results. baseKey is the caller's idempotency key, or "".
+// bodyIsKey is set if the post names a run. The client then uses the body itself as the key (see
+// [api.OutcomesOptions]), so no content key is needed.
 func (t *OutcomeTable) post(
-	key string, bodyIsKey bool, progress func(rows int64), send func(key string, body io.Reader) (api.Posted, error),
+	baseKey string, bodyIsKey bool, progress func(rows int64),
+	send func(key string, body io.Reader) (api.Posted, error),
 ) (api.Posted, error) {
 	if t.Rows == 0 {
 		return api.Posted{}, invalid.Errorf(t.Name, "it has no rows")
@@ -95,7 +98,6 @@ func (t *OutcomeTable) post(
 
 	var total api.Posted
 	lines := bufio.NewReaderSize(t.NDJSON, 1<<20)
-	baseKey := key
 	multiBatch := false
 	maxRows := cmp.Or(t.batchRows, batchRows)
 
@@ -115,16 +117,10 @@ func (t *OutcomeTable) post(
 
 		body := io.NewSectionReader(t.NDJSON, offset, size)
 
-		// Choose the batch's idempotency key. The first batch keeps the caller's key, and later ones add their number
-		// to it. Without a caller's key, each of several batches is keyed by its content.
-		switch {
-		case baseKey != "" && batch > 1:
-			key = fmt.Sprintf("%s/%d", baseKey, batch)
-		case baseKey == "" && !bodyIsKey && multiBatch:
-			key, err = contentKey(body, batch)
-			if err != nil {
-				return total, fmt.Errorf("read %s: %w", t.Name, err)
-			}
+		keyByContent := multiBatch && !bodyIsKey
+		key, err := batchKey(baseKey, batch, body, keyByContent)
+		if err != nil {
+			return total, fmt.Errorf("read %s: %w", t.Name, err)
 		}
 
 		result, err := send(key, body)
@@ -149,17 +145,10 @@ func (t *OutcomeTable) post(
 			return total, err
 		}
 
-		// Merge the batch's result into the total, which keeps only the first warning.
-		total.Accepted += result.Accepted
-		if total.Warning == "" && result.Warning != "" {
-			total.Warning = result.Warning
-			if multiBatch {
-				total.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", rowsDone+1, rowsDone+rowsInBatch)
-			}
+		if multiBatch && result.Warning != "" {
+			result.Warning += fmt.Sprintf("\nThese counts refer to rows %d to %d.", rowsDone+1, rowsDone+rowsInBatch)
 		}
-
-		total.Sequence = max(total.Sequence, result.Sequence)
-		total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)
+		addBatchResult(&total, result)
 
 		offset += size
 		rowsDone += rowsInBatch
@@ -174,7 +163,29 @@ func (t *OutcomeTable) post(
 	return total, nil
 }
 
-// contentKey derives a batch's idempotency key from its content.
+// batchKey returns a batch's idempotency key. The first batch keeps the caller's key, and later ones add their number
+// to it. Without a caller's key, the result is a digest of the body if byContent is set, and otherwise "", which leaves
+// the choice to the client.
+func batchKey(baseKey string, batch int, body *io.SectionReader, byContent bool) (string, error) {
+	switch {
+	case baseKey != "" && batch > 1:
+		return fmt.Sprintf("%s/%d", baseKey, batch), nil
+	case baseKey == "" && byContent:
+		return contentKey(body, batch)
+	}
+	return baseKey, nil
+}
+
+// addBatchResult merges a batch's result into the total, which keeps only the first warning. DuplicateOf is the
+// sequence at which the server first accepted a repeated batch, or 0.
+func addBatchResult(total *api.Posted, result api.Posted) {
+	total.Accepted += result.Accepted
+	total.Warning = cmp.Or(total.Warning, result.Warning)
+	total.Sequence = max(total.Sequence, result.Sequence)
+	total.DuplicateOf = max(total.DuplicateOf, result.DuplicateOf)
+}
+
+// contentKey derives a batch's idempotency key from its content and number. It rewinds the body.
 func contentKey(body *io.SectionReader, batch int) (string, error) {
 	h := sha256.New()
 	if _, err := io.Copy(h, body); err != nil {

@@ -20,6 +20,8 @@ import (
 	"hone/server/report"
 )
 
+// queues names the reasons for which a sample may be queued. The queue tilt has samples of the rounds that sample
+// scores have shifted. Unlike the others, it is listed only on request, and its samples do not count as pending.
 var queues = []string{api.QueueSlice, api.QueueTilt, api.QueueUncalibrated, api.QueueSuspectedLabel, api.QueueRejected}
 
 // maxPage is the largest page of the queue, and the largest number of samples in one verdict.
@@ -84,8 +86,10 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 		return first, rest, nil
 	}
 
-	// "list CAMPAIGN ...": the second argument is not a sample's name, so the first is a verb.
+	// From here on the first argument is list, show or missing. Unless it names a campaign, --verdict is an error.
 	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
+
+	// "list CAMPAIGN ...": the second argument is not a sample's name, so the first is a verb.
 	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), first+"/"))
 	if len(rest) > 0 && keyErr != nil {
 		return rest[0], rest[1:], verdictErr
@@ -141,6 +145,7 @@ func recordVerdicts(c *cli.Context, campaign string, samples []string) error {
 	})
 }
 
+// listSamples prints the named samples, or the queue if none is named. download serves --save and --sheet.
 func listSamples(c *cli.Context, campaign string, samples []string) error {
 	err := cmp.Or(cmdutil.RejectFlags(c, " needs --verdict", "overrule", "reason"), checkSheet(c.String("sheet")))
 	if err != nil {
@@ -234,7 +239,7 @@ func writeQueue(w io.Writer, q *api.ReviewQueue) {
 			note = item.Review.String()
 		}
 		queue := strings.Join(item.Queues, ",")
-		if queue == "" && len(item.Why) > 0 { // an item never lists this queue
+		if queue == "" && len(item.Why) > 0 { // the server omits tilt from Queues, but still gives the reason
 			queue = api.QueueTilt
 		}
 		rows = append(rows, []string{item.Sample, cmp.Or(queue, "-"), note})

@@ -38,6 +38,9 @@ const (
 //
 // The history lets a repeated command resume. A run whose sources match an entry continues that entry's campaigns. A
 // run with other sources gets a new name (NAME-2, NAME-3, ...), so that no campaign mixes two versions of the code.
+//
+// The name stands for an experiment. With a training job, that is a pair of campaigns (arms) for each seed: one that
+// the model's failures steer, and a control to compare it with. Without a training job it is a single campaign.
 type historyEntry struct {
 	Name string `json:"name"`
 	// Files has the digest of each source. Entries of earlier releases have a Fingerprint instead.
@@ -51,7 +54,8 @@ type historyEntry struct {
 	Mixed bool `json:"mixed,omitempty"`
 	// Appeared names a file that may have changed the configuration during a run.
 	Appeared string `json:"appeared,omitempty"`
-	// Invocations lists, by campaign, the runs whose training job may have contributed to its models.
+	// Invocations lists, by campaign, the IDs of the executions of hone run whose training job may have contributed to
+	// its models.
 	Invocations map[string][]string `json:"invocations,omitempty"`
 }
 
@@ -87,14 +91,14 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	var previous historyEntry
 	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
 	for _, entry := range r.history {
-		if entry.Server != r.remote {
+		if entry.Server != r.remote { // r.remote is "" for the embedded server too
 			continue
 		}
 		if entry.Files == nil && r.matchesEarlierRelease(&entry) {
 			entry.Files = r.sources.digests()
 		}
 		previous = entry
-		if !r.fresh && r.sources.difference(entry.Files) == "" {
+		if !r.fresh && r.sources.difference(entry.Files) == "" { // no file differs, and --fresh is not set
 			r.entry = entry
 		}
 	}
@@ -127,9 +131,12 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	return r.saveEntry()
 }
 
-// matchesEarlierRelease reports whether an entry with only a fingerprint has the present sources. The fingerprint
-// covers only Python files and the code at the top of the project, so no other file may be newer than the history.
-// The controls of such an entry sampled uniformly, so a comparison can continue only if the space's target is even.
+// matchesEarlierRelease reports whether an entry that an earlier release wrote, which has only a fingerprint, has the
+// present sources. The fingerprint covers only Python files and the code at the top of the project. Any other file
+// counts as unchanged if it is not newer than the history file.
+//
+// The control campaigns of those releases sampled all levels equally. So a project with a training job (r.Train) can
+// continue such an entry only if the space's target gives all levels the same share too (r.evenTarget).
 func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 	info, err := os.Stat(historyFile)
 	if err != nil || (r.Train != "" && !r.evenTarget) {
@@ -149,8 +156,9 @@ func (r *run) matchesEarlierRelease(e *historyEntry) bool {
 	return hex.EncodeToString(digest.Sum(nil)) == e.Fingerprint
 }
 
-// settleName takes over the previous entry's name if that run failed before its first sample, and otherwise says why
-// the project has another name. It needs the generator's version, and so the worker.
+// settleName confirms or replaces the name that chooseEntry gave. It takes over the previous entry's name if that run
+// failed before its first sample, and otherwise tells the user why the project has another name. canReuse needs the
+// generator's version, so the worker must have started.
 func (r *run) settleName(ctx context.Context) error {
 	if r.previous.Name == "" {
 		return nil
@@ -179,7 +187,7 @@ func (r *run) settleName(ctx context.Context) error {
 // canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would
 // create.
 func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
-	documents, err := r.documents(name, 0)
+	documents, err := r.documents(name, 0) // of the first seed, in the order of campaignsOf
 	if err != nil {
 		return false, err
 	}

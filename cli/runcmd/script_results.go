@@ -25,11 +25,12 @@ const (
 	rowsFile = stateDir + "/rows.ndjson"
 )
 
-// scriptResults is the folder {results} after a call of the training command.
+// scriptResults is what a call of the user's training command has left in the folder {results}. In that command, the
+// placeholder {data} is the folder of exported samples to train on, and {results} the folder to write tables to.
 type scriptResults struct {
 	*run
-	dir    string
-	folder *export.Folder
+	dir    string         // {results}
+	folder *export.Folder // {data}
 	// line and version name the model.
 	line, version string
 	// examples counts the outcomes that were posted.
@@ -38,6 +39,7 @@ type scriptResults struct {
 
 // post posts the outcomes and scores of a model that was trained on a dataset version, and seals the model.
 func (s *scriptResults) post(ctx context.Context, dataset string) error {
+	// tables maps the name of each evaluation set to a pattern that matches the file of its outcomes.
 	tables := s.Script.Outcomes
 	if len(tables) == 0 {
 		tables = map[string]string{"held-out": "outcomes.*"}
@@ -61,6 +63,8 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		}
 	}
 
+	// Scores rate training samples, and steer the campaign. If neither they nor tilt_by do, say so once, for the first
+	// model.
 	scores := s.find("scores.*")
 	if scores == nil && s.base.TiltBy == "" && s.version == "1" {
 		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.dir, embeddingsFile)
@@ -75,8 +79,9 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		return err
 	}
 
-	// Sealing with the number of distinct examples makes the server keep only the last row of each. That drops the rows
-	// of an interrupted run, and all but the last figure of a whole set.
+	// Sealing declares the model's outcomes complete. Given the number of distinct examples, the server keeps only the
+	// last row of each. That drops the rows of an interrupted run, and all but the last row without a name (see
+	// countExamples).
 	model, err := s.client.SealModel(ctx, s.line, s.version, s.examples)
 	s.printWarning(model.Warning)
 	return err
@@ -98,7 +103,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	for _, column := range lists.SortedKeys(s.Script.Rename) {
 		read.Rename = append(read.Rename, column+"="+s.Script.Rename[column])
 	}
-	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.parsedSpace, read)
+	table, err := tableinput.OpenRows(ctx, path, nil, "", &s.parsedSpace, read) // nil and "" are for standard input
 	if err != nil {
 		return err
 	}
@@ -156,8 +161,9 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	return nil
 }
 
-// countExamples counts the outcomes in a table. Rows without a name are figures of the whole set, perhaps one for each
-// epoch, and count once. Any other repetition is an error, because its rows may be of different examples.
+// countExamples adds a table's outcomes to s.examples. Rows that name no example hold metrics of the whole set, perhaps
+// one row for each epoch, and count once. Any other repetition is an error, because its rows may be of different
+// examples.
 func (s *scriptResults) countExamples(rows *json.Decoder, table *tablefile.TableFile) error {
 	type key struct{ Example, Object, Sample string }
 	seen := map[key]bool{}

@@ -139,7 +139,7 @@ func serve(c *cli.Context) error {
 	}
 
 	staging := c.Float64("staging-limit")
-	if !(staging >= 0.001 && staging <= 1<<30) {
+	if !(staging >= 0.001 && staging <= 1<<30) { // the negation also rejects NaN
 		return usage.Errorf("--staging-limit is in GiB, from 0.001 to %d", 1<<30)
 	}
 	maintenance, err := maintenanceOptions(c)
@@ -191,6 +191,7 @@ func serve(c *cli.Context) error {
 	})
 }
 
+// maintenanceOptions reads the flags for periodic snapshots and garbage collection.
 func maintenanceOptions(c *cli.Context) (coordinator.Maintenance, error) {
 	m := coordinator.Maintenance{
 		SnapshotEvery: c.Duration("snapshot-every"),

@@ -55,6 +55,7 @@ Examples:
 				return usage.Errorf("there is no example %q; the examples are %s", example, humanize.List(examples))
 			}
 
+			// DIR is required for the starter, and optional for an example.
 			if example == "" || c.NArg() > 0 {
 				args, err := cmdutil.Arguments(c, "DIR")
 				if err != nil {
@@ -104,7 +105,8 @@ const starter = "python"
 // ExamplePath is the starter's folder in the repository. It is stripped from the starter's files.
 const ExamplePath = "examples/" + starter + "/"
 
-// outsideLink matches a Markdown link to a file that a new project lacks: an image, or another part of the repository.
+// outsideLink matches a Markdown link to a file that a new project lacks: a line with an image, or a link to another
+// part of the repository. Its group is the link's text, which replaces the match, and is empty for an image.
 var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
 
 // projectFiles returns the files of an example, with the schemas of its documents. The starter also gets the hone
@@ -125,13 +127,14 @@ func projectFiles(example string) ([]starterFile, error) {
 				return err
 			}
 
-			if targetDir == "" {
+			if targetDir == "" { // the example's own files, whose paths become relative to the project
 				text = bytes.ReplaceAll(text, []byte(sourceDir+"/"), nil)
 			}
 			if path.Ext(name) == ".md" {
 				text = outsideLink.ReplaceAll(text, []byte("$1"))
 			}
 
+			// A document such as space.yaml gets a first line that points editors to its JSON schema.
 			schema := strings.TrimSuffix(path.Base(name), ".yaml")
 			if _, ok := Schemas[schema]; ok && path.Ext(name) == ".yaml" {
 				text = append([]byte("# yaml-language-server: $schema=schemas/"+schema+".json\n"), text...)

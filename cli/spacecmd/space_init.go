@@ -117,32 +117,33 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	}
 
 	// Turn each usable column into a factor, and its values into levels.
-	coded, err := table.Encode(c.Context, tableinput.Selection(c))
+	encoded, err := table.Encode(c.Context, tableinput.Selection(c))
 	if err != nil {
 		return nil, tableinput.FlagError(err)
 	}
 
-	// drop maps each factor that is left out to the reason. A leak (columns that explain nearly all errors) may be the
-	// true cause of the failures, so it stays, with a warning.
-	drop, leaks := coded.Screen()
+	// Screen finds the factors that are unfit for searching: drop maps the index of each to the reason. These include
+	// leaks (columns that explain nearly all errors). A leak may be the true cause of the failures, so it stays, with a
+	// warning.
+	drop, leaks := encoded.Screen()
 	for _, leak := range leaks {
-		d.Warnings = append(d.Warnings, findings.Warning(findings.Names(coded.Space, leak), leak))
+		d.Warnings = append(d.Warnings, findings.Warning(findings.Names(encoded.Space, leak), leak))
 		for _, f := range leak.Factors {
 			delete(drop, f)
 		}
 	}
 
-	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, coded.Notes))
+	cmdutil.WriteLines(c.App.ErrWriter, slices.Concat(d.Warnings, encoded.Notes))
 
-	for f := range coded.Space.Factors {
-		if reason := draft.Unsuitable(coded.Columns[f].Type, &coded.Space.Factors[f]); reason != "" {
+	for f := range encoded.Space.Factors {
+		if reason := draft.Unsuitable(encoded.Columns[f].Type, &encoded.Space.Factors[f]); reason != "" {
 			drop[f] = reason
 		}
 	}
 
 	// The draft lists the dropped factors together with the columns that never became factors.
-	excluded := coded.LeftOut
-	for f, column := range coded.Columns {
+	excluded := encoded.LeftOut
+	for f, column := range encoded.Columns {
 		if drop[f] != "" {
 			excluded = append(excluded, tablefile.LeftOut{Column: column.Name, Reason: drop[f]})
 		} else {
@@ -153,10 +154,10 @@ func readDraft(c *cli.Context) (d *draft.Draft, err error) {
 	d.LeftOut = lists.Map(excluded, func(l tablefile.LeftOut) draft.LeftOut {
 		return draft.LeftOut{Column: l.Column, Reason: l.Reason}
 	})
-	d.Rows = coded.Without(drop)
+	d.Rows = encoded.Without(drop)
 
 	if d.DeploymentFile != "" {
-		field, err := table.EncodeDeployment(c.Context, coded)
+		field, err := table.EncodeDeployment(c.Context, encoded)
 		if err != nil {
 			return nil, tableinput.FlagError(err)
 		}

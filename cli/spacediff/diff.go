@@ -21,7 +21,8 @@ type Diff struct {
 	// Removed and Added are constraints.
 	Removed []string `json:"removed"`
 	Added   []string `json:"added"`
-	// Slices are the risk, protected and boosted slices whose share differs in B.
+	// Slices are the risk, protected and boosted slices whose share differs in B. Compare leaves them and Campaigns
+	// empty.
 	Slices []sliceDiff `json:"slices"`
 	// Campaigns are the campaigns that use A.
 	Campaigns []string `json:"campaigns"`
@@ -56,6 +57,19 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		Campaigns: []string{},
 	}
 
+	if err := d.compareShares(a, b); err != nil {
+		return nil, err
+	}
+
+	before := constraintsOf(a)
+	after := constraintsOf(b)
+	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)
+	d.Added = append(d.Added, lists.Filter(after, func(c string) bool { return !slices.Contains(before, c) })...)
+	return d, nil
+}
+
+// compareShares fills d.Shares with the levels whose name or share in deployment differs between a and b.
+func (d *Diff) compareShares(a, b *loop.Space) error {
 	// List the levels of A, then those of B. A level of A is keyed by the factor and level names that it has in B, so
 	// that a renamed level shares its entry with its successor. indexOf maps a key to its index in d.Shares.
 	indexOf := map[levelKey]int{}
@@ -63,13 +77,14 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		isA := i == 0
 		shares, err := space.TargetShares()
 		if err != nil {
-			return nil, err
+			return err
 		}
 
 		for f := range shares {
 			for l, share := range shares[f] {
 				key := keyOf(space, f, l)
 				was := ""
+				// Successor matches by name, former name or equal bin edges, and returns -1 if B lacks the level.
 				if factorInB, levelInB := b.Successor(space, f, l); isA && levelInB >= 0 {
 					renamed := keyOf(b, factorInB, levelInB)
 					if renamed.factor != key.factor {
@@ -96,7 +111,7 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 		}
 	}
 
-	// Keep only the levels that were renamed, added or removed, or whose share has changed.
+	// Keep only the levels that were renamed, added or removed, or whose share has changed by 0.005 points or more.
 	d.Shares = slices.DeleteFunc(d.Shares, func(s shareDiff) bool {
 		isInBoth := s.A != nil && s.B != nil
 		return isInBoth && s.Was == "" && math.Abs(*s.A-*s.B) < 5e-5
@@ -107,12 +122,7 @@ func Compare(a, b *loop.Space) (*Diff, error) {
 	slices.SortStableFunc(d.Shares, func(x, y shareDiff) int {
 		return slices.Index(factors, x.Factor) - slices.Index(factors, y.Factor)
 	})
-
-	before := constraintsOf(a)
-	after := constraintsOf(b)
-	d.Removed = append(d.Removed, lists.Filter(before, func(c string) bool { return !slices.Contains(after, c) })...)
-	d.Added = append(d.Added, lists.Filter(after, func(c string) bool { return !slices.Contains(before, c) })...)
-	return d, nil
+	return nil
 }
 
 // constraintsOf formats the constraints of a space.

@@ -34,7 +34,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 	screen.History = history
 
 	runQuery := func(query string) (api.Table, error) {
-		// Ctrl-C cancels the query, not the program.
+		// Ctrl-C cancels the query, not the program, so the program's own handler is removed first.
 		signal.Reset(os.Interrupt)
 		ctx, stop := signal.NotifyContext(c.Context, os.Interrupt)
 		defer stop()
@@ -67,7 +67,7 @@ func sqlInteractively(c *cli.Context, in *os.File) error {
 				input.interrupted = false
 				return "", errDiscarded
 			}
-			if errors.Is(err, term.ErrPasteIndicator) {
+			if errors.Is(err, term.ErrPasteIndicator) { // a pasted line is valid input
 				err = nil
 			}
 			return line, err
@@ -105,7 +105,8 @@ type sqlHistory struct {
 	file  *os.File
 }
 
-// maxHistory is the number of lines kept from earlier sessions.
+// maxHistory is the number of lines that remain when the history's file is trimmed, which happens once it has more
+// than twice as many.
 const maxHistory = 1000
 
 // openSQLHistory loads the history from the XDG state directory. Without that directory, the history is kept in
@@ -178,7 +179,8 @@ func sqlNames(runQuery func(query string) (api.Table, error)) (names []string) {
 }
 
 // completer returns a callback that completes the word before the cursor to the longest common prefix of the
-// matching names. It fetches the names on the first Tab.
+// matching names. It fetches the names on the first Tab. The callback returns the new line and cursor position, and
+// whether it has handled the key.
 func completer(names func() []string) func(line string, pos int, key rune) (string, int, bool) {
 	var known []string
 	return func(line string, pos int, key rune) (string, int, bool) {

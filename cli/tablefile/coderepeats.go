@@ -34,8 +34,8 @@ const minGroups = 30
 type groupStats struct {
 	column                    string
 	Groups, Smallest, Largest float64
-	// These are the sums of the group sizes and their squares, of the errors and their squares, and of each group's
-	// squared sum divided by its size.
+	// With a group's size n and a row's error e, these are: Rows = Σn, SquaredSizes = Σn², Sum = Σe, Squares = Σe², and
+	// GroupSquares, the sum over the groups of (the group's Σe)²/n. The query groupSums fills the exported fields.
 	Rows, SquaredSizes, Sum, Squares, GroupSquares float64
 	// designEffect is the factor by which the groups multiply the variance of a mean error. It is 1 unless errors
 	// within a group correlate significantly.
@@ -58,11 +58,16 @@ func (c *Encoded) measureGroups(ctx context.Context, p *profile) (stats groupSta
 		return stats, err
 	}
 
+	// The mean squares between and within the groups. Their ratio F is about 1 if the groups do not matter, with a
+	// standard deviation of about fDeviation.
 	msBetween := (stats.GroupSquares - stats.Sum*stats.Sum/n) / (stats.Groups - 1)
 	msWithin := max(0, stats.Squares-stats.GroupSquares) / (n - stats.Groups)
-	if msBetween > msWithin*(1+3*math.Sqrt(2/(stats.Groups-1)+2/(n-stats.Groups))) {
-		stats.designEffect += (stats.SquaredSizes/n - 1) * (msBetween - msWithin) /
-			(msBetween + (n/stats.Groups-1)*msWithin)
+	fDeviation := math.Sqrt(2/(stats.Groups-1) + 2/(n-stats.Groups))
+	if msBetween > msWithin*(1+3*fDeviation) {
+		// ICC = (msBetween - msWithin) / (msBetween + (meanSize - 1) × msWithin).
+		meanSize := n / stats.Groups
+		weightedMeanSize := stats.SquaredSizes / n
+		stats.designEffect += (weightedMeanSize - 1) * (msBetween - msWithin) / (msBetween + (meanSize-1)*msWithin)
 	}
 	return stats, nil
 }
@@ -70,8 +75,9 @@ func (c *Encoded) measureGroups(ctx context.Context, p *profile) (stats groupSta
 // groupByRepeats looks for a column whose values repeat in rows with correlated errors, as a question does in a log
 // with one row per model or filter. Counting such rows as independent gives false findings. If the column is clearly an
 // identifier, it is returned as the column to group by. If it is searched as a factor, or its meaning is unclear, a
-// note suggests --group.
+// note suggests --group. requested lists the columns that the user named as factors.
 func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, requested []string) (string, error) {
+	// Groups that raise the variance by less than 15% are ignored.
 	const minEffect = 1.15
 
 	// best is the column to group by, and suspect the one to warn of. Each has the largest design effect of its kind.
@@ -111,9 +117,10 @@ func (c *Encoded) groupByRepeats(ctx context.Context, profiles []profile, reques
 
 	switch {
 	case best.column != "":
+		// The column stops being a factor. Its entry in LeftOut is replaced, and marked as redundant: it hides nothing.
 		c.factors = slices.DeleteFunc(c.factors, func(f codedColumn) bool { return f.column.Name == best.column })
 		c.LeftOut = append(slices.DeleteFunc(c.LeftOut, func(l LeftOut) bool { return l.Column == best.column }),
-			LeftOut{best.column, "the rows are grouped by it", true})
+			LeftOut{Column: best.column, Reason: "the rows are grouped by it", Redundant: true})
 		c.Notes = append(c.Notes,
 			fmt.Sprintf("%s: %.0f values repeat in %d rows, and rows with the same value fail together, so they are grouped as by --group %s; --ignore %[4]s counts them as independent",
 				best.column, best.Groups, c.table.Rows, humanize.ShellQuote(best.column)))

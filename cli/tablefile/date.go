@@ -51,8 +51,8 @@ func clockFormat(s string) string {
 // dateFormats accumulates the date formats found in a sample.
 type dateFormats struct {
 	orders       map[string][]string // strptime formats by field order: dmy, mdy, ymd
-	matched      int
-	iso          bool // year-month-day, which DuckDB parses natively
+	matched      int                 // the number of strings that look like dates
+	iso          bool                // year-month-day, which DuckDB parses natively
 	hasZone      bool
 	hasTime      bool
 	maybeVersion bool // dotted with a two-digit year, as in 12.04.10
@@ -80,7 +80,7 @@ func (d *dateFormats) observe(s string) {
 		if timeFormat == "" {
 			return
 		}
-		timeFormat = m[6] + timeFormat
+		timeFormat = m[6] + timeFormat // with the separator between date and time
 	}
 
 	// The lengths of the first and last numbers tell where the year may be. Day and month are not told apart here:
@@ -106,7 +106,7 @@ func (d *dateFormats) observe(s string) {
 		}
 
 		d.add("dmy", "%d"+sep+"%m"+sep+year+timeFormat)
-		if sep != "." {
+		if sep != "." { // a date with dots is never read month first
 			d.add("mdy", "%m"+sep+"%d"+sep+year+timeFormat)
 		}
 	default:
@@ -118,6 +118,8 @@ func (d *dateFormats) observe(s string) {
 // dateCandidates returns the candidates that parse the sample as dates.
 func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 	rawSQL := col.raw
+
+	// A column of plain numbers holds dates only if the user says so.
 	if col.declaration.kind == "date" && col.numbers == col.nonNull {
 		return serialDateCandidates(col)
 	}
@@ -127,16 +129,19 @@ func dateCandidates(sample []valueCount, col *columnScan) []candidate {
 		seen.observe(s.Text)
 	}
 
+	// Unless most of the sample is dates in digits, try dates with the names of months.
 	if seen.matched*2 <= len(sample) {
 		return namedMonthCandidates(rawSQL, sample)
 	}
 
+	// The user may have declared the order, as in --column NAME=date:dmy. A column of ISO dates needs no format.
 	allowsOrder := func(order string) bool { return col.declaration.detail == "" || col.declaration.detail == order }
 	if seen.iso && seen.orders["dmy"] == nil && allowsOrder("ymd") {
 		return []candidate{seen.isoCandidate(rawSQL)}
 	}
 
-	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows.
+	// Propose each order of day, month and year that was seen. The caller finds out which of them parse all rows. The
+	// formats have no time zone, so only ISO dates may have one.
 	var candidates []candidate
 	for _, order := range []string{"dmy", "mdy", "ymd"} {
 		formats := seen.orders[order]
@@ -182,7 +187,7 @@ func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 }
 
 // serialDateCandidates returns the candidate that reads numbers as dates: spreadsheet serial days, or Unix seconds or
-// milliseconds.
+// milliseconds. The column's largest number tells which: 1e5 days reach the year 2173, and 1e11 seconds the year 5138.
 func serialDateCandidates(col *columnScan) []candidate {
 	number := "TRY_CAST(" + col.raw + " AS DOUBLE)"
 	c := candidate{kind: KindDate}

@@ -26,7 +26,8 @@ func (m *OutputField) setFactor(factor *loop.Factor) {
 	}
 }
 
-// ScenarioFields maps the columns of a table of partial scenarios to output fields: a level per factor, and a count.
+// ScenarioFields maps the columns of a table of partial scenarios to output fields. Each row of such a table requests
+// samples: it has a level for some of the factors, and optionally a count.
 func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	const count = "count"
 	var fields []OutputField
@@ -42,7 +43,7 @@ func ScenarioFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 			if field.As == AsNumber {
 				field.As = AsText // the value names a bin or a range of bins
 			}
-		} else if spec.Alike(name, []string{count}) == 0 {
+		} else if spec.Alike(name, []string{count}) == 0 { // the name is "count", ignoring case and punctuation
 			// A marker such as NA would be read as an empty cell, and so silently mean one sample.
 			if words := lists.SortedKeys(f.markerCounts[c.Name]); len(words) > 0 {
 				return nil, invalid.Errorf(f.Name+", column "+c.Name, "%q is not a number of samples", words[0]).
@@ -95,7 +96,8 @@ func ExampleFields(f *TableFile, space *loop.Space) ([]OutputField, error) {
 	return fields, nil
 }
 
-// NotesOf returns the notes about the file, and about the columns that fields read as more than raw text.
+// NotesOf returns the notes about the file, and about the columns that fields read as more than raw text. How a column
+// was inferred does not matter to a field that copies its text: AsText always does, and AsWritten does for strings.
 func (f *TableFile) NotesOf(fields []OutputField) []string {
 	notes := slices.Clone(f.notes)
 	for _, c := range f.Columns {

@@ -76,14 +76,14 @@ type TableFile struct {
 
 	store     *fileStore
 	ownsStore bool // whether Close closes the store
-	// relation is the name of the view with the raw rows.
+	// relation is the name of the view with the raw rows, whose values are not yet converted to the inferred types.
 	relation string
 	// decimalComma and decimalPoint say which decimal sign the file uses; neither is set if that is unknown.
 	decimalComma, decimalPoint bool
 	// workbook is set if the rows come from a spreadsheet.
 	workbook    bool
-	noneIsLevel bool
-	// tags are the columns that are derived from lists, one for each tag.
+	noneIsLevel bool // as in ReadOptions
+	// tags are the columns that are derived from lists, one for each tag (distinct item of the lists).
 	tags  []FileColumn
 	notes []string
 	// lineNumbers maps rows to line numbers. It is empty if the rows come from several files.
@@ -109,7 +109,7 @@ type FileColumn struct {
 	// column and tag is the tag.
 	list, tagOf, tag string
 	allTags          []string
-	value
+	value            // the SQL that reads the column's values: see kind.go
 }
 
 // OpenTableFile reads a file, or the files that match path as a glob if no file has that name. Several files are
@@ -135,7 +135,8 @@ func (f *TableFile) Close() error {
 	return f.store.Close()
 }
 
-// Column finds a column by name, ignoring case. It returns nil if there is none.
+// Column finds a column by its exact name, or else ignoring case, or else among the tag columns. It returns nil if
+// there is none.
 func (f *TableFile) Column(name string) *FileColumn {
 	return cmp.Or(
 		lists.Find(f.Columns, func(c *FileColumn) bool { return c.Name == name }),

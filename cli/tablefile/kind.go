@@ -91,6 +91,7 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 			continue
 		}
 
+		// A declared kind overrides the stored type, so such a column is cast to text and parsed like any other string.
 		col := columnScan{Column: c, declaration: decl, raw: ident(c.Name)}
 		if c.Type == "VARCHAR" || (decl.kind != "" && familyOf(c.Type) != unsupportedFamily) {
 			col.isString = true
@@ -174,34 +175,42 @@ func (f *TableFile) declarations(columns []Column, r ReadOptions) (map[string]de
 			return nil, err
 		}
 
-		var decl declaration
-		kind, detail, _ := strings.Cut(strings.TrimSpace(text[equals+1:]), ":")
-		decl.kind = strings.ToLower(kind)
-		decl.detail = strings.ToLower(detail)
-		if decl.kind == "number" && dimensionOf(detail) != nil {
-			decl.detail = ""
-			decl.unit = detail
+		declared[name], err = parseDeclaration(text[equals+1:])
+		if err != nil {
+			return nil, err
 		}
-
-		// The details that each kind allows. Each has a space on both sides, so that Contains matches whole words.
-		detailsByKind := map[string]string{
-			"number": " comma point ",
-			"date":   " dmy mdy ymd ",
-			"text":   "",
-			"time":   "",
-			"yes-no": "",
-			"tags":   "",
-			"ignore": "",
-		}
-		allowed, ok := detailsByKind[decl.kind]
-		if !ok || (decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ")) {
-			return nil, invalid.Errorf("--column", "%q is not a column kind", text[equals+1:]).
-				WithRemedy("a kind is %s", ColumnKinds)
-		}
-		declared[name] = decl
 	}
 
 	return declared, nil
+}
+
+// parseDeclaration parses KIND or KIND:DETAIL, such as date:dmy or number:ms.
+func parseDeclaration(text string) (declaration, error) {
+	var decl declaration
+	kind, detail, _ := strings.Cut(strings.TrimSpace(text), ":")
+	decl.kind = strings.ToLower(kind)
+	decl.detail = strings.ToLower(detail)
+	if decl.kind == "number" && dimensionOf(detail) != nil { // the detail is a known unit, whose case matters
+		decl.detail = ""
+		decl.unit = detail
+	}
+
+	// The details that each kind allows. Each has a space on both sides, so that Contains matches whole words.
+	detailsByKind := map[string]string{
+		"number": " comma point ",
+		"date":   " dmy mdy ymd ",
+		"text":   "",
+		"time":   "",
+		"yes-no": "",
+		"tags":   "",
+		"ignore": "",
+	}
+	allowed, ok := detailsByKind[decl.kind]
+	if !ok || (decl.detail != "" && !strings.Contains(allowed, " "+decl.detail+" ")) {
+		return decl, invalid.Errorf("--column", "%q is not a column kind", text).
+			WithRemedy("a kind is %s", ColumnKinds)
+	}
+	return decl, nil
 }
 
 // columnScan has the statistics of a column from a pass over all rows.
@@ -225,7 +234,8 @@ type columnScan struct {
 // isDeclared reports whether the user declared the column's kind.
 func (col *columnScan) isDeclared() bool { return col.declaration.kind != "" }
 
-// hasManyValues reports whether the column has too many distinct values to be a short list of categories.
+// hasManyValues reports whether the column has too many distinct values to be a short list of categories. The limits in
+// this file are multiples of fewLevels, the most distinct integers that become individual levels instead of bins.
 func (col *columnScan) hasManyValues() bool { return col.distinct > 3*fewLevels }
 
 // columnsPerScan is the number of columns scanned per pass. DuckDB's planning time is quadratic in it.
@@ -260,7 +270,7 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 		case family == floatFamily, family == integerFamily:
 			inner = append(inner, col.raw+" AS "+rawAlias,
 				"CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+numberAlias)
-		default:
+		default: // of any other type, only the values that are not null are counted
 			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+rawAlias,
 				"NULL::DOUBLE AS "+numberAlias)
 		}
@@ -358,8 +368,9 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 			c.Kind = KindNumber
 		case floatFamily:
 			c.Kind = KindNumber
-			if col.integers == col.numbers && col.high <= 1<<53 && col.low >= -1<<53 && col.numbers > 0 {
-				// Integer columns with missing values are often stored as floats.
+			// Integer columns with missing values are often stored as floats, which hold integers exactly up to 2^53.
+			allWhole := col.numbers > 0 && col.integers == col.numbers
+			if allWhole && col.high <= 1<<53 && col.low >= -1<<53 {
 				c.sql = "CASE WHEN isfinite(" + c.sql + "::DOUBLE) THEN " + c.sql + "::BIGINT END"
 				c.text = "(" + c.sql + ")::VARCHAR"
 			}
@@ -402,6 +413,7 @@ func missingMarkers(r ReadOptions) map[string]bool {
 	return words
 }
 
+// quotedWords returns the words as SQL string literals, separated by commas.
 func quotedWords(words []string) string {
 	return humanize.List(lists.Map(words, literal))
 }

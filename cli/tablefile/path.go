@@ -39,7 +39,7 @@ func tableFiles(ctx context.Context, conn *sql.Conn, path string) ([]string, err
 		return nil, cleanDuckError(globErr)
 	}
 	if len(files) == 0 {
-		return nil, err
+		return nil, err // from os.Stat
 	}
 	return files, nil
 }
@@ -76,7 +76,7 @@ var unsupportedFormats = []struct{ magic, description, remedy string }{
 	{"\xfd7zXZ", "an xz archive", "decompress the file first"},
 }
 
-// formatOf detects a file's format by its magic bytes, and falls back on its extension.
+// formatOf detects a file's format by the magic bytes in head, its first bytes, and falls back on its extension.
 func formatOf(name string, head []byte) (string, error) {
 	start := string(head)
 	text := strings.TrimLeft(strings.TrimPrefix(start, "\ufeff"), " \t\r\n")
@@ -102,6 +102,7 @@ func formatOf(name string, head []byte) (string, error) {
 	}
 
 	for _, s := range unsupportedFormats {
+		// A signature in text, such as <html, may follow white space and have any case.
 		if (len(text) >= len(s.magic) && strings.EqualFold(text[:len(s.magic)], s.magic)) ||
 			strings.HasPrefix(start, s.magic) {
 			return "", &loop.Error{
@@ -158,13 +159,13 @@ func openDecompressed(path string, onProgress func(read int64)) (u *decompressor
 
 	head = head[:n]
 	switch {
-	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}):
+	case bytes.HasPrefix(head, []byte{0x1f, 0x8b}): // gzip's magic bytes
 		z, err := gzip.NewReader(u.Reader)
 		if err != nil {
 			return nil, errors.Join(invalid.Errorf(path, "the gzip data is corrupt: %s", err), u.file.Close())
 		}
 		u.Reader = z
-	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}):
+	case bytes.HasPrefix(head, []byte{0x28, 0xb5, 0x2f, 0xfd}): // Zstandard's
 		z, err := zstd.NewReader(u.Reader, zstd.WithDecoderConcurrency(1))
 		if err != nil {
 			return nil, errors.Join(invalid.Errorf(path, "the Zstandard data is corrupt: %s", err), u.file.Close())

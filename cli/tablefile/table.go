@@ -26,14 +26,16 @@ type LoadedTable struct {
 	Rows int
 	// Columns are those of the file, in its order.
 	Columns []Column
-	// deploymentColumns lists the columns shared with the deployment file, and pooled the columns of the union of both
-	// files. Both are nil unless ReadDeployment was called.
+	// deploymentColumns lists the columns shared with the deployment file, a second table with rows from real use, and
+	// pooled the columns of the union of both files. Both are nil unless ReadDeployment was called.
 	deploymentColumns []string
 	pooled            []Column
-	// paired is set if rows have a baseline's error; compared lists the columns that it came from.
+	// paired is set once Pair has given each row the error of a baseline model; compared lists the columns that this
+	// error came from.
 	paired   bool
 	compared []string
-	// rowSQL is the position of a row in the file, from 0; empty if it is not known.
+	// rowSQL is the SQL for the position of a row in the file, from 0. It is empty if the file has a column named
+	// rowid, which hides DuckDB's pseudocolumn of that name.
 	rowSQL string
 }
 
@@ -149,6 +151,7 @@ func (t *LoadedTable) FailureExpression(
 		return ident(name) + " = false", nil, nil
 	}
 
+	// Classify the 40 most frequent values as words for success or failure.
 	values, err := t.distinct(ctx, "evals", ident(name), "count(*) DESC, 1 LIMIT 40")
 	if err != nil {
 		return "", nil, err
@@ -166,7 +169,7 @@ func (t *LoadedTable) FailureExpression(
 	switch {
 	case len(others) > 0 || len(values) == 0:
 		return "", lists.Head(others, 5), nil
-	case len(failed) == 0:
+	case len(failed) == 0: // IN needs a value, so match all known words for failure instead
 		return "NOT " + verdictSQL(ident(name)), nil, nil
 	}
 	return ident(name) + " IN (" + quotedWords(failed) + ")", nil, nil

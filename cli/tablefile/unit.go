@@ -12,7 +12,8 @@ import (
 	"hone/internal/lists"
 )
 
-// unitScales has, for each physical dimension, the size of each unit in the smallest one.
+// unitScales has, for each physical dimension, the size of each unit in the smallest one. The prefix micro is listed
+// twice, as the micro sign and as the Greek letter mu.
 var unitScales = []map[string]float64{
 	{
 		"ns":   1,
@@ -78,7 +79,7 @@ func dimensionOf(units ...string) map[string]float64 {
 
 // unitConversionCandidate returns the candidate for numbers that have different units of one dimension. The target unit
 // is the unit that the user declares, else the unit in the column's name, else the most frequent. It returns false if
-// the units cannot be converted.
+// the units cannot be converted. units counts how often the sample has each unit.
 func unitConversionCandidate(
 	rawSQL string, style numberStyle, units map[string]int, col *columnScan,
 ) (candidate, bool) {
@@ -101,6 +102,8 @@ func unitConversionCandidate(
 		fmt.Fprintf(&cases, " WHEN %s THEN %s", literal(unit), double(scales[unit]))
 	}
 
+	// suffix is an SQL regular expression for the unit at the end of a value. It is stripped before style parses the
+	// number. The result is the number × the scale of its unit / the scale of the target.
 	const suffix = `'\s*([^\d\s]+)$'`
 	style.suffix = ""
 	number := style.sql("regexp_replace(" + rawSQL + ", " + suffix + ", '')")

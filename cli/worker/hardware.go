@@ -155,7 +155,6 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 		defer h.mu.Unlock()
 
 		for i, c := range h.cards {
-
 			card := unmeasured(c)
 			card.Memory = c.Memory
 			card.Others = h.externalUse[c.ID]
@@ -172,7 +171,8 @@ func (h *hardware) telemetryReader() func(context.Context) []loop.Card {
 				}
 			}
 
-			// If the GPU has no readings at all, show the error in the place of the reason for throttling.
+			// If the GPU has no readings at all (they are still -1), show the error in the place of the reason for
+			// throttling.
 			if err != nil && card.Celsius < 0 && card.Busy < 0 && card.Fault == "" {
 				card.Slowed = err.Error()
 			}

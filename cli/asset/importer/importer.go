@@ -40,7 +40,8 @@ type Options struct {
 	Progress func(items int)
 }
 
-// The gates of assets.
+// The gates are the checks that may reject an item: it can be read, its licence is allowed, a model's size is within
+// the bounds, and it is no copy of another asset.
 const (
 	GateOpens     = "opens"
 	GateLicense   = "license"
@@ -153,6 +154,7 @@ func (x *importer) loadCatalogue(ctx context.Context) error {
 	return nil
 }
 
+// addToCatalogue indexes an asset by name, content and fingerprint, in place of any asset of the same name.
 func (x *importer) addToCatalogue(a *loop.Asset) {
 	if old, ok := x.catalogue[a.Name]; ok {
 		delete(x.nameByDigest, old.Digest)
@@ -165,6 +167,8 @@ func (x *importer) addToCatalogue(a *loop.Asset) {
 	}
 }
 
+// importChunk opens items concurrently, and then adds those that are admitted to the batch, in order. It uploads the
+// batch whenever that is full.
 func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 	opened := make([]*candidate, len(items))
 	var group errgroup.Group
@@ -230,7 +234,8 @@ func (x *importer) applyDefaults(item *source.Item) loop.Asset {
 	return a
 }
 
-// open applies the gates that need no other item. It only reads the importer's fields.
+// open downloads and inspects an item, and applies the gates that need no other item. A rejection is recorded in the
+// candidate. Calls run concurrently, so it only reads the importer's fields.
 func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	c := &candidate{item: item, asset: x.applyDefaults(&item)}
 	asset := &c.asset
@@ -267,8 +272,9 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 		return c.reject(GateOpens, err)
 	}
 
-	// Earlier releases stored models without edits, and so under another digest. If the server knows that digest,
-	// drop the edits, so that the model stays the same asset. Above all, a withdrawn model must stay withdrawn.
+	// Edits rewrite a model's references to other files as plain relative paths. Earlier releases stored models without
+	// edits, and so under another digest. If the server knows that digest, drop the edits, so that the model stays the
+	// same asset. Above all, a withdrawn model must stay withdrawn.
 	if len(c.edits) > 0 {
 		unedited := *c
 		unedited.edits = nil
@@ -278,6 +284,7 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 		}
 	}
 
+	// extent is -1 for anything but a model of known size.
 	if extent >= 0 && (extent < x.o.MinExtent || extent > x.o.MaxExtent) {
 		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?",
 			extent, x.o.MinExtent, x.o.MaxExtent))
@@ -336,7 +343,8 @@ func (x *importer) admit(c *candidate) bool {
 	return true
 }
 
-// flush uploads the batch.
+// flush uploads the batch, counts it in the result, and starts a new one. A dry run only counts, and keeps the
+// downloads, which a later import finds again.
 func (x *importer) flush(ctx context.Context) error {
 	if len(x.batch.candidates) > 0 && !x.o.DryRun {
 		if err := x.batch.upload(ctx, x.o.Client); err != nil {
@@ -344,13 +352,13 @@ func (x *importer) flush(ctx context.Context) error {
 		}
 	}
 
-	for _, c := range x.batch.candidates {
+	for _, candidate := range x.batch.candidates {
 		x.result.Imported++
-		if c.replaces {
+		if candidate.replaces {
 			x.result.Replaced++
 		}
 		if !x.o.DryRun {
-			c.discard()
+			candidate.discard()
 		}
 	}
 

@@ -20,7 +20,8 @@ type Report struct {
 	Kind, Format string
 	// References lists the paths of the other files that it needs, in ascending order.
 	References []string
-	// Edits has, by path and in ascending order, the changes after which every reference is a plain relative path.
+	// Edits maps the path of a file to the replacements of text, in order of position, that turn each of its
+	// references to other files into a plain relative path.
 	Edits map[string][]Edit
 	// Attributes are its measurements.
 	Attributes map[string]string
@@ -33,6 +34,7 @@ type Report struct {
 	// Note says why a file that shows no damage was not decoded in full, and what it therefore lacks.
 	Note string
 
+	// preview is the image from which Open makes the thumbnail, if the format's function has set one.
 	preview image.Image
 }
 
@@ -59,7 +61,7 @@ var (
 	torchFormat = format{"checkpoint", signature("PK\x03\x04", "\x80")}
 )
 
-// formats are the known formats, by file extension.
+// formats are the known formats, by file extension. Those with signature are checked only by their magic bytes.
 var formats = map[string]format{
 	"glb":  {"model", openGLTF},
 	"gltf": {"model", openGLTF},

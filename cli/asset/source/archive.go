@@ -24,8 +24,8 @@ import (
 	"hone/loop"
 )
 
-// An archive may unpack to maxRatio times its size, or to minLimit bytes if that is more. Each entry counts as at least
-// entryBytes.
+// These limits stop an archive that would fill the disk (a bomb). It may unpack to maxRatio times its size, or to
+// minLimit bytes if that is more. Each entry counts as at least entryBytes, which also bounds the number of entries.
 const (
 	maxRatio   = 100
 	minLimit   = 256 << 20
@@ -89,6 +89,7 @@ func (u *unpacker) zip(file io.ReaderAt, size int64) error {
 				"its entry %.200q is encrypted, or compressed by another method than Deflate: unpack it yourself and import the folder",
 				f.Name)
 		}
+		// The cap keeps a forged size from becoming negative as an int64.
 		if err := u.checkEntry(f.Name, f.Mode(), int64(min(f.UncompressedSize64, 1<<62))); err != nil {
 			return err
 		}
@@ -154,6 +155,7 @@ func (u *unpacker) tar(file io.Reader, compressed bool) (err error) {
 			return err
 		}
 
+		// The mode does not reveal these two types. Give them one that checkEntry skips or rejects, respectively.
 		mode := header.FileInfo().Mode()
 		switch header.Typeflag {
 		case tar.TypeXGlobalHeader:

@@ -39,10 +39,12 @@ func Index(files fs.FS) (Files, error) {
 // several match equally well.
 func (x Files) Find(name, annotationFile string) (string, error) {
 	name = strings.ReplaceAll(name, `\`, "/")
+	// The name may be percent-encoded. Decode it only if no file has it as it is.
 	if unescaped, err := url.PathUnescape(name); err == nil && x.byBase[fold(path.Base(name))] == nil {
 		name = unescaped
 	}
 
+	// An exact path wins, relative to the annotation file or to the top folder.
 	candidates := x.byBase[fold(path.Base(name))]
 	for _, exact := range []string{path.Join(path.Dir(annotationFile), name), path.Clean(name)} {
 		if slices.Contains(candidates, exact) {

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// parsedName is a file name split into STEM.WORDS.TYPE: see the package documentation.
+// parsedName is a file name split into STEM.WORDS.TYPE: see the package documentation. The words may belong to either
+// side: x.seg.png is the member (file) seg.png of the example x, or the member png of the example x.seg.
 type parsedName struct {
 	path string
 	// stem includes the directory.
@@ -35,7 +36,8 @@ func (n *parsedName) ext() string {
 
 var compressionSuffixes = []string{"gz", "bz2", "xz", "zst", "lz4"}
 
-// parseName parses a path. It returns false for a name without an extension.
+// parseName parses a path. isMemberWord says which of the parts before the type count as words. It returns false for a
+// name without an extension.
 func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bool) {
 	dir, base := path.Split(file)
 	stem, kind, ok := cutLast(base)
@@ -84,7 +86,8 @@ func isWord(s string) bool {
 		}
 	}
 	// A long run of hex digits is a hash, as in Roboflow's NAME_jpg.rf.HASH.jpg.
-	return s != "" && (len(s) < 16 || strings.Trim(s, "0123456789abcdefABCDEF-") != "")
+	isHash := len(s) >= 16 && strings.Trim(s, "0123456789abcdefABCDEF-") == ""
+	return s != "" && !isHash
 }
 
 // Type returns a file's extension in lower case, such as png or nii.gz, or "" if it has none.
