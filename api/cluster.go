@@ -141,6 +141,7 @@ func (c *Client) RemoveMember(ctx context.Context, name string) (Cluster, error)
 		return before, err
 	}
 
+	// The request names the member's instance, which a new node of the same name would not have.
 	req := request{method: http.MethodDelete, path: "/v1/cluster/members" + segments(name)}
 	i := slices.IndexFunc(before.Members, func(m Member) bool { return m.Name == name })
 	if i >= 0 {

@@ -63,6 +63,7 @@ func (c *Client) ShowPolicy(ctx context.Context, name string, version int) (Defi
 	return get[Definition](ctx, c, v1Path("policies", name), atVersion(version))
 }
 
+// atVersion returns the query that selects a version. It is empty for 0, the latest.
 func atVersion(version int) url.Values { return withOptional(url.Values{}, "version", version) }
 
 // ListSpaces lists the latest version of every space.
@@ -88,6 +89,6 @@ func (c *Client) RegisterClasses(
 	ctx context.Context, space string, classes []loop.ObjectClass,
 ) ([]loop.ObjectClass, error) {
 	all, err := postJSON[Classes](ctx, c, v1Path("spaces", space, "classes"),
-		Classes{append([]loop.ObjectClass{}, classes...)})
+		Classes{append([]loop.ObjectClass{}, classes...)}) // never nil, which JSON would encode as null
 	return all.Classes, err
 }

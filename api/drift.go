@@ -9,6 +9,10 @@ import (
 	"hone/loop"
 )
 
+// Terms in this file: the target is the distribution that a space expects in deployment. A share is a fraction from 0
+// to 1. Things and Evidence mean the same in every type, and are described in [FactorDrift]: the number of independent
+// observations, and how strongly they contradict the target.
+
 // Drift is the response to GET /v1/spaces/NAME/drift. It compares the observed deployment distribution with the
 // target.
 type Drift struct {
@@ -40,7 +44,7 @@ type PairDrift struct {
 	Levels   []PairLevel `json:"levels" doc:"The level pairs that deviate most from what the factors' marginal shares predict"`
 }
 
-// PairLevel is a pair of levels.
+// PairLevel compares the share of a combination of two levels, one of each factor of a [PairDrift].
 type PairLevel struct {
 	Name     string  `json:"name" example:"light=low ∧ glove=yes"`
 	Target   float64 `json:"target"`
@@ -76,6 +80,7 @@ func (d *Drift) AddTogether(space *loop.Space, pairs []loop.PairDrift, slices []
 			Evidence: min(from.Evidence, math.MaxFloat64),
 		}
 
+		// A cell is a pair of levels. Those that deviate most come first.
 		for _, cell := range lists.Head(from.Cells, maxPairLevels) {
 			slice := loop.Slice{
 				{Factor: from.Factors[0], Level: cell.Levels[0]},
@@ -145,25 +150,25 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 		Factors: []FactorDrift{},
 	}
 
-	for _, from := range d.Factors {
-		factor := &space.Factors[from.Factor]
+	for _, compared := range d.Factors {
+		factor := &space.Factors[compared.Factor]
 		f := FactorDrift{
 			Factor:   factor.Name,
-			Drifted:  from.Drifted,
-			OnlyNew:  from.OnlyNew,
-			Things:   from.Things,
-			Effect:   from.Effect,
-			Evidence: min(from.Evidence, math.MaxFloat64),
+			Drifted:  compared.Drifted,
+			OnlyNew:  compared.OnlyNew,
+			Things:   compared.Things,
+			Effect:   compared.Effect,
+			Evidence: min(compared.Evidence, math.MaxFloat64),
 		}
 
 		// The observed shares in d leave out values that the space lacks. Those of the API are shares of all items,
 		// so they are scaled by the fraction of items whose value is a known level.
 		knownShare := 1.0
-		for _, v := range from.New {
-			knownShare -= v.Things / from.Things
+		for _, v := range compared.New {
+			knownShare -= v.Things / compared.Things
 		}
 
-		for l, level := range from.Levels {
+		for l, level := range compared.Levels {
 			f.Levels = append(f.Levels, LevelDrift{
 				Level:    factor.Levels[l].Name,
 				Target:   level.Target,
@@ -172,7 +177,7 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 			})
 		}
 
-		for _, v := range from.New {
+		for _, v := range compared.New {
 			f.New = append(f.New, NewValue(v))
 		}
 		out.Factors = append(out.Factors, f)
@@ -181,6 +186,7 @@ func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 		}
 	}
 
+	// List the factors without observations, unless nothing at all was observed.
 	for f := range space.Factors {
 		isObserved := slices.ContainsFunc(d.Factors, func(other loop.FactorDrift) bool { return other.Factor == f })
 		if len(d.Factors) > 0 && !isObserved {

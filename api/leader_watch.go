@@ -17,16 +17,16 @@ import (
 // A nil LeaderWatch does nothing.
 type LeaderWatch struct {
 	client      *Client
-	server      string
-	silence     time.Duration
+	server      string        // the watched server
+	silence     time.Duration // how long it may be silent before the first probe
 	onNewLeader func(leader string)
-	ctx         context.Context
+	ctx         context.Context // ends with the watch
 	cancel      context.CancelFunc
 
 	mu      sync.Mutex
-	timer   *time.Timer
-	backoff time.Duration
-	// activity counts activity from the server, so that activity during a probe is not missed.
+	timer   *time.Timer   // runs the next probe
+	backoff time.Duration // the upper bound of the pause between probes; 0 until one has found no new leader
+	// activity counts the calls of reset. A probe discards its result if the count has changed meanwhile.
 	activity uint64
 }
 
@@ -90,7 +90,8 @@ func (v *LeaderWatch) reset(rearm bool) {
 	}
 }
 
-// probe probes one other server for the leader. Each call probes the next server.
+// probe runs when the timer fires. It asks one other server for the leader, and then either reports a new leader or
+// schedules the next probe.
 func (v *LeaderWatch) probe() {
 	v.mu.Lock()
 	activity := v.activity
@@ -105,7 +106,7 @@ func (v *LeaderWatch) probe() {
 		v.cancel()
 	case stillSilent:
 		v.backoff = min(max(2*v.backoff, minProbePause), maxProbePause)
-		v.timer.Reset(v.backoff/2 + rand.N(v.backoff/2+1))
+		v.timer.Reset(v.backoff/2 + rand.N(v.backoff/2+1)) // jitter: from half of the backoff to all of it
 	}
 	v.mu.Unlock()
 
@@ -141,6 +142,7 @@ func (c *Client) leaderOf(ctx context.Context, server string, timeout time.Durat
 	}
 	defer resp.Body.Close()
 
+	// The leader answers the request itself, and a follower redirects it to the leader.
 	if resp.StatusCode == http.StatusOK {
 		return server
 	}

@@ -87,7 +87,7 @@ func NewServers(list string) (*Servers, error) {
 	return s, nil
 }
 
-// redact redacts the users and passwords of any URLs in text.
+// redact hides the users and passwords of any URLs in text, by dropping everything before the last @.
 func redact(text string) string {
 	at := strings.LastIndex(text, "@")
 	if at < 0 {
@@ -96,15 +96,18 @@ func redact(text string) string {
 	return "..." + text[at:]
 }
 
-// Credentials returns the Authorization header for a server. A redirect can point anywhere, so a server that was not
-// configured gets the token only if the connection to it checks the pin (C34).
+// Credentials returns the Authorization header for a server, or "". A redirect can point anywhere, so a server that was
+// not configured gets the token only if the connection to it checks the pin: the hash that identifies the cluster's
+// CA (C34).
 func (c *Client) Credentials(server string) string {
 	if user := c.Servers.basicAuth[server]; user != "" {
 		return user
 	}
-	checked := c.pinned != nil && c.HTTP.Transport == c.pinned && strings.HasPrefix(server, "https://")
+
+	// c.pinned is the transport that checks the pin. The caller may have replaced it, and plain HTTP checks nothing.
+	checksPin := c.pinned != nil && c.HTTP.Transport == c.pinned && strings.HasPrefix(server, "https://")
 	token := strings.TrimSpace(c.Token)
-	if token != "" && (checked || slices.Contains(c.Servers.configured, server)) {
+	if token != "" && (checksPin || slices.Contains(c.Servers.configured, server)) {
 		return "Bearer " + token
 	}
 	return ""

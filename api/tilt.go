@@ -11,6 +11,10 @@ import (
 	"hone/loop/ranges"
 )
 
+// Terms in this file: the base is the part of a round that is drawn from the whole space, rather than from a boosted
+// slice. A tilt shifts the base's shares towards the levels whose samples score highly. If the tilt has a factor By,
+// each level of that factor is a stratum, within which the other factors are tilted.
+
 // Tilt is how sample scores reweight the base of a round.
 type Tilt struct {
 	Models    []string      `json:"models" doc:"The model versions whose scores were used, and the campaign's tilt_by"`
@@ -60,10 +64,10 @@ type Twin struct {
 	Verdict       string  `json:"verdict" enum:"untested,reproduced,not reproduced" doc:"Whether the generator reproduces the failure; a slice is not boosted if it does not"`
 }
 
+// maxTiltedLevels bounds Tilt.Levels and Tilt.Within.
 const maxTiltedLevels = 200
 
-// newTilt converts a round's tilt to its API form, or returns nil if it has none. A stratum is a level of the factor
-// By, within which the other factors are tilted.
+// newTilt converts a round's tilt to its API form, or returns nil if it has none.
 func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	t := round.Tilt
 	if t == nil {
@@ -79,23 +83,30 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	out.Sentence = fmt.Sprintf(
 		"%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
 		t.Scores, humanize.List(t.Models), within, 100*t.Explained)
-	if t.Steps > 0 {
+	if t.Steps > 0 { // only a tilt that accumulates over the rounds counts steps
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
 			"and is at step %d.", t.Scores, humanize.List(t.Models), within, t.Steps)
 	}
 
+	out.addLevels(space, round)
+	return out
+}
+
+// addLevels sets Levels and Within from a round that has a tilt.
+func (t *Tilt) addLevels(space *loop.Space, round *loop.Round) {
 	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
 	ranks := make([][]float64, len(space.Factors))
 	baseShares := make([][]float64, len(space.Factors))
-	for _, f := range t.Factors {
+	for _, f := range round.Tilt.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
-	var distances []float64  // of each entry of Within from the whole base
+
+	var excesses []float64   // by how much the share of each entry of Within exceeds that in the whole base
 	entryOf := map[int]int{} // the index into Within of each stratum
 
-	// The entries for the whole base have a negative Stratum, and go to Levels. Of each stratum's entries, Within keeps
-	// the one whose share exceeds that in the whole base by most.
-	for _, l := range t.Levels(space, round.Base) {
+	// The entries for the whole base come first, in the order of the levels. They have a negative Stratum, and go to
+	// Levels. Of each stratum's entries, Within keeps the one with the largest excess.
+	for _, l := range round.Tilt.Levels(space, round.Base) {
 		level := TiltedLevel{
 			Factor: space.Factors[l.Factor].Name,
 			Level:  space.Factors[l.Factor].Levels[l.Level].Name,
@@ -105,33 +116,31 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 
 		if l.Stratum < 0 {
 			level.Rank = ranks[l.Factor][l.Level]
-			out.Levels = append(out.Levels, level)
+			t.Levels = append(t.Levels, level)
 			baseShares[l.Factor] = append(baseShares[l.Factor], l.To)
 			continue
 		}
 
-		level.Stratum = space.Describe(loop.Slice{{Factor: *t.By, Level: l.Stratum}})
-		distance := l.To - baseShares[l.Factor][l.Level]
+		level.Stratum = space.Describe(loop.Slice{{Factor: *round.Tilt.By, Level: l.Stratum}})
+		excess := l.To - baseShares[l.Factor][l.Level]
 		if i, known := entryOf[l.Stratum]; !known {
-			entryOf[l.Stratum] = len(distances)
-			out.Within = append(out.Within, level)
-			distances = append(distances, distance)
-		} else if distance > distances[i] {
-			out.Within[i] = level
-			distances[i] = distance
+			entryOf[l.Stratum] = len(excesses)
+			t.Within = append(t.Within, level)
+			excesses = append(excesses, excess)
+		} else if excess > excesses[i] {
+			t.Within[i] = level
+			excesses[i] = excess
 		}
 	}
-	out.Within = lists.Head(out.Within, maxTiltedLevels)
+	t.Within = lists.Head(t.Within, maxTiltedLevels)
 
 	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
-	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
-	out.Levels = lists.Head(out.Levels, maxTiltedLevels)
-	lists.SortByDescending(out.Levels, func(l TiltedLevel) float64 { return l.To - l.From })
-	return out
+	lists.SortByDescending(t.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
+	t.Levels = lists.Head(t.Levels, maxTiltedLevels)
+	lists.SortByDescending(t.Levels, func(l TiltedLevel) float64 { return l.To - l.From })
 }
 
-// Extremes are the n levels whose shares rise most and the n whose shares fall most, by descending
-// change.
+// Extremes returns the n levels whose shares rise most and the n whose shares fall most, by descending change.
 func (t *Tilt) Extremes(n int) []TiltedLevel {
 	if len(t.Levels) <= 2*n {
 		return t.Levels
@@ -139,10 +148,11 @@ func (t *Tilt) Extremes(n int) []TiltedLevel {
 	return slices.Concat(t.Levels[:n], t.Levels[len(t.Levels)-n:])
 }
 
-// newAdvice derives the advice from the round's tilt, or from its canary's if only that arm is tilted.
+// newAdvice derives the advice from the round's tilt, or returns nil if there is nothing to advise. A canary is a part
+// of the round that tries another policy; if only that part is tilted, its tilt is used.
 func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	if round.Tilt == nil && round.Canary != nil {
-		round = round.Arm(true)
+		round = round.Arm(true) // the canary's part, as a round of its own
 	}
 	advice := &Advice{
 		Narrow: append([]loop.NarrowRange{}, loop.NarrowRanges(space, round)...),
@@ -171,18 +181,22 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	return advice
 }
 
-// shiftAdvice reconciles the advice to extend a range with the advice to narrow it, if they concern different ends.
+// shiftAdvice returns a sentence that reconciles two pieces of advice on one factor: narrow says that its range is too
+// narrow and gives the extended edges, and wide says that it is too wide. It returns "" unless they concern different
+// ends.
 func shiftAdvice(narrow *loop.NarrowRange, wide WideRange) string {
 	const sentence = " Only its %s end is too wide: narrowing that afterwards gives %g to %g."
 	switch {
-	case narrow.High > wide.PresentHigh && wide.High == wide.PresentHigh:
+	case narrow.High > wide.PresentHigh && wide.High == wide.PresentHigh: // the upper end is extended, and not cut
 		return fmt.Sprintf(sentence, "lower", wide.Low, narrow.High)
-	case narrow.Low < wide.PresentLow && wide.Low == wide.PresentLow:
+	case narrow.Low < wide.PresentLow && wide.Low == wide.PresentLow: // the lower end is extended, and not cut
 		return fmt.Sprintf(sentence, "upper", narrow.Low, wide.High)
 	}
 	return ""
 }
 
+// wideRanges returns the advice for each numeric factor of which the tilt has all but emptied an end. The shares are
+// rounded to whole percentages.
 func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
 	factors, _ := ranges.Fit(space, round) // an invalid round gets no advice
 	for _, f := range factors {

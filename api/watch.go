@@ -47,6 +47,7 @@ func (c *Client) WatchCampaign(ctx context.Context, name string) iter.Seq2[Campa
 			}
 
 			resp.Body.Close()
+			// The stream has ended before the campaign: reconnect after a pause.
 			if err := sleep(ctx, c.Pause); err != nil {
 				yield(Campaign{}, err)
 				return
@@ -85,6 +86,7 @@ func decodeCampaigns(r io.Reader) iter.Seq2[Campaign, error] {
 // maxWatchLine bounds a line, in bytes: a campaign may have many reasons.
 const maxWatchLine = 16 << 20
 
+// readLine is like r.ReadBytes('\n'), but gives up on a line that exceeds maxWatchLine.
 func readLine(r *bufio.Reader) ([]byte, error) {
 	var line []byte
 	for {
