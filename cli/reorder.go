@@ -15,7 +15,9 @@ import (
 
 // reorderArgs rewrites a command line into the only order that the flag library accepts, `hone COMMAND ... FLAGS
 // -- ARGUMENTS`, so that users can put flags anywhere. It rejects unknown commands. If the line asks for help,
-// it also prepares the aliases of app for it.
+// it also modifies app, so that the help lists each alias separately (see separateAliases).
+//
+// args[0] is the program's name. The slice args[:1:1] has no spare capacity, so appending to it leaves args intact.
 func reorderArgs(app *cli.App, args []string) ([]string, error) {
 	if len(args) == 0 {
 		return args, nil
@@ -54,14 +56,14 @@ func reorderArgs(app *cli.App, args []string) ([]string, error) {
 		case arg == "--":
 			arguments = append(arguments, rest...)
 			rest = nil
-		case len(arg) > 1 && arg[0] == '-':
+		case len(arg) > 1 && arg[0] == '-': // a lone - is an argument: standard input
 			options = append(options, arg)
 			name, _, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 			if !hasValue && takesValue(name) && len(rest) > 0 {
 				options = append(options, rest[0])
 				rest = rest[1:]
 			}
-		case len(level) > 0:
+		case len(level) > 0: // a command is still expected
 			command := FindCommand(level, arg)
 			if command == nil {
 				return nil, usage.Errorf("there is no command %q%s",

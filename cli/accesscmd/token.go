@@ -128,7 +128,7 @@ func createToken(c *cli.Context, name string) (err error) {
 	return issueToken(c, cmdutil.NewClient(c), request)
 }
 
-// expiry converts --expires to a timestamp, or "" for never.
+// expiry converts --expires to a timestamp, or "" for never. Without the flag, only a node's token expires.
 func expiry(text string, role api.Role) (string, error) {
 	if text == "" && role != api.RoleNode {
 		return "", nil
@@ -167,6 +167,7 @@ func issueToken(c *cli.Context, client *api.Client, request api.NewToken) error 
 		return err
 	}
 
+	// The server gets only hashes, never a secret. Every token also has a read-only form, with the role viewer.
 	hash := token.Hash()
 	readOnly := token.ReadOnly().Hash()
 	request.ID = token.ID
@@ -232,6 +233,7 @@ func recoverToken(c *cli.Context) error {
 		}
 	}
 
+	// The addresses are those in the first operator's token, if this node has it, and otherwise the default address.
 	recovery := authority.Token(access.RecoveryToken)
 	recovery.Pins = authority.Pins()
 	recovery.Servers = []string{"https://127.0.0.1:7070"}
@@ -264,6 +266,7 @@ func revokeToken(c *cli.Context, nameOrID string) error {
 	return showTokens(c, revoked, err)
 }
 
+// showTokens prints the result of a request for tokens, or returns err if that request failed.
 func showTokens(c *cli.Context, tokens []api.TokenInfo, err error) error {
 	return cmdutil.ShowResult(c, api.TokenList{Tokens: cmdutil.OrEmpty(tokens)},
 		err, func(w io.Writer, list *api.TokenList) { WriteTokens(w, list.Tokens) })

@@ -54,7 +54,7 @@ func listCommand() *cli.Command {
 			}
 
 			// Ask for one asset more than the limit, to learn whether there are more. A limit of 0 stays 0, which means
-			// all.
+			// all. The cap keeps the limit within an int.
 			limit := int(min(c.Uint("limit"), 1<<30))
 			assets := []api.CatalogueAsset{}
 			for a, err := range client.Assets(c.Context, where, limit+min(limit, 1), status.Sequence) {
@@ -151,7 +151,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	missing := lists.Set(c.Args().Slice())
 	where := c.String("where")
 	if len(missing) > 0 {
-		where = queries.Text("isNamed", c.Args().Slice())
+		where = queries.Text("isNamed", c.Args().Slice()) // SQL: the name or the digest is among the arguments
 	}
 
 	for a, err := range api.QueryRows[loop.Asset](c.Context, client, queries.Text("assets", where), status.Sequence) {
@@ -162,7 +162,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 		delete(missing, a.Digest.String())
 		digests = append(digests, a.Digest)
 	}
-	digests = slices.Compact(digests)
+	digests = slices.Compact(digests) // the query sorts by digest, so duplicates are adjacent
 
 	switch {
 	case len(missing) > 0:
@@ -177,6 +177,7 @@ func selectedDigests(c *cli.Context, client *api.Client) (digests []loop.Digest,
 	return digests, nil
 }
 
+// writeWithdrawn prints the samples that contain the assets, what was withdrawn, and the affected dataset versions.
 func writeWithdrawn(w io.Writer, request *api.WithdrawAssets, out *api.AssetsWithdrawn) {
 	for _, s := range out.Named {
 		fmt.Fprintln(w, s.Name, s.Digest)

@@ -115,7 +115,8 @@ func listExperiments(c *cli.Context) error {
 	})
 }
 
-// plannedArm is an arm before it is created.
+// plannedArm is an arm before it is created. Arm has its names and policy. Variation has the maps Settings (--set),
+// Where (--where) and Hold (--hold).
 type plannedArm struct {
 	spec.Arm
 	spec.Variation
@@ -157,8 +158,9 @@ func createExperiment(c *cli.Context, path string) error {
 		return err
 	}
 
-	// Validate every arm before creating any.
+	// Derive and validate every arm's document before creating any campaign.
 	for i := range arms {
+		// Document gives the base document the arm's names and policy, and Apply adds the arm's variation.
 		arm := &arms[i]
 		arm.document, err = arm.Document(text, &base)
 		if err != nil {
@@ -173,6 +175,7 @@ func createExperiment(c *cli.Context, path string) error {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
 
+		// A policy that is given by name must exist on the server.
 		if arm.policy == nil {
 			if _, err := client.ShowPolicy(c.Context, arm.Policy, 0); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
@@ -195,17 +198,20 @@ func createExperiment(c *cli.Context, path string) error {
 		}
 	}
 
-	return cmdutil.Show(c, created, func(w io.Writer) {
-		for i, put := range created {
-			fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put),
-				arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
-			for _, l := range base.LearnFrom {
-				fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n",
-					l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
-			}
+	return cmdutil.Show(c, created, func(w io.Writer) { writeCreatedArms(w, &base, arms, created) })
+}
+
+// writeCreatedArms prints each arm's campaign, and what to train on it. arms and created correspond by index.
+func writeCreatedArms(w io.Writer, base *loop.Campaign, arms []plannedArm, created []api.Put) {
+	for i, put := range created {
+		fmt.Fprintf(w, "campaign %s %s: policy %s, %s samples in %s\n", put.Name, cmdutil.Change(&put),
+			arms[i].Policy, humanize.Thousands(base.Samples), cmdutil.CountNoun(base.Rounds, "round"))
+		for _, l := range base.LearnFrom {
+			fmt.Fprintf(w, "   train %s.%s on %s@ROUND, evaluate it on %s@ROUND\n",
+				l.ModelLine, arms[i].Name, put.Name, loop.EvaluationSet(put.Name))
 		}
-		fmt.Fprintf(w, "\nCompare them: hone experiment show %s\n", arms[0].Experiment)
-	})
+	}
+	fmt.Fprintf(w, "\nCompare them: hone experiment show %s\n", arms[0].Experiment)
 }
 
 // planArms reads --arm; the control comes first.
@@ -246,7 +252,8 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 // validArmName reports whether name can follow the dot in EXPERIMENT.ARM.
 func validArmName(name string) bool { return loop.ValidName(name) && !strings.Contains(name, ".") }
 
-// varyArms reads --set, --hold and --where, and adds the arms that only they name.
+// varyArms reads --set, --hold and --where into the arms' variations. An arm that only they name is added, with the
+// policy of the control, arms[0]. --where is read after --set, which it requires.
 func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 	for _, flag := range []string{"set", "hold", "where"} {
 		for _, value := range c.StringSlice(flag) {
@@ -269,8 +276,9 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 				}})
 			}
 
-			// Parse the flag's value into pairs, and choose the map of the arm that they belong in.
-			target := &arms[i].Settings
+			// Parse the flag's value into pairs, and choose the map of the arm that they belong in. --set has one
+			// NAME=VALUE; the others have a slice, which may name the levels of several factors.
+			armMap := &arms[i].Settings
 			pairs := map[string]string{key: setting}
 			if flag != "set" {
 				var err error
@@ -278,9 +286,9 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 				if err != nil {
 					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
 				}
-				target = &arms[i].Where
+				armMap = &arms[i].Where
 				if flag == "hold" {
-					target = &arms[i].Hold
+					armMap = &arms[i].Hold
 				}
 			}
 
@@ -289,13 +297,13 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 			}
 
 			// Merge them with what earlier flags put there.
-			for key, value := range *target {
+			for key, value := range *armMap {
 				if _, duplicate := pairs[key]; duplicate {
 					return nil, usage.Errorf("--%s gives arm %s two values for %s", flag, name, key)
 				}
 				pairs[key] = value
 			}
-			*target = pairs
+			*armMap = pairs
 		}
 	}
 
@@ -313,7 +321,7 @@ func writeExperiment(w io.Writer, experiment *api.Experiment) {
 			costText(&arm.Training), costText(&arm.Cost))
 	})
 
-	separator := "\n"
+	separator := "\n" // an empty line before the first difference
 	for _, arm := range experiment.Arms {
 		if len(arm.Differs) > 0 {
 			fmt.Fprintf(w, "%s%s: %s\n", separator, arm.Arm, humanize.Printable(strings.Join(arm.Differs, "; ")))
@@ -327,7 +335,7 @@ func writeExperiment(w io.Writer, experiment *api.Experiment) {
 		for _, model := range arm.Models {
 			gain := ""
 			if model.Difference != nil {
-				gain = cmdutil.Points(-model.Difference.Expected) // the difference is in failure rate
+				gain = cmdutil.Points(-model.Difference.Expected) // negated: a lower failure rate is a gain
 			}
 			rows = append(rows, []string{
 				arm.Arm,

@@ -30,7 +30,7 @@ Examples:
 				return err
 			}
 
-			if round == 0 {
+			if round == 0 { // no N was given: preview the next round
 				campaign, err := cmdutil.NewClient(c).Campaign(c.Context, name)
 				if err != nil {
 					return err
@@ -44,6 +44,8 @@ Examples:
 	}
 }
 
+// writePreview prints a round before it opens. Its Standing is "proposed" if this very round awaits approval. Otherwise
+// it is a dry run of what would be decided now, and Proposal, if set, is an earlier proposal for the same round.
 func writePreview(w io.Writer, preview *api.Preview) {
 	state := "no proposal is pending: this is the round that would be decided now"
 	if preview.Proposal != nil {
@@ -70,7 +72,7 @@ func writePreview(w io.Writer, preview *api.Preview) {
 		"round", fmt.Sprintf("%d of campaign %s", preview.Round, preview.Campaign),
 		"state", state,
 		"proposed", proposedBy(preview),
-		"void", preview.Void,
+		"void", preview.Void, // why the proposal can no longer be opened, if so
 		"digest", preview.Digest.String(),
 		"price", price,
 		"evidence", describeEvidence(&api.Round{Sequence: preview.Sequence, Decision: preview.Decision}),
@@ -105,6 +107,7 @@ func writeMixture(w io.Writer, shares []api.ShareChange) {
 	})
 }
 
+// proposedBy says when, by whom and why the previewed round was proposed, or returns "" for a dry run.
 func proposedBy(p *api.Preview) string {
 	if p.Standing != "proposed" || p.Proposal == nil {
 		return ""
@@ -115,7 +118,7 @@ func proposedBy(p *api.Preview) string {
 // minLevelChange is the smallest change in a level's share that is shown.
 const minLevelChange = .002
 
-// writeFactors prints the levels whose share changes, largest change first.
+// writeFactors prints the levels whose share changes, largest change first. Levels that had no share are left out.
 func writeFactors(w io.Writer, factors []api.FactorChange) {
 	type levelChange struct {
 		factor string
@@ -153,7 +156,8 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 	}
 }
 
-// writeGuards prints the guard rails: the limits that a round's mixture keeps whatever the evidence suggests.
+// writeGuards prints the guard rails: the limits that a round's mixture keeps whatever the evidence suggests. The trust
+// region bounds the KL divergence from the previous round's mixture, so the first round has none.
 func writeGuards(w io.Writer, round int, guards *api.Guards) {
 	trustRegion := fmt.Sprintf(
 		"%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",

@@ -12,7 +12,7 @@ import (
 
 // Spaces and policies share their put, show and list commands. The parameter kind is "space" or "policy".
 
-// PutCommand returns a put command that reads a document and passes it to put.
+// PutCommand returns a put command that reads a document and passes it to put. details is added to its help.
 func PutCommand(kind, details string, flags []cli.Flag, put func(c *cli.Context, text []byte) error) *cli.Command {
 	return &cli.Command{
 		Name:      "put",
@@ -53,7 +53,7 @@ func ShowCommand(kind string) *cli.Command {
 	argsUsage := "[NAME[@VERSION]]"
 	argument := SpaceArgument
 	get := (*api.Client).ShowSpace
-	if kind == "policy" { // there are always several, because some are built in
+	if kind == "policy" { // NAME is required: there are always several policies, because some are built in
 		argsUsage = "NAME[@VERSION]"
 		argument = versionedArgument
 		get = (*api.Client).ShowPolicy

@@ -70,13 +70,14 @@ func Interval(expected, lower, upper float64) string {
 
 // Points formats a difference of two shares in percentage points.
 func Points(x float64) string {
-	if math.Abs(x) < .0005 {
+	if math.Abs(x) < .0005 { // it rounds to zero, which needs no sign
 		return "0.0 points"
 	}
 	return fmt.Sprintf("%+.1f points", 100*x)
 }
 
-// Gain formats a difference of failure rates as the gain in accuracy, with its interval.
+// Gain formats a difference of failure rates as the gain in accuracy, with its interval. The gain is the negated
+// difference, so the bounds change places.
 func Gain(failureDiff loop.Interval) string {
 	return fmt.Sprintf("%s (%+.1f to %+.1f)",
 		Points(-failureDiff.Expected), -100*failureDiff.Upper, -100*failureDiff.Lower)

@@ -77,7 +77,9 @@ func writeImpact(w io.Writer, d *api.DatasetImpact, showAll bool) {
 		}
 
 		gain := cmdutil.Points(-slice.Difference.Expected)
-		if len(d.Models[0])+len(d.Models[1]) > 2 { // only then does the interval cover the variation between runs
+
+		// Show the interval only if a version has several models: otherwise it omits the variation between runs.
+		if len(d.Models[0])+len(d.Models[1]) > 2 {
 			gain = cmdutil.Gain(slice.Difference)
 		}
 

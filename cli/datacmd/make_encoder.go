@@ -27,7 +27,8 @@ func encoderName(c *cli.Context) string {
 	return ""
 }
 
-// encoder is the Python process of --encoder, which posts sample scores as a training job would.
+// encoder is the Python process of --encoder. It runs a pretrained model that scores each round's samples for their
+// likeness to the real examples, and posts the scores as a training job would.
 type encoder struct {
 	python *embeddedPython
 	stdin  io.WriteCloser

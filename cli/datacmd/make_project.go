@@ -19,6 +19,10 @@ import (
 	"hone/loop"
 )
 
+// This file lets hone make run in a project folder of hone run, on the project's own server and worker. The project's
+// campaign document then supplies the defaults of the flags. That applies only to a tilted request: one whose later
+// rounds shift towards the samples that score well (--like or --tilt-by).
+
 // usesProject reports whether a tilted request is for the project in the working directory. It is not if a flag, a
 // variable or a token names a server, or if --generator is set and a server listens at the default address.
 func usesProject(c *cli.Context) bool {
@@ -32,6 +36,7 @@ func usesProject(c *cli.Context) bool {
 // applyProject sets the flags that the user has omitted from the project's campaign. generator is the name under which
 // the project's worker offers its generator.
 func applyProject(c *cli.Context, project *loop.Campaign, generator string) error {
+	// --generator may be omitted, or name the project's generator with or without its version.
 	if !slices.Contains([]string{"", project.Generator, project.PinnedGenerator()}, c.String("generator")) {
 		return usage.Errorf(
 			"no server is running, and this project's generator is %s: omit --generator, or pass --server",
@@ -67,7 +72,7 @@ func applyProject(c *cli.Context, project *loop.Campaign, generator string) erro
 	return cmp.Or(err, c.Set("generator", generator))
 }
 
-// projectFlags returns a campaign's keys as the values of flags.
+// projectFlags returns a campaign's keys as the values of the flags of hone make, by flag name.
 func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, error) {
 	// --gates accepts a JSON list, whose elements are a gate's name or {name: parameters}.
 	gates := []any{}
@@ -86,6 +91,8 @@ func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, er
 		return nil, err
 	}
 
+	// A campaign's Samples include those of its search, which only find the tilt; the flags count the two separately.
+	// Each is raised to the minimum that a request accepts.
 	flags := map[string]string{
 		"space":            project.Space,
 		"samples":          fmt.Sprint(max(project.Samples-project.SearchSamples, request.MinTilted)),
@@ -97,9 +104,13 @@ func projectFlags(c *cli.Context, project *loop.Campaign) (map[string]string, er
 	if project.SearchSamples > 0 {
 		flags["search"] = fmt.Sprint(max(project.SearchSamples, request.MinSearch))
 	}
-	if !c.IsSet("name") { // another name asks for another batch
+
+	// A user who gives another name wants other samples, so the project's seed is then not used.
+	if !c.IsSet("name") {
 		flags["seed"] = fmt.Sprint(project.Seed)
 	}
+
+	// Hold is the slice to which the campaign confines its samples.
 	if len(project.Hold) > 0 {
 		space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), project.Space, 0)
 		if err != nil {

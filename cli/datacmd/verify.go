@@ -55,7 +55,7 @@ Example:
 			if err != nil {
 				return err
 			}
-			provenance, err := cmdutil.ProvenanceOf(c, &dataset, true)
+			provenance, err := cmdutil.ProvenanceOf(c, &dataset, true) // true: with the samples shared between splits
 			if err != nil {
 				return err
 			}
@@ -95,7 +95,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 	// digests and rows identify the samples to download: all that were not erased.
 	var digests []loop.Digest
 	var rows []int64
-	erased := d.Erased.Rows()
+	erased := d.Erased.Rows()           // a set of row numbers
 	seenIndices := map[[3]uint64]bool{} // by round, component and index
 	seenDigests := map[loop.Digest]bool{}
 	for row, err := range api.DecodeManifest(manifest) {
@@ -120,6 +120,7 @@ func verify(c *cli.Context, client *api.Client, d api.Dataset) (*VerifyResult, e
 				row.Round, row.Component, row.Index, row.Split, d.Split)
 		}
 
+		// v.Rows counts the rows before this one, so it is this row's number.
 		if erased[v.Rows] {
 			v.Erased++
 		} else {

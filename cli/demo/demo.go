@@ -89,9 +89,13 @@ Examples:
 	}
 }
 
+// The demo trains a classifier of shapes in two arms, one with active learning and one without. Its simulated world
+// has planted slices: kinds of scenario that are deliberately hard or misleading. The exam is the held-out set on which
+// both arms are scored.
+
 // Size sets the demo's workload.
 type Size struct {
-	Rounds, Samples    int // training samples per round
+	Rounds, Samples    int // the rounds of each arm, and the training samples per round
 	ExamTarget, Pinned int // samples of the held-out evaluation set, from the target and from each planted slice
 	Learner            shapes.LearnerOptions
 }
@@ -278,7 +282,7 @@ func (d *demo) progress(ctx context.Context, p shapes.Progress) {
 	if p.Phase != shapes.PhaseDone || p.Campaign != ArmLoop {
 		return
 	}
-	round, err := d.client.Round(ctx, p.Campaign, p.Round, 0)
+	round, err := d.client.Round(ctx, p.Campaign, p.Round, 0) // 0: without waiting
 	if err != nil {
 		d.logger.Debug("cannot show the round", "round", p.Round, "error", err)
 		return

@@ -21,23 +21,29 @@ const defaultSampleSeconds = 1
 // GateCostHint helps to estimate the gates' time per sample. docs/capacity.md has the measurement.
 const GateCostHint = "format and blank take about 0.03 per MB of PNG"
 
-// Fleet drafts a fleet document from the connected workers, their measured throughput and the unfinished campaigns.
-// Each slot counts as one GPU. gateSeconds is the gates' time per sample, or 0 if it is unmeasured.
-func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, now time.Time) string {
-	// A pool is the slots that have the same name, GPU type, price per slot and preemption rate.
-	type pool struct {
-		name, kind         string
-		price, preemptions float64
-	}
+// slotPool identifies the slots that have the same pool name, GPU type (kind), price per slot and preemption rate.
+type slotPool struct {
+	name, kind         string
+	price, preemptions float64
+}
 
+// sampleTimes has each worker's seconds per sample on one slot, by generator and GPU type. 0 means unmeasured.
+type sampleTimes map[string]map[string][]float64
+
+// Fleet drafts a fleet document from the connected workers, their measured throughput and the unfinished campaigns.
+// A worker's slot generates one unit of samples at a time, and counts as one GPU. gateSeconds is the gates' time per
+// sample, or 0 if it is unmeasured.
+func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, now time.Time) string {
 	// Group the workers' slots into pools, and collect their speeds.
-	slotsByPool := make(map[pool]int)
-	memory := make(map[pool]int64)
-	sampleSeconds := make(map[string]map[string][]float64) // seconds per sample, by generator and type; 0 if unmeasured
+	slotsByPool := make(map[slotPool]int)
+	memory := make(map[slotPool]int64) // of the pool's largest GPU, in MiB
+	sampleSeconds := make(sampleTimes)
 	for i := range workers {
 		worker := &workers[i]
 		slots := max(1, worker.Slots)
-		p := pool{name: cmp.Or(worker.Type, "cards"), kind: cmp.Or(worker.Type, "cards")}
+
+		// A worker without a type gets the type "cards", and one without a pool gets a pool named after its type.
+		p := slotPool{name: cmp.Or(worker.Type, "cards"), kind: cmp.Or(worker.Type, "cards")}
 		if worker.Pool != nil {
 			p.name = worker.Pool.Name
 			p.price = worker.Pool.Price / float64(slots)
@@ -55,7 +61,7 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 				sampleSeconds[name] = make(map[string][]float64)
 			}
 			seconds := 0.0
-			if worker.Rate > 0 {
+			if worker.Rate > 0 { // samples per second, on all slots together
 				seconds = float64(slots) / worker.Rate
 			}
 			sampleSeconds[name][p.kind] = append(sampleSeconds[name][p.kind], seconds)
@@ -66,9 +72,22 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 	var b strings.Builder
 	b.WriteString(
 		"# hone fleet simulate FILE estimates the completion times. Durations were measured on the workers.\n\npools:\n")
+	firstPool := writeFleetPools(&b, slotsByPool, memory)
+	writeFleetGenerators(&b, sampleSeconds)
+	writeFleetCampaigns(&b, campaigns, sampleSeconds, now)
 
+	fmt.Fprintf(&b, "\ngates: {seconds: %s}", withoutExponent(gateSeconds, 3))
+	if gateSeconds == 0 {
+		b.WriteString("   # not measured; " + GateCostHint)
+	}
+	fmt.Fprintf(&b, "\n\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", firstPool)
+	return b.String()
+}
+
+// writeFleetPools writes a line for each pool, with its memory in GiB, and returns the first pool's name.
+func writeFleetPools(b *strings.Builder, slotsByPool map[slotPool]int, memory map[slotPool]int64) string {
 	used := make(map[string]bool)
-	pools := slices.SortedFunc(maps.Keys(slotsByPool), func(a, b pool) int {
+	pools := slices.SortedFunc(maps.Keys(slotsByPool), func(a, b slotPool) int {
 		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind),
 			cmp.Compare(a.price, b.price), cmp.Compare(a.preemptions, b.preemptions))
 	})
@@ -76,20 +95,25 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 	for _, p := range pools {
 		name := uniqueName(p.name, used)
 		firstPool = cmp.Or(firstPool, name)
-		fmt.Fprintf(&b, "  - {name: %s, type: %s, count: %d", name, strconv.Quote(p.kind), slotsByPool[p])
+		fmt.Fprintf(b, "  - {name: %s, type: %s, count: %d", name, strconv.Quote(p.kind), slotsByPool[p])
 		if memory[p] > 0 {
-			fmt.Fprintf(&b, ", memory: %.0f", float64(memory[p])/1024)
+			fmt.Fprintf(b, ", memory: %.0f", float64(memory[p])/1024)
 		}
 		if p.price > 0 {
-			fmt.Fprintf(&b, ", price: %s", withoutExponent(p.price, -1))
+			fmt.Fprintf(b, ", price: %s", withoutExponent(p.price, -1))
 		}
 		if p.preemptions > 0 {
-			fmt.Fprintf(&b, ", preemptions: %s", withoutExponent(p.preemptions, -1))
+			fmt.Fprintf(b, ", preemptions: %s", withoutExponent(p.preemptions, -1))
 		}
 		b.WriteString("}\n")
 	}
 
-	// A generator's time per sample on a GPU type is the median over the workers of that type.
+	return firstPool
+}
+
+// writeFleetGenerators writes each generator's time per sample on each GPU type: the median over the workers of that
+// type.
+func writeFleetGenerators(b *strings.Builder, sampleSeconds sampleTimes) {
 	b.WriteString("\ngenerators:\n")
 	for _, generator := range lists.SortedKeys(sampleSeconds) {
 		var perType []string
@@ -101,10 +125,13 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 			}
 			perType = append(perType, fmt.Sprintf("%s: %s", strconv.Quote(kind), withoutExponent(seconds, 3)))
 		}
-		fmt.Fprintf(&b, "  - {name: %s, seconds: {%s}}%s\n", generator, humanize.List(perType), note)
+		fmt.Fprintf(b, "  - {name: %s, seconds: {%s}}%s\n", generator, humanize.List(perType), note)
 	}
+}
 
-	// List the remaining samples of each campaign whose generator some worker offers.
+// writeFleetCampaigns writes the remaining samples of each campaign whose generator some worker offers, or an example
+// campaign if there is none. Deadlines are written as durations from now.
+func writeFleetCampaigns(b *strings.Builder, campaigns []api.Campaign, sampleSeconds sampleTimes, now time.Time) {
 	b.WriteString("\ncampaigns:\n")
 	unfinished := 0
 	for i := range campaigns {
@@ -115,27 +142,20 @@ func Fleet(workers []api.Worker, campaigns []api.Campaign, gateSeconds float64, 
 		}
 
 		unfinished++
-		fmt.Fprintf(&b, "  - {name: %s, generator: %s, samples: %d", c.Name, c.Generator, remaining)
+		fmt.Fprintf(b, "  - {name: %s, generator: %s, samples: %d", c.Name, c.Generator, remaining)
 		if c.Priority != "" && c.Priority != loop.PriorityNormal.String() {
-			fmt.Fprintf(&b, ", priority: %s", c.Priority)
+			fmt.Fprintf(b, ", priority: %s", c.Priority)
 		}
 		if at, err := time.Parse(time.RFC3339, c.Deadline); err == nil && at.After(now) {
-			fmt.Fprintf(&b, ", deadline: %s", max(time.Second, at.Sub(now).Round(time.Second)))
+			fmt.Fprintf(b, ", deadline: %s", max(time.Second, at.Sub(now).Round(time.Second)))
 		}
 		b.WriteString("}\n")
 	}
 
 	if unfinished == 0 {
-		fmt.Fprintf(&b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n",
+		fmt.Fprintf(b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n",
 			slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
 	}
-
-	fmt.Fprintf(&b, "\ngates: {seconds: %s}", withoutExponent(gateSeconds, 3))
-	if gateSeconds == 0 {
-		b.WriteString("   # not measured; " + GateCostHint)
-	}
-	fmt.Fprintf(&b, "\n\nwhat_if:\n  - {name: 10 more, more: {%s: 10}}\n", firstPool)
-	return b.String()
 }
 
 // median returns the median of the measured (non-zero) times, or the default and false if there are none.
@@ -151,7 +171,7 @@ func median(seconds []float64) (float64, bool) {
 // uniqueName derives a valid name from text that is not yet in used, and adds it.
 func uniqueName(text string, used map[string]bool) string {
 	name := hyphenateInvalid(text)
-	if !loop.ValidName(name) {
+	if !loop.ValidName(name) { // it is empty, too long, or starts with an invalid character
 		name = "p" + name[:min(len(name), 50)]
 	}
 

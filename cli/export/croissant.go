@@ -30,6 +30,9 @@ const croissantContext = `{
   "sc": "https://schema.org/", "separator": "cr:separator", "source": "cr:source", "subField": "cr:subField", "transform": "cr:transform"
 }`
 
+// The parts of a Croissant document. Its distribution lists the data: a file object is one file, and a file set is the
+// files that match a glob. A record set describes a table, each of whose fields says how to extract its values from a
+// file set.
 type (
 	croissant struct {
 		Context      json.RawMessage      `json:"@context"`
@@ -106,12 +109,12 @@ func (e *Export) writeCroissant(d *Description) error {
 		Name:        d.Dataset,
 		Description: d.summary(),
 		ConformsTo:  "http://mlcommons.org/croissant/1.1",
-		Version:     versionOf(d.Dataset) + ".0.0",
+		Version:     versionOf(d.Dataset) + ".0.0", // in the form MAJOR.MINOR.PATCH
 		URL:         "urn:hone:" + d.Manifest.String(),
 		Collection:  collectionOf(d),
 	}
 
-	// Each shard is a file object.
+	// Each shard is a file object. members collects the members of all shards, and the one with a sample's metadata.
 	media := mediaTypes[e.target.format.ext]
 	var shards []croissantID
 	members := []string{metadataMember}
@@ -137,23 +140,25 @@ func (e *Export) writeCroissant(d *Description) error {
 		}
 	}
 
-	addFileSet := func(id, name, format string) {
+	// addFileSet adds the files that match a glob: inside the given archives, or else below croissant.json.
+	addFileSet := func(id, glob, format string, archives []croissantID) {
 		document.Distribution = append(document.Distribution, croissantFiles{
 			Type:        "cr:FileSet",
 			ID:          id,
 			Name:        id,
-			ContainedIn: shards,
+			ContainedIn: archives,
 			Format:      format,
-			Includes:    name,
+			Includes:    glob,
 		})
 	}
 
+	// Describe the records. COCO and YOLO, the formats that have a finish step, match no case and get no record set.
 	switch {
-	case len(shards) == 0, e.options.Format == "jsonl": // its values are nested, and only the card describes them
+	case len(shards) == 0, e.options.Format == "jsonl": // JSON Lines has nested values, which only the card describes
 	case e.target.format.table:
-		// A file set is either inside archives or in a directory below croissant.json. Parquet files are not archives.
-		shards = nil
-		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media)
+		// Parquet: one record set with a field per column. The shards are not archives, so they must be linked below
+		// croissant.json.
+		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media, nil)
 		e.linkShards(d.Shards)
 
 		records := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
@@ -168,7 +173,7 @@ func (e *Export) writeCroissant(d *Description) error {
 		// WebDataset: each member is a set of files inside the tars, with a record set of their names and contents.
 		for _, member := range members {
 			format := cmp.Or(mediaTypes[extensionOf(member)], "application/octet-stream")
-			addFileSet("files/"+member, "*."+member, format)
+			addFileSet("files/"+member, "*."+member, format, shards)
 
 			text := &feature{Type: "string"}
 			field := func(property string, f *feature) croissantField {
@@ -242,6 +247,7 @@ func fieldOf(set, name string, f *feature, source croissantSource) croissantFiel
 	}
 }
 
+// versionOf returns the VERSION of NAME@VERSION.
 func versionOf(dataset string) string {
 	_, version, _ := strings.Cut(dataset, "@")
 	return version
@@ -254,6 +260,7 @@ func collectionOf(d *Description) string {
 		versions += fmt.Sprintf("; %d samples by %s", m.Samples, m.Generator)
 	}
 
+	// Only a dataset that mixes other datasets has sources.
 	if len(d.Lineage.Sources) == 0 {
 		return d.Lineage.collectionMethod() + versions
 	}
@@ -263,6 +270,7 @@ func collectionOf(d *Description) string {
 	return "mixed: " + strings.Join(all, "; ") + versions
 }
 
+// collectionMethod says whether a dataset was imported or generated, and from what.
 func (l *Lineage) collectionMethod() string {
 	if l.Campaign == "" {
 		return "imported, " + l.Origin

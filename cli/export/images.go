@@ -24,7 +24,8 @@ import (
 // imagesDir holds the images in formats that store one file per sample.
 const imagesDir = "images"
 
-// imageRecord is one line of a shard that lists images.
+// imageRecord is one line of a shard that lists images. SHA256 is the digest of the image file, and Sample that of the
+// whole sample.
 type imageRecord struct {
 	File    string              `json:"file"` // in imagesDir
 	SHA256  loop.Digest         `json:"sha256"`
@@ -62,6 +63,7 @@ func beginImages(out io.Writer, e *Export) shardWriter {
 	return &imageWriter{lines: json.NewEncoder(out), e: e}
 }
 
+// write writes each sample's image file, and its line of the shard.
 func (w *imageWriter) write(group []entry, _ []string) error {
 	if err := os.MkdirAll(filepath.Join(w.e.target.dir, imagesDir), 0o777); err != nil {
 		return err
@@ -69,7 +71,7 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 
 	for _, item := range group {
 		reader := annotation.Read
-		imported := item.row.Example != "" && item.row.Generator == ""
+		imported := item.row.Example != "" && item.row.Generator == "" // the user's own data, not a generator's
 		if imported {
 			reader = annotation.ReadImported
 		}
@@ -85,8 +87,10 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 				item.row.Key, err, item.row.Digest)
 		}
 
+		// A sample is labelled if it has boxes, keypoints or a mask. An imported image may lack them, because YOLO has
+		// no label file for an image without objects.
 		labelled := annotated != nil && slices.ContainsFunc(annotated.Kinds, annotation.Kind.Locates)
-		if annotated == nil || (!labelled && !imported) { // YOLO has no label file for an image without objects
+		if annotated == nil || (!labelled && !imported) {
 			return fmt.Errorf("%s: %w", item.row.Key, w.e.unlabelledError())
 		}
 
@@ -106,7 +110,7 @@ func (w *imageWriter) write(group []entry, _ []string) error {
 			MadeBy:     item.row.MadeBy,
 			Example:    item.row.Example,
 			Unlabelled: !labelled,
-			Rotated:    annotated.Orientation != 1,
+			Rotated:    annotated.Orientation != 1, // 1 is upright
 			Outside:    annotated.OutOfBounds,
 		}
 

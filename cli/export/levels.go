@@ -15,7 +15,8 @@ import (
 	"hone/internal/lists"
 )
 
-// ShardSet identifies the shards that hold one level of the factor that an export is sharded by.
+// ShardSet identifies the shards that hold one level of the factor that an export is sharded by (Options.ShardBy). This
+// file calls it a set.
 type ShardSet struct {
 	// Name is the part of the shards' file names that identifies the set: DATASET-NAME-000000.EXT.
 	Name string `json:"name"`
@@ -60,6 +61,8 @@ func (e *Export) setOf(row *api.Row) ShardSet {
 		return ShardSet{}
 	}
 
+	// The level is in Levels for a numeric factor, in Labels for a derived label, and in Scenario for any other factor.
+	// Scenario omits a factor that does not apply, and has nil for one whose level is unknown.
 	value, applies := row.Scenario[factor]
 	text, _ := value.(string)
 	level := cmp.Or(row.Levels[factor], row.Labels[factor], text)
@@ -88,7 +91,7 @@ func checkShardBy(ctx context.Context, client *api.Client, d *api.Dataset, name 
 
 // rowsHeader fetches the header of a version's rows, without the rows.
 func rowsHeader(ctx context.Context, client *api.Client, d *api.Dataset) (api.RowsHeader, error) {
-	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples)
+	header, rows, err := client.Rows(ctx, d.Name, d.Version, d.Samples) // start after the last row
 	if err == nil {
 		for range rows { // closes the response
 		}
@@ -100,10 +103,10 @@ func factorNames(h *api.RowsHeader) []string {
 	return lists.Map(h.Factors, func(f api.RowFactor) string { return f.Name })
 }
 
-// grouping reorders a listing by set.
+// grouping reorders the rows of an export so that those of each set are consecutive.
 type grouping struct {
-	// number numbers the sets: first the space's levels, in order, then others as they occur. rowSets holds each row's
-	// set.
+	// number numbers the sets: first the space's levels, in order, then others as they occur. rowSets holds the number
+	// of each manifest row's set.
 	number  map[ShardSet]int32
 	rowSets []int32
 }
@@ -116,6 +119,7 @@ func newGrouping(levels []string) *grouping {
 	return g
 }
 
+// numberOf returns a set's number. A new set gets the next one.
 func (g *grouping) numberOf(set ShardSet) int32 {
 	if _, ok := g.number[set]; !ok {
 		g.number[set] = int32(len(g.number))
@@ -126,7 +130,7 @@ func (g *grouping) numberOf(set ShardSet) int32 {
 // add adds the next row of the manifest.
 func (g *grouping) add(set ShardSet) { g.rowSets = append(g.rowSets, g.numberOf(set)) }
 
-// sort groups the export positions by set, and keeps the order within each.
+// sort groups order, the manifest's row numbers in export order, by set. It keeps the order within each set.
 func (g *grouping) sort(order []int64) []int64 {
 	rows := make([][]int64, len(g.number))
 	for _, row := range order {

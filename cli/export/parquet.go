@@ -33,6 +33,8 @@ type parquetTable struct {
 	rows    *array.RecordBuilder
 }
 
+// parquetColumn is a metadata column, whose values come from the samples' rows, or a member column, which holds one
+// file of each sample.
 type parquetColumn struct {
 	name string
 	kind arrow.DataType
@@ -44,7 +46,7 @@ type parquetColumn struct {
 
 func beginParquet(dst io.Writer, e *Export) shardWriter { return &parquetTable{dst: dst, e: e} }
 
-// write writes a row group.
+// write writes a row group. members lists the members of all samples so far.
 func (t *parquetTable) write(group []entry, members []string) error {
 	if t.out == nil {
 		if err := t.open(members); err != nil {
@@ -52,6 +54,9 @@ func (t *parquetTable) write(group []entry, members []string) error {
 		}
 	}
 
+	// The schema cannot change once the file is open. members only grows, so a longer list has a new member; and a text
+	// member may have turned out to be binary. On errLateMember, the export writes the shard again with the new
+	// columns.
 	if len(members) > len(t.members) || !slices.Equal(t.text, t.e.textMembers(members)) {
 		return errLateMember
 	}
@@ -122,12 +127,12 @@ func (t *parquetTable) open(members []string) (err error) {
 	properties := pqarrow.DefaultWriterProps()
 	for i, c := range t.columns {
 		fields[i] = arrow.Field{Name: c.name, Type: c.kind, Nullable: true}
-		if c.member != "" {
+		if c.member != "" { // whole files gain nothing from a dictionary, or from a minimum and maximum
 			options = append(options, parquet.WithDictionaryFor(c.name, false), parquet.WithStatsFor(c.name, false))
 		}
 		if c.kind.ID() == arrow.BINARY { // usually already compressed by the generator
 			options = append(options, parquet.WithCompressionFor(c.name, compress.Codecs.Uncompressed))
-		} else if c.kind.ID() == arrow.EXTENSION { // without Arrow's schema, polars reads JSON as binary
+		} else if c.kind.ID() == arrow.EXTENSION { // JSON, which polars reads as binary without Arrow's schema
 			properties = pqarrow.NewArrowWriterProperties(pqarrow.WithStoreSchema())
 		}
 	}
@@ -180,7 +185,8 @@ func columnsOf(h *api.RowsHeader, members, text []string) ([]parquetColumn, erro
 	return columns, nil
 }
 
-// tableColumns returns the types of a table's columns.
+// tableColumns returns the table's columns with their types in `datasets` (features), for the export's metadata. It
+// returns nil if the columns cannot be named.
 func (e *Export) tableColumns() (out []column) {
 	kinds := map[arrow.Type]string{
 		arrow.STRING:    "string",
@@ -191,6 +197,7 @@ func (e *Export) tableColumns() (out []column) {
 		arrow.EXTENSION: "string", // only recent versions of `datasets` have a type for JSON
 	}
 
+	// All shards have the same columns, so the first stands for all.
 	var members, text []string
 	if len(e.target.shards) > 0 {
 		members = e.target.shards[0].Members
@@ -203,9 +210,11 @@ func (e *Export) tableColumns() (out []column) {
 		return nil
 	}
 
+	// Two kinds of column get a more specific type than Arrow's: an image member, and a column of levels, which becomes
+	// a class with the levels as its names.
 	for _, c := range all {
 		f := &feature{Type: kinds[c.kind.ID()]}
-		name := strings.TrimSuffix(c.name, "__level")
+		name := strings.TrimSuffix(c.name, "__level") // the factor's name, if this is a column of levels
 		switch {
 		case c.member != "":
 			if known := featureOf(c.member, nil); known != nil && known.Type == "image" {
@@ -213,7 +222,7 @@ func (e *Export) tableColumns() (out []column) {
 			}
 		case f.Type == "string" && len(h.Levels[name]) > 0:
 			var extraNames []string
-			if e.absentFactors[name] {
+			if e.absentFactors[name] { // the factor does not apply to some samples
 				extraNames = []string{loop.AbsentName}
 			}
 			f = classFeature(h, name, extraNames...)
@@ -259,7 +268,8 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 		return valueColumn[*array.StringBuilder](name, arrow.BinaryTypes.String, get)
 	}
 
-	// Avoids a clash with a factor or label, for names that not every space reserves.
+	// unusedName prefixes a column's name if a factor or label has it. Only names that not every space reserves need
+	// it.
 	unusedName := func(name string) string {
 		clashes := func(other string) bool { return strings.EqualFold(other, name) }
 		if slices.ContainsFunc(append(factorNames(h), h.Labels...), clashes) {
@@ -316,11 +326,15 @@ func rowColumns(h *api.RowsHeader) []parquetColumn {
 		}
 
 		columns = append(columns, text(name, func(r *api.Row) (string, bool) {
-			// A factor that does not apply to the sample has no entry, and gets AbsentName. An unknown factor has a nil
-			// entry, and is null.
 			value, applies := r.Scenario[f.Name]
+			if applies && value == nil { // the level is unknown
+				return "", false
+			}
+
+			// A numeric factor's level is in r.Levels, and any other's is its value. A factor that does not apply to
+			// the sample has neither, and gets AbsentName.
 			level, _ := value.(string)
-			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), !applies || value != nil
+			return cmp.Or(r.Levels[f.Name], level, loop.AbsentName), true
 		}))
 	}
 

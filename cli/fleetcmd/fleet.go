@@ -177,6 +177,8 @@ const chartCells = 60
 func writeFleets(w io.Writer, results []fleet.Result) {
 	header := []string{""}
 	longest := 0.0
+
+	// Each row starts with its label, and gets one cell per fleet from summariseFleet.
 	summary := [][]string{
 		{"all campaigns end after"},
 		{"deadlines missed"},
@@ -191,46 +193,12 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 		result := &results[i]
 		header = append(header, result.Name)
 		longest = max(longest, result.Seconds)
-
-		available := 0.0
-		loading := 0.0
-		generating := 0.0
-		for j := range result.Pools {
-			p := &result.Pools[j]
-			available += lists.Sum(p.Online)
-			loading += lists.Sum(p.Loading)
-			generating += lists.Sum(p.Generating)
-		}
-
-		missed := ""
-		withDeadline := lists.Count(result.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 })
-		if withDeadline > 0 {
-			missed = fmt.Sprintf("%d of %d", result.Missed, withDeadline)
-		}
-
-		cost := ""
-		if result.Cost > 0 {
-			cost = cmdutil.FormatRounded(result.Cost)
-			if result.Cost < 100 {
-				cost = fmt.Sprintf("%.2f", result.Cost)
-			}
-		}
-
-		column := []string{
-			roughDuration(result.Seconds),
-			missed,
-			cost,
-			roughDuration(result.Gates),
-			humanize.Percent(generating / available),
-			humanize.Percent(loading / available),
-			humanize.Percent(max(0, 1-(generating+loading)/available)),
-		}
-		for j, cell := range column {
+		for j, cell := range summariseFleet(result) {
 			summary[j] = append(summary[j], cell)
 		}
 	}
 
-	// Drop the rows that are empty for every fleet.
+	// Drop the rows that are empty for every fleet: the greatest string is empty only if all are.
 	summary = slices.DeleteFunc(summary, func(row []string) bool { return slices.Max(row[1:]) == "" })
 	cmdutil.WriteTable(w, header, summary)
 	writeGateCPU(w, results)
@@ -256,6 +224,44 @@ func writeFleets(w io.Writer, results []fleet.Result) {
 		}
 	}
 	cmdutil.WriteTable(w, []string{"", "POOL", "", ""}, rows)
+}
+
+// summariseFleet returns one fleet's column of the summary, in the order of the labels in writeFleets.
+func summariseFleet(result *fleet.Result) []string {
+	// Sum the GPU time over all pools and time steps.
+	available := 0.0
+	loading := 0.0
+	generating := 0.0
+	for j := range result.Pools {
+		p := &result.Pools[j]
+		available += lists.Sum(p.Online)
+		loading += lists.Sum(p.Loading)
+		generating += lists.Sum(p.Generating)
+	}
+
+	missed := ""
+	withDeadline := lists.Count(result.Campaigns, func(c fleet.CampaignResult) bool { return c.Deadline > 0 })
+	if withDeadline > 0 {
+		missed = fmt.Sprintf("%d of %d", result.Missed, withDeadline)
+	}
+
+	cost := ""
+	if result.Cost > 0 {
+		cost = cmdutil.FormatRounded(result.Cost)
+		if result.Cost < 100 {
+			cost = fmt.Sprintf("%.2f", result.Cost)
+		}
+	}
+
+	return []string{
+		roughDuration(result.Seconds),
+		missed,
+		cost,
+		roughDuration(result.Gates),
+		humanize.Percent(generating / available),
+		humanize.Percent(loading / available),
+		humanize.Percent(max(0, 1-(generating+loading)/available)),
+	}
 }
 
 // writeGateCPU prints the gates' CPU time, which is the same for all fleets, and the cores that it occupies in each.
@@ -331,7 +337,8 @@ func sparkline(p *fleet.PoolResult, step, cellSeconds float64) string {
 			busy += p.Generating[j] * (min(to, float64(j+1)*step) - max(from, float64(j)*step)) / cellSeconds
 		}
 
-		// Scale the busy share to the levels 0 to 8. Any activity at all is visible.
+		// Scale the busy share to the levels 0 to 8. With 8.5 instead of 8, a pool that is at least about 94% busy gets
+		// the full block. Any activity at all is visible.
 		level := int(busy / float64(p.Count) * 8.5)
 		if level == 0 && busy > 0 {
 			level = 1

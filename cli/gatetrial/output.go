@@ -12,9 +12,9 @@ import (
 
 // Limits of the text output; JSON has everything.
 const (
-	maxReasons  = 5
-	maxScores   = 60
-	maxExamples = 3
+	maxReasons  = 5  // reasons for rejection, per gate
+	maxScores   = 60 // rows of scores, per gate
+	maxExamples = 3  // sample names in a list
 )
 
 // Write prints the report as text.
@@ -42,6 +42,7 @@ func (r *Report) Write(w io.Writer) {
 		cmdutil.WriteTable(w, []string{"GATE", "REJECTED", "REASON", "EXAMPLE"}, reasons)
 	}
 
+	// Each change is the effect of one --threshold or --minimum.
 	for _, change := range r.Changes {
 		side := "above"
 		if change.Minimum {
@@ -55,8 +56,9 @@ func (r *Report) Write(w io.Writer) {
 	}
 }
 
-// writeScores prints the distribution of each score. The last three columns apply only to calibrated gates, and are
-// left out for others.
+// writeScores prints the distribution of each score in each stratum: a group of samples that has its own threshold. A
+// calibrated gate derives its thresholds from reference samples. The last three columns apply only to such gates, and
+// are left out for others.
 func (g *GateReport) writeScores(w io.Writer) {
 	if len(g.Scores) == 0 {
 		return

@@ -15,7 +15,8 @@ import (
 	"hone/loop"
 )
 
-// labelFile returns the index of an example's YOLO label file, or -1.
+// labelFile returns the index of an example's YOLO label file, or -1. A text file on its own is the example, not a
+// label.
 func labelFile(files []folder.File) int {
 	return slices.IndexFunc(files, func(f folder.File) bool { return f.Ext == "txt" && len(files) > 1 })
 }
@@ -45,8 +46,8 @@ func (s *Source) addClassNames(example *labelledExample, dataset *annotation.YOL
 
 	label := annotation.YOLOLabel{
 		Names:     map[string]string{},
-		Shape:     dataset.Shape,
-		Flip:      dataset.Flip,
+		Shape:     dataset.Shape, // YOLO's kpt_shape
+		Flip:      dataset.Flip,  // YOLO's flip_idx
 		Keypoints: map[string][]string{},
 	}
 
@@ -68,7 +69,7 @@ func (s *Source) addClassNames(example *labelledExample, dataset *annotation.YOL
 				continue // an export reports the invalid line
 			}
 
-			number := humanize.Decimal(n)
+			number := humanize.Decimal(n) // 3 and 3.0 are the same class
 			label.Names[number] = dataset.Names[number]
 			if dataset.Names[number] == "" {
 				return invalid.Errorf(example.files[labelIndex].Path, "class %s has no name in the list of %d classes",
@@ -101,6 +102,7 @@ func (i *Import) registerClasses(ctx context.Context) (notes []string) {
 		}
 	}
 
+	// An export numbers a class by its position among all classes of the space, starting at firstClassID.
 	for k, class := range s.classes {
 		position := slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name })
 		number := strconv.Itoa(s.firstClassID + position)

@@ -53,7 +53,7 @@ func (x *labelledExample) factor(f *loop.Factor) any {
 		switch {
 		case f.Kind == loop.Numeric && err == nil:
 			return number
-		case err == nil && number == float64(int64(number)):
+		case err == nil && number == float64(int64(number)): // a whole number
 			return strconv.FormatInt(int64(number), 10) // tools without nullable integers write 3 as 3.0
 		}
 		return v.String()
@@ -167,6 +167,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		}
 	}()
 
+	// The root is the folder itself or, for a table, --root or else the table's folder.
 	if isDir {
 		// A folder that has a metadata table is imported through that table.
 		for _, metadata := range folder.Metadata {
@@ -188,6 +189,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		return nil, err
 	}
 
+	// Set s.examples according to the kind of source. coco is nil unless name is a file of COCO annotations.
 	coco, err := openIfCOCO(name)
 	switch {
 	case err != nil:
@@ -251,7 +253,7 @@ func (s *Source) checkedSize(name string) (int64, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return 0, fmt.Errorf("there is no file %q in %s", name, s.root.Name())
-	case err != nil && strings.Contains(err.Error(), "escapes"):
+	case err != nil && strings.Contains(err.Error(), "escapes"): // os.Root exports no error for a path that leaves it
 		return 0, fmt.Errorf("%q is outside %s", name, s.root.Name())
 	case err != nil:
 		return 0, err
@@ -267,6 +269,8 @@ func (s *Source) checkedSize(name string) (int64, error) {
 	return info.Size(), nil
 }
 
+// read returns the content of a file within the root. The read is bounded even if the file grows after its size was
+// checked.
 func (s *Source) read(name string) ([]byte, error) {
 	size, err := s.checkedSize(name)
 	if err != nil {
@@ -290,6 +294,7 @@ func (s *Source) read(name string) ([]byte, error) {
 // of them end in .seg.png, and otherwise png. It records the name in s.nameParts, so the result is final only after
 // openRecords has scanned the column.
 func (s *Source) memberFile(name string) folder.File {
+	// For x.seg.png, Extension is "seg.png", Type is "png", and part is "seg.".
 	f := folder.File{Path: name, Ext: folder.Extension(name)}
 	if part := strings.TrimSuffix(f.Ext, folder.Type(name)); len(s.nameParts) < 2 {
 		s.nameParts[part] = true

@@ -123,7 +123,7 @@ func list(c *cli.Context) error {
 	})
 }
 
-// hasExtension ignores case.
+// hasExtension reports whether a file has an extension such as .csv, ignoring case.
 func hasExtension(file, extension string) bool {
 	return strings.EqualFold(filepath.Ext(file), extension)
 }

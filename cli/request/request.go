@@ -18,6 +18,9 @@ import (
 // This file turns a request for samples into a campaign document. A plain request lists its slices and counts under
 // the key "make", and takes one round. A tilted request has one slice, and takes several rounds: the scores of each
 // round's samples shift (tilt) the distribution of the next round towards the levels that score well.
+//
+// The scores come from a gate (TiltBy), such as likeness, which compares samples with real images, or from an encoder.
+// A search is extra samples that come first, and serve only to find the tilt.
 
 // Request is a campaign that generates the requested samples without a training job: in one round, or in several that a
 // gate's scores tilt.
@@ -89,16 +92,19 @@ type makeEntry struct {
 }
 
 // A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
-// first has a twentieth of the samples, but at least minFirstSamples, which the test of the scores needs. A small
-// request for likeness, which has several scores per sample, may go down to minComparedSamples.
+// first has a twentieth of the samples, but at least minFirstSamples.
 const (
-	tiltedRounds       = 8
-	minFirstSamples    = 100
+	// tiltedRounds is the most rounds of a tilted request.
+	tiltedRounds = 8
+	// minFirstSamples is the size of first round that the statistical test of the scores needs.
+	minFirstSamples = 100
+	// minComparedSamples replaces minFirstSamples in a small request for likeness, which has several scores per sample.
 	minComparedSamples = 40
 	// MinTilted is the fewest samples of a tilted request.
 	MinTilted = 2 * minFirstSamples
-	// MinSearch is the fewest samples of a search. The tilt changes little after one, so few rounds follow.
-	MinSearch         = minFirstSamples
+	// MinSearch is the fewest samples of a search.
+	MinSearch = minFirstSamples
+	// roundsAfterSearch is the most rounds that follow a search. The tilt changes little after one, so few suffice.
 	roundsAfterSearch = 2
 )
 
@@ -126,7 +132,8 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 
 	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
 
-	// A tilted request holds its one slice fixed, instead of listing it.
+	// A tilted request holds its one slice fixed, instead of listing it. It has only as many rounds as can each be as
+	// large as the first.
 	if o.TiltBy != "" {
 		doc.TiltBy = o.TiltBy
 		doc.Hold = doc.Make[0].Where
@@ -136,6 +143,7 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
 	}
 
+	// A search takes the place of the small first round.
 	if o.Search > 0 {
 		doc.Search.Samples = o.Search
 		doc.FirstSamples = 0
@@ -157,12 +165,13 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 
 	// Shrink the first round of a small request for likeness. This comes after the name is derived, so that a request
-	// that an earlier release began keeps its name.
+	// that an earlier release began keeps its name. The round gets a tenth of the samples, within the two limits.
 	if doc.FirstSamples == minFirstSamples && doc.TiltBy == loop.LikenessGate {
 		doc.FirstSamples = min(minFirstSamples, max(minComparedSamples, doc.Samples/10))
 		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
 	}
 
+	// These too are set after the name is derived, so that changing them finds the same campaign.
 	doc.Priority = o.Priority
 	doc.Deadline = o.Deadline
 	r := &Request{Space: space}
@@ -206,7 +215,8 @@ func deriveName(d *document, space *loop.Space) (string, error) {
 // encoderLinePrefix starts the name of the model line that has an encoder's scores.
 const encoderLinePrefix = "encoder-"
 
-// learnFromEncoder adds a model line that no other campaign or encoder shares.
+// learnFromEncoder makes the campaign learn from an encoder's scores. They are posted under a model line, whose name
+// is a hash of the campaign's name and the encoder, so that no other campaign or encoder shares it.
 func (d *document) learnFromEncoder(encoder string, space *loop.Space) error {
 	name, err := deriveName(d, space)
 	if err != nil {
@@ -222,7 +232,7 @@ func (d *document) learnFromEncoder(encoder string, space *loop.Space) error {
 func (r *Request) Describe() string {
 	var subject string
 	switch c := &r.Campaign; len(c.Make) {
-	case 0:
+	case 0: // a tilted request
 		subject = fmt.Sprintf("%s, in %d rounds, tilted by %s", r.Space.Describe(c.Hold), c.Rounds, c.TiltBy)
 		if c.SearchRounds > 0 {
 			subject = fmt.Sprintf("%s, tilted by %s after a search with %s more",

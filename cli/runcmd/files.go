@@ -11,6 +11,9 @@ import (
 	"strings"
 )
 
+// This file finds the files of a project that may be code or configuration, and identifies their versions. The type
+// sources uses it to tell whether the project was edited.
+
 const (
 	// A subfolder with more than maxEntries entries is a dataset, and is not searched.
 	maxEntries = 1000
@@ -21,14 +24,15 @@ const (
 var (
 	codeExtensions = strings.Fields(
 		`.py .pyx .sh .bash .r .jl .lua .js .mjs .ts .go .rs .c .cc .cpp .cu .h .hpp .java .m`)
-	// Programs often find files of these kinds without naming them.
+	// configExtensions mark configuration, which programs often find without naming it.
 	configExtensions = strings.Fields(`.yaml .yml .toml .ini .cfg .conf .env .gin`)
-	// Images, sound, arrays, checkpoints, archives, logs and editors' files are neither code nor configuration.
+	// otherExtensions mark files that are neither code nor configuration: images, sound, arrays, checkpoints, archives,
+	// logs and editors' files.
 	otherExtensions = strings.Fields(
 		`.png .jpg .jpeg .jfif .gif .bmp .tif .tiff .webp .exr .hdr .dcm .wav .flac .mp3 .mp4 .pdf
 		.npy .npz .h5 .parquet .arrow .tfrecord .pt .pth .ckpt .safetensors .onnx .zip .tar .gz .zst
 		.log .out .err .pyc .swp .swo .tmp .bak .orig`)
-	// otherNames are patterns for the same purpose.
+	// otherNames are patterns for the names of files and folders that are neither code nor configuration.
 	otherNames = strings.Fields(`.hone hone-results report.html .git* .hg .svn .dvc .idea .vscode .ipynb_checkpoints
 		.*cache __pycache__ node_modules wandb mlruns lightning_logs .DS_Store ._* .#* #*# *~ README*`)
 )
@@ -152,7 +156,7 @@ func (p *project) ignores(name string) bool {
 		slices.ContainsFunc(p.Ignore, matches)
 }
 
-// isOwnStream reports whether the shell has redirected this process's output to a file.
+// isOwnStream reports whether file is this process's standard output or error, as in `hone run > notes.txt`.
 func isOwnStream(file fs.FileInfo) bool {
 	return slices.ContainsFunc([]*os.File{os.Stdout, os.Stderr}, func(stream *os.File) bool {
 		info, err := stream.Stat()

@@ -45,11 +45,12 @@ func (r *run) awaitJob(ctx context.Context, j job) error {
 
 	r.notef("Waiting for the training job of %s. Run it where the package hone is installed:\n   %s HONE_SERVER=%s; %s",
 		j.Campaign, j.exports(), placeholder.Quote(j.Server), r.Train)
-	if r.remote == "" && r.listen == "" {
+	if r.remote == "" && r.listen == "" { // neither --server nor --listen
 		r.notef("Only this machine reaches the server. For another, forward the port with ssh -R, or pass --listen.")
 	}
 
 	for {
+		// missing is the first round without a sealed model, or 0 once the campaign has ended and all have one.
 		missing, err := r.missingRound(ctx, j.Campaign)
 		if err != nil || missing == 0 {
 			return cmp.Or(err, ctx.Err())
@@ -60,7 +61,8 @@ func (r *run) awaitJob(ctx context.Context, j job) error {
 	}
 }
 
-// awaitScript says how to run a training command on a round, and waits until it has succeeded.
+// awaitScript writes a script for a round's training command into the folder results, asks the user to run it, and
+// waits until it has succeeded.
 func (r *run) awaitScript(ctx context.Context, j job, command, results string) error {
 	marker := filepath.Join(results, "hone-done")
 	path := filepath.Join(results, "hone-train.sh")

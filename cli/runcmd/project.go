@@ -30,6 +30,7 @@ type commands struct {
 	// Ignore has patterns for the files and folders whose changes do not count as edits.
 	Ignore []string `yaml:"ignore"`
 
+	// Script has the keys for a training command with placeholders, which is called once for each round.
 	Script trainingScript `yaml:",inline"`
 }
 
@@ -133,7 +134,8 @@ func (p *project) parse() error {
 	}
 	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
 	if problem, ok := invalid.As(err); ok && slices.Contains([]string{"learn_from", "search"}, problem.Field) {
-		// Several rounds and a search need a model line, which the run names itself.
+		// A campaign with several rounds or a search must name a model line under learn_from. A project may omit it,
+		// because the run names the lines itself. So parse again with a placeholder, unless the key is there already.
 		text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{
 			Key:   "learn_from",
 			Value: []map[string]string{{"model_line": "model"}},

@@ -27,24 +27,27 @@ type sources struct {
 	project *project
 	files   map[string]*source // the sources, by path
 	outputs outputs
-	// appeared has the new files that the project names and that have the format of configuration.
+	// appeared has the configuration files that appeared during this run's training jobs and that the project mentions.
+	// They count as outputs, but may be a person's; see appearedDuringJobs. Their digests are not set.
 	appeared map[string]source
-	jobs     int    // the training jobs of this run
-	text     string // of the commands and sources; see mentions
+	jobs     int    // the number of training jobs that this run has finished
+	text     string // the text that mentions searches; empty until its first call
 }
 
 // source is a file whose edits start new campaigns.
 type source struct {
 	stamp         // when the file was last checked
 	digest string // at the start of the run
-	writes int    // the training jobs during which it was written
+	writes int    // the number of training jobs during which it was written
 }
 
 // outputs is the content of outputsFile.
 type outputs struct {
-	// Stamps has each output's stamp at the end of the last run. A zero stamp matches any.
+	// Stamps has each output's stamp at the end of the last run. A zero stamp matches any: it marks the file that
+	// receives the run's own standard output or error, and so is still written after close.
 	Stamps map[string]stamp `json:"stamps"`
-	// Running lists the sources while a run is active. If it is killed, all other files count as its outputs.
+	// Running lists the sources, sorted, while a run is active; close resets it to nil. If the next run finds it set,
+	// this one was killed before it recorded its outputs, so all other files except code count as outputs.
 	Running []string `json:"running,omitempty"`
 }
 
@@ -97,7 +100,8 @@ func (p *project) openSources() (*sources, error) {
 
 func (s *sources) names() []string { return lists.SortedKeys(s.files) }
 
-// digests returns the version of the sources with which the run started.
+// digests returns the version of the sources with which the run started. A version maps each source's path to its
+// digest.
 func (s *sources) digests() map[string]string {
 	digests := map[string]string{}
 	for name, file := range s.files {
@@ -108,12 +112,15 @@ func (s *sources) digests() map[string]string {
 
 // difference names a file in which the sources differ from an earlier version, or returns "".
 func (s *sources) difference(earlier map[string]string) string {
-	folders := map[string]bool{}
+	// Look first for a file that was edited or removed, and then for one that was added. Any edit counts, but a removal
+	// or an addition only if the code could notice it.
+	folders := map[string]bool{} // those that had sources
 	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
 		file, isSource := s.files[name]
 
-		// A source that has become an output still exists, unless it was emptied.
+		// A former source that is now an output does not count as removed, unless it was emptied. A zero stamp also has
+		// the size 0, but says nothing about the file.
 		recorded, isOutput := s.outputs.Stamps[name]
 		isEmptied := recorded.Size == 0 && recorded != stamp{}
 		isRemoved := !isSource && (!isOutput || isEmptied)
@@ -130,8 +137,8 @@ func (s *sources) difference(earlier map[string]string) string {
 	return added
 }
 
-// mayBeRead reports whether unchanged code could notice that a file was added or removed. That spares new campaigns
-// for notes, exports and saved results. folders are those that had sources.
+// mayBeRead reports whether unchanged code could notice that a file was added or removed. If it could not, as for
+// notes, exports and saved results, the change starts no new campaigns. folders are those that had sources.
 func (s *sources) mayBeRead(name string, folders map[string]bool) bool {
 	if isCode(name) || hasExtension(name, configExtensions) || s.mentions(filepath.Base(name)) {
 		return true
@@ -142,6 +149,7 @@ func (s *sources) mayBeRead(name string, folders map[string]bool) bool {
 	if dir == "." {
 		return filepath.Ext(name) != "" && s.mentions("*"+filepath.Ext(name))
 	}
+	// Code names the folder data as the start of a path or at the end of a string: data/x, "data" or 'data'.
 	top, _, _ := strings.Cut(dir, "/")
 	return folders[dir] || slices.ContainsFunc([]string{top + "/", top + `"`, top + "'"}, s.mentions)
 }
@@ -173,7 +181,8 @@ func (s *sources) written() (names []string) {
 	return names
 }
 
-// afterSetup makes outputs of the files that the setup has written.
+// afterSetup makes outputs of the files that the setup has written. It first drops the sources that were rewritten,
+// except code, and then records every file that is neither a source nor an output yet.
 func (s *sources) afterSetup() {
 	for _, name := range s.written() {
 		if !isCode(name) {
@@ -200,14 +209,16 @@ func (s *sources) afterJob() {
 		isConfig := hasExtension(name, configExtensions) || filepath.Ext(name) == ".json"
 		isNew := s.files[name] == nil && !wasOutput
 		file := s.appeared[name]
-		if isNew && isConfig && file.stamp != stampOf(info) && s.mentions(name) {
+		isWritten := file.stamp != stampOf(info) // a file that is not in appeared yet has a zero stamp
+		if isNew && isConfig && isWritten && s.mentions(name) {
 			s.appeared[name] = source{stamp: stampOf(info), writes: file.writes + 1}
 		}
 	}
 }
 
 // isWrittenByJobs reports whether a file that existed before the run has turned out to be an output: every job wrote
-// it, or it is named after an arm and the other arm's was written too. A person's edit falls into a single job.
+// it, or it is named after an arm and the other arm's was written too, as with hone.json and control.json. A person's
+// edit falls into a single job, so one job alone proves nothing.
 func (s *sources) isWrittenByJobs(name string) bool {
 	file := s.files[name]
 	if isCode(name) || file.writes == 0 {
@@ -218,9 +229,11 @@ func (s *sources) isWrittenByJobs(name string) bool {
 	return isPerArm || (file.writes == s.jobs && s.jobs > 1)
 }
 
+// swapArms turns the name of one arm's file into that of the other's. The arms are the run's two campaigns.
 var swapArms = strings.NewReplacer(comparison.ArmControl, comparison.ArmHone, comparison.ArmHone, comparison.ArmControl)
 
-// appearedDuringJobs names a new file that may be configuration, although it counts as an output, or returns "".
+// appearedDuringJobs names a new file that may be a person's configuration, because not every job wrote it, or
+// returns "". The file still counts as an output.
 func (s *sources) appearedDuringJobs() string {
 	name, _ := lists.First(lists.SortedKeys(s.appeared), func(name string) bool {
 		return s.appeared[name].writes < s.jobs
@@ -237,7 +250,8 @@ func (s *sources) editedCode() string {
 }
 
 // forgetUnreadEdits forgets the edits of files that were added since the given version and that nothing reads, such as
-// a table of labels that a person fills in.
+// a table of labels that a person fills in, so that editedDuringJobs ignores them. It covers only the project's top
+// folder.
 func (s *sources) forgetUnreadEdits(version map[string]string) {
 	for name, file := range s.files {
 		_, existed := version[name]
@@ -263,6 +277,7 @@ func (s *sources) close() error {
 	}
 	s.outputs.Running = nil
 
+	// Record the final stamp of every file that is not a source, or that the jobs have shown to be an output.
 	for name, info := range s.project.listFiles() {
 		_, isSource := s.files[name]
 		recorded, wasOutput := s.outputs.Stamps[name]

@@ -55,7 +55,7 @@ func writeGates(w io.Writer, list *api.GateList) {
 			providers = servedBy(&g)
 		}
 		return []string{g.Name, humanize.List(g.Members), humanize.List(parameters), providers}
-	}, "SERVED BY")
+	}, "SERVED BY") // this column is left out if it is empty
 
 	if pooled {
 		fmt.Fprintln(w)
@@ -79,6 +79,8 @@ func writeGatePool(w io.Writer, pool *api.GatePool) {
 	if len(pool.Machines) > 0 {
 		header := []string{"MACHINE", "STATE", "SLOTS", "BUSY", "JUDGED", "REJECTED", "WHY"}
 		cmdutil.WriteList(w, header, pool.Machines, func(m api.GateMachine) []string {
+			// Standing is empty for a healthy machine. If such a machine has a Why, it lists the gates of which the
+			// server has another version.
 			state := "active"
 			if m.Why != "" {
 				state = "other version"

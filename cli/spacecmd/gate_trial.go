@@ -138,13 +138,15 @@ func testGates(c *cli.Context) (err error) {
 	return nil
 }
 
-// trialFlags parses the flags that need no I/O.
+// trialFlags parses the flags that need no I/O. It returns the names of the gates to run, their parameters (setups),
+// and the rules of --threshold and --minimum.
 func trialFlags(c *cli.Context) (names []string, setups loop.GateSetups, rules []gatetrial.Rule, err error) {
 	names, setups, err = spec.ParseGates(c.String("gates"))
 	if err != nil {
-		return nil, nil, nil, usage.Errorf("--%v", err)
+		return nil, nil, nil, usage.Errorf("--%v", err) // the error starts with its field, gates
 	}
 
+	// Without --gates, all gate programs run.
 	for _, value := range c.StringSlice("gate-cmd") {
 		name, _, err := usage.NamedCommand("gate-cmd", value)
 		if err != nil {

@@ -43,6 +43,8 @@ Example:
 			if err != nil {
 				return err
 			}
+
+			// The census has the space's size, and the shares that remain after its constraints.
 			census, err := space.Census()
 			if err != nil {
 				return err
@@ -75,6 +77,7 @@ func drawScenarios(c *cli.Context, space *loop.Space, n int) ([]loop.Scenario, e
 	return space.Draw(slice, n, c.Uint64("seed"))
 }
 
+// writeCheck prints the review of a space: its size, its factors, its warnings, and the scenarios that were drawn.
 func writeCheck(w io.Writer, s *loop.Space, out *draft.Review, drawn []loop.Scenario) {
 	cmdutil.WriteFields(w,
 		"space", out.Name,
@@ -124,7 +127,7 @@ func describeFactor(f *draft.Factor) string {
 	if f.Pin != "" {
 		text += ", pinned"
 	}
-	if f.Sticky > 1 {
+	if f.Sticky > 1 { // that many consecutive samples share a value
 		text += ", sticky " + cmdutil.Digits(f.Sticky)
 	}
 	return text
@@ -175,7 +178,7 @@ func approximate(n float64) string {
 	return fmt.Sprintf("%.3g", n)
 }
 
-// scenarioText formats the value of one factor in a scenario.
+// scenarioText formats one factor of a scenario: its number if it has one, and otherwise the name of its level.
 func scenarioText(s *loop.Space, scenario loop.Scenario, factor int) string {
 	if v, ok := s.Value(factor, scenario); ok {
 		return strconv.FormatFloat(rounded(v), 'g', -1, 64)
@@ -188,6 +191,8 @@ func rounded(v float64) float64 {
 	if v == 0 {
 		return 0
 	}
+
+	// scale moves the fourth significant digit to the units' place. It overflows for a tiny v.
 	scale := math.Pow(10, 3-math.Floor(math.Log10(math.Abs(v))))
 	if math.IsInf(scale, 0) || scale == 0 {
 		return v

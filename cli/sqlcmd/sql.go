@@ -104,8 +104,8 @@ Example:
 	}
 }
 
-// minSequence is the sequence that a query must see: the one that the user names, or else the latest,
-// so that the query sees what was posted before it.
+// minSequence returns the sequence (a position in the server's log of changes) that a query must see: the one that the
+// user names, or else the latest, so that the query sees what was posted before it.
 func minSequence(ctx context.Context, c *cli.Context) uint64 {
 	if c.IsSet("at-least") {
 		return c.Uint64("at-least")

@@ -27,14 +27,16 @@ func quoteIfNeeded(name string) string {
 	return ident(name)
 }
 
-// levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels.
+// levelCondition returns a function that renders predicates as SQL, for a column whose values are the levels. levels
+// and values correspond by index. By default, the condition compares the column with a quoted value.
 func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(loop.Predicate) string {
 	column := quoteIfNeeded(p.Name)
 	levelSQL := func(l int) string { return literal(values[l].Text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
 		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as
-		// its period. For readability, the plain column replaces the check for infinite timestamps in it.
+		// its period. p.value reads a timestamp through valueOf, whose check for infinite values would only confuse the
+		// user, so that part is replaced by the plain column.
 		plain := column
 		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.family == timestampFamily {
 			plain += "::TIMESTAMP"
@@ -44,11 +46,11 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 			column = strings.ReplaceAll(column, valueOf(p.Column, timestampFamily), plain)
 		}
 	case p.Type == "BOOLEAN" || p.classIDs || p.family != textFamily:
-		levelSQL = func(l int) string { return levels[l].Name }
+		levelSQL = func(l int) string { return levels[l].Name } // booleans and numbers are not quoted
 	}
 
 	return func(predicate loop.Predicate) string {
-		if predicate.Run == 0 {
+		if predicate.Run == 0 { // a single level
 			return column + " = " + levelSQL(predicate.Level)
 		}
 		return column + " BETWEEN " + levelSQL(predicate.Level) + " AND " + levelSQL(predicate.Last())
@@ -67,7 +69,8 @@ func (p *profile) binCondition(edges []float64) func(loop.Predicate) string {
 	}
 }
 
-// renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors.
+// renderPredicates calls render for each predicate of a slice and its factor. The space may lack some of c's factors,
+// so they are matched by name instead of by index.
 func (c *Encoded) renderPredicates(
 	space *loop.Space, slice loop.Slice, render func(*codedColumn, loop.Predicate) string,
 ) []string {
@@ -88,7 +91,7 @@ func (c *Encoded) Condition(space *loop.Space, slice loop.Slice) string {
 func (c *Encoded) Describe(space *loop.Space, slice loop.Slice) string {
 	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
 		switch {
-		case f.yes == "":
+		case f.yes == "": // only a derived factor, such as a tag, has words for its levels true and false
 			return f.factor.Name + "=" + f.factor.Spell(p)
 		case f.factor.Levels[p.Level].Name == "true":
 			return f.yes
@@ -113,9 +116,9 @@ type exampleRow struct {
 	Fields []byte
 }
 
-// Examples returns up to limit rows that meet a condition and fail, the greatest errors first. After
-// [LoadedTable.Pair] these are rows that got worse; with unknown, rows whose error is not known.
-// The table must still be open.
+// Examples returns up to limit rows that meet an SQL condition and fail, the greatest errors first. After
+// [LoadedTable.Pair], which adds a baseline model's errors, these are the rows that got worse. If unknown is set, it
+// returns rows whose error is not known instead. The table must still be open.
 func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, limit int) ([]Example, error) {
 	t := c.table
 
@@ -136,7 +139,7 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		value := ident(column.Name)
 		switch fileColumn := t.File.Column(column.Name); {
 		case fileColumn.tagOf != "" || (fileColumn.list == "" && familyOf(column.Type) == unsupportedFamily):
-			continue
+			continue // a column derived from a list of tags, or one of an unsupported type other than such a list
 		case column.Type == "VARCHAR":
 			value = "left(" + value + ", 200)"
 		case familyOf(column.Type) == floatFamily:
@@ -145,6 +148,7 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		values = append(values, literal(column.Name), value)
 	}
 
+	// A row is named by its identifier or else by its position, which counts from 0. The table may have neither.
 	name := "NULL"
 	position := cmp.Or(t.rowSQL, "NULL")
 	if c.identifier != "" {

@@ -20,11 +20,13 @@ type textLines struct {
 	// skippedLines is the number of lines consumed before csv started.
 	skippedLines int
 	// last is the last byte other than a newline or space. openQuoteLine is the number of the last line read if it
-	// ended in a multi-line value, else 0. Together they detect an unterminated quote.
+	// ended in a multi-line value, else 0. Together they detect an unterminated quote, which the lenient reader takes
+	// for a value that runs to the end of the file: that value has several lines, and the file ends without a quote.
 	last          lastByte
 	openQuoteLine int
 }
 
+// delimiters are those that sniffDelimiter tries, in order of preference.
 const delimiters = ",;\t|"
 
 // newTextLines detects the delimiter, from a first line such as sep=; or else with sniffDelimiter.
@@ -59,6 +61,8 @@ func newTextLines(path string, r io.Reader) (*textLines, error) {
 	return t, nil
 }
 
+// newCSV returns a lenient reader: it accepts stray quotes, and lines with any number of fields. It trims the space
+// before a field, except between tabs, where that would swallow empty fields.
 func newCSV(r io.Reader, separator rune) *csv.Reader {
 	c := csv.NewReader(r)
 	c.Comma = separator
@@ -69,7 +73,8 @@ func newCSV(r io.Reader, separator rune) *csv.Reader {
 	return c
 }
 
-// sniffDelimiter returns the delimiter that gives the most lines the same number of fields.
+// sniffDelimiter returns the delimiter that gives the most lines the same number of fields (width), or a comma if none
+// splits any line.
 func sniffDelimiter(head []byte) rune {
 	best := ','
 	bestLines := 0
@@ -98,6 +103,7 @@ func sniffDelimiter(head []byte) rune {
 	return best
 }
 
+// next returns the next line's cells, which are valid until the next call, or io.EOF after the last line.
 func (t *textLines) next() (line, error) {
 	cells, err := t.csv.Read()
 	if errors.Is(err, io.EOF) {

@@ -28,9 +28,10 @@ import (
 type document struct {
 	names   []string
 	rows    [][]string
-	objects json.RawMessage
+	objects json.RawMessage // an array of objects, or one object per line; nil if names and rows are used
 }
 
+// jsonMember is one key of a JSON object, with its value.
 type jsonMember struct {
 	name  string
 	value json.RawMessage
@@ -92,7 +93,7 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 	switch {
 	case len(tables) == 0:
 		return nil, "", nil
-	case path != "" && tables[0].path != "":
+	case path != "" && tables[0].path != "": // path is ignored if the whole document is the table
 		return nil, "", invalid.Errorf("--sheet", "%s has no rows at %q", file, path).
 			WithRemedy("the file has %s", joinNames(described))
 	case len(tables) > 1:
@@ -102,7 +103,7 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 	return tables[0].document, note, nil
 }
 
-// tablesIn lists the tables in a JSON value, up to four levels deep.
+// tablesIn lists the tables in a JSON value, up to four levels deep. path and depth locate the value in the document.
 func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable) {
 	if rows := listOf(raw); len(rows) > 0 && rows[0][0] == '{' {
 		return []nestedTable{{path, len(rows), &document{objects: raw}}}
@@ -125,7 +126,8 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 }
 
 // objectTable reads an object that is a table: one of pandas' orients split, columns and index, a list per column, or
-// an object per row. Unless the object is the whole document, its lists must have equal lengths.
+// an object per row. Unless the object is the whole document (topLevel), its lists must have equal lengths. The
+// result's document is nil if the object is not a table.
 func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
@@ -147,8 +149,10 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	table := &document{}
 	names := listOf(byName["columns"])
 	rows := listOf(byName["data"])
+	hasData := rows != nil || string(byName["data"]) == "[]"
+	rowsAreObjects := len(rows) > 0 && rows[0][0] == '{' // then data is a table itself, which tablesIn finds
 	switch {
-	case names != nil && (rows != nil || string(byName["data"]) == "[]") && (len(rows) == 0 || rows[0][0] != '{'):
+	case names != nil && hasData && !rowsAreObjects:
 		// pandas' orient split: {"columns": [names], "data": [rows]}. Rows are padded or cut to the number of names.
 		table.names = lists.Map(names, cellOf)
 		for _, r := range rows {
@@ -158,8 +162,8 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 		}
 	case arrays == len(members):
 		// A list per column: {"a": [1, 2], "b": [3, 4]}.
-		lengths := map[int]bool{}
-		scalarLists := 0
+		lengths := map[int]bool{} // the distinct lengths of the lists
+		scalarLists := 0          // the lists that do not start with an object
 		for i, m := range members {
 			cells := listOf(m.value)
 			lengths[len(cells)] = true
@@ -172,13 +176,16 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 			}
 		}
 
-		// These are not columns: lists that all hold objects; lists of different lengths, unless they are all scalar
-		// and make up the whole document; and a single nested list.
+		// Rule out lists that are not columns. Lengths may differ only among scalar lists that make up the document.
 		mayBeRagged := topLevel && scalarLists == arrays
-		if scalarLists == 0 || (len(lengths) > 1 && !mayBeRagged) || (arrays == 1 && !topLevel) {
+		allHoldObjects := scalarLists == 0
+		lengthsConflict := len(lengths) > 1 && !mayBeRagged
+		isSingleNestedList := arrays == 1 && !topLevel
+		if allHoldObjects || lengthsConflict || isSingleNestedList {
 			return nestedTable{}
 		}
 	case objects == len(members) && isKeyedTable(members, topLevel):
+		// An object per row, or an object per column.
 		if outerKeysAreRows(members) {
 			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
 		}
@@ -190,8 +197,8 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	return nestedTable{rows: len(table.rows), document: table}
 }
 
-// isKeyedTable reports whether some objects are the rows or the columns of a table. Several objects are if the first
-// two have a key in common. A single object must be the whole document, and a column of scalars by row number.
+// isKeyedTable reports whether some objects are the rows or the columns of a table. Several objects qualify if the
+// first two have a key in common. A single object qualifies only as the document's one column, such as {"a": {"0": 1}}.
 func isKeyedTable(objects []jsonMember, topLevel bool) bool {
 	first := membersOf(objects[0].value)
 	if len(objects) == 1 {
@@ -214,12 +221,12 @@ func outerKeysAreRows(members []jsonMember) bool {
 	types := map[byte]bool{}
 	for _, m := range inner {
 		switch first := m.value[0]; first {
-		case 'n':
+		case 'n': // null
 		case '"', '{', '[', 't':
 			types[first] = true
-		case 'f':
+		case 'f': // false has the type of true
 			types['t'] = true
-		default:
+		default: // a number
 			types['0'] = true
 		}
 	}
@@ -228,7 +235,8 @@ func outerKeysAreRows(members []jsonMember) bool {
 
 func isNumber(key string) bool { return strings.Trim(key, "0123456789") == "" }
 
-// keyedRows lists the objects as rows. Keys that are not numbers become the column example.
+// keyedRows lists the objects as rows, one per line. Their keys become the column "example", unless they are numbers or
+// the objects have that column already.
 func keyedRows(members []jsonMember) json.RawMessage {
 	named := !isNumber(members[0].name) && !slices.ContainsFunc(membersOf(members[0].value), func(m jsonMember) bool {
 		return strings.EqualFold(m.name, exampleField)
@@ -241,7 +249,7 @@ func keyedRows(members []jsonMember) json.RawMessage {
 		if named {
 			key, _ := json.Marshal(m.name) // a string always encodes
 			fmt.Fprintf(&rows, "%q:%s", exampleField, key)
-			if len(rest) > 1 {
+			if len(rest) > 1 { // more than the closing brace
 				rows.WriteByte(',')
 			}
 		}
@@ -270,7 +278,7 @@ func hasNumericKeys(raw json.RawMessage) bool {
 // keyedColumns reads objects that are columns, each with its values by row.
 func keyedColumns(members []jsonMember) *document {
 	d := &document{}
-	rows := make(map[string]int)
+	rows := make(map[string]int) // the row of each inner key, in order of first occurrence
 	for column, outer := range members {
 		d.names = append(d.names, outer.name)
 		for _, inner := range membersOf(outer.value) {

@@ -18,6 +18,10 @@ import (
 // This file infers the type of a column of strings; bestCandidate is the decision procedure. The candidates come from
 // bool.go, number.go, notation.go and date.go. Most of them carry a note that tells the user what was inferred, and
 // which flag overrides the inference.
+//
+// A columnScan (col) has the column's counts from an earlier pass: of its nonNull values, how many are plain numbers,
+// integers or zeroPadded. col.raw is the SQL for the unparsed string. col.declaration is what the user declared with
+// --column NAME=KIND:DETAIL, if anything; a detail is a decimal sign or an order of day and month.
 
 // candidate is one possible interpretation of a column's strings: as booleans, numbers, dates, times or text. Type
 // inference proposes candidates from a sample of distinct strings, counts the rows that each candidate parses, and
@@ -27,8 +31,8 @@ type candidate struct {
 	kind Kind
 	// sql is the expression for the parsed value, NULL if a string does not parse.
 	sql  string
-	note string
-	unit string
+	note string // tells the user what was inferred; may be empty
+	unit string // of the numbers, if they have one
 	// optIn is set for a candidate that is used only if the user declares the column's kind.
 	optIn bool
 	// mixedUnits is set for numbers whose units differ and cannot be converted.
@@ -154,19 +158,7 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		return f.asDeclared(ctx, col, candidates)
 	}
 
-	// A candidate matches if it parses every row. Except for yes-no, it also matches if the rest are placeholders,
-	// provided that these are a minority or the column has many distinct values. runnerUp is the best of the others.
-	var matching []candidate
-	runnerUp := candidate{}
-	for _, c := range candidates {
-		allowsPlaceholders := c.kind != KindYesNo && (c.matched > placeholderRows || col.hasManyValues())
-		switch {
-		case c.matched == col.nonNull, allowsPlaceholders && c.matched+placeholderRows == col.nonNull:
-			matching = append(matching, c)
-		case c.matched > runnerUp.matched:
-			runnerUp = c
-		}
-	}
+	matching, runnerUp := col.matchingCandidates(candidates, placeholderRows)
 
 	// Take the first match, unless two orders of day and month both match, or the user must opt in to it.
 	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
@@ -192,10 +184,29 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		return first, nil
 	}
 
+	// Nothing matches. If the sample has every distinct value, variant spellings of a word can be merged in the text.
 	if complete {
 		asText = foldSpellings(col, sample)
 	}
 	return f.textOrRunnerUp(ctx, col, asText, runnerUp)
+}
+
+// matchingCandidates returns the candidates that match the column, in order, and the one of the others that parses the
+// most rows (zero if none parses any). A candidate matches if it parses every row. Except for yes-no, it also matches
+// if the rest are placeholders, provided that these are a minority or the column has many distinct values.
+func (col *columnScan) matchingCandidates(
+	candidates []candidate, placeholderRows int64,
+) (matching []candidate, runnerUp candidate) {
+	for _, c := range candidates {
+		allowsPlaceholders := c.kind != KindYesNo && (c.matched > placeholderRows || col.hasManyValues())
+		switch {
+		case c.matched == col.nonNull, allowsPlaceholders && c.matched+placeholderRows == col.nonNull:
+			matching = append(matching, c)
+		case c.matched > runnerUp.matched:
+			runnerUp = c
+		}
+	}
+	return matching, runnerUp
 }
 
 // textOrRunnerUp decides a column that no candidate matches. The column is text, unless runnerUp, the candidate that
@@ -212,7 +223,7 @@ func (f *TableFile) textOrRunnerUp(
 		return asText, nil
 	}
 
-	// Words among numbers may be typos, or levels.
+	// If runnerUp parses most rows, the others may be typos or levels of their own, so the user gets a note either way.
 	if runnerUp.kind != "" && runnerUp.matched*2 > col.nonNull {
 		example, err := f.unparsedValue(ctx, col, runnerUp)
 		if err != nil {
@@ -235,8 +246,9 @@ func (f *TableFile) textOrRunnerUp(
 	return asText, nil
 }
 
-// finiteNumber returns SQL that parses text as a number, or yields NULL. Text that begins with a letter is not parsed,
-// which is faster and excludes inf and nan. (':' follows '9' in ASCII.)
+// finiteNumber returns SQL that parses text as a number, or yields NULL. Text that begins with a letter, or with a sign
+// and a letter, is not parsed, which is faster and excludes inf, -inf and nan. In ASCII, signs precede '0', ':' follows
+// '9', and letters follow ':'.
 func finiteNumber(text string) string {
 	return fmt.Sprintf(
 		"CASE WHEN %s < ':' AND (%[1]s >= '0' OR substr(%[1]s, 2, 1) < ':') THEN TRY_CAST(%[1]s AS DOUBLE) END", text)
@@ -263,8 +275,10 @@ type valueCount struct {
 // sample returns distinct strings of the column, most frequent first. If the column mixes numbers with other strings,
 // it returns only the other strings. complete reports whether the sample has all distinct values.
 func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []valueCount, complete bool, err error) {
+	// Up to twice manyLevels distinct strings are sampled. The query asks for one more, to reveal whether there are
+	// more.
 	omitNumbers := col.numbers < col.nonNull && col.numbers > 0
-	var maxRows *int
+	var maxRows *int // nil reads all rows
 	if col.distinct > 2*manyLevels {
 		maxRows = new(20000) // grouping all rows of such a column would be slow
 	}
@@ -299,6 +313,8 @@ func (f *TableFile) countMatches(
 	if len(candidates) == 0 {
 		return 0, nil
 	}
+
+	// One query counts everything. Its subquery names the text k, which therefore replaces col.raw in each expression.
 	selects := []string{"count(*) FILTER (list_contains([" + quotedWords(col.placeholders) + "], lower(k)))"}
 	dest := []any{&placeholderRows}
 	for i := range candidates {
@@ -318,7 +334,7 @@ func (f *TableFile) unparsedValue(ctx context.Context, col *columnScan, c candid
 // asDeclared returns the best candidate for the kind that the user declared.
 func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates []candidate) (candidate, error) {
 	best := candidate{kind: Kind(col.declaration.kind)}
-	ties := 0
+	ties := 0 // the other candidates that parse as many rows as best
 	for _, c := range candidates {
 		if c.matched > best.matched {
 			best = c
@@ -338,7 +354,8 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 			WithRemedy("say %s=date:dmy or %[1]s=date:mdy", col.Name)
 	}
 
-	// The declaration settles every doubt that a note raises, except a number's separators and unit.
+	// A note tells the user of a guess, which the declaration has made unnecessary. The exception is a bare "number",
+	// which leaves the separators and the unit to be guessed.
 	if best.optIn || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
 		best.note = ""
 	}
@@ -354,6 +371,7 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 	return best, nil
 }
 
+// firstPlaceholder returns the most frequent sampled string that is one of words, as an example for a note.
 func firstPlaceholder(sample []valueCount, words []string) string {
 	found, _ := lists.First(sample, func(s valueCount) bool { return slices.Contains(words, strings.ToLower(s.Text)) })
 	return found.Text
@@ -366,6 +384,7 @@ func commonestValue(sample []valueCount) string {
 	return truncate(sample[0].Text)
 }
 
+// firstZeroPadded returns a sampled string such as 007 as an example for a note, or else the most frequent one.
 func firstZeroPadded(sample []valueCount) string {
 	for _, s := range sample {
 		if len(s.Text) > 1 && s.Text[0] == '0' && s.Text[1] >= '0' && s.Text[1] <= '9' {

@@ -22,11 +22,15 @@ import (
 const headRows = 2000
 
 var (
-	// A decimal sign is certain unless it could be a thousands separator.
+	// certainComma and certainPoint match numbers whose decimal sign cannot be a thousands separator. The three
+	// alternatives are a zero before it (0,125), other than three digits after it (1,25), and four or more digits
+	// before it (1234,125). A unit of up to five characters may follow.
 	certainComma = regexp.MustCompile(`^[-+]?(0,\d+|[\d.]+,(\d\d?|\d{4,})|\d{4,},\d+)( ?[^\d.,]{0,5})?$`)
 	certainPoint = regexp.MustCompile(`^[-+]?(0\.\d+|[\d,]+\.(\d\d?|\d{4,})|\d{4,}\.\d+)( ?[^\d.,]{0,5})?$`)
-	versionName  = regexp.MustCompile(
+	// versionName matches the names of columns that usually hold versions or codes, rather than quantities.
+	versionName = regexp.MustCompile(
 		`(?i)(^|[_ .-])(version|ver|v|release|build|firmware|fw|python|py|sdk|api|os|ios|ubuntu|driver|cuda|kernel|section|chapter|code|icd)($|[_ .-])|version$`)
+	// majorMinor matches a possible version, such as 3 or 3.10, and captures the numbers before and after the point.
 	majorMinor = regexp.MustCompile(`^(\d{1,4})(?:\.(\d{1,3}))?$`)
 )
 
@@ -35,8 +39,8 @@ const pointThousands = `[-+]?(0|[1-9][0-9]{0,2}(\.[0-9]{3})*)`
 
 var pointGrouped = regexp.MustCompile("^" + pointThousands + "$")
 
-// readHead samples the text columns, and detects the file's decimal sign from the values
-// in which it is certain. Without such values, semicolons as separators imply commas.
+// readHead stores the first values of each string column in its head, and detects the file's decimal sign from those in
+// which the sign is certain. If they do not decide, the loader's guess stands: semicolons as separators imply commas.
 func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	var selects []string
 	var texts []*columnScan
@@ -94,6 +98,8 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if c, ok, err := f.pointAsThousands(ctx, col); ok || err != nil {
 		return c, err
 	}
+
+	// Look for versions only in an undeclared column that holds nothing but numbers, and few distinct ones.
 	if col.isDeclared() || col.distinct > 5*fewLevels || col.numbers < col.nonNull {
 		return c, nil
 	}
@@ -122,14 +128,17 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 
 // pointUsage is the row of the query pointUsage.
 type pointUsage struct {
+	// AllGrouped is set if all numbers match pointThousands, and TrailingZero if one has a point and ends in 0.
 	AllGrouped, TrailingZero bool
-	Example                  string
+	Example                  string // a number with a point, or ""
 }
 
 // pointAsThousands returns the candidate for a column in which every point could be a thousands separator. ok is false
 // for any other column.
 func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
-	// Rule the column out cheaply first: 1.234 parses as a number below 1000, and the first rows must fit the pattern.
+	// Rule the column out without a query first. A grouped number has at most three digits before its point, so the
+	// scan, which read the point as a decimal sign, must have found it below 1000. And the first rows must fit the
+	// pattern.
 	isDecimal := func(text string) bool { return plainNumber.MatchString(text) && !pointGrouped.MatchString(text) }
 	if col.low <= -1000 || col.high >= 1000 || slices.ContainsFunc(col.head, isDecimal) {
 		return c, false, nil
@@ -144,10 +153,12 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 
 	// No program writes the decimal 2.000 in the same column as 500: a fixed format writes 500.000, and the shortest
 	// format writes 2. A workbook stores numbers in the shortest format. So such a point separates thousands.
-	unformatted := points.TrailingZero && (col.withPoint < col.numbers || f.workbook)
+	hasNumbersWithoutPoint := col.withPoint < col.numbers
+	cannotBeDecimal := points.TrailingZero && (hasNumbersWithoutPoint || f.workbook)
 	c = col.plainCandidate()
 	switch {
-	case col.declaration.detail == "comma" || f.decimalComma || unformatted:
+	case col.declaration.detail == "comma" || f.decimalComma || cannotBeDecimal:
+		// The points separate thousands, so the values are integers.
 		style := numberStyle{comma: true, group: "."}
 		c.sql = "TRY_CAST(" + style.sql(col.raw) + " AS BIGINT)"
 		c.note = col.separatorNote(example, strings.ReplaceAll(example, ".", ""), "point")
@@ -160,8 +171,8 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	return c, true, nil
 }
 
-// versionAmong returns a value that would lose a significant zero as a number, as 3.10
-// does, if the column's name or its other values suggest versions.
+// versionAmong returns a value that would lose a significant zero as a number, as 3.10 does, if the column's name or
+// its other values suggest versions. Otherwise it returns "".
 func versionAmong(column string, sample []valueCount) string {
 	// minors lists the numbers after the point for each number before it, and widths their digit counts. endInZero
 	// holds the matches (whole text, major, minor) whose minor ends in a zero.
@@ -186,12 +197,13 @@ func versionAmong(column string, sample []valueCount) string {
 	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
 	// 0.10, or among many values that all have the same number of decimals. A version-like column name suffices.
 	for _, m := range endInZero {
+		major := m[1]
 		minor, _ := strconv.Atoi(m[2])
-		adjacent := slices.ContainsFunc(minors[m[1]], func(other int) bool {
+		hasNeighbour := slices.ContainsFunc(minors[major], func(other int) bool {
 			return (other != minor && max(other-minor, minor-other) <= 3) || (minor == 10 && other == 1)
 		})
 		isFixedPoint := len(widths) == 1 && len(sample) > 6
-		if versionName.MatchString(column) || (adjacent && m[1] != "0" && !isFixedPoint) {
+		if versionName.MatchString(column) || (hasNeighbour && major != "0" && !isFixedPoint) {
 			return m[0]
 		}
 	}

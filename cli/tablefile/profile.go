@@ -19,6 +19,9 @@ import (
 
 // This file turns one column into a factor. A profile has the column's statistics, from which [LoadedTable.factor]
 // decides whether the column is useful, and what its levels are: single values, numeric bins or calendar periods.
+//
+// The parameter relation is the SQL name of the table or view to read. The functions that build a factor return it, a
+// reason and an error. If the reason is not empty, the column is left out, and the user is told why.
 
 // LeftOut is a column that did not become a factor, with the reason.
 type LeftOut struct {
@@ -51,9 +54,9 @@ type profile struct {
 	value string
 	// classIDs is set if the column's integers are class IDs, quantity if the user declared them numeric.
 	classIDs, quantity bool
-	nonNull, distinct  int64
-	low, high          float64 // of numbers
-	length, spaces     float64 // averages over text values
+	nonNull, distinct  int64   // counts of values; distinct is an estimate unless the column may be an identifier
+	low, high          float64 // the range of numbers, or of timestamps in seconds since 1970
+	length, spaces     float64 // the mean number of characters, and of spaces, in a text value
 }
 
 // typeFamily is the category of a column's type, which determines how its values become levels.
@@ -80,8 +83,10 @@ const (
 // isDiscrete reports whether the column holds text or integers, and so could be an identifier.
 func (p *profile) isDiscrete() bool { return p.family == textFamily || p.family == integerFamily }
 
+// decimalScale captures the number of digits after the point in a DECIMAL type.
 var decimalScale = regexp.MustCompile(`^DECIMAL\(\d+,(\d+)\)$`)
 
+// familyOf returns the family of a DuckDB type.
 func familyOf(kind string) typeFamily {
 	switch {
 	case kind == "VARCHAR", kind == "BOOLEAN", strings.HasPrefix(kind, "ENUM"), kind == "UUID":
@@ -126,7 +131,7 @@ func valueOf(c Column, family typeFamily) string {
 			return "CASE WHEN isfinite(" + name + ") THEN " + name + "::TIMESTAMP END"
 		}
 		return "CASE WHEN isfinite(" + name + "::TIMESTAMP) THEN " + name + "::TIMESTAMP END"
-	case timeOfDayFamily:
+	case timeOfDayFamily: // the hour; strftime needs a date, and any will do
 		return "strftime(DATE '2000-01-01' + " + name + ", '%H:00')"
 	case unsupportedFamily:
 	}
@@ -136,6 +141,8 @@ func valueOf(c Column, family typeFamily) string {
 
 // profiles computes the profiles of all columns in one pass.
 func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []Column) ([]profile, error) {
+	// The query selects six aggregates per column, which are scanned into dest. It starts with a dummy 0, so that each
+	// column can append its own after a comma.
 	aggregates := "0"
 	all := make([]profile, len(columns))
 	dest := []any{new(int)}
@@ -181,7 +188,8 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 	for i := range all {
 		p := &all[i]
 		p.distinct = min(p.distinct, p.nonNull) // distinct is an estimate
-		if !p.isDiscrete() || (p.distinct*4 < p.nonNull && !p.looksLikeID()) {
+		repeatsOften := p.distinct*4 < p.nonNull
+		if !p.isDiscrete() || (repeatsOften && !p.looksLikeID()) {
 			continue
 		}
 
@@ -206,7 +214,9 @@ func (z orZero) Scan(v any) error {
 }
 
 var (
-	idName    = regexp.MustCompile(`(?i)(^|[_ .-])(id|uuid|guid|index|idx|row|hash|digest|seed|file|path|name|url)s?$`)
+	// idName matches the names of columns that usually identify a row.
+	idName = regexp.MustCompile(`(?i)(^|[_ .-])(id|uuid|guid|index|idx|row|hash|digest|seed|file|path|name|url)s?$`)
+	// groupName matches the names of columns that usually identify a group of correlated rows, such as a clip's frames.
 	groupName = regexp.MustCompile(
 		`(?i)^(clip|video|scene|sequence|track|patient|subject|session|recording|drive|run|user)([_ .-]?(id|name|uuid|no|number))?s?$`)
 )
@@ -216,7 +226,9 @@ var (
 func (t *LoadedTable) factor(
 	ctx context.Context, relation string, p *profile, requested bool,
 ) (codedColumn, string, error) {
-	isTopic := false // subject means an exam topic, not a study participant
+	// A column named subject matches groupName, as the participant of a study. If its values have no digits, it is
+	// taken for the topic of an exam instead, which is a useful factor.
+	isTopic := false
 	if p.family == textFamily && strings.EqualFold(p.Name, "subject") {
 		query := queries.Text("hasNoDigits", p.value, relation)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&isTopic); err != nil {
@@ -227,10 +239,12 @@ func (t *LoadedTable) factor(
 	c := codedColumn{column: p.Column, factor: loop.Factor{Name: p.Name, Kind: loop.Categorical}}
 
 	// Integers are serial numbers if nearly all differ, and they are named like an ID or fill half of their range.
-	ratio := float64(p.distinct) / float64(max(p.nonNull, 1))
-	isSerial := p.family == integerFamily && ratio > .9 &&
+	distinctShare := float64(p.distinct) / float64(max(p.nonNull, 1))
+	isSerial := p.family == integerFamily && distinctShare > .9 &&
 		(idName.MatchString(p.Name) || p.high-p.low < 2*float64(p.nonNull))
-	isIdentifier := p.nonNull >= 20 && (isSerial || (p.family == textFamily && ratio >= .5))
+
+	// Text is an identifier if there is a distinct value for every two rows. Fewer than 20 rows are too few to tell.
+	isIdentifier := p.nonNull >= 20 && (isSerial || (p.family == textFamily && distinctShare >= .5))
 
 	// Leave out what cannot be a useful factor: identifiers, free text and names of groups.
 	switch {
@@ -263,6 +277,7 @@ func (t *LoadedTable) chooseLevels(
 ) (codedColumn, string, error) {
 	switch p.family {
 	case integerFamily, floatFamily:
+		// p.distinct may be an estimate, so this test has a wide margin; len(values) is exact.
 		if p.distinct <= 3*fewLevels {
 			values, err := t.distinct(ctx, relation, p.value, p.value)
 			if err != nil {
@@ -294,7 +309,7 @@ func (t *LoadedTable) chooseLevels(
 		}
 		return levelsFromValues(c, p, values)
 	default:
-		if p.distinct > manyLevels+manyLevels/5 {
+		if p.distinct > manyLevels+manyLevels/5 { // with a margin, because p.distinct may be an estimate
 			return c, fmt.Sprintf("about %d different values", p.distinct), nil
 		}
 
@@ -337,6 +352,7 @@ func (p *profile) isClassIDs(values int) bool {
 		int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
 }
 
+// distinct returns the distinct values of the SQL expression value with their row counts, sorted by the SQL order.
 func (t *LoadedTable) distinct(ctx context.Context, relation, value, order string) ([]valueCount, error) {
 	query := queries.Text("distinctValues", value, relation, order)
 	values, err := sqlfile.Scan[valueCount](t.conn.QueryContext(ctx, query))
@@ -361,6 +377,8 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 		return c, fmt.Sprintf("%d different values", len(values)), nil
 	}
 
+	// The values become an ENUM type in the order of the levels, so that DuckDB's code for a value is its level's
+	// position.
 	quoted := make([]string, len(values))
 	for i, v := range values {
 		quoted[i] = literal(v.Text)
@@ -372,6 +390,7 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 	return c, "", nil
 }
 
+// truncate shortens a value for a message.
 func truncate(s string) string {
 	if runes := []rune(s); len(runes) > 40 {
 		return string(runes[:40]) + "…"
@@ -382,6 +401,7 @@ func truncate(s string) string {
 // calendarSQL returns SQL that truncates a time column to the finest calendar unit that yields a
 // moderate number of levels.
 func (t *LoadedTable) calendarSQL(p *profile) string {
+	// Try hours, days, weeks and months, each with its length in seconds and its format. Then quarters, and else years.
 	span := p.high - p.low
 	for _, u := range []struct {
 		seconds, maxLevels float64
@@ -408,7 +428,9 @@ func (t *LoadedTable) calendarSQL(p *profile) string {
 func (t *LoadedTable) levelsFromBins(
 	ctx context.Context, relation string, c codedColumn, p *profile,
 ) (codedColumn, string, error) {
-	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum.
+	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum. It leaves out the rows with
+	// the value omitted, unless that is nil, and returns nothing if no row remains. Every number of bins divides
+	// points.
 	const points = 32
 	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
 	quantiles := func(omitted *float64) ([]float64, error) {
@@ -430,26 +452,15 @@ func (t *LoadedTable) levelsFromBins(
 		bins /= 2
 	}
 
-	// Find the mode: a value at several consecutive quantiles is shared by many rows.
-	mode := 0.0
-	modeRun := 0
-	for i := 0; i < len(quantile); {
-		run := 1
-		for i+run < len(quantile) && quantile[i+run] == quantile[i] {
-			run++
-		}
-		if run > modeRun {
-			mode = quantile[i]
-			modeRun = run
-		}
-		i += run
-	}
+	// The mode is the value at the most consecutive quantiles. It has about modeRun/points of the rows.
+	mode, modeRun := longestEqualRun(quantile)
 
 	var edges []float64
 
 	// A mode that has more than one bin's share of the rows gets its own bin. The other values get fewer bins, roughly
 	// in proportion to their share, at their own quantiles.
 	if modeRun > points/bins {
+		// The mode's bin ends at a round number up to the next larger value, if there is one.
 		var above sql.NullFloat64
 		query := queries.Text("nextValue", p.value, relation, mode)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&above); err != nil {
@@ -461,7 +472,8 @@ func (t *LoadedTable) levelsFromBins(
 			edges = append(edges, roundBetween(mode, above.Float64))
 		}
 
-		for bins > 1 && float64(bins) > 8*(1-float64(modeRun)/points)+1 {
+		otherShare := 1 - float64(modeRun)/points
+		for bins > 1 && float64(bins) > 8*otherShare+1 {
 			bins /= 2
 		}
 		quantile, err = quantiles(&mode)
@@ -482,6 +494,7 @@ func (t *LoadedTable) levelsFromBins(
 		}
 	}
 
+	// Drop the edges that repeat, or that have no value on one side.
 	slices.Sort(edges)
 	edges = slices.DeleteFunc(slices.Compact(edges), func(e float64) bool { return e <= low || e > high })
 	if len(edges) == 0 {
@@ -513,6 +526,23 @@ func (t *LoadedTable) levelsFromBins(
 	return c, "", nil
 }
 
+// longestEqualRun returns the value and the length of the first longest run of equal consecutive values.
+func longestEqualRun(values []float64) (value float64, length int) {
+	for i := 0; i < len(values); {
+		run := 1
+		for i+run < len(values) && values[i+run] == values[i] {
+			run++
+		}
+		if run > length {
+			value = values[i]
+			length = run
+		}
+		i += run
+	}
+	return value, length
+}
+
+// positiveOrInf returns x, or infinity if x is not positive, so that min ignores a distance of zero.
 func positiveOrInf(x float64) float64 {
 	if x > 0 {
 		return x

@@ -34,7 +34,7 @@ func ColumnFlags(columns []loop.OutcomeColumn) []cli.Flag {
 
 	var declared []cli.Flag
 	for _, column := range columns {
-		if column.Set != nil {
+		if column.Set != nil { // a posted row may set this column
 			help := cmp.Or(usage[column.Name], "the `COLUMN` that holds the "+column.Name)
 			declared = append(declared, flags.OptionalString(columnFlag(column.Name), help, column.Name))
 		}
@@ -47,13 +47,14 @@ func columnFlag(column string) string { return strings.ReplaceAll(column, "_", "
 // RowFormats are the values of --format.
 var RowFormats = []string{"ndjson", "arrow", "csv", "parquet"}
 
-// Push converts a table of outcomes, observations or scores to NDJSON and passes it to post.
+// Push converts the table at path to NDJSON and passes it to post, with a function that shows how many rows have been
+// posted. kind says whether the rows are outcomes, observations or scores.
 func Push(
 	c *cli.Context,
 	space *loop.Space,
 	path string,
 	kind loop.PartKind,
-	post func(*outcomes.OutcomeTable, func(rowsPath int64)) (api.Posted, error),
+	post func(*outcomes.OutcomeTable, func(rowsPosted int64)) (api.Posted, error),
 ) (posted api.Posted, err error) {
 	dir, err := os.MkdirTemp("", "hone-push-")
 	if err != nil {
@@ -70,6 +71,7 @@ func Push(
 		options.Name += "." + format
 	}
 
+	// ignoreRest names no column; it sets IgnoreUnmatched below.
 	options.Ignore = slices.DeleteFunc(Ignored(c), func(name string) bool { return name == ignoreRest })
 	table, err := OpenRows(c.Context, path, c.App.Reader, dir, space, options)
 	if err != nil {
@@ -118,6 +120,7 @@ func Push(
 		Columns:  map[string]string{},
 	}
 
+	// A composite key is joined from several columns.
 	for _, field := range fields {
 		posts.Columns[field.Name] = strings.Join(append([]string{field.Column}, field.Joined...), ",")
 	}
@@ -151,9 +154,9 @@ func OpenRows(
 	return f, FlagError(err)
 }
 
-// PrintFieldNotes prints the reader's notes about a table that concern the given members.
-func PrintFieldNotes(w io.Writer, table *tablefile.TableFile, members []tablefile.OutputField) {
-	cmdutil.WriteLines(w, table.NotesOf(members))
+// PrintFieldNotes prints the reader's notes about a table that concern the given fields.
+func PrintFieldNotes(w io.Writer, table *tablefile.TableFile, fields []tablefile.OutputField) {
+	cmdutil.WriteLines(w, table.NotesOf(fields))
 }
 
 // taskMetrics returns the metrics that a task's rows may have. If the task is ambiguous it returns all metrics,

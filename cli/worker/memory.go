@@ -18,8 +18,8 @@ import (
 	"hone/program"
 )
 
-// Sizes returns the GPU memory available to the worker's programs: the capacity minus what other processes used
-// at the last measurement.
+// Sizes returns the memory of each GPU (card) that is available to the worker's programs, in MiB: the capacity minus
+// what other processes used at the last measurement. 0 means that the capacity is unknown, so a full GPU reports 1.
 func (h *hardware) Sizes() []int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -112,8 +112,9 @@ func isExternal(pid, worker int) bool {
 	return true
 }
 
-// TrialRoom returns a Room that treats all of this machine's GPUs as one, for checking a program, or nil if
-// there are none. The error says which GPUs could not be discovered, and why.
+// TrialRoom returns a Room (a manager of the memory that programs share) for checking a program. It treats all of this
+// machine's usable GPUs as one, and is nil if there are none. The error says which GPUs could not be discovered, and
+// why; it may accompany a usable Room.
 func TrialRoom(ctx context.Context) (*program.Room, error) {
 	cards, err := gpu.Find(ctx)
 	cards = slices.DeleteFunc(cards, func(c gpu.Device) bool { return c.Fault != "" })
@@ -126,10 +127,12 @@ func TrialRoom(ctx context.Context) (*program.Room, error) {
 // combinedGPUs presents all GPUs as one, since the program may use any of them.
 type combinedGPUs struct{ *hardware }
 
+// Sizes returns the available memory of the largest GPU, not the sum.
 func (a combinedGPUs) Sizes() []int64 {
 	return []int64{slices.Max(append(a.hardware.Sizes(), 0))}
 }
 
+// Taken returns the use summed over all GPUs, which is -1 (unknown) if any has no reading.
 func (a combinedGPUs) Taken(ctx context.Context) (program.Taken, error) {
 	taken, err := a.hardware.Taken(ctx)
 	sum := lists.Sum(taken.Cards)

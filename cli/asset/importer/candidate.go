@@ -51,6 +51,7 @@ type candidate struct {
 
 // reject records why a gate rejected the candidate, and returns the candidate.
 func (c *candidate) reject(gate string, err error) *candidate {
+	// The reason omits the field of a validation error.
 	if fieldErr, ok := invalid.As(err); ok {
 		err = &loop.Error{Problem: fieldErr.Problem, Remedy: fieldErr.Remedy}
 	}
@@ -59,7 +60,8 @@ func (c *candidate) reject(gate string, err error) *candidate {
 	return c
 }
 
-// read opens, measures and hashes the item. It returns the extent of a model, and -1 for anything else.
+// read opens, measures and hashes the item, and completes c.asset. It returns the extent of a 3D model in metres, which
+// the caller checks for plausibility, and -1 for anything else.
 func (c *candidate) read() (extent float64, err error) {
 	root, err := os.OpenRoot(c.item.Root)
 	if err != nil {
@@ -156,6 +158,8 @@ func (c *candidate) computeDigest() error {
 func (c *candidate) readDirectory(root fs.FS) error {
 	folder, _ := fs.Sub(root, c.item.Path) // the path is valid
 	c.edits = map[string][]inspect.Edit{}
+
+	// Hidden files and directories are left out.
 	err := fs.WalkDir(root, c.item.Path, func(name string, d fs.DirEntry, err error) error {
 		hidden := err == nil && strings.HasPrefix(d.Name(), ".")
 		switch {
@@ -180,9 +184,11 @@ func (c *candidate) readDirectory(root fs.FS) error {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 
+		// The report's paths are relative to the directory, and those of c.edits to the root.
 		for edited, edits := range report.Edits {
 			c.edits[path.Join(c.item.Path, edited)] = edits
 		}
+		// Only a checkpoint gives the directory its kind. Any other kind must be declared.
 		if report.Kind == "checkpoint" {
 			c.asset.Kind = cmp.Or(c.asset.Kind, report.Kind)
 		}
@@ -215,6 +221,7 @@ func (c *candidate) writeContent(w io.Writer) error {
 	}
 	defer root.Close()
 
+	// add writes one file: to the archive if the asset has several, and otherwise directly to w.
 	archive := tar.NewWriter(w)
 	add := func(name string) error {
 		file, err := root.Open(name)
@@ -327,6 +334,7 @@ func (b *batch) write(w io.Writer) error {
 		if err := out.WriteHeader(&tar.Header{Name: strconv.Itoa(i), Size: c.asset.Bytes}); err != nil {
 			return err
 		}
+		// The header has the size from the first reading. If it has changed since, the write or the flush fails.
 		if err := cmp.Or(c.writeContent(out), out.Flush()); err != nil {
 			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
 		}

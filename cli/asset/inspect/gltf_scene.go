@@ -8,6 +8,9 @@ import (
 
 // This file measures a glTF scene (see the type gltf for its terms). It walks the tree of nodes, transforms the
 // vertices of each mesh to world space, and collects them in g.mesh. An error is kept in g.err, and ends the work.
+//
+// A nil elementFunc from g.read means that the accessor is absent, or that an extension has compressed it. lookup
+// records a missing element in g.err and returns a zero value, so its callers need no check.
 
 // The modes of primitives that have triangles. In a list, every three corners form a triangle. In a strip, each corner
 // forms one with the two before it; in a fan, with the corner before it and the first corner.
@@ -17,6 +20,7 @@ const triangleList, triangleStrip, triangleFan = 4, 5, 6
 // until that has taken as much work again.
 const maxWork = 1 << 26
 
+// identity is the 4 × 4 matrix with ones on its diagonal.
 var identity = transform{0: 1, 5: 1, 10: 1, 15: 1}
 
 // measure reports the geometry of the default scene.
@@ -35,7 +39,9 @@ func (g *gltf) measure(f *file) error {
 	return cmp.Or(g.err, g.mesh.report(f))
 }
 
-// setWorldTransforms computes the world transforms of nodes and their descendants.
+// setWorldTransforms computes the world transforms of nodes and their descendants. A node that has one already was
+// reached twice, which cannot happen in a tree. Nodes outside the scene keep a nil transform. depth bounds the
+// recursion.
 func (g *gltf) setWorldTransforms(nodes []gltfUint, parent *transform, depth int) {
 	for _, i := range nodes {
 		if int(i) >= len(g.Nodes) || g.Nodes[i].world != nil || depth > 1000 {
@@ -57,7 +63,8 @@ func (g *gltf) readTransformData(accessor *gltfUint, width int, fallback element
 	return func(int) element { return fallback }
 }
 
-// addMesh adds a node's mesh, once for each instance.
+// addMesh adds a node's mesh, once for each instance. The instancing extension repeats a mesh with a translation,
+// rotation and scale for each copy; any of those accessors gives the count. Without it there is one unchanged copy.
 func (g *gltf) addMesh(node *gltfNode) {
 	instancing := node.Extensions.Instancing.Attributes
 	joints := g.joints(node)
@@ -84,7 +91,8 @@ func (g *gltf) addMesh(node *gltfNode) {
 	}
 }
 
-// joints returns the matrices of a node's skin, or nil if it has none whose joints are in the scene.
+// joints returns, for each joint of a node's skin, the matrix that moves a vertex with that joint to world space. It
+// returns nil if the node has no skin, if a joint is outside the scene, or if the work has reached its limit.
 func (g *gltf) joints(node *gltfNode) (joints []transform) {
 	if node.Skin == nil {
 		return nil
@@ -105,11 +113,14 @@ func (g *gltf) joints(node *gltfNode) (joints []transform) {
 // pose returns a function that transforms vertex i to world space. For a skinned vertex, the joints replace the node's
 // transform.
 func (g *gltf) pose(p *gltfPrimitive, world *transform, joints []transform) func(i int, v vector) vector {
-	// Each set has four joints per vertex, and their weights.
+	// The attributes JOINTS_n and WEIGHTS_n form a set: four joints per vertex, and their weights. At most eight sets
+	// are read.
 	type influences struct{ joints, weights elementFunc }
 	var sets []influences
 	for n := 0; joints != nil && n < 8 && p.Attributes[fmt.Sprint("JOINTS_", n)] != nil; n++ {
-		world = &joints[0] // for compressed weights: in the bind pose, all joints have the same matrix
+		// A vertex without readable weights follows the first joint. That is exact in the bind pose (the undeformed
+		// mesh), in which all joints have the same matrix.
+		world = &joints[0]
 		set := influences{
 			joints:  g.read(p.Attributes[fmt.Sprint("JOINTS_", n)], 4),
 			weights: g.read(p.Attributes[fmt.Sprint("WEIGHTS_", n)], 4),
@@ -137,7 +148,7 @@ func (g *gltf) pose(p *gltfPrimitive, world *transform, joints []transform) func
 		if total == 0 {
 			return world.apply(v)
 		}
-		return vector{}.plus(1/total, sum)
+		return vector{}.plus(1/total, sum) // sum / total
 	}
 }
 
@@ -165,16 +176,7 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 	g.work += 16
 	compressed := positions == nil || (p.Indices != nil && indices == nil)
 	if compressed || g.work+corners > maxWork {
-		if len(accessor.Min) != 3 || len(accessor.Max) != 3 || g.work > 2*maxWork {
-			g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
-		}
-
-		// The three bits of corner choose the minimum or maximum on each axis.
-		ends := [][]float64{accessor.Min, accessor.Max}
-		for corner := 0; corner < 8 && g.err == nil; corner++ {
-			stored := vector{ends[corner&1][0], ends[corner>>1&1][1], ends[corner>>2][2]}
-			g.mesh.include(pose(0, vector{}.plus(1/accessor.unit(), stored)))
-		}
+		g.addDeclaredBox(accessor, pose)
 		return
 	}
 
@@ -197,8 +199,24 @@ func (g *gltf) addPrimitive(p *gltfPrimitive, world transform, joints []transfor
 		g.mesh.include(triangle[2])
 
 		completesTriangle := k >= 2 && (mode != triangleList || k%3 == 2)
+		// Points and lines have no triangles. g.mesh.drawn is for the thumbnail, which a larger model does not get.
 		if completesTriangle && triangles > 0 && g.mesh.triangles <= maxDrawn {
 			g.mesh.drawn = append(g.mesh.drawn, triangle)
 		}
+	}
+}
+
+// addDeclaredBox includes the corners of the bounding box that an accessor of positions declares, in place of its
+// vertices. Each corner is posed like the first vertex.
+func (g *gltf) addDeclaredBox(accessor *gltfAccessor, pose func(i int, v vector) vector) {
+	if len(accessor.Min) != 3 || len(accessor.Max) != 3 || g.work > 2*maxWork {
+		g.err = cmp.Or(g.err, errors.New("its positions have no bounds, or it has millions of instances"))
+	}
+
+	// The three bits of corner choose the minimum or maximum on each axis.
+	ends := [][]float64{accessor.Min, accessor.Max}
+	for corner := 0; corner < 8 && g.err == nil; corner++ {
+		stored := vector{ends[corner&1][0], ends[(corner>>1)&1][1], ends[corner>>2][2]}
+		g.mesh.include(pose(0, vector{}.plus(1/accessor.unit(), stored))) // unit is the stored value that means 1
 	}
 }

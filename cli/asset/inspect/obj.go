@@ -15,8 +15,12 @@ import (
 // This file reads Wavefront OBJ models. An OBJ file is text with one statement per line: "v X Y Z" defines a vertex,
 // "f 1 2 3" a face by the numbers of its vertices, and "mtllib NAME" names a material library. The library is an MTL
 // file with the same syntax, whose statements such as "map_Kd OPTIONS NAME" name textures.
+//
+// A reference to a file is plain if it is a relative path that any program can resolve. A statement with any other
+// reference, such as an absolute path from the author's machine, gets an Edit that rewrites it in the stored copy.
 
-// statement is a line of an OBJ or MTL file, with its continuations. It lies between the offsets from and to.
+// statement is a line of an OBJ or MTL file, with its continuations. rest is the text after the keyword. The statement
+// lies between the byte offsets from and to.
 type statement struct {
 	keyword, rest string
 	from, to      int64
@@ -83,6 +87,7 @@ func openOBJ(f *file) error {
 		case len(words) > 0: // a vertex
 			var p vector
 			for axis := range p {
+				// min keeps the index in range for a short line, which the next check rejects.
 				p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64)
 				if err != nil || len(words) < 3 {
 					return errors.New("a vertex needs three numbers")
@@ -104,7 +109,8 @@ func openOBJ(f *file) error {
 	return m.report(f)
 }
 
-// addFace adds a polygon of an OBJ file, as a fan of triangles.
+// addFace adds a polygon of an OBJ file, as a fan of triangles: from the third on, each corner forms one with the first
+// corner and the previous one. A corner is written VERTEX or VERTEX/TEXTURE/NORMAL.
 func (m *mesh) addFace(vertices []vector, corners []string) error {
 	var triangle [3]vector
 	for k, corner := range corners {
@@ -139,16 +145,17 @@ func (m *mesh) addFace(vertices []vector, corners []string) error {
 }
 
 var (
-	// leadingOptions matches a texture's options, each with one value or up to three numbers.
+	// leadingOptions matches the options before a texture's name, each with one value or up to three numbers, as in
+	// "-clamp on -s 1 1 1 ".
 	leadingOptions = regexp.MustCompile(`^(-[a-z]+\s+\S+\s+([-+.\d][-+.\deE]*\s+){0,2})*`)
-	// nameEnd matches where a comment or an option may begin.
+	// nameEnd matches where a name may end: at a comment, at an option or at the end of the text.
 	nameEnd = regexp.MustCompile(`(^|\s+)#|\s+-[a-z]+\s|$`)
-	// libraryName matches one of several names.
+	// libraryName matches one of several names: a quoted text, or a word.
 	libraryName = regexp.MustCompile(`"[^"]+"|\S+`)
 )
 
 // splitName splits text into a file's name and the options after it, without a comment. A name may itself contain
-// spaces, # and -, so it is the longest that exists, or else the shortest.
+// spaces, # and -, so it is the longest that exists, or else the shortest. from is the file that contains the text.
 func (f *file) splitName(from, text string) (name, options string) {
 	for _, end := range slices.Backward(nameEnd.FindAllStringIndex(text, 16)) {
 		name = text[:end[0]]
@@ -165,6 +172,7 @@ func (f *file) openLibraries(s *statement) error {
 	written, _ := f.splitName(f.name, s.rest)
 	references := []string{written}
 	edited := false
+	// If no file has the whole text as its name, the text lists several.
 	if f.locate(f.name, written) == "" {
 		references = libraryName.FindAllString(written, -1)
 	}
@@ -189,6 +197,7 @@ func (f *file) openLibraries(s *statement) error {
 	return nil
 }
 
+// isTextureKeyword reports whether an MTL statement names a texture. map_aat takes on or off instead of a file.
 func isTextureKeyword(keyword string) bool {
 	keyword = strings.ToLower(keyword)
 	return (strings.HasPrefix(keyword, "map_") && keyword != "map_aat") ||
@@ -204,18 +213,18 @@ func (f *file) openMaterials(library string) error {
 	defer in.Close()
 
 	return scanStatements(in, isTextureKeyword, func(s *statement) error {
-		before := leadingOptions.FindString(s.rest)
-		written, after := f.splitName(library, s.rest[len(before):])
+		optionsBefore := leadingOptions.FindString(s.rest)
+		written, optionsAfter := f.splitName(library, s.rest[len(optionsBefore):])
 		if written == "" {
 			return nil
 		}
 
 		// Most programs take the end of the line for the name, so options move to the front.
-		if _, plain := f.addReference(library, written); !isPlain(written, plain) || after != "" {
+		if _, plain := f.addReference(library, written); !isPlain(written, plain) || optionsAfter != "" {
 			f.Edits[library] = append(f.Edits[library], Edit{
 				s.from,
 				s.to,
-				strings.Join(strings.Fields(s.keyword+" "+before+after), " ") + " " + plain,
+				strings.Join(strings.Fields(s.keyword+" "+optionsBefore+optionsAfter), " ") + " " + plain,
 			})
 		}
 		return nil

@@ -53,7 +53,7 @@ func visitFields(r io.Reader, visit func(key string, d *json.Decoder) error) err
 			return err
 		}
 
-		if d.InputOffset() == before {
+		if d.InputOffset() == before { // visit has read nothing
 			var skipped json.RawMessage
 			if err := d.Decode(&skipped); err != nil {
 				return err
@@ -93,13 +93,15 @@ func IsCOCO(r io.Reader) bool {
 			return nil
 		}
 		if start, err := d.Token(); err != nil || start != json.Delim('[') {
-			return errors.New("something else")
+			return errors.New("something else") // not an array: any error but errFound means no
 		}
 
 		found++
 		if found == 2 {
 			return errFound
 		}
+
+		// Skip the first array, one element at a time.
 
 		for d.More() {
 			var skipped json.RawMessage
@@ -114,6 +116,7 @@ func IsCOCO(r io.Reader) bool {
 	return errors.Is(err, errFound)
 }
 
+// isCOCO is [IsCOCO] for a named file.
 func isCOCO(files fs.FS, name string) bool {
 	f, err := files.Open(name)
 	if err != nil {
@@ -136,6 +139,7 @@ type COCO struct {
 	Notes []string
 }
 
+// category is an element of the array categories. Its Name stays raw, because it need not be a string.
 type category struct {
 	ID        any
 	Name      json.RawMessage
@@ -166,7 +170,7 @@ func decode(text []byte, dst any) error {
 func ReadCOCO(r io.Reader) (*COCO, error) {
 	c := &COCO{byImage: map[string][]json.RawMessage{}, categories: map[string]*category{}}
 	used := make(map[string]int) // number of annotations per category
-	longBoxes := 0
+	longBoxes := 0               // boxes with more than x, y, width and height: probably rotated ones, with an angle
 	err := visitFields(r, func(key string, d *json.Decoder) error {
 		switch key {
 		case cocoImages:
@@ -212,11 +216,14 @@ func ReadCOCO(r io.Reader) (*COCO, error) {
 	}
 
 	c.listClasses()
-	if longBoxes > 0 { // tools disagree on an angle's unit, and on the centre of the rotation
+
+	// Rotated boxes cannot be converted: tools disagree on an angle's unit, and on the centre of the rotation.
+	if longBoxes > 0 {
 		c.Notes = append(c.Notes, fmt.Sprintf("Warning: %d annotations have more than four numbers in their bbox. "+
 			"Exports ignore the rest: give a rotated box as a segmentation, without a bbox.", longBoxes))
 	}
 
+	// Warn of the categories that are used but not listed, until there are three notes.
 	for _, id := range lists.SortedKeys(used) {
 		if c.categories[id] == nil && len(c.Notes) < 3 {
 			c.Notes = append(c.Notes,
@@ -239,6 +246,7 @@ func (c *COCO) checkImages() error {
 		ids[id] = true
 	}
 
+	// An annotation is orphaned if no image has its image_id. example is one such ID, for the message.
 	orphaned := 0
 	total := 0
 	example := ""
@@ -300,7 +308,7 @@ func sortedNumbers[V any](m map[string]V) []string {
 // Len returns the number of images.
 func (c *COCO) Len() int { return len(c.images) }
 
-// Columns returns the keys of the records.
+// Columns returns the keys that [COCO.Record] can return: those of any image, and annotations.
 func (c *COCO) Columns() []string {
 	columns := map[string]any{}
 	for _, image := range c.images {
