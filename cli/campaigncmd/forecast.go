@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 
 	"github.com/urfave/cli/v2"
@@ -76,7 +77,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 	writeForecastTable(w, f.Slices)
 	writeExpectedGain(w, f)
 	writePlateaus(w, f.Flat)
-	writeUnlearnable(w, f.Slices, len(f.Slices))
+	writeUnlearnable(w, f.Slices, math.MaxInt) // the server limits the examples
 }
 
 // horizonText describes how far a forecast looks ahead: the number of further samples and, if known, their cost.
