@@ -140,10 +140,10 @@ func TestNoQueryStarves(t *testing.T) {
 }
 
 // queued is how many queries run or wait.
-func (t *queryLimiter) queued() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.tickets)
+func (l *queryLimiter) queued() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.tickets)
 }
 
 type writerFunc func([]byte) (int, error)

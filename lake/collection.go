@@ -108,10 +108,10 @@ func (l *Lake) forEachAddress(
 	ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address),
 ) error {
 	k, _ := ParseKey(key)
-	switch k.Kind {
-	case ManifestDelta:
+	if k.Kind == ManifestDelta {
 		return nil
-	case Addresses, AddressDelta:
+	}
+	if k.Kind == Addresses || k.Kind == AddressDelta {
 		for a, err := range l.addressesExcept(ctx, key, 0, listed) {
 			if err != nil {
 				return err

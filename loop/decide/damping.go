@@ -282,11 +282,11 @@ func newMemoryEntry(cell *evidence.Cell, objective *learningObjective, round int
 }
 
 // memoryName returns the objective's name as stored in the memory: empty if it is the only objective.
-func (l *learningObjective) memoryName(objectives []*learningObjective) string {
+func (objective *learningObjective) memoryName(objectives []*learningObjective) string {
 	if len(objectives) < 2 {
 		return ""
 	}
-	return l.name()
+	return objective.name()
 }
 
 // cloneMemory copies what a round inherits from the memory, so that a decision never modifies the previous round. It

@@ -127,20 +127,20 @@ func (d *decision) proposeEasyToHard() (proposal, error) {
 // failure rate or, if progress is set, to the absolute change in that rate since the previous version
 // (learning progress). Multipliers are clamped between minLevelTilt and maxLevelTilt, and rates are smoothed
 // with levelSmoothing pseudo-rows at the mean rate.
-func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
-	e := l.evidence
+func (objective *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
+	e := objective.evidence
 
 	// A stratum is the lines of one model version, source and origin, and a discount is a weight for each stratum.
 	// newest and before are discounts of 0 or 1, which select the newest version, and the one before it.
-	newest := make([]float64, len(l.discount))
-	before := make([]float64, len(l.discount))
+	newest := make([]float64, len(objective.discount))
+	before := make([]float64, len(objective.discount))
 	hasPrevious := false
 	for i := range e.Len() {
 		switch e.Age[i] {
 		case 0:
-			newest[l.strata[i]] = 1
+			newest[objective.strata[i]] = 1
 		case 1:
-			before[l.strata[i]] = 1
+			before[objective.strata[i]] = 1
 			hasPrevious = true
 		}
 	}
@@ -154,18 +154,18 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 		levels := len(tilt[f])
 
 		// sums is a table with a row for each level, and a column for each stratum of the evidence.
-		sums := make([]evidence.Stratum, levels*len(l.discount))
+		sums := make([]evidence.Stratum, levels*len(objective.discount))
 		for i, code := range e.Codes[f] {
 			if code.IsLevel() {
 				weight, fails, squares := evidence.LineSums(e, i)
-				sums[int(code)*len(l.discount)+int(l.strata[i])].Add(weight, fails, squares)
+				sums[int(code)*len(objective.discount)+int(objective.strata[i])].Add(weight, fails, squares)
 			}
 		}
 
 		// PoolStrata sums a level's strata under a discount, into n rows and k failures.
 		smoothedRate := func(level int, discount []float64) float64 {
-			n, k := evidence.PoolStrata(sums[level*len(l.discount):(level+1)*len(l.discount)], discount)
-			return (k + levelSmoothing*l.overallRate) / (n + levelSmoothing)
+			n, k := evidence.PoolStrata(sums[level*len(objective.discount):(level+1)*len(objective.discount)], discount)
+			return (k + levelSmoothing*objective.overallRate) / (n + levelSmoothing)
 		}
 
 		// A level's multiplier is its value divided by the mean value.
@@ -173,9 +173,9 @@ func (l *learningObjective) tilt(s *space.Space, progress bool) [][]float64 {
 			if progress {
 				return math.Abs(smoothedRate(level, newest) - smoothedRate(level, before))
 			}
-			return smoothedRate(level, l.discount)
+			return smoothedRate(level, objective.discount)
 		})
-		mean := l.overallRate
+		mean := objective.overallRate
 		if progress {
 			mean = lists.SumOf(value, func(v float64) float64 { return v / float64(levels) })
 		}

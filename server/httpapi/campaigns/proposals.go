@@ -114,7 +114,8 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 	}
 	campaign, _ := s.Campaign(name)
 	space := s.CampaignSpace(&campaign)
-	return new(proposalResponse(name, space.Space, &p))
+	response := proposalResponse(name, space.Space, &p)
+	return &response
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
