@@ -24,6 +24,8 @@ type Merger interface {
 // of them, so a row is rewritten only a few times, and references grow with rows rather than with commits.
 var tierLimits = [...]int64{16, 256, 4096, 65_536, maxMergedRows}
 
+// The catalogue is the state's list of changes, which references every part.
+//
 // Merging large parts costs the leader about as much as ingesting their rows, and every node's view has to follow. So
 // parts of 4096 rows or more are merged only while the catalogue has more than someParts, and those of 65,536 or more
 // only while it has more than manyParts, oldest first. This keeps the catalogue within the limit of C21 up to about
@@ -73,7 +75,8 @@ type compaction struct {
 	t *term
 	// idleSequence is the last sequence at which there was nothing to merge.
 	idleSequence uint64
-	// unmergeable marks, by reference, the parts that are incompatible with their successor.
+	// unmergeable marks the parts that the Merger cannot join with their successor. It and damaged are keyed by a
+	// part's reference: the sequence of the change that added the part.
 	unmergeable map[uint64]bool
 	// damaged marks missing or damaged parts. They are skipped until the next term.
 	damaged map[uint64]bool
@@ -87,8 +90,9 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	}
 	defer unlock()
 
-	var run []loop.Added
+	var run []loop.Added // the adjacent parts to merge
 	c.t.node.View(func(s *state.State) {
+		// Compaction needs encoding version 2 (C25). While the catalogue is unchanged, there is still nothing to merge.
 		if s.Version() < 2 || s.Sequence() == c.idleSequence {
 			return
 		}
@@ -115,9 +119,11 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 		return false, nil
 	}
 
-	event, taken, err := c.t.merge(ctx, run, false)
+	event, taken, err := c.t.merge(ctx, run, false /* forwards */)
 	if errors.Is(err, errIncompatible) {
-		for i := range run[:max(1, taken)] { // incompatible, or without live rows
+		// The first part does not fit its successor, or the taken parts have no live rows. Marking them counts as a
+		// step, because the next one picks another run.
+		for i := range run[:max(1, taken)] {
 			c.unmergeable[run[i].Reference] = true
 		}
 		return true, nil
@@ -135,7 +141,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 }
 
 // merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. forwards allows
-// rewriting a single part that has no void rows, to update its references to replaced packs.
+// rewriting a single part that has no void rows, so that it names the successors of rewritten packs (C35).
 func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
 	event, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 		command := state.Compact{Forwards: forwards}
@@ -143,7 +149,7 @@ func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (even
 		if err != nil {
 			return state.Command{}, err
 		}
-		if command.Part.Key == "" {
+		if command.Part.Key == "" { // Merge wrote nothing
 			return state.Command{}, errIncompatible
 		}
 
@@ -198,7 +204,8 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 // errIncompatible means that parts cannot be merged.
 var errIncompatible = errors.New("the parts cannot be merged")
 
-// pickCompaction selects the list and the parts to merge next; n is 0 if there are none.
+// pickCompaction selects the parts to merge next, list.Parts[first:first+n]; n is 0 if there are none. A list has the
+// parts of one kind and space, and fanIn is how many parts of one size tier make a merge.
 func pickCompaction(
 	partLists []state.PartList, fanIn int, unmergeable map[uint64]bool,
 ) (list *state.PartList, first, n int) {

@@ -16,7 +16,8 @@ import (
 )
 
 // Join admits a worker and registers its generators' versions. The session ends with the term. The worker's leases are
-// passed to sendLeases, which must not block.
+// passed to sendLeases, which must not block. Join returns the session's ID, which the other methods take, and the
+// term's context.
 func (c *Coordinator) Join(
 	ctx context.Context, w loop.Worker, sendLeases func([]loop.Lease),
 ) (session string, term context.Context, err error) {
@@ -110,7 +111,8 @@ func (c *Coordinator) definition(campaign string, round int) (d loop.Definition,
 }
 
 // gateLookup caches what the gates need for one batch: the last round definition, since most of a batch belongs to one
-// round, and each campaign's gate names, which must not change within the batch.
+// round, and each campaign's gate names, which must not change within the batch. A batch is the deliveries that the
+// gates judge together.
 type gateLookup struct {
 	t          *term
 	last       *loop.Definition
@@ -119,12 +121,14 @@ type gateLookup struct {
 
 // campaignGates is a campaign's list of gates and its change count.
 type campaignGates struct {
-	gates   []string
+	gates []string
+	// changes is how often the list has been changed. A delivery is committed only if it is still current (I7).
 	changes int
 	// setup is the gates' parameters and calibration, and how much of the rejected samples they may keep.
 	setup *loop.Gating
 }
 
+// lookup returns a round's definition, with the gates' setup filled in, and the names of the campaign's gates.
 func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []string, error) {
 	if g.last == nil || g.last.Campaign != campaign || g.last.Round.Number != round {
 		d, err := g.t.coordinator.definition(campaign, round)
@@ -139,6 +143,8 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		g.t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {
 			entry.gates, entry.changes = s.Gates(campaign)
 			entry.setup = s.Gating(campaign)
+
+			// The gates may keep some rejected samples for review (C32), even if they have no other setup.
 			if keepBytes := l.KeepAllowance(s, campaign); keepBytes > 0 && len(entry.gates) > 0 {
 				entry.setup = cmp.Or(entry.setup, &loop.Gating{})
 				entry.setup.KeepBytes = keepBytes
@@ -147,7 +153,8 @@ func (g *gateLookup) lookup(campaign string, round int) (*loop.Definition, []str
 		g.byCampaign[campaign] = entry
 	}
 
-	// Only a new definition differs. One that the gates have seen must not be written to: they may be reading it.
+	// The condition avoids a data race: a definition that was returned before already has this setup, and the gates
+	// may be reading it.
 	if g.last.Gating != entry.setup {
 		g.last.Gating = entry.setup
 	}
@@ -205,7 +212,9 @@ func (c *Coordinator) Fail(_ context.Context, id string, unit loop.Unit, problem
 		return errSessionEnded
 	}
 
-	if rejection != nil { // it bypasses the gates, and the response is discarded
+	// If the leader gives up on a sample that cannot be generated (C4), it returns a delivery that rejects the sample.
+	// That is committed like a judged one, but bypasses the gates, and no worker awaits the response.
+	if rejection != nil {
 		d := &delivery{
 			Delivery: *rejection,
 			request:  t.inbox.newRequest([]loop.Delivery{rejection.Delivery}, func([]loop.Answer) {}),

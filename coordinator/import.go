@@ -31,6 +31,9 @@ const (
 
 // Import atomically creates a dataset version from staged samples. It is idempotent: packs are content-addressed, and
 // one log entry commits everything. It returns the version, and whether this request created it.
+//
+// The client has uploaded the samples beforehand, in units, as if it were a worker named api.ImportWorker. Each unit
+// has the samples' bytes, and a file rows.ndjson that describes them.
 func (c *Coordinator) Import(
 	ctx context.Context, name string, body *api.Import, progress operations.ProgressFunc,
 ) (out state.DatasetVersion, created bool, err error) {
@@ -47,6 +50,7 @@ func (c *Coordinator) Import(
 		return out, false, invalid.Errorf("split", "%q; train and evaluation are allowed", body.Split)
 	}
 
+	// Imports run one at a time, to bound their memory.
 	select {
 	case c.importSlot <- struct{}{}:
 		defer func() { <-c.importSlot }()
@@ -62,10 +66,11 @@ func (c *Coordinator) Import(
 		progress: progress,
 	}
 
-	for tries := 0; ; tries++ {
+	const maxRetries = 3
+	for retries := 0; ; retries++ {
 		out, created, err = job.run(ctx)
 		// ErrStale means a concurrent import or a new lake epoch.
-		if !errors.Is(err, replica.ErrStale) || tries == 3 {
+		if !errors.Is(err, replica.ErrStale) || retries == maxRetries {
 			break
 		}
 	}
@@ -85,14 +90,14 @@ func (c *Coordinator) Import(
 	return out, created, err
 }
 
-// Imported resolves an evaluation set to a version of an imported dataset. set is empty if the dataset is not
-// imported.
+// Imported resolves an evaluation set, NAME@VERSION, to a version of an imported dataset. set is empty if the dataset
+// is not imported. The version must be a positive number in canonical form: not "+1" or "01".
 func Imported(n *replica.Node, space, evalSet string) (set string, version int, err error) {
 	set, versionText, _ := strings.Cut(evalSet, "@")
 	version, _ = strconv.Atoi(versionText) // 0 is no version
 	var latest, d state.DatasetVersion
 	n.View(func(s *state.State) {
-		latest, _ = s.Dataset(set, 0)
+		latest, _ = s.Dataset(set, 0) // version 0 selects the latest
 		d, _ = s.Dataset(set, max(version, 0))
 	})
 
@@ -128,9 +133,9 @@ type importJob struct {
 // run makes two passes over the rows: it validates all of them, then packs their bytes.
 func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created bool, err error) {
 	var latest state.DatasetVersion
-	var last int
+	var lastNumber int // unlike latest.Version, it counts deleted versions, whose numbers are never used again
 	i.t.node.View(func(s *state.State) {
-		last = s.LastVersion(i.name)
+		lastNumber = s.LastVersion(i.name)
 		space, _ := s.Space(i.body.Space, 0)
 		i.space = space.Space
 		latest, _ = s.Dataset(i.name, 0)
@@ -166,7 +171,7 @@ func (i *importJob) run(ctx context.Context) (out state.DatasetVersion, created 
 
 	command := state.Import{
 		Name:           i.name,
-		ExpectedLatest: last,
+		ExpectedLatest: lastNumber,
 		Space:          i.space.Name,
 		Domain:         i.domain,
 		Origin:         loop.Origin(i.body.Origin),
@@ -223,23 +228,23 @@ func (i *importJob) pack(ctx context.Context, samples int64, command *state.Impo
 	manifestRows := func(yield func(loop.ManifestRow, loop.Address) bool) {
 		first := uint64(0)
 		for n := range i.body.Units {
-			unit, err := i.packUnit(ctx, epoch, n, first, command)
+			unitRows, err := i.packUnit(ctx, epoch, n, first, command)
 			if err != nil {
 				iterErr = err
 				return
 			}
 
-			first += uint64(len(unit))
+			first += uint64(len(unitRows))
 			i.progress(int64(first), samples)
-			for j := range unit {
-				row := &unit[j]
+			for j := range unitRows {
+				row := &unitRows[j]
 				listed := loop.ManifestRow{Name: row.Name, Digest: row.Digest, Weight: 1, Split: i.domain.String()}
 				if !yield(listed, row.Address) {
 					return
 				}
 			}
 
-			rows = append(rows, unit...)
+			rows = append(rows, unitRows...)
 			if len(rows) >= importPartRows {
 				iterErr = flush()
 				if iterErr != nil {

@@ -24,8 +24,10 @@ type SlottedGates interface {
 }
 
 // lanes queue the deliveries of campaigns with slotted gates or with gate machines, apart from all others: one lane for
-// each set of such gates. So a slow gate delays only the campaigns that name it.
+// each set of such gates. So a slow gate delays only the campaigns that name it. A gate machine is a separate machine
+// that runs gates for the server; together they are the pool.
 type lanes struct {
+	// gates and pool are the gate stage, or nil if it does not implement that interface. slots is gates.Slots().
 	gates SlottedGates
 	slots map[string]int
 	pool  PooledGates
@@ -79,6 +81,7 @@ func newLanes(gates Gates) *lanes {
 	return l
 }
 
+// capacity describes the gate machines that offer a list of gates. The zero value means that the server runs them.
 func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
 	if l.pool == nil {
 		return loop.GateCapacity{}
@@ -86,13 +89,14 @@ func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
 	return l.pool.Capacity(gates, generator)
 }
 
-// route puts deliveries into their lanes, and the others into the inbox.
+// route puts deliveries into their lanes. Those that need no lane go to the inbox, the queue that all campaigns share.
 func (t *term) route(deliveries []*delivery) {
 	var unlaned []*delivery
 	var gates []string
 	campaign := ""
 	pooled := false
 	for _, d := range deliveries {
+		// Look the gates up once for consecutive deliveries of a campaign.
 		if d.Unit.Campaign != campaign {
 			campaign = d.Unit.Campaign
 			t.node.View(func(s *state.State) { gates, _ = s.Gates(campaign) })
@@ -108,7 +112,8 @@ func (t *term) route(deliveries []*delivery) {
 	}
 }
 
-// put queues a delivery, unless the server judges it and none of its gates is slotted.
+// put queues a delivery, and reports whether it did. It does not if the server judges the delivery and none of its
+// gates is slotted.
 func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 	if !pooled {
 		// On the server, only the slotted gates identify the lane.
@@ -150,11 +155,12 @@ func (l *lanes) takeAll() (all []*delivery) {
 	return all
 }
 
-// judgeLanes starts the batches of all lanes.
+// judgeLanes starts the batches of all lanes, each in its own goroutine, until the term ends.
 func (t *term) judgeLanes(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 
+	// Each timer is nil unless a lane waits for it: spacingTimer after tooSmall, and rerouteTimer after noMachine.
 	var spacingTimer, rerouteTimer <-chan time.Time
 	for {
 		select {
@@ -162,6 +168,7 @@ func (t *term) judgeLanes(ctx context.Context) error {
 		case <-spacingTimer:
 			spacingTimer = nil
 		case <-t.lanes.changed:
+			// A gate may need certain members (files) in every sample, and the pool's gates have changed.
 			members := t.options.Gates.Members()
 			t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) { l.GatesChanged(s, members) })
 			t.reroute()
@@ -224,7 +231,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	// deliveries, so the first campaign still has some afterwards.
 	batch = new(laneBatch)
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
-		l.RankAtGates(s, campaigns, now)
+		l.RankAtGates(s, campaigns, now) // sorts campaigns in place; the first is served
 		priority, _ := s.Terms(campaigns[0])
 		batch.priority = int(priority)
 	})

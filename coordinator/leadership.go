@@ -14,10 +14,11 @@ import (
 )
 
 // Leadership is a view of the leader's soft state: connected workers, their leases, and failures. A new leader
-// rebuilds it.
+// rebuilds it. A follower has a nil *Leadership, on which only the methods that mention followers may be called.
 type Leadership struct {
 	leader *leader.Leader
-	// whole is the unfiltered state: estimates depend on all campaigns.
+	// whole is the unfiltered state: estimates depend on all campaigns. The state that a method takes may lack those
+	// that the reader may not see (C39).
 	whole *state.State
 }
 
@@ -89,7 +90,7 @@ func (l *Leadership) Stalled(s *state.State, campaign *state.Campaign) string {
 // "paused" for every campaign that Hone itself has paused.
 func (l *Leadership) ClassifyStall(s *state.State, campaign *state.Campaign) (kind, cause string) {
 	switch {
-	case campaign.Steered.Halt:
+	case campaign.Steered.Halt: // Steered is the latest pause, resumption or closing; a halt is due to gate rejections
 		return "paused", campaign.Steered.Reason
 	case campaign.State == state.Paused && campaign.Steered.Author == state.SystemAuthor:
 		return "paused", "" // the pause shows its own reason
@@ -128,7 +129,8 @@ func (l *Leadership) Completion(s *state.State, campaign *state.Campaign) leader
 	return c
 }
 
-// EarliestDeadline returns the earliest deadline that a campaign with a deadline can meet; zero if unknown.
+// EarliestDeadline returns the earliest deadline that a campaign with a deadline can meet; zero if unknown, as on a
+// follower.
 func (l *Leadership) EarliestDeadline(campaign *loop.Campaign, deadline time.Time) time.Time {
 	if l == nil {
 		return time.Time{}
@@ -137,7 +139,7 @@ func (l *Leadership) EarliestDeadline(campaign *loop.Campaign, deadline time.Tim
 	return possible
 }
 
-// Endangers lists the campaigns of s whose deadlines are at risk or missed because of this one.
+// Endangers lists the campaigns of s whose deadlines are at risk or missed because of this one; nil on a follower.
 func (l *Leadership) Endangers(s *state.State, campaign *state.Campaign) []string {
 	if l == nil {
 		return nil

@@ -12,7 +12,8 @@ import (
 )
 
 // writeManifest writes the manifest and the addresses of the samples that the command selects. It reads from the view
-// only the samples that an earlier version lacks (C26). space is the campaign's.
+// only the samples that an earlier version lacks (C26). space is the campaign's. The addresses say where in the packs
+// each sample's bytes are. writeManifest records both objects in the command.
 func (t *term) writeManifest(
 	ctx context.Context,
 	snapshot *state.Snapshot,
@@ -40,6 +41,8 @@ func (t *term) writeManifest(
 			r.selection = fresh
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
 				base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
+
+			// If the writer declines to store a delta, the whole manifest is written below.
 			if stored || err != nil {
 				command.Base = baseVersion
 				return cmp.Or(r.err, err)
@@ -85,6 +88,7 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 		}
 
 		// rest[:n] is one round's selection. missing counts its samples that the view has yet to yield.
+		// isSelected must be asked in component order, which is the order of the view.
 		isSelected := selector(rest[:n])
 		missing := state.Count(rest[:n])
 

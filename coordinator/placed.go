@@ -15,8 +15,9 @@ import (
 // ResolvePlaces resolves samples that outcomes name by their place (round, component and index) in an evaluation set.
 // lookup finds committed samples by their place in their own campaign, and prefers those of the given set.
 //
-// A mixed version numbers its samples anew, so their places are translated. A sample that
-// was withdrawn has an unknown scenario, even if another one has the same bytes.
+// An outcome is a model's result on one sample, and resolving the sample finds its scenario. A mixed version takes
+// samples from several datasets, its sources, and numbers them anew, so their places are translated. A sample that was
+// withdrawn has an unknown scenario, even if another one has the same bytes.
 func ResolvePlaces(
 	n *replica.Node,
 	space, evalSet string,
@@ -27,7 +28,7 @@ func ResolvePlaces(
 	var latest state.SpaceVersion
 	n.View(func(s *state.State) {
 		set = datasetOf(s, evalSet)
-		latest, _ = s.Space(space, 0)
+		latest, _ = s.Space(space, 0) // version 0 selects the latest
 	})
 
 	found := make(map[loop.PlacedSample]loop.Resolved, len(samples))
@@ -51,7 +52,7 @@ func ResolvePlaces(
 				return x.Round == at.Round && x.Component == at.Component && x.Indices.Contains(at.Index)
 			})
 			if ok && latest.Space != nil {
-				found[named] = withdrawnSample(latest.Space, sample.Digest, withdrawn.Domain, 0)
+				found[named] = withdrawnSample(latest.Space, sample.Digest, withdrawn.Domain, 0 /* weight */)
 			}
 		}
 		return err
@@ -66,6 +67,7 @@ func ResolvePlaces(
 		return found, resolve(evalSet, set.Advisory, identity)
 	}
 
+	// A mixed version lists its first source as round 1, its second as round 2, and so on.
 	for i, source := range set.Sources {
 		if err := resolve(source.Dataset, source.Advisory, sourcePlaces(samples, i+1, source.Selection)); err != nil {
 			return nil, err

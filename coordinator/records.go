@@ -16,7 +16,7 @@ func (c *Coordinator) Records() (r loop.Records) {
 	return r
 }
 
-// RecordsOf returns the records of a state, which may be partial.
+// RecordsOf returns the records of a state, which may be partial: without what a reader may not see (C39).
 func RecordsOf(s *state.State) (r loop.Records) {
 	r.AuditLog = auditLogRecords(s)
 
@@ -68,7 +68,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 				Policy:   p.Policy.Name,
 				Version:  p.Policy.Version,
 				Strategy: p.Policy.Strategy,
-				Canary:   float64(p.Canary) / 1e6,
+				Canary:   float64(p.Canary) / 1e6, // the state has the share in millionths
 				Author:   p.Author,
 				Reason:   p.Reason,
 				Document: p.Document,
@@ -82,7 +82,7 @@ func RecordsOf(s *state.State) (r loop.Records) {
 // auditLogRecords returns a function that may be called after the state has changed. Few queries call it, so a partial
 // state filters its log only then.
 func auditLogRecords(s *state.State) func() []loop.AuditLogRecord {
-	frozen := *s
+	frozen := *s // a shallow copy, which keeps the log as it is now
 	return func() (records []loop.AuditLogRecord) {
 		for _, e := range frozen.AuditLog() {
 			request := &e.Request
@@ -139,6 +139,8 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 	return r
 }
 
+// appendReviews appends a row for each of a campaign's reviews. Only the latest review of a sample counts; the earlier
+// ones are overruled.
 func appendReviews(records []loop.ReviewRecord, campaign string, reviews []state.Review) []loop.ReviewRecord {
 	latest := state.LatestReviews(reviews)
 	for i := range reviews {
@@ -173,7 +175,7 @@ func labelRequestRecords(all []state.Labelling) (rows []map[string]any) {
 	for _, l := range all {
 		for _, r := range l.Requests {
 			for _, position := range r.Examples {
-				if l.Examples[position].Name == "" {
+				if l.Examples[position].Name == "" { // erased
 					continue
 				}
 

@@ -30,9 +30,12 @@ func Apportion(spent state.Spent, work []Work, restCause string) []api.CostRow {
 	}
 
 	// Divide the time among the work, loading and the rest, and then the cost of that time in the same proportions.
+	// rows and millis are parallel: an entry for each item of work, then one for loading and one for the rest.
 	explained = min(explained, spent.Millis-loading)
 	rows = append(rows, api.CostRow{Cause: api.CauseLoading}, api.CostRow{Cause: restCause})
 	millis := append(apportion(explained, weights), loading, spent.Millis-loading-explained)
+
+	// Micros includes the cost of usage, such as tokens. The remainder is the cost of time.
 	usage := min(spent.UsageMicros, spent.Micros)
 	for i, cost := range apportion(spent.Micros-usage, millis) {
 		rows[i].Millis = millis[i]

@@ -15,7 +15,9 @@ import (
 type Status struct {
 	state.Budget
 	// Period is the month, as 2027-03, or the year.
-	Period                    string
+	Period string
+	// Spent is what was charged in the period, Reserved what the running campaigns are expected to spend from now on,
+	// and Forecast the expected total at the end of the period.
 	Spent, Reserved, Forecast uint64
 	// Uncounted are the running campaigns that have no price in the budget's currency.
 	Uncounted []string
@@ -38,7 +40,8 @@ func (s *Status) Title() string {
 // Amount formats millionths of the budget's currency.
 func (s *Status) Amount(micros uint64) string { return api.Micros(micros).In(s.Currency) }
 
-// covers ignores spaces around owners, so that a pasted name does not evade a budget.
+// covers reports whether the budget applies to an owner; that of the installation has no Owner, and applies to all. It
+// ignores spaces around owners, so that a pasted name does not evade a budget.
 func (s *Status) covers(owner string) bool {
 	return s.Owner == "" || strings.TrimSpace(s.Owner) == strings.TrimSpace(owner)
 }
@@ -61,7 +64,8 @@ type Ledger struct {
 
 	campaigns []state.Campaign
 	queued    func(campaign string) uint64
-	// finished is 1 for the campaigns that have published their last round: they run only to replace samples.
+	// finished is 1 for the campaigns that have published their last round: they run only to replace samples. It is a
+	// number so that it can serve as a sort key.
 	finished map[string]int
 	// history sums the work of all campaigns, by generator and settings.
 	history map[string]costHistory
@@ -90,6 +94,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 
 	for i := range l.campaigns {
 		c := &l.campaigns[i]
+		// Round n publishes version n of the dataset that is named after the campaign.
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
 			l.finished[c.Campaign.Name] = 1
 		}
@@ -102,7 +107,7 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 
 	// Yearly budgets need the charges since January, and the forecast needs those of last month.
 	month := state.MonthOf(now.UnixMicro())
-	january := month - month%12
+	january := month - month%12 // months are counted from January of the year 0
 	charges := s.Charges(min(month-1, january), month)
 
 	for _, budget := range budgets {
@@ -170,6 +175,7 @@ const minRateWindow = 7 * 24 * time.Hour
 // minSamples is how many samples must have been generated before their cost predicts that of others.
 const minSamples = 20
 
+// historyKey identifies the campaigns whose samples should cost about the same: by generator and settings.
 func historyKey(c *loop.Campaign) string {
 	return c.Generator + " " + c.SettingsFor.Overall(c.Settings).String()
 }
@@ -183,7 +189,7 @@ func (l *Ledger) paid(c *state.Campaign) uint64 { return c.Total.Committed + l.q
 func (l *Ledger) reservation(c *state.Campaign) uint64 {
 	spec := c.Campaign
 	paid := l.paid(c)
-	if spec.Money > 0 {
+	if spec.Money > 0 { // the campaign's own cost limit
 		return subtract(toMicros(spec.Money), c.Spent.Micros)
 	}
 
@@ -203,7 +209,7 @@ func (l *Ledger) reservation(c *state.Campaign) uint64 {
 	// Other campaigns may have other prices, so their time is scaled, and then priced at this campaign's rate.
 	millis := scale(subtract(history.spent.Millis, history.spent.Loading), remaining, history.samples)
 	cost := toMicros(spec.Price.Of(float64(millis)))
-	if spec.Price.PerMillion != nil {
+	if spec.Price.PerMillion != nil { // it pays for usage too, such as tokens
 		cost = add(cost, scale(history.spent.UsageMicros, remaining, history.samples))
 	}
 	return cost
@@ -221,7 +227,7 @@ func subtract(a, b uint64) uint64 { return a - min(a, b) }
 // scale returns x*numerator/denominator, rounded down and saturating.
 func scale(x, numerator, denominator uint64) uint64 {
 	high, low := bits.Mul64(x, numerator)
-	if high >= denominator {
+	if high >= denominator { // the quotient exceeds 64 bits, or the denominator is 0
 		return math.MaxUint64
 	}
 	quotient, _ := bits.Div64(high, low, denominator)

@@ -15,9 +15,9 @@ import (
 	"hone/internal/lists"
 )
 
-// MakespanBound returns a lower bound on the makespan under any scheduler. It is the optimum of a linear programme in
-// which work is infinitely divisible, models need no loading, nothing fails and all campaigns start at once, or the
-// time that the gates need, if that is longer.
+// MakespanBound returns a lower bound on the makespan (the time until all campaigns have finished) under any scheduler.
+// It is the optimum of a linear programme in which work is infinitely divisible, models need no loading, nothing fails
+// and all campaigns start at once, or the time that the gates need, if that is longer.
 func MakespanBound(f *Fleet) (time.Duration, error) {
 	// With every deadline at one hour, the load is the number of hours that the work needs.
 	load, err := Load(f, func(*Campaign) time.Duration { return time.Hour })
@@ -35,7 +35,8 @@ func MakespanBound(f *Fleet) (time.Duration, error) {
 //	max μ:  Σ work of campaign c by its deadline ≥ μ · samples of c     for each c
 //	        Σ time on hardware type t in interval k ≤ workers of t · length of k
 //
-// where the intervals lie between consecutive deadlines. Load is 1/μ.
+// where the intervals lie between consecutive deadlines. So μ is the multiple of all the work that the fleet could
+// finish in time, and Load is 1/μ.
 func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 	var deadlines []time.Duration
 
@@ -94,13 +95,13 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		}
 	}
 
-	// Simplex minimises c·x subject to matrix·x = limits. Column 0 is μ, so a cost of -1 maximises it. A demand's row
-	// says that μ is at most the fraction of its samples that is made; a capacity row, that its fractions sum to at
-	// most 1.
+	// Simplex minimises costs·x subject to matrix·x = limits. The columns are μ, whose cost of -1 maximises it, then
+	// the variables, then the slacks. A demand's row says that μ is at most the fraction of its samples that is made; a
+	// capacity row, that its fractions sum to at most 1.
 	matrix := mat.NewDense(rows, 1+len(variables)+rows, nil)
 	limits := make([]float64, rows)
-	c := make([]float64, 1+len(variables)+rows)
-	c[0] = -1
+	costs := make([]float64, 1+len(variables)+rows)
+	costs[0] = -1
 	for d := range demands {
 		matrix.Set(d, 0, 1)
 	}
@@ -113,6 +114,8 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 			length -= deadlines[k-1]
 		}
 
+		// fractionMade is how much of the demand all workers of the type would make in the whole interval. Overhead is
+		// the fixed cost of a unit, in samples.
 		work := demands[v.demand]
 		perSample := float64(work.generator.PerSample[hardware]) * (1 + work.generator.Overhead/float64(work.unitSize))
 		fractionMade := float64(length) * workerCount[hardware] / perSample / samples[work]
@@ -130,7 +133,8 @@ func Load(f *Fleet, deadline func(*Campaign) time.Duration) (float64, error) {
 		matrix.Set(r, basis[r], 1)
 	}
 
-	optimum, _, err := lp.Simplex(c, matrix, limits, 1e-9, basis)
+	const tolerance = 1e-9
+	optimum, _, err := lp.Simplex(costs, matrix, limits, tolerance, basis) // optimum is -μ
 	if err != nil {
 		return 0, fmt.Errorf("the linear programme of %d rows has no solution: %w", rows, err)
 	}

@@ -35,8 +35,8 @@ func FromSpec(specification *spec.Fleet, seed uint64) *Fleet {
 
 	for _, g := range specification.Generators {
 		perSample := make(map[string]time.Duration, len(g.Seconds))
-		for kind, seconds := range g.Seconds {
-			perSample[kind] = max(time.Microsecond, fromSeconds(seconds))
+		for hardware, seconds := range g.Seconds {
+			perSample[hardware] = max(time.Microsecond, fromSeconds(seconds)) // 0 would mean that it cannot run there
 		}
 
 		f.Generators = append(f.Generators, Generator{

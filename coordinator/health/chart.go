@@ -17,7 +17,7 @@ const (
 	// cancel bad ones too quickly.
 	minStep = -3
 	maxStep = 12
-	// probationSamples is the minimum number of samples of a probation.
+	// probationSamples is the minimum number of samples of a probation, the trial that follows a hold.
 	probationSamples = 20
 	// suspectSpeedup is the speedup over peers of the same type that makes a worker suspect. suspicionPenalty is what
 	// such a speedup, or throttled hardware, adds to a nonzero chart.
@@ -27,7 +27,8 @@ const (
 	maxUncompared = 64
 )
 
-// observation counts the rejected samples of a unit. Without a class it records the success or failure of a whole unit.
+// observation counts the rejected samples of a unit in one [Class], a group of samples that share a rejection rate.
+// With the zero Class it records the success or failure of a whole unit instead.
 type observation struct {
 	class             Class
 	samples, rejected int
@@ -45,56 +46,61 @@ type chart struct {
 	scores       [len(faultRates)]float64
 	// lastClean is when all scores were last 0.
 	lastClean time.Time
-	// ownRates is the worker's contribution to the pool's classes.
+	// ownRates is the worker's contribution to the counts of the [pool], which has those of all the generator's
+	// workers. The difference gives the peers' rates.
 	ownRates map[Class]counts
-	// unsharedClasses are classes of sticky levels that were charted although no other worker had made any.
+	// unsharedClasses are classes of sticky levels (factor levels that many consecutive samples share) that were
+	// charted although no other worker had made any.
 	unsharedClasses map[Class]bool
 	// uncompared are units that have no peer to be compared with yet.
 	uncompared []observation
 	// samples and rejected count all samples and rejected samples since lastClean.
 	samples, rejected int
-	// logSeconds is the moving average of the logarithm of the seconds per sample, over timedUnits units.
+	// hardwareType selects the peers with which the worker's speed is compared.
 	hardwareType string
-	logSeconds   float64
-	timedUnits   int
+	// logSeconds is the moving average of the logarithm of the seconds per sample, over timedUnits units.
+	logSeconds float64
+	timedUnits int
 
-	since, until      time.Time // start of the current status; start of probation
-	backoff           time.Duration
-	probationProgress int // samples judged on probation
+	since, until      time.Time     // start of the current status; end of the hold, at which probation starts
+	backoff           time.Duration // length of the latest hold
+	probationProgress int           // samples judged on probation
 }
 
 // step charts the observations that can now be compared with peers, and returns their number of samples.
 func (c *chart) step(p *pool, now time.Time) (samples int) {
 	remaining := c.uncompared[:0]
-	for _, u := range c.uncompared {
-		rate, precision, known := p.peerRate(c, u.class)
+	for _, observed := range c.uncompared {
+		rate, precision, known := p.peerRate(c, observed.class)
 		if !known {
-			remaining = append(remaining, u)
+			remaining = append(remaining, observed)
 			continue
 		}
 
-		if u.class.Sticky != "" && !p.seenByOthers(c, u.class) {
+		if observed.class.Sticky != "" && !p.seenByOthers(c, observed.class) {
 			// These levels may be hard for all workers, so all their units count as one observation.
-			if c.unsharedClasses[u.class] {
+			if c.unsharedClasses[observed.class] {
 				continue
 			}
+
+			// Create the set at its first use, and start it afresh when it is full.
 			if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxOwnClasses {
 				c.unsharedClasses = make(map[Class]bool)
 			}
-			c.unsharedClasses[u.class] = true
+			c.unsharedClasses[observed.class] = true
 		}
 
-		if u.class != (Class{}) {
-			samples += u.samples
-			c.samples += u.samples
-			c.rejected += u.rejected
+		if observed.class != (Class{}) { // it counts samples, not a whole unit
+			samples += observed.samples
+			c.samples += observed.samples
+			c.rejected += observed.rejected
 		}
 
 		allZero := true
 		for i, faultRate := range faultRates {
-			if u.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
+			if observed.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
 				faultyRate := rate + (1-rate)*faultRate
-				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(u, rate, precision, faultyRate))
+				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(observed, rate, precision, faultyRate))
 			}
 			allZero = allZero && c.scores[i] == 0
 		}
@@ -115,7 +121,8 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 }
 
 // logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate
-// against a worker like its peers.
+// against a worker like its peers. rate and precision are the mean and a+b of the beta distribution of the peers'
+// rejection rate: the higher the precision, the less that rate varies between units.
 func logLikelihoodRatio(u observation, rate, precision, faultyRate float64) float64 {
 	// This is the beta-binomial likelihood of k rejections among n samples, without the binomial coefficient, which
 	// cancels.

@@ -9,12 +9,16 @@ import (
 	"hone/loop"
 )
 
-// DedupPass describes one pass over a campaign's unchecked samples (C28).
+// DedupPass describes one pass over a campaign's unchecked samples (C28). The duplicates gate only computes a sample's
+// fingerprint: hashes that are close for similar samples. After the commit, a pass compares the fingerprint with those
+// of the samples kept so far, and withdraws the sample if it matches one. Samples are selected by the sequence of their
+// commit, in the range (After, Through].
 type DedupPass struct {
 	// Kept selects the samples that earlier passes kept, and Unchecked those that this pass checks.
 	Kept, Unchecked loop.FingerprintQuery
 
-	// lastRevoke is the campaign's last withdrawal of samples when the pass began.
+	// lastRevoke is the campaign's last withdrawal of samples when the pass began. A later one may have removed a kept
+	// sample, and so makes the pass's commands stale.
 	lastRevoke uint64
 	// committed counts the committed samples of each split of each round.
 	committed map[split]uint64
@@ -66,14 +70,17 @@ type Deduplicator struct {
 	// byContent has the IDs of the kept samples, by a prefix of their digest. It finds identical samples whose
 	// fingerprints differ, because the gate's version or parameters changed.
 	byContent map[contentKey]uint64
-	// An ID in the index is a sample's index, combined with the position in groups of the rest of its name.
+	// The fingerprint index knows a sample by a 64-bit ID. groups lists the distinct sample names with Index set to 0,
+	// and positions is its inverse. An ID is position*loop.MaxQuota + Name.Index.
 	groups    []loop.Name
 	positions map[loop.Name]uint64
-	// If complete is set, the index holds the samples that were kept up to checked, and some that were withdrawn since.
+	// If complete is set, the last pass was recorded in full. The index then holds the samples that were kept up to the
+	// sequence checked, and some that were withdrawn since. lastRevoke starts as the pass's, and then follows the
+	// withdrawals that the pass itself makes.
 	complete            bool
 	checked, lastRevoke uint64
 
-	// olderTexts counts the texts that version 1 of the gate hashed.
+	// olderTexts counts the kept text samples that version 1 of the duplicates gate hashed.
 	olderTexts int
 
 	pass  *DedupPass
@@ -144,6 +151,7 @@ func (d *Deduplicator) Keep(sample loop.Fingerprinted) error {
 	return nil
 }
 
+// keep adds a sample to the index and to byContent.
 func (d *Deduplicator) keep(f *fingerprint.Fingerprint, sample *loop.Fingerprinted) {
 	id := d.id(sample.Name)
 	d.index.Add(f, id)
@@ -165,7 +173,7 @@ func (d *Deduplicator) Check(sample loop.Fingerprinted) error {
 	}
 
 	d.stats.Checked++
-	if hashes.Tone == fingerprint.TextTone {
+	if hashes.Tone == fingerprint.TextTone { // a text that version 2 of the gate hashed
 		d.stats.OlderTexts = d.olderTexts
 	}
 
@@ -211,7 +219,7 @@ func (d *Deduplicator) Next(limit int) (state.Deduplicate, []Duplicate) {
 		LastRevoke: d.lastRevoke,
 		More:       len(d.found) > limit,
 	}
-	if len(d.found) == d.stats.Duplicates { // the first command
+	if len(d.found) == d.stats.Duplicates { // none is recorded yet, so this is the first command
 		command.Halt = d.collapseReason()
 	}
 

@@ -54,7 +54,7 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 		}
 	}
 
-	if failed { // once per report: every MIG instance repeats the fault of its GPU
+	if failed { // once per report: a GPU that is partitioned (MIG) repeats its fault in every instance
 		for _, g := range sess.worker.Generators {
 			l.applyHealthChanges(l.health.Failed(sess.worker.Name, g.Name, now))
 		}

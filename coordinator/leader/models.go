@@ -7,9 +7,10 @@ import (
 	"hone/loop"
 )
 
-// Models says which versions of its model lines a campaign learns from. Several campaigns may
-// train one line, and each learns from its own versions only: see loop.JudgedModel. The zero
-// value takes all sealed versions.
+// Models says which versions of its model lines a campaign learns from. A line is a model that a user trains
+// repeatedly, and a version is sealed once all its outcomes are posted. Several campaigns may train one line, and each
+// learns from its own versions only: see loop.JudgedModel. The state cannot tell which these are, so the caller looks
+// them up. The zero value takes all sealed versions.
 type Models struct {
 	// Known is false if no lookup was made; then all versions count.
 	Known bool
@@ -53,6 +54,8 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 	for _, name := range lines {
 		all, _ := s.ModelLine(name)
 		n := len(all.Sealed)
+
+		// The lookup says nothing about a version that was sealed after it.
 		if m.Known && n > 0 && n <= m.SealedCounts[name] {
 			newest := name + "@" + all.Sealed[n-1].Version
 			if _, counts := m.EvalSets[newest]; !counts {
@@ -83,7 +86,7 @@ func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, mode
 	// used has, by line, the newest version from which the latest round was decided.
 	used := make(map[string]string)
 	for _, m := range round.Decided.Models {
-		if m.Age == 0 {
+		if m.Age == 0 { // the newest of its line
 			used[m.ModelLine] = m.Version
 		}
 	}

@@ -12,6 +12,9 @@ import (
 // This file forecasts when campaigns finish, with a fluid model of the scheduler. Each resource (a group of workers or
 // a gate) has a capacity of 1, which goes to the demands in scheduling order. For example, if two demands of 60 s each
 // can use all workers, the first finishes after 60 s and the second after 120 s.
+//
+// A deadline is urgent once the work that is due by then needs most of the remaining capacity (see schedule.Slack).
+// The scheduler then serves it before the other work of its priority.
 
 // demand is a campaign's remaining work on one resource. Times are in seconds.
 type demand struct {
@@ -27,12 +30,14 @@ type demand struct {
 	loadTime float64
 	// unmeasured is the fraction of its workers whose throughput is not known yet.
 	unmeasured float64
-	// planned is its finish time under the plan, which serves campaigns concurrently; negative without a plan.
-	planned  float64
+	// planned is its finish time under the scheduler's plan, which divides the workers among generators and so serves
+	// campaigns concurrently; negative without a plan.
+	planned float64
+	// priority: higher is served first.
 	priority int
 	// due is the time left until its deadline; infinite without one.
 	due float64
-	// rank orders otherwise equal demands, lowest first.
+	// rank orders otherwise equal demands, lowest first. It is the campaign's virtual finish time under equal sharing.
 	rank float64
 }
 
@@ -49,7 +54,7 @@ type forecast struct {
 
 // Widths of the 90% prediction interval: a fraction of the forecast time, plus some unit durations, since it is
 // unknown which worker gets the last unit and whether that unit is retried. The New terms widen the interval for
-// workers that are new to a generator.
+// workers that are new to a generator, in proportion to demand.unmeasured.
 const (
 	earlyMargin                     = .15
 	earlyMarginNew                  = .1
@@ -127,8 +132,8 @@ func simulate(demands []demand, allUrgent bool) []forecast {
 // simulation is the state of the forecast simulation.
 type simulation struct {
 	demands []demand
-	// remaining is each demand's remaining time, speed its current service rate, and urgent whether its deadline is
-	// urgent.
+	// The other slices are parallel to demands. remaining is each demand's remaining duration, speed the fraction of
+	// its workers that it has now, and urgent whether its deadline is urgent.
 	remaining, speed []float64
 	urgent           []bool
 	out              []forecast
@@ -164,7 +169,7 @@ func (s *simulation) runResource(open []int) {
 		// the next event.
 		newlyUrgent, step := s.markUrgent(withDeadline, now)
 		for _, i := range newlyUrgent {
-			s.out[i].urgent = now == 0
+			s.out[i].urgent = now == 0 // a forecast reports only what is urgent at the start
 		}
 
 		if len(newlyUrgent) > 0 {
@@ -192,7 +197,8 @@ func (s *simulation) runResource(open []int) {
 			}
 		}
 
-		// Advance to the event, and record a forecast for each demand that has finished.
+		// Advance to the event, and record a forecast for each demand that has finished. The loop goes backwards
+		// because it deletes from open.
 		now += step
 		urgentTime += step * urgentShare
 		for k := served - 1; k >= 0; k-- {
@@ -202,25 +208,31 @@ func (s *simulation) runResource(open []int) {
 				continue
 			}
 
-			d := &s.demands[i]
-			waitTime := max(0, now-d.duration)
-			ownUrgentTime := 0.0 // the demand's own part of urgentTime, which is not waiting
-			if s.urgent[i] {
-				ownUrgentTime = d.duration * d.share
-			}
-
-			s.out[i] = forecast{
-				at:         now + d.loadTime + d.drainTime(),
-				waitTime:   waitTime,
-				urgentWait: min(waitTime, urgentTime-ownUrgentTime),
-				urgent:     s.out[i].urgent,
-			}
+			s.recordFinish(i, now, urgentTime)
 
 			open = slices.Delete(open, k, k+1)
 			if at := slices.Index(withDeadline, i); at >= 0 {
 				withDeadline = slices.Delete(withDeadline, at, at+1)
 			}
 		}
+	}
+}
+
+// recordFinish sets the forecast of demand i, whose last pending work is served at now. urgentTime is the capacity ×
+// time that urgent demands have had by then.
+func (s *simulation) recordFinish(i int, now, urgentTime float64) {
+	d := &s.demands[i]
+	waitTime := max(0, now-d.duration)
+	ownUrgentTime := 0.0 // the demand's own part of urgentTime, which is not waiting
+	if s.urgent[i] {
+		ownUrgentTime = d.duration * d.share
+	}
+
+	s.out[i] = forecast{
+		at:         now + d.loadTime + d.drainTime(),
+		waitTime:   waitTime,
+		urgentWait: min(waitTime, urgentTime-ownUrgentTime),
+		urgent:     s.out[i].urgent,
 	}
 }
 
@@ -273,9 +285,9 @@ func (s *simulation) order(i, j int) int {
 // deadlineStatuses says of each campaign whether all of its demands are met by its deadline.
 func deadlineStatuses(demands []demand) map[string]DeadlineState {
 	all := make(map[string]DeadlineState)
-	for i, f := range simulate(demands, true) {
+	for i, f := range simulate(demands, true /* allUrgent */) {
 		d := &demands[i]
-		all[d.campaign] = max(all[d.campaign], f.deadlineStatus(d))
+		all[d.campaign] = max(all[d.campaign], f.deadlineStatus(d)) // a worse status is greater
 	}
 	return all
 }
@@ -300,12 +312,13 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 	baseline := deadlineStatuses(demands)
 
 	high := 0.0
-	for i, f := range simulate(demands, true) {
+	for i, f := range simulate(demands, true /* allUrgent */) {
 		if demands[i].campaign == name {
 			high = max(high, demands[i].latest(f.at))
 		}
 	}
 
+	// try returns the campaign's status if its deadline were in due seconds.
 	try := func(due float64) DeadlineState {
 		setDeadline(due)
 		statuses := deadlineStatuses(demands)
@@ -321,7 +334,9 @@ func admit(demands []demand, target int) (status DeadlineState, earliest float64
 		return status, wanted
 	}
 
-	for range 8 { // raise the bound while it makes other campaigns miss their deadlines
+	// Raise the bound while it makes other campaigns miss their deadlines.
+	const maxDoublings = 8
+	for range maxDoublings {
 		if try(high) == DeadlineMet {
 			break
 		}

@@ -6,7 +6,7 @@ const DefaultStagingLimit = 32 << 30
 // sizeWindow is the number of recent samples over which a campaign's sample size is averaged.
 const sizeWindow = 1024
 
-// staging accounts for the bytes that a campaign has in staging areas.
+// staging accounts for the bytes that a campaign has in staging areas, where deliveries wait for the gates' verdict.
 type staging struct {
 	// bytes is the size of its deliveries in the gate queue.
 	bytes int64
@@ -26,7 +26,8 @@ type Staging struct {
 // Full reports whether the campaign is under backpressure.
 func (s Staging) Full() bool { return s.Limit > 0 && s.Staged+s.Leased >= s.Limit }
 
-// Delivered counts the bytes that workers have delivered in this term, by their route.
+// Delivered counts the bytes that workers have delivered in this term, by their route: a direct upload goes to the
+// object store without passing through the leader.
 type Delivered struct{ Direct, ThroughLeader uint64 }
 
 // Delivered returns the term's totals.
@@ -45,6 +46,8 @@ func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
 	n := d.Unit.Count
 	s := &info.staging
 	s.bytes += size
+
+	// This is the incremental mean, for n samples at once. Capping the count makes older samples fade.
 	s.count = min(s.count+n, sizeWindow)
 	s.mean += (float64(size) - float64(n)*s.mean) / float64(s.count)
 
@@ -59,6 +62,7 @@ func (l *Leader) countStaged(info *campaignInfo, d *Delivery) {
 func (l *Leader) Staging(campaign string) Staging {
 	out := Staging{Limit: l.options.StagingLimit}
 	if info := l.campaignInfos[campaign]; info != nil {
+		// The samples in flight are either leased or in the gate queue.
 		leased := max(0, int64(l.schedule.SamplesInFlight(campaign))-int64(info.queued))
 		out.Staged = info.staging.bytes
 		out.Leased = int64(float64(leased) * info.staging.mean)
@@ -80,8 +84,9 @@ func (l *Leader) limitStaging(campaign string) {
 	}
 }
 
-// LargeUnit is the number of samples from which the 64 units that a worker may hold fill a part that needs no
-// compaction. Waiting for such a part therefore never stops a worker.
+// LargeUnit is the unit size, in samples, from which a commit may wait for more deliveries. A worker may hold 64 units
+// that await their commit. At this size they have 4096 rows, which fill a part that needs no compaction. Waiting for
+// such a part therefore never stops a worker.
 const LargeUnit = 64
 
 // CanWait reports whether judged deliveries may wait for a larger commit. They may if all of this holds:

@@ -10,7 +10,8 @@ import (
 )
 
 // StopCheck checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Afford) against its results,
-// before its next round is decided.
+// before its next round is decided. It has two steps, because the leader does no I/O: Reconciler.stoppingCheck copies
+// what the state knows, and the caller runs Query and passes the result to [StopCheck.Evaluate].
 type StopCheck struct {
 	// Query selects the evidence.
 	Query loop.EvidenceQuery
@@ -24,8 +25,8 @@ type StopCheck struct {
 	newModel bool
 }
 
-// versionsNeeded returns how many versions of a line the conditions need: the longest plateau plus one, and at least
-// 32.
+// versionsNeeded returns how many of a model line's newest versions the conditions need, and at least 32. A plateau
+// condition needs its number of versions, and one more to compare them with.
 func versionsNeeded(c *loop.Campaign) int {
 	n := 32
 	for i := range c.Until {
@@ -68,13 +69,14 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 		}
 	}
 
+	// Without a new model, only the cost limit (Money) can resize the campaign.
 	check.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending,
 		check.progress.Day, check.Query.Models)
 	if check.key == c.lastCheckKey || (!check.newModel && spec.Money == 0) {
 		return nil
 	}
 
-	// Spending covers all rounds and all components.
+	// Spending covers all rounds and all components, not just those that fix a slice, and needs their generator time.
 	check.Query.FirstRound = 1
 	check.Query.Sliced = nil
 	check.Query.Timed = true
@@ -92,8 +94,8 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 	spec := check.campaign.Campaign
 	SetSpending(&check.progress, spec, evidence.Made, check.campaign.Spent)
 
-	// Fill in the failure rates in deployment: of each version, and of the newest on each condition's slice. The last
-	// argument is a version's age, 0 for the newest.
+	// Fill in the failure rates in deployment: of each version, and of the newest on each condition's slice. The
+	// evidence identifies a version by from, the position of its line in LearnFrom, and by its age, 0 for the newest.
 	for from := range check.progress.Lines {
 		line := &check.progress.Lines[from]
 		for i := range line.Versions {
@@ -137,8 +139,9 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 	}
 }
 
-// afterSearch drops the sealed versions that were trained on a campaign's search. The training set starts anew after
-// the search, so they are not on its learning curve.
+// afterSearch drops the sealed versions that were trained on a campaign's search: its first SearchRounds rounds. The
+// training set starts anew after the search, so they are not on its learning curve. Round n publishes dataset version
+// n, so the versions that remain were sealed after the first later dataset version was published.
 func afterSearch(s *state.State, campaign *loop.Campaign, sealed []state.ModelVersion) []state.ModelVersion {
 	if campaign.SearchRounds == 0 {
 		return sealed

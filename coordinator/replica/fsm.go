@@ -18,10 +18,11 @@ type machine struct {
 	state *state.State
 	// version is the latest encoding version that this node supports (C25).
 	version int
-	clock   *clock
+	// clock follows the times of the entries, to detect clock skew (C24).
+	clock *clock
 	// applied is the index of the last applied entry.
 	applied atomic.Uint64
-	// replayed is the last index in the log at startup.
+	// replayed is the last index in the log at startup. Entries up to it are replayed, and later ones are live.
 	replayed uint64
 	// fatalErr is the fatal error, if any. Once it is set, no entry is applied.
 	fatalErr error
@@ -29,7 +30,7 @@ type machine struct {
 	changed chan struct{}
 	// watchers are notified of every applied entry.
 	watchers map[*watcher]bool
-	// lastCheckpoint is the latest checkpoint.
+	// lastCheckpoint is the state's digest at the latest Checkpoint command, for comparing replicas; nil if none.
 	lastCheckpoint *checkpoint
 	// stop is called with the fatal error.
 	stop func(error)
@@ -47,7 +48,8 @@ func newMachine(clusterID string, version int, clock *clock, stop func(error)) *
 }
 
 // Apply returns the entry's events, one per command. After an entry fails it applies no more: a state that lacks an
-// entry has diverged, and must not be served or snapshotted.
+// entry has diverged, and must not be served or snapshotted. The result is then the fatal error. The calls of package
+// fault are hooks for crash tests.
 func (m *machine) Apply(log *raft.Log) (result any) {
 	fault.Point("apply-entry")
 	fault.Record("applied", log.Index, log.Data)
@@ -114,6 +116,7 @@ func (m *machine) fatalError() error {
 	return m.fatalErr
 }
 
+// watcher is one caller of [Node.Watch]. It wraps the function so that a pointer can identify it.
 type watcher struct {
 	applied func(*state.Entry, []state.Event)
 }
@@ -168,7 +171,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 
 	m.state = restored
-	m.clock.observe(restored.Time(), false)
+	m.clock.observe(restored.Time(), false /* live */)
 	close(m.changed)
 	m.changed = make(chan struct{})
 	return nil

@@ -22,7 +22,7 @@ import (
 
 // logMeta stores the log's metadata: its segments, and the node's term and vote. It is one small checksummed file,
 // replaced atomically. raft-wal's default store is a bbolt database, whose pages have no checksums; one left by an
-// older release is migrated on first open.
+// older release is migrated on first open. The exported methods implement raft-wal's types.MetaStore.
 type logMeta struct {
 	mu      sync.Mutex
 	path    string
@@ -125,6 +125,7 @@ func (m *logMeta) finishMigration(last uint64) error {
 	return m.write(next)
 }
 
+// lastWithoutChecksum returns the index of the last entry that an older release wrote; 0 if there is none.
 func (m *logMeta) lastWithoutChecksum() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

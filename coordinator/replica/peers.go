@@ -50,7 +50,7 @@ type orderedTransport struct{ Transport }
 
 func (orderedTransport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// newTransport creates the node's transport.
+// newTransport creates the node's transport: the one in its hooks, an in-memory one if it has no peers, or else TCP.
 func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 	if n.o.Hooks.Transport != nil {
 		return orderedTransport{n.o.Hooks.Transport}, nil
@@ -67,7 +67,7 @@ func (n *Node) newTransport(logger hclog.Logger) (Transport, error) {
 
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:  s,
-		MaxPool: 3,
+		MaxPool: 3, // idle connections per peer
 		Timeout: peerTimeout,
 		Logger:  logger,
 	})
@@ -98,7 +98,8 @@ type namedTransport struct {
 
 // resolve returns the NAME@HOST:PORT to dial for a peer.
 func (t namedTransport) resolve(id raft.ServerID, configured raft.ServerAddress) raft.ServerAddress {
-	// A heartbeat must not wait for the state's lock: an entry that is slow to apply would cause an election.
+	// A heartbeat must not wait for the state's lock: an entry that is slow to apply would cause an election. So the
+	// registered address is cached, and refreshed only if the lock is free.
 	if m := t.n.machine; m.mu.TryRLock() {
 		registered, _ := m.state.Node(string(id))
 		m.mu.RUnlock()
@@ -165,9 +166,9 @@ type stream struct {
 	net.Listener
 	self         handshake
 	certificates *Certificates
-	connect      func(ctx context.Context, address string) (net.Conn, error)
+	connect      func(ctx context.Context, address string) (net.Conn, error) // Peers.Dial; may be nil
 	advertised   net.Addr
-	listenAddr   *net.TCPAddr // the listening address
+	listenAddr   *net.TCPAddr // nil if the listener is not TCP
 }
 
 func newStream(p *Peers, self handshake) (*stream, error) {
@@ -186,6 +187,7 @@ func newStream(p *Peers, self handshake) (*stream, error) {
 		return s, nil
 	}
 
+	// Bad certificates should fail the start, not the first connection.
 	if _, err := p.Certificates.config(); err != nil {
 		return nil, err
 	}
@@ -248,7 +250,7 @@ type handshakeConn struct {
 func (c *handshakeConn) Read(p []byte) (int, error) {
 	if !c.verified {
 		// Read the first bytes separately: an HTTP client may send less than a whole handshake, and then wait.
-		got := handshake{}.encode()
+		got := handshake{}.encode() // only a buffer of the right size
 		want := c.self.encode()
 		const methodLen = 4 // enough bytes to recognise an HTTP method
 		if _, err := io.ReadFull(c.Conn, got[:methodLen]); err != nil {
@@ -333,6 +335,7 @@ func (s *stream) isSelf(conn net.Conn) bool {
 	return sameMachine && listensThere && to.Port == s.listenAddr.Port
 }
 
+// dial connects to HOST:PORT with Peers.Dial if that is set, and otherwise by TCP or TLS.
 func (s *stream) dial(to string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -102,6 +102,7 @@ func restoreSnapshot(
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 
+	// A restored cluster's ID begins with that of the first cluster in the chain of restores, which they must share.
 	if originalID(owner) != originalID(restored.Cluster()) {
 		return Restored{}, loop.Conflict("lake",
 			"the snapshot is from cluster %s, but the lake %s: pass the snapshot's lake as --lake",
@@ -115,22 +116,23 @@ func restoreSnapshot(
 		return Restored{}, err
 	}
 
-	// The new cluster's lake epoch is the Unix time. Garbage collection runs less than once a second, so Unix time
-	// exceeds every earlier epoch, including those of previously restored clusters.
+	// Objects are put under an epoch, a number that each garbage collection raises. The new cluster needs a later one
+	// than any that the old cluster may still collect (C18). Garbage collection runs less than once a second, so Unix
+	// time exceeds every earlier epoch, including those of previously restored clusters.
 	restored.ResetCluster(successorID(restored.Cluster()), uint64(time.Now().Unix()))
 
 	// Build the directory under a temporary name, so that it appears atomically.
-	finalDir := dir
-	dir += ".restoring"
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
+	tempDir := dir + ".restoring"
+	if err := errors.Join(os.RemoveAll(tempDir), os.MkdirAll(tempDir, 0o755)); err != nil {
 		return Restored{}, err
 	}
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(tempDir)
 
-	if err := installRestored(ctx, restored, name, dir, finalDir, lake); err != nil {
+	if err := installRestored(ctx, restored, name, tempDir, dir, lake); err != nil {
 		return Restored{}, fmt.Errorf("restore: %w", err)
 	}
 
+	// A token with a Holder is a one-time token that has been used.
 	now := time.Now().UnixMicro()
 	unusable := func(t state.Token) bool { return !t.Active(now) || t.Holder != "" }
 	return Restored{Snapshot: inspect(restored), Tokens: slices.DeleteFunc(restored.Tokens(), unusable)}, nil
@@ -272,8 +274,9 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 		return 0, 0, err
 	}
 
+	// There is no node to stop after a fatal error: apply checks for one instead.
 	m := newMachine(cluster, state.LatestVersion, newClock(time.Now), func(error) {})
-	if len(all) > 0 {
+	if len(all) > 0 { // the newest comes first
 		meta, r, err := snapshots.Open(all[0].ID)
 		if err != nil {
 			return 0, 0, err
@@ -300,7 +303,7 @@ func SaveState(dir string, to io.Writer) (term, index uint64, err error) {
 		return 0, 0, err
 	}
 
-	if m.state.Time() == 0 {
+	if m.state.Time() == 0 { // no entry was ever applied
 		return 0, 0, loop.NotFound("data", "the node in %s has heard nothing of its cluster yet", dir)
 	}
 	return term, index, m.state.Snapshot().Encode(to)

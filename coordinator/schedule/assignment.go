@@ -23,6 +23,9 @@ type assignment struct {
 	active, warm, target int
 }
 
+// assignment returns the assignment of the worker's hardware type to g, creating it if needed. All workers of a type
+// share one map of assignments. A worker's current is that of its newest lease, and its loaded those of the generators
+// in its memory, least recently used first.
 func (w *worker) assignment(g *generator) *assignment {
 	assigned := w.assignments[g.name]
 	if assigned == nil {
@@ -81,7 +84,7 @@ func (w *worker) switchTo(g *generator) {
 
 	w.loaded = append(w.loaded, w.current)
 	used := lists.SumOf(w.loaded, func(assigned *assignment) int64 { return w.needs[assigned.gen.name].Memory })
-	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory {
+	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory { // g itself always stays
 		evicted := w.loaded[0]
 		used -= w.needs[evicted.gen.name].Memory
 		evicted.warm -= w.slots
@@ -105,7 +108,7 @@ func (w *worker) unloadAll() {
 
 // fromPlan picks a worker's next work under the plan: its current generator unless that is overprovisioned; otherwise
 // the generator with the largest slot deficit; otherwise the one with the longest drain time, weighted by how well the
-// worker suits it.
+// worker suits it. It returns the queue to take a unit from and the unit's size, or nil if the plan has no work.
 func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 	if !s.planning.active {
 		return nil, 0
@@ -113,7 +116,8 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 
 	// The worker stays unless its generator would still have its planned slots without it.
 	canStay := w.current != nil && w.currentEligible && w.current.gen.backlog != nil
-	if canStay && w.current.active-w.current.target < w.slots {
+	isNeeded := canStay && w.current.active-w.current.target < w.slots
+	if isNeeded {
 		if q, size := s.pickFromBacklog(w.current.gen, w); q != nil {
 			return q, size
 		}
@@ -205,7 +209,7 @@ func (s *Schedule) fromLongestDrain(w *worker) (*queue, uint64) {
 }
 
 // drainOrder returns the generators in the order in which workers of a type should help with them. The result is cached
-// as briefly as a fleetView.
+// for viewTTL, a second or more, because computing it visits every backlog and hardware type.
 func (s *Schedule) drainOrder(hwType string) []*generator {
 	if s.now.Sub(s.drainCache.at) >= s.viewTTL() || s.drainCache.byType == nil {
 		s.drainCache = drainOrderCache{at: s.now, byType: make(map[string][]*generator)}
@@ -240,7 +244,7 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 			}
 		}
 
-		// A backlog that no slot is known to work on gets the maximum drain time.
+		// The drain time is in milliseconds. A backlog that no slot is known to work on gets the maximum.
 		drain := 1e9
 		if rate > 0 {
 			drain = min(pending/rate, drain)
@@ -250,8 +254,8 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 		choices = append(choices, choice{s.generators[name], drain * fastest / ownPerSample})
 	}
 
-	slices.SortFunc(choices, func(a, backlog choice) int {
-		return cmp.Or(cmp.Compare(backlog.score, a.score), cmp.Compare(a.gen.name, backlog.gen.name))
+	slices.SortFunc(choices, func(a, b choice) int {
+		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.gen.name, b.gen.name))
 	})
 	order := lists.Map(choices, func(c choice) *generator { return c.gen })
 	s.drainCache.byType[hwType] = order

@@ -28,10 +28,10 @@ func (t Terms) Total() uint64 { return t.Remaining + t.Future }
 // small campaigns do not wait for large ones (the fair sojourn protocol; Friedman and Henderson, 2003).
 type campaignState struct {
 	name     string
-	gen      *generator // same as in its tracks
-	rateKey  string
-	settings loop.Settings
-	rules    loop.SettingsRules
+	gen      *generator         // same as in its tracks
+	rateKey  string             // key of its rate estimates
+	settings loop.Settings      // of the generator
+	rules    loop.SettingsRules // settings by split and slice
 	terms    Terms
 	// held suspends leasing, as does an exhausted budget.
 	held       bool
@@ -43,21 +43,22 @@ type campaignState struct {
 	size    uint64
 	// perSample is the estimated slot time per sample in milliseconds; 0 if unknown.
 	perSample float64
-	// finish is the virtual finish time.
+	// finish is the virtual time at which it would finish under equal sharing: arrival + size·perSample.
 	finish float64
 	// urgent means that the deadline needs most of the remaining capacity.
 	urgent bool
-	// planned means that the plan decides which workers serve it.
+	// planned means that the [Plan] decides which workers serve it.
 	planned       bool
 	plannedFinish time.Time // set if planned
-	// deferredAt is when its samples were first deferred to faster workers; reset by every grant.
+	// deferredAt is when its samples were first deferred to faster workers; reset whenever it is granted a lease.
 	deferredAt time.Time
 	// pending counts its samples that wait for a lease, and inFlight its leased or staged ones.
 	pending, inFlight uint64
 	heapIndex         int // index in fairShare.unfinished; -1 after its virtual finish time
 }
 
-// before is the order in which campaigns are served.
+// before is the order in which campaigns are served: by priority, then urgent deadlines, earliest first, and then by
+// virtual finish time.
 func (c *campaignState) before(other *campaignState) bool {
 	if c.terms.Priority != other.terms.Priority {
 		return c.terms.Priority > other.terms.Priority
@@ -122,7 +123,7 @@ func (s *Schedule) campaignState(name string) *campaignState {
 			arrival:    s.fairShare.virtualTime,
 			finish:     s.fairShare.virtualTime,
 			heapIndex:  -1,
-			held:       s.holds[name] != 0,
+			held:       s.holds[name] != 0, // there is some reason to suspend leasing
 			timeBudget: s.timeBudgets[name],
 		}
 		s.campaigns[name] = c
@@ -196,10 +197,11 @@ const (
 // review reorders all campaigns using the current rate estimates.
 func (s *Schedule) review() {
 	s.reviewedAt = s.now
-	if len(s.campaigns) < 2 {
+	if len(s.campaigns) < 2 { // nothing to order
 		return
 	}
 
+	// A campaign is in its tail when all its remaining samples are in flight.
 	s.inTail = false
 	for _, c := range s.campaigns {
 		s.inTail = s.inTail || (c.pending == 0 && c.inFlight > 0)
@@ -231,7 +233,7 @@ func (s *Schedule) markUrgent() {
 
 	// If the work due by a deadline exceeds the threshold, that deadline and all earlier ones are urgent. This is
 	// checked for the whole fleet and, for planned campaigns, for each generator's slots.
-	work := 0.0                                // cumulative, up to each deadline
+	work := 0.0                                // in slot milliseconds; cumulative, up to each deadline
 	workByGen := make(map[*generator]float64)  // likewise, by generator
 	lastUrgent := -1                           // index of the last urgent campaign
 	urgentEndByGen := make(map[*generator]int) // by generator, the index after its last urgent campaign
@@ -261,7 +263,8 @@ func (s *Schedule) markUrgent() {
 	}
 }
 
-// precedes orders campaigns by virtual finish time.
+// precedes orders campaigns by virtual finish time alone, unlike before. With setIndex it implements heapItem, for
+// fairShare.unfinished.
 func (c *campaignState) precedes(other *campaignState) bool {
 	return cmp.Or(cmp.Compare(c.finish, other.finish), cmp.Compare(c.name, other.name)) < 0
 }

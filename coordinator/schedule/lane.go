@@ -6,7 +6,8 @@ import (
 
 // lane is one campaign's pending work for one generator. Its queues are grouped by the worker that they avoid, and the
 // groups form a heap ordered by their first queue. So the best queue for a worker is in the root group or, if the root
-// avoids that worker, in one of its two children.
+// avoids that worker, in one of its two children. A retried unit avoids its previous worker for a while; new work
+// avoids "", which is no worker.
 type lane struct {
 	campaign  *campaignState
 	gen       *generator
@@ -99,15 +100,17 @@ func (l *lane) remove(q *queue) {
 	delete(l.byAvoided, q.avoid)
 }
 
+// These methods implement heapItem.
+
 func (g *group) precedes(other *group) bool { return g.queues[0].before(other.queues[0]) }
 func (g *group) setIndex(to int)            { g.heapIndex = to }
 
 func (q *queue) precedes(other *queue) bool { return q.before(other) }
 func (q *queue) setIndex(to int)            { q.heapIndex = to }
 
-// enqueue adds a span of pending indices at the front or the back of its track.
+// enqueue adds a span of pending indices at the front or the back of the track's queue that avoids the given worker.
 func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
-	if t.gen == nil {
+	if t.gen == nil { // its place has not been offered yet
 		return
 	}
 
@@ -124,7 +127,7 @@ func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
 		q.spans.push(sp, atFront)
 	}
 	s.reposition(q)
-	if avoid != "" {
+	if avoid != "" { // the timer ends the avoidance
 		s.addTimer(timer{at: s.now.Add(s.options.AvoidFor), track: t, span: sp})
 	}
 }
@@ -155,7 +158,7 @@ func (s *Schedule) lane(t *track) *lane {
 		b = &backlog{byCampaign: make(map[string]*lane)}
 		t.gen.backlog = b
 		s.backlogs[t.gen.name] = b
-		s.drainCache = drainOrderCache{}
+		s.drainCache = drainOrderCache{} // the cached orders lack the new backlog
 	}
 
 	l := b.byCampaign[t.place.Campaign]

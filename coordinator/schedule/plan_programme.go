@@ -8,14 +8,15 @@ import (
 )
 
 // Solve assigns workers so that as much work as possible is done when due, and then minimises the makespan. It solves
-// the linear program
+// the linear program below. The times at which work falls due divide the future into intervals k. The last interval is
+// open-ended, so its length stands for the makespan.
 //
 //	max Σ weight of k · fraction done of the work due by k - length of the last interval
 //	    Σ work on a generator up to interval k ≥ fraction(k) · its work due by k
+//	    Σ time of a type in interval k ≤ its slots · length of k
 //
-// (work with a deadline has a separate fraction with a far higher weight)
-//
-//	Σ time of a type in interval k ≤ its slots · length of k
+// Work is due by its deadline ("hard") or, without one, by its finish time under equal sharing ("soft"). Hard work has
+// a separate fraction with a far higher weight.
 //
 // Work on cold slots also pays the load time, and work on warm slots is limited by the number of slots that had the
 // generator loaded before. While no rate is known, every type tries every generator.
@@ -54,15 +55,20 @@ const maxStepsPerRow = 20
 // warm if it has the model loaded, and cold otherwise. Throughout, k indexes the intervals, m the models and t the
 // hardware types. Times are divided by the horizon, to keep the coefficients well scaled.
 //
+// For each model, perSample[t] is the milliseconds per sample, or 0 if it cannot run on t, and warm[t] the number of
+// warm slots now. due[k] is the cumulative number of samples due by the end of k, and hardDue[k] the part with a
+// deadline. AddVariable takes a variable's gain (its coefficient in the objective) and its upper bound.
+//
 // A row from AddRow is one constraint, Σ coefficient·variable ≤ limit, so "a ≤ b" is written as a - b ≤ 0.
 type planProgramme struct {
 	*Problem
 	simplex.Programme
-	last    int // the last interval
-	horizon float64
+	last    int     // the last interval
+	horizon float64 // the estimated makespan, in milliseconds
 	// lengths are the interval lengths; the last is an estimate, and the program solves for it.
 	lengths []float64
-	// tracksLoads means that loaded models are also tracked in later intervals.
+	// tracksLoads means that loaded models are also tracked in later intervals. Otherwise, to keep a large program
+	// small, all slots count as warm after the first interval.
 	tracksLoads bool
 
 	// The indices of the variables: the fractions done per interval, the last interval's length, and the work times.
@@ -82,7 +88,8 @@ type workTime struct {
 	warm                              bool
 }
 
-// loadOverhead returns the relative overhead on slots that must load model m first, in interval k.
+// loadOverhead returns the relative overhead on slots that must load model m first, in interval k. The load time is
+// spread over the interval, or over paybackMillis, within which a load must pay off, if that is shorter.
 func (p *planProgramme) loadOverhead(m, k int) float64 {
 	return p.models[m].loading / math.Min(p.lengths[k], paybackMillis)
 }
@@ -96,8 +103,9 @@ func (p *planProgramme) addObjective() {
 		hardGain := hardWeight * intervalsLeft
 		softGain := softWeight * intervalsLeft
 		if k == p.last {
-			hardGain = 1e4
-			softGain = 1e4
+			const finalGain = 1e4
+			hardGain = finalGain
+			softGain = finalGain
 		}
 
 		if slices.ContainsFunc(p.models, func(m model) bool { return m.hardDue[k] > 0 }) {
@@ -135,7 +143,7 @@ func (p *planProgramme) addWorkTimesOf(t, m int) {
 		if k > 0 || mod.warm[t] > 0 {
 			gain := 0.0
 			switch { // among equally good plans, prefer the least change
-			case p.last == 0:
+			case p.last == 0: // only the makespan matters
 				gain = makespanStayReward / p.totalSlots()
 			case k == 0:
 				gain = stayReward / p.totalSlots()
@@ -182,6 +190,9 @@ func (p *planProgramme) requireDueWork() {
 			}
 
 			row := p.AddRow(0)
+
+			// The constraint is divided by due: the fraction of the model's due work that the two variables claim is at
+			// most the fraction that its work times make.
 			if hardDue > 0 {
 				row[p.fractions[k].hard] = hardDue / due
 			}
@@ -205,7 +216,7 @@ func (p *planProgramme) limitSlots() {
 			var row []float64
 			if k < p.last {
 				row = p.AddRow(p.slots[t] * p.lengths[k] / p.horizon)
-			} else {
+			} else { // this interval's length is a variable
 				row = p.AddRow(0)
 				row[p.lastLength] = -p.slots[t]
 			}
@@ -259,7 +270,8 @@ func (p *planProgramme) plan(x []float64) Plan {
 
 	plan := Plan{slots: make(map[string]map[string]float64), campaigns: p.campaigns}
 	for _, work := range p.workTimes {
-		if work.interval > 0 || x[work.variable] < 1e-6 || firstLength <= 0 {
+		const negligible = 1e-6 // less is rounding noise
+		if work.interval > 0 || x[work.variable] < negligible || firstLength <= 0 {
 			continue
 		}
 

@@ -37,9 +37,10 @@ type track struct {
 	gen     *generator
 	rateKey string // key of its rate estimates
 	// version is the generator version that the campaign pins; empty for any.
-	version  string
-	tilted   bool // requires a worker that supports tilts
-	shaped   bool // requires a worker that draws shapes
+	version string
+	// The next fields name features of the round that a worker of an earlier release may lack (C25).
+	tilted   bool // requires a worker that supports tilts, which reweight the distributions of factors
+	shaped   bool // requires a worker that draws the shapes of tilts
 	assets   bool // requires a worker that fetches assets
 	usage    bool // requires a worker that reports usage
 	unitSize uint64
@@ -50,6 +51,7 @@ type track struct {
 	queues map[string]*queue
 }
 
+// unit returns the unit of the indices in [from, to). All ranges in this file exclude their end.
 func (t *track) unit(from, to uint64) loop.Unit {
 	return loop.Unit{
 		Campaign:  t.place.Campaign,
@@ -78,13 +80,15 @@ func (t *track) markInFlight(from, to, lease uint64) {
 
 // leasedWord returns word i of the indices that are in flight under the lease.
 func (t *track) leasedWord(i, lease uint64) (w uint64) {
-	p := t.inFlight.page(i >> 6)
+	// A page of the set has 64 words. Its owners has, for each of its indices, the low 32 bits of the lease's number.
+	const wordsPerPage = 64
+	p := t.inFlight.page(i / wordsPerPage)
 	if p == nil {
 		return 0
 	}
 
 	// Visit the word's set bits, lowest first, and keep those that the lease owns.
-	wordInPage := i & 63
+	wordInPage := i % wordsPerPage
 	for rest := p.words[wordInPage]; rest != 0; rest &= rest - 1 {
 		bit := uint64(bits.TrailingZeros64(rest))
 		if p.owners[wordInPage*64+bit] == uint32(lease) {
@@ -113,12 +117,12 @@ type span struct {
 	fails int
 }
 
-// queue holds the spans of a track that avoid one worker.
+// queue holds the spans of a track that avoid one worker: the one on which their last try was rejected, failed or hung.
 type queue struct {
 	track *track
 	avoid string
 	spans deque
-	// served is the sequence number of the queue's last grant, for round-robin between components.
+	// served is the sequence number of the last lease from the queue, for round-robin between components.
 	served    uint64
 	lane      *lane // nil if it is in no lane
 	group     *group
@@ -126,7 +130,7 @@ type queue struct {
 }
 
 // take cuts a unit of at most size indices from the queue; a requeued unit keeps its size. It does not modify the
-// track's sets.
+// track's sets. fails is the unit's number of consecutive failures, and ok is false if no index is pending.
 func (q *queue) take(size uint64) (from, to uint64, fails int, ok bool) {
 	for q.spans.n > 0 {
 		s := q.spans.front()

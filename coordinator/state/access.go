@@ -22,7 +22,8 @@ type Token struct {
 	Role   string   `cbor:"3,keyasint"`
 	Owners []string `cbor:"4,keyasint,omitempty"`
 	// Expires is 0 for never. Requests are checked against the clock of the node that serves them.
-	Expires      int64       `cbor:"5,keyasint,omitempty"`
+	Expires int64 `cbor:"5,keyasint,omitempty"`
+	// Hash verifies the secret, and ReadOnlyHash a second secret that allows only reading.
 	Hash         loop.Digest `cbor:"6,keyasint"`
 	ReadOnlyHash loop.Digest `cbor:"7,keyasint"`
 	// Apply sets the remaining fields. Holder identifies the node that has used a one-time token.
@@ -60,7 +61,8 @@ type EndTokens struct {
 	Session int64 `cbor:"4,keyasint,omitempty"`
 }
 
-// Assignment gives a resource to an owner, or a worker's name to a token's name.
+// Assignment gives a resource, identified by Kind and Name, to an owner. If the resource is a worker's name, Owner is
+// the name of the token that may use it.
 type Assignment struct {
 	Kind  string `cbor:"1,keyasint"`
 	Name  string `cbor:"2,keyasint"`
@@ -107,6 +109,7 @@ func newAccess() access {
 	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, counts: map[resource]int{}}
 }
 
+// snapshot returns a copy to encode. It omits counts, which is not stored.
 func (a *access) snapshot() access {
 	return access{tokens: maps.Clone(a.tokens), assignments: maps.Clone(a.assignments)}
 }
@@ -177,9 +180,10 @@ func (s *State) createTokens(c *CreateTokens) Event {
 
 func sameRights(a, b *Token) bool { return a.Role == b.Role && slices.Equal(a.Owners, b.Owners) }
 
+// checkToken rejects a token whose ID, role, name or owners are malformed.
 func checkToken(t *Token) *Refused {
 	validName := loop.ValidName(strings.Replace(t.Name, "@", ".", 1)) // one @ is allowed
-	if t.Subject != "" {
+	if t.Subject != "" {                                              // a person's token
 		validName = strings.HasPrefix(t.Name, PersonPrefix)
 	}
 
@@ -197,6 +201,7 @@ func checkToken(t *Token) *Refused {
 	return nil
 }
 
+// endTokens applies [EndTokens] to all the listed tokens, or to none.
 func (s *State) endTokens(c *EndTokens) Event {
 	if r := checkAuthorAndReason("", c.Reason); r != nil {
 		return *r
@@ -237,6 +242,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 	return AccessChanged{Duplicate: duplicate}
 }
 
+// assignOwner applies [AssignOwner], a compare-and-swap of a resource's owner.
 func (s *State) assignOwner(c *AssignOwner) Event {
 	a := c.Assignment
 	if a.Kind == "" || a.Name == "" || len(a.Name) > maxAuthorLength || len(a.Owner) > maxAuthorLength {

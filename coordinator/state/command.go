@@ -9,6 +9,9 @@ import "hone/loop"
 // delayed copy may reach the log after newer commands (C10). So a repeated command succeeds as a duplicate, without
 // effect, and a command that was computed from state that has since changed is rejected as Stale. The package comment
 // defines the other terms.
+//
+// "Result:" names a command's [Event]. Author and Reason record who made a change, and why. Gaps in the keys have no
+// meaning.
 type Command struct {
 	// By is the API request that caused the command, if any.
 	By *Request `cbor:"50,keyasint,omitempty"`
@@ -77,7 +80,7 @@ type PutSpace struct {
 	// Next is the version number that the proposer expects to create, so that a delayed command (C10) is rejected as
 	// stale instead of undoing a newer one. 0 skips the check.
 	Next int `cbor:"3,keyasint,omitempty"`
-	// Author and Reason are set when the target was derived from observations.
+	// Author and Reason are set when the space's target distribution was derived from observations of deployment.
 	Author string `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
 }
@@ -171,7 +174,8 @@ type ChangeGates struct {
 	Gates   []string `cbor:"3,keyasint,omitempty"`
 	Author  string   `cbor:"4,keyasint,omitempty"`
 	Reason  string   `cbor:"5,keyasint,omitempty"`
-	// Setups replace the parameters and references of all gates. FalseRejections is 0 if the budget is unchanged.
+	// Setups replace the parameters and reference datasets of all gates. FalseRejections is the fraction of good
+	// samples that the gates may reject; 0 leaves it unchanged.
 	Setups          loop.GateSetups `cbor:"6,keyasint,omitempty"`
 	FalseRejections float64         `cbor:"7,keyasint,omitempty"`
 }
@@ -265,10 +269,11 @@ type OpenRound struct {
 	PolicyVersion   int `cbor:"5,keyasint"`
 	// Sequence is the catalogue sequence of the evidence: at least the previous round's, at most the current one.
 	Sequence uint64 `cbor:"6,keyasint"`
-	// EvidenceKey is the evidence object's key; empty without evidence.
+	// EvidenceKey is the lake key of the evidence: the model results that the round was decided from. It is empty
+	// without evidence.
 	EvidenceKey string `cbor:"7,keyasint,omitempty"`
-	// Cuts holds, for each component of the previous round in order, the `reserved` value that the new quotas were
-	// computed with. It is empty for the first round.
+	// Cuts holds, for each component of the previous round in order, the number of reserved indices that the new quotas
+	// were computed with. Opening cuts the component's quota to that number. Cuts is empty for the first round.
 	Cuts []uint64 `cbor:"8,keyasint,omitempty"`
 	// FirstReserve is the initial reservation for each component of the new round.
 	FirstReserve []uint64 `cbor:"9,keyasint,omitempty"`
@@ -317,7 +322,7 @@ type Commit struct {
 	Verdicts *loop.Object `cbor:"3,keyasint,omitempty"`
 	// Packs are the objects that hold the accepted samples' bytes.
 	Packs []loop.Object `cbor:"4,keyasint,omitempty"`
-	// Extensions raise `reserved` (C2).
+	// Extensions reserve more indices, so that they can be leased (C2).
 	Extensions []Extension `cbor:"5,keyasint,omitempty"`
 	// Meters are the usage readings of the connections that sent the deliveries (C14).
 	Meters []Meter `cbor:"6,keyasint,omitempty"`
@@ -447,7 +452,7 @@ type Publish struct {
 	ExpectedLatest int `cbor:"2,keyasint"`
 	// Version is greater than ExpectedLatest.
 	Version int `cbor:"3,keyasint"`
-	// Manifest.Rows is the number of samples.
+	// Manifest lists the samples, and Addresses where their bytes are. Manifest.Rows is the number of samples.
 	Manifest  loop.Object `cbor:"4,keyasint"`
 	Addresses loop.Object `cbor:"5,keyasint"`
 	// Packs are the keys of all packs that hold a selected sample. It is empty since encoding version PacksInLake: the

@@ -11,13 +11,14 @@ import (
 )
 
 // This file has the parts of the command Delete (delete.go) that remove dataset versions and campaigns. Nothing that is
-// still in use may be removed: a version is in use if an unfinished campaign or a mixture depends on it.
+// still in use may be removed: a version is in use if an unfinished campaign or a mixture (a dataset that mixes
+// versions of others) depends on it. The checks also fill in d, the record of what will be deleted.
 
 // checkDeleteDataset validates the deletion of one or all versions of a dataset, and lists them in d.
 func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	var targets []*DatasetVersion
 	for _, v := range s.datasets[c.Name] {
-		if c.Version == 0 || v.Version == c.Version {
+		if c.Version == 0 || v.Version == c.Version { // 0 selects all versions
 			targets = append(targets, v)
 			d.External = v.Import != nil
 		}
@@ -29,11 +30,12 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	if c.Version != 0 {
 		d.Name = DatasetName{c.Name, c.Version}.String()
 	}
-	if r := s.checkUnused(targets, "", d); r != nil {
+	if r := s.checkUnused(targets, "" /* except */, d); r != nil {
 		return r
 	}
 
-	// The leader would publish the last round's version again.
+	// Round n of a campaign publishes version n. If that of its last round were missing, the leader would publish it
+	// again.
 	last := targets[len(targets)-1]
 	publisher := s.campaigns[last.Campaign]
 	if publisher != nil && isRoundSet(last) && last.Version == len(publisher.rounds) {
@@ -42,13 +44,15 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 			remedy("delete the campaign with all its samples: hone campaign delete " + last.Campaign)
 	}
 
+	// c.Published is the count that the proposer saw. A delayed command must not delete a newer version (C10).
 	if c.Version == 0 && c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
 	return nil
 }
 
-// isRoundSet reports whether a round of the version's campaign published it.
+// isRoundSet reports whether a round of the version's campaign published it: the version belongs to the campaign's
+// training or evaluation set, and not to a subset under another name.
 func isRoundSet(v *DatasetVersion) bool {
 	return v.Campaign != "" && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
 }
@@ -144,6 +148,7 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 			}
 		}
 
+		// An evaluation set that is named without a version needs the latest one.
 		latest, _ := s.Dataset(v.Name, 0)
 		if latest.Version == v.Version &&
 			slices.ContainsFunc(c.spec.LearnFrom, func(l loop.LearnFrom) bool { return l.EvalSet == v.Name }) {
@@ -208,8 +213,9 @@ func (s *State) removeCampaign(name string) {
 	c.deleted = true
 }
 
-// dropKept releases some of a campaign's packs of rejected samples.
+// dropKept releases the packs that drop selects, among those in which a campaign keeps rejected samples for review.
 func (s *State) dropKept(campaign string, drop func(key string) bool) {
+	// Do not copy the campaign unless it changes.
 	if !slices.ContainsFunc(s.campaigns[campaign].review.kept, func(pack loop.Object) bool { return drop(pack.Key) }) {
 		return
 	}

@@ -6,7 +6,9 @@ import (
 	"hone/loop"
 )
 
-// Event is the result of one command; Apply returns one per command, in order.
+// Event is the result of one command; Apply returns one per command, in order. In all events, Duplicate means that the
+// command had already taken effect and changed nothing. So does a false Created, Changed or Forgotten. Name is that of
+// the campaign or other resource that the command concerns, and Number that of a round.
 type Event interface{ event() }
 
 // Reason classifies a rejected command. It determines the HTTP status and whether a retry can help.
@@ -227,7 +229,7 @@ type PostResult struct {
 	Accepted uint64
 	// Sequence identifies the change that added the part, if rows were counted.
 	Sequence uint64
-	// DuplicateOf is the sequence of the first post with this key and body.
+	// DuplicateOf is the sequence of the first post with this key and body; 0 if this is the first.
 	DuplicateOf uint64
 	// Refused is set if the idempotency key was used with another body (Invalid, HTTP 422) or the model version is
 	// sealed (Conflict, HTTP 409) (C22). No rows were counted.

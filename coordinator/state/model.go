@@ -15,7 +15,7 @@ import (
 
 // modelLine holds the versions of a model line in order of first appearance.
 type modelLine struct {
-	generation uint64
+	generation uint64 // for copy-on-write: see mutableLine
 	versions   []ModelVersion
 	// sealed are positions in versions, in the order of sealing.
 	sealed []int
@@ -60,8 +60,8 @@ func (s *State) mutableVersion(line, version string) *ModelVersion {
 // countRows adds to the outcomes or scores that a model version has in a space. rows is negative to remove some.
 func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 	v := s.mutableVersion(m.Line, m.Version)
-	*v.count(scores) += uint64(rows)
-	if s.version < TracingSpaces {
+	*v.count(scores) += uint64(rows) // a negative number wraps around, and so subtracts
+	if s.version < TracingSpaces {   // older encoding versions have no counts by space
 		return
 	}
 
@@ -109,7 +109,8 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 	concernsNoSpace := len(v.Posted)+len(v.TrainedOn) == 0
 	hiddenRows := func(p SpaceRows) bool { return s.Hides(SpaceKind, p.Space) }
 
-	// A version that is neither in the partial state nor visibly deleted must be hidden.
+	// The partial state already lacks the datasets and deletions of hidden spaces. So a dataset version that it has
+	// neither as present nor as deleted is a hidden one.
 	hiddenDataset := func(d DatasetName) bool {
 		_, exists := s.Dataset(d.Name, d.Version)
 		return !exists && s.DeletionOf(d.Name, d.Version) == nil
@@ -162,6 +163,8 @@ func (s *State) sealModel(c *SealModel) Event {
 	mutable.At = s.logTime
 	mutable.Sequence = s.Sequence()
 	mutable.Partial = c.Partial
+
+	// The progress of a distributed job matters only until sealing: see finishRank.
 	mutable.Job = ""
 	mutable.Ranks = 0
 	mutable.Finished = nil
@@ -185,7 +188,7 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	}
 
 	for i, d := range c.Datasets {
-		if _, ok := s.Dataset(d.Name, d.Version); !ok || d.Version < 1 {
+		if _, ok := s.Dataset(d.Name, d.Version); !ok || d.Version < 1 { // 0 would select the latest
 			return *refused(NotFound, element("datasets", i), "there is no dataset %s", d)
 		}
 	}
@@ -194,7 +197,7 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	all := slices.Concat(v.TrainedOn, c.Datasets)
 	slices.SortFunc(all, compareDatasets)
 	all = slices.Compact(all)
-	if len(all) == len(v.TrainedOn) {
+	if len(all) == len(v.TrainedOn) { // the union has nothing new
 		return TrainingNoted{Duplicate: true}
 	}
 	if len(all) > maxTrainedOn {
@@ -310,7 +313,8 @@ func (s *State) voidOutcomes(c *VoidOutcomes) Event {
 	return OutcomesVoided{Rows: posted - total}
 }
 
-// finishRank records that a rank has posted all its outcomes, replacing any earlier record for that rank.
+// finishRank records that a rank (one process of a distributed job) has posted all its outcomes, replacing any earlier
+// record for that rank.
 func (s *State) finishRank(c *FinishRank) Event {
 	if r := checkModelVersion(c.Line, c.Version); r != nil {
 		return *r

@@ -35,11 +35,11 @@ func (s *State) appendPart(c *Append) Event {
 		anyAccepted = true
 		results[i] = PostResult{Accepted: uint64(p.Rows), Sequence: sequence}
 		if p.Claim != nil {
-			s.assignOwner(p.Claim)
+			s.assignOwner(p.Claim) // judgePost has checked the claim
 		}
 
 		use := keyUse{key: keyOf(&p.Post), sequence: sequence}
-		copy(use.body[:], p.Post.Body[:])
+		copy(use.body[:], p.Post.Body[:]) // Body is the digest of the request's body
 		s.keys.add(use)
 
 		if !c.Observed {
@@ -91,6 +91,7 @@ func (s *State) judgePost(posted *Posted) PostResult {
 	return PostResult{Refused: s.checkClaim(posted.Claim)}
 }
 
+// checkAppend rejects a malformed command as a whole. The posts must be of one space, and their rows cover the part.
 func (s *State) checkAppend(c *Append) *Refused {
 	if len(c.Posts) == 0 {
 		return refused(Invalid, "posts", "there is no post")
@@ -132,7 +133,7 @@ func (s *State) checkAppend(c *Append) *Refused {
 }
 
 // idempotencyKeys stores idempotency keys in two generations that rotate by count, never by time. A key is kept until
-// at least `size` newer keys have been added (C21).
+// at least `size` newer keys have been added (C21). These generations are unrelated to those of copy-on-write.
 type idempotencyKeys struct {
 	size              int
 	current, previous keyGeneration

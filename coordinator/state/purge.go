@@ -15,6 +15,9 @@ import (
 // records its progress here. A pack (an archive of samples) with erased samples is rewritten under a new key, with
 // those samples overwritten. Rows and dataset versions keep the old key, which is forwarded to the new one. A pack that
 // cannot be rewritten is set aside, and the deletions whose data it may hold stay unpurged.
+//
+// Deletions are numbered from 1. External data is data that was imported, not generated. An evidence object holds the
+// counts from which a round was decided.
 
 // retention holds the deletions, and what garbage collection has done or must still do for them (C35).
 type retention struct {
@@ -38,6 +41,7 @@ func newRetention() retention {
 	return retention{erasing: map[string][]loop.Address{}, forwarded: map[string]string{}, evidence: map[string]bool{}}
 }
 
+// snapshot returns a copy to encode. It omits evidence, which is not stored.
 func (r *retention) snapshot() retention {
 	return retention{
 		deletions: r.deletions,
@@ -50,6 +54,7 @@ func (r *retention) snapshot() retention {
 	}
 }
 
+// record appends a deletion, and notes the evidence objects that it releases.
 func (r *retention) record(d Deletion) {
 	r.deletions = append(r.deletions, d)
 	for _, key := range d.Evidence {
@@ -74,6 +79,7 @@ type TrackDeletion struct {
 	Ended  bool         `cbor:"5,keyasint,omitempty"`
 }
 
+// trackDeletion removes an earlier entry for the same request from the begun ones and, unless it has ended, adds it.
 func (s *State) trackDeletion(c *TrackDeletion) Event {
 	if refusal := checkAuthorAndReason(c.Author, c.Reason); refusal != nil {
 		return *refusal
@@ -210,13 +216,14 @@ func (s *State) purge(c *Purge) Event {
 func (s *State) forward(c *Purge) Event {
 	r := &s.retention
 	switch pending := r.erasing[c.Pack]; {
-	case r.forwarded[c.Pack] != "", pending == nil && !c.Unused:
+	case r.forwarded[c.Pack] != "", pending == nil && !c.Unused: // a duplicate: forwarded already, or nothing to erase
 		return Purged{}
 	case len(pending) != c.Erased:
 		return *refused(Stale, "erased", "%d samples of %s are erased by now, not %d", len(pending), c.Pack, c.Erased)
 	}
 
 	if c.Rewritten != "" {
+		// finalKey validates a key, and returns the epoch under which its object was put; s.epoch is the open one.
 		// Only a pack of a closed epoch is forwarded, so forwarding has no cycles.
 		if epoch, rejection := s.finalKey("pack", c.Pack); rejection != nil || epoch == s.epoch {
 			return *refused(Invalid, "pack", "%q is not a pack of a closed epoch", c.Pack)
@@ -302,6 +309,7 @@ func (s *State) EvidenceDeleted(key string) bool { return s.retention.evidence[k
 // deletedVersions calls visit with every deleted dataset version, oldest deletion first.
 func (s *State) deletedVersions(visit func(DatasetName, *Deletion)) {
 	for i := range s.retention.deletions {
+		// A deletion of samples does not remove the dataset versions that it lists.
 		if d := &s.retention.deletions[i]; d.Kind != DeleteSamples {
 			for _, name := range d.Datasets {
 				visit(name, d)
@@ -368,6 +376,7 @@ func (s *State) CampaignNotFound(name string) *Refused {
 	return notFound("campaign", name)
 }
 
+// attribution returns the end of the sentence "… was deleted": the author, if known, and the reason.
 func (d *Deletion) attribution() string {
 	if d.Author == "" {
 		return ": " + d.Reason
@@ -438,9 +447,9 @@ func (b *builder) addRetention(stored *retentionRecord) error {
 	}
 
 	for _, f := range stored.Forwarded {
-		from, badFrom := b.s.finalKey("from", f.From)
-		to, badTo := b.s.finalKey("to", f.To)
-		if cmp.Or(badFrom, badTo) != nil || to <= from {
+		fromEpoch, badFrom := b.s.finalKey("from", f.From)
+		toEpoch, badTo := b.s.finalKey("to", f.To)
+		if cmp.Or(badFrom, badTo) != nil || toEpoch <= fromEpoch {
 			return errors.New("a pack is not forwarded to a later epoch")
 		}
 		r.forwarded[f.From] = f.To

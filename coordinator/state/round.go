@@ -40,8 +40,8 @@ func (c *campaign) mutableRound(n int) *round {
 
 // find returns the position of a component, or -1.
 func (r *round) find(domain loop.Domain, number int) int {
-	for i, k := range r.components {
-		if k.domain == domain && k.number == number {
+	for i, comp := range r.components {
+		if comp.domain == domain && comp.number == number {
 			return i
 		}
 	}
@@ -50,15 +50,15 @@ func (r *round) find(domain loop.Domain, number int) int {
 
 // mutableComponent returns component i for modification (copy-on-write); r must come from mutableRound.
 func (r *round) mutableComponent(i int) *component {
-	k := r.components[i]
-	if k.generation != r.generation {
-		k = k.cowCopy(r.generation)
-		r.components[i] = k
+	comp := r.components[i]
+	if comp.generation != r.generation {
+		comp = comp.cowCopy(r.generation)
+		r.components[i] = comp
 	}
-	return k
+	return comp
 }
 
-// component returns a read-only component, or nil.
+// component returns a read-only component of round n, or nil. number is its position among those of its domain.
 func (s *State) component(campaign string, n int, domain loop.Domain, number int) *component {
 	c := s.campaigns[campaign]
 	if c == nil {
@@ -110,6 +110,7 @@ func (s *State) openRound(o *OpenRound) Event {
 		return *refused(Stale, "round.number", "round %d of %q is open already", o.Round.Number, c.spec.Name)
 	}
 
+	// Such a campaign's rounds are opened only by approving a proposal.
 	if c.spec.Decide == loop.DecidePropose {
 		return *refused(Conflict, "campaign", "the rounds of campaign %q are proposed first", c.spec.Name)
 	}
@@ -151,7 +152,7 @@ func (s *State) open(name string, o *OpenRound) uint64 {
 	previous := c.mutableRound(len(c.rounds))
 	if previous != nil {
 		for i, cut := range o.Cuts {
-			previous.components[i].check()
+			previous.components[i].check() // panics on a broken invariant
 			if previous.components[i].quota != cut {
 				previous.mutableComponent(i).cut(cut)
 			}
@@ -211,6 +212,7 @@ func (s *State) checkExpected(c *campaign, o *OpenRound) *Refused {
 		return staleCampaignVersion("space_version", o.SpaceVersion, c.spaceVersion)
 	case o.PolicyVersion != c.policyVersion || o.Round.PolicyVersion != c.policyVersion:
 		return staleCampaignVersion("policy_version", o.PolicyVersion, c.policyVersion)
+		// A canary is a newer policy version on trial, which decides a share of the round: its arm.
 	case o.Canary != s.canary(c):
 		return refused(Stale, "canary",
 			"decided beside version %d of policy %q, but version %d is its canary (0 is none)",
@@ -283,12 +285,12 @@ func checkComponents(components []loop.Component) *Refused {
 // checkBudget rejects a round that would exceed the requested samples, and a last round that would fall short of the
 // requested training samples (I3, C3). The round must have passed checkExpected.
 func (c *campaign) checkBudget(o *OpenRound) *Refused {
-	// Sum the training quotas. Those of the last round count as this command will cut them.
+	// Sum the training quotas. Those of the latest existing round count as this command will cut them.
 	var train uint64
 	for n, r := range c.rounds {
 		for i, comp := range r.components {
 			switch {
-			case comp.domain != loop.Train:
+			case comp.domain != loop.Train: // not counted
 			case n == len(c.rounds)-1:
 				train += o.Cuts[i]
 			default:

@@ -127,8 +127,9 @@ func checkVersion(what string, version byte, known int) error {
 	return nil
 }
 
-// Accumulates returns [loop.Budget.Accumulate] for a campaign's next round. A campaign keeps the rule of its first
-// round, so an upgrade does not change a running campaign.
+// Accumulates returns [loop.Budget.Accumulate] for a campaign's next round: whether its tilt (the reweighting of
+// factors) builds on that of earlier rounds. A campaign keeps the rule of its first round, so an upgrade does not
+// change a running campaign.
 func (s *State) Accumulates(campaign string) bool {
 	first, ok := s.Round(campaign, 1)
 	if !ok {
@@ -137,7 +138,8 @@ func (s *State) Accumulates(campaign string) bool {
 	return first.Decided.Budget != nil && first.Decided.Budget.Accumulate
 }
 
-// Revision is the latest revision of the decision procedure whose rounds all nodes can read.
+// Revision is the latest revision of the procedure that decides rounds whose results all nodes can read. 0 is the
+// original procedure, and loop.MainEffects is the number of a later revision.
 func (s *State) Revision() int {
 	if s.version < Scoring {
 		return 0
@@ -227,7 +229,8 @@ func nodesUnderstand(nodes []Node) string {
 //
 // A node of an older build cannot decode a field that it does not know, so a command needs the version of the newest
 // field that it sets. In the functions below, the cases for one kind of command go from the newest version to the
-// oldest, so the first match is the highest. A test checks every field against testdata/versions.txt.
+// oldest, so the first match is the highest. Only the number of the returned constant matters: a small field may use
+// the name of another feature of the same version. A test checks every field against testdata/versions.txt.
 func (c *Command) RequiredVersion() int { return max(c.requestVersion(), c.operationVersion()) }
 
 // requestVersion returns the version that By and Claim require. They can accompany any operation.
@@ -359,6 +362,7 @@ func (c *Commit) requiredVersion() int {
 	return version
 }
 
+// metersVersion returns the encoding version that meter readings require.
 func metersVersion(readings []Meter) int {
 	switch {
 	case slices.ContainsFunc(readings, func(m Meter) bool { return len(m.Usage) > 0 || m.UsageMicros != 0 }):

@@ -60,14 +60,15 @@ func (p *Programme) Solve(steps int) (x []float64, optimal bool) {
 }
 
 // tableau expresses the basic variables (rows, initially the slacks) in terms of the nonbasic ones (columns, which are
-// 0): limit - Σ row·column. The program's variables are numbered first, then the slacks.
+// 0): the variable of row i is limit[i] - Σ a[i][j]·(the variable of column j). The program's variables are numbered
+// first, then the slacks.
 type tableau struct {
 	columns, rows []int       // the variable of each
-	a             [][]float64 // by row; the last row is the objective
-	limit         []float64
-	upperBound    []float64 // upper bounds, by variable
-	complemented  []bool    // by variable: it is complemented (upper bound minus value)
-	nonzero       []nonzero // of the last pivot row
+	a             [][]float64 // coefficients by row; an extra last row is the objective, and has the negated gains
+	limit         []float64   // by row: the current value of its variable
+	upperBound    []float64   // upper bounds, by variable
+	complemented  []bool      // by variable: it is complemented (upper bound minus value)
+	nonzero       []nonzero   // the entries of the pivot row; kept only to reuse the memory
 }
 
 // nonzero is an entry of a sparse row.
@@ -76,6 +77,7 @@ type nonzero struct {
 	value  float64
 }
 
+// newTableau returns the tableau at the origin, where all of the program's variables are nonbasic.
 func newTableau(p *Programme) *tableau {
 	n := len(p.Objective)
 	m := len(p.Rows)
@@ -109,6 +111,7 @@ func newTableau(p *Programme) *tableau {
 	for i := range m {
 		t.rows[i] = n + i
 		t.upperBound[n+i] = math.Inf(1)
+		// Each limit is raised by a different tiny amount, relative to the largest.
 		t.limit[i] = p.Limits[i] + perturbation*math.Max(largest, 1)*float64(i+1)/float64(m)
 		copy(t.a[i], p.Rows[i])
 	}
@@ -234,7 +237,7 @@ func (t *tableau) pivot(pivotRow, pivotColumn int) {
 func (t *tableau) solution() []float64 {
 	x := make([]float64, len(t.columns))
 	for i, v := range t.rows {
-		if v < len(x) {
+		if v < len(x) { // not a slack
 			x[v] = t.limit[i]
 		}
 	}
