@@ -42,7 +42,7 @@ func (t *term) writeManifest(
 			command.Manifest, command.Addresses, stored, err = deltas.WriteDelta(ctx, epoch,
 				base.Manifest.Key, base.Addresses.Key, command.Name, rows, copies, r.samples)
 
-			// If the writer declines to store a delta, the whole manifest is written below.
+			// Nothing is stored if the base is missing or damaged. The whole manifest is then written below.
 			if stored || err != nil {
 				command.Base = baseVersion
 				return cmp.Or(r.err, err)

@@ -25,8 +25,9 @@ type artifactCheck struct {
 	optIn bool
 }
 
-// artifactChecks lists the checks. Below its floor a score does not indicate the fault, however uniform the references
-// are. No check has a default threshold: valid renderings have flat colours, dithering and tiled textures.
+// artifactChecks lists the checks; package artifacts defines the scale of each score. A floor is the lowest threshold
+// that calibration may set: below it a score does not indicate the fault, however uniform the references are. No check
+// has a default threshold: valid renderings have flat colours, dithering and tiled textures.
 var artifactChecks = []artifactCheck{
 	{
 		Check: Check{Name: "checkerboard", Problem: "the image has a checkerboard pattern", Floor: new(8.0)},
@@ -42,7 +43,7 @@ var artifactChecks = []artifactCheck{
 		optIn: true,
 	},
 	// Noise is last, because the first check that fails gives the reason, and a checkerboard raises this score, too. It
-	// has no floor: valid 16-bit images may have a small fraction of a level.
+	// has no floor: valid 16-bit images may have very little noise.
 	{Check: Check{Name: "noise", Problem: "the image is noisy"}, score: (*artifacts.Image).Noise},
 }
 
@@ -86,7 +87,7 @@ func (Artifacts) Configure(_ *loop.Space, parameters json.RawMessage) (Plan, err
 		return Plan{}, err
 	}
 
-	bits := 0
+	bits := 0 // 0 means not known
 	if params.Bits != nil {
 		if *params.Bits < 8 || *params.Bits > 16 {
 			return Plan{}, invalid.Errorf("bits", "%g is not between 8 and 16", *params.Bits).

@@ -32,7 +32,7 @@ import (
 // conformalRank returns the 1-based rank, among n ascending scores, of the split conformal threshold:
 // ⌈(n+1)(1-α)⌉ (Bates et al., arXiv 2104.08279). A rank above n means that there are too few scores.
 func conformalRank(n int, alpha float64) int {
-	return n + 1 - int(float64(n+1)*alpha+roundingSlack)
+	return n + 1 - int(float64(n+1)*alpha+roundingSlack) // ⌈(n+1)(1-α)⌉ = n+1 - ⌊(n+1)α⌋
 }
 
 // referencesNeeded is the smallest n for which conformalRank(n, alpha) <= n.
@@ -46,6 +46,7 @@ func stratumOf(space *loop.Space, factors []int, level func(factor int) string) 
 	return strings.Join(lists.Map(factors, func(f int) string { return space.Factors[f].Name + "=" + level(f) }), ",")
 }
 
+// stratum names the stratum of a sample.
 func (c *configuredGate) stratum(s *Sample) string {
 	return stratumOf(s.Space, c.strata, func(f int) string { return s.Space.Text(f, s.Scenario.Codes[f]) })
 }
@@ -93,6 +94,8 @@ func (s *Stage) scoreEach(
 ) error {
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
+
+	// A gate with slots of its own, such as a gate program, is limited by those; any other by the stage's.
 	group.SetLimit(cap(s.workerSlots))
 	slots := s.slots[c.gate.Name()]
 	if slots != nil {
@@ -101,7 +104,7 @@ func (s *Stage) scoreEach(
 
 	for sample, err := range samples {
 		if err != nil || ctx.Err() != nil {
-			group.Go(func() error { return cmp.Or(err, ctx.Err()) })
+			group.Go(func() error { return cmp.Or(err, ctx.Err()) }) // reports the error through Wait
 			break
 		}
 
@@ -129,7 +132,8 @@ func (s *Stage) scoreEach(
 	return group.Wait()
 }
 
-// scoreReference scores the calibration part of the reference. It retains only scores.
+// scoreReference returns the sorted scores of the calibration part of the reference: the samples that the scorer was
+// not fitted on.
 func (s *Stage) scoreReference(
 	ctx context.Context, c *configuredGate, data *Data, scorer Scorer,
 ) (strataScores, error) {
@@ -159,7 +163,8 @@ func (s *Stage) scoreReference(
 }
 
 // reviewedScores collects, in the order of the verdicts, the scores of accepted samples that the gate could not judge,
-// and of those that it rejected. rescored replaces the scores of other versions.
+// and of those that it rejected. If another version of the gate scored a sample, the scores in rescored are used
+// instead, and a sample without any is skipped.
 func (c *configuredGate) reviewedScores(
 	space *loop.Space, rescored map[loop.Digest][]float64,
 ) (unjudged, appealed strataScores) {
@@ -195,6 +200,7 @@ func (c *configuredGate) storedScores(r *loop.Reviewed) []float64 {
 	})
 }
 
+// reviewedStratum names the stratum of a reviewed sample.
 func (c *configuredGate) reviewedStratum(space *loop.Space, r *loop.Reviewed) string {
 	return stratumOf(space, c.strata, func(f int) string { return r.Levels[space.Factors[f].Name] })
 }
@@ -204,7 +210,7 @@ type Threshold struct {
 	// Value is valid if Set. A score above it fails the check.
 	Value float64
 	Set   bool
-	// Explicit means that Value is a parameter or the check's default.
+	// Explicit means that Value is a parameter or the check's default, and was not calibrated.
 	Explicit bool
 	// References counts the scores of valid samples. Calibration needs at least Needed.
 	References, Needed int
@@ -249,7 +255,7 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 		}
 
 		alpha := c.alpha
-		if check.Flag != "" {
+		if check.Flag != "" { // the check only flags samples for review, and so uses none of the budget
 			alpha = FlagRate
 		}
 		t := calibrate(alpha, c.reference.get(stratum, i), c.reviewed.get(stratum, i), c.appealed.get(stratum, i))
@@ -259,7 +265,8 @@ func (c *Calibrated) Thresholds(stratum string) []Threshold {
 		thresholds[i] = t
 	}
 
-	if c.reference[stratum] != nil || c.reviewed[stratum] != nil { // other strata are unbounded in number
+	// Cache only the strata that have scores. The others are unbounded in number.
+	if c.reference[stratum] != nil || c.reviewed[stratum] != nil {
 		c.thresholds.Store(stratum, thresholds)
 	}
 	return thresholds
@@ -333,7 +340,7 @@ func (c *Calibrated) Judge(ctx context.Context, s *Sample) (ok bool, reason stri
 		}
 	}
 
-	if c.plan.Private {
+	if c.plan.Private { // its scores must not be stored
 		return reason == "", reason, nil, nil
 	}
 

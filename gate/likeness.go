@@ -28,7 +28,8 @@ import (
 // reference is held out, and never steers.
 type likeness struct {
 	Unconfigured
-	// Both are nil until the gate is loaded.
+	// real has the real images for [Stage.Likeness], and views for [Stage.CompareViews]. Both are nil until the gate is
+	// loaded.
 	real  *neighbours.Real
 	views *realViews
 }
@@ -88,12 +89,14 @@ func uprightImage(s *Sample) (image.Image, error) {
 func steeringSamples(ctx context.Context, data *Data, limit float64) iter.Seq2[*Sample, error] {
 	total := float64(data.Setup.References["reference"].Samples)
 	return data.samples(ctx, "reference", func(d loop.Digest) bool {
+		// uniformOf maps the digest to [0, 1), so an image is kept with the probability limit/total.
 		return !neighbours.HeldOut(d) && uniformOf(d, 0)*total < limit
 	})
 }
 
 // loadLikeness returns the gate with the appearance (a feature vector) of each real image that steers. It reads the
-// images twice: first to find the white level to which 16-bit images are stretched, and then to describe them.
+// images twice: first to find the white level to which 16-bit images are stretched, since they may use only the low
+// bits, and then to describe them.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	real := steeringSamples(ctx, data, neighbours.MaxReal)
 	white, err := whiteLevel(real)
@@ -102,7 +105,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 	}
 
 	var appearances [][]float32
-	problem := errors.New("the others are held out or erased")
+	problem := errors.New("the others are held out or erased") // explains a shortage, unless an image is unreadable
 	for s, err := range real {
 		if err != nil {
 			return nil, err
@@ -117,7 +120,7 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 		appearances = append(appearances, neighbours.Appearance(img))
 	}
 
-	if len(appearances) < neighbours.K {
+	if len(appearances) < neighbours.K { // a score needs the K nearest images
 		r := data.Setup.References["reference"]
 		return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, len(appearances), problem).
 			WithRemedy("give the gate likeness another reference")
@@ -190,7 +193,7 @@ func mapSamples[T any](
 		return nil, err
 	}
 
-	var results []*T
+	var results []*T // pointers, because the slice grows while the goroutines write their results
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
 	for sample, err := range parsedSamples(samples) {

@@ -25,8 +25,8 @@ type configuredGate struct {
 	// strata lists the factors that form the strata, and explicit the thresholds that need no calibration, by check.
 	strata   []int
 	explicit map[string]float64
-	// accepted lists the campaign's reviewed samples that calibrate the gate, and outdated those of them that another
-	// version scored.
+	// accepted lists the samples of campaign that reviewers accepted and that calibrate the gate, and outdated those of
+	// them that another version of the gate scored.
 	campaign string
 	accepted []reviewedSample
 	outdated []loop.Digest
@@ -92,6 +92,8 @@ func (c *configuredGate) validate(space *loop.Space) error {
 	}
 
 	c.plan = &plan
+
+	// Load is for a gate that gives its own verdicts, and Fit for a calibrated gate, which only scores.
 	if (plan.Load == nil) == (plan.Fit == nil) {
 		return errors.New("the gate's plan must have either Load or Fit")
 	}
@@ -165,11 +167,12 @@ func hasType(value any, t loop.ParameterType) (ok bool, want string) {
 
 // jsonText formats a decoded JSON value for an error message.
 func jsonText(value any) string {
-	text, _ := json.Marshal(value) // it was decoded from JSON
-	return fmt.Sprintf("%.60s", text)
+	text, _ := json.Marshal(value)    // it was decoded from JSON
+	return fmt.Sprintf("%.60s", text) // at most 60 characters
 }
 
-// classParameter returns the factor that a gate's parameter class names, or else [ClassFactor].
+// classParameter returns the index of the factor that a gate's parameter "class" names, or else [ClassFactor], which is
+// -1 if the space has no such factor.
 func classParameter(space *loop.Space, values map[string]any) (int, error) {
 	if name, given := values["class"].(string); given && name != "" {
 		return namedFactor(space, "class", name)
@@ -177,6 +180,7 @@ func classParameter(space *loop.Space, values map[string]any) (int, error) {
 	return ClassFactor(space), nil
 }
 
+// namedFactor returns the index of the factor that a JSON value names. field locates the value in an error.
 func namedFactor(space *loop.Space, field string, value any) (int, error) {
 	name, _ := value.(string)
 	if f := space.Factor(name); f >= 0 {
@@ -187,7 +191,8 @@ func namedFactor(space *loop.Space, field string, value any) (int, error) {
 		WithRemedy("%s", spec.Suggest(name, known))
 }
 
-// strataFactors resolves the parameter by.
+// strataFactors returns the factors that form the strata: those in the parameter "by" or, by default, the class. A
+// private gate (see [Plan.Private]) has a single stratum, and so no factors.
 func strataFactors(space *loop.Space, values map[string]any, private bool) (factors []int, err error) {
 	class, err := classParameter(space, values)
 	if err != nil {
@@ -220,7 +225,8 @@ func namedFactors(space *loop.Space, parameter string, list []any) (factors []in
 	return factors, nil
 }
 
-// readThresholds resolves the parameter thresholds, and the checks' defaults.
+// readThresholds sets c.explicit from the value of the parameter "thresholds". Without a reference to calibrate on, the
+// checks' defaults apply too.
 func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 	c.explicit = map[string]float64{}
 	names := make([]string, len(c.plan.Checks))
@@ -248,7 +254,8 @@ func (c *configuredGate) readThresholds(value any, hasReference bool) error {
 	return nil
 }
 
-// budgetedChecks counts the checks that share the campaign's false-rejection budget.
+// budgetedChecks counts the checks that share the campaign's false-rejection budget: those that are calibrated, and
+// reject samples instead of flagging them for review.
 func (c *configuredGate) budgetedChecks() (n int) {
 	if c.plan == nil {
 		return 0
@@ -261,7 +268,7 @@ func (c *configuredGate) budgetedChecks() (n int) {
 	return n
 }
 
-// label is the gate as lineage records it: NAME@VERSION, followed by +ID if it has parameters.
+// label is the gate as a sample's row records it: NAME@VERSION, followed by +ID if it has parameters.
 func (c *configuredGate) label() string {
 	return versionsOf([]Gate{c.gate}) + humanize.Optional("+%s", c.setup.ID())
 }

@@ -34,6 +34,7 @@ type scoreOrigin int
 const (
 	// unrelatedScores are from another gate or setup.
 	unrelatedScores scoreOrigin = iota
+	// currentScores are from this version and setup.
 	currentScores
 	// outdatedScores are from the same setup of another version.
 	outdatedScores
@@ -42,7 +43,8 @@ const (
 // setupSuffix matches the ID that ends the label of a gate with parameters.
 var setupSuffix = regexp.MustCompile(`\+[0-9a-f]{8}$`)
 
-// originOf classifies a sample's scores by its list of labels, as in loop.SampleRow.Gates.
+// originOf classifies a sample's scores by its list of labels, as in loop.SampleRow.Gates. Scores without any label are
+// taken to be current.
 func (c *configuredGate) originOf(gates string) scoreOrigin {
 	current := c.label()
 	labels := strings.Split(gates, ",")
@@ -67,6 +69,7 @@ func (c *configuredGate) originOf(gates string) scoreOrigin {
 // reviewedSample is an accepted sample that calibrates a gate.
 type reviewedSample struct {
 	*loop.Reviewed
+	// outdated means that another version scored it. Only then is digest set, to find its new scores.
 	digest   loop.Digest
 	outdated bool
 }
@@ -80,6 +83,7 @@ func (c *configuredGate) selectReviewed(gating *loop.Gating) {
 	}
 
 	c.campaign = gating.Campaign
+	// A gate marks a sample that it could not judge with this score.
 	marked := loop.Score{Name: c.gate.Name() + "." + ScoreReview, Value: 1}
 	origins := map[string]scoreOrigin{} // caches originOf
 	for i := range gating.Reviewed {
@@ -95,7 +99,7 @@ func (c *configuredGate) selectReviewed(gating *loop.Gating) {
 		}
 
 		sample := reviewedSample{Reviewed: r, outdated: origin == outdatedScores}
-		if sample.outdated && i < len(gating.Digests) {
+		if sample.outdated && i < len(gating.Digests) { // Digests is parallel to Reviewed, but may be absent
 			sample.digest = gating.Digests[i]
 			c.outdated = append(c.outdated, sample.digest)
 		}
@@ -132,35 +136,13 @@ func (s *Stage) rescore(
 }
 
 // checkRecalibrated returns an error if a stratum lacks a threshold that reviewers had set for another version. The
-// gate would accept all samples of that stratum.
+// gate would accept all samples of that stratum. It compares c's thresholds with those of a reconstruction of the
+// former version.
 func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Digest][]float64) error {
-	// Reconstruct the scores that the former version had, and count the checks that the current version added. Only the
-	// number of scores decides whether a threshold is set, so 0 stands in for a score that is not known.
-	former := strataScores{}
-	addedChecks := 0
-	for _, r := range c.accepted {
-		if !r.outdated || r.RejectedBy == c.Name() {
-			continue
-		}
+	former, addedChecks := c.formerScores(space, rescored)
 
-		values := c.storedScores(r.Reviewed)
-		current := rescored[r.digest]
-		added := 0
-		for i, stored := range values {
-			isNew := math.IsNaN(stored) && current != nil && !math.IsNaN(current[i])
-			if isNew {
-				added++
-			}
-			if isNew || current == nil {
-				values[i] = 0
-			}
-		}
-
-		addedChecks = max(addedChecks, added)
-		former.add(c.reviewedStratum(space, r.Reviewed), values)
-	}
-
-	// With fewer checks, each had a larger share of the budget, and needed fewer scores.
+	// With fewer checks, each had a larger share of the budget, and needed fewer scores. Without gates,
+	// shareOfBudget returns the whole budget, so budget/c.alpha is the number of checks that share it now.
 	budget := shareOfBudget(nil, c.gating)
 	formerChecks := max(1, budget/c.alpha-float64(addedChecks))
 	before := &Calibrated{
@@ -183,9 +165,42 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 	return nil
 }
 
+// formerScores reconstructs the reviewed scores that the former version had, and counts the checks that the current
+// version added. Only the number of scores decides whether a threshold is set, so 0 stands in for a score that is not
+// known: that of an added check, or of a sample that could not be scored again.
+func (c *Calibrated) formerScores(
+	space *loop.Space, rescored map[loop.Digest][]float64,
+) (former strataScores, addedChecks int) {
+	former = strataScores{}
+	for _, r := range c.accepted {
+		if !r.outdated || r.RejectedBy == c.Name() { // appealed scores cannot establish a threshold
+			continue
+		}
+
+		values := c.storedScores(r.Reviewed)
+		current := rescored[r.digest]
+		added := 0
+		for i, stored := range values {
+			isNew := math.IsNaN(stored) && current != nil && !math.IsNaN(current[i])
+			if isNew {
+				added++
+			}
+			if isNew || current == nil {
+				values[i] = 0
+			}
+		}
+
+		addedChecks = max(addedChecks, added)
+		former.add(c.reviewedStratum(space, r.Reviewed), values)
+	}
+
+	return former, addedChecks
+}
+
 // reviewPage is the largest page of a review queue.
 const reviewPage = 512
 
+// reviewedSamples implements reviewedSource through the server's API.
 func (s ServerReferences) reviewedSamples(
 	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest,
 ) iter.Seq2[*Sample, error] {

@@ -33,6 +33,7 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 	alpha := shareOfBudget(all, gating)
 	for i := range all {
 		c := &all[i]
+		// Only a calibrated gate has a plan with Fit.
 		if c.plan == nil || (c.plan.Fit == nil && len(c.setup.References) == 0) {
 			continue
 		}
@@ -40,7 +41,7 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 		status := api.GateStatus{Gate: names[i], State: api.GateUnloaded}
 		l := s.findLoad(space, c, start)
 		switch {
-		case l == nil:
+		case l == nil: // no load has been started
 		case !l.finished():
 			status.State = api.GateLoading
 			if l.previousErr != nil { // a retry counts as failed until it succeeds
@@ -62,7 +63,8 @@ func (s *Stage) Status(space *loop.Space, names []string, gating *loop.Gating, s
 	return report
 }
 
-// shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks.
+// shareOfBudget divides the campaign's false-rejection budget equally among its calibrated checks, and returns one
+// share. Without any check, that is the whole budget.
 func shareOfBudget(all []configuredGate, gating *loop.Gating) float64 {
 	checks := 0
 	budget := 0.0
@@ -84,14 +86,14 @@ const (
 // coverage counts the gate's strata, and lists those that lack a threshold.
 func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 	levels := make([][]string, len(c.strata))
-	total := 1.0
+	total := 1.0 // a float, because the product may overflow an integer
 	for i, f := range c.strata {
 		levels[i] = drawnLevels(&space.Factors[f])
 		total *= float64(len(levels[i]))
 	}
 
-	status.Strata = int64(math.Min(total, 1<<53))
-	if !c.needsReference() {
+	status.Strata = int64(math.Min(total, 1<<53)) // up to 2^53, a float64 holds every integer
+	if !c.needsReference() {                      // all thresholds are explicit
 		status.Calibrated = status.Strata
 		return
 	}
@@ -128,6 +130,8 @@ func (c *Calibrated) coverage(space *loop.Space, status *api.GateStatus) {
 // drawnLevels lists the values that a factor takes in generated samples.
 func drawnLevels(f *loop.Factor) (names []string) {
 	for l, level := range f.Levels {
+		// Target is the level's share in the target distribution. With Given, the shares depend on other factors, so
+		// any level may occur.
 		drawn := level.Target > 0 || f.Given != nil
 		if f.Pin != nil { // a pinned factor always has one level
 			drawn = *f.Pin == l
@@ -136,7 +140,7 @@ func drawnLevels(f *loop.Factor) (names []string) {
 			names = append(names, level.Name)
 		}
 	}
-	if f.When != nil {
+	if f.When != nil { // a conditional factor is absent from some samples
 		names = append(names, loop.AbsentName)
 	}
 	return names
@@ -151,7 +155,8 @@ func product(lists [][]string) iter.Seq[[]string] {
 			if i == len(lists) {
 				return yield(combination)
 			}
-			for _, combination[i] = range lists[i] {
+			for _, element := range lists[i] {
+				combination[i] = element
 				if !fill(i + 1) {
 					return false
 				}

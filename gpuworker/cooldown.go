@@ -22,7 +22,7 @@ type cooldown struct {
 
 // failUnit returns a unit that could not be made, and starts its generator's backoff.
 func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
-	if a.runCtx.Err() != nil {
+	if a.runCtx.Err() != nil { // the agent has abandoned its work
 		return
 	}
 
@@ -32,7 +32,7 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 	}
 
 	a.mu.Lock()
-	if errors.Is(err, errUnitReturned) {
+	if errors.Is(err, errUnitReturned) { // cancelled because the worker is stopping: not the generator's fault
 		a.returnUnit(u)
 		a.mu.Unlock()
 		return
@@ -54,12 +54,13 @@ func (a *Agent) failUnit(u loop.Unit, g Generator, err error) {
 // lock.
 func (a *Agent) isDown(j *job) bool {
 	state := a.cooldowns[j.generator]
+	// A job has a draft from the moment that its generator gets it.
 	return state != nil && j.draft != nil && time.Now().Before(state.downUntil)
 }
 
 // postpone reports whether a unit's generator is in backoff, and if so schedules the unit for later. Up to one
-// unit per slot is parked, and uses no capacity. Any further unit keeps its capacity briefly and is then
-// returned for another worker to make. The caller holds the lock.
+// unit per slot is parked (its phase is postponed), and uses no capacity, so the worker can ask for other work. Any
+// further unit keeps its capacity briefly and is then returned for another worker to make. The caller holds the lock.
 func (a *Agent) postpone(t task) bool {
 	j := a.busy[t.unit]
 	state := a.cooldowns[j.generator]

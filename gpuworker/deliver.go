@@ -14,6 +14,9 @@ import (
 	"hone/loop"
 )
 
+// This file takes a finished unit from the spool to its verdict. A link is one connection to the hub. The agent has two
+// contexts: stopCtx ends when it is asked to stop, and runCtx later, when it abandons its remaining work.
+
 // replyKind is the type of a response to a delivery.
 type replyKind int
 
@@ -27,7 +30,7 @@ const (
 
 // reply is one response to a delivery.
 type reply struct {
-	link    *link
+	link    *link // over which it arrived
 	kind    replyKind
 	problem string
 	counts  *wire.SampleCounts
@@ -77,19 +80,8 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			return
 		}
 
-		// Give up a unit that this hub cannot take: it is of another cluster, or has failed samples that an old hub
-		// rejects.
-		madeFor := spooled.delivery.Cluster
-		if madeFor != "" && l.cluster != "" && madeFor != l.cluster {
-			a.dropFailed(spooled,
-				fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", madeFor, l.server, l.cluster))
-			return
-		}
-
-		if len(finished.Errors) > 0 && !l.acceptsErrors {
-			first := finished.Errors[0]
-			a.dropFailed(spooled, fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
-				first.Index, first.Error))
+		if problem := l.checkDeliverable(spooled.delivery.Cluster, finished.Errors); problem != nil {
+			a.dropFailed(spooled, problem)
 			return
 		}
 
@@ -139,12 +131,13 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 		switch response.kind {
 		case replyCommitted:
 			log.Debug("committed", "standing", response.counts)
-			faults.Record("verdict", 0, []byte(u.ID()))
-			// The gates have read the bundle, which shows that a direct upload worked.
+			faults.Record("verdict", 0, []byte(u.ID())) // a hook for crash tests
+			// A sample is fresh if its index was still open. The gates have then read the bundle, which shows that a
+			// direct upload worked, so the circuit breaker for such uploads is reset.
 			if response.counts != nil && response.counts.Fresh > 0 {
 				a.breaker.reset(spooled.uploadStart)
 			}
-			a.finishDelivery(spooled, false)
+			a.finishDelivery(spooled, false /* reopened */)
 			return
 		case replyAgain:
 			if finished.Direct {
@@ -162,19 +155,33 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			}
 
 			log.Info("the server lost the staged bytes; dropping the unit")
-			a.finishDelivery(spooled, true)
+			a.finishDelivery(spooled, true /* reopened */)
 			return
 		case replyRefused:
 			log.Error("the delivery was refused", "problem", response.problem)
-			a.finishDelivery(spooled, true)
+			a.finishDelivery(spooled, true /* reopened */)
 			return
-		case replyStaged, replyLater:
+		case replyStaged, replyLater: // only replyLater occurs: awaitReply skips replyStaged
 			log.Debug("delivering again", "problem", response.problem)
 			if !a.backOff(&backoff) {
 				return
 			}
 		}
 	}
+}
+
+// checkDeliverable returns an error if the hub cannot take a unit: the unit was made for another cluster, or has failed
+// samples that an old hub rejects. An empty cluster ID is unknown, and matches any.
+func (l *link) checkDeliverable(madeFor string, failures []wire.SampleError) error {
+	if madeFor != "" && l.cluster != "" && madeFor != l.cluster {
+		return fmt.Errorf("it was made for cluster %s, and %s is of cluster %s", madeFor, l.server, l.cluster)
+	}
+	if len(failures) > 0 && !l.acceptsErrors {
+		first := failures[0]
+		return fmt.Errorf("sample %d: %s (the server is too old to take the rest of the unit)",
+			first.Index, first.Error)
+	}
+	return nil
 }
 
 // awaitReply waits for the final response to a delivery over a link. ok is false if the link or the agent stops
@@ -224,7 +231,7 @@ func (a *Agent) awaitLink() *link {
 }
 
 // upload stages a unit's bundle, and is cancelled if the link closes. A small bundle is returned instead, to be
-// sent inline with the delivery.
+// sent inline with the delivery. A *loop.Error means that a retry cannot help.
 func (a *Agent) upload(l *link, spooled *spooledUnit) (bundle []byte, err error) {
 	file, err := spooled.open()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -251,7 +258,7 @@ func (a *Agent) upload(l *link, spooled *spooledUnit) (bundle []byte, err error)
 	a.setUploading(spooled, true)
 	defer a.setUploading(spooled, false)
 
-	if !wait.Send(ctx, a.uploads, struct{}{}) {
+	if !wait.Send(ctx, a.uploads, struct{}{}) { // a semaphore that limits concurrent uploads
 		return nil, fmt.Errorf("stage: %w", ctx.Err())
 	}
 	defer func() { <-a.uploads }()
@@ -329,5 +336,6 @@ func (a *Agent) backOff(backoff *wait.Backoff) bool {
 		backoff.Max = min(backoff.Max, time.Second)
 		return backoff.Wait(a.runCtx)
 	}
+	// A request to stop cuts the wait short, but the delivery is still retried during the grace period.
 	return backoff.Wait(a.stopCtx) || a.runCtx.Err() == nil
 }

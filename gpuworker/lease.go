@@ -23,6 +23,7 @@ func (s *session) sendLeases(leases []loop.Lease) {
 	}
 	s.mu.Unlock()
 
+	// sentRounds mirrors the worker's bounded cache of definitions, so leaseMu must keep the frames in order.
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
 
@@ -41,7 +42,7 @@ func (s *session) sendLeases(leases []loop.Lease) {
 			flush()
 			definition, err := s.hub.definitionFrames(key)
 			if err != nil {
-				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false)})
+				s.socket.post(wire.Frame{Error: wire.FaultOf(err, false /* final */)})
 				s.socket.end(fmt.Errorf("lease: %w", err))
 				return
 			}
@@ -71,18 +72,18 @@ func (h *Hub) definitionFrames(key roundKey) ([][]byte, error) {
 	}
 
 	d, err := h.o.Dispatcher.Definition(context.Background(), key.campaign, key.round)
-	var b []byte
+	var encoded []byte
 	if err == nil {
-		b, err = json.Marshal(d)
+		encoded, err = json.Marshal(d)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("definition of %s round %d: %w", key.campaign, key.round, err)
 	}
 
 	for last := false; !last; {
-		chunk := lists.Head(b, wire.MaxChunk)
-		b = b[len(chunk):]
-		last = len(b) == 0
+		chunk := lists.Head(encoded, wire.MaxChunk)
+		encoded = encoded[len(chunk):]
+		last = len(encoded) == 0
 		frames = append(frames, wire.Encode(wire.Frame{Definition: &wire.Definition{
 			Campaign: key.campaign,
 			Round:    key.round,

@@ -13,6 +13,9 @@ import (
 
 // This file takes a leased unit through its generator: runSlot → serve → makeUnit → generate → callGenerator. The
 // finished unit then goes to spoolAndDeliver, in the background.
+//
+// A draft is the unit's bundle while it is being written. A meter counts what this process has spent on a campaign, for
+// finished and failed units alike, and a pace is a generator's measured throughput.
 
 // task is a unit that waits for a slot.
 type task struct {
@@ -20,7 +23,7 @@ type task struct {
 	link      *link  // that delivered the lease
 	cluster   string // the ID of the cluster that granted the lease
 	generator Generator
-	expander  *expander
+	expander  *expander // derives the samples' scenarios and seeds from the round's definition
 }
 
 // hangTimeout is how long a generator has to return after its context is done, before the call is abandoned.
@@ -100,7 +103,7 @@ func (a *Agent) makeUnit(t task, timer *unitTimer) (*draft, error) {
 // spoolAndDeliver writes a finished unit to the spool, and delivers it.
 func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	spooled, err := a.spool.put(d, delivery)
-	d.discard()
+	d.discard() // a successful put has moved the files away
 	if err != nil {
 		a.failUnit(d.unit, a.generators[delivery.Generator.Name], fmt.Errorf("keep: %w", err))
 		return
@@ -114,7 +117,7 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	// The unit no longer occupies a slot, so ask for another. A bundle that needs staging is counted as an upload
 	// first, because pending uploads limit the capacity.
 	switch {
-	case a.link == nil:
+	case a.link == nil: // not connected
 	case spooled.size <= int64(a.link.maxInline):
 		a.sendCreditsWith((*socket).postLazily) // the delivery follows at once
 	default:
@@ -134,6 +137,7 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 	timer.setTimeout(a.o.UnitTimeout, func() { cancel(fmt.Errorf("the generator took more than %v", a.o.UnitTimeout)) })
 	defer timer.end()
 
+	// A pipelined generator gets the unit before it can start on it. The timeout resumes when it begins.
 	if _, pipelined := t.generator.(Ahead); pipelined {
 		timer.suspend()
 	}
@@ -276,7 +280,8 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 
 	health := &t.expander.health
 	work.onFail = func(index uint64, err error) error {
-		generatorWorks := health.sampleFailed(t.unit.Attempt > 0)
+		isRetry := t.unit.Attempt > 0
+		generatorWorks := health.sampleFailed(isRetry)
 		return d.fail(index, err, generatorWorks)
 	}
 	emit := func(index uint64, members []loop.Member) error {

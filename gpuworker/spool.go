@@ -41,6 +41,7 @@ const (
 	maxDeliveryBytes = 1 << 20
 )
 
+// openSpool creates and locks a spool directory, and discards the units that were in progress.
 func openSpool(dir string) (*spool, error) {
 	for _, d := range []string{dir, filepath.Join(dir, heldDir)} {
 		if err := os.MkdirAll(d, 0o750); err != nil {
@@ -62,6 +63,7 @@ func openSpool(dir string) (*spool, error) {
 
 func (s *spool) close() { _ = s.lock.Close() }
 
+// lockDir takes the directory's lock without waiting. Closing the file releases it.
 func lockDir(dir string) (*os.File, error) {
 	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -106,8 +108,9 @@ func (s *spool) clear() error {
 // loadInstanceID reads the directory's secret, or creates one.
 func (s *spool) loadInstanceID() error {
 	path := filepath.Join(s.dir, "instance")
+	const secretBytes = 16 // stored in hexadecimal; a file of another length is damaged, and is replaced
 	b, err := os.ReadFile(path)
-	if err == nil && len(b) == 32 {
+	if err == nil && len(b) == 2*secretBytes {
 		s.instance = string(b)
 		return nil
 	}
@@ -115,7 +118,7 @@ func (s *spool) loadInstanceID() error {
 		return fmt.Errorf("open: %w", err)
 	}
 
-	secret := make([]byte, 16)
+	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails
 	s.instance = hex.EncodeToString(secret)
 	return writeDurably(path, []byte(s.instance))
@@ -150,6 +153,8 @@ func (s *spool) load(worker string, log *slog.Logger) ([]*spooledUnit, error) {
 	return units, nil
 }
 
+// readSpooled reads a finished unit's description from its directory, and checks it against the directory's name and
+// the bundle's size.
 func readSpooled(dir, worker string) (*spooledUnit, error) {
 	u, err := loop.ParseUnit(filepath.Base(dir))
 	if err != nil {
@@ -197,9 +202,10 @@ func newSpooled(d loop.Delivery, dir string, size int64) *spooledUnit {
 	return &spooledUnit{delivery: d, dir: dir, size: size, replies: make(chan reply, 16)}
 }
 
-func (h *spooledUnit) open() (*os.File, error) { return os.Open(filepath.Join(h.dir, loop.Bundle)) }
+// open opens the unit's bundle.
+func (u *spooledUnit) open() (*os.File, error) { return os.Open(filepath.Join(u.dir, loop.Bundle)) }
 
-// draft begins a unit.
+// draft begins a unit: it creates the unit's directory under making, with an empty bundle.
 func (s *spool) draft(u loop.Unit) (*draft, error) {
 	dir := filepath.Join(s.dir, makingDir, u.ID())
 	if err := os.RemoveAll(dir); err != nil {
@@ -250,6 +256,7 @@ func (s *spool) put(d *draft, delivery loop.Delivery) (*spooledUnit, error) {
 // remove deletes a unit from the spool. A crash may bring it back, in which case it is redelivered and judged a
 // duplicate.
 func (s *spool) remove(spooled *spooledUnit) error {
+	// Move it out of held atomically, so that a crash leaves no half of it there. The next start empties making.
 	trash := filepath.Join(s.dir, makingDir, spooled.delivery.Unit.ID()+".gone")
 	if err := os.RemoveAll(trash); err != nil {
 		return err

@@ -37,7 +37,7 @@ func (l *Lake) Claim(ctx context.Context, cluster string) error {
 		err = l.checkEmpty(ctx, cluster)
 	}
 
-	// Read the owner back after each attempt, because a concurrent claim may have won.
+	// Read the owner back after each attempt, because a concurrent claim may have won. Try again while there is none.
 	for try := 0; err == nil && owner == "" && try < claimAttempts; try++ {
 		err = l.store.claim(ctx, cluster)
 		if err == nil {
@@ -63,7 +63,7 @@ func (l *Lake) CheckOwner(ctx context.Context, cluster string) error {
 // checkEmpty returns an error if an unowned lake contains objects.
 func (l *Lake) checkEmpty(ctx context.Context, cluster string) error {
 	for _, kind := range kinds {
-		for object, err := range l.Objects(ctx, kind.folder, math.MaxInt64) {
+		for object, err := range l.Objects(ctx, kind.folder, math.MaxInt64) { // of all epochs
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,8 @@ const ownerCheckInterval = 5 * time.Second
 
 // WatchOwnership blocks until ctx ends or the cluster no longer owns the lake, in which case it returns a conflict. A
 // previous owner may still be running, partitioned from the operator who presumed it lost. It must stop using the lake,
-// because the new owner garbage-collects objects that it does not know (C18).
+// because the new owner garbage-collects objects that it does not know (C18). The same loop also removes stale drafts
+// (temporary files).
 func (l *Lake) WatchOwnership(ctx context.Context, cluster string) error {
 	ownerCheck := time.NewTicker(ownerCheckInterval)
 	draftSweep := time.NewTicker(staleDraftAge / 2)
@@ -147,7 +148,7 @@ func (l directory) owner(context.Context) (string, error) {
 func (l directory) claim(_ context.Context, cluster string) error {
 	return l.writeViaDraft(cluster, func(draft string) error {
 		err := l.disk.link(draft, claimPath)
-		if err != nil && !errors.Is(err, fs.ErrExist) {
+		if err != nil && !errors.Is(err, fs.ErrExist) { // presumably there are no hard links
 			return l.disk.rename(draft, claimPath)
 		}
 		return l.disk.remove(draft)
@@ -194,7 +195,7 @@ func (b *bucket) owner(ctx context.Context) (string, error) {
 		return "", b.explain(ctx, err)
 	}
 
-	text, err := io.ReadAll(io.LimitReader(in, 1<<10))
+	text, err := io.ReadAll(io.LimitReader(in, 1<<10)) // an ID is far shorter
 	if err = errors.Join(err, in.Close()); err != nil {
 		return "", err
 	}
@@ -206,7 +207,7 @@ func (b *bucket) owner(ctx context.Context) (string, error) {
 // immediately and then every few seconds.
 func (b *bucket) claim(ctx context.Context, cluster string) error {
 	ifAbsent := minio.PutObjectOptions{}
-	ifAbsent.SetMatchETagExcept("*")
+	ifAbsent.SetMatchETagExcept("*") // If-None-Match: *
 	err := b.write(ctx, cluster, ifAbsent)
 
 	response, _ := errors.AsType[minio.ErrorResponse](err)

@@ -32,7 +32,9 @@ import (
 // DeltaFormat is the format of deltas.
 const DeltaFormat = "delta/1"
 
+// deltaHeader is the first line of a delta.
 type deltaHeader struct {
+	// Hone is DeltaFormat.
 	Hone string `json:"hone"`
 	// Name is the dataset's name, in the delta of a manifest.
 	Name string `json:"name,omitempty"`
@@ -42,7 +44,11 @@ type deltaHeader struct {
 	Base string `json:"base"`
 }
 
-const copyPrefix, copyFormat = `{"copy":`, copyPrefix + "[%d,%d]}\n"
+// The start and the format of a line that copies rows.
+const (
+	copyPrefix = `{"copy":`
+	copyFormat = copyPrefix + "[%d,%d]}\n"
+)
 
 // Copied is a run of Count rows that a new manifest takes unchanged from its base. It begins at row Row of the new
 // manifest, and at row From of the base. Package state declares the same type.
@@ -63,6 +69,7 @@ func (l *Lake) WriteDelta(
 	files := chain{ctx: ctx, lake: l, verify: true}
 	defer files.close()
 
+	// The base's addresses are opened only to check that they are intact.
 	_, base, err := files.manifest(baseManifest, 0)
 	if err == nil {
 		_, _, err = files.addresses(baseAddresses, 0)
@@ -122,9 +129,11 @@ func (l *Lake) WriteDelta(
 
 // deltaWriter writes the copies of a manifest's delta and of its addresses.
 type deltaWriter struct {
+	// lines receives the manifest's delta, and addressOut that of the addresses. Both get the same copy lines.
 	lines, addressOut io.Writer
 	// full receives the full manifest.
-	full   *bufio.Writer
+	full *bufio.Writer
+	// base yields the lines of the base manifest, and copies are the runs that are yet to be written.
 	base   cursor[[]byte]
 	copies []Copied
 	// written counts the rows of the new manifest, and read those of the base.
@@ -193,7 +202,7 @@ type patch[T any] struct {
 	in *bufio.Reader
 	// literal reads one row from in that is not a copy.
 	literal cursor[T]
-	// openBase opens the base at a row. After that, read is the row that base returns next.
+	// openBase opens the base at a row. base is nil until then, and afterwards read is the row that it returns next.
 	openBase func(first int64) (cursor[T], error)
 	base     cursor[T]
 	read     int64
@@ -201,8 +210,8 @@ type patch[T any] struct {
 	from, toCopy int64
 }
 
-// seek moves a new patch to a row, without reading the base. For a whole delta it opens the base, so that a missing one
-// is reported before the first row.
+// seek moves a new patch to the row first, without reading the base. If the whole delta is read (first is 0), it opens
+// the base at once, so that a missing one is reported before the first row.
 func (p *patch[T]) seek(first int64) (err error) {
 	if first == 0 {
 		p.base, err = p.openBase(0)
@@ -272,10 +281,12 @@ func (p *patch[T]) next() (row T, err error) {
 
 // chain holds the open files of an object and its bases.
 type chain struct {
-	ctx    context.Context
-	lake   *Lake
+	ctx  context.Context
+	lake *Lake
+	// verify checks each file against its key before it is read.
 	verify bool
-	// listed holds the bases whose rows the caller does not need. Rows copied from one are zero addresses.
+	// listed holds the keys of the bases whose rows the caller does not need, because it reads those objects anyway.
+	// Rows copied from one are zero addresses.
 	listed map[string]bool
 	files  []*os.File
 }
@@ -400,7 +411,8 @@ func (l *Lake) OpenManifest(ctx context.Context, key string, first int64) (io.Re
 
 // expand returns the manifest that a delta stands for, from a row on. Closing it ends the goroutine that writes it.
 func (l *Lake) expand(ctx context.Context, key string, first int64) (io.ReadCloser, error) {
-	files := chain{ctx: ctx, lake: l, verify: first > 0} // the reader can verify only a whole manifest
+	// The recipient can check a whole manifest against its digest, but not a part of one, so verify the files then.
+	files := chain{ctx: ctx, lake: l, verify: first > 0}
 	header, lines, err := files.manifest(key, first)
 	if err != nil {
 		files.close()

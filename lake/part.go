@@ -61,7 +61,7 @@ func orNull(f field) field {
 
 // withFactors appends the space's columns, and then trailing. A categorical or ordinal factor has one column, its
 // level's name; a numeric factor has its value and, in a second column, its level. A null level means unknown, and the
-// string "absent" means absent. A missing value is null.
+// string "absent" that a conditional factor does not apply to the sample. A missing value is null.
 func withFactors(fields []field, space *loop.Space, trailing ...field) ([]field, error) {
 	for _, c := range space.Columns() {
 		name := loop.PartColumn(c.Name)
@@ -120,6 +120,7 @@ func newColumns(fields []field) *columns {
 	return c
 }
 
+// nextBuilder returns the builder of the next column, and advances to the one after.
 func (c *columns) nextBuilder() array.Builder {
 	b := c.builders[c.next]
 	c.next++
@@ -143,7 +144,7 @@ func (c *columns) text(s string) {
 	c.next++
 }
 
-// level writes the name of a factor's level.
+// level writes s, the name of a factor's level. code is the level's number.
 func (c *columns) level(code int, s string) {
 	isNew := c.dicts[c.next].level(code, s)
 	if isNew {
@@ -152,6 +153,7 @@ func (c *columns) level(code int, s string) {
 	c.next++
 }
 
+// checkUTF8 records an error for the next column, unless s is valid or there is an earlier error.
 func (c *columns) checkUTF8(s string) {
 	if !utf8.ValidString(s) && c.err == nil {
 		c.err = invalid.Errorf(c.fields[c.next].name, "%q is not UTF-8", s)
@@ -204,8 +206,8 @@ func (c *columns) write(out *pqarrow.FileWriter) error {
 	return nil
 }
 
-// factors writes the columns of withFactors. value is asked for the concrete
-// value of a numeric factor whose code is a level.
+// factors writes the columns of withFactors. codes has one code per factor: the number of its level, or a special code
+// for unknown or absent. value returns the concrete value of a numeric factor, if it has one.
 func (c *columns) factors(space *loop.Space, codes []loop.Code, value func(factor int) (float64, bool)) error {
 	if len(codes) != len(space.Factors) {
 		return invalid.Errorf("scenario", "%d codes for the %d factors of space %q", len(codes), len(space.Factors),

@@ -13,8 +13,8 @@ import (
 // store is the backend that holds a lake's finished objects. Readers use a file in the lake's local directory, which
 // hold provides, so DuckDB, merges and exports deal only with files, whatever the backend.
 type store interface {
-	// put atomically stores a finished draft under key and, on success, removes the draft. The object is durable when
-	// put returns (C17).
+	// put atomically stores a finished draft (a temporary file) under key and, on success, removes the draft. The
+	// object is durable when put returns (C17).
 	put(ctx context.Context, draft string, key Key, size int64) error
 	// hold makes an object available in the local directory until done is called, or returns fs.ErrNotExist. The
 	// directory store does not check that the object exists.
@@ -66,6 +66,7 @@ func (l directory) put(_ context.Context, draft string, key Key, size int64) err
 func (l directory) hold(context.Context, string) (done func(), err error) { return func() {}, nil }
 
 func (l directory) read(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	// Try a fast path first. After any failure it returns nil, and the portable path below reports the cause.
 	if b := readDirect(l.resolved+"/"+key, offset, length); b != nil {
 		return b, ctx.Err()
 	}

@@ -23,13 +23,14 @@ func (l *Lake) UnusedRanges(
 ) (map[string][]loop.Address, error) {
 	// First mark what is in use. used holds the numbers of the 512-byte tar blocks in use, and campaigns the campaign
 	// of each pack. Both are indexed by the pack's current key, because Erase may have replaced the pack that a row
-	// names.
+	// names. listed lets a delta skip the rows of a base that is among the parts itself.
 	used := map[string]*roaring.Bitmap{}
 	campaigns := map[string]string{}
 	listed := lists.Set(lists.Map(parts, func(p loop.Part) string { return p.Object.Key }))
 	for _, part := range parts {
 		var lastKey, pack string
 		err := l.forEachAddress(ctx, part.Object.Key, listed, func(row uint32, campaign string, a loop.Address) {
+			// The strings are valid only during this call, so those that are kept are cloned.
 			if a.Key != lastKey {
 				lastKey = strings.Clone(a.Key)
 				pack = l.currentKey(lastKey)
@@ -60,7 +61,7 @@ func (l *Lake) UnusedRanges(
 
 		blocks := used[pack.Key]
 		campaign := campaigns[pack.Key]
-		if campaign == "" || (blocks.IsEmpty() && !includeUnusedPacks) {
+		if campaign == "" || (blocks.IsEmpty() && !includeUnusedPacks) { // no campaign: no part names the pack
 			continue
 		}
 
@@ -68,25 +69,25 @@ func (l *Lake) UnusedRanges(
 		blocks.Add(uint32(max(0, pack.Bytes/tarBlock-2)))
 		next := int64(0) // the offset after the previous block in use
 		for block := range roaring.Values(blocks) {
-			a := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
+			gap := loop.Address{Key: pack.Key, Offset: next, Length: int64(block)*tarBlock - next}
 			next = int64(block+1) * tarBlock
-			if a.Length == 0 {
+			if gap.Length == 0 {
 				continue
 			}
-			if a.Offset+tarBlock > pack.Bytes {
+			if gap.Offset+tarBlock > pack.Bytes {
 				break // the pack is truncated
 			}
 
-			first, err := l.ReadRange(ctx, a.Key, a.Offset, tarBlock)
+			first, err := l.ReadRange(ctx, gap.Key, gap.Offset, tarBlock)
 			if err != nil {
 				return nil, err
 			}
 
-			// Skip a gap that holds only the placeholder that Erase wrote.
+			// Skip a gap that holds only the placeholder that Erase wrote: one tar entry that fills the whole gap.
 			header, err := tar.NewReader(bytes.NewReader(first)).Next()
-			isErased := err == nil && strings.HasPrefix(header.Name, "erased-") && header.Size == a.Length-tarBlock
+			isErased := err == nil && strings.HasPrefix(header.Name, "erased-") && header.Size == gap.Length-tarBlock
 			if !isErased {
-				unused[campaign] = append(unused[campaign], a)
+				unused[campaign] = append(unused[campaign], gap)
 			}
 		}
 	}

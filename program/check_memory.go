@@ -26,6 +26,7 @@ func (x *checker) reportLoadTime(p *pool) {
 
 // reportMemory reports the program's measured GPU memory and compares it with the declared amount.
 func (x *checker) reportMemory(p *pool) {
+	// The Room shares GPU memory among programs, and measures their use. Without one, measured is 0.
 	if p.o.Room != nil {
 		p.o.Room.measure(x.ctx, nil)
 	}

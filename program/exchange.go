@@ -28,7 +28,8 @@ type exchange struct {
 	responses chan []byte
 	// loadTime is the startup time of the process, if this is its first request.
 	loadTime time.Duration
-	// unanswered counts the samples without a response, and onAnswer is called for each that gets one.
+	// For a concurrent program, unanswered counts the samples without a response, and onAnswer is called for each that
+	// gets one.
 	unanswered int
 	onAnswer   func()
 	// finished reports that the final response has been read.
@@ -62,6 +63,7 @@ func (r *exchangeRouter) route(line []byte) bool {
 		Type string  `json:"type"`
 		ID   *string `json:"id"`
 	}
+	// The substring test avoids decoding the many lines that have no ID.
 	if !bytes.Contains(line, []byte(`"id"`)) || json.Unmarshal(line, &head) != nil || head.ID == nil {
 		return false
 	}
@@ -97,6 +99,7 @@ type notice struct {
 	waiting waiting
 }
 
+// parse decodes and validates a notice, and returns its type.
 func (n *notice) parse(line []byte) (kind string, err error) {
 	kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting})
 	if err != nil {
@@ -105,7 +108,8 @@ func (n *notice) parse(line []byte) (kind string, err error) {
 
 	err = n.usage.Amounts.Validate()
 	for name := range n.usage.Amounts {
-		if err == nil && !loop.ValidName(name) { // leave room for a gate's prefix
+		// This is stricter than Validate, to leave room for the prefix that a gate's usage gets.
+		if err == nil && !loop.ValidName(name) {
 			err = fmt.Errorf("%s is too long for a name", quoted(name))
 		}
 	}
@@ -117,7 +121,7 @@ func (n *notice) parse(line []byte) (kind string, err error) {
 
 // notify passes a notice to the request's callbacks. A "waiting" message also restarts the request's timeout.
 func (x *exchange) notify(n *notice) {
-	if n.waiting.Type == "" {
+	if n.waiting.Type == "" { // it is a "usage" message
 		if x.request.onUsage != nil {
 			x.request.onUsage(n.usage.Amounts)
 		}
@@ -155,7 +159,8 @@ func (x *exchange) withTimeout(
 	}
 }
 
-// next reads the request's next response, as [process.next] does.
+// next reads the request's next response, as [process.next] does. awaited maps each acceptable message type to the
+// value to decode it into, and kind is the type that arrived.
 func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	if x.isConcurrent() {
 		kind, err = x.nextRouted(ctx, awaited)

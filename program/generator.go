@@ -68,12 +68,13 @@ type AssetSource interface {
 // A command with the placeholder {dir} or {scenarios} is called for each sample or unit instead, as
 // docs/generators.md describes.
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
-	o.eager = true
+	o.eager = true // a generator may ask for its next unit before it finishes the current one
 	g := &Generator{}
 	g.script, o.Command = parseScript(o.Command)
 
 	var err error
 	g.pool, err = openPool(ctx, o)
+	// A program that ends without a description may be a script that lacks a placeholder.
 	if violation, ok := errors.AsType[*ProtocolViolation](err); ok && violation.Rule == RuleAlive {
 		violation.Remedy += "; a script that takes flags needs the placeholder {dir} for its output folder"
 	}
@@ -180,12 +181,14 @@ func encodeUnit(dir string, u *Unit) ([]byte, error) {
 	return encodeLine(message)
 }
 
-// pending returns the indices of the unit's samples, each marked as not answered yet.
+// pending maps the index of each of the unit's samples to true, for "not answered yet". markAnswered sets it to false,
+// so that a repeated index can be told from an unknown one.
 func (u *Unit) pending() map[uint64]bool {
 	return lists.Set(lists.Map(u.Samples, func(s Sample) uint64 { return s.Index }))
 }
 
-// receive reads a process's responses for a unit and emits the samples.
+// receive reads a process's responses for a unit and emits the samples. The process sends one "sample" message for each
+// and then "done", or "failed" at any point. dir is the directory in which it writes the unit's files.
 func (g *Generator) receive(
 	ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
@@ -225,7 +228,7 @@ func (g *Generator) receive(
 			return err
 		}
 		if unitErr == nil && g.script != nil {
-			unitErr = g.script.collect(dir, u, &response)
+			unitErr = g.script.collect(dir, u, &response) // turns a script's exit status into files or an error
 		}
 		if unitErr != nil {
 			continue
@@ -257,7 +260,7 @@ func (g *Generator) receive(
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.
 func (g *Generator) sampleFailed(u *Unit, index uint64, reason string) error {
 	unitErr := failedError(failed{Error: fmt.Sprintf("sample %d: %s", index, reason)})
-	// Running out of memory that other programs in the Room use is not the sample's fault.
+	// Programs in a Room share GPU memory. Running out of it is not the sample's fault, so the unit fails instead.
 	if u.Failed == nil || (g.pool.o.Room != nil && LacksMemory(unitErr)) {
 		return unitErr
 	}

@@ -49,7 +49,8 @@ type process struct {
 	// loadTime is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
 	// the pool's mu guards this field and the next three.
 	loadTime time.Duration
-	// warmedUp lists the warmUp keys of the requests that it has had.
+	// warmedUp lists the warmUp keys of the requests that it has had. A key identifies data that the process loads for
+	// its first such request, which may therefore take longer.
 	warmedUp []string
 	// failures counts consecutive "failed" responses, and firstFailure is the time of the first.
 	failures     int
@@ -57,11 +58,13 @@ type process struct {
 
 	// survivors reports that other processes of its group outlived it.
 	survivors bool
-	// resident is the process's entry in its Room, if any. used reports that it has been given a unit.
+	// resident is the process's entry in its Room, which shares GPU memory among programs; nil without one. used
+	// reports that it has been given a unit.
 	resident *resident
 	used     bool
 
-	// onMore handles a "more" message; it is nil if the process may not send one.
+	// onMore handles a "more" message, by which a busy generator asks for further samples (pipelining). It is nil if
+	// the process may not send one.
 	onMore func(samples int)
 	// outstanding counts the unfinished requests, and lastDone is closed when the newest finishes. credit is how many
 	// more samples the process has requested, noPipelining is set while it must get no second request, and broken
@@ -109,6 +112,8 @@ func startProcess(
 		}
 	}
 
+	// The shell first registers its process group with the reaper, a helper process that kills the group if this
+	// process dies.
 	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+shellCommand(commandLine))
 	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{groupReaper.input} // file descriptor 3, for the registration
@@ -149,7 +154,7 @@ func startProcess(
 		close(p.exited)
 		p.survivors = p.hasSurvivors()
 		if p.survivors {
-			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // a negative ID names the group
 		}
 
 		groupReaper.unregister(cmd.Process.Pid)
@@ -222,7 +227,7 @@ func (p *process) signal(s syscall.Signal) {
 }
 
 // send writes a line asynchronously and in order, since a program may respond before it has read everything.
-// The timeout catches a program that does not read.
+// A write error is ignored: the request's timeout catches a program that does not read.
 func (p *process) send(line []byte) {
 	previous := p.written
 	written := make(chan struct{})
@@ -234,8 +239,9 @@ func (p *process) send(line []byte) {
 	}()
 }
 
-// next reads the next message, as parse does, and handles any "more" messages before it. Its error is a
-// *ProtocolViolation, or the cause of ctx.
+// next reads the next message, and handles any "more" messages before it. awaited maps each acceptable message type to
+// the value to decode it into, and kind is the type that arrived. The error is a *ProtocolViolation, or the cause of
+// ctx.
 func (p *process) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	var request more
 	if p.onMore != nil {
@@ -286,7 +292,7 @@ func (p *process) eofError(expected string) *ProtocolViolation {
 
 	violation.Got = "the end of the program: " + p.cmd.ProcessState.String()
 	switch p.cmd.ProcessState.ExitCode() {
-	case 0:
+	case 0: // the remedy above applies
 	case 126, 127: // the shell could not run the command
 		violation.Remedy = "the command is run by /bin/sh in the directory that Hone was started in; a script needs what runs it, as in python3 generator.py"
 	default:

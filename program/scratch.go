@@ -76,6 +76,8 @@ func openScratch(base string) (*scratch, error) {
 	return &scratch{dir: dir, lock: lock}, nil
 }
 
+// lockDir opens a directory, without following a link, and locks it with the given function. Closing the file releases
+// the lock.
 func lockDir(dir string, lock func(*os.File) error) (*os.File, error) {
 	f, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -235,6 +237,7 @@ func (c *collector) read(path string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
+// kindOf describes a file that is not regular, for an error message.
 func kindOf(m fs.FileMode) string {
 	switch {
 	case m&fs.ModeSymlink != 0:

@@ -29,7 +29,8 @@ func (l *Leader) RecordGPUs(s *state.State, id string, cards []loop.Card, now ti
 	failed := false
 	changed := len(cards) != len(sess.gpus)
 	for _, c := range cards {
-		// Running at the power limit is normal for a busy GPU, and does not count as throttling.
+		// Running at the power limit is normal for a busy GPU, and does not count as throttling. Busy is the
+		// utilisation, or -1 if the GPU did not report it.
 		if c.Slowed != "" && c.Slowed != loop.AtPowerLimit && c.Busy >= 0 {
 			throttled = true
 		}

@@ -27,7 +27,7 @@ type Staging struct {
 func (s Staging) Full() bool { return s.Limit > 0 && s.Staged+s.Leased >= s.Limit }
 
 // Delivered counts the bytes that workers have delivered in this term, by their route: a direct upload goes to the
-// object store without passing through the leader.
+// lake without passing through the leader.
 type Delivered struct{ Direct, ThroughLeader uint64 }
 
 // Delivered returns the term's totals.

@@ -84,7 +84,7 @@ func (w *worker) switchTo(g *generator) {
 
 	w.loaded = append(w.loaded, w.current)
 	used := lists.SumOf(w.loaded, func(assigned *assignment) int64 { return w.needs[assigned.gen.name].Memory })
-	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory { // g itself always stays
+	for len(w.loaded) > 1 && w.memory > 0 && used > w.memory { // g itself stays; memory is 0 if unknown
 		evicted := w.loaded[0]
 		used -= w.needs[evicted.gen.name].Memory
 		evicted.warm -= w.slots

@@ -148,7 +148,7 @@ func (s *Schedule) reposition(q *queue) {
 		l = s.lane(t)
 	}
 	l.add(q)
-	s.allPolled = false
+	s.allPolled = false // there is new work for the waiting workers
 }
 
 // lane returns the lane for a track's queues, creating it if needed.

@@ -10,8 +10,7 @@ import "hone/loop"
 // effect, and a command that was computed from state that has since changed is rejected as Stale. The package comment
 // defines the other terms.
 //
-// "Result:" names a command's [Event]. Author and Reason record who made a change, and why. Gaps in the keys have no
-// meaning.
+// In the comments on commands, "Result:" names the [Event]. Author and Reason record who made a change, and why.
 type Command struct {
 	// By is the API request that caused the command, if any.
 	By *Request `cbor:"50,keyasint,omitempty"`

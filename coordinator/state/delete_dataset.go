@@ -209,6 +209,7 @@ func (s *State) removeCampaign(name string) {
 	c.review = reviewState{}
 	c.streak = rejectionStreak{}
 	c.deduplication = Deduplication{}
+	// Answers counts the steering commands. Raising it makes a delayed one stale (C10).
 	c.steered = Steered{To: Closed, At: s.logTime, Answers: c.steered.Answers + 1}
 	c.deleted = true
 }

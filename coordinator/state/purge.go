@@ -16,8 +16,8 @@ import (
 // those samples overwritten. Rows and dataset versions keep the old key, which is forwarded to the new one. A pack that
 // cannot be rewritten is set aside, and the deletions whose data it may hold stay unpurged.
 //
-// Deletions are numbered from 1. External data is data that was imported, not generated. An evidence object holds the
-// counts from which a round was decided.
+// Deletions are numbered from 1. External data, such as an imported dataset, may be personal. An evidence object holds
+// the counts from which a round was decided.
 
 // retention holds the deletions, and what garbage collection has done or must still do for them (C35).
 type retention struct {

@@ -14,11 +14,12 @@ import (
 
 // This file connects the pool to package audit, which decides which verdicts of a gate machine a second judge repeats
 // (a recheck), and who is wrong if they differ. The pool sends the rechecks, limits those that run on the server, and
-// holds (cordons) the machines that are found wrong.
+// holds (cordons) the machines that are found wrong. A routine audit rechecks a sample of a batch's verdicts; a dispute
+// between two judges may need further rechecks.
 
 const (
 	// The server reads at most firstAllowance staged bytes for routine audits, plus allowanceShare of those that
-	// machines judge, and saves up at most maxAllowance.
+	// machines judge, and saves up at most maxAllowance. So Pool.allowance is a token bucket of bytes.
 	firstAllowance = 2 << 20
 	allowanceShare = 0.0025
 	maxAllowance   = 256 << 20
@@ -39,7 +40,7 @@ type batchAudit struct {
 	pool *Pool
 	ctx  context.Context
 	job  *job
-	// judges has the machines by name.
+	// judges has the machines by name. The server has no entry, so its session is nil.
 	judges map[string]*session
 	// positions locates each sample of the batch in the job.
 	positions []samplePosition
@@ -50,11 +51,12 @@ type batchAudit struct {
 // samplePosition is the index of a delivery in its job, and of a sample in that delivery.
 type samplePosition struct{ delivery, offset int }
 
-// audit has other judges check a machine's result, and holds the machines that are wrong. An error means that the
+// audit has other judges check the result of machine s, and holds the machines that are wrong. An error means that the
 // result must be discarded.
 func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judged) error {
 	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
-	batch := &audit.Batch{Machine: s.Name, Server: len(p.missingOnServer(j.gates)) == 0}
+	serverHasGates := len(p.missingOnServer(j.gates)) == 0
+	batch := &audit.Batch{Machine: s.Name, Server: serverHasGates}
 
 	// Flatten the deliveries' verdicts into one batch.
 	var stagedBytes int64
@@ -95,7 +97,9 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 
 	// Charge the allowance and update the statistics.
 	p.mu.Lock()
-	p.auditing = p.auditing && !onServer
+	if onServer {
+		p.auditing = false
+	}
 	p.allowance = max(0, p.allowance-float64(a.serverBytes))
 	p.checked += uint64(outcome.Checked)
 	p.disputes += uint64(outcome.Disputes)
@@ -154,13 +158,13 @@ func (a *batchAudit) stagedBytes(sample int) int64 {
 func (a *batchAudit) recheckAll(requests []audit.Request) [][]loop.Verdict {
 	verdictLists := make([][]loop.Verdict, len(requests))
 	var running sync.WaitGroup
-	for i, q := range requests {
+	for i, asked := range requests {
 		// Build a job with only the requested samples, grouped by delivery.
 		j := *a.job
 		j.recheck = true
 		j.deliveries = nil
 		lastDelivery := -1
-		for _, sample := range q.Samples {
+		for _, sample := range asked.Samples {
 			at := a.positions[sample]
 			if at.delivery != lastDelivery {
 				j.deliveries = append(j.deliveries, a.job.deliveries[at.delivery])
@@ -170,13 +174,13 @@ func (a *batchAudit) recheckAll(requests []audit.Request) [][]loop.Verdict {
 			d := &j.deliveries[len(j.deliveries)-1]
 			d.Offsets = append(d.Offsets, at.offset)
 			d.Priority = recheckPriority
-			if q.Judge == audit.Server {
+			if asked.Judge == audit.Server {
 				a.serverBytes += a.stagedBytes(sample)
 			}
 		}
 
 		running.Go(func() {
-			s := a.judges[q.Judge]
+			s := a.judges[asked.Judge]
 			verdicts, err := a.pool.recheck(a.ctx, s, &j)
 			if err == nil {
 				verdictLists[i] = verdicts
@@ -203,8 +207,11 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 	// Another batch waits for this second opinion, which skips the machine's queue, so use a shorter timeout. Keep the
 	// long one for a machine that may still have to load the gates, unless it has failed before.
 	key := keyOf(j.gates, j.generator())
-	if p.costs[key] != nil && (s.warm[key] || s.failures > 0) {
-		timeout = max(minRecheckTimeout, 8*p.costs[key].perSample*time.Duration(1+j.samples()/s.Slots))
+	hasLoadedGates := s.warm[key] // it has finished such a batch before
+	if p.costs[key] != nil && (hasLoadedGates || s.failures > 0) {
+		const margin = 8 // the multiple of the expected time that is allowed
+		samplesPerSlot := 1 + j.samples()/s.Slots
+		timeout = max(minRecheckTimeout, margin*p.costs[key].perSample*time.Duration(samplesPerSlot))
 	}
 	p.mu.Unlock()
 
@@ -242,7 +249,8 @@ func (p *Pool) hold(s *session, f audit.Finding) {
 	p.o.Leader.GatesChanged()
 	err := p.o.Leader.HoldGateMachine(s.Name, f.Gate, f.Reason, f.Since)
 
-	// The two counters keep refresh from undoing the hold with a status that it read earlier.
+	// Pool.refresh copies the machines' statuses from the leader's state. The two counters keep it from undoing the
+	// hold with a status that it read before the hold was durable.
 	p.mu.Lock()
 	p.pendingHolds[s.Name]--
 	if p.pendingHolds[s.Name] == 0 {

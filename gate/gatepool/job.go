@@ -12,11 +12,16 @@ import (
 	"hone/loop"
 )
 
-// job is work for any judge: deliveries of one campaign to judge or recheck, or deliveries of any to repack.
+// job is work for any judge, a gate machine or the server: deliveries of one campaign to judge or recheck, or
+// deliveries of any to repack. To recheck is to give a second opinion on some samples, and to repack is to write the
+// packs of judged deliveries again, without running the gates.
 type job struct {
-	epoch           uint64
-	gates           []string
-	rounds          []*loop.Definition
+	// epoch is the lake epoch under which packs are written.
+	epoch uint64
+	gates []string
+	// rounds has the definitions of the deliveries' rounds.
+	rounds []*loop.Definition
+	// If neither recheck nor repack is set, the deliveries are judged.
 	recheck, repack bool
 	deliveries      []wireDelivery
 }
@@ -104,7 +109,7 @@ func (j *job) runOn(ctx context.Context, stage *gate.Stage) (out output, err err
 			if j.deliveries[i].Judged == nil {
 				return out, fmt.Errorf("there is no result to repack for %s", deliveries[i].Unit.ID())
 			}
-			before[i] = j.deliveries[i].Judged.judged(&deliveries[i], "")
+			before[i] = j.deliveries[i].Judged.judged(&deliveries[i], "" /* machine */)
 		}
 		out.judged, err = stage.Repack(ctx, j.epoch, before)
 	default:
@@ -121,7 +126,8 @@ func (j *job) needsRescoring(s *session) bool {
 	}
 
 	// A reviewed sample lists its gates as comma-separated labels, NAME@VERSION or NAME@VERSION+SETUP. Enclosing the
-	// list in commas lets a substring search match whole labels.
+	// list in commas lets a substring search match whole labels. A gate without a version is labelled NAME, and its
+	// scores are named NAME.CHECK.
 	for _, name := range j.gates {
 		label := "," + strings.TrimSuffix(name+"@"+s.Gates[name].Version, "@")
 		isOfGate := func(score loop.Score) bool { return strings.HasPrefix(score.Name, name+".") }

@@ -21,7 +21,7 @@ import (
 type Leader interface {
 	// AdmitGateMachine returns a context that ends with the term, or an error if this node accepts no machine now.
 	AdmitGateMachine() (term context.Context, err error)
-	// GateMachineStatus returns "held" or "draining", and the reason, if the machine must get no batches.
+	// GateMachineStatus returns "held" (cordoned) or "draining", and the reason, if the machine must get no batches.
 	GateMachineStatus(name, process string) (standing, reason string)
 	// HoldGateMachine durably holds a machine, and has the samples that it passed since the given time withdrawn.
 	HoldGateMachine(name, gate, reason string, since time.Time) error
@@ -63,7 +63,9 @@ type Pool struct {
 	// serverJobs bounds the batches that the server takes over from machines.
 	serverJobs chan struct{}
 
-	mu       sync.Mutex
+	// mu guards the remaining fields.
+	mu sync.Mutex
+	// sessions has the connected machines.
 	sessions map[string]*session
 	// declared has the gates that any machine has declared since the server started.
 	declared      map[string]gate.Declaration
@@ -71,12 +73,15 @@ type Pool struct {
 	// pendingHolds counts the holds of each machine that are not durable yet, and finishedHolds all that have ended.
 	pendingHolds  map[string]int
 	finishedHolds int
-	costs         map[costKey]*cost
+	// costs has the measured time per sample, by gates and generator.
+	costs map[costKey]*cost
 	// allowance is how many staged bytes the server may read for routine audits, and auditing says that it is doing so.
-	allowance         float64
-	auditing          bool
+	allowance float64
+	auditing  bool
+	// checked and disputes are the totals of all audits.
 	checked, disputes uint64
-	lastWarning       time.Time
+	// lastWarning is when a gate was last logged as not deterministic.
+	lastWarning time.Time
 }
 
 // New returns a pool without machines.
@@ -142,7 +147,7 @@ func (p *Pool) missingOnServer(gates []string) []string {
 }
 
 // eligible returns the machines that may get batches with the gates, in no particular order. The caller holds the
-// lock.
+// lock. A machine's status is empty unless the leader holds or drains it.
 func (p *Pool) eligible(gates []string) (all []*session) {
 	for _, s := range p.sessions {
 		if s.status == "" && !s.draining && p.serves(s, gates) {

@@ -17,7 +17,8 @@ import (
 // blockSize is the disk space that a file or directory takes beyond its bytes, at most.
 const blockSize = 4096
 
-// keyOf names an asset's directory. The same content may have been imported under several file names.
+// keyOf identifies an asset in the cache. An asset's content is its one file or, if it has several, a tar of them. The
+// same content may have been imported under several file names, so the key also covers how it is unpacked.
 func keyOf(a *loop.Asset) string {
 	file := sha256.Sum256(fmt.Appendf(nil, "%t %s", a.Files > 1, a.File))
 	return fmt.Sprintf("%x-%x", a.Digest[:], file[:4])
@@ -26,7 +27,8 @@ func keyOf(a *loop.Asset) string {
 // sizeOf is an upper estimate of an asset's disk usage.
 func sizeOf(a *loop.Asset) int64 { return a.Bytes + int64(a.Files+1)*blockSize }
 
-// download fetches an asset into a temporary directory, renames that, and returns its name.
+// download fetches an asset into a temporary directory, renames that, and returns its name. The name is KEY.HASH, so
+// that a later process can verify the unpacked files by their hash.
 func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name string, err error) {
 	draft, err := os.MkdirTemp(c.dir, "draft-")
 	if err != nil {
@@ -45,7 +47,7 @@ func (c *Cache) download(ctx context.Context, key string, a *loop.Asset) (name s
 
 	err = unpack(draft, a, content)
 	if err == nil {
-		_, err = io.Copy(io.Discard, content) // the digest is checked at the end
+		_, err = io.Copy(io.Discard, content) // fetch checks the digest only after the last byte
 	}
 
 	content.CloseWithError(err)
@@ -98,6 +100,7 @@ func unpack(dir string, a *loop.Asset, content io.Reader) error {
 	}
 }
 
+// writeFile creates a read-only file below dir. It fails if the file exists.
 func writeFile(dir, name string, content io.Reader) error {
 	if !loop.ValidAssetPath(name) {
 		return fmt.Errorf("%q is not a path inside the asset", name)

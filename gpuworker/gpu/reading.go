@@ -9,8 +9,8 @@ import (
 	"hone/internal/lists"
 )
 
-// Reading is a sample of a GPU's telemetry. Unreported values are -1. The reading of a MIG instance describes the whole
-// GPU, except for Used.
+// Reading is a sample of a GPU's telemetry. Unreported values are -1. The reading of a MIG instance (a partition of an
+// NVIDIA GPU) describes the whole GPU, except for Used.
 type Reading struct {
 	ID string
 	// Utilisation is the GPU utilisation, in percent of time.
@@ -46,7 +46,7 @@ func Read(ctx context.Context, devices []Device) ([]Reading, error) {
 	nvidia, nvidiaErr := readNVIDIA(ctx, filterByVendor(NVIDIA, devices))
 	amd, amdErr := readAMD(ctx, filterByVendor(AMD, devices))
 	physical := append(nvidia, amd...)
-	xids := faults()
+	xids := faults() // the NVIDIA driver's latest error of each GPU, by PCI address
 
 	// MIG instances, whose IDs differ from those of their GPUs, have their memory use only in the XML report.
 	var instances report

@@ -20,13 +20,13 @@ const (
 	MaxHello      = 1 << 20   // before a worker is admitted
 	MaxChunk      = 256 << 10 // of a definition: a slow link has ten seconds to send it
 	MaxInline     = 1 << 20   // of an inline bundle
-	MaxAnnounced  = 4096
-	MaxSlots      = 1024
-	maxText       = 4 << 10 // of a problem
-	maxLeases     = 4096    // in one frame
-	maxGenerators = 256     // generators of a worker
-	maxVersion    = 128     // bytes of a generator's version
-	MaxGPUs       = 256     // of a worker
+	MaxAnnounced  = 4096      // units in a hello
+	MaxSlots      = 1024      // of a worker
+	maxText       = 4 << 10   // of a problem
+	maxLeases     = 4096      // in one frame
+	maxGenerators = 256       // generators of a worker
+	maxVersion    = 128       // bytes of a generator's version
+	MaxGPUs       = 256       // of a worker
 )
 
 // Frame is one binary message. Units are identified by ID, as their staging areas are. Exactly one field
@@ -39,7 +39,8 @@ type Frame struct {
 	Credit   *Credit     `cbor:"3,keyasint,omitempty"`
 	Delivery *Delivery   `cbor:"6,keyasint,omitempty"`
 	Failed   *UnitStatus `cbor:"12,keyasint,omitempty"`
-	Drain    *struct{}   `cbor:"13,keyasint,omitempty"`
+	// Drain says that the worker is stopping, and wants no more leases.
+	Drain *struct{} `cbor:"13,keyasint,omitempty"`
 	// GPUs is GPU telemetry, sent only if the hub's greeting asks for it.
 	GPUs []loop.Card `cbor:"16,keyasint,omitempty"`
 	// Upload is sent only if the hub's greeting offers direct uploads.
@@ -47,20 +48,24 @@ type Frame struct {
 	// Waiting says why a unit's generator waits for an outside service. It is sent only if the hub's greeting allows
 	// it.
 	Waiting *UnitStatus `cbor:"75,keyasint,omitempty"`
-	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it.
+	// Meters are readings that no delivery carries. They are sent only if the hub's greeting allows it. A meter is the
+	// cumulative counter of what the worker's process has spent on a campaign.
 	Meters []loop.Meter `cbor:"19,keyasint,omitempty"`
 
 	// From the hub:
-	Welcome    *Greeting    `cbor:"2,keyasint,omitempty"`
-	Definition *Definition  `cbor:"4,keyasint,omitempty"`
-	Lease      *Leases      `cbor:"5,keyasint,omitempty"`
-	Staged     []UnitStatus `cbor:"7,keyasint,omitempty"`
-	Committed  []UnitStatus `cbor:"8,keyasint,omitempty"`
-	Again      []UnitStatus `cbor:"9,keyasint,omitempty"`
-	Refused    []UnitStatus `cbor:"10,keyasint,omitempty"`
-	Later      []UnitStatus `cbor:"11,keyasint,omitempty"`
-	Bye        *struct{}    `cbor:"14,keyasint,omitempty"`
-	Target     *Target      `cbor:"18,keyasint,omitempty"`
+	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
+	Definition *Definition `cbor:"4,keyasint,omitempty"`
+	Lease      *Leases     `cbor:"5,keyasint,omitempty"`
+	// These respond to deliveries. Staged (queued for the gates) comes first, and is followed by Committed (the
+	// verdicts are durable), Again (the bytes were lost), Refused (the delivery is invalid) or Later (deliver again).
+	Staged    []UnitStatus `cbor:"7,keyasint,omitempty"`
+	Committed []UnitStatus `cbor:"8,keyasint,omitempty"`
+	Again     []UnitStatus `cbor:"9,keyasint,omitempty"`
+	Refused   []UnitStatus `cbor:"10,keyasint,omitempty"`
+	Later     []UnitStatus `cbor:"11,keyasint,omitempty"`
+	// Bye says that the hub is stopping, and Target responds to an Upload.
+	Bye    *struct{} `cbor:"14,keyasint,omitempty"`
+	Target *Target   `cbor:"18,keyasint,omitempty"`
 	// Error is the last frame before the hub closes.
 	Error *Fault `cbor:"15,keyasint,omitempty"`
 }
@@ -72,7 +77,7 @@ type Hello struct {
 	// one with the same name.
 	Instance   string      `cbor:"2,keyasint"`
 	Slots      int         `cbor:"3,keyasint"`
-	Type       string      `cbor:"4,keyasint,omitempty"`
+	Type       string      `cbor:"4,keyasint,omitempty"` // of its hardware
 	Generators []Generator `cbor:"5,keyasint"`
 	// Announced lists the IDs of the units that the worker is making, or has finished without getting a verdict.
 	Announced []string `cbor:"6,keyasint,omitempty"`
@@ -87,7 +92,8 @@ type Hello struct {
 	Throughput loop.Paces `cbor:"11,keyasint,omitempty"`
 	// SettingsFor says that the worker varies settings by split and slice. Older builds would ignore the rules.
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
-	// Tilts says that the worker draws tilted rounds. Older builds would ignore the tilt.
+	// Tilts says that the worker draws tilted rounds, in which the distributions of factors are reweighted. Older
+	// builds would ignore the tilt.
 	Tilts bool `cbor:"12,keyasint,omitempty"`
 	// Shapes says that the worker draws values by a tilt's shapes. Older builds would draw them uniformly in their
 	// bins.
@@ -188,7 +194,8 @@ type Delivery struct {
 	Units     []FinishedUnit `cbor:"7,keyasint"`
 }
 
-// FinishedUnit is one unit of a delivery. Bundle is empty if the bundle was staged.
+// FinishedUnit is one unit of a delivery. Millis is its working time. Bundle is the archive of its samples, or empty if
+// that was staged (uploaded separately).
 type FinishedUnit struct {
 	Unit   string `cbor:"1,keyasint"`
 	Millis int64  `cbor:"2,keyasint"`
@@ -232,7 +239,7 @@ type UnitStatus struct {
 	Usage loop.Usage `cbor:"75,keyasint,omitempty"`
 }
 
-// SampleCounts counts a committed unit's samples by status.
+// SampleCounts counts a committed unit's samples by status; [loop.Standing] defines the statuses.
 type SampleCounts struct {
 	Fresh     int `cbor:"1,keyasint,omitempty"`
 	Duplicate int `cbor:"2,keyasint,omitempty"`
