@@ -35,10 +35,10 @@ func Roles() []Role {
 // Includes reports whether r may do everything that other may.
 func (r Role) Includes(other Role) bool {
 	switch other {
-	case r, RoleAnyone:
+	case r, RoleAnyone: // every role includes itself, and may use the routes that need no token
 		return true
 	case RoleViewer:
-		return r != RoleAnyone && r != ""
+		return r != RoleAnyone && r != "" // any role that a token can have
 	case RoleReviewer, RoleTrainer:
 		return r == RoleTuner || r == RoleOperator
 	default:
@@ -134,7 +134,8 @@ type SignIn struct {
 	Code string `json:"code" minLength:"1" maxLength:"4096" doc:"A sign-in code, or a token"`
 }
 
-// SignOn is the request body of POST /v1/sso. Its zero value begins the device flow.
+// SignOn is the request body of POST /v1/sso. Its zero value begins the device flow (RFC 8628), in which the client
+// shows a code and polls until the person has confirmed that code in a browser.
 type SignOn struct {
 	Host  string `json:"host,omitempty" doc:"For a browser, the host of the web UI. Without it, the device flow is used"`
 	Flow  string `json:"flow,omitempty" doc:"Continues the flow that the first response named"`

@@ -35,7 +35,8 @@ type Counts struct {
 }
 
 // Campaign is the status of a campaign, as `campaign show` prints it. The embedded Counts cover training samples;
-// evaluation samples are counted separately.
+// evaluation samples are counted separately. If the campaign requests no training samples, the embedded Counts cover
+// its evaluation samples instead.
 type Campaign struct {
 	Name  string `json:"name" example:"loop"`
 	State string `json:"state" enum:"running,paused,done,done_short,closed" doc:"done: every quota is committed. done_short: some samples were abandoned, see reasons. paused: no round is decided and no unit is leased until it is resumed. closed: a user ended it"`
@@ -102,7 +103,7 @@ type Canary struct {
 // Ended reports whether the campaign has finished: its last round is published or, if it was closed, no samples are
 // pending or in flight.
 func (c *Campaign) Ended() bool {
-	if c.Waiting != "" {
+	if c.Waiting != "" { // whatever its state, a campaign that still waits for something has not ended
 		return false
 	}
 
@@ -110,11 +111,11 @@ func (c *Campaign) Ended() bool {
 	case CampaignDone, CampaignDoneShort:
 		return true
 	case CampaignClosed:
-		open := c.Pending + c.InFlight
+		unfinished := c.Pending + c.InFlight
 		if c.Evaluation != nil {
-			open += c.Evaluation.Pending + c.Evaluation.InFlight
+			unfinished += c.Evaluation.Pending + c.Evaluation.InFlight
 		}
-		return open == 0
+		return unfinished == 0
 	}
 	return false
 }

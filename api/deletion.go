@@ -48,7 +48,8 @@ type Erase struct {
 // MaxErased is the maximum number of samples that one request erases.
 const MaxErased = 10_000
 
-// Deletion is the record of a deletion, or the result of a dry run.
+// Deletion is the record of a deletion, or the result of a dry run. The deleted bytes stay in the lake until the next
+// garbage collection purges them.
 type Deletion struct {
 	Number int  `json:"number,omitempty" doc:"Deletions are numbered from 1. Omitted in a dry run"`
 	DryRun bool `json:"dry_run,omitempty"`
@@ -111,6 +112,7 @@ func (d Delete) withID() Delete {
 	return d
 }
 
+// deletionResult selects the result of a deletion that ran as an operation, for postLong.
 func deletionResult(r OperationResult) *Deletion { return r.Deleted }
 
 // DeleteDataset deletes one or all versions of a dataset.

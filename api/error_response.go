@@ -12,6 +12,13 @@ import (
 	"time"
 )
 
+const (
+	// maxErrorResponseBytes bounds how much of an error response is read.
+	maxErrorResponseBytes = 1 << 20
+	// maxForeignQuoteBytes bounds the text that a message quotes from a response that is not Hone's.
+	maxForeignQuoteBytes = 200
+)
+
 // retryable reports whether a status, from the server or from a proxy, means that a retry may succeed.
 func retryable(status int) bool {
 	switch status {
@@ -23,7 +30,7 @@ func retryable(status int) bool {
 
 // ReadProblem reads an error response, which may come from a proxy instead of Hone. The caller closes the body.
 func ReadProblem(resp *http.Response) *Problem {
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorResponseBytes))
 	p := &Problem{}
 	isJSON := strings.Contains(resp.Header.Get("Content-Type"), "json") && json.Unmarshal(text, p) == nil
 	if !isJSON || (p.Detail == "" && p.Title == "") {
@@ -39,8 +46,8 @@ func describeForeign(resp *http.Response, text string) string {
 	detail := strings.TrimSpace(text)
 	if title := htmlTitle(text); title != "" {
 		detail = fmt.Sprintf("got a web page instead of a Hone response: %q", title)
-	} else if len(detail) > 200 {
-		detail = detail[:200] + "..."
+	} else if len(detail) > maxForeignQuoteBytes {
+		detail = detail[:maxForeignQuoteBytes] + "..."
 	} else if detail == "" {
 		detail = resp.Status
 	}
@@ -80,7 +87,7 @@ func htmlTitle(text string) string {
 	}
 	for _, m := range titlePattern.FindAllStringSubmatch(text, -1) {
 		if title := strings.Join(strings.Fields(html.UnescapeString(m[1])), " "); title != "" {
-			return title[:min(len(title), 200)]
+			return title[:min(len(title), maxForeignQuoteBytes)]
 		}
 	}
 	return "without a title"

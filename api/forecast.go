@@ -32,6 +32,7 @@ type Cost struct {
 
 // Text formats the cost as money or, without a price, as GPU hours.
 func (c *Cost) Text() string {
+	// Price serves only to format an amount with its unit, so GPU hours can stand in for a currency.
 	price := loop.Price{GPUHour: 1, Currency: "GPU hours"}
 	if c.Money == nil {
 		return price.Amount(c.GPUSeconds / 3600)
@@ -68,7 +69,8 @@ type Spent struct {
 	Binds      string  `json:"binds,omitempty" enum:"samples,money" doc:"The limit that the campaign will reach first"`
 }
 
-// FlatSlice is a slice where more samples do not help. Its counts are the decided quotas of its own component.
+// FlatSlice is a slice where more samples do not help: its learning curve is flat. Its counts are the quotas that
+// rounds gave to the component that boosts it, so they omit the samples of other components that fall into the slice.
 type FlatSlice struct {
 	Name      string            `json:"name" example:"light=low ∧ glove=yes"`
 	Slice     map[string]string `json:"slice"`
@@ -113,6 +115,7 @@ type SliceForecast struct {
 // Learned describes the subject of the forecast: model line, task and metric.
 func (s *SliceForecast) Learned() string { return describeSubject(s.ModelLine, s.Task, s.Metric) }
 
+// describeSubject returns "LINE at TASK by METRIC", without the parts that are empty.
 func describeSubject(line, task, metric string) string {
 	if task != "" {
 		line += " at " + task

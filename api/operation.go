@@ -99,16 +99,18 @@ func (c *Client) operate(ctx context.Context, path string, body, syncResult any)
 		return OperationResult{}, err
 	}
 
-	// POST /v1/operations always responds with an operation. The other routes must be allowed to.
+	// syncResult is nil only for POST /v1/operations, which always responds with an operation. The other routes do so
+	// only if the header Prefer allows it.
 	if syncResult == nil {
 		start.query = url.Values{"wait": {pollInterval.String()}}
 	} else {
 		start.header.Set("Prefer", "respond-async")
 	}
 
-	// If the operation itself fails with a retryable problem, start it again.
+	// If the operation itself fails with a retryable problem, start it again. A failed request is kept from c.retry,
+	// because follow has already retried it.
 	var op Operation
-	var requestErr error // a request error; follow has already retried it
+	var requestErr error
 	err = c.retry(ctx, func() error {
 		op, requestErr = c.follow(ctx, start, syncResult)
 		if op.Problem != nil {
@@ -119,7 +121,9 @@ func (c *Client) operate(ctx context.Context, path string, body, syncResult any)
 	return op.Result, cmp.Or(requestErr, err)
 }
 
-// follow starts or joins an operation and polls until it ends.
+// follow starts or joins an operation and polls until it ends. The outer loop repeats only if the operation was lost in
+// a leader change. If the route responds with its result at once, follow decodes that into syncResult, and the
+// operation that it returns has no state.
 func (c *Client) follow(ctx context.Context, start request, syncResult any) (Operation, error) {
 	wait := url.Values{"wait": {pollInterval.String()}}
 	for {
@@ -158,7 +162,8 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 	}
 }
 
-// resultField dereferences the expected field of an OperationResult.
+// resultField dereferences the expected field of an OperationResult. err is the error of the call that returned the
+// result. If that is nil although the field is missing, resultField returns an error of its own.
 func resultField[T any](field *T, err error) (T, error) {
 	if field == nil {
 		var zero T

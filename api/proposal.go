@@ -42,7 +42,7 @@ type ProposalList struct {
 	Proposals []Proposal `json:"proposals"`
 }
 
-// Rule is a request to approve or reject a proposal, identified by its digest.
+// Rule is a request to rule on a proposal, that is, to approve or reject it. The digest identifies the proposal.
 type Rule struct {
 	Digest loop.Digest `json:"digest" doc:"Digest of the reviewed round. The request fails with 409 if another round has been proposed since"`
 	Steer
@@ -55,8 +55,8 @@ type Amend struct {
 	Bans []loop.Override `json:"bans,omitempty" maxItems:"100" doc:"Slices that this round must not boost or probe"`
 }
 
-// Preview is the next round before it opens, and what it would change. Shares are
-// fractions.
+// Preview is the next round before it opens, and what it would change. Shares are fractions, from 0 to 1. In each
+// change, From is the share in the previous round, and To the share in this one.
 type Preview struct {
 	Campaign string         `json:"campaign"`
 	Round    int            `json:"round"`
@@ -106,7 +106,9 @@ type Price struct {
 	Measured   int64    `json:"measured,omitempty" doc:"The number of accepted samples that the estimate is based on"`
 }
 
-// Guards are the guard rails in force. Damped and quarantined slices are listed in [Decision].Memory.
+// Guards are the limits within which a round's mixture is decided. The target is the distribution expected in
+// deployment, and the base is the component that covers the whole space. Damped and quarantined slices are listed in
+// [Decision].Memory.
 type Guards struct {
 	Floor       float64         `json:"floor" doc:"How far the base is shifted from the target towards the uniform distribution"`
 	MinimumRows int             `json:"minimum_rows" doc:"The minimum number of outcomes needed to boost a slice"`

@@ -68,16 +68,19 @@ func DescribeImported(space *loop.Space, s *loop.ImportedSample) Described {
 	d := Describe(space, s.Scenario)
 	for f, code := range s.Scenario.Codes {
 		name := space.Factors[f].Name
+		_, isPresent := d.Scenario[name]
+		hasOwnValue := f < len(s.Values) && !math.IsNaN(s.Values[f])
 		if code == loop.Unknown {
 			d.Scenario[name] = nil
-		} else if _, ok := d.Scenario[name]; ok && f < len(s.Values) && !math.IsNaN(s.Values[f]) {
+		} else if isPresent && hasOwnValue {
 			d.Scenario[name] = s.Values[f]
 		}
 	}
 	return d
 }
 
-// Describe converts a scenario's codes to the names in its space.
+// Describe converts a scenario's codes to the names in its space. A scenario has one code per factor: the index of a
+// level, or a mark that the factor is absent or unknown.
 func Describe(space *loop.Space, scenario loop.Scenario) Described {
 	d := Described{Scenario: make(map[string]any, len(space.Factors))}
 	for f, code := range scenario.Codes {
@@ -120,7 +123,8 @@ func (c *Client) Rows(
 ) (RowsHeader, iter.Seq2[Row, error], error) {
 	fail := func(err error) error { return fmt.Errorf("rows of %s@%d: %w", name, version, err) }
 
-	// Open the download now, to return its header.
+	// Open the download now, to return its header. readResuming calls its function again after a truncated response.
+	// The function reports whether it made progress, which renews the retry budget.
 	var body *rowStream
 	var header RowsHeader
 	err := c.readResuming(ctx, func() (_ bool, err error) {
@@ -141,6 +145,8 @@ func (c *Client) Rows(
 				if err != nil {
 					return false, err
 				}
+				// The remaining rows would not match the header that the caller has. The error skips the loop below,
+				// and is returned after the body is closed.
 				if resumed.Space != header.Space {
 					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download",
 						resumed.Space, header.Space)
@@ -178,6 +184,7 @@ type rowStream struct {
 	close func() error
 }
 
+// openRows starts a download at row from, and reads its header. The caller closes the stream.
 func (c *Client) openRows(ctx context.Context, name string, version int, from int64) (*rowStream, RowsHeader, error) {
 	var header RowsHeader
 	req := request{
@@ -210,6 +217,7 @@ func (s *rowStream) next() (row Row, err error) {
 	return row, err
 }
 
+// decode reads one line of JSON. The header says how many rows to expect, so the end of the stream is a truncation.
 func (s *rowStream) decode(to any) error {
 	line, err := s.lines.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {

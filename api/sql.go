@@ -24,7 +24,7 @@ func SQLName(name string) string { return sqlfile.Identifier(name) }
 func SQLText(text string) string { return sqlfile.Literal(text) }
 
 // Schema returns the SQL schema that holds a space's tables, whose name can differ from the space's. runQuery runs a
-// query, as [Client.SQL] does.
+// query, as [Client.SQL] does, on a view that has reached the sequence atLeast.
 func Schema(
 	ctx context.Context,
 	runQuery func(ctx context.Context, query string, atLeast uint64) (Table, error),
@@ -74,7 +74,7 @@ func LevelColumn(f *loop.Factor) string {
 
 // InSlice returns a condition that selects the rows in a slice.
 func InSlice(space *loop.Space, slice loop.Slice) string {
-	out := []string{"true"}
+	out := []string{"true"} // the empty slice selects every row
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		out = append(out, LevelColumn(f)+" IN "+levelNames(f, p))
@@ -109,8 +109,9 @@ type JudgedBy struct {
 	Where string
 }
 
-// Query selects the rows of the view SCHEMA.judged, or of SCHEMA.examined if Exam is set. It adds the column
-// _fixed, which maps factors to the levels fixed by the component that generated the evaluated sample.
+// Query selects the outcomes. They come from the view SCHEMA.judged, which has those that the campaign learns from, or,
+// if Exam or AnySet is set, from SCHEMA.examined, which has those on all evaluation sets. Query adds the column _fixed,
+// which maps factors to the levels fixed by the component that generated the evaluated sample.
 func (j *JudgedBy) Query() string {
 	// generatedBy is the campaign whose evaluation samples the outcomes refer to. An exam may be another campaign's.
 	view := "judged"
@@ -145,7 +146,9 @@ func SamplesByPlace(schema, where string) string {
 }
 
 // OfSample returns the condition that joins outcomes with [SamplesByPlace]: by digest and place if the example
-// belongs to a campaign's evaluation set, and otherwise by digest alone.
+// belongs to a campaign's evaluation set, and otherwise by digest alone. The arguments are the aliases of the two
+// tables. A campaign's evaluation set is recognised by the suffix of its name, which is loop.EvaluationSet(""), and its
+// examples are named by their places. Any other outcome joins the row that has the empty place.
 func OfSample(outcomes, samples string) string {
 	return fmt.Sprintf(
 		`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
@@ -168,7 +171,9 @@ func (j *JudgedBy) Learned() string {
 
 // StandsFor returns a condition that selects the rows of a [JudgedBy] that are representative of a slice. It
 // excludes rows whose component fixes more factors than the slice does, or only some levels of a range. In a broad
-// slice, those rows would reflect the current boosts and not the model's performance on the slice.
+// slice, those rows would reflect the current boosts and not the model's performance on the slice. For example, the
+// samples that boost light=low & glove=yes lie in light=low, but are harder than its typical sample. quotaBy is the
+// factor in the campaign's quota_by, or "".
 func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	var factors, rangeConditions []string
 	if quotaBy != "" {

@@ -114,7 +114,7 @@ func decodeToken(b []byte) (t Token, ok bool) {
 	}
 
 	t.readOnly = b[0] == 1
-	t.Secret = [32]byte(b[1:])
+	t.Secret = [32]byte(b[1:]) // the conversion takes the first 32 bytes
 	rest := b[1+len(t.Secret) : end]
 
 	// cutPrefixed cuts a one-byte count, and that many elements of the given size, off rest.
@@ -172,7 +172,7 @@ func LoginPath() string {
 }
 
 // LoginToken returns the token that hone login saved, or "" if there is none or it is not for all of the
-// comma-separated servers.
+// comma-separated servers. The check keeps the token from being sent to a server of another cluster.
 func LoginToken(servers string) string {
 	text, _ := os.ReadFile(LoginPath()) // most users have none
 	t, _ := ParseToken(string(text))    // NewWithToken reports a damaged one

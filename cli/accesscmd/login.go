@@ -79,12 +79,12 @@ func login(c *cli.Context) error {
 	// The saved token supplies only the addresses and pins. Its secret is not sent.
 	client := api.NewWithToken(server, saved.Encode())
 	client.Token = ""
-	client.Patience = 10 * time.Second
+	client.Patience = 10 * time.Second // how long a request is retried
 	flow, err := client.SignOn(c.Context, api.SignOn{})
 	if err != nil {
 		return err
 	}
-	if !strings.HasPrefix(flow.URL, "http") { // the opener would also start programs
+	if !strings.HasPrefix(flow.URL, "http") { // openBrowser could start a program for any other kind of address
 		return fmt.Errorf("the identity provider's address %q is not a web page", flow.URL)
 	}
 

@@ -57,6 +57,7 @@ Examples:
 	}
 }
 
+// runReport gathers a campaign's figures, and writes them as an HTML file, prints them as data, or both.
 func runReport(c *cli.Context, campaign string) error {
 	if err := resolveShortFlag(c); err != nil {
 		return err

@@ -17,19 +17,19 @@ import (
 )
 
 // sliceJSON is the JSON form of a finding: a slice in which the model fails significantly more often. Most fields are
-// copied from findings.Finding.
+// copied from findings.Finding, and documented there.
 type sliceJSON struct {
 	Slice      map[string]string `json:"slice"`
-	N          int               `json:"n"`
+	N          int               `json:"n"` // rows in the slice
 	EffectiveN float64           `json:"effective_n"`
 	Failures   float64           `json:"failures"`
 	Rate       float64           `json:"rate"`
-	Expected   float64           `json:"expected"`
+	Expected   float64           `json:"expected"` // the rate to expect on new rows, within Lower and Upper
 	Lower      float64           `json:"lower"`
 	Upper      float64           `json:"upper"`
-	Lift       float64           `json:"lift"`
-	Q          float64           `json:"q"`
-	Again      float64           `json:"again"`
+	Lift       float64           `json:"lift"`  // Expected / Elsewhere
+	Q          float64           `json:"q"`     // the smallest false discovery rate at which the slice is found
+	Again      float64           `json:"again"` // the chance that a new table of the same size finds it again
 	Sentence   string            `json:"sentence"`
 
 	Name     string              `json:"name"`
@@ -57,6 +57,7 @@ const examplesShown = 3
 func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Result, search loop.Search) error {
 	list := []sliceJSON{}
 	for _, finding := range slices.Concat(result.Findings, result.Uncertain) {
+		// The examples are rows that fail or, for a finding about unknown errors, rows whose error is unknown.
 		examples, err := encoded.Examples(c.Context, finding.SQL, finding.Kind == findings.Unknown, examplesShown)
 		if err != nil {
 			return err
@@ -87,6 +88,7 @@ func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Res
 		list = append(list, entry)
 	}
 
+	// The search has left out columns of its own. Report them with those that the encoding left out.
 	for _, column := range result.LeftOut {
 		encoded.LeftOut = append(encoded.LeftOut, tablefile.LeftOut(column))
 	}
@@ -95,6 +97,7 @@ func showSlices(c *cli.Context, encoded *tablefile.Encoded, result *findings.Res
 		return err
 	}
 
+	// The JSON list has no place for the overall result of a comparison with a baseline, so that becomes a note.
 	lines := notes(encoded, result, search)
 	if result.Comparison != nil && c.String("output") == "json" {
 		lines = slices.Insert(lines, 0, result.Overall())
@@ -147,7 +150,7 @@ func writeSlices(w io.Writer, encoded *tablefile.Encoded, result *findings.Resul
 // unsearched lists the columns that could hide a finding: those left out, and those unknown in most rows.
 func unsearched(encoded *tablefile.Encoded, rows *loop.Rows) (reasons []string) {
 	for _, column := range encoded.LeftOut {
-		if !column.Redundant {
+		if !column.Redundant { // a redundant column duplicates one that was searched
 			reasons = append(reasons, column.Column+" was left out: "+column.Reason)
 		}
 	}
@@ -183,7 +186,7 @@ func notes(encoded *tablefile.Encoded, result *findings.Result, search loop.Sear
 	add("%s, %s; %s.", cmdutil.CountNoun(survey.Rows, "row"), rate,
 		strings.TrimSuffix(cmdutil.CountNoun(len(rows.Codes), "factor")+": "+factorNames(rows.Space), ": "))
 	leftOutNotes(encoded, add)
-	if survey.Order < search.Order {
+	if survey.Order < search.Order { // the order is the most conditions that a slice may have
 		add("Searched up to %d conditions only: %d factors make too many triples for %d rows. Select the ones that matter with --factors.",
 			survey.Order, len(rows.Codes), survey.Rows)
 	}

@@ -104,7 +104,8 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 		score += "_2"
 	}
 
-	// effects averages the values of samples by asset. Both arguments are SQL.
+	// effects averages the values of samples by asset. Both arguments are SQL: campaigns names the campaigns that
+	// generated the samples, and values is a query for each sample's value and expected value.
 	effects := func(campaigns, values string) (all []Effect, err error) {
 		query := queries.Text("effects", schema, campaigns, values)
 		for e, err := range api.QueryRows[Effect](c.Context, client, query, status.Sequence) {
@@ -132,8 +133,8 @@ func rank(c *cli.Context, client *api.Client, name string) (*Ranking, error) {
 	}, nil
 }
 
-// failureTail is the probability of at least as many failures. If the model versions differ in their rates, it is an
-// upper bound in the tail (Hoeffding 1956).
+// failureTail is an asset's p-value for failures: the probability of at least as many, if its samples failed at the
+// expected rate. If the model versions differ in their rates, it is an upper bound in the tail (Hoeffding 1956).
 func failureTail(e *Effect) float64 {
 	if e.Mean <= e.Expected {
 		return 1
@@ -141,16 +142,19 @@ func failureTail(e *Effect) float64 {
 	return statistics.BinomialTail(math.Round(e.Mean*float64(e.Samples)), float64(e.Samples), e.Expected)
 }
 
-// scoreTail is the probability of at least that mean of uniform percentiles, by the normal approximation, which
-// overestimates it far in the tail.
+// scoreTail is an asset's p-value for scores: the probability of at least its mean percentile, if percentiles were
+// uniform. It uses the normal approximation, which overestimates the probability far in the tail.
 func scoreTail(e *Effect) float64 {
 	// A uniform percentile has the variance 1/12, so the mean of n of them has the standard error 1/sqrt(12n).
-	return math.Erfc((e.Mean-e.Expected)*math.Sqrt(12*float64(e.Samples))/math.Sqrt2) / 2
+	z := (e.Mean - e.Expected) * math.Sqrt(12*float64(e.Samples))
+	return math.Erfc(z/math.Sqrt2) / 2 // the upper tail of the standard normal distribution
 }
 
-// significant returns the discoveries among effects, by the procedure of Benjamini and Hochberg.
+// significant returns the discoveries among effects, by the procedure of Benjamini and Hochberg. tail gives an effect's
+// p-value. The argument effects is overwritten.
 func significant(effects []Effect, tail func(*Effect) float64) []Effect {
-	// Q first holds the p-value. The second loop adjusts it for the number of tests.
+	// Q first holds the p-value. The second loop adjusts it for the number of tests: it becomes the smallest
+	// p × tests / rank among this effect and the less significant ones.
 	for i := range effects {
 		effects[i].Q = tail(&effects[i])
 	}
@@ -163,6 +167,7 @@ func significant(effects []Effect, tail func(*Effect) float64) []Effect {
 	return cmdutil.OrEmpty(slices.DeleteFunc(effects, func(e Effect) bool { return e.Q > falseDiscoveryRate }))
 }
 
+// write prints both lists, each with at most top assets.
 func (r *Ranking) write(w io.Writer, top int) {
 	for i, list := range []struct {
 		effects                         []Effect

@@ -55,7 +55,7 @@ Example:
 					}
 
 					forecast, err := cmdutil.NewClient(c).Forecast(c.Context, name, api.Ahead{})
-					if err != nil { // the campaign is shown all the same
+					if err != nil { // the campaign is shown all the same, and the note follows it
 						defer cmdutil.Notef(c, "hone: no forecast: %v", err)
 					}
 
@@ -158,12 +158,17 @@ func writeCampaign(w io.Writer, c *api.Campaign) {
 	}
 
 	cmdutil.WriteFields(w, append(fields, "reasons", strings.Join(c.Reasons, "; "))...)
-	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused {
+	if c.Steered != nil && c.Steered.Halt && c.State == api.CampaignPaused { // by Hone, as no samples pass the gates
 		fmt.Fprintf(w, "\n%s\n", HaltRemedy(c))
 	}
 
-	// The table of sample counts has a row for training, for evaluation, or for each.
 	fmt.Fprintln(w)
+	writeCampaignSampleCounts(w, c)
+}
+
+// writeCampaignSampleCounts prints the table of sample counts, with a row for training, for evaluation, or for each.
+// Notes on the deadline and on cancelled samples follow it.
+func writeCampaignSampleCounts(w io.Writer, c *api.Campaign) {
 	var rows [][]string
 
 	add := func(name string, counts api.Counts) {
@@ -213,6 +218,7 @@ func formatGrowth(c *api.Campaign) string {
 	return fmt.Sprintf(", growing from %s samples in the first", humanize.Thousands(c.FirstSamples))
 }
 
+// formatSearch describes a campaign's search, if any: first rounds that only steer, and stay out of the training set.
 func formatSearch(c *api.Campaign) string {
 	if c.SearchRounds == 0 {
 		return ""
@@ -233,7 +239,7 @@ func WriteCampaignTable(w io.Writer, list []api.CampaignSummary) {
 		return cmdutil.Row(s.Name, humanize.CampaignState(s.State, s.Halt),
 			s.Space, fmt.Sprintf("%d of %d", s.Round, s.Rounds),
 			s.Committed, s.Requested, s.Priority, cmdutil.UTC(completion.Expected), deadline)
-	}, "PRIORITY", "ENDS", "DEADLINE")
+	}, "PRIORITY", "ENDS", "DEADLINE") // these columns are omitted if they are empty
 }
 
 // WriteCampaigns prints the table of campaigns, and then the cause of each stall.

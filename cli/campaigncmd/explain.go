@@ -12,6 +12,10 @@ import (
 	"hone/loop"
 )
 
+// A round's decision is a mixture of components, each with a share and a quota of samples. The base is the component
+// that covers the whole space, and a boost is one that adds training samples of a single slice. If the campaign has a
+// canary, two policy versions each decide a part of the round, which is called an arm.
+
 // explain prints a round's decision in prose: the boosted slices and their reasons, the rest of the mixture, and
 // the slices that were damped or quarantined.
 func explain(w io.Writer, r *api.Round) {
@@ -25,7 +29,7 @@ func explain(w io.Writer, r *api.Round) {
 	switch {
 	case decision.Evidence.IsZero() && decision.EvidenceRows == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
-	case decision.EvidenceRows == 0:
+	case decision.EvidenceRows == 0: // there is evidence, but EvidenceRows counts only outcomes
 		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n",
 			r.Sequence)
 	default:
@@ -34,7 +38,7 @@ func explain(w io.Writer, r *api.Round) {
 	}
 
 	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full
-	// move that it allowed. A smaller divergence than this threshold is rounding error.
+	// move that it allowed. A divergence below 1e-12 is rounding error.
 	if r.Round > 1 && decision.KL > 1e-12 {
 		cmdutil.Paragraphf(w, "",
 			"The shares moved %s of the way to those that the evidence suggests (KL divergence from the previous round: %.3g nats, not counting tilt and replay).",
@@ -92,7 +96,7 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			}
 		}
 
-		if component.Accepted > 0 && component.Accepted < 1 {
+		if component.Accepted > 0 && component.Accepted < 1 { // it is 0 if the space has no constraints
 			cmdutil.Paragraphf(w, "    ", "The constraints accept %s of its draws.",
 				humanize.Percent(component.Accepted))
 		}
@@ -147,7 +151,7 @@ func significance(reason *loop.Reason) string {
 	fmt.Fprintf(&b,
 		"Based on a smoothed rate of %s in outcomes that count as %.0f independent ones (they are weighted, and earlier models are discounted): %.1f standard deviations above the rest",
 		humanize.Percent(reason.Rate), reason.Support, reason.Z)
-	if reason.Groups != reason.Rows {
+	if reason.Groups != reason.Rows { // some rows are not independent, such as the frames of one clip
 		fmt.Fprintf(&b, "; the newest model's rows form %s groups", humanize.Thousands(reason.Groups))
 	}
 	if reason.Q > 0 {
@@ -158,12 +162,14 @@ func significance(reason *loop.Reason) string {
 	return b.String()
 }
 
-// writeOtherComponents describes the components that are not boosts: base, replay, coverage and evaluation.
+// writeOtherComponents describes the components that are not boosts: base, curriculum, replay, coverage and evaluation.
 func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var baseShare float64
 	var baseQuota, evaluationQuota, replayQuota, curriculumQuota uint64
-	var sources []string
 	var coverage, replay, curriculum *loop.Reason
+
+	// A source is a phrase that says where evaluation samples come from. sources keeps the order of the components.
+	var sources []string
 	quotas := map[string]uint64{} // evaluation samples by source
 
 	// Total the components by kind. The order of the cases matters: the base is a training component without a slice
@@ -171,12 +177,13 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	for _, component := range d.Components {
 		isTraining := component.Domain == loop.Train.String()
 		switch {
-		case component.Replay && isTraining:
+		case component.Replay && isTraining: // drawn near real examples on which the model failed
 			replay = component.Reason
 			replayQuota += component.Quota
-		case component.Rows > 0 && isTraining:
+		case component.Rows > 0 && isTraining: // only coverage has rows: level combinations that each get a sample
 			coverage = component.Reason
 		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
+			// Over names the distribution of the factors that the component does not fix.
 			curriculum = component.Reason
 			curriculumQuota += component.Quota
 		case isTraining && len(component.Slice) == 0:
@@ -224,7 +231,8 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 }
 
-// writeMemory lists the slices that are damped or quarantined. The decision's memory carries them from round to round.
+// writeMemory lists the slices that are damped or quarantined. A decision's memory has the slices that were boosted at
+// some time, and only the damped and quarantined ones have a Sentence.
 func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
 	if len(memory) > 0 {

@@ -16,6 +16,7 @@ import (
 
 // The commands pin, unpin, ban and unban each name a slice and edit the policy's document.
 
+// sliceFlags returns the flags that the four commands share, and a command's extra ones.
 func sliceFlags(extra ...cli.Flag) []cli.Flag {
 	where := flags.String("where", "the `SLICE`, as in 'light=low & scale=near'")
 	return slices.Concat([]cli.Flag{where}, extra, policyEditFlags())
@@ -90,7 +91,7 @@ Pinning a slice again updates its share.
 					Expires: c.String("expires"),
 					Because: reason,
 				})
-			}, "share", "reason"),
+			}, "share", "reason"), // the required flags
 	}
 }
 
@@ -122,7 +123,7 @@ func banCommand() *cli.Command {
 					Expires: c.String("expires"),
 					Because: reason,
 				})
-			}, "reason"),
+			}, "reason"), // the required flag
 	}
 }
 

@@ -32,7 +32,7 @@ Examples:
 			}
 
 			rounds := []api.Round{{Round: number}}
-			if number == 0 {
+			if number == 0 { // N was omitted
 				rounds, err = cmdutil.NewClient(c).Rounds(c.Context, campaign)
 				if err != nil {
 					return err
@@ -62,6 +62,7 @@ Examples:
 	}
 }
 
+// writeReplays prints a table of all replays, and then the details of each that was not identical.
 func writeReplays(w io.Writer, replays []api.Replay) {
 	cmdutil.WriteList(w, []string{"ROUND", "REPLAYED", "DIGEST", "EVIDENCE"}, replays, func(r api.Replay) []string {
 		result := "identical"

@@ -68,7 +68,8 @@ Example:
 }
 
 // writeSimulation compares two policies. In every pair of values below, From is the result of the campaign's current
-// policy, and To that of the candidate. A yield is the share of a round's samples that the model would get wrong.
+// policy, and To that of the candidate; api.Move is such a pair. A yield is the share of a round's samples that the
+// model would get wrong. In the tables, a column WOULD BE has the candidate's value for the column before it.
 func writeSimulation(w io.Writer, s *api.Simulation) {
 	first := s.Rounds[0].Round
 	last := s.Rounds[len(s.Rounds)-1].Round
@@ -117,6 +118,7 @@ func yieldRound(s *api.Simulation) *api.SimulatedRound {
 func writeSimulatedTotal(w io.Writer, s *api.Simulation) {
 	total := &s.Total
 	round := yieldRound(s)
+	// Base is the share of the components that fix no slice, so the rest goes to slices.
 	boosted := api.Move{From: 1 - total.Base.From, To: 1 - total.Base.To}
 	rows := [][]string{
 		changeRow("samples", total.Samples),
@@ -189,7 +191,7 @@ func writeSimulatedRounds(w io.Writer, s *api.Simulation) {
 	rows := [][]string{}
 	for i := range s.Rounds {
 		r := &s.Rounds[i]
-		divergence := "infinite"
+		divergence := "infinite" // JSON has no infinity, so KL is nil in that case
 		if r.KL != nil {
 			divergence = fmt.Sprintf("%.3f", *r.KL)
 		}
@@ -290,6 +292,7 @@ func costHeader(s *api.Simulation) []string {
 	return nil
 }
 
+// costCells returns both policies' cost in money or else in GPU time, or nil if neither is known.
 func costCells(s *api.Simulation, seconds, money *api.Move) []string {
 	switch {
 	case money != nil:
@@ -316,6 +319,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	text := fmt.Sprintf(
 		"The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
 		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.FormatRounded(y.To.Effective))
+	// Optimism is the correction for selection bias. A smaller one would print as 0.0 points.
 	if y.To.Optimism > .0005 {
 		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows",
 			100*y.To.Optimism)
@@ -338,6 +342,7 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	}
 }
 
+// formatChange formats the signed difference of two counts. It rounds them first, so that it matches the printed ones.
 func formatChange(m api.Move) string {
 	d := math.Round(m.To) - math.Round(m.From)
 	if d == 0 {
@@ -349,7 +354,7 @@ func formatChange(m api.Move) string {
 	return cmdutil.FormatRounded(d)
 }
 
-// formatRelativeChange formats a relative change.
+// formatRelativeChange formats a change as a percentage of From, or returns "" if From is 0.
 func formatRelativeChange(m api.Move) string {
 	if m.From == 0 {
 		return ""

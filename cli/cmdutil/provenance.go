@@ -30,7 +30,7 @@ type ShownDataset struct {
 }
 
 // ProvenanceOf fetches a version's provenance: how its samples were made and, if shared is set, which of them are also
-// in the other split. An older server lacks the endpoint, which is not an error.
+// in the other split (training or evaluation). An older server lacks the endpoint, which is not an error.
 func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, error) {
 	p, err := NewClient(c).Provenance(c.Context, d.Name, d.Version, shared)
 	if errors.Is(err, loop.ErrNotFound) {
@@ -39,7 +39,8 @@ func ProvenanceOf(c *cli.Context, d *api.Dataset, shared bool) (api.Provenance, 
 	return p, err
 }
 
-// ProvenanceCounts lists the values of one aspect of how samples were made, with their counts if there are several.
+// ProvenanceCounts lists the values of one aspect of how samples were made, such as the generator, with their counts if
+// there are several: "shapes@1 (90 samples); shapes@2 (10 samples)".
 func ProvenanceCounts(madeBy []api.MadeCount, aspect func(api.MadeBy) string) string {
 	var values []string
 	counts := make(map[string]int64)
@@ -78,7 +79,8 @@ func WarnOfVersions(w io.Writer, madeBy []api.MadeCount) {
 	}
 }
 
-// WarnOfLeakage warns of samples that are in training and in evaluation.
+// WarnOfLeakage warns of samples that are in training and in evaluation. shared counts the samples that d has in common
+// with each dataset of the other split.
 func WarnOfLeakage(w io.Writer, d *api.Dataset, shared []api.Source) {
 	otherSplit := "training"
 	if d.Split == loop.Train.String() {

@@ -35,7 +35,8 @@ Example:
 	}
 }
 
-// twoVersions parses the two dataset arguments. If the first has no version, it resolves to the latest.
+// twoVersions parses the two dataset arguments. If the first has no version, it resolves to the latest. The second is
+// only validated, because DiffDatasets takes it as text.
 func twoVersions(c *cli.Context) (name string, version int, second string, err error) {
 	args, err := cmdutil.Arguments(c, "A", "B")
 	if err != nil {
@@ -82,7 +83,8 @@ func writeDatasetDiff(w io.Writer, d *api.DatasetDiff) {
 		generators = slices.Concat(d.Generators, d.Versions)
 	}
 
-	// writeSection prints a table of the shares that differ between the two versions.
+	// writeSection prints a table of the shares that differ between the two versions. If none differs it says so,
+	// except for settings and gates. Difference returns "" for a change that rounds to zero.
 	writeSection := func(name string, shares []api.ShareDiff) {
 		var rows [][]string
 		for _, share := range shares {

@@ -77,77 +77,82 @@ Examples:
 				DefaultText: "inferred from the folder",
 			},
 		}, tableinput.ReadFlags()...),
-		Action: cmdutil.OneArg("PATH", func(c *cli.Context, path string) error {
-			if err := cmdutil.RequireSpace(c, "name"); err != nil {
-				return err
-			}
-
-			request := api.Import{
-				Space:     c.String("space"),
-				Split:     c.String("split"),
-				Origin:    c.String("origin"),
-				Protected: c.Bool("protected"),
-			}
-			if err := checkSplit(request.Split, request.Origin); err != nil {
-				return err
-			}
-
-			client, progress := cmdutil.OperationClient(c)
-			job, err := importing.Begin(c.Context, client, c.String("name"), request)
-			if err != nil {
-				return err
-			}
-
-			renames := map[string]string{}
-			for _, text := range c.StringSlice("as") {
-				name, newName, ok := strings.Cut(text, "=")
-				if !ok || name == "" || newName == "" {
-					return usage.Errorf("--as is MEMBER=NAME, such as png=image.png, not %q", text)
-				}
-				renames[name] = newName
-			}
-
-			// The source is opened after Begin, which fetches the space whose factors the examples name.
-			source, err := importing.Open(c.Context, path, job.Space, importing.Options{
-				Root:    c.String("root"),
-				Path:    c.String("path"),
-				ID:      c.String("id"),
-				Ignore:  tableinput.Ignored(c),
-				Members: memberWords(c),
-				Rename:  renames,
-				Read:    ExampleTable(c, job.Space),
-			})
-			if optionErr, ok := errors.AsType[*importing.OptionError](err); ok {
-				return usage.Errorf("%v", optionErr)
-			}
-
-			if err != nil {
-				return err
-			}
-			defer source.Close()
-
-			cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-			result, err := runImport(c, job, source, progress)
-			if err != nil {
-				return err
-			}
-
-			// Look for samples that are also in the other split, which would leak training data into evaluation.
-			provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, true)
-			if err != nil {
-				cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
-			}
-
-			result.Shared = provenance.Shared
-			return cmdutil.Show(c, result, func(w io.Writer) {
-				writeImported(w, result)
-				cmdutil.WarnOfLeakage(w, &result.Dataset, result.Shared)
-			})
-		}),
+		Action: cmdutil.OneArg("PATH", importPathAsDataset),
 	}
 }
 
-// runImport runs an import and shows its progress.
+// importPathAsDataset checks the flags, imports the folder or table at path, and prints the result.
+func importPathAsDataset(c *cli.Context, path string) error {
+	// --name is required. --space defaults to the server's only space.
+	if err := cmdutil.RequireSpace(c, "name"); err != nil {
+		return err
+	}
+
+	request := api.Import{
+		Space:     c.String("space"),
+		Split:     c.String("split"),
+		Origin:    c.String("origin"),
+		Protected: c.Bool("protected"),
+	}
+	if err := checkSplit(request.Split, request.Origin); err != nil {
+		return err
+	}
+
+	client, progress := cmdutil.OperationClient(c)
+	job, err := importing.Begin(c.Context, client, c.String("name"), request)
+	if err != nil {
+		return err
+	}
+
+	renames := map[string]string{}
+	for _, text := range c.StringSlice("as") {
+		name, newName, ok := strings.Cut(text, "=")
+		if !ok || name == "" || newName == "" {
+			return usage.Errorf("--as is MEMBER=NAME, such as png=image.png, not %q", text)
+		}
+		renames[name] = newName
+	}
+
+	// The source is opened after Begin, which fetches the space whose factors the examples name.
+	source, err := importing.Open(c.Context, path, job.Space, importing.Options{
+		Root:    c.String("root"),
+		Path:    c.String("path"),
+		ID:      c.String("id"),
+		Ignore:  tableinput.Ignored(c),
+		Members: memberWords(c),
+		Rename:  renames,
+		Read:    ExampleTable(c, job.Space),
+	})
+	if optionErr, ok := errors.AsType[*importing.OptionError](err); ok {
+		return usage.Errorf("%v", optionErr)
+	}
+
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+
+	cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
+	result, err := runImport(c, job, source, progress)
+	if err != nil {
+		return err
+	}
+
+	// Look for samples that are also in the other split, which would leak training data into evaluation.
+	provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, true)
+	if err != nil {
+		cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
+	}
+
+	result.Shared = provenance.Shared
+	return cmdutil.Show(c, result, func(w io.Writer) {
+		writeImported(w, result)
+		cmdutil.WarnOfLeakage(w, &result.Dataset, result.Shared)
+	})
+}
+
+// runImport runs an import and shows its progress: a bar of its own while samples are read and sent, and then progress,
+// which follows the server's operation. A retry starts again with a new bar.
 func runImport(
 	c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress,
 ) (*importing.Result, error) {
@@ -203,6 +208,7 @@ func ExampleTable(
 
 		options.Name = "stdin"
 		options.Ignore = tableinput.Ignored(c)
+		// Rows of JSON are passed on as they were written, in the one column RawRowColumn, unless columns are renamed.
 		options.RawRows = len(options.Rename) == 0
 		file, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, options)
 		if err != nil {
@@ -222,7 +228,8 @@ func ExampleTable(
 			Notes:     file.NotesOf(fields),
 		}
 
-		// List the columns by their factors' names, unless the rows are passed on as they were written (RawRowColumn).
+		// List the columns under the names that they have in the NDJSON. A factor's column takes the factor's name,
+		// except in raw rows, whose only field is RawRowColumn.
 		for _, column := range file.Columns {
 			factor := spec.FactorOf(space, column.Name)
 			switch {
@@ -250,6 +257,7 @@ func memberWords(c *cli.Context) []string {
 	return words
 }
 
+// checkSplit validates --split and --origin. ParseDomain also accepts probe, which is not a split of a dataset.
 func checkSplit(split, origin string) error {
 	if domain, ok := loop.ParseDomain(split); !ok || domain == loop.Probe {
 		return usage.Errorf("--split is evaluation or train, not %q", split)

@@ -20,7 +20,8 @@ import (
 	"hone/loop"
 )
 
-// lossName matches the names of columns that hold losses. The server warns of scores that are distributed like them.
+// lossName matches the names of columns that hold losses, so that the command can warn if --score names one. The server
+// has a warning of its own, for scores that are distributed like losses.
 var lossName = regexp.MustCompile(`(?i)(^|_)(loss|error|mse)`)
 
 // pushOutcomes posts the table at path as a model version's outcomes or, with --score, as sample scores.
@@ -55,7 +56,7 @@ func pushOutcomes(c *cli.Context, path string) error {
 		ObservedBy:  c.String("observed-by"),
 		ContentType: api.NDJSON,
 	}
-	space, err := cmdutil.FetchSpace(c, client, options.Space, 0)
+	space, err := cmdutil.FetchSpace(c, client, options.Space, 0) // version 0 is the latest
 	if err != nil {
 		return err
 	}
@@ -75,6 +76,8 @@ func pushOutcomes(c *cli.Context, path string) error {
 	if c.String("score") != "" {
 		kind = loop.ScoreParts
 	}
+
+	// Push reads and converts the table, and passes its rows to the callback, which posts them.
 	posted, err := tableinput.Push(c, space, path, kind,
 		func(posts *outcomes.OutcomeTable, progress func(int64)) (api.Posted, error) {
 			if kind == loop.ScoreParts {

@@ -12,6 +12,9 @@ import (
 	"hone/internal/lists"
 )
 
+// The templates of the demo's documents. The demo compares two campaigns, its arms, of which one uses the strategy hone
+// and the other uniform. A third campaign, the exam, generates the evaluation samples that measure both.
+
 const policyDocument = `# The demo's {{.Name}} policy: every setting it does not name has its default.
 name: {{.Name}}
 strategy: {{.Name}}
@@ -81,7 +84,7 @@ func (d *demo) submit(ctx context.Context) error {
 		return humanize.List(conditions)
 	})
 	err := d.create(ctx, examDocument, map[string]any{
-		"Seed":   d.seed + shapes.ExamSeed,
+		"Seed":   d.seed + shapes.ExamSeed, // differs from the arms' seed, so that the samples differ too
 		"Target": d.size.ExamTarget,
 		"Pinned": pinned,
 		"Count":  d.size.Pinned,

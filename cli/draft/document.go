@@ -22,7 +22,9 @@ type writer struct {
 	// names and levels hold the names for the document, by factor and level.
 	names  []string
 	levels [][]string
-	tree   []*loop.Dependence // indexed by factor; nil for an independent factor
+	// tree gives each factor's dependence on its parent, the one factor on whose level its shares depend. It is nil
+	// for an independent factor.
+	tree []*loop.Dependence
 	// order lists the factors in the order in which they are written.
 	order []int
 }
@@ -39,7 +41,7 @@ func singleLine(text string) string {
 	return strings.NewReplacer("\u0085", " ", "\u2028", " ", "\u2029", " ", "\ufeff", "").Replace(text)
 }
 
-// write writes the whole document. Rows.Error has one element for each row.
+// write writes the whole document. Rows.Error has one element for each row, so its length is the number of rows.
 func (w *writer) write() {
 	w.line("# yaml-language-server: $schema=space.schema.json")
 	w.line("# (hone schema space > space.schema.json lets an editor complete and check this file)")
@@ -92,6 +94,7 @@ func (w *writer) factor(f int) {
 	if w.names[f] != w.Columns[f] {
 		w.line("  # column %q: a factor's name is a letter, then letters, digits or '_'", w.Columns[f])
 	}
+	// When[f] is set for a conditional factor, which is expected to lack a value in the rows that fail its condition.
 	if unknown := w.inferred.Unknown[f]; unknown > 0 && w.inferred.When[f] == nil {
 		w.line("  # unknown in %s of the rows", humanize.Percent(unknown))
 	}
@@ -102,6 +105,7 @@ func (w *writer) factor(f int) {
 			w.names[dependence.On], dependence.Information, dependence.Counted)
 	}
 
+	// Prefer the shares in deployment. Shares returns nil if no row has a value for the factor.
 	shares := w.Rows.Shares(f)
 	if w.DeploymentRows != nil {
 		if deployed := w.DeploymentRows.Shares(f); deployed != nil {
@@ -117,6 +121,14 @@ func (w *writer) factor(f int) {
 		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
 	}
 
+	w.levelsAndShares(f, shares)
+}
+
+// levelsAndShares writes a factor's bins or levels, and their shares. A dependent factor gets its conditional shares
+// instead.
+func (w *writer) levelsAndShares(f int, shares []float64) {
+	factor := &w.Rows.Space.Factors[f]
+	dependence := w.tree[f]
 	if factor.Kind == loop.Numeric {
 		edges := []string{humanize.Edge(factor.Levels[0].Low)}
 		for _, l := range factor.Levels {
@@ -146,7 +158,7 @@ func (w *writer) factor(f int) {
 	width := 0
 	for l, name := range w.levels[f] {
 		pairs[l] = humanize.YAMLText(name) + ": " + texts[l]
-		width += len(pairs[l]) + 2
+		width += len(pairs[l]) + len(", ")
 	}
 
 	if width <= maxInlineWidth {

@@ -27,7 +27,7 @@ func (e *Export) cardPath() string {
 // writeCard writes the card: YAML front matter that tells `datasets` how to load the shards, then a page for readers.
 func (e *Export) writeCard(d *Description) error {
 	shards := "*." + e.target.format.ext
-	if e.target.format.table {
+	if e.target.format.table { // the card is in DIR.about, so the path leads back to DIR
 		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.metadataDir, aboutSuffix)) + "/" + shards
 	}
 
@@ -51,6 +51,7 @@ func (e *Export) writeCard(d *Description) error {
 		}
 	}
 
+	// The front matter ends here, and the page begins.
 	fmt.Fprintf(&card, "---\n\n# %s\n\n%s\n\n", d.Dataset, d.summary())
 	card.WriteString("| factor | levels |\n| --- | --- |\n")
 	for _, f := range d.Factors {
@@ -120,7 +121,8 @@ func (l *Lineage) originClause() string {
 }
 
 // markup matches inline Markdown syntax. An underscore inside a word and a bracket that starts no link (as in a bin's
-// name) need no escaping.
+// name) need no escaping. The alternatives are: one of \`*~|$; an underscore at the start or end of a word; the ]( or
+// ][ of a link; and the :// of a bare URL.
 var markup = regexp.MustCompile("[\\\\`*~|$]|\\b_|_\\b|\\][(\\[]|://")
 
 // escapeMarkdown escapes user-supplied text as a single line of plain Markdown.
@@ -131,8 +133,11 @@ func escapeMarkdown(text string) string {
 }
 
 // columns returns the types of all columns, for the card's front matter, and warns of values that `datasets` will
-// change. It returns nil if any type is unknown, so that readers infer the types themselves. See [feature] for the
-// values that are at risk.
+// change. It returns nil if any type is unknown, so that readers infer the types themselves.
+//
+// A [feature] is a column's type in `datasets`. The fallback type, Json (anyJSON), holds any value but has two flaws.
+// It decodes strings that are valid JSON, so that "17" becomes 17; Encoded marks a column that has such strings. And it
+// rounds numbers to 10 decimal places; Fine marks a column that has more.
 func (e *Export) columns() (out []column) {
 	if e.target.format.table {
 		return e.tableColumns()
@@ -151,16 +156,16 @@ func (e *Export) columns() (out []column) {
 	metadata := metadataFeature(&e.header)
 	for _, member := range lists.SortedKeys(byMember) {
 		inferred := byMember[member]
-		declared := inferred.losslessType(isJSONL, false)
+		declared := inferred.losslessType(isJSONL, false) // false: a whole column is not inside a tool call
 		switch {
-		case inferred.Type == mixed:
+		case inferred.Type == mixed: // unknown
 			if slices.ContainsFunc(slices.Collect(maps.Values(byMember)), (*feature).hasJSON) {
 				e.progress.note(
 					"The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.",
 					member)
 			}
 			return nil
-		case isJSONL && member == metadataKey:
+		case isJSONL && member == metadataKey: // the shards have overridden the type of Hone's own column
 			metadata = declared
 			continue
 		case declared == nil:
@@ -170,7 +175,7 @@ func (e *Export) columns() (out []column) {
 				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+
 					` may change some of them. --format parquet keeps them.`, member)
 			}
-			if inferred.Encoded && inferred.Type == "string" {
+			if inferred.Encoded && inferred.Type == "string" { // Json would decode them, so they stay strings
 				declared = inferred
 			}
 		}

@@ -47,7 +47,8 @@ type Lineage struct {
 	Sources []Source `json:"sources,omitempty"`
 }
 
-// Source is the part of a mixture that comes from one dataset version.
+// Source is the part of a mixture that comes from one dataset version. In this file, a mixture is a dataset version
+// that was published from several others.
 type Source struct {
 	Dataset string  `json:"dataset"` // NAME@VERSION
 	Samples int64   `json:"samples"`
@@ -103,7 +104,7 @@ const (
 	olderFormat = "export/1"
 )
 
-// Shard describes a complete shard. Each one is a line of the journal.
+// Shard describes a complete shard. Each one is a line of the journal, from which an interrupted export resumes.
 type Shard struct {
 	File    string      `json:"file"`
 	SHA256  loop.Digest `json:"sha256"`

@@ -44,7 +44,8 @@ type Folder struct {
 // folderSample is a sample that has been written.
 type folderSample struct {
 	digest loop.Digest
-	// line is the sample's line of JSON Lines, or its [imageRecord].
+	// line is the sample's line in the index (trainingLines): its JSON object for jsonl, its [imageRecord] for coco and
+	// yolo, and empty for imagefolder.
 	line []byte
 }
 
@@ -54,6 +55,7 @@ func (f *Folder) Digest(file string) (digest loop.Digest, ok bool) {
 	return s.digest, ok
 }
 
+// keyOfFile returns the key of the sample to which a file belongs. Files are named KEY.EXT, and a key has no dot.
 func keyOfFile(path string) string {
 	key, _, _ := strings.Cut(filepath.Base(path), ".")
 	return key
@@ -86,7 +88,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		return err
 	}
 
-	// The format writers take an Export, so make one with only the fields that they use.
+	// The format writers take an Export, so make one with only the fields that they use. imagefolder is not in formats,
+	// so it gets the zero format, whose begin is nil.
 	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
@@ -128,8 +131,9 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 	return f.writeIndex(ctx, e, keys)
 }
 
-// removeOtherFiles deletes the files that belong to none of the folder's samples: those of withdrawn samples and of a
-// search, the index files of the last version, and the caches that training scripts leave.
+// removeOtherFiles deletes the files that belong to none of the folder's samples: those of samples that the version no
+// longer has (withdrawn ones, and those of a campaign's search rounds), the index files of the last version, the link
+// val, and the caches that training scripts leave.
 func (f *Folder) removeOtherFiles() error {
 	return filepath.WalkDir(f.Dir, func(path string, entry fs.DirEntry, err error) error {
 		_, isKept := f.Digest(path)
@@ -154,7 +158,7 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		if err != nil {
 			return err
 		}
-		row := &rows[0]
+		row := &rows[0] // the samples arrive in the order of digests
 		rows = rows[1:]
 
 		line.Reset()
@@ -192,7 +196,7 @@ func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
 
 	dir := filepath.Join(f.Dir, class)
 	if f.Validation != "" {
-		dir = filepath.Join(f.Dir, "train", class)
+		dir = filepath.Join(f.Dir, "train", class) // beside val, which would otherwise look like a class
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
@@ -202,12 +206,12 @@ func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
 
 // writeIndex writes the files that list all samples, shuffled as in an export.
 func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error {
-	if e.target.format.begin == nil {
+	if e.target.format.begin == nil { // imagefolder has no index
 		return nil
 	}
 
 	var lines []byte
-	for _, i := range shuffled(int64(len(keys)), 0, nil) {
+	for _, i := range shuffled(int64(len(keys)), 0, nil) { // with the seed 0, and no rows that must come first
 		lines = append(lines, f.samples[keys[i]].line...)
 	}
 	if err := writeAtomic(e.target.path(trainingLines), lines); err != nil || e.target.format.finish == nil {

@@ -21,7 +21,8 @@ const (
 	messagesKey = "messages"
 )
 
-// trainerKeys are the keys under which TRL expects a part of a conversation.
+// trainerKeys are the keys under which TRL, Hugging Face's library for training language models, expects a part of a
+// conversation.
 var trainerKeys = []string{messagesKey, "prompt", "completion", "chosen", "rejected"}
 
 // jsonLines writes a shard with one JSON object per sample, as Hugging Face's `datasets` and TRL read it.
@@ -39,6 +40,7 @@ func beginJSONLines(out io.Writer, e *Export) shardWriter {
 	return &jsonLines{out: encoder, e: e, metadata: metadataEncoder(&e.header), features: make(map[string]*feature)}
 }
 
+// write implements shardWriter. It writes a line for each sample, and widens the inferred types to hold its values.
 func (w *jsonLines) write(group []entry, _ []string) error {
 	for _, item := range group {
 		values, err := lineOf(item.sample.Members)
@@ -55,7 +57,10 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 		}
 
 		values[metadataKey] = w.metadata(item.row)
-		if timestamp.Match(values[metadataKey]) { // a level or an example's name is a date
+
+		// If a level or an example's name looks like a date, the JSON reader of `datasets` may take it for a
+		// timestamp. Declaring the column as Json prevents that.
+		if timestamp.Match(values[metadataKey]) {
 			w.features[metadataKey] = &feature{Type: anyJSON}
 		}
 		if err := w.out.Encode(values); err != nil {
@@ -73,7 +78,8 @@ func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, n
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 	values := map[string]json.RawMessage{metadataKey: nil} // reserves the key until the end
 
-	// Members named after one of trainerKeys go first, so that no other member takes their key.
+	// Members named after one of trainerKeys go first, so that no other member takes their key. The sort is descending,
+	// and Index is -1 for the others. A member's whole name, such as prompt.txt, is in its field Ext.
 	members = slices.Clone(members)
 	slices.SortStableFunc(members, func(a, b loop.Member) int {
 		return slices.Index(trainerKeys, lineKey(b.Ext)) - slices.Index(trainerKeys, lineKey(a.Ext))
@@ -90,6 +96,7 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 		key := lineKey(m.Ext)
 		entries := map[string]json.RawMessage{}
 		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
+			// A conversation is an object, whose keys Unmarshal puts into entries, or a list, for which it fails.
 			isBareList := json.Unmarshal(value, &entries) != nil
 			if isBareList && !slices.Contains(trainerKeys, key) {
 				entries = map[string]json.RawMessage{messagesKey: value}

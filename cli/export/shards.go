@@ -23,10 +23,12 @@ var formats = map[string]format{
 	"yolo":       {ext: "ndjson", begin: beginImages, finish: finishYOLO},
 }
 
+// format describes how the shards of an export format are written.
 type format struct {
 	ext string
 	// table is set if every shard has a column for each member that any sample has.
 	table bool
+	// begin returns the writer for a new shard.
 	begin func(out io.Writer, e *Export) shardWriter
 	// finish is set for formats that store one file per sample and whose shards only list those files. It writes the
 	// annotation files after the last shard.
@@ -62,7 +64,7 @@ var (
 	// errNameClash means that a member's name collides with another column or with Hone's metadata member.
 	errNameClash = errors.New("duplicate column or member name")
 	// errLateMember means that a new member appeared, or that a text member had binary content, after the shard's
-	// columns were fixed. The shard must be rewritten.
+	// columns were fixed. Export.fetch then downloads the shard's samples again, and writes it with all columns.
 	errLateMember = errors.New("new member after the shard's columns were fixed")
 )
 
@@ -73,16 +75,17 @@ type sharder struct {
 	// number is the current shard's number, and first the export position of its first sample.
 	number int
 	first  int64
-	// rewriting is set while an existing shard is rewritten; the size limits are then ignored.
+	// rewriting is set while an existing shard is rewritten. It must keep its samples, so the size limits are ignored.
 	rewriting bool
 	// members lists the members of all samples so far, sorted.
 	members []string
 
+	// The current shard. writer encodes into buffer, which writes to file.
 	file         *partialFile // nil between shards
 	buffer       *bufio.Writer
 	writer       shardWriter
-	set          ShardSet
-	bytes        int64 // size of the current shard's samples
+	set          ShardSet // the level of its samples, if the export is sharded by a factor
+	bytes        int64    // size of the current shard's samples
 	samples      int64
 	shardMembers []string // members of the current shard's samples, sorted
 	lateMember   bool     // the writer returned errLateMember for the current shard
@@ -109,6 +112,7 @@ func (w *sharder) put(ctx context.Context, row *api.Row, sample *api.Sample) err
 		}
 	}
 
+	// Record the sample's members. A table stores a text member as binary once any sample's content is not valid text.
 	for _, m := range sample.Members {
 		w.members = insertSorted(w.members, m.Ext)
 		w.shardMembers = insertSorted(w.shardMembers, m.Ext)
@@ -183,7 +187,7 @@ func (w *sharder) end(ctx context.Context) error {
 
 	shard.File = w.file.name
 	shard.SHA256 = digest
-	shard.Bytes += w.file.bytes
+	shard.Bytes += w.file.bytes // the writer has counted the bytes that it stored outside this file
 	shard.Samples = w.samples
 	shard.Members = w.shardMembers
 	shard.Space = w.e.header.Space

@@ -85,7 +85,7 @@ func (t *Table) Screen() (Result, []loop.Leak) {
 		return !slices.ContainsFunc(leak.Factors, func(factor int) bool { return unfit[factor] != "" })
 	})
 	result := Result{Searched: t.Rows.Without(unfit)}
-	result.Searched.Each = t.Rows.Each
+	result.Searched.Each = t.Rows.Each // the executor, which runs a search in parallel
 
 	for factor := range t.Rows.Codes {
 		if reason := unfit[factor]; reason != "" {
@@ -115,7 +115,7 @@ func Search(t *Table, search loop.Search) (Result, error) {
 		return result, err
 	}
 
-	// If the leak is the true cause, its failures hide the smaller slices of the other rows.
+	// If a leak is the true cause, its failures hide the smaller slices of the other rows. So search those rows alone.
 	if len(leaked) > 0 {
 		conditions := lists.Map(leaked, func(f Finding) string { return f.SQL })
 		_, err := result.add(t, result.Searched.Where(outside), search, Failing, func(f *Finding) {
@@ -130,6 +130,8 @@ func Search(t *Table, search loop.Search) (Result, error) {
 	if err := result.reportUnknown(t, search); err != nil {
 		return result, err
 	}
+
+	// search.Slices limits both lists together, and the likely findings come first.
 	result.Findings = lists.Head(result.Findings, search.Slices)
 	result.Uncertain = lists.Head(result.Uncertain, search.Slices-len(result.Findings))
 	return result, nil
@@ -140,7 +142,7 @@ func Search(t *Table, search loop.Search) (Result, error) {
 func (result *Result) add(
 	t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding),
 ) (loop.Survey, error) {
-	rows.Listed = len(result.Findings)
+	rows.Listed = len(result.Findings) // sentences refer to other findings by number, and these come before
 	survey, err := rows.Survey(search)
 	for i, found := range slices.Concat(survey.Findings, survey.Uncertain) {
 		finding := t.finding(rows.Space, found, kind)
@@ -190,7 +192,7 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 	}
 
 	for _, leak := range leaks {
-		// Search the leak's columns alone.
+		// Search the leak's columns alone. Without uses only the map's keys.
 		excluded := make(map[int]string)
 		for f := range t.Rows.Codes {
 			if !slices.Contains(leak.Factors, f) {
@@ -200,8 +202,11 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 
 		rows := t.Rows.Without(excluded)
 		names := Names(t.Rows.Space, leak)
-		search.Order = len(leak.Factors)
+		search.Order = len(leak.Factors) // a slice may have a condition on each of them
 		search.Slices = maxSlicesPerLeak
+
+		// Runs is the most adjacent levels that one condition may span. Unless such ranges are disabled, allow wide
+		// ones, so that fewer slices cover the leak.
 		if search.Runs > 1 {
 			search.Runs = max(search.Runs, 8)
 		}
@@ -257,6 +262,7 @@ func (result *Result) reportUnknown(t *Table, search loop.Search) error {
 		missing = "finite loss"
 	}
 
+	// In t.All a row "fails" if its error is unknown, so the usual search finds these slices.
 	t.All.Each = t.Rows.Each
 	_, err := result.add(t, t.All, search, Unknown, func(f *Finding) {
 		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.",

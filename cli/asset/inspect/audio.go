@@ -11,6 +11,7 @@ import (
 	"github.com/mewkiz/flac"
 )
 
+// recordAudio sets a sound's attributes. frames is its length in samples per channel, and rate its frames per second.
 func (f *file) recordAudio(frames, rate, channels int64) error {
 	if frames < 1 || rate < 1 {
 		return errors.New("it has no sound")
@@ -21,7 +22,8 @@ func (f *file) recordAudio(frames, rate, channels int64) error {
 	return nil
 }
 
-// waveFormat is the start of a WAV file's "fmt " chunk.
+// waveFormat is the start of a WAV file's "fmt " chunk. A block is one frame of uncompressed samples, or FramesPerBlock
+// frames of compressed ones. Bits is the size of a sample.
 type waveFormat struct {
 	Encoding, Channels                 uint16
 	Rate, BytesPerSecond               uint32
@@ -33,10 +35,13 @@ type waveFormat struct {
 func (w *waveFormat) frames(size int64) int64 {
 	switch w.Encoding {
 	case 1, 3, 6, 7, 0xfffe: // PCM, floats, A-law, µ-law, extensible
-		return size / max(1, int64(w.BlockSize), int64(w.Channels)*int64((w.Bits+7)/8))
+		bytesPerSample := int64((w.Bits + 7) / 8)
+		return size / max(1, int64(w.BlockSize), int64(w.Channels)*bytesPerSample)
 	case 2, 0x11, 0x31: // Microsoft and IMA ADPCM, GSM
 		return size * int64(w.FramesPerBlock) / max(1, int64(w.BlockSize))
 	}
+
+	// For any other encoding, only the byte rate tells the duration.
 	return int64(float64(size) * float64(w.Rate) / float64(max(1, w.BytesPerSecond)))
 }
 
@@ -64,7 +69,7 @@ func openWAV(f *file) error {
 	}
 
 	var format waveFormat
-	var ds64 struct{ File, Samples int64 }
+	var ds64 struct{ File, Samples int64 } // the 64-bit sizes of an RF64 file, in bytes
 	for offset := int64(len(header)); ; {
 		var chunk struct {
 			Name [4]byte
@@ -74,14 +79,15 @@ func openWAV(f *file) error {
 			return errors.New("it has no samples")
 		}
 
-		offset += 8
+		offset += 8 // past the name and size: offset is now the position of the chunk's content
 		name := string(chunk.Name[:])
 		size := int64(chunk.Size)
 		riffSize := order.Uint32(header[4:])
 		remaining := f.size - offset
 
 		// The size of the samples may be elsewhere or missing. RF64 keeps it in the ds64 chunk. If the encoder never
-		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file.
+		// filled it in, leaving zero or a placeholder, the samples extend to the end of the file. Zero is taken for
+		// a real size only if the file's own size, riffSize, was filled in and reaches beyond this point.
 		leftZero := size == 0 && (int64(riffSize) <= offset || isPlaceholderSize(riffSize))
 		leftPlaceholder := isPlaceholderSize(chunk.Size) && size > remaining
 		switch {
@@ -114,7 +120,8 @@ func openWAV(f *file) error {
 	}
 }
 
-// openFLAC decodes every frame, which verifies its checksum. Tags may follow the last.
+// openFLAC decodes every FLAC frame, which verifies its checksum. Tags may follow the last. A FLAC frame is a block of
+// many samples, whereas the variable frames counts samples per channel, as for WAV.
 func openFLAC(f *file) error {
 	in := bufio.NewReader(f.in) // the library reads from it without a buffer of its own
 	stream, err := flac.New(in)
@@ -126,7 +133,7 @@ func openFLAC(f *file) error {
 	frames := uint64(0)
 	if !slices.Contains([]uint8{8, 12, 16, 20, 24}, info.BitsPerSample) {
 		f.Note = "Hone cannot decode FLAC of its bit depth, so its attributes come from its header, and its samples are not checked"
-		frames = info.NSamples
+		frames = info.NSamples // skips the loop, provided that the header has a count
 	}
 
 	// The header's count is 0 if the file was written to a pipe. Then only the end of the file or a tag ends the loop.

@@ -10,6 +10,10 @@ import (
 	"strconv"
 )
 
+// glTF stores numbers in three layers: a buffer is raw bytes, a buffer view is a range of a buffer, and an accessor
+// reads a view as an array of elements. An element, such as a position, consists of components, such as x, y and z.
+// Malformed input is recorded in gltf.err, which callers check afterwards.
+
 // gltfUint is an index, a count or an offset. glTF allows it to be written as 4.0 or 4e0.
 type gltfUint uint32
 
@@ -17,7 +21,8 @@ type gltfUint uint32
 func (n *gltfUint) UnmarshalJSON(text []byte) error {
 	x, err := strconv.ParseFloat(string(text), 64)
 	*n = gltfUint(x)
-	if (err != nil || float64(*n) != x) && string(text) != "null" {
+	isUint := err == nil && float64(*n) == x // false for a fraction, a negative number, or one that overflows
+	if !isUint && string(text) != "null" {
 		return fmt.Errorf("%.20s is not an index or a count", text)
 	}
 	return nil
@@ -73,13 +78,14 @@ func (a *gltfAccessor) unit() float64 {
 	return 1
 }
 
-// element holds the components of a scalar, vector or matrix.
+// element holds the components of a scalar, vector or matrix. The largest is a 4×4 matrix.
 type element = [16]float64
 
 // elementFunc returns element i of an accessor.
 type elementFunc func(i int) element
 
-// array returns count elements of width components each, or nil if no buffer holds them uncompressed.
+// array returns a reader for count elements of width components each, which it divides by unit. It returns nil if no
+// buffer holds them uncompressed, or after an error.
 func (g *gltf) array(location gltfArray, count gltfUint, width int, unit float64) elementFunc {
 	if location.BufferView == nil {
 		return nil
@@ -87,6 +93,9 @@ func (g *gltf) array(location gltfArray, count gltfUint, width int, unit float64
 
 	view := lookup(g, g.BufferViews, *location.BufferView)
 	component := components[location.ComponentType]
+
+	// stride is the distance between elements in bytes. Without a ByteStride they are adjacent. Its bound of 64 KiB,
+	// far above what glTF allows, keeps end from overflowing. An unknown component type has the size 0.
 	stride := max(int(view.ByteStride), width*component.size)
 	end := int(location.ByteOffset) + int(count-1)*stride + width*component.size
 	if count == 0 || component.size == 0 || stride > 1<<16 || end > int(view.ByteLength) {
@@ -117,7 +126,7 @@ func (g *gltf) read(index *gltfUint, width int) elementFunc {
 	// A sparse accessor lists the indices of the elements that it overrides, and their values.
 	overrides := accessor.Sparse
 	overrides.Values.ComponentType = accessor.ComponentType
-	indices := g.array(overrides.Indices, overrides.Count, 1, 1)
+	indices := g.array(overrides.Indices, overrides.Count, 1, 1) // scalars, not normalised
 	values := g.array(overrides.Values, overrides.Count, width, accessor.unit())
 
 	// Give up if a part that the accessor declares, dense or sparse, cannot be read, or if it declares neither.

@@ -45,7 +45,8 @@ func (m *mesh) include(p vector) {
 	}
 }
 
-// report records a model's measurements and preview, and returns an error if a referenced file is missing.
+// report records a model's measurements and preview. Its extent is the longest side of the bounding box. report returns
+// an error if the geometry is empty or not finite, or if a referenced file is missing.
 func (m *mesh) report(f *file) error {
 	for axis := range m.low {
 		f.Extent = max(f.Extent, m.high[axis]-m.low[axis])
@@ -60,13 +61,14 @@ func (m *mesh) report(f *file) error {
 
 	f.setInt("triangles", m.triangles)
 	if m.unmeasured {
-		f.Extent = -1
+		f.Extent = -1 // unknown
 		f.Note = "its skin or instances are compressed, so it has no extent or thumbnail, and its scale was not checked"
 		return f.referenceErr
 	}
 
 	f.setFloat("extent", f.Extent)
-	if m.triangles > 0 && int64(len(m.drawn)) == m.triangles && f.Extent > 0 {
+	hasAllTriangles := int64(len(m.drawn)) == m.triangles // a preview of only some would mislead
+	if m.triangles > 0 && hasAllTriangles && f.Extent > 0 {
 		f.preview = m.render()
 	}
 	return f.referenceErr
@@ -76,13 +78,16 @@ func (m *mesh) report(f *file) error {
 // orthographic projection and a depth buffer, which tests each pixel in a triangle's bounding rectangle.
 func (m *mesh) render() image.Image {
 	const side = thumbnailSide
-	const maxFilled = 1 << 27 // pixels tested, however large the triangles are
+	const maxFilled = 1 << 27 // bounds the pixels tested, and so the time, however large the triangles are
+
+	// The viewing angles, in radians: yaw about the vertical axis, then tilt about the horizontal one.
 	sinYaw, cosYaw := math.Sincos(-0.6)
 	sinTilt, cosTilt := math.Sincos(0.45)
 
 	// Scale the bounding box's diagonal to just fit the image. project returns a point's pixel column, its row, and a
 	// depth that grows towards the viewer.
-	scale := 0.98 * side / m.high.plus(-1, m.low).length()
+	diagonal := m.high.plus(-1, m.low)
+	scale := 0.98 * side / diagonal.length()
 	project := func(p vector) vector {
 		for axis := range p {
 			p[axis] = (p[axis] - (m.low[axis]+m.high[axis])/2) * scale
@@ -110,7 +115,8 @@ func (m *mesh) render() image.Image {
 			continue
 		}
 
-		// Ambient light, plus diffuse light from a fixed direction on either side of the triangle.
+		// 30% ambient light, plus diffuse light on either side of the triangle. That comes from the upper left, along
+		// the unit vector (-0.36, -0.48, 0.8). The surface is light blue.
 		light := 0.3 + 0.7*math.Abs(-0.36*normal[0]-0.48*normal[1]+0.8*normal[2])/normal.length()
 
 		shade := color.RGBA{uint8(130 * light), uint8(160 * light), uint8(205 * light), 255}

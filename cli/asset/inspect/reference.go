@@ -27,7 +27,7 @@ type Edit struct {
 	Text     string
 }
 
-// absolute matches the start of a path that is valid only on its author's machine.
+// absolute matches the start of a path that is valid only on its author's machine: /, file:///, C:/ or file:///C:/.
 var absolute = regexp.MustCompile(`^(?i:file:)?/+([A-Za-z]:)?/*|^[A-Za-z]:/*`)
 
 // toSlash removes the quotes around a path, and separates its parts with slashes.
@@ -48,7 +48,7 @@ func (f *file) locate(from, reference string) string {
 
 	// Try a/b/c.png, then b/c.png, then c.png.
 	suffix := absolute.ReplaceAllString(reference, "")
-	for len(suffix) < 1024 {
+	for len(suffix) < 1024 { // about the longest path of an asset; a longer reference is not searched for
 		_, shorter, hasDirectory := strings.Cut(suffix, "/")
 		if !hasDirectory {
 			return f.find(path.Join(path.Dir(from), suffix))
@@ -72,7 +72,7 @@ func fold(name string) string {
 	return strings.Join(strings.Fields(strings.ToLower(norm.NFC.String(toSlash(name)))), " ")
 }
 
-// find returns the path of a plain file, or "". Where a part of name does not exist, it takes the only entry that
+// find returns the path of a regular file, or "". Where a part of name does not exist, it takes the only entry that
 // differs from it just in letter case, Unicode form, spacing or quotes.
 func (f *file) find(name string) (found string) {
 	if !loop.ValidAssetPath(name) {
@@ -109,7 +109,7 @@ func (f *file) addReference(from, reference string) (name, plain string) {
 			fmt.Errorf("%s refers to %.200q, which is missing or outside the imported folder: import a folder that contains both, or embed that file",
 				from, reference))
 	case name == f.name || slices.Contains(f.References, name): // already recorded
-	case len(f.References) == loop.MaxAssetFiles-1:
+	case len(f.References) == loop.MaxAssetFiles-1: // the model itself is one of the asset's files
 		f.referenceErr = fmt.Errorf("it refers to more than %d files", loop.MaxAssetFiles-1)
 	default:
 		f.References = append(f.References, name)

@@ -37,7 +37,8 @@ var notice = regexp.MustCompile(`(?i)^(readme|licen[cs]e|copying|notice|credits|
 // files of unknown formats separately. An item is named by its path without the extension, if that is unique, and
 // tagged with the names of its directories.
 func Folder(root string, fsys fs.FS, all bool) (items []Item, unknown []string, err error) {
-	// stems counts the files by their path without the extension, both under "STEM" and under "KIND STEM".
+	// A stem is a path without its extension. stems counts each file twice: under "STEM" among all files, and under
+	// "KIND STEM" among those of its kind, such as "model chairs/oak".
 	stems := map[string]int{}
 	err = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		hidden := err == nil && name != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "__MACOSX")
@@ -108,6 +109,7 @@ func HasFiles(names []string) bool {
 }
 
 // Row returns the item that a row of a table in dir describes. Columns without a meaning of their own are attributes.
+// The row's number names an item that has no other name.
 func Row(dir string, number int, row map[string]string) (item Item) {
 	fields := map[string]string{}
 	item.Declared.Attributes = map[string]string{}
@@ -120,7 +122,7 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 			fields[meaning] = value
 		case licenceColumn.MatchString(name):
 			fields["license"] = cmp.Or(fields["license"], value)
-			fallthrough
+			fallthrough // the column is also kept as an attribute
 		default:
 			item.Declared.Attributes[name] = value
 		}
@@ -142,12 +144,12 @@ func Row(dir string, number int, row map[string]string) (item Item) {
 		}
 	}
 
-	// Locate the file, by URL if there is one. name becomes the file's name, from which the asset's default is derived.
+	// Locate the file, by URL if there is one. name becomes the file's name, whose stem is the asset's default name.
 	name := filepath.ToSlash(filepath.Clean(fields["path"]))
 	switch {
 	case fields["url"] != "":
 		item.URL = fields["url"]
-		var public string
+		var public string // the URL without credentials
 		public, name, item.Err = describeURL(item.URL)
 		declared.Source = cmp.Or(declared.Source, public)
 		if fields["path"] != "" {
