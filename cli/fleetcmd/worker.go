@@ -106,7 +106,8 @@ func poolName(pool *loop.Pool) string {
 	return pool.Name
 }
 
-// writePool prints a pool's hourly price and preemption rate.
+// writePool prints a pool's hourly price and preemption rate. Preemptions is per machine hour, so its inverse is the
+// mean time between two.
 func writePool(w io.Writer, pool *loop.Pool) {
 	if pool == nil {
 		return
@@ -119,7 +120,7 @@ func writePool(w io.Writer, pool *loop.Pool) {
 	fmt.Fprintf(w, "a machine is preempted about every %.3g hours.\n", 1/pool.Preemptions)
 }
 
-// writeGPUs prints GPU health. Values that a GPU does not report stay empty.
+// writeGPUs prints GPU health. A value that a GPU does not report is negative, and its cell stays empty.
 func writeGPUs(w io.Writer, cards []loop.Card) {
 	if len(cards) == 0 {
 		return

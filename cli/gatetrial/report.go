@@ -15,7 +15,7 @@ import (
 	"hone/spec"
 )
 
-// Report summarises a trial.
+// Report summarises a trial: a run of gates on some samples, which keeps only their verdicts and scores.
 type Report struct {
 	Samples int `json:"samples"`
 	// Rejected counts the samples that at least one gate rejects.
@@ -50,8 +50,9 @@ type Scores struct {
 	Median  float64 `json:"median"`
 	P99     float64 `json:"p99"`
 	Max     float64 `json:"max"`
-	// The other fields are set only for a check of a calibrated gate. Threshold is nil if there are fewer References
-	// than Needed.
+	// The other fields are set only for a check of a calibrated gate. Such a gate derives a threshold for each of its
+	// scores (checks), in each stratum, from reference samples. Threshold is nil if there are fewer References than
+	// Needed. Above counts the samples that exceed it.
 	Threshold  *float64 `json:"threshold,omitempty"`
 	Above      int      `json:"above,omitempty"`
 	References int      `json:"references,omitempty"`
@@ -86,7 +87,7 @@ func ParseRule(text string, minimum bool) (Rule, error) {
 type Change struct {
 	Rule
 	Gate string `json:"gate"`
-	// Before and After count the gate's rejections.
+	// Before and After count the gate's rejections. Rejected and Accepted name the samples whose verdict changes.
 	Before   int      `json:"rejected_before"`
 	After    int      `json:"rejected_after"`
 	Rejected []string `json:"newly_rejected"`
@@ -194,8 +195,7 @@ func distribution(g gate.Gate, score, stratum string, values []float64) Scores {
 	return s
 }
 
-// applyRule applies a rule. A calibrated gate's other checks still apply. The logic of any other gate is unknown, so
-// the rule replaces its verdict on every sample that has the score.
+// applyRule returns the effect of a rule, or an error if no gate gives its score.
 func (t *Trial) applyRule(rule Rule) (Change, error) {
 	// Find the gate and score that the rule names. known collects the others, for a suggestion if there is none.
 	var known []string
@@ -206,20 +206,9 @@ func (t *Trial) applyRule(rule Rule) (Change, error) {
 			}
 
 			known = append(known, g.Name()+"."+name)
-			if g.Name()+"."+name != rule.Score {
-				continue
+			if g.Name()+"."+name == rule.Score {
+				return t.changeByRule(rule, i, name), nil
 			}
-
-			change := Change{Rule: rule, Gate: g.Name(), Rejected: []string{}, Accepted: []string{}}
-			for _, sample := range t.samples {
-				v := &sample.verdicts[i]
-				rejected := !v.accepted
-				if score, ok := v.score(name); ok {
-					rejected = rule.rejects(score) || failsAnother(g, v, name)
-				}
-				change.count(sample.name, !v.accepted, rejected)
-			}
-			return change, nil
 		}
 	}
 
@@ -227,6 +216,23 @@ func (t *Trial) applyRule(rule Rule) (Change, error) {
 		Problem: fmt.Sprintf("no sample has the score %q", rule.Score),
 		Remedy:  cmp.Or(spec.Suggest(rule.Score, known), "these gates give no scores"),
 	}
+}
+
+// changeByRule judges the samples again, with the rule as the threshold for one score of the i-th gate. A calibrated
+// gate's other checks still apply. The logic of any other gate is unknown, so the rule replaces its verdict on every
+// sample that has the score.
+func (t *Trial) changeByRule(rule Rule, i int, scoreName string) Change {
+	g := t.gates[i]
+	change := Change{Rule: rule, Gate: g.Name(), Rejected: []string{}, Accepted: []string{}}
+	for _, sample := range t.samples {
+		v := &sample.verdicts[i]
+		rejected := !v.accepted
+		if score, ok := v.score(scoreName); ok {
+			rejected = rule.rejects(score) || failsAnother(g, v, scoreName)
+		}
+		change.count(sample.name, !v.accepted, rejected)
+	}
+	return change
 }
 
 // count records whether the gate rejects a sample before and after the rule is applied.
@@ -255,7 +261,9 @@ func failsAnother(g gate.Gate, v *verdict, except string) bool {
 	for i, threshold := range calibrated.Thresholds(v.stratum) {
 		check := calibrated.Checks()[i]
 		score, scored := v.score(check.Name)
-		if scored && threshold.Set && score > threshold.Value && check.Name != except && check.Flag == "" {
+		exceeds := scored && threshold.Set && score > threshold.Value
+		canReject := check.Flag == "" // a check with a flag only marks samples for review
+		if exceeds && canReject && check.Name != except {
 			return true
 		}
 	}

@@ -81,9 +81,9 @@ type Import struct {
 
 // Limits on the size of a unit and on the length of reported lists.
 const (
-	unitBytes   = 64 << 20
+	unitBytes   = 64 << 20 // a unit ends once its bundle has this size
 	maxErrors   = 20
-	maxUnlisted = 100
+	maxUnlisted = 100 // distinct values in one Factor.Unlisted
 	maxLeftOut  = 10
 )
 
@@ -107,6 +107,8 @@ func Begin(ctx context.Context, client *api.Client, name string, request api.Imp
 	}
 
 	i.Space = &space
+
+	// Version 0 is the latest. Only imported versions have an origin.
 	existing, err := client.Dataset(ctx, name, 0)
 	if err == nil && existing.Origin == "" {
 		return nil, loop.Conflict("--name", "dataset %q belongs to campaign %q; choose another name",
@@ -132,13 +134,14 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 		return nil, err
 	}
 
-	// The latest version may contain exactly these samples, so first try without uploading.
-	uploaded := i.latestSamples == i.samples
+	// The latest version may contain exactly these samples, so first try without uploading. If it does not, the server
+	// reports missing units, and the next attempt uploads them.
+	skipUpload := i.latestSamples == i.samples
 	for attempt := 1; ; attempt++ {
-		if err := i.send(ctx, uploaded, progress.Read); err != nil {
+		if err := i.send(ctx, skipUpload, progress.Read); err != nil {
 			return nil, err
 		}
-		if !uploaded {
+		if !skipUpload {
 			progress.Packing(i.samples)
 		}
 
@@ -157,10 +160,10 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 		if !isMissingUnits(err) || attempt == maxAttempts {
 			return nil, err
 		}
-		if !uploaded {
+		if !skipUpload {
 			progress.Retrying(err)
 		}
-		uploaded = false
+		skipUpload = false
 	}
 }
 
@@ -209,28 +212,9 @@ func (i *Import) validate(ctx context.Context) error {
 		}
 		seen[example.id] = true
 
-		size := int64(0)
-		var members []loop.Member
-		for _, file := range example.files {
-			n, err := i.source.checkedSize(file.Path)
-			if err != nil {
-				i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
-				continue
-			}
-			size += n
-			members = append(members, loop.Member{Ext: file.Ext})
-		}
+		size := i.validateExampleFiles(example)
 
-		if len(members) > 0 {
-			if _, err := loop.SampleDigest(members); err != nil { // validates the member names
-				i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
-			}
-		}
-
-		if size > loop.MaxSampleBytes {
-			i.addError(invalid.Errorf(example.location, "the example has %s; at most %s are allowed",
-				humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
-		}
+		// This pass tallies the factor values. The upload, which may be repeated, does not.
 
 		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(example, true)); len(fieldErrs) > 0 {
 			i.addError(&loop.Error{
@@ -260,6 +244,32 @@ func (i *Import) validate(ctx context.Context) error {
 	return nil
 }
 
+// validateExampleFiles records the problems with an example's files, and returns their total size.
+func (i *Import) validateExampleFiles(example *labelledExample) (size int64) {
+	var members []loop.Member
+	for _, file := range example.files {
+		n, err := i.source.checkedSize(file.Path)
+		if err != nil {
+			i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
+			continue
+		}
+		size += n
+		members = append(members, loop.Member{Ext: file.Ext})
+	}
+
+	if len(members) > 0 {
+		if _, err := loop.SampleDigest(members); err != nil { // validates the member names
+			i.addError(&loop.Error{Field: example.location, Problem: err.Error()})
+		}
+	}
+
+	if size > loop.MaxSampleBytes {
+		i.addError(invalid.Errorf(example.location, "the example has %s; at most %s are allowed",
+			humanize.Size(size), humanize.Size(loop.MaxSampleBytes)))
+	}
+	return size
+}
+
 // scenario returns the example's factor values that the space accepts. If tally is set, it also updates the per-factor
 // counts.
 func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
@@ -271,6 +281,7 @@ func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
 			continue
 		}
 
+		// ReadLevel also accepts a number within a bin, and the words "absent" and "unknown".
 		code, _, isLevel := api.ReadLevel(factor, value)
 
 		// A string that is not exactly a level may be another spelling of one.
@@ -282,7 +293,8 @@ func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
 			}
 		}
 
-		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description.
+		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description,
+		// such as "above 30".
 		number, err := strconv.ParseFloat(fmt.Sprint(value), 64)
 		if !isLevel && err == nil && factor.Beyond(number) != "" {
 			scenario[factor.Name] = number
@@ -306,8 +318,8 @@ func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
 	return scenario
 }
 
-// send stages all examples, unit by unit. If uploaded is set, it only computes the list of units.
-func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples, total int64)) error {
+// send stages all examples, unit by unit. If skipUpload is set, it only computes the list of units.
+func (i *Import) send(ctx context.Context, skipUpload bool, progress func(samples, total int64)) error {
 	i.first = 0
 	i.count = 0
 	i.request.Units = nil
@@ -318,7 +330,7 @@ func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples,
 			err = i.add(example)
 		}
 		if err == nil && (i.count == loop.MaxUnit || len(i.bundle) >= unitBytes) {
-			err = i.flush(ctx, uploaded)
+			err = i.flush(ctx, skipUpload)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -329,7 +341,7 @@ func (i *Import) send(ctx context.Context, uploaded bool, progress func(samples,
 		progress(int64(i.first)+int64(i.count), i.samples)
 	}
 
-	return i.flush(ctx, uploaded)
+	return i.flush(ctx, skipUpload)
 }
 
 // add appends an example to the current unit.
@@ -339,6 +351,7 @@ func (i *Import) add(example *labelledExample) error {
 		return fmt.Errorf("%s: %w", example.location, err)
 	}
 
+	// Imported samples are named like generated ones, as if they all belonged to round 1.
 	name := loop.Name{Domain: i.domain, Round: 1, Index: i.first + uint64(i.count)}
 	before := len(i.bundle)
 	var digest loop.Digest
@@ -356,14 +369,14 @@ func (i *Import) add(example *labelledExample) error {
 	})
 }
 
-// flush completes the current unit, if it is not empty, and stages it unless uploaded is set.
-func (i *Import) flush(ctx context.Context, uploaded bool) error {
+// flush completes the current unit, if it is not empty, and stages it unless skipUpload is set.
+func (i *Import) flush(ctx context.Context, skipUpload bool) error {
 	if i.count == 0 {
 		return nil
 	}
 
 	unit := api.ImportedUnit(i.name, i.domain, i.first, i.count)
-	if !uploaded {
+	if !skipUpload {
 		if err := i.stage(ctx, unit, loop.Bundle, i.bundle); err != nil {
 			return err
 		}

@@ -14,6 +14,9 @@ import (
 	"hone/cli/tablefile"
 )
 
+// Labellers edit the exported table in a spreadsheet, which may alter the names of examples and classes. asText
+// protects a name on the way out, and spellings recognises it on the way back.
+
 // convertible matches what a spreadsheet would run as a formula, or convert to a number, a date, a time or a boolean:
 // a text that starts with one of -=+@' or a space, or whose only letters are an exponent's e, am or pm, true or false,
 // or a month. \PL is any character but a letter.
@@ -77,7 +80,7 @@ func normalised(text string) string {
 // readTable returns the answers in the rows that have a label.
 func readTable(c *cli.Context, file string) (answers []answer, _ error) {
 	table, err := tablefile.OpenTableFile(c.Context, file, tablefile.ReadOptions{
-		Keep: tablefile.MissingMarkers[1:], // None and NA may be classes
+		Keep: tablefile.MissingMarkers[1:], // all markers but the empty cell, because None and NA may be classes
 	})
 	if err != nil {
 		return nil, err
@@ -88,9 +91,11 @@ func readTable(c *cli.Context, file string) (answers []answer, _ error) {
 	rows, err := table.Pairs(c.Context, "example", "label")
 	author := cmdutil.AuditInfo(c).Author
 	for i, row := range rows {
-		if row[1] != "" {
+		example := row[0]
+		class := row[1]
+		if class != "" {
 			answers = append(answers, answer{
-				Label:    api.Label{Example: row[0], Class: row[1]},
+				Label:    api.Label{Example: example, Class: class},
 				author:   author,
 				position: table.Position(int64(i + 1)),
 			})

@@ -15,7 +15,8 @@ import (
 	"hone/loop"
 )
 
-// Estimate predicts the time and cost of a number of samples from the generator's recent throughput.
+// Estimate predicts the time and cost of a number of samples from the generator's recent throughput. A slot is a
+// worker's capacity to generate one unit at a time.
 type Estimate struct {
 	// Measured is the number of samples that the estimate is based on. If it is 0, there is no estimate.
 	Measured int64 `json:"measured_samples"`
@@ -110,7 +111,8 @@ func hasSettings(settings loop.Settings) string {
 	return queries.Text("hasSettings", len(settings), condition)
 }
 
-// throughput is the row of the query throughput.
+// throughput is the result of the query "throughput": the numbers of accepted and of rejected samples, and the
+// milliseconds per sample.
 type throughput struct{ Samples, Millis, Rejected float64 }
 
 // measureLatest measures a generator's most recent samples that satisfy an SQL condition.

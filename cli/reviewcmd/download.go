@@ -22,6 +22,7 @@ import (
 // thumbnailSize bounds the images of a contact sheet, in pixels per side.
 const thumbnailSize = 384
 
+// checkSheet validates --sheet, the path of a contact sheet: one page with a thumbnail and facts for each sample.
 func checkSheet(path string) error {
 	ext := filepath.Ext(path)
 	if path != "" && ext != ".html" && ext != ".png" {
@@ -72,6 +73,8 @@ func download(c *cli.Context, client *api.Client, campaign string, items []api.R
 	return nil
 }
 
+// saveMembers writes a sample's files into dir, as SAMPLE.EXT. The names come from the server, so it rejects any that
+// would lead out of dir.
 func saveMembers(dir, sample string, members []loop.Member) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
@@ -130,6 +133,7 @@ func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 	for _, m := range members {
 		// List every file. Short text files, such as labels, also become facts, unless there is an excerpt.
 		contact.Files = append(contact.Files, m.Ext+" "+humanize.Size(int64(len(m.Bytes))))
+		// Ext may be txt or boxes.json, and the added dot gives both an extension.
 		isText := slices.Contains([]string{".json", ".txt", ".cls"}, filepath.Ext("."+m.Ext))
 		if isText && len(m.Bytes) <= maxShownLabel && contact.Text == nil {
 			contact.Facts = append(contact.Facts, report.Fact{
@@ -145,6 +149,7 @@ func contactOf(item *api.ReviewItem, members []loop.Member) report.Contact {
 func factsOf(item *api.ReviewItem) (facts []report.Fact) {
 	for _, name := range lists.SortedKeys(item.Scenario) {
 		value := fmt.Sprint(item.Scenario[name])
+		// The value of a numeric factor is a json.Number. Shorten it to four digits.
 		if number, ok := item.Scenario[name].(interface{ Float64() (float64, error) }); ok {
 			if x, err := number.Float64(); err == nil {
 				value = fmt.Sprintf("%.4g", x)

@@ -76,7 +76,8 @@ Examples:
 	}
 }
 
-// run is one execution of `hone run`.
+// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and base, the
+// project's own campaign document, from which the run derives its campaigns.
 type run struct {
 	*project
 
@@ -95,13 +96,15 @@ type run struct {
 	logger *slog.Logger
 	fail   context.CancelCauseFunc // stops the whole run, with the cause as its error
 
-	client  *api.Client
+	client *api.Client
+	// history maps each version of the project's files to its campaigns, so that a repeated command can resume.
 	history []historyEntry
 	// entry is this run's entry in the history. It holds the name under which the campaigns run.
 	entry historyEntry
 	// previous is the entry of the last run, if that is not this run's.
 	previous historyEntry
-	sources  *sources
+	// sources watches the project's files, and tells the user's edits from what the training job writes.
+	sources *sources
 	// invocation identifies this run in the history.
 	invocation string
 	// generator is the one that the campaigns name, as NAME or NAME@VERSION. version is that of the project's own
@@ -160,7 +163,7 @@ func action(c *cli.Context) (err error) {
 		if _, err := r.client.Status(c.Context); err != nil {
 			return err
 		}
-		r.client.Patience = time.Minute
+		r.client.Patience = time.Minute      // the server has responded, so retry for longer if it is interrupted
 		r.remote = r.client.Servers.String() // this form of the address has no password
 	}
 
@@ -195,8 +198,9 @@ func binaryPath() string {
 }
 
 // execute locks the project, prepares the environment and the log, runs body, and turns the way in which it ended into
-// an error.
+// an error. binary is the result of binaryPath.
 func (r *run) execute(parent context.Context, binary string, body func(context.Context) error) error {
+	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
 	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
 			r.path("generator.py"))
@@ -272,6 +276,8 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	if err := r.chooseEntry(ctx); err != nil {
 		return err
 	}
+
+	// If the first campaign does not exist yet, this run is not resuming, and the project's setup command is due.
 	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
 	if err == nil && !started {
 		err = r.setUp(ctx) // before the worker, whose generator may need the setup
@@ -293,8 +299,9 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	name := r.entry.Name
 	campaigns := r.campaignsOf(name)
 	steered := campaigns[len(campaigns)-1] // the control, if there is one, comes first
-	page := fmt.Sprintf("%s/campaigns/%s", r.client.Servers.Turn()[0], steered)
-	if err := r.createCampaigns(ctx, name, 0); err != nil {
+	server := r.client.Servers.Turn()[0]   // the one that responded last
+	page := fmt.Sprintf("%s/campaigns/%s", server, steered)
+	if err := r.createCampaigns(ctx, name, 0); err != nil { // those of the first seed
 		return err
 	}
 	r.notef("Web UI: %s", page)

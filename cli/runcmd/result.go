@@ -18,6 +18,9 @@ import (
 	"hone/server/report"
 )
 
+// A run compares two arms: the control campaign, which samples the space's target, and the campaign that Hone steers.
+// Each seed repeats the comparison with a pair of campaigns of its own. The verdict says which arm's models are better.
+
 const reportFile = "report.html"
 
 // Result is the output of `run --output json`. A project without a training job has no comparison.
@@ -29,7 +32,7 @@ type Result struct {
 	ControlCampaign string `json:"control_campaign,omitempty"`
 	Dataset         string `json:"dataset"`
 	Report          string `json:"report"`
-	// Tilt is set if the campaign has tilt_by.
+	// Tilt is set if the campaign has tilt_by, which steers it by the scores that a gate gives to training samples.
 	Tilt *report.GateTilt `json:"tilt,omitempty"`
 	// FittedSpace is the path of the space with the latest tilt, if any round is tilted.
 	FittedSpace string      `json:"fitted_space,omitempty"`
@@ -76,7 +79,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 		result.Result.Warnings = result.Warnings
 	}
 
-	dataset, err := r.client.Dataset(ctx, result.Campaign, 0)
+	dataset, err := r.client.Dataset(ctx, result.Campaign, 0) // the latest version
 	if err != nil {
 		return nil, err
 	}
@@ -103,12 +106,14 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Result{Campaign: name, Reused: c.Ended() && !r.created}, r.watch(ctx, name, true)
+	result := &Result{Campaign: name, Reused: c.Ended() && !r.created}
+	return result, r.watch(ctx, name, true) // until the campaign ends
 }
 
 // compare trains both arms of every seed, and computes the verdict.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
-	// Without --seeds, the verdict includes every seed that an earlier run has finished.
+	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
+	// r.seeds is the first that is not included yet.
 	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(name, r.seeds)) {
 		r.seeds++
 	}
@@ -154,11 +159,11 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 
 // isFinished reports whether earlier runs have trained both arms of a seed. Hone's arm is trained last.
 func (r *run) isFinished(ctx context.Context, pair comparison.Pair) bool {
-	if len(r.entry.Invocations[pair.Campaign]) == 0 {
+	if len(r.entry.Invocations[pair.Campaign]) == 0 { // no run has trained it
 		return false
 	}
 	missing, err := r.missingRound(ctx, pair.Campaign)
-	return err == nil && missing == 0
+	return err == nil && missing == 0 // every round has a sealed model version
 }
 
 // trainPair runs the training job for both arms of a seed. It fails as early as it is clear that there is no verdict.
@@ -191,14 +196,16 @@ func noVerdictError(err error) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("compare the models: %w", err)
-	case problem.Field == "verdict":
+	case problem.Field == "verdict": // it has a remedy of its own
 		return fmt.Errorf("there is no verdict: %s; %s", problem.Problem, problem.Remedy)
 	}
 	return fmt.Errorf(`there is no verdict: %s. In both arms, the job must log the same examples: `+
 		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
 }
 
-// warnOfEdits warns if the campaigns may stem from several versions of the sources.
+// warnOfEdits warns if the campaigns may stem from several versions of the project's files. It saves the cause in the
+// history, so that later runs repeat the warning: Appeared names a file that appeared during a training job, and Mixed
+// records an edit after the campaigns began.
 func (r *run) warnOfEdits() error {
 	r.entry.Appeared = cmp.Or(r.entry.Appeared, r.sources.appearedDuringJobs())
 	if r.entry.Appeared != "" {
@@ -236,7 +243,8 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 		}
 	}
 
-	if !slices.EqualFunc(shares[0], shares[1], func(a, b float64) bool { return math.Abs(a-b) < 0.01 }) {
+	withinOnePoint := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
+	if !slices.EqualFunc(shares[0], shares[1], withinOnePoint) {
 		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
 			`With "floor: 0" in the policy %s, both start from the space's target.`, r.base.Policy)
 	}

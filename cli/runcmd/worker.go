@@ -27,13 +27,15 @@ const generatorLog = stateDir + "/generator.log"
 
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
-	if r.remote == "" {
+	if r.remote == "" { // the embedded server has no other workers
 		return true, nil
 	}
-	if r.Generator == "" {
+	if r.Generator == "" { // the project has no generator command of its own
 		return false, nil
 	}
 
+	// A run needs an operator's token for a worker of its own. With any other role the fleet must have the generator,
+	// in the version that the project's campaign (r.base) pins.
 	identity, err := r.client.Whoami(ctx)
 	if err != nil || identity.Role == api.RoleOperator {
 		return true, err
@@ -82,7 +84,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		// A suffix keeps this version of the project apart from other generators of that name: see historyEntry.Suffix.
 		name := r.base.Generator
 		if r.hosting || (r.remote != "" && r.base.GeneratorVersion == "") {
-			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix)
+			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
 		}
 		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
 			return nil, err
@@ -90,7 +92,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 
 		generator, err := program.OpenGenerator(ctx, program.Options{
 			Name:        name,
-			Command:     "exec 2>>" + generatorLog + "; " + r.Generator,
+			Command:     "exec 2>>" + generatorLog + "; " + r.Generator, // the shell redirects standard error
 			Dir:         filepath.Join(dir, "programs"),
 			Logger:      r.logger,
 			Credentials: worker.ProgramCredentials(r.client, r.passEnv),
@@ -139,7 +141,7 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	})
 
 	isIncomplete := emitted.Load() < int64(len(work.Samples))
-	isLastAttempt := work.Unit.Attempt+1 >= g.run.base.MaxAttempts
+	isLastAttempt := work.Unit.Attempt+1 >= g.run.base.MaxAttempts // attempts are numbered from 0
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:

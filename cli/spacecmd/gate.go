@@ -48,7 +48,8 @@ Examples:
 			flags.String("builtin", "check the built-in gate `NAME` (deprecated: use hone gate test)"),
 			flags.String("generator-cmd", "use samples from the generator `\"CMD ...\"`")),
 		Action: func(c *cli.Context) error {
-			space, options, err := checkOptions(c, !c.IsSet("generator-cmd"))
+			useShapes := !c.IsSet("generator-cmd") // the built-in generator needs its own space
+			space, options, err := checkOptions(c, useShapes)
 			if err != nil {
 				return err
 			}
@@ -98,11 +99,11 @@ func checkBuiltInGate(ctx context.Context, name string, samples []program.TestSa
 	}
 
 	needs := "no particular file"
-	if demanding, ok := g.(interface{ Members() []string }); ok {
-		needs = humanize.List(demanding.Members())
+	if requirer, ok := g.(interface{ Members() []string }); ok {
+		needs = humanize.List(requirer.Members())
 	}
 
-	// Load the gate through a stage, which applies its default parameters.
+	// Load the gate through a stage, the component that runs a campaign's gates. That applies its default parameters.
 	if len(samples) > 0 {
 		stage := gate.New(gate.Options{Gates: []gate.Gate{g}})
 		loaded, err := stage.Load(ctx, samples[0].Space, []string{name}, nil)

@@ -81,7 +81,8 @@ func trialSpace(c *cli.Context, fallback *loop.Space) (*loop.Space, error) {
 	return &space, nil
 }
 
-// sampleSubset returns a predicate that keeps about --limit of total hashes, and the expected number.
+// sampleSubset chooses about --limit of total samples, by their hashes, so that every run chooses the same. It returns
+// the predicate that keeps a sample, and the number of samples to expect.
 func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool, expected int64) {
 	limit := c.Int64("limit")
 	if limit == 0 || limit >= total {
@@ -89,8 +90,11 @@ func sampleSubset(c *cli.Context, total int64) (keep func(hash loop.Digest) bool
 	}
 	cmdutil.Notef(c, "Judging about %s of %s samples; --limit 0 judges all.",
 		humanize.Thousands(limit), humanize.Thousands(total))
-	// Calibration splits references by the first 8 bytes of their digests, so this uses the next 8.
-	return func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }, limit
+
+	// Calibration splits references by the first 8 bytes of their digests. Use the next 8, so that this choice is
+	// independent of that split.
+	keep = func(hash loop.Digest) bool { return binary.BigEndian.Uint64(hash[8:])%uint64(total) < uint64(limit) }
+	return keep, limit
 }
 
 // findDataset resolves a dataset version, which is the latest if version is 0.
@@ -136,6 +140,8 @@ func datasetSource(c *cli.Context, name string, version int) (*trialSource, erro
 	}
 
 	source := &trialSource{dataset: dataset, close: func() {}}
+
+	// A space is written NAME@VERSION too.
 	name, version, err = gate.SplitDataset(header.Space)
 	if err == nil {
 		source.space, err = cmdutil.FetchSpace(c, client, name, version)
@@ -169,7 +175,7 @@ func folderSource(c *cli.Context, path string) (*trialSource, error) {
 	}
 
 	source, err := importing.Open(c.Context, path, space, importing.Options{
-		Rename: map[string]string{"png": "image.png"},
+		Rename: map[string]string{"png": "image.png"}, // the name that a generated image has
 		Read:   datacmd.ExampleTable(c, space),
 	})
 	if err != nil {

@@ -26,13 +26,14 @@ import (
 // fieldDrift computes the drift of a local table of deployment ("field") data without posting it. It counts the table
 // as the server counts posted observations, and runs the same three tests: on single factors, on pairs of factors, and
 // on the slices that the space names or campaigns boost. The tests' inputs are sightings: weighted counts of a value,
-// of a pair of levels, or of a slice.
+// of a pair of levels, or of a slice. A sighting's count is called Things.
 func fieldDrift(c *cli.Context, name string, version int, path string) (drift api.Drift, err error) {
 	space, err := cmdutil.FetchSpace(c, cmdutil.NewClient(c), name, version)
 	if err != nil {
 		return drift, err
 	}
 
+	// Collect the slices to test in tracked.Found. There is no second space to compare with, so both are the same.
 	tracked := spacediff.NewTrackedSlices(space, space)
 	isAnyVersion := func(versioned string) bool {
 		name, _, _ := strings.Cut(versioned, "@")
@@ -69,7 +70,8 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	return drift, err
 }
 
-// observedRow is a row of a table of observations, as Push writes it.
+// observedRow is a row of a table of observations, as Push writes it. It gives either a Scenario, or one Factor and its
+// Level. Count is the number of observations that it stands for; nil means one.
 type observedRow struct {
 	Scenario      map[string]any `json:"scenario"`
 	Example       string         `json:"example"`
@@ -86,6 +88,37 @@ func (r *observedRow) value(factor string) (string, bool) {
 	}
 	text := fmt.Sprint(value)
 	return text, value != nil && text != loop.UnknownName
+}
+
+// countValues adds count to each of the row's known values. It returns the row's combination of levels, as a key of
+// fieldCounts.combinations. A factor's code is the index of its level, or Unknown, or Absent if the factor is
+// conditional (When) and does not apply to the row.
+func (r *observedRow) countValues(space *loop.Space, count float64, values map[fieldValue]float64) string {
+	combination := make([]byte, 0, 2*len(space.Factors))
+	codes := make([]loop.Code, len(space.Factors))
+	for f := range space.Factors {
+		factor := &space.Factors[f]
+		code := loop.Unknown
+		if value, ok := r.value(factor.Name); ok {
+			values[fieldValue{f, value}] += count
+			if level := factor.Held(value); level >= 0 { // the level that matches the value
+				code = loop.Code(level)
+			} else if value == loop.AbsentName {
+				code = loop.Absent
+			}
+		}
+
+		// As the server does, infer that a factor whose condition fails is absent.
+		if when := factor.When; when != nil && code == loop.Unknown {
+			parent := codes[when.Factor]
+			if parent == loop.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
+				code = loop.Absent
+			}
+		}
+		codes[f] = code
+		combination = binary.BigEndian.AppendUint16(combination, uint16(code))
+	}
+	return string(combination)
 }
 
 // fieldCounts counts a table's observations. The rows of a group, such as the frames of one clip, are not independent,
@@ -141,7 +174,8 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 				"%q is not a factor of space %q", observed.Factor, space.Name)
 		}
 
-		// A row of a group is counted in that group for now, and any other row directly in the totals.
+		// A row of a group is counted in that group for now, and any other row directly in the totals. Without a
+		// group, the rows of one example form one.
 		values := valueCounts
 		combinations := c.combinations
 		if name := cmp.Or(observed.Group, observed.Example); name != "" {
@@ -155,32 +189,8 @@ func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, e
 			group.rows += count
 		}
 
-		// Count the row's values, and encode its levels as a combination.
-		combination := make([]byte, 0, 2*len(space.Factors))
-		codes := make([]loop.Code, len(space.Factors))
-		for f := range space.Factors {
-			factor := &space.Factors[f]
-			code := loop.Unknown
-			if value, ok := observed.value(factor.Name); ok {
-				values[fieldValue{f, value}] += count
-				if level := factor.Held(value); level >= 0 { // the level that matches the value
-					code = loop.Code(level)
-				} else if value == loop.AbsentName {
-					code = loop.Absent
-				}
-			}
-
-			// As the server does, infer that a factor whose condition fails is absent.
-			if when := factor.When; when != nil && code == loop.Unknown {
-				parent := codes[when.Factor]
-				if parent == loop.Absent || (parent.IsLevel() && !when.Contains(int(parent))) {
-					code = loop.Absent
-				}
-			}
-			codes[f] = code
-			combination = binary.BigEndian.AppendUint16(combination, uint16(code))
-		}
-		combinations[string(combination)] += count
+		combination := observed.countValues(space, count, values)
+		combinations[combination] += count
 	}
 
 	c.addGroups(valueCounts)
@@ -261,6 +271,8 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 // slices counts each multi-factor slice among the observations in which all its factors are known.
 func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSighting) {
 	for _, slice := range wanted {
+		// The observations have all the slice's factors with known levels (knownLevel, which includes inside), have
+		// them with some level unknown, or lack one. PresenceAmong turns these counts into a frequency, Count out of Of.
 		var inside, knownLevel, unknownLevel, absent float64
 		c.forEachCombination(func(codes []loop.Code, n float64) {
 			isAbsent, levelUnknown, known := c.presence(codes, slice)

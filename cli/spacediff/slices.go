@@ -15,8 +15,8 @@ import (
 // sliceDiff is a slice that is affected by a change to the space.
 type sliceDiff struct {
 	Name string  `json:"name"`
-	A    float64 `json:"a"` // its share of deployment
-	// B is nil if space B lacks a factor or level of the slice.
+	A    float64 `json:"a"` // its share of deployment in space A
+	// B is its share in space B, or nil if that lacks a factor or level of the slice.
 	B *float64 `json:"b"`
 	// By lists the campaigns that boost the slice, and whether space A marks it as a risk or protected.
 	By []string `json:"by"`
@@ -43,6 +43,7 @@ func NewTrackedSlices(a, b *loop.Space) *TrackedSlices {
 	return t
 }
 
+// add tracks a slice. user is a campaign that boosts it, or the way in which the space marks it.
 func (t *TrackedSlices) add(slice loop.Slice, user string) {
 	i := slices.IndexFunc(t.Found, slice.Equal)
 	if i < 0 {
@@ -55,7 +56,8 @@ func (t *TrackedSlices) add(slice loop.Slice, user string) {
 	}
 }
 
-// Boosted adds the slices boosted by campaigns whose space satisfies matches, and returns those campaigns' names.
+// Boosted adds the slices boosted in the latest round of each campaign whose space (NAME@VERSION) satisfies matches,
+// and returns those campaigns' names.
 func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool) (names []string, err error) {
 	names = []string{}
 	client := cmdutil.NewClient(c)
@@ -74,7 +76,7 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 		}
 
 		names = append(names, summary.Name)
-		if campaign.Round == 0 {
+		if campaign.Round == 0 { // none has been decided
 			continue
 		}
 		round, err := client.Round(c.Context, summary.Name, campaign.Round, 0)
@@ -87,7 +89,8 @@ func (t *TrackedSlices) Boosted(c *cli.Context, matches func(space string) bool)
 	return names, nil
 }
 
-// addRound adds the slices that a campaign's round boosts.
+// addRound adds the slices that a campaign's round boosts: its components that have a slice and a reason. It skips a
+// slice that space a cannot express.
 func (t *TrackedSlices) addRound(campaign string, decision *api.Decision) {
 	if decision == nil {
 		return
@@ -120,7 +123,7 @@ func (t *TrackedSlices) Slices() ([]sliceDiff, error) {
 				return nil, err
 			}
 			d.B = &share
-			if math.Abs(share-d.A) < .0005 {
+			if math.Abs(share-d.A) < .0005 { // rounds to 0.0 percentage points
 				continue
 			}
 		}

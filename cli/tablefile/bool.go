@@ -40,7 +40,9 @@ func verdictSQL(text string) string {
 }
 
 // booleanCandidates returns the candidate that parses true and false, in any spelling, as booleans. A column with only
-// other words for yes and no keeps them as levels, which the user may refer to by another name.
+// other words for yes and no, such as "yes" and "no" themselves, gets no candidate here: its words are kept as levels,
+// which the user may refer to by another name. Declaring the column as yes-no overrides that. col.raw is the SQL for
+// the unparsed value.
 func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
 	trueFalseWords := []string{"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero"}
 	hasTrueFalse := col.declaration.kind == "yes-no"
@@ -67,7 +69,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	c := candidate{kind: KindText, sql: col.raw}
 
 	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
-	// meaning. Otherwise it is the folded string, except for strings whose case seems to matter.
+	// meaning. Otherwise it is the folded string (see spec.Fold), except for strings whose case seems to matter.
 	keyOf := spec.Fold
 	hasOtherWords := slices.ContainsFunc(sample, func(s valueCount) bool {
 		_, ok := spec.Truth(s.Text)
@@ -87,7 +89,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 			truncate(caseSensitive[0]), truncate(caseSensitive[1]))
 		keyOf = func(s string) string {
 			if slices.Contains(caseSensitive, s) {
-				return "\x00" + s
+				return "\x00" + s // a key of its own, which no folded string equals
 			}
 			return spec.Fold(s)
 		}
@@ -114,6 +116,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 		cases.WriteString(" WHEN " + literal(s.Text) + " THEN " + literal(canonical))
 	}
 
+	// Leave the column as it is if it has no variants or too many, or more distinct words than a factor may have.
 	if spellings == 0 || spellings > maxSpellings || len(canonicalOf) > manyLevels {
 		return c
 	}
@@ -133,9 +136,9 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 // typo would be rare, and a difference between two sources of rows would affect most words.
 func distinctCases(sample []valueCount) (caseSensitive []string) {
 	canonicalOf := make(map[string]valueCount)
-	var frequent []string
-	varying := map[string]bool{}
-	for _, s := range sample { // the most frequent first
+	var frequent []string        // pairs in which both spellings are frequent
+	varying := map[string]bool{} // the words of several letters that have more than one spelling
+	for _, s := range sample {   // the most frequent first
 		key := strings.ToLower(s.Text)
 		canonical, ok := canonicalOf[key]
 		switch {
@@ -144,6 +147,7 @@ func distinctCases(sample []valueCount) (caseSensitive []string) {
 		case utf8.RuneCountInString(key) == 1:
 			caseSensitive = append(caseSensitive, canonical.Text, s.Text)
 		case s.Rows >= rareLevel && s.Rows*4 >= canonical.Rows:
+			// The spelling has enough rows to be a level, and at least a quarter as many as the most frequent one.
 			frequent = append(frequent, canonical.Text, s.Text)
 			fallthrough
 		default:
@@ -151,7 +155,7 @@ func distinctCases(sample []valueCount) (caseSensitive []string) {
 		}
 	}
 
-	if len(varying)*2 < len(canonicalOf) {
+	if len(varying)*2 < len(canonicalOf) { // most words have one spelling
 		caseSensitive = append(caseSensitive, frequent...)
 	}
 	return caseSensitive

@@ -65,7 +65,7 @@ func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string,
 
 	// The baseline's error is either in the model's own row, or in another row that a join must find.
 	if baseline.Table == nil && baseline.Column == "" {
-		t.compared = baselineError.columns
+		t.compared = baselineError.columns // the columns that the baseline's error comes from
 		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+baselineError.text)
 	} else {
 		note, err = t.joinBaseline(ctx, source, baseline, baselineError.text)
@@ -98,7 +98,8 @@ func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string,
 }
 
 // joinBaseline copies the baseline's rows into a separate relation, and sets the baseline's error of each of t's rows
-// by joining on the example columns.
+// by joining on the example columns. source holds the baseline's rows, and may be t itself. errorSQL is the expression
+// for their error.
 func (t *LoadedTable) joinBaseline(
 	ctx context.Context, source *LoadedTable, b Baseline, errorSQL string,
 ) (note string, err error) {
@@ -119,7 +120,7 @@ func (t *LoadedTable) joinBaseline(
 	// that both tables have can identify an example.
 	var shared, copied []string
 	for _, c := range t.Columns {
-		if s := familyOf(c.Type); source.Has(c.Name) && s != unsupportedFamily {
+		if source.Has(c.Name) && familyOf(c.Type) != unsupportedFamily {
 			shared = append(shared, c.Name)
 			copied = append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
 		}
@@ -161,6 +162,8 @@ func (t *LoadedTable) joinBaseline(
 // modelCondition returns the condition that selects the rows whose model column equals value.
 func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) (string, error) {
 	text := ident(column) + "::VARCHAR"
+
+	// The value must be among the column's 1,000 most frequent ones, which also serve for a suggestion.
 	values, err := t.distinct(ctx, "evals", text, "count(*) DESC, 1 LIMIT 1000")
 	if err != nil {
 		return "", err
@@ -208,7 +211,8 @@ func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []st
 	// Try the columns that are named like identifiers first, and then the other text columns.
 	var likely, others []string
 	for _, c := range t.Columns {
-		switch p := (profile{Column: c, family: familyOf(c.Type)}); {
+		p := profile{Column: c, family: familyOf(c.Type)}
+		switch {
 		case !slices.Contains(shared, c.Name):
 		case p.looksLikeID():
 			likely = append(likely, c.Name)

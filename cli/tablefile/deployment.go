@@ -13,9 +13,11 @@ import (
 
 // ReadDeployment reads a second file, with rows from deployment. Encode then chooses levels that suit the rows of both
 // files. The column options in r apply only to columns that this file has.
+//
+// The file's rows go into the table field, and the view pooled is their union with the evaluation table, evals.
 func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOptions) (*TableFile, error) {
 	r.AllowMissingColumns = true
-	r.noneIsLevel = true
+	r.noneIsLevel = true // no space defines the levels, so None may be one, and not a missing value
 	f, err := t.store.read(ctx, "field_file", path, r)
 	if err != nil {
 		return nil, err
@@ -53,7 +55,8 @@ func (t *LoadedTable) ReadDeployment(ctx context.Context, path string, r ReadOpt
 }
 
 // alignDeployment makes the deployment file use the booleans and spellings of the evaluation table, so that yes
-// there equals true here.
+// in one equals true in the other. It replaces c.sql, the SQL that converts a column of the deployment file. A column
+// whose numbers are all 0 or 1 (zeroOne) is treated like one of yes and no.
 func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 	for _, evalColumn := range t.Columns {
 		c := f.Column(evalColumn.Name)
@@ -71,7 +74,7 @@ func (t *LoadedTable) alignDeployment(ctx context.Context, f *TableFile) error {
 			if err != nil {
 				return err
 			}
-			if len(words) > manyLevels {
+			if len(words) > manyLevels { // too many for a factor
 				continue
 			}
 
@@ -92,9 +95,11 @@ func (t *LoadedTable) EncodeDeployment(ctx context.Context, c *Encoded) (*Encode
 	factors := slices.Clone(c.factors)
 	for i := range factors {
 		if _, ok := findFolded(t.deploymentColumns, factors[i].column.Name); !ok {
-			factors[i].code = "NULL"
+			factors[i].code = "NULL" // code is the SQL for a row's level
 		}
 	}
+
+	// Rows from deployment have neither an error nor a group, so both arguments are empty.
 	deployment := &Encoded{}
 	return deployment, t.readCodes(ctx, "field", deployment, factors, &expression{}, "")
 }

@@ -21,7 +21,8 @@ type expression struct {
 	text string
 	kind string // DuckDB's name of its type
 	// columns are the columns that it reads, spelled as in the table.
-	columns      []string
+	columns []string
+	// tableColumns are all columns of the table, which error messages list.
 	tableColumns []string
 }
 
@@ -44,6 +45,7 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 		}
 	}
 
+	// An expression that reads no column may have a column's name in single quotes by mistake.
 	if len(e.columns) == 0 {
 		for _, name := range e.tableColumns {
 			if strings.Contains(text, literal(name)) {
@@ -56,11 +58,13 @@ func (t *LoadedTable) expression(ctx context.Context, flag, text string) (expres
 		}
 	}
 
+	// Asking for the type also shows whether DuckDB accepts the expression.
 	err = t.conn.QueryRowContext(ctx, queries.Text("expressionType", text)).Scan(&e.kind)
 	if err == nil {
 		return e, nil
 	}
 
+	// It does not. If a name is not a column, report that instead of DuckDB's error.
 	for _, ref := range refs {
 		if _, ok := findFolded(e.tableColumns, ref); !ok {
 			unknown := noColumnError("--"+e.flag, ref, e.tableColumns, QuoteNames(e.tableColumns))
@@ -76,6 +80,7 @@ func (e *expression) checkSingle() error {
 	depth := 0
 	empty := true
 	for i := 0; i < len(e.text); {
+		// A quoted string or a comment is one token, so a parenthesis inside it does not count.
 		n, blank := duck.Token(e.text[i:])
 		if !blank {
 			empty = false
@@ -136,7 +141,8 @@ func joinFirst(names []string, limit int) string {
 	return humanize.List(lists.Head(names, limit)) + humanize.Optional(" and %d more", max(0, len(names)-limit))
 }
 
-// references returns the column names in an expression, as spelled there.
+// references returns the possible column names in an expression, as spelled there. DuckDB parses the expression into a
+// syntax tree in JSON, in which a reference is an object whose key column_names lists the parts of a dotted name.
 func (t *LoadedTable) references(ctx context.Context, text string) ([]string, error) {
 	var tree string
 	if err := t.conn.QueryRowContext(ctx, queries.Text("syntaxTree", text)).Scan(&tree); err != nil {

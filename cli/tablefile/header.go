@@ -15,6 +15,9 @@ import (
 //	light ,      ,      ,     ,           pandas: the names of the index
 //
 // Columns are then called train.acc and so on, or by the lower names if these are unique.
+//
+// g.head holds the file's first lines. A title may precede the header, so each of the first titleLines lines is tried
+// as its upper line. A value is a number or a boolean, and marks a line as data.
 func (g *grid) joinHeaders() {
 	for start := 0; start < titleLines && start+2 < len(g.head); start++ {
 		upper := g.head[start]
@@ -23,13 +26,14 @@ func (g *grid) joinHeaders() {
 			return
 		}
 
-		// A line with a value must follow soon after the header, or these are rows of text.
+		// One of the next four lines must have a value, or these are rows of text.
 		following := g.head[start+2 : min(start+6, len(g.head))]
 		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(following, line.hasValue) {
 			continue
 		}
 
-		// The header runs from start to last: up to the line before the first value, and for at most four lines.
+		// The header runs from start to last: up to the line before the first value, and for at most four lines. At
+		// least one line of g.head stays after it.
 		last := start + 1
 		for last < start+3 && last+2 < len(g.head) && !g.head[last+1].hasValue() {
 			last++
@@ -43,7 +47,7 @@ func (g *grid) joinHeaders() {
 		if len(lines) > 2 && index.filled() < len(names) && index.cell(len(names)-1) == "" {
 			lines = lines[:len(lines)-1]
 		} else {
-			index = line{}
+			index = line{} // there is no such line: all its cells are empty
 		}
 
 		for i := range names {

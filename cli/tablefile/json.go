@@ -19,7 +19,7 @@ import (
 )
 
 // loadJSON loads a JSON array of objects, a sequence of objects, or a single object that contains a table, as pandas
-// and MLflow write it.
+// and MLflow write it. part is the name of the DuckDB table to create, and name the file's name in messages.
 func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reader, options ReadOptions) error {
 	keepRaw := options.RawRows
 	text := bufio.NewReaderSize(newCleanText(in), 64<<10)
@@ -50,6 +50,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
 	}
 
+	// The file is a single object. If it contains no table, it is itself the only row.
 	table, note, err := findTable(first, name, options.Sheet)
 	if err != nil {
 		return err
@@ -65,16 +66,17 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	}
 
 	// The table consists of names and cells, so load it like the lines of a CSV file.
-	g := grid{}
+	g := grid{} // only for uniqueNames
 	f.tables = append(f.tables, part)
 	row := 0
-	return f.textBatches(ctx, g.uniqueNames(table.names), func() (line, error) {
+	nextLine := func() (line, error) {
 		if row == len(table.rows) {
 			return line{}, io.EOF
 		}
 		row++
 		return line{table.rows[row-1], row}, nil
-	}).createTable(ctx, f.store.conn, part)
+	}
+	return f.textBatches(ctx, g.uniqueNames(table.names), nextLine).createTable(ctx, f.store.conn, part)
 }
 
 // RawRowColumn is the column that holds a row of JSON as it was written.
@@ -84,8 +86,8 @@ const RawRowColumn = "_row"
 // "". It preserves byte offsets.
 type nonFiniteFilter struct {
 	in              io.Reader
-	quoted, escaped bool
-	letters         int // letters of NaN or Infinity seen so far
+	quoted, escaped bool // whether the reader is inside a string, and just after a backslash in it
+	letters         int  // letters of NaN or Infinity seen so far
 }
 
 // Read implements io.Reader.
@@ -113,14 +115,15 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// unknownType matches the types that DuckDB infers for a field that is always null or has mixed types.
+// unknownType matches the types that DuckDB infers for a field that is always null or has mixed types. DuckDB gives the
+// structure as JSON, such as {"a":"NULL","b":["JSON"]}. loadObjects reads such fields as text.
 var unknownType = regexp.MustCompile(`(":\[*)"(NULL|JSON)"`)
 
 // internalErrorParts matches the parts of a DuckDB error that mean nothing to the user, such as the temporary file's
 // name.
 var internalErrorParts = regexp.MustCompile(`Invalid Input Error: | in file "[^"]*"`)
 
-// loadObjects loads JSON objects with DuckDB, inferring their fields from all rows.
+// loadObjects loads JSON objects with DuckDB, inferring their fields from all rows. keepRaw adds [RawRowColumn].
 func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Reader, keepRaw bool) error {
 	// DuckDB reads the objects twice, for their structure and for their values, so it needs them in a file.
 	copied := filepath.Join(f.store.dir, part+".json")
@@ -161,12 +164,12 @@ func (f *TableFile) loadObjects(ctx context.Context, part, name string, in io.Re
 	}
 
 	f.tables = append(f.tables, part)
-	f.hasRawMarkers = true
-	row := ""
+	f.hasRawMarkers = true // missing-value markers, such as NA, are still in the table
+	rawRowSQL := ""
 	if keepRaw {
-		row = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
+		rawRowSQL = "json::VARCHAR AS " + ident(RawRowColumn) + ", "
 	}
 	columns := unknownType.ReplaceAllString(*structure, `$1"VARCHAR"`)
-	_, err = conn.ExecContext(ctx, queries.Text("createFromJSON", part, row, columns, copied))
+	_, err = conn.ExecContext(ctx, queries.Text("createFromJSON", part, rawRowSQL, columns, copied))
 	return errors.Join(err, os.Remove(copied))
 }

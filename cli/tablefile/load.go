@@ -13,7 +13,10 @@ import (
 	"hone/internal/invalid"
 )
 
-// load creates the table or view part from the file at path. name is the file's display name.
+// load reads the file at path into a DuckDB table or view named part. name is the file's name in messages.
+//
+// f.tables lists the tables that are created, but not the view on a Parquet file. f.hasRawMarkers is set for the
+// formats whose missing-value markers, such as NA, are loaded as they are, and must be replaced later.
 func (f *TableFile) load(ctx context.Context, part, path, name string, options ReadOptions) error {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -60,7 +63,7 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, options R
 		}
 		return nil
 	case formatArrowFile, formatArrowStream:
-		if _, err := source.file.Seek(0, io.SeekStart); err != nil {
+		if _, err := source.file.Seek(0, io.SeekStart); err != nil { // back over the bytes of head
 			return err
 		}
 		records, err := arrowBatches(ctx, source.file, format)
@@ -94,7 +97,8 @@ func (f *TableFile) load(ctx context.Context, part, path, name string, options R
 	return nil
 }
 
-// loadLines creates a table from the rows found in lines.
+// loadLines creates a table from the lines of source. A grid finds the header and the rows among them. ragged is set if
+// lines may be shorter than the header, as in a spreadsheet.
 func (f *TableFile) loadLines(ctx context.Context, part, name string, source lineReader, ragged bool) error {
 	g, err := newGrid(name, source, ragged)
 	if err != nil {

@@ -48,15 +48,21 @@ var months = func() map[string]int {
 	return all
 }()
 
+// The parts of dateLayouts. Each but weekdayPart has one capturing group.
 const (
+	// weekdayPart skips any leading word, such as "monday, ", but only if the date does not match without it.
 	weekdayPart = `^(?:[\pL-]+\.?,? +)??`
-	dayPart     = `(\d{1,2})(?:\.|st|nd|rd|th|er|º)?`
-	yearPart    = `(\d{4}|\d{2})(?: г\.?)?`
-	timePart    = `(?:(?:t|,? +(?:at |um |à )?)(\d.*))?$`
+	// dayPart allows an ordinal suffix, and yearPart the Russian abbreviation for "year".
+	dayPart  = `(\d{1,2})(?:\.|st|nd|rd|th|er|º)?`
+	yearPart = `(\d{4}|\d{2})(?: г\.?)?`
+	// timePart is an optional time of day, after a T or a space, and perhaps a word for "at".
+	timePart = `(?:(?:t|,? +(?:at |um |à )?)(\d.*))?$`
 )
 
-// dateLayouts match dates in lower case. The numbers are the groups of year, month and day;
-// the fourth group is the time.
+// dateLayoutTimeGroup is the number of the capturing group that holds the time of day, in every layout.
+const dateLayoutTimeGroup = 4
+
+// dateLayouts match dates in lower case. The numbers say which capturing groups hold the year, the month and the day.
 var dateLayouts = []struct {
 	pattern          *regexp.Regexp
 	year, month, day int
@@ -75,7 +81,8 @@ var dateLayouts = []struct {
 }
 
 // namedMonthCandidates returns the candidate for dates that match one of dateLayouts, whose month is usually a word:
-// 4. Dez 2025, March 3rd, 2025.
+// 4. Dez 2025, March 3rd, 2025. It uses the first layout that matches more than half of sample, the column's distinct
+// strings. rawSQL is the SQL for the unparsed value.
 func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 	for _, layout := range dateLayouts {
 		matched := 0
@@ -87,7 +94,7 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 				continue
 			}
 			matched++
-			if format := clockFormat(m[4]); format != "" && !slices.Contains(clocks, " "+format) {
+			if format := clockFormat(m[dateLayoutTimeGroup]); format != "" && !slices.Contains(clocks, " "+format) {
 				clocks = append(clocks, " "+format)
 			}
 		}
@@ -113,9 +120,9 @@ func namedMonthCandidates(rawSQL string, sample []valueCount) []candidate {
 		c := candidate{
 			kind: KindDate,
 			sql: fmt.Sprintf("try_strptime(rtrim(%s || '-' || %s || '-' || %s || ' ' || %s), [%s])",
-				part(layout.year), month, part(layout.day), part(4), quotedWords(formats)),
+				part(layout.year), month, part(layout.day), part(dateLayoutTimeGroup), quotedWords(formats)),
 		}
-		if len(clocks) == 1 {
+		if len(clocks) == 1 { // no date has a time of day
 			c.sql += "::DATE"
 		}
 		return []candidate{c}

@@ -20,6 +20,11 @@ import (
 // observations or sample scores. A field is a built-in column such as example or correct, a factor of the space
 // (nested under scenario), or a metric. [OutcomeNames.Fields] does the mapping. Much of the other code builds errors
 // that suggest the flags with which the mapping would succeed.
+//
+// Three kinds of column occur here. A FileColumn is a column of the user's table. A loop.OutcomeColumn is a built-in
+// column of the server's rows. Space.HasColumn reports whether the space has a factor or metric of some name, which
+// then takes the place of the built-in column of that name. An OutputField says which table column fills a field, and
+// how its values are converted; its Parent is "scenario" for a factor, and empty otherwise.
 
 // OutcomeNames maps the columns of a table to the fields of outcomes. A column without an explicit mapping is matched
 // by name to one of [loop.OutcomeColumns], a factor or a metric.
@@ -67,7 +72,8 @@ const (
 // postableColumns returns the columns that a row of the space may have in addition to factors and metrics.
 func (o *OutcomeNames) postableColumns() []loop.OutcomeColumn {
 	return slices.DeleteFunc(slices.Clone(o.columns()), func(c loop.OutcomeColumn) bool {
-		return (c.Set == nil && !c.Said) || o.Space.HasColumn(c.Name)
+		canBePosted := c.Set != nil || c.Said // Said marks a column that is accepted as input, but not stored
+		return !canBePosted || o.Space.HasColumn(c.Name)
 	})
 }
 
@@ -100,6 +106,8 @@ func conversionOf(c *loop.OutcomeColumn) Conversion {
 func (o *OutcomeNames) mappedField(f *TableFile, c *loop.OutcomeColumn) (OutputField, error) {
 	field := OutputField{Name: c.Name, As: conversionOf(c)}
 	flag := "--" + strings.ReplaceAll(c.Name, "_", "-")
+
+	// If the space has a factor named label, --label fills that factor. Any other clash of names is an error.
 	if factor := spec.FactorOf(o.Space, c.Name); factor != nil && c.Name == labelField {
 		field.Parent = scenarioField
 		field.setFactor(factor)
@@ -181,6 +189,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			continue
 		}
 
+		// The first case that applies decides. KindOther is a column of lists or objects.
 		switch {
 		case !matched && c.Kind == KindOther && !isMapped[c.Name]:
 			if !o.IgnoreUnmatched && !o.Scored {
@@ -189,7 +198,7 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 		case o.Scored && (!matched || field.Parent != ""):
 		// Sample scores have neither factors nor other columns.
 		case matched && (field.Parent == "" || field.Name == labelField) && o.Named[field.Name] != "":
-			// The user has mapped a column to this field already.
+			// The user has mapped a column to this field already. Of the factors, only label can be mapped.
 		case matched:
 			isSame := func(other OutputField) bool { return other.Name == field.Name && other.Parent == field.Parent }
 			if other, found := lists.First(fields, isSame); found {
@@ -222,12 +231,12 @@ func (o *OutcomeNames) completeFields(
 		})
 	}
 
-	// A verdict comes from the field correct, from a metric with a failure threshold, or from the prediction.
-	verdictFields := o.resultFields(has)
+	// An outcome needs a result, which one of these fields gives.
+	resultFields := o.resultFields(has)
 
-	// Samples with a score but no verdict are probably sample scores, pushed without --score.
+	// Samples with a score but no result are probably sample scores, pushed without --score.
 	score := f.Column(scoreField)
-	if score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(verdictFields...) {
+	if score != nil && slices.Contains(unknown, score) && !o.Observed && has(sampleField) && !has(resultFields...) {
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
 			WithRemedy("if the rows are sample scores, push them with --score score; otherwise name that column with --correct")
 	}
@@ -238,7 +247,7 @@ func (o *OutcomeNames) completeFields(
 			case exampleField:
 				return has(exampleField, sampleField)
 			case correctField:
-				return has(verdictFields...)
+				return has(resultFields...)
 			default:
 				return has(column)
 			}
@@ -263,7 +272,7 @@ func (o *OutcomeNames) completeFields(
 		return fields, nil
 	}
 
-	if !has(verdictFields...) {
+	if !has(resultFields...) {
 		return nil, invalid.Errorf(f.Name, "no column says whether the model was right").
 			WithRemedy("name one that says yes or no with --correct, or two that are compared with --label and --prediction; the columns are %s",
 				joinNames(f.names()))
@@ -278,7 +287,9 @@ func (o *OutcomeNames) completeFields(
 	return fields, nil
 }
 
-// resultFields returns the fields of which an outcome needs one. has reports whether the table has a field.
+// resultFields returns the fields of which an outcome needs one: a verdict field; the prediction, if there is a label
+// to compare it with; a reward; the loss, if the table marks unseen training samples; or the metric by which the
+// space's task judges a model. has reports whether the table has a field.
 func (o *OutcomeNames) resultFields(has func(...string) bool) []string {
 	fields := o.verdictFields()
 	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
@@ -296,7 +307,8 @@ func (o *OutcomeNames) resultFields(has func(...string) bool) []string {
 	return fields
 }
 
-// verdictFields returns the fields that state whether the model was right.
+// verdictFields returns the fields that state whether the model was right: correct, and the metrics that have a failure
+// threshold.
 func (o *OutcomeNames) verdictFields() []string {
 	fields := []string{correctField}
 	for _, m := range o.Metrics {
@@ -319,12 +331,13 @@ func (o *OutcomeNames) readPredictionAsLevel(fields []OutputField) {
 	i := slices.IndexFunc(fields, func(m OutputField) bool { return m.Name == predictionField && o.isAnswer(m) })
 	if factor != nil && i >= 0 {
 		fields[i].setFactor(factor)
-		fields[i].Name = predictionField
+		fields[i].Name = predictionField // setFactor has given it the factor's name
 	}
 }
 
 // ignoresAnswers reports whether --ignore '*' covers the columns label and prediction. It does unless they are needed
-// or asked for: scripts rely on it to keep such columns, which may hold any text, off the server.
+// or asked for: scripts rely on it to keep such columns, which may hold any text, off the server. They are needed if no
+// other column gives a verdict.
 func (o *OutcomeNames) ignoresAnswers(f *TableFile) bool {
 	if !o.IgnoreUnmatched || o.Named[labelField] != "" || o.Named[predictionField] != "" {
 		return false
@@ -338,7 +351,8 @@ func (f *TableFile) names() []string {
 	return lists.Map(f.Columns, func(c FileColumn) string { return c.Name })
 }
 
-// matchByName matches a column to a field by its name.
+// matchByName matches a column to a factor, a built-in column or a metric by its name, and reports whether it found
+// one. The match ignores case, accents and punctuation.
 func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 	field := OutputField{Name: c.Name, Column: c.Name, As: AsNumber}
 	name, inScenario := strings.CutPrefix(c.Name, scenarioField+".")
@@ -360,7 +374,7 @@ func (o *OutcomeNames) matchByName(c *FileColumn) (OutputField, bool) {
 	}
 
 	field.Name = knownNames[i]
-	if i < len(postableColumns) {
+	if i < len(postableColumns) { // the later names are those of metrics, which are numbers
 		field.As = conversionOf(&postableColumns[i])
 	}
 	return field, true
@@ -389,10 +403,6 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	for _, c := range o.Space.Columns() {
 		knownNames = append(knownNames, c.Name)
 	}
-	findByWords := func(words []string) *FileColumn {
-		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
-		return found
-	}
 
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.
@@ -401,22 +411,7 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	})
 	slices.Reverse(unmapped)
 
-	// Suggest a label and a prediction only if that completes the pair.
-	var label, prediction *FileColumn
-	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
-	if !hasLabel {
-		label = findByWords(labelWords)
-	}
-	if !has(predictionField) {
-		prediction = findByWords(predictionWords)
-	}
-
-	// A column such as pred_correct resembles a prediction, but holds a verdict.
-	isPair := (hasLabel || label != nil) && (has(predictionField) || prediction != nil) && label != prediction
-	isVerdict := prediction != nil && slices.ContainsFunc(unmapped, func(c loop.OutcomeColumn) bool {
-		return c.Name == correctField && nameContains(prediction.Name, c.Words)
-	})
-	suggestsPair := isPair && !isVerdict && !o.Observed && !o.Space.HasColumn(predictionField)
+	label, prediction := o.suggestLabelAndPrediction(columns, unmapped, has)
 
 	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
 	var quoted, flags, toIgnore []string
@@ -427,11 +422,11 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 		}
 
 		quoted = append(quoted, text)
-		if suggestsPair && c == label {
+		if c == label {
 			flags = append(flags, "--label "+humanize.ShellQuote(c.Name))
 			continue
 		}
-		if suggestsPair && c == prediction {
+		if c == prediction {
 			flags = append(flags, "--prediction "+humanize.ShellQuote(c.Name))
 			continue
 		}
@@ -464,6 +459,35 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	}
 	return invalid.Errorf(f.Name, "%s is called %s", subject, joinFirst(quoted, maxShown)).
 		WithRemedy("%s", remedy)
+}
+
+// suggestLabelAndPrediction returns the unrecognised columns to suggest for --label and --prediction; nil means no
+// suggestion. It suggests either only if that completes the pair. unmapped and has are as in unrecognisedError.
+func (o *OutcomeNames) suggestLabelAndPrediction(
+	columns []*FileColumn, unmapped []loop.OutcomeColumn, has func(column string) bool,
+) (label, prediction *FileColumn) {
+	findByWords := func(words []string) *FileColumn {
+		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
+		return found
+	}
+
+	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	if !hasLabel {
+		label = findByWords(labelWords)
+	}
+	if !has(predictionField) {
+		prediction = findByWords(predictionWords)
+	}
+	isPair := (hasLabel || label != nil) && (has(predictionField) || prediction != nil) && label != prediction
+
+	// A column such as pred_correct resembles a prediction, but holds a verdict.
+	isVerdict := prediction != nil && slices.ContainsFunc(unmapped, func(c loop.OutcomeColumn) bool {
+		return c.Name == correctField && nameContains(prediction.Name, c.Words)
+	})
+	if !isPair || isVerdict || o.Observed || o.Space.HasColumn(predictionField) {
+		return nil, nil
+	}
+	return label, prediction
 }
 
 // WriteOutcomes writes the rows as NDJSON, in the format in which outcomes or observations are posted, and
@@ -506,20 +530,21 @@ func (o *OutcomeNames) noteMisspelled(f *TableFile, ignored []string, fields []O
 
 // noteRepeated adds a note if rows repeat the example of an earlier row.
 func (f *TableFile) noteRepeated(ctx context.Context, fields []OutputField) error {
+	// An example is identified by the key columns of outcomes, and by the sample. keys holds their values as SQL.
 	var columns, keys []string
-	for _, m := range fields {
-		key := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool {
-			return c.Name == m.Name && c.Key
+	for _, field := range fields {
+		isKey := slices.ContainsFunc(loop.OutcomeColumns, func(c loop.OutcomeColumn) bool {
+			return c.Name == field.Name && c.Key
 		})
-		if m.Parent != "" || (!key && m.Name != sampleField) {
+		if field.Parent != "" || (!isKey && field.Name != sampleField) {
 			continue
 		}
 
-		text, err := f.conversionSQL(ctx, f.Column(m.Column), m)
+		text, err := f.conversionSQL(ctx, f.Column(field.Column), field)
 		if err != nil {
 			return err
 		}
-		columns = append(columns, m.Column)
+		columns = append(columns, field.Column)
 		keys = append(keys, text)
 	}
 	if keys == nil { // the rows are about a whole evaluation set

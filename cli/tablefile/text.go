@@ -17,8 +17,8 @@ import (
 type cleanText struct {
 	in  *bufio.Reader
 	out []byte // converted bytes that have not been read yet
-	raw []byte
-	err error
+	raw []byte // the buffer for one block of input
+	err error  // the input's error, returned once out is empty
 	// windows1252 is set if some input was invalid UTF-8 and was decoded as Windows-1252, which includes the printable
 	// part of Latin-1.
 	windows1252 bool
@@ -34,7 +34,7 @@ func newCleanText(r io.Reader) *cleanText {
 		t.in = bufio.NewReaderSize(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in), 64<<10)
 		head, _ = t.in.Peek(3)
 	}
-	if bytes.HasPrefix(head, []byte("\xef\xbb\xbf")) {
+	if bytes.HasPrefix(head, []byte("\xef\xbb\xbf")) { // the byte-order mark of UTF-8
 		_, t.err = t.in.Discard(3)
 	}
 	return t
@@ -51,6 +51,8 @@ func detectUTF16(head []byte) (order unicode.Endianness, ok bool) {
 		return unicode.LittleEndian, false
 	}
 
+	// Count the zeros at even and at odd offsets. In UTF-16 they must all be on one side, and make up more than 80% of
+	// it, which is 2/5 of all bytes.
 	var zeros [2]int
 	for i, b := range head {
 		if b == 0 {
@@ -80,6 +82,7 @@ func (t *cleanText) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// fill reads one block of input and converts it into t.out, which may stay empty.
 func (t *cleanText) fill() {
 	n, err := t.in.Read(t.raw)
 	block := t.raw[:n]
@@ -136,7 +139,7 @@ func (t *cleanText) normaliseNewlines(block []byte) []byte {
 	if len(block) == 0 {
 		return nil
 	}
-	if t.afterCR && block[0] == '\n' {
+	if t.afterCR && block[0] == '\n' { // "\r\n" was split between blocks, and its "\r" has already become "\n"
 		block = block[1:]
 	}
 

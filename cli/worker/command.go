@@ -56,7 +56,7 @@ Examples:
 				"the leader's path, if it is the same lake"),
 			&cli.Float64Flag{
 				Name:  "asset-cache",
-				Value: gpuworker.DefaultAssetCache >> 30,
+				Value: gpuworker.DefaultAssetCache >> 30, // bytes to GiB
 				Usage: "keep at most `GIB` of assets in --data, and less if the disk has no room",
 			},
 			flags.Strings("generator-cmd", "run a program as a generator: `NAME=\"CMD ...\"`, repeatable"),
@@ -98,6 +98,8 @@ func run(c *cli.Context) (err error) {
 	}
 
 	dir := cmp.Or(c.String("data"), "hone-worker-"+c.String("name"))
+
+	// The watcher, if there is one, stops the work when this machine is about to be preempted.
 	watcher, err := preemptionWatcherOf(c)
 	if err != nil {
 		return err
@@ -124,11 +126,13 @@ func run(c *cli.Context) (err error) {
 	}
 
 	start := time.Now()
-	var room *program.Room
+	var room *program.Room // loads and evicts the processes of several programs
 	if len(commands) > 1 && len(machine.cards) > 0 {
 		room = program.NewRoom(machine) // the programs may not fit on a GPU together
 	}
 
+	// A shutdown has three deadlines: the agent stops after 90% of --grace, the programs are killed after 95%, and the
+	// rest is for cleaning up.
 	generators, stop, err := openGenerators(c.Context, commands, program.Options{
 		Dir:          filepath.Join(dir, "programs"),
 		Processes:    machine.slots,
@@ -138,7 +142,7 @@ func run(c *cli.Context) (err error) {
 		Credentials:  ProgramCredentials(client, c.StringSlice("pass-env")),
 		StartTimeout: startTimeout,
 		UnitTimeout:  unitTimeout,
-		StopWithin:   grace - grace/20, // the rest of the grace period is for cleaning up
+		StopWithin:   grace - grace/20,
 	}, c.App.ErrWriter)
 	if err != nil {
 		return err
@@ -170,11 +174,12 @@ func run(c *cli.Context) (err error) {
 		Generators:  append(generators, shapes.Generator{}),
 		UnitTimeout: unitTimeout,
 		Cards:       machine.telemetryReader(),
-		Grace:       grace - grace/10, // the rest is for the programs
+		Grace:       grace - grace/10, // before the programs: see StopWithin above
 	}
 
 	if len(generators) > 0 {
-		// Programs enforce the unit timeout themselves, and may have to start first.
+		// Programs enforce the unit timeout themselves, and may have to start first. The agent's limit is only a
+		// fallback, so it must end later.
 		options.UnitTimeout += startTimeout + time.Minute
 	}
 

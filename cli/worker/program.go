@@ -26,6 +26,7 @@ type Program struct{ *program.Generator }
 func (g Program) Make(
 	ctx context.Context, work gpuworker.Work, emit func(index uint64, members []loop.Member) error,
 ) error {
+	// The fields from Taken on are callbacks, through which the program reports on the unit to the agent.
 	u := program.Unit{
 		ID:           work.Unit.ID(),
 		Campaign:     work.Unit.Campaign,
@@ -126,7 +127,9 @@ func openGenerators(
 		if g == nil {
 			continue
 		}
-		if len(opened) == 1 || common.Room != nil || g.Concurrency() > 0 {
+
+		limitsItsConcurrency := len(opened) == 1 || common.Room != nil || g.Concurrency() > 0
+		if limitsItsConcurrency {
 			generators = append(generators, prefetchingProgram{Program{g}})
 		} else {
 			generators = append(generators, Program{g})

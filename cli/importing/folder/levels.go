@@ -40,31 +40,7 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 			break
 		}
 
-		// Find the one factor whose levels match most of these names, among those not yet assigned to a depth.
-
-		factor := -1
-		for i := range space.Factors {
-			if slices.Contains(levels.factors, i) || space.Factors[i].Kind == loop.Numeric ||
-				slices.Contains(ignore, space.Factors[i].Name) {
-				continue
-			}
-
-			matches := 0
-			for name := range names {
-				if space.Factors[i].Level(name) >= 0 {
-					matches++
-				}
-			}
-
-			if 2*matches <= len(names) {
-				continue
-			}
-			if factor >= 0 {
-				factor = -1 // ambiguous
-				break
-			}
-			factor = i
-		}
+		factor := levels.factorOfFolders(names, ignore)
 
 		levels.factors = append(levels.factors, factor)
 		if factor >= 0 {
@@ -76,6 +52,34 @@ func (f *Folder) Levels(space *loop.Space, ignore []string) Levels {
 	}
 
 	return levels
+}
+
+// factorOfFolders returns the index of the only factor whose levels match more than half of the folder names, or -1. It
+// skips the factors that are numeric, ignored, or already assigned to a depth.
+func (l Levels) factorOfFolders(names map[string]bool, ignore []string) int {
+	found := -1
+	for i := range l.space.Factors {
+		factor := &l.space.Factors[i]
+		if slices.Contains(l.factors, i) || factor.Kind == loop.Numeric || slices.Contains(ignore, factor.Name) {
+			continue
+		}
+
+		matches := 0
+		for name := range names {
+			if factor.Level(name) >= 0 {
+				matches++
+			}
+		}
+
+		if 2*matches <= len(names) {
+			continue
+		}
+		if found >= 0 {
+			return -1 // ambiguous
+		}
+		found = i
+	}
+	return found
 }
 
 // Of returns the levels that an example's folder names imply, by factor name.

@@ -15,6 +15,9 @@ import (
 	"hone/loop"
 )
 
+// maxYOLONamesBytes bounds a file that may hold class names. A larger one is skipped.
+const maxYOLONamesBytes = 4 << 20
+
 // ReadYOLO reads the class names of the YOLO dataset in dir, and returns the file that they came from: a YAML file with
 // the key names, classes.txt or obj.names. It searches dir, dir/labels and, because dir may be a single split, up to
 // two parent folders. It returns nil if there is no such file.
@@ -31,7 +34,7 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 			if !isYAML && !isList {
 				continue
 			}
-			if info, err := entry.Info(); err != nil || info.Size() > 4<<20 || info.IsDir() {
+			if info, err := entry.Info(); err != nil || info.Size() > maxYOLONamesBytes || info.IsDir() {
 				continue
 			}
 
@@ -41,7 +44,7 @@ func ReadYOLO(dir string) (y *annotation.YOLOLabel, file string, err error) {
 				return nil, "", err
 			}
 
-			text = bytes.TrimPrefix(text, []byte("\ufeff"))
+			text = bytes.TrimPrefix(text, []byte("\ufeff")) // a byte order mark
 			if isList {
 				lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 				return &annotation.YOLOLabel{Names: byNumber(lines)}, file, nil
@@ -71,10 +74,10 @@ func parseYOLOData(file string, text []byte) (*annotation.YOLOLabel, error) {
 	}
 
 	var data struct {
-		Names     any              `yaml:"names"`
-		Shape     []int            `yaml:"kpt_shape"`
-		Flip      []int            `yaml:"flip_idx"`
-		Keypoints map[int][]string `yaml:"kpt_names"`
+		Names     any              `yaml:"names"`     // a list, or a mapping from class numbers
+		Shape     []int            `yaml:"kpt_shape"` // the number of keypoints, and of values for each
+		Flip      []int            `yaml:"flip_idx"`  // what each keypoint becomes in a mirrored image
+		Keypoints map[int][]string `yaml:"kpt_names"` // by class number
 	}
 	if err := yaml.Unmarshal(text, &data); err != nil {
 		problem, _, _ := strings.Cut(err.Error(), "\n")
