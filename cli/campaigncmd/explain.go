@@ -91,7 +91,7 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
 		if component.Reason != nil {
 			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
-			// Value is the strategy's score for the slice. It is 0 if, for example, an earlier boost is only fading out.
+			// Value is the strategy's score for the slice. It is 0 for an earlier boost that is only fading out.
 			if component.Reason.Value > 0 {
 				cmdutil.Paragraph(w, "    ", significance(component.Reason))
 			}

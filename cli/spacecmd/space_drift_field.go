@@ -272,7 +272,7 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSighting) {
 	for _, slice := range wanted {
 		// The observations have all the slice's factors with known levels (knownLevel, which includes inside), have
-		// them with some level unknown, or lack one. PresenceAmong turns these counts into a frequency, Count out of Of.
+		// them with some level unknown, or lack one. PresenceAmong turns these into a frequency, Count out of Of.
 		var inside, knownLevel, unknownLevel, absent float64
 		c.forEachCombination(func(codes []loop.Code, n float64) {
 			isAbsent, levelUnknown, known := c.presence(codes, slice)
