@@ -12,6 +12,9 @@ import (
 	"hone/loop"
 )
 
+// This file has the read-only routes for browsing a campaign: its summaries (throughput, pass rates, coverage and
+// accuracy), and its samples with their previews and thumbnails. The doc tags describe the fields.
+
 // Selection is the part of a request that all summaries of a campaign share. The server caches a summary, and computes
 // it again at most every ten seconds unless AtLeast requires it.
 type Selection struct {
@@ -27,7 +30,8 @@ func Where(slice map[string]string) (where []string) {
 	return where
 }
 
-// query encodes the selection, and the pairs of name and value whose value is not zero.
+// query encodes the selection and further parameters, which are given as for withOptional. Routes without a selection
+// call it on the zero Selection, which adds nothing of its own.
 func (s Selection) query(pairs ...any) url.Values {
 	query := url.Values{}
 	for _, predicate := range s.Where {
@@ -36,12 +40,13 @@ func (s Selection) query(pairs ...any) url.Values {
 	return withOptional(query, append(pairs, "at_least", s.AtLeast)...)
 }
 
-// withOptional adds pairs of a name and a value to query, and returns it. A string, int or uint64 that is zero is left
-// out.
+// withOptional adds parameters to query, and returns it. In pairs, names and values alternate. A string, int or uint64
+// that is zero is left out, so that the server applies its default.
 func withOptional(query url.Values, pairs ...any) url.Values {
 	for pair := range slices.Chunk(pairs, 2) {
 		value := pair[1]
-		if value != "" && value != 0 && value != uint64(0) {
+		isZero := value == "" || value == 0 || value == uint64(0) // an interface equals only a value of its own type
+		if !isZero {
 			query.Set(fmt.Sprint(pair[0]), fmt.Sprint(value))
 		}
 	}
@@ -120,7 +125,7 @@ type Coverage struct {
 	Pages        int         `json:"pages" doc:"The number of pages of levels"`
 }
 
-// Covered counts the samples of one pair of levels.
+// Covered is a cell of a coverage map. It counts the samples of one pair of levels.
 type Covered struct {
 	Target    int64   `json:"target" doc:"The pair's part of all requested training samples if no slice were boosted, estimated from 20,000 scenarios"`
 	Made      int64   `json:"made" doc:"The committed training samples"`
@@ -146,7 +151,8 @@ type AccuracyOptions struct {
 	Exam    string `query:"exam" example:"exam.eval" doc:"The evaluation set, or - for the outcomes that each campaign learns from. Default: a set on which both campaigns' newest models were evaluated, held out if possible"`
 }
 
-// Accuracy has the accuracy of a campaign's model versions, overall and by slice.
+// Accuracy has the accuracy of a campaign's model versions, overall and by slice. The exam is the evaluation set on
+// which they are measured, and the control is the campaign that they are compared with.
 type Accuracy struct {
 	Control    string        `json:"control,omitempty"`
 	Exam       string        `json:"exam,omitempty"`

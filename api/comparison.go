@@ -32,7 +32,8 @@ type ExperimentArm struct {
 	Models    []ExperimentModel `json:"models"`
 }
 
-// ExperimentModel is the performance of a model line's newest sealed version on a task.
+// ExperimentModel is the performance of a model line's newest sealed version on a task. Fails and Yield are both
+// failure rates, on different examples: Fails on those that resemble deployment, and Yield on those that the arm chose.
 type ExperimentModel struct {
 	Model      string         `json:"model" doc:"LINE@VERSION" example:"detector.control@7"`
 	Task       string         `json:"task,omitempty"`

@@ -85,7 +85,8 @@ func ValidExample(name string) bool {
 		!strings.ContainsFunc(name, func(r rune) bool { return r < 0x20 || r == 0x7f })
 }
 
-// ImportedUnit returns the unit of an import that starts at sample index first.
+// ImportedUnit returns the unit under which an import into the dataset name stages the samples from index first on. An
+// import has no campaign or rounds, so the dataset's name and round 1 stand in for them: see [Import].
 func ImportedUnit(name string, domain loop.Domain, first uint64, samples int) loop.Unit {
 	return loop.Unit{
 		Campaign: name,
@@ -152,7 +153,8 @@ type DatasetList struct {
 	Total    int       `json:"total,omitempty" doc:"The number of entries that match the query, on all pages"`
 }
 
-// ManifestRow is one line of a manifest after the header line (C26).
+// ManifestRow is one line of a manifest after the header line (C26). A manifest lists the samples of a dataset version.
+// Round, Component, Index and Attempt name the sample within its campaign, as in r3-t2-i17-a0.
 type ManifestRow struct {
 	Round     int         `json:"round"`
 	Component int         `json:"component"`
@@ -175,6 +177,7 @@ type Wanted struct {
 type Withdraw struct {
 	Digests []loop.Digest `json:"digests" minItems:"1" maxItems:"512"`
 	Only    []string      `json:"only,omitempty" maxItems:"512" example:"loop/r3-t0-i17-a0" doc:"Of the samples with these digests, withdraw only those with these names, or of these campaigns. Default: all"`
+	// Steer says who withdraws the samples, and why.
 	Steer
 }
 
@@ -185,7 +188,7 @@ type Withdrawn struct {
 	Names    []string `json:"names,omitempty" example:"loop/r3-t0-i17-a0" doc:"The names of the first 20 withdrawn samples"`
 }
 
-// MaxWanted is the maximum number of samples per request.
+// MaxWanted is the maximum number of samples that one [Wanted] may select.
 const MaxWanted = 512
 
 // Datasets lists the latest version of every dataset.

@@ -88,12 +88,13 @@ type Rentable struct {
 	Price, Preemptions float64
 }
 
-// Machines returns the desired size of each pool. Campaigns without a deadline are planned to finish in within.
+// Machines returns the desired size of each pool. within is the time that the plan allows for campaigns without a
+// deadline.
 func (c *Client) Machines(ctx context.Context, pools []Rentable, within time.Duration) (Machines, error) {
 	return get[Machines](ctx, c, machinesPath, machinesQuery(pools, within))
 }
 
-// MachinesURL returns the URL of the same request, for an external autoscaler.
+// MachinesURL returns the URL that [Client.Machines] requests, for an external autoscaler.
 func MachinesURL(server string, pools []Rentable, within time.Duration) string {
 	return strings.TrimSuffix(server, "/") + machinesPath + "?" + machinesQuery(pools, within).Encode()
 }

@@ -10,6 +10,11 @@ import (
 	"hone/loop"
 )
 
+// The lake is the object store. It has packs (tar files of samples), parts (Parquet files of rows), the manifests of
+// dataset versions, the evidence of rounds, and snapshots of the cluster's state. Each new object is written under the
+// open epoch, and garbage collection deletes unreferenced objects only from closed epochs. Staged files are those that
+// a worker has uploaded for a unit that is not yet committed.
+
 // Collect is the body of POST /v1/lake/collect.
 type Collect struct {
 	DryRun           bool `json:"dry_run,omitempty" doc:"Delete nothing, and report what would be deleted if no writes were in progress"`
@@ -86,7 +91,7 @@ func (c *Client) Stage(ctx context.Context, worker string, unit loop.Unit, name 
 		body:   open,
 		size:   size,
 	}
-	var staged struct{ Bytes int64 }
+	var staged struct{ Bytes int64 } // the response is decoded, but not needed
 	return c.call(ctx, r, &staged)
 }
 

@@ -67,7 +67,8 @@ func (r OutcomeRow) MarshalJSON() ([]byte, error) {
 	}
 
 	metrics, err := json.Marshal(r.Metrics)
-	if err != nil || len(line) == len("{}") {
+	hasOnlyMetrics := len(line) == len("{}")
+	if err != nil || hasOnlyMetrics {
 		return metrics, err
 	}
 
@@ -104,7 +105,8 @@ type OutcomesOptions struct {
 	Model   string
 	Task    string
 	EvalSet string
-	Run     string
+	// Run identifies the run of the job that posts the rows: see Key.
+	Run string
 	// Key is the Idempotency-Key: posts with the same key and body count once, from any client. If Key is empty and
 	// Run is set, the body serves as the key. If both are empty, the client generates a key for this call.
 	Key string
@@ -120,14 +122,16 @@ type OutcomesOptions struct {
 func (c *Client) PostOutcomes(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
 	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}},
 		"task", o.Task, "eval_set", o.EvalSet, "run", o.Run, "observed_by", o.ObservedBy)
-	return c.postRows(ctx, "/v1/outcomes", query, o.Key, o.Run != "", o.ContentType, body)
+	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key
+	return c.postRows(ctx, "/v1/outcomes", query, o.Key, serverDerivesKey, o.ContentType, body)
 }
 
 // PostScores posts the scores of training samples, rows of [ScoreRow], and returns when they are
 // durable. It reads the body as PostOutcomes does. Task, EvalSet and ObservedBy do not apply.
 func (c *Client) PostScores(ctx context.Context, o OutcomesOptions, body io.Reader) (Posted, error) {
 	query := withOptional(url.Values{"space": {o.Space}, "model": {o.Model}}, "run", o.Run)
-	return c.postRows(ctx, "/v1/scores", query, o.Key, o.Run != "", o.ContentType, body)
+	serverDerivesKey := o.Run != "" // see OutcomesOptions.Key
+	return c.postRows(ctx, "/v1/scores", query, o.Key, serverDerivesKey, o.ContentType, body)
 }
 
 // ObservationsOptions holds the attributes that all rows of a post of observations share. Space is required.
@@ -152,18 +156,21 @@ func (c *Client) PostObservations(ctx context.Context, o ObservationsOptions, bo
 	if o.Weight != 0 {
 		query.Set("weight", strconv.FormatFloat(o.Weight, 'g', -1, 64))
 	}
-	return c.postRows(ctx, "/v1/observations", query, o.Key, o.From != "" || o.Until != "", o.ContentType, body)
+	serverDerivesKey := o.From != "" || o.Until != "" // see ObservationsOptions.Key
+	return c.postRows(ctx, "/v1/observations", query, o.Key, serverDerivesKey, o.ContentType, body)
 }
 
-// postRows posts rows. If key is empty it generates one, unless selfKeyed says that the server derives the key.
+// postRows posts rows under an idempotency key, so that a retry counts once. If key is empty it generates one, unless
+// the server derives the key from the request. A generated key would make a repeated call count as a new post.
 func (c *Client) postRows(
-	ctx context.Context, path string, query url.Values, key string, selfKeyed bool, contentType string, body io.Reader,
+	ctx context.Context, path string, query url.Values, key string, serverDerivesKey bool, contentType string,
+	body io.Reader,
 ) (Posted, error) {
 	open, size, err := reopen(body)
 	if err != nil {
 		return Posted{}, err
 	}
-	if key == "" && !selfKeyed {
+	if key == "" && !serverDerivesKey {
 		key = newIdempotencyKey()
 	}
 

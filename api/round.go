@@ -35,7 +35,8 @@ type RoundList struct {
 	Rounds []Round `json:"rounds"`
 }
 
-// Decision is a loop.Round with factor and level names in place of codes. Shares are fractions.
+// Decision says which samples a round requests, and why. It is a loop.Round with factor and level names in place of
+// codes. Shares are fractions.
 type Decision struct {
 	Strategy      string       `json:"strategy" example:"hone"`
 	SpaceVersion  int          `json:"space_version"`
@@ -57,7 +58,8 @@ type Decision struct {
 	Canary        *CanaryArm   `json:"canary,omitempty" doc:"The canary arm, if the round has one. strategy, step, kl, base, memory and notes above then describe the stable arm"`
 }
 
-// CanaryArm is the canary's part of a decision, apart from its components.
+// CanaryArm is the canary's part of a decision, apart from its components. A canary is a new policy version that is
+// tried on a share of each round. The stable arm, with the campaign's current version, decides the rest.
 type CanaryArm struct {
 	PolicyVersion int      `json:"policy_version"`
 	Strategy      string   `json:"strategy"`
@@ -70,7 +72,7 @@ type CanaryArm struct {
 	Notes         []string `json:"notes,omitempty"`
 }
 
-// Component is one part of a mixture.
+// Component is one part of a mixture. Its domain says what the samples are for, and its quota is their number.
 type Component struct {
 	Domain   string            `json:"domain" enum:"train,probe,evaluation"`
 	Number   int               `json:"number" doc:"The component's index within its domain, from 0"`
@@ -88,7 +90,8 @@ type Component struct {
 	Reason   *loop.Reason      `json:"reason,omitempty" doc:"The evidence for a boost, with a summary sentence"`
 }
 
-// Memory is a slice that was boosted at some time.
+// Memory is what a campaign remembers of a slice that it has boosted at some time. A boost that does not help is
+// reduced (damped) or suspended (quarantined).
 type Memory struct {
 	Name        string            `json:"name"`
 	Slice       map[string]string `json:"slice"`
@@ -115,7 +118,8 @@ type MarginalLevel struct {
 // ReplayName is the name of the components that replay failures on real examples.
 const ReplayName = "replay of real failures"
 
-// shareScale is the sum of the shares of a domain's components, and of a marginal.
+// shareScale is the integer that stands for a share of 100% in a loop.Round. The shares of a domain's components sum to
+// it, as do those of a marginal.
 const shareScale = 1 << 32
 
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
@@ -154,6 +158,8 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 			Replay: c.Replay,
 		}
 
+		// A component is named after its slice, except for these three kinds, which are not defined by one slice. A
+		// replay also has a Cover (a list of slices that its samples cycle through), so it is tested first.
 		if c.Replay {
 			out.Name = ReplayName
 		} else if c.Over == loop.OverCurriculum && c.Reason != nil {
@@ -172,7 +178,7 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		d.Components = append(d.Components, out)
 	}
 
-	// Both are indexed by factor, then by level.
+	// Both are indexed by factor, then by level. Each is nil if the round has no valid marginals for it.
 	base := space.Shares(round.Base)
 	target := space.Shares(round.Target)
 	for f := range base {
@@ -193,21 +199,23 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 	d.Advice = newAdvice(space, round)
 
 	if canary := round.Canary; canary != nil {
+		canaryArm := round.Arm(true) // the canary's components as a round of their own
 		d.Canary = &CanaryArm{
 			PolicyVersion: canary.PolicyVersion,
 			Strategy:      canary.Strategy,
 			Share:         float64(canary.Share) / loop.MicroUnits,
-			Quota:         round.Arm(true).Quota(loop.Train),
+			Quota:         canaryArm.Quota(loop.Train),
 			Step:          canary.Step,
 			KL:            canary.KL,
 			Memory:        newMemory(space, canary.Memory.Slices),
 			Notes:         canary.Notes,
-			Tilt:          newTilt(space, round.Arm(true)),
+			Tilt:          newTilt(space, canaryArm),
 		}
 	}
 	return d
 }
 
+// newMemory converts the remembered slices of a round or of its canary to their API form.
 func newMemory(space *loop.Space, remembered []loop.Remembered) (out []Memory) {
 	for _, r := range remembered {
 		out = append(out, Memory{
@@ -236,11 +244,11 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 
 	// One long poll lasts at most maxWait, so a longer wait takes several.
 	for {
-		part := min(wait, maxWait)
-		wait -= part
+		pollTime := min(wait, maxWait)
+		wait -= pollTime
 		var query url.Values
-		if part > 0 {
-			query = url.Values{"wait": {part.String()}}
+		if pollTime > 0 {
+			query = url.Values{"wait": {pollTime.String()}}
 		}
 
 		round, err := get[Round](ctx, c, path, query)
@@ -255,7 +263,7 @@ func (c *Client) Round(ctx context.Context, campaign string, n int, wait time.Du
 	}
 }
 
-// CanonicalRound returns the canonical bytes of a decision (I4).
+// CanonicalRound returns the canonical bytes of a decision: the encoding that a replay must reproduce exactly (I4).
 func (c *Client) CanonicalRound(ctx context.Context, campaign string, n int) ([]byte, error) {
 	resp, err := c.send(ctx, request{method: http.MethodGet, path: roundPath(campaign, n, "canonical")})
 	if err != nil {
@@ -274,7 +282,8 @@ const (
 )
 
 // Replay is the result of recomputing a past round from its evidence object, its policy and space versions, the
-// previous round, its budget and its seed (I4).
+// previous round, its budget and its seed (I4). It is unrelated to [Component].Replay, which draws samples near real
+// failures.
 type Replay struct {
 	Campaign  string `json:"campaign"`
 	Round     int    `json:"round" doc:"From 1"`

@@ -20,7 +20,8 @@ import (
 	"hone/loop"
 )
 
-// Sample is a downloaded sample. Members are sorted by extension, and Digest is recomputed from them.
+// Sample is a downloaded sample. Members are its files, sorted by extension, and Digest is recomputed from them. Key is
+// the name that the files share in the tar, before the first dot.
 type Sample struct {
 	Digest  loop.Digest
 	Key     string
@@ -82,7 +83,7 @@ func (c *Client) Manifest(ctx context.Context, name string, version int) iter.Se
 	}
 }
 
-// truncatedError marks a truncated response, as opposed to a malformed one.
+// truncatedError marks a truncated response, which is worth resuming, as opposed to a malformed one.
 type truncatedError struct{ err error }
 
 func (e *truncatedError) Error() string { return e.err.Error() }
@@ -103,7 +104,9 @@ func (c *Client) readResuming(ctx context.Context, readPart func() (progressed b
 	for {
 		err := c.retry(ctx, func() error {
 			progressed, err := readPart()
-			// retry backs off only for a *Problem. A truncation after progress leaves retry, and so renews the budget.
+
+			// c.retry retries only a transient *Problem, so a truncation without progress is turned into one. Any other
+			// truncation ends c.retry, and the outer loop calls it again with a fresh retry budget.
 			if isTruncated(err) && !progressed {
 				p := NewProblem(http.StatusServiceUnavailable, err.Error())
 				p.Unreached = true
@@ -126,7 +129,10 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 		lines := bufio.NewReaderSize(r, maxLine)
 		for n := 1; ; n++ {
 			line, err := lines.ReadSlice('\n')
-			if err != nil && !errors.Is(err, io.EOF) {
+			isHeader := n == 1
+			isLast := errors.Is(err, io.EOF) // the line has no newline, and may be empty
+			if err != nil && !isLast {
+				// A line beyond maxLine is malformed. Any other error interrupted the download.
 				if !errors.Is(err, bufio.ErrBufferFull) {
 					err = &truncatedError{err} // discard the partial line
 				}
@@ -134,7 +140,7 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 				return
 			}
 
-			if n > 1 && len(line) == 0 {
+			if !isHeader && len(line) == 0 {
 				return
 			}
 
@@ -144,16 +150,17 @@ func DecodeManifest(r io.Reader) iter.Seq2[ManifestRow, error] {
 				return
 			}
 
-			// Line 1 is the header, which is not yielded. err can only be io.EOF here, after a last line without a
-			// newline.
-			if (n > 1 && !yield(row, nil)) || err != nil {
+			if !isHeader && !yield(row, nil) {
+				return
+			}
+			if isLast {
 				return
 			}
 		}
 	}
 }
 
-// decodeLine decodes line n of a manifest, of which the first is the header.
+// decodeLine decodes line n of a manifest into row. Line 1 is the header, which is only checked to be an object.
 func decodeLine(n int, line []byte, row *ManifestRow) error {
 	if n > 1 {
 		return gojson.Unmarshal(line, row)
@@ -209,7 +216,8 @@ func (c *Client) samples(
 	}
 }
 
-// fetch requests one batch of samples and returns how many it yielded.
+// fetch requests one batch of samples, checks that they have the given digests, and returns how many it yielded. It
+// does not retry: readResuming does.
 func (c *Client) fetch(
 	ctx context.Context, selection Wanted, digests []loop.Digest, yield func(Sample, error) bool,
 ) (n int, err error) {
@@ -310,6 +318,7 @@ func DecodeSamples(r io.Reader) iter.Seq2[Sample, error] {
 	}
 }
 
+// tarBlock is the size of a tar header, and the multiple to which an entry's content is padded.
 const tarBlock = 512
 
 // nextHeader reads the header of a tar's next entry. It parses the plain USTAR headers that Hone writes, for which
@@ -319,7 +328,8 @@ func nextHeader(r *bufio.Reader) (*tar.Header, error) {
 	// magic 257-262, and from 345 a prefix of long names. The checksum sums all bytes, counting its own eight as
 	// spaces.
 	b, err := r.Peek(tarBlock)
-	if err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0 {
+	isPlainFile := err == nil && b[156] == tar.TypeReg && string(b[257:263]) == "ustar\x00" && b[345] == 0
+	if isPlainFile {
 		size, sizeErr := strconv.ParseUint(string(b[124:135]), 8, 63)
 		checksum, checksumErr := strconv.ParseUint(string(b[148:154]), 8, 63)
 		sum := func(b []byte) uint64 { return lists.SumOf(b, func(c byte) uint64 { return uint64(c) }) }
@@ -339,7 +349,7 @@ func readMember(r *bufio.Reader, size int64) ([]byte, error) {
 	content := make([]byte, size)
 	_, err := io.ReadFull(r, content)
 	if err == nil {
-		// The padding reaches to the next multiple of tarBlock.
+		// The padding reaches to the next multiple of tarBlock: it is -size modulo that power of two.
 		_, err = r.Discard(int(-size & (tarBlock - 1)))
 	}
 	if errors.Is(err, io.EOF) {
