@@ -193,7 +193,8 @@ var offlineCommands = []string{
 	"tag check", "tag apply", "completion bash", "completion zsh", "completion fish", "cluster restore", "version",
 }
 
-// prepare adds the common flags and error handling to c and its subcommands. path is the path of c's parent.
+// prepare adds the common flags and error handling to c and its subcommands. path has the names of c's
+// ancestors, such as "space" for hone space init.
 func prepare(c *cli.Command, path string) {
 	path = strings.TrimSpace(path + " " + c.Name)
 	c.OnUsageError = cmdutil.OnUsageError
@@ -206,9 +207,13 @@ func prepare(c *cli.Command, path string) {
 		c.Action = func(c *cli.Context) error { return cli.ShowSubcommandHelp(c) }
 		return
 	}
+	addCommonFlags(c, path)
+	c.Action = withOutputCheck(c.Action, path)
+}
 
-	// The rest applies to commands that have no subcommands. Each gets the common flags that it does not declare
-	// itself, except that a command that is the server gets only --output.
+// addCommonFlags gives the command at path the common flags that it does not declare itself. A command that runs its
+// own server gets only --output. Flags that mean nothing to a command are accepted, but hidden from its help.
+func addCommonFlags(c *cli.Command, path string) {
 	isServer := c.Name == "serve" || c.Name == "demo" || path == "run"
 	isWorker := path == "work" || path == "gate work" || path == "worker run"
 	isOffline := slices.Contains(offlineCommands, path)
@@ -220,7 +225,7 @@ func prepare(c *cli.Command, path string) {
 		}
 
 		switch f := f.(type) {
-		case *cli.StringFlag:
+		case *cli.StringFlag: // --server or --output
 			f.Hidden = name == "server" && isOffline
 		case *cli.BoolFlag: // --stale
 			f.Hidden = isWorker || isOffline
@@ -233,10 +238,11 @@ func prepare(c *cli.Command, path string) {
 			b.DisableDefaultText = true // boolean flags are always off by default
 		}
 	}
+}
 
-	// Validate --output before the command runs. Only hone sql has further formats.
-	action := c.Action
-	c.Action = func(c *cli.Context) error {
+// withOutputCheck returns an action that validates --output before it calls action. Only hone sql has further formats.
+func withOutputCheck(action cli.ActionFunc, path string) cli.ActionFunc {
+	return func(c *cli.Context) error {
 		format := c.String("output")
 		switch format {
 		case cmdutil.OutputTable, cmdutil.OutputJSON, cmdutil.OutputYAML:

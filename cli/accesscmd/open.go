@@ -45,6 +45,7 @@ Examples:
 	}
 }
 
+// open shows a page of the web UI in a browser: directly, through a sign-in code, or through a local proxy as well.
 func open(c *cli.Context) error {
 	if c.NArg() > 1 {
 		return usage.Errorf("open takes at most one PATH, such as campaigns/loop")
@@ -59,7 +60,8 @@ func open(c *cli.Context) error {
 
 	server := client.Servers.Turn()[0] // the node that has just responded
 
-	// A server without authentication needs no sign-in.
+	// A server without authentication needs no sign-in. It treats every caller as an operator without a name, whereas a
+	// secure server gives a caller without a token the role "anyone".
 	if identity.Name == "" && identity.Role != api.RoleAnyone {
 		openBrowser(c, server+page)
 		return nil
@@ -100,7 +102,9 @@ func hasPublicCertificate(ctx context.Context, server string) bool {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	client := api.New(server)
-	client.Patience = 0
+	client.Patience = 0 // no retries
+
+	// This client does not know the cluster's CA, so a request over HTTPS succeeds only with a public certificate.
 	_, err := client.CA(ctx)
 	return err == nil && strings.HasPrefix(server, "https:")
 }

@@ -56,7 +56,8 @@ func checkObjective(c *cli.Context) error {
 	}
 }
 
-// objective returns the SliceLine parameters from the flags.
+// objective returns the SliceLine parameters from the flags, for a table with that many rows. [loop.Objective] has the
+// formula of the score. By default a slice needs 1% of the rows, and at least 32.
 func objective(c *cli.Context, rows int) loop.Objective {
 	o := loop.Objective{Alpha: c.Float64("alpha"), Support: max(32, rows/100), Top: c.Int("top")}
 	if c.IsSet("support") {
@@ -71,10 +72,10 @@ func objective(c *cli.Context, rows int) loop.Objective {
 // ScoredSlice is the JSON form of a slice ranked by its SliceLine score.
 type ScoredSlice struct {
 	Slice  map[string]string `json:"slice"`
-	N      int               `json:"n"`
-	Errors float64           `json:"errors"`
-	Rate   float64           `json:"rate"`
-	Lift   float64           `json:"lift"`
+	N      int               `json:"n"`      // the number of rows
+	Errors float64           `json:"errors"` // the sum of their errors
+	Rate   float64           `json:"rate"`   // their mean error
+	Lift   float64           `json:"lift"`   // Rate divided by the mean error of all rows
 	Score  float64           `json:"score"`
 }
 
@@ -90,7 +91,7 @@ func showScores(c *cli.Context, encoded *tablefile.Encoded, table *findings.Tabl
 	for _, column := range screened.LeftOut {
 		encoded.LeftOut = append(encoded.LeftOut, tablefile.LeftOut(column))
 	}
-	rows := screened.Searched
+	rows := screened.Searched // with the remaining factors, each of which has one list in Codes
 	if len(rows.Codes) == 0 {
 		return fmt.Errorf("no column is usable as a factor: %s", tableinput.LeftOut(encoded.LeftOut))
 	}

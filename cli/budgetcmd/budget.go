@@ -67,13 +67,13 @@ Examples:
 // amountPattern matches an amount with up to six decimals, and optional separators of thousands.
 var amountPattern = regexp.MustCompile(`^(\d{1,13}|[1-9]\d{0,2}(?:[,_]\d{3}){1,4})(?:\.(\d{1,6}))?$`)
 
-// parseAmount reads an amount exactly.
+// parseAmount converts an amount to millionths of a currency unit. It works on the digits, because a float would round.
 func parseAmount(text string) (api.Micros, error) {
 	if parts := amountPattern.FindStringSubmatch(text); parts != nil {
 		whole := strings.NewReplacer(",", "", "_", "").Replace(parts[1])
 		millionths := (parts[2] + "000000")[:6]
 		micros, err := strconv.ParseUint(whole+millionths, 10, 64)
-		if err == nil && micros > 0 && micros <= 1e18 {
+		if err == nil && micros > 0 && micros <= 1e18 { // 10^12 units
 			return api.Micros(micros), nil
 		}
 	}
@@ -135,7 +135,7 @@ func deleteBudget(c *cli.Context) error {
 	return cmdutil.ShowResult(c, list, err, writeBudgets)
 }
 
-// formatAmount formats an amount for a numeric column.
+// formatAmount formats an amount without a currency or separators, so that a table aligns it as a number.
 func formatAmount(m api.Micros) string { return strings.ReplaceAll(m.In(""), ",", "") }
 
 func writeBudgets(w io.Writer, list *api.BudgetList) {

@@ -147,9 +147,9 @@ Example:
 	}
 }
 
-// HaltRemedy explains how to recover a campaign that was paused automatically. There are three cases: the privacy
-// audit withheld a dataset version; the campaign was paused for some other cause than its gates; or none of its samples
-// pass its gates.
+// HaltRemedy explains how to recover a campaign that was paused automatically. c.Steered describes the pause. There are
+// three cases: the privacy audit withheld a dataset version (Withheld); the cause is not the campaign's gates (neither
+// flag); or none of its samples pass its gates (Halt).
 func HaltRemedy(c *api.Campaign) string {
 	campaign := c.Name
 	if c.Steered != nil && c.Steered.Withheld {
@@ -204,6 +204,7 @@ func watchCampaignCommand() *cli.Command {
 Example:
    hone campaign watch loop --output json`,
 		Action: cmdutil.OnCampaign(func(c *cli.Context, name string) error {
+			// Fail without the long retries below if the server is unreachable from the start.
 			if _, err := cmdutil.NewClient(c).Campaign(c.Context, name); err != nil {
 				return err
 			}
@@ -260,21 +261,25 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 	return humanize.Printable(b.String())
 }
 
-// stateSince formats a campaign's state and, if a user set it, the time and author.
+// stateSince formats a campaign's state and, if the latest pause, resume or close set it, the time and author.
 func stateSince(c *api.Campaign) string {
 	steered := c.Steered
-	if state := humanize.CampaignState(c.State, c.Halt); steered == nil || steered.To != state {
+	state := humanize.CampaignState(c.State, c.Halt)
+	if steered == nil || steered.To != state {
 		return state
 	}
 	return c.State + " since " + cmdutil.UTC(steered.At) + humanize.Optional(" by %s", steered.Author)
 }
 
 // stateReason returns the reason given for the campaign's state, or the stop condition that ended it early.
+//
+// Two fields are called Halt. c.Halt is a text that says why the campaign cannot proceed. c.Steered.Halt is a flag that
+// says that Hone paused the campaign because no samples pass its gates.
 func stateReason(c *api.Campaign) string {
 	switch {
-	case c.Halt != "" && c.Waiting == "":
+	case c.Halt != "" && c.Waiting == "": // stalled, and "waiting for" does not say why
 		return c.Halt
-	case c.Steered != nil && c.Steered.To == c.State:
+	case c.Steered != nil && c.Steered.To == c.State: // the latest pause, resume or close still holds
 		if c.Steered.Halt {
 			return "" // shown under "waiting for" instead
 		}
@@ -363,7 +368,7 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 	}
 
 	if c.Rounds > 1 {
-		if c.Samples == 0 {
+		if c.Samples == 0 { // no training samples: the campaign only generates evaluation samples
 			fmt.Fprintf(w,
 				"Evaluate:      each round is published as %s@ROUND; seal a model evaluated on it, and the next round is decided\n",
 				loop.EvaluationSet(c.Name))
@@ -374,7 +379,7 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		}
 	}
 
-	// Show the deadline only with a status, which follows a comma.
+	// Show the deadline only if formatDeadline also says whether it is met, which it appends after a comma.
 	if deadline := formatDeadline(c); strings.Contains(deadline, ",") {
 		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
 	}

@@ -61,13 +61,15 @@ func policyEditInfo(c *cli.Context) (api.Because, error) {
 	return out, nil
 }
 
+// putPolicy submits a policy document as the next version. With --canary, campaigns try that version on a share of each
+// round.
 func putPolicy(c *cli.Context, text []byte) error {
-	reason, err := policyEditInfo(c)
+	editInfo, err := policyEditInfo(c)
 	if err != nil {
 		return err
 	}
 
-	share := 0.
+	share := 0. // with a share of 0, PutCanary stores an ordinary version
 	if c.IsSet("canary") {
 		share, err = parseShareFlag("canary", c.String("canary"))
 		if err != nil {
@@ -75,7 +77,7 @@ func putPolicy(c *cli.Context, text []byte) error {
 		}
 	}
 
-	put, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, reason)
+	put, err := cmdutil.NewClient(c).PutCanary(c.Context, text, share, editInfo)
 	return cmdutil.ShowResult(c, put, err, writePolicyPut)
 }
 
@@ -90,15 +92,15 @@ func writePolicyPut(w io.Writer, put *api.PolicyPut) {
 		return
 	}
 
-	for _, follower := range put.Campaigns {
-		if follower.Refused != "" {
+	for _, user := range put.Campaigns {
+		if user.Refused != "" {
 			fmt.Fprintf(w, "campaign %s follows %s@%d, and cannot use this version: %s\n",
-				follower.Campaign, put.Name, follower.Version, humanize.Printable(follower.Refused))
+				user.Campaign, put.Name, user.Version, humanize.Printable(user.Refused))
 			continue
 		}
 		fmt.Fprintf(w,
 			"campaign %s follows %s@%d; to switch it to this version from its next round on: hone campaign policy %s %s@%d\n",
-			follower.Campaign, put.Name, follower.Version, follower.Campaign, put.Name, put.Version)
+			user.Campaign, put.Name, user.Version, user.Campaign, put.Name, put.Version)
 	}
 }
 
@@ -156,7 +158,10 @@ Examples:
 			if len(args) == 0 || len(args) > 3 {
 				return cmdutil.Misusef(c, "takes NAME [A [B]]")
 			}
-			if len(args) <= 2 && isPolicyFile(args[len(args)-1], len(args) == 1) {
+
+			// Every form with a FILE has it last. A sole argument may also be the policy's NAME.
+			mayBeName := len(args) == 1
+			if len(args) <= 2 && isPolicyFile(args[len(args)-1], mayBeName) {
 				return diffPolicyFile(c, args)
 			}
 

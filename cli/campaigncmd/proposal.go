@@ -21,7 +21,8 @@ import (
 	"hone/spec"
 )
 
-// proposalCommands returns the commands for rounds that need approval.
+// proposalCommands returns the commands for rounds that need approval. A campaign with `decide: propose` does not open
+// a decided round, but offers it as a proposal. A user's approval or rejection of the proposal is its ruling.
 func proposalCommands() []*cli.Command {
 	return []*cli.Command{
 		previewCommand(),
@@ -81,7 +82,7 @@ func selectedProposal(c *cli.Context) (api.Proposal, error) {
 	}
 
 	var last *api.Proposal
-	for i := range list {
+	for i := range list { // round is 0 without N
 		if list[i].Round == round || (round == 0 && list[i].State == api.ProposalWaiting) {
 			last = &list[i]
 		}
@@ -193,7 +194,7 @@ Examples:
 func writeProposals(w io.Writer, list *api.ProposalList) {
 	header := []string{"SERIAL", "ROUND", "PROPOSED", "BY", "WHY", "STATE", "RULED BY", "BECAUSE", "DIGEST"}
 	cmdutil.WriteList(w, header, list.Proposals, func(p api.Proposal) []string {
-		ruling := cmp.Or(p.Ruling, new(api.Ruling))
+		ruling := cmp.Or(p.Ruling, new(api.Ruling)) // blank cells while the proposal waits
 		return cmdutil.Row(p.Serial, p.Round, cmdutil.UTC(p.At), p.Author,
 			p.Reason, p.State, ruling.Author, ruling.Reason, "sha256:"+shortDigest(p.Digest))
 	})
@@ -235,6 +236,8 @@ func proposalState(p *api.Proposal) string {
 		humanize.Optional(" by %s", r.Author) + humanize.Optional(": %s", r.Reason)
 }
 
+// writeShares prints how each slice's share of the mixture changes. The column SAMPLES appears only if some slice has a
+// quota.
 func writeShares(w io.Writer, changes []api.ShareChange) {
 	hasQuotas := slices.ContainsFunc(changes, func(s api.ShareChange) bool { return s.Quota > 0 })
 	header := []string{"SLICE", "FROM", "TO", "CHANGE", "SAMPLES"}
@@ -254,7 +257,7 @@ func writeShares(w io.Writer, changes []api.ShareChange) {
 	}, "SAMPLES")
 }
 
-// minShareChange is the smallest difference between two shares that is shown.
+// minShareChange is the smallest difference between two shares that is shown. Less would print as 0.00 points.
 const minShareChange = 5e-5
 
 // percentagePoints is a difference of two shares in percentage points.

@@ -13,7 +13,8 @@ import (
 	"hone/loop"
 )
 
-// Arguments returns the positional arguments, or a usage error unless there is exactly one per name.
+// Arguments returns the positional arguments, or a usage error unless there is exactly one per name. The names are
+// those that the command's help shows, such as NAME and VERSION.
 func Arguments(c *cli.Context, names ...string) ([]string, error) {
 	if c.NArg() == len(names) {
 		return c.Args().Slice(), nil

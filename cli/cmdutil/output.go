@@ -117,11 +117,13 @@ func Row(values ...any) []string {
 	return lists.Map(values, func(value any) string { return fmt.Sprint(value) })
 }
 
+// cells converts a row for the table library.
 func cells(row []string) table.Row {
 	// Escape line breaks and control sequences, so that a cell cannot forge output.
 	return lists.Map(row, func(s string) any { return humanize.Printable(s) })
 }
 
+// isNumericColumn reports whether a column has numbers or percentages, and otherwise only empty and NULL cells.
 func isNumericColumn(rows [][]string, column int) bool {
 	hasNumber := false
 	for _, r := range rows {

@@ -65,12 +65,13 @@ func showDataset(c *cli.Context) error {
 		return err
 	}
 
-	provenance, err := cmdutil.ProvenanceOf(c, &d, false)
+	const findShared = false // finding the samples that another split shares would read every digest
+	provenance, err := cmdutil.ProvenanceOf(c, &d, findShared)
 	if err != nil {
 		cmdutil.Notef(c, "The provenance of its samples is currently unavailable: %v", err)
 	}
 
-	made := provenance.Made
+	made := provenance.Made // sample counts by generator version, settings and gates
 	shown := cmdutil.ShownDataset{Dataset: d, Made: made, GateSetups: provenance.GateSetups}
 	return cmdutil.Show(c, shown, func(w io.Writer) {
 		// Labels and values alternate. WriteFields omits a pair whose value is empty.

@@ -128,6 +128,8 @@ Examples:
 			if !m.inProject {
 				return m.execute(c)
 			}
+
+			// Host runs the project's server and worker for as long as the function runs.
 			return runcmd.Host(c, func(project *loop.Campaign, generator string) error {
 				if err := applyProject(c, project, generator); err != nil {
 					return err
@@ -144,11 +146,11 @@ Examples:
 type makeRun struct {
 	client   *api.Client
 	request  *request.Request
-	real     realImages
-	resuming bool // whether the campaign was created by an earlier run
+	real     realImages // those of --like; zero without that flag
+	resuming bool       // whether the campaign was created by an earlier run
 	stderr   io.Writer
 	start    time.Time
-	out      MakeResult
+	out      MakeResult // filled in as the run proceeds
 	// inProject is set if the command started the project's own server, which stops when the command ends.
 	inProject bool
 }
@@ -173,7 +175,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	m.client = cmdutil.NewClient(c)
 
 	// Each step runs only if the earlier ones succeeded.
-	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0)
+	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0) // 0 is the latest version
 	if err == nil && c.IsSet("like") {
 		m.real, err = findRealImages(c, space)
 	}
@@ -224,7 +226,8 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 			return false, err
 		}
 
-		if m.inProject && request.Halted(&existing) { // no other command can reach this server
+		// The project's server runs only during this command, so the user cannot resume the campaign separately.
+		if m.inProject && request.Halted(&existing) {
 			if _, err := m.client.ResumeCampaign(c.Context, name, cmdutil.AuditInfo(c)); err != nil {
 				return false, err
 			}
@@ -291,7 +294,8 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 
 // create creates the campaign, after importing the images of --like.
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
-	// The campaign's real images may have been erased or deleted since, and must not be imported again.
+	// A resumed campaign with --like exists already. Its real images may have been erased or deleted since, and must
+	// not be imported again. Any other campaign is submitted again, which has no effect if it exists.
 	if m.resuming && m.real.dataset != "" {
 		return nil
 	}
@@ -310,6 +314,7 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 // run creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It fails
 // if some samples were abandoned.
 func (m *makeRun) run(c *cli.Context, options export.Options) error {
+	// With --encoder, a Python process scores the samples of each round.
 	var scorer *encoder
 	if encoderName(c) != "" {
 		var err error
@@ -348,7 +353,9 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 		m.out.Dir = exported.Dir
 		m.out.Shards = len(exported.Shards)
 		m.out.Bytes = exported.Bytes
-		if export.Exists(".") { // an export's directory must contain nothing else
+
+		// If the working directory is itself an export, the results go beside it: an export must contain nothing else.
+		if export.Exists(".") {
 			resultsDir = filepath.Join("..", resultsDir)
 		}
 	}
@@ -372,7 +379,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	return nil
 }
 
-// follow shows the campaign's progress until its dataset is published.
+// follow shows the campaign's progress until its dataset is published, and records the final counts in m.out.
 func (m *makeRun) follow(ctx context.Context) error {
 	name := m.request.Campaign.Name
 	bar := cmdutil.NewProgressBar(m.stderr, "samples made", int64(m.request.Campaign.Samples))
@@ -388,9 +395,9 @@ func (m *makeRun) follow(ctx context.Context) error {
 
 	campaign, err := follower.Follow(ctx, name)
 	switch {
-	case errors.Is(context.Cause(ctx), errEncoder):
+	case errors.Is(context.Cause(ctx), errEncoder): // followWithEncoder cancelled ctx
 		return context.Cause(ctx)
-	case ctx.Err() != nil && m.inProject:
+	case ctx.Err() != nil && m.inProject: // the server stops too, so the note below would be wrong
 		return ctx.Err()
 	case ctx.Err() != nil:
 		bar.Note("Interrupted; campaign %s keeps running. Repeat the command to follow it again, or stop it with hone campaign pause %s.",
@@ -400,7 +407,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 		return err
 	case campaign.State == api.CampaignClosed:
 		return closedError(&campaign)
-	case request.Halted(&campaign) && m.inProject:
+	case request.Halted(&campaign) && m.inProject: // the server paused it; prepare resumes it in the next run
 		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.",
 			campaign.Name, campaign.Steered.Reason)
 	case request.Halted(&campaign):

@@ -102,6 +102,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 		fmt.Fprint(w, ".\n\n")
 	}
 
+	// Each entry of Made is the lineage of one sample. WriteFields takes labels and values, and skips empty values.
 	for i, made := range lists.Head(lineage.Made, maxShown) {
 		if i > 0 {
 			fmt.Fprintln(w)
@@ -125,7 +126,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 			"withdrawn", made.Withdrawn,
 			"datasets", humanize.List(made.Datasets),
 			"trained on by", humanize.List(made.Models),
-			"perhaps by", humanize.List(made.NamedAfter),
+			"perhaps by", humanize.List(made.NamedAfter), // models whose names suggest one of the datasets
 		})...)
 
 		if made.Slice != "" && made.Rows > 0 {
@@ -142,6 +143,7 @@ func writeWhy(w io.Writer, lineage *api.Why) {
 	}
 }
 
+// describeEvidence says which outcomes the sample's round was decided from, or returns "" if there were none.
 func describeEvidence(m *api.Made) string {
 	if m.Rows == 0 {
 		return ""

@@ -14,7 +14,8 @@ import (
 	"hone/loop"
 )
 
-// Result is the demo's last line with --output json.
+// Result is the demo's last line with --output json. The demo compares two campaigns, its arms: Loop, which Hone
+// steers, and Uniform, the control.
 type Result struct {
 	Rounds  int         `json:"rounds"`
 	Samples demoSamples `json:"samples"`
@@ -24,7 +25,8 @@ type Result struct {
 	Elapsed float64     `json:"elapsed_seconds"`
 }
 
-// demoSamples counts the training indices of both arms.
+// demoSamples counts the training samples of both arms. An index is the place of one requested sample within its round
+// and component, and must occur once in a manifest: DuplicateIndices counts the repeats.
 type demoSamples struct {
 	Requested        uint64 `json:"requested"`
 	Committed        uint64 `json:"committed"`
@@ -39,7 +41,8 @@ type demoSamples struct {
 type Arm struct {
 	WorstSliceAccuracy float64 `json:"worst_slice_accuracy"`
 	MeanAccuracy       float64 `json:"mean_accuracy"`
-	// NoiseSliceShare is the unlearnable slice's share of the training samples.
+	// NoiseSliceShare is the unlearnable slice's share of the training samples. No amount of data improves the model on
+	// that slice, so a lower share wastes less.
 	NoiseSliceShare float64 `json:"noise_slice_share"`
 	// SamplesToWorst is the number of samples after which the worst slice first reached an accuracy of 0.35, or
 	// nil if it never did.
@@ -55,7 +58,8 @@ type demoDataset struct {
 // worstGoal is the accuracy threshold of samples_to_worst_035.
 const worstGoal = .35
 
-// result fetches the results of both arms, and checks the server's counts against the manifests.
+// result fetches the results of both arms, and checks the server's counts against the manifests. hone and uniform have
+// the scores of each arm's model, by round.
 func (d *demo) result(ctx context.Context, hone, uniform []shapes.Score) (*Result, error) {
 	r := &Result{Rounds: d.size.Rounds, Samples: demoSamples{QuotaExact: true}}
 	arms := []struct {
@@ -133,7 +137,8 @@ func (d *demo) countManifest(ctx context.Context, arm string) (listed, distinct 
 	return listed, uint64(len(seen)), nil
 }
 
-// noiseShare returns the unlearnable slice's share of an arm's training samples.
+// noiseShare returns the unlearnable slice's share of an arm's training samples. The query waits until it reflects all
+// changes up to minSequence.
 func (d *demo) noiseShare(ctx context.Context, arm string, minSequence uint64) (float64, error) {
 	slice := shapes.Unlearnable()
 	conditions := lists.Map(lists.SortedKeys(slice), func(factor string) string {

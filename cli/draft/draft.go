@@ -51,7 +51,7 @@ func Unsuitable(columnType string, f *loop.Factor) string {
 
 // validateNames checks a factor name and a level name by validating a minimal space that uses them.
 func validateNames(factor string, level loop.Level) error {
-	level.Target = 1
+	level.Target = 1 // the only level has the whole share
 	s := loop.Space{
 		Name:    "probe",
 		Factors: []loop.Factor{{Name: factor, Kind: loop.Categorical, Levels: []loop.Level{level}}},
@@ -63,7 +63,7 @@ func validateNames(factor string, level loop.Level) error {
 func NameOf(path string) string {
 	base, _, _ := strings.Cut(filepath.Base(path), ".")
 	name := strings.Trim(hyphenateInvalid(base), "-_")
-	name = name[:min(len(name), 63)]
+	name = name[:min(len(name), 63)] // the longest valid name
 	if !loop.ValidName(name) {
 		return "space"
 	}
@@ -79,7 +79,8 @@ func plainName(column string) string {
 	return strings.Join(words, "_")
 }
 
-// factorName derives a valid, unique factor name from a column name.
+// factorName derives a valid, unique factor name from a column name. taken has the names so far, in lower case, and
+// gets the new one.
 func factorName(column string, taken map[string]bool) string {
 	name := plainName(column)
 	if name == "" || (name[0] >= '0' && name[0] <= '9') {
@@ -87,6 +88,8 @@ func factorName(column string, taken map[string]bool) string {
 	}
 
 	name = name[:min(len(name), 50)] // leaves room for the suffixes below
+
+	// The name may still be reserved. "a" is any valid level name, so that only the factor's name can fail.
 	if validateNames(name, loop.Level{Name: "a"}) != nil {
 		name += "_value"
 	}
@@ -106,7 +109,7 @@ func levelNames(f *loop.Factor) []string {
 	for l, level := range f.Levels {
 		name := strings.TrimSpace(humanize.Printable(strings.ToValidUTF8(level.Name, "?")))
 		name = cmp.Or(humanize.Clip(name, 120), "blank")
-		if validateNames("a", loop.Level{Name: name}) != nil {
+		if validateNames("a", loop.Level{Name: name}) != nil { // a reserved name, such as absent
 			name += " value"
 		}
 
@@ -136,7 +139,9 @@ func (d *Draft) Document() (string, error) {
 		w.levels[f] = levelNames(&d.Rows.Space.Factors[f])
 	}
 
-	// With Dependence, fit the tree to the deployment rows if there are any. The tree then also decides the order.
+	// w.tree says on which other factor each factor's shares depend, and is all nil if the factors are independent.
+	// With Dependence, it is fitted to the deployment rows, or else to the evaluation rows, and also decides the order
+	// of the factors.
 	w.order = w.inferred.Order
 	w.tree = make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {

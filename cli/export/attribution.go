@@ -86,7 +86,7 @@ func (e *Export) writeAttribution() error {
 		writeAtomic(e.target.metadataPath(assetsFile), append(list, '\n')))
 }
 
-// licences returns the card's paragraph about the licences of the assets, or "".
+// licences returns the paragraph of the dataset card (README.md) about the licences of the assets, or "".
 func (e *Export) licences() string {
 	all := lists.Map(e.assets, func(a api.UsedAsset) string { return a.License })
 	if len(all) == 0 {

@@ -15,7 +15,8 @@ import (
 	"hone/loop"
 )
 
-// classIndex numbers the classes of an export and summarises its annotations.
+// classIndex numbers the classes of an export and summarises its annotations. A crowd is COCO's term for a region that
+// covers many objects of one class.
 type classIndex struct {
 	// classes lists all classes of the space, including those missing from the export. number maps a class name to its
 	// index in classes.
@@ -28,7 +29,8 @@ type classIndex struct {
 	segmented, crowds, empty int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
 	rotated, unlabelled, gifs int
-	outside                   annotation.OutOfBounds
+	// outside counts the boxes and keypoints that reach beyond their image.
+	outside annotation.OutOfBounds
 }
 
 // indexClasses scans the export's images and registers their classes with the server. Class numbers belong to the
@@ -62,7 +64,7 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 			if index.polygons && !object.Crowd {
 				index.polygons = len(object.Points) == 0 && len(object.Polygons()) == 1
 			}
-			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil)
+			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
 			index.crowds += boolToInt(object.Crowd)
 			index.empty += boolToInt(!object.HasArea())
 		}
@@ -77,7 +79,9 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 	space, _, _ := strings.Cut(e.header.Space, "@")
 	var err error
 	index.classes, err = e.client.RegisterClasses(ctx, space, local)
-	if _, rejected := errors.AsType[*api.Problem](err); rejected && !errors.Is(err, loop.ErrUnavailable) {
+	_, isProblem := errors.AsType[*api.Problem](err)
+	rejected := isProblem && !errors.Is(err, loop.ErrUnavailable) // an outage is a Problem too, but may pass
+	if rejected {
 		e.progress.note(
 			"Warning: the server did not number the classes (%v), so another export may number them differently. Use a trainer's token or upgrade all servers, and export again.", err)
 		index.classes = local
@@ -90,6 +94,12 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 		index.number[index.classes[i].Name] = i
 	}
 
+	e.noteLabelChanges(index)
+	return index, nil
+}
+
+// noteLabelChanges tells the user which labels are missing, or are not exported as they are.
+func (e *Export) noteLabelChanges(index *classIndex) {
 	if index.unlabelled > 0 {
 		e.progress.note("%d images have no labels, and are exported as images without objects.", index.unlabelled)
 	}
@@ -103,7 +113,6 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 	if index.empty > 0 {
 		e.progress.note("%d objects have no extent in their image, and are left out.", index.empty)
 	}
-	return index, nil
 }
 
 func boolToInt(b bool) int {
@@ -113,14 +122,16 @@ func boolToInt(b bool) int {
 	return 0
 }
 
-// mergeClass merges an object's keypoints, skeleton and mirror pairs into its class. An object may lack some keypoints,
-// so a new keypoint is inserted before the first known one that follows it.
+// mergeClass merges an object's keypoint names, skeleton (the pairs of keypoints that are joined) and mirror pairs
+// (those that a horizontal flip swaps) into its class.
 func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
 	order := object.Order
 	if order == nil { // the shard was written by an earlier release
 		order = lists.SortedKeys(object.Points)
 	}
 
+	// An object may lack some keypoints, so a new keypoint is inserted before the first known one that follows it:
+	// merging [a b c] into [a c] puts b before c. Going backwards, next is the position of that known keypoint.
 	next := len(class.Keypoints)
 	for _, name := range slices.Backward(order) {
 		if at := slices.Index(class.Keypoints, name); at >= 0 {
@@ -159,7 +170,8 @@ func (e *Export) orderClasses(found map[string]*loop.ObjectClass) (classes []loo
 		if errA == nil && errB == nil {
 			return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
 		}
-		return cmp.Or(boolToInt(errA != nil)-boolToInt(errB != nil), cmp.Compare(a, b))
+		integerFirst := boolToInt(errA != nil) - boolToInt(errB != nil) // 0 if neither is an integer
+		return cmp.Or(integerFirst, cmp.Compare(a, b))
 	})
 
 	for _, f := range e.header.Factors {

@@ -60,12 +60,14 @@ func (o *Options) Validate() error {
 	if isURL && (scheme != "s3" || prefix == "") {
 		return invalid.Errorf("", "--to is a directory, or s3://BUCKET/PREFIX, not %q", o.Dir)
 	}
-	if isURL && formats[o.Format].finish != nil {
+
+	hasFilePerSample := formats[o.Format].finish != nil // coco and yolo
+	if isURL && hasFilePerSample {
 		return invalid.Errorf("",
 			"--format %s is written into a directory, not into a bucket: it has a file for each sample", o.Format)
 	}
 
-	if o.ShardBy != "" && formats[o.Format].finish != nil {
+	if o.ShardBy != "" && hasFilePerSample {
 		return invalid.Errorf("",
 			"--shard-by needs --format webdataset, parquet or jsonl: %s has a file for each sample, not shards",
 			o.Format)
@@ -74,6 +76,8 @@ func (o *Options) Validate() error {
 	if o.Order != "" && o.Order != OrderShuffled && o.Order != OrderManifest {
 		return invalid.Errorf("", "--order is %s or %s, not %q", OrderShuffled, OrderManifest, o.Order)
 	}
+
+	// --shard-size is in MiB, and a ShardSamples of 0 means that the flag is not set.
 	if o.ShardSamples < 0 || o.ShardBytes < 1<<20 || o.ShardBytes > math.MaxInt32<<20 {
 		return &loop.Error{Problem: "--shard-samples and --shard-size must be at least 1"}
 	}
@@ -102,10 +106,12 @@ func (p Progress) note(format string, args ...any) {
 
 // Export exports one dataset version into a directory, which it locks from Open to Close.
 type Export struct {
-	client   *api.Client
-	dataset  api.Dataset
-	options  Options
-	target   *target
+	client  *api.Client
+	dataset api.Dataset
+	options Options
+	target  *target
+	// header has the space and factors of the version's rows, which hold the samples' metadata. It is zero until
+	// list or describe fetches it.
 	header   api.RowsHeader
 	progress Progress
 	// erased is the set of manifest rows that have no bytes, and are left out (C35).
@@ -116,9 +122,9 @@ type Export struct {
 	binaryMembers []string
 	// assets lists the assets that the samples were generated from.
 	assets []api.UsedAsset
-	// notedSurrogate is set once the user has been told of a lone surrogate.
+	// notedSurrogate is set once the user has been told of a text with a lone surrogate: half of a UTF-16 pair.
 	notedSurrogate bool
-	// validation is the folder that data.yaml names for validation, if that is not the export's own.
+	// validation is the folder that YOLO's data.yaml names for validation, if that is not the export's own.
 	validation string
 }
 
@@ -245,6 +251,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
+	// The formats with a file for each sample write their annotation files after the last shard.
 	if finish := e.target.format.finish; finish != nil {
 		if err := finish(ctx, e); err != nil {
 			return nil, err
@@ -254,7 +261,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err := e.writeAttribution(); err != nil {
 		return nil, err
 	}
-	if e.target.done {
+	if e.target.done { // an earlier run completed the export, and no shard needed repair
 		return out, nil
 	}
 
@@ -265,7 +272,8 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err := e.target.finish(out); err != nil {
 		return nil, err
 	}
-	return out, e.target.publish(ctx, e.cardPath(), len(e.assets) > 0)
+	hasAttribution := len(e.assets) > 0
+	return out, e.target.publish(ctx, e.cardPath(), hasAttribution)
 }
 
 // fetchManifest copies the manifest unchanged into the metadata directory and verifies it against the version's digest.
@@ -309,6 +317,8 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	}
 	defer rows.discard()
 
+	// w writes one shard after another. w.number is the shard that it writes next, and w.first the position of that
+	// shard's first sample in the export's order.
 	w := &sharder{e: e}
 
 	// When resuming, take over the columns of the existing shards.
@@ -319,7 +329,7 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 				e.options.Dir, shard.Space, e.header.Space)
 		}
 
-		// All shards have the same columns, even if an earlier release began the export.
+		// All shards must have the same columns, so omit those of provenance if an earlier release began without them.
 		e.header.Provenance = e.header.Provenance && shard.Provenance
 		for _, member := range shard.Members {
 			w.members = insertSorted(w.members, member)
@@ -374,7 +384,10 @@ func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int
 		if err == nil {
 			err = w.end(ctx)
 		}
-		if !errors.Is(err, errLateMember) { // otherwise retry: all of the shard's columns are now known
+
+		// errLateMember means that a sample did not fit the columns with which the current shard began. w now knows all
+		// of that shard's columns, so the next iteration writes it again from its first sample.
+		if !errors.Is(err, errLateMember) {
 			return err
 		}
 	}
@@ -385,7 +398,7 @@ func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int
 func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until int64) error {
 	for position := w.first; position < until; {
 		batch := make([]api.Row, min(api.MaxWanted, until-position))
-		numbers := rows.order[position:][:len(batch)]
+		numbers := rows.order[position:][:len(batch)] // the batch's row numbers in the manifest
 		digests := make([]loop.Digest, len(batch))
 		for i := range batch {
 			var err error
@@ -414,7 +427,8 @@ func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until
 	return nil
 }
 
-// lineage looks up the origin of a version's samples.
+// lineage looks up the origin of a version's samples: the lineage of each source for a mixed version, real or synthetic
+// for an imported one, and otherwise the campaign.
 func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 	if d.Mixture != nil {
 		var mixture Lineage
@@ -461,7 +475,7 @@ func (e *Export) lineage(ctx context.Context, d *api.Dataset) (Lineage, error) {
 // describe builds the description of the completed export.
 func (e *Export) describe(ctx context.Context) (*Description, error) {
 	d := e.dataset
-	if e.header.Hone == "" { // no rows were fetched, so the header is still missing
+	if e.header.Hone == "" { // the header's format tag is unset, so no rows were fetched and the header is missing
 		var err error
 		e.header, err = rowsHeader(ctx, e.client, &d)
 		if err != nil {
@@ -473,7 +487,9 @@ func (e *Export) describe(ctx context.Context) (*Description, error) {
 	if err != nil {
 		return nil, err
 	}
-	made, err := e.client.Provenance(ctx, d.Name, d.Version, false)
+
+	const findShared = false // finding the samples that another split shares would read every digest
+	made, err := e.client.Provenance(ctx, d.Name, d.Version, findShared)
 	if err != nil && !errors.Is(err, loop.ErrNotFound) { // older servers lack this endpoint
 		return nil, err
 	}

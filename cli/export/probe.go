@@ -11,6 +11,10 @@ import (
 	"hone/loop"
 )
 
+// Hugging Face's library `datasets` infers an export's schema from its first few samples, which this file calls the
+// probe. The file chooses samples for the front that show as many members and factors as possible. factorCover does so
+// for the whole export, and orderForProbe within a group of samples that are about to be written to a shard.
+
 // probeSamples is the number of samples from which `datasets` infers the fields of a tar and their types. These samples
 // must have the same fields, and a field that is null in all of them gets no type.
 const probeSamples = 5
@@ -20,8 +24,8 @@ const probeSamples = 5
 // thousand could be missing from the first shard.
 type factorCover struct {
 	factors []string
-	// rows maps a set of factors, encoded as one byte per factor, to the first rows that have values for exactly that
-	// set.
+	// rows maps a set of factors to the first rows that have values for exactly that set. Byte i of the key is 1 if the
+	// set has factors[i], and 0 otherwise.
 	rows map[string][]int64
 }
 
@@ -45,8 +49,9 @@ func (s *factorCover) add(number int64, row *api.Row) {
 // selected returns the selected row numbers in ascending order.
 func (s *factorCover) selected() (first []int64) {
 	// Visit the sets with the most factors first, and take the rows of each set that covers a further factor.
+	setSize := func(key string) int { return strings.Count(key, "\x01") }
 	keys := slices.SortedFunc(maps.Keys(s.rows), func(a, b string) int {
-		return cmp.Or(cmp.Compare(strings.Count(b, "\x01"), strings.Count(a, "\x01")), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(setSize(b), setSize(a)), cmp.Compare(a, b))
 	})
 	covered := make([]bool, len(s.factors))
 	for _, key := range keys {
@@ -67,6 +72,7 @@ func (s *factorCover) selected() (first []int64) {
 // orderForProbe moves the samples that are best for type inference to the front of a group: they have the same members,
 // as many as possible, and together have a value for as many factors as possible.
 func orderForProbe(h *api.RowsHeader, group []entry) []entry {
+	// byMembers maps a list of members, joined by newlines, to the positions in group of the samples that have it.
 	byMembers := make(map[string][]int)
 	for i, item := range group {
 		key := strings.Join(lists.Map(item.sample.Members, func(m loop.Member) string { return m.Ext }), "\n")
@@ -91,6 +97,7 @@ func orderForProbe(h *api.RowsHeader, group []entry) []entry {
 }
 
 // greedyCover greedily picks up to probeSamples candidates, each time the one that covers the most uncovered factors.
+// The candidates and the result are positions in group.
 func greedyCover(h *api.RowsHeader, group []entry, candidates []int) (picked []int) {
 	uncovered := lists.Set(factorNames(h))
 	gain := func(i int) (n int) {

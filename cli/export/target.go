@@ -40,9 +40,11 @@ type target struct {
 	scratch string
 	// metadataDir is the directory of the metadata files. For older exports it equals dir.
 	metadataDir string
-	head        Head
-	format      format // formats[head.Format]
-	shards      []Shard
+	// head identifies the export: its dataset version and layout options. Its field Hone is the version of the layout:
+	// headFormat, or olderFormat in an export by an earlier release.
+	head   Head
+	format format // formats[head.Format]
+	shards []Shard
 	// done is set if the description exists; it then lists the shards.
 	done bool
 	// legacy describes a complete export in olderFormat, which is verified but not repaired.
@@ -139,17 +141,22 @@ func (t *target) rejectForeignDir() error {
 	return nil
 }
 
+// hasFilePerSample reports whether the format is coco or yolo, in which each sample is an image file and the shards
+// only list those files.
+func (t *target) hasFilePerSample() bool { return t.format.finish != nil }
+
 // path returns a shard's path. Shards that only list files are stored in the metadata directory.
 func (t *target) path(name string) string {
-	if t.format.finish != nil {
+	if t.hasFilePerSample() {
 		return t.metadataPath(name)
 	}
 	return filepath.Join(t.dir, name)
 }
 
-// absolute returns a shard's absolute path.
+// absolute is like path, but returns a path that can be made relative to metadataDir. dir is as the user gave it,
+// whereas metadataDir is normally its absolute path followed by aboutSuffix.
 func (t *target) absolute(name string) string {
-	if t.format.finish != nil {
+	if t.hasFilePerSample() {
 		return t.metadataPath(name)
 	}
 	return filepath.Join(strings.TrimSuffix(t.metadataDir, aboutSuffix), name)
@@ -258,7 +265,7 @@ func (t *target) openJournal() (err error) {
 			}
 		} else {
 			var s Shard
-			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) {
+			if json.Unmarshal(line, &s) != nil || s.File != filepath.Base(s.File) { // a shard's name has no directory
 				break
 			}
 			if inOrder := t.upsertShard(s); !inOrder {
@@ -277,7 +284,7 @@ func (t *target) openJournal() (err error) {
 	if validBytes > 0 {
 		return nil
 	}
-	return errors.Join(t.appendJournal(t.head), fsync.Dir(t.metadataDir))
+	return errors.Join(t.appendJournal(t.head), fsync.Dir(t.metadataDir)) // a new journal starts with the head
 }
 
 // appendJournal appends a line to the journal and syncs it.
@@ -317,7 +324,8 @@ func (t *target) add(s Shard) error {
 	return t.appendJournal(s)
 }
 
-// shardName returns the file name of the export's n-th shard. The shards of each set are numbered from 0.
+// shardName returns the file name of the export's n-th shard. With ShardBy, a set is the consecutive shards of one
+// level, and the shards of each set are numbered from 0. Without it, set is zero.
 func (t *target) shardName(n int, set ShardSet) string {
 	name, _, _ := strings.Cut(t.head.Dataset, "@")
 	if set.Name != "" {
@@ -340,7 +348,7 @@ func (t *target) findDamaged(ctx context.Context) (damaged []int, err error) {
 		}
 
 		intact := err == nil && digest == s.SHA256
-		if intact && t.format.finish != nil {
+		if intact && t.hasFilePerSample() {
 			intact, err = t.imagesIntact(s)
 			if err != nil {
 				return nil, err

@@ -87,7 +87,7 @@ type liveView struct {
 
 	// latest is each campaign's latest decided round.
 	latest map[string]api.Round
-	// campaigns and workers track the recent throughput of each, by name.
+	// campaigns and workers track the recent rate of committed samples of each campaign and worker, by name.
 	campaigns, workers map[string]*rateWindow
 }
 
@@ -169,6 +169,7 @@ type rateWindow struct {
 // rateWindowLength is the length of the sliding window.
 const rateWindowLength = 15 * time.Second
 
+// record adds a reading of the counter, and drops those that have left the window. It keeps two, which a rate needs.
 func (w *rateWindow) record(at time.Time, count uint64) {
 	if n := len(w.counts); n > 0 && count < w.counts[n-1] {
 		// The counter was reset: a worker reconnected.
@@ -230,6 +231,7 @@ const (
 // watchScreen redraws the view in place.
 func watchScreen(w io.Writer, colour bool) func(*liveView) error {
 	return func(v *liveView) error {
+		// The size in characters, if the terminal does not report one.
 		width := 100
 		height := 40
 		if file, ok := w.(*os.File); ok {

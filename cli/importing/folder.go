@@ -49,7 +49,7 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	levels := contents.Levels(space, o.Ignore)
 	s.LeftOut = contents.LeftOut
 	s.Notes = contents.Notes
-	yolo, err := s.openYOLO(contents)
+	yolo, err := s.openYOLO(contents) // nil unless the folder has YOLO labels
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,8 @@ func (s *Source) noteSplits(examples []folder.Example) {
 	}
 }
 
-// readSidecar reads factor values from an example's JSON sidecar file.
+// readSidecar reads factor values from an example's sidecar: a JSON file of the same name, such as a.json beside a.png.
+// file is "" if there is none.
 func (s *Source) readSidecar(example *labelledExample, file string, space *loop.Space, ignore []string) error {
 	if file == "" {
 		return nil
@@ -117,7 +118,8 @@ func (s *Source) readSidecar(example *labelledExample, file string, space *loop.
 	}
 
 	for column, value := range record {
-		if space.Factor(column) >= 0 && value != nil && !slices.Contains(ignore, column) {
+		isFactor := space.Factor(column) >= 0
+		if isFactor && value != nil && !slices.Contains(ignore, column) {
 			example.values[column] = value
 		}
 	}
@@ -167,7 +169,7 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 	s.Notes = append(s.Notes, coco.Notes...)
 	s.classes = coco.Classes
 	s.classIDs = coco.IDs
-	s.firstClassID = 1
+	s.firstClassID = 1 // COCO numbers its categories from 1
 	files, err := folder.Index(s.root.FS())
 	if err != nil {
 		return err
@@ -177,6 +179,8 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 		for i := range coco.Len() {
 			values, err := coco.Record(i)
 			where := fmt.Sprintf("%s, images[%d]", f.Name(), i)
+
+			// Replace the file name in the annotations with the image's actual path below the root.
 			if file, ok := values[folder.FileName].(string); ok {
 				values[folder.FileName], err = files.Find(file, relativePath)
 				if err != nil {

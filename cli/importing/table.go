@@ -68,6 +68,7 @@ type record struct {
 // column that the user did not name with --path or --id is looked up by its conventional names, among the columns that
 // are neither factors nor ignored. records must support repeated iteration.
 func (s *Source) openRecords(columns []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
+	// The first record serves as a sample of the table's values. It stays zero if the table is empty.
 	var first record
 	for first = range records {
 		break
@@ -117,8 +118,9 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			"No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
 
-	// Pass the file names to memberFile in advance: a name part such as seg in x.seg.png becomes part of the member's
-	// name only if all files share it. The scan stops as soon as a file gets the plain member name, such as png.
+	// A name part such as seg in x.seg.png becomes part of the member's name only if all files share it. memberFile
+	// remembers the parts that it has seen, so show it the files before the first example is made. Once a file gets the
+	// plain member name, such as png, all will, and the scan stops.
 	for r, err := range records {
 		file, _ := r.values[o.Path].(string)
 		if o.Path == "" || (err == nil && file != "" && s.memberFile(file).Ext == folder.Type(file)) {
@@ -206,7 +208,7 @@ func (s *Source) readRecords(table *ExampleTable, yield func(record, error) bool
 
 		location := s.name + ", " + table.Position(int64(n))
 		values, err := readRecord(lines.Bytes())
-		if raw, ok := values[table.RawColumn].(string); ok && err == nil {
+		if raw, ok := values[table.RawColumn].(string); ok && err == nil { // the real row is JSON inside this string
 			values, err = readRecord([]byte(raw))
 		}
 		if err != nil {

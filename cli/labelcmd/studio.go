@@ -31,7 +31,8 @@ type annotation struct {
 	Result      []result
 }
 
-// result is a choice or a region. Its coordinates are percentages of the image's size.
+// result is a choice (a class for the whole image) or a region (one object). Width and Height are the image's size in
+// pixels, and the coordinates in Value are percentages of it. Type says which list in Value has the class.
 type result struct {
 	Type   string
 	Width  float64 `json:"original_width"`
@@ -41,7 +42,7 @@ type result struct {
 		// Rotation is in degrees, clockwise around the corner X, Y.
 		X, Y, Width, Height, Rotation float64
 		Points                        [][2]float64
-		RLE                           []int
+		RLE                           []int // a brush region's mask, in Label Studio's run-length encoding
 	}
 }
 
@@ -63,7 +64,7 @@ func readTasks(_ *cli.Context, file string) (answers []answer, _ error) {
 	for _, t := range tasks {
 		annotations := lists.Filter(t.Annotations, func(a annotation) bool { return !a.Skipped })
 		groundTruth := lists.Filter(annotations, func(a annotation) bool { return a.GroundTruth })
-		if groundTruth != nil {
+		if len(groundTruth) > 0 {
 			annotations = groundTruth
 		}
 
@@ -89,7 +90,7 @@ func (a *annotation) author() string {
 	return fmt.Sprint("label-studio:", a.CompletedBy)
 }
 
-// setLabel converts one choice, or any number of regions.
+// setLabel sets the answer's class from one choice, or its annotation from any number of regions.
 func (a *answer) setLabel(results []result) (err error) {
 	objects := []map[string]any{}
 	for _, r := range results {
@@ -113,7 +114,7 @@ func (a *answer) setLabel(results []result) (err error) {
 	return err
 }
 
-// object converts a region to pixels.
+// object converts a region to an object of Hone's annotations, in pixels and without its class.
 func (r *result) object() map[string]any {
 	v := &r.Value
 	size := [2]float64{r.Width, r.Height}

@@ -45,7 +45,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 
-	reported := ""
+	reported := "" // the latest message, which is not repeated while it holds
 	lastProgress := time.Now()
 	for {
 		c, err := f.Server.Campaign(ctx, name)
@@ -66,7 +66,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 			return c, err
 		}
 
-		// Halt says why the campaign is stalled, if it is.
+		// c.Halt says why the campaign is stalled, if it is. Unlike for a halted campaign, the server keeps trying.
 		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
 			lastProgress = time.Now()
 		} else if time.Since(lastProgress) >= maxStall {
@@ -93,11 +93,14 @@ func (f *Follower) ended(ctx context.Context, c *api.Campaign) (bool, error) {
 	if c.State != api.CampaignDone && c.State != api.CampaignDoneShort {
 		return c.State == api.CampaignClosed || Halted(c), nil
 	}
+
+	// The request waits for the publication. If 10 seconds are too few, Follow asks again.
 	round, err := f.Server.Round(ctx, c.Name, max(1, c.Round), 10*time.Second)
 	return err == nil && round.State == api.RoundPublished, err
 }
 
 // blocker describes why the campaign is blocked and what the user can do. It returns "" if there is nothing to report.
+// c.Waiting is the server's phrase for what the campaign waits for, and is recognised here by its wording.
 func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	generator, noWorker := strings.CutPrefix(c.Waiting, api.WaitsForWorker)
 	switch {
@@ -108,13 +111,13 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 	case noWorker:
 		return fmt.Sprintf("No connected worker has generator %s%s; waiting for one. To start one:\n   %s",
 			generator, f.suggestGenerator(ctx, generator), f.Worker)
-	case strings.HasPrefix(c.Waiting, api.WaitsForAnother):
+	case strings.HasPrefix(c.Waiting, api.WaitsForAnother): // "another try of unit ID: ERROR"
 		_, problem, _ := strings.Cut(c.Waiting, ": ")
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
 	case c.Halt != "" && c.Waiting == "":
 		return "Stalled: " + c.Halt + "."
 	case strings.HasPrefix(c.Waiting, "a sealed version of model line "+encoderLinePrefix):
-		return "" // the caller is computing these scores
+		return "" // hone make --encoder is itself computing that model's scores
 	// The campaign's ordinary waits, before and after a round, are not worth reporting.
 	case c.Waiting != "" && c.Waiting != "its first round" &&
 		c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&

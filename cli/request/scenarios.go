@@ -16,7 +16,8 @@ import (
 	"hone/spec"
 )
 
-// columnar matches the start of column-oriented JSON, as pandas writes it.
+// columnar matches the start of column-oriented JSON, as pandas writes it: {"light": {"0": "low", ... It captures the
+// first key.
 var columnar = regexp.MustCompile(`^\{\s*"([^"]*)"\s*:\s*[\[{]`)
 
 // IsList reports whether a file is a YAML, JSON or NDJSON list rather than a table. If its extension does not settle
@@ -29,7 +30,7 @@ func IsList(path string, head []byte) bool {
 		return false
 	}
 
-	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF")))
+	text := bytes.TrimSpace(bytes.TrimPrefix(head, []byte("\xEF\xBB\xBF"))) // a byte order mark
 	if len(text) == 0 {
 		return true // the list parser reports that it is empty
 	}
@@ -111,7 +112,8 @@ func nonEmptyRows(text []byte) (list []byte, rows, uncounted []int, err error) {
 	return list, rows, uncounted, nil
 }
 
-// locate rewrites the locations of validation errors in terms of the user's table.
+// locate rewrites the locations of validation errors in terms of the user's table. The errors refer to the NDJSON list
+// that nonEmptyRows made, whose line n is the table's row rows[n-1].
 func (t *ScenarioTable) locate(problems spec.Errors, rows []int) error {
 	var located []error
 	for _, problem := range problems {

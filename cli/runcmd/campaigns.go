@@ -18,20 +18,23 @@ import (
 	"hone/spec"
 )
 
-// author marks the campaigns that a run has paused, and that a later run may therefore resume.
+// author is the name under which a run changes things on the server. It marks the campaigns that a run has paused, and
+// that a later run may therefore resume.
 const author = "hone run"
 
-// campaignsOf returns the campaigns of an experiment, the control first. Without a training job there is only one.
+// campaignsOf returns the campaigns of an experiment: the control, and then the arm that Hone steers. Without a
+// training command (Train) there is nothing to compare, and so only one campaign.
 func (p *project) campaignsOf(name string) []string {
 	if p.Train == "" {
 		return []string{name}
 	}
-	pair := comparison.SeedPair(name, 0)
+	pair := comparison.SeedPair(name, 0) // name has its seed's suffix already, and 0 adds none
 	return []string{pair.Control, pair.Campaign}
 }
 
 // documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
-// own name, and never from an evaluation set that the project does not name: any other set is held out.
+// own name, and never from an evaluation set that the project does not name: any other set is held out. seed numbers
+// the repetitions of the experiment from 0, and r.base is the project's parsed campaign file.
 func (r *run) documents(name string, seed int) ([][]byte, error) {
 	base := r.base
 	base.Seed += uint64(seed)
@@ -40,7 +43,8 @@ func (r *run) documents(name string, seed int) ([][]byte, error) {
 		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.generator})
 	}
 
-	text, err := withKeys(r.campaign.text, true, keys...)
+	const replaceExisting = true
+	text, err := withKeys(r.campaign.text, replaceExisting, keys...)
 	if err != nil || r.Train == "" {
 		return [][]byte{text}, err
 	}
@@ -83,7 +87,7 @@ func (r *run) setUp(ctx context.Context) error {
 	r.setupDone = true
 	if r.Setup != "" {
 		err := runCommand(ctx, "the setup", r.Setup, r.jobEnvironment(), r.stderr)
-		r.sources.afterSetup()
+		r.sources.afterSetup() // so that the files it wrote count as outputs, not as the user's edits
 		if err != nil {
 			return err
 		}
@@ -125,12 +129,14 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 
 		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another
 		// version of it could never finish. The needed version is the campaign's or, failing that, the document's.
+		// r.version is that of the project's generator, or "" if it is unknown. c is zero unless it was found.
 		needed := cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version)
 		needsOtherVersion := r.version != "" && needed != r.version
+		isEmbedded := r.remote == ""
 		pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
 
 		switch {
-		case needsOtherVersion && r.remote == "" && !c.Ended():
+		case needsOtherVersion && isEmbedded && !c.Ended():
 			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
 				campaign, needed, r.version)
 		case !found:

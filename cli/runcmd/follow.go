@@ -34,7 +34,7 @@ func (r *run) watch(ctx context.Context, name string, untilEnd bool) error {
 	var reportedRound int
 	var lastState string
 	var reportedAt time.Time
-	announced := map[string]bool{}
+	announced := map[string]bool{} // the requests for labels that the user has been told of
 	for {
 		c, err := r.liveCampaign(ctx, name)
 		if err != nil {
@@ -76,7 +76,7 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 		return text
 	}
 
-	if requests := r.openRequests(ctx, c); len(requests) > 0 {
+	if requests := r.openRequests(ctx, c); len(requests) > 0 { // the training job has asked the user for labels
 		return text + " waits for " + cmdutil.CountNoun(requests[0].Open, "label")
 	}
 
@@ -91,7 +91,7 @@ func (r *run) progress(ctx context.Context, c *api.Campaign, detailed bool) stri
 		humanize.Optional("; waiting for %s", c.Waiting)
 }
 
-// liveCampaign returns a campaign, or an error if it has halted or was closed.
+// liveCampaign returns a campaign, or an error if it cannot go on: the server has paused it, or a user has closed it.
 func (r *run) liveCampaign(ctx context.Context, name string) (api.Campaign, error) {
 	c, err := r.client.Campaign(ctx, name)
 	switch {
@@ -127,10 +127,13 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	if err != nil || missing == 0 {
 		return err
 	}
+
+	// The arms are comparable only if the same code trains them, so check for edits and record the job in the history.
 	if err := r.checkSources(); err != nil {
 		return err
 	}
-	if err := r.recordJob(campaign, missing == 1); err != nil {
+	fromScratch := missing == 1
+	if err := r.recordJob(campaign, fromScratch); err != nil {
 		return err
 	}
 
@@ -147,14 +150,14 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 		Seed:     fmt.Sprint((r.base.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
 	}
 	switch {
-	case r.trainsByScript():
+	case r.trainsByScript(): // one command for each round
 		err = r.runScript(ctx, j)
-	case r.external:
+	case r.external: // the user starts the job
 		err = r.awaitJob(ctx, j)
 	default:
 		err = r.runJob(ctx, j, r.Train)
 	}
-	r.sources.afterJob()
+	r.sources.afterJob() // notes which of the project's files the job wrote
 	if err != nil {
 		return err
 	}
@@ -181,8 +184,8 @@ func (r *run) requireOutcomes(ctx context.Context, campaign string) error {
 	return noVerdictError(invalid.Errorf("", "the training job of %s posted no outcomes", campaign))
 }
 
-// missingRound returns the first round of a campaign that has no sealed model version, or 0 if the campaign has ended
-// and all have one.
+// missingRound returns the first round of a campaign that has no sealed model version, or 0 if all have one and no
+// further round will come. A campaign's models are in the model line of the same name.
 func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	c, err := r.liveCampaign(ctx, campaign)
 	if err != nil {
@@ -192,7 +195,8 @@ func (r *run) missingRound(ctx context.Context, campaign string) (int, error) {
 	models, err := r.client.Models(ctx)
 	sealed := lists.Count(models, func(m api.Model) bool { return m.ModelLine == campaign && m.Sealed })
 
-	// Each round yields one sealed version, so the versions can be counted instead of matched to rounds.
+	// Each round yields one sealed version, so the versions can be counted instead of matched to rounds. c.Round is the
+	// latest round, and c.Rounds the planned number, which a campaign that ends early does not reach.
 	if sealed >= c.Round && (c.Ended() || sealed >= c.Rounds) {
 		return 0, err
 	}

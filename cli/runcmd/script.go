@@ -20,6 +20,7 @@ import (
 )
 
 // trainingScript has the keys of hone.yaml for a training command with placeholders, which runs once for each round.
+// Hone exports the round's samples into the folder {data}, and the command leaves its outcomes in the folder {results}.
 type trainingScript struct {
 	// Format is the layout of the folder {data}, and Validation the user's data to which {data}/val leads.
 	Format     string `yaml:"format"`
@@ -40,10 +41,10 @@ func (p *project) checkScript() error {
 		formats := humanize.List(export.FolderFormats)
 		return fmt.Errorf("%s: format: name the layout of {data}: %s", p.path("hone.yaml"), formats)
 	}
-	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" {
+	if p.Script.Validation != "" && !exists(p.Script.Validation) && p.Setup == "" { // a setup may yet create it
 		return fmt.Errorf("%s: validation: %s does not exist", p.path("hone.yaml"), p.Script.Validation)
 	}
-	_, err := p.scriptCommand(job{}, 0, "", "")
+	_, err := p.scriptCommand(job{}, 0, "", "") // filling in dummy values checks the placeholders
 	return err
 }
 
@@ -66,12 +67,13 @@ func (r *run) runScript(ctx context.Context, j job) error {
 	folder := &export.Folder{
 		Dir:         filepath.Join(dir, "data"),
 		Format:      r.Script.Format,
-		ClassFactor: cmp.Or(r.base.QuotaBy, "label"),
+		ClassFactor: cmp.Or(r.base.QuotaBy, "label"), // the campaign's quota_by is taken to be the class
 	}
 	if r.Script.Validation != "" {
 		folder.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory was found above
 	}
-	// An erasure would not reach these copies, so they do not outlive the job.
+
+	// Erasing a sample on the server would not remove its exported copy, so the copies do not outlive the job.
 	defer func() { _ = folder.Remove() }()
 
 	for {
@@ -112,7 +114,7 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 		return err
 	}
 
-	if r.external {
+	if r.external { // the user runs the command
 		err = r.awaitScript(ctx, j, command, dir)
 	} else {
 		err = r.runJob(ctx, j, command)

@@ -47,6 +47,8 @@ func (r *run) lock() (*os.File, error) {
 		conflict := loop.Conflict("", "another hone run is using %s: wait for it, or stop it with Ctrl-C", r.dir)
 		return nil, errors.Join(conflict, f.Close())
 	}
+
+	// Keep the state out of the user's Git repository.
 	return f, os.WriteFile(filepath.Join(stateDir, ".gitignore"), []byte("*\n"), 0o644)
 }
 
@@ -68,7 +70,8 @@ func python() string {
 	return humanize.ShellQuote(cmp.Or(path, "python3"))
 }
 
-// background runs f until the returned function is called. If f ends before that, it ends the run.
+// background runs f in a goroutine until the returned function is called. If f returns before that, the whole run
+// fails, with f's error or with a message that names the service.
 func (r *run) background(ctx context.Context, name string, f func(context.Context) error) (stop func()) {
 	// Only stop cancels f, so the services shut down in the order of the callers' deferred calls.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -86,7 +89,8 @@ func (r *run) background(ctx context.Context, name string, f func(context.Contex
 	}
 }
 
-// startServer starts the embedded server, and points the client and child processes at it.
+// startServer starts the embedded server, and points the client and child processes at it. Without --listen it prefers
+// the default address, so that other hone commands find the server without a flag.
 func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 	listen := r.listen
 	if listen == "" {

@@ -78,7 +78,7 @@ Example:
    hone cluster transfer n2`,
 				Action: func(c *cli.Context) error {
 					if c.NArg() > 1 {
-						_, err := cmdutil.Arguments(c, "NODE")
+						_, err := cmdutil.Arguments(c, "NODE") // only for its error, which names the extra argument
 						return err
 					}
 					if _, err := cmdutil.NewClient(c).Transfer(c.Context, c.Args().First()); err != nil {
@@ -269,7 +269,8 @@ func restoreCluster(c *cli.Context) error {
 	if err := server.RequireLake(c.String("lake")); err != nil {
 		return err
 	}
-	store, err := server.OpenLake(c.String("lake"), dir, 0)
+	const cacheLimit = 0 // the default for local copies of a bucket's objects
+	store, err := server.OpenLake(c.String("lake"), dir, cacheLimit)
 	if err != nil {
 		return err
 	}
@@ -328,7 +329,7 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 		c.Members, func(m api.Member) []string {
 			health := "healthy"
 			switch {
-			case !m.Healthy && m.SilentMillis > 2000:
+			case !m.Healthy && m.SilentMillis > 2000: // a shorter silence is shown only as "not healthy"
 				health = "silent for " + (time.Duration(m.SilentMillis) * time.Millisecond).Round(time.Second).String()
 			case !m.Healthy:
 				health = "not healthy"

@@ -62,7 +62,7 @@ Examples:
 						return err
 					}
 
-					// Room lets the check measure the program's use of GPU memory.
+					// A Room loads programs into GPU memory and measures them, so the check can report their use of it.
 					options.Room, err = worker.TrialRoom(c.Context)
 					if err != nil {
 						cmdutil.Notef(c, "Not all memory can be measured: %v", err)
@@ -145,6 +145,7 @@ func commandLine(c *cli.Context) (string, error) {
 	return strings.Join(lists.Map(words, placeholder.Quote), " "), nil
 }
 
+// checkBuiltIn runs the checks on the generator that --builtin names, in this process.
 func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) {
 	if c.NArg() > 0 {
 		return nil, usage.Errorf("--builtin takes no CMD, got %q", c.Args().First())
@@ -155,9 +156,10 @@ func checkBuiltIn(c *cli.Context, space *loop.Space) ([]program.Finding, error) 
 	return program.CheckMaker(c.Context, builtInAdapter{shapes.Generator{}}, space)
 }
 
-// builtInAdapter adapts a Go generator to [program.Maker].
+// builtInAdapter adapts a Go generator to [program.Maker], the interface through which the checks drive a program.
 type builtInAdapter struct{ gpuworker.Generator }
 
+// Make converts a unit from the form of the generator protocol to that of package gpuworker, and generates it.
 func (b builtInAdapter) Make(
 	ctx context.Context, request program.Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
@@ -167,7 +169,7 @@ func (b builtInAdapter) Make(
 	}
 	work := gpuworker.Work{Unit: unit, Space: request.Space, Seed: request.CampaignSeed}
 	for _, sample := range request.Samples {
-		name := unit.Name(int(sample.Index - unit.First))
+		name := unit.Name(int(sample.Index - unit.First)) // Name takes the position within the unit
 		work.Samples = append(work.Samples, gpuworker.Sample{Name: name, Scenario: sample.Scenario, Seed: sample.Seed})
 	}
 	return b.Generator.Make(ctx, work, emit)

@@ -21,6 +21,11 @@ import (
 	"hone/loop"
 )
 
+// spaceDriftCommand returns `hone space drift`, which compares the factor values observed in deployment with the shares
+// that the space assumes, its target. To retarget is to fit those shares to the observations.
+//
+// In the report, Things is a number of independent observations (a group of rows counts as one), and a factor's New
+// values are those observed that match none of its levels, the most frequent first.
 func spaceDriftCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "drift",
@@ -51,7 +56,7 @@ Example:
 		Action: func(c *cli.Context) error {
 			drift, err := showDrift(c)
 			if err != nil {
-				return cmdutil.InconclusiveError{Err: err}
+				return cmdutil.InconclusiveError{Err: err} // so that exit code 1 always means drift
 			}
 			return driftError(&drift)
 		},
@@ -101,7 +106,7 @@ func driftError(drift *api.Drift) error {
 	}
 
 	names := drift.Drifted
-	for _, p := range drift.Pairs {
+	for _, p := range drift.Pairs { // only drifted pairs are listed
 		names = append(names, strings.Join(p.Factors, " with "))
 	}
 
@@ -127,8 +132,7 @@ func retargetHint(c *cli.Context, space string) string {
 	return command
 }
 
-// writeDrift prints a drift report. In it, Things is a number of independent observations (a group of rows counts as
-// one), and a factor's New values are those observed that match none of its levels.
+// writeDrift prints a drift report. If all is set, its tables also have the factors and slices that have not drifted.
 func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	if len(d.Factors) == 0 {
 		return
@@ -197,6 +201,7 @@ func adviseLevels(f *api.FactorDrift) string {
 func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool) {
 	var changes []string
 	for i := range d.Factors {
+		// Retargeting cannot help if only new values have drifted. Next is a level's share after retargeting.
 		if f := &d.Factors[i]; f.Drifted && !f.OnlyNew {
 			shares := lists.Map(f.Levels, func(l api.LevelDrift) string {
 				return l.Level + " " + humanize.Percent(l.Next)
@@ -258,7 +263,8 @@ func writeDriftTable(w io.Writer, labels []string, rows [][]string) {
 	cmdutil.WriteTable(w, head, rows, "requested", "made", "evaluated")
 }
 
-// driftRow returns a row for writeDriftTable: the labels, followed by the shares.
+// driftRow returns a row for writeDriftTable: the labels, followed by the shares. uses has the shares of the same level
+// or slice in the training and evaluation data.
 func driftRow(target, observed float64, uses api.Uses, labels ...string) []string {
 	return append(labels,
 		humanize.Percent(target),
@@ -327,7 +333,7 @@ func newValue(factor, value string) string {
 	return factor + "=" + value
 }
 
-// countText formats an observation count, rounding a fraction of a group up to one.
+// countText formats an observation count, rounding a fraction of a group up to one. The cap keeps it within an int64.
 func countText(n float64) string { return humanize.Thousands(int64(math.Round(min(max(n, 1), 1e18)))) }
 
 // utcDate returns the UTC date of a server timestamp plus an offset. Callers need the offset because a window's end is

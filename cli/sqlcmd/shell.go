@@ -94,7 +94,8 @@ func (s *sqlShell) command(text string) {
 	}
 }
 
-// columns lists a table's columns. The space may be omitted if only one space has a table of that name.
+// columns lists a table's columns. A space's tables are named SPACE.TABLE, and the space may be omitted if only one has
+// a table of that name.
 func (s *sqlShell) columns(table string) {
 	result, err := s.query(sqlconsole.ColumnsQuery(table))
 	if err != nil || len(result.Rows) > 0 {
@@ -102,6 +103,7 @@ func (s *sqlShell) columns(table string) {
 		return
 	}
 
+	// No table has exactly that name, so look for it in each space.
 	tables, err := s.query(sqlconsole.TablesQuery)
 	if err != nil {
 		s.print(tables, err)

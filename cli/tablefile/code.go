@@ -92,10 +92,7 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 		return nil, err
 	}
 
-	// Sort the columns into possible factors and those that the error is computed from. The latter must not be
-	// searched, but are encoded too, and end up in Rows.Told. With a deployment file, the levels are chosen from the
-	// rows of both files.
-	var columns, errorColumns []Column
+	// With a deployment file, the levels are chosen from the rows of both files.
 	relation := "evals"
 	all := t.Columns
 	if t.pooled != nil {
@@ -103,29 +100,9 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 		all = t.pooled
 	}
 
-	for _, column := range all {
-		// A flag that names a list column also applies to its tag columns.
-		fileColumn := t.File.Column(column.Name)
-		listedIn := func(names []string) bool {
-			return slices.Contains(names, column.Name) ||
-				(fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf))
-		}
-		isExcluded := listedIn(selection.Ignore) || (len(selection.Factors) > 0 && !listedIn(selection.Factors))
-		isTagList := fileColumn != nil && fileColumn.list != "" // its tag columns represent it
-
-		switch {
-		case isExcluded, isTagList: // neither needs an explanation
-		case listedIn(errorExpr.columns):
-			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--error uses it", true})
-			errorColumns = append(errorColumns, column)
-		case listedIn(t.compared):
-			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--compare uses it", true})
-		case column.Name == selection.Group:
-			encoded.LeftOut = append(encoded.LeftOut, LeftOut{column.Name, "--group uses it", true})
-		default:
-			columns = append(columns, column)
-		}
-	}
+	// The columns that the error is computed from must not be searched. They are encoded all the same, and end up in
+	// Rows.Told, so that the search can recognise a factor that merely duplicates one of them.
+	columns, errorColumns := encoded.chooseColumns(all, selection, errorExpr.columns)
 
 	// Choose the levels of each column from its statistics.
 	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
@@ -178,6 +155,40 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 	return encoded, nil
 }
 
+// chooseColumns returns the columns that may become factors, and those that the error is computed from, which
+// usedByError names. It adds the columns that a flag uses to c.LeftOut.
+func (c *Encoded) chooseColumns(
+	all []Column, selection Selection, usedByError []string,
+) (columns, errorColumns []Column) {
+	for _, column := range all {
+		// A flag that names a list column also applies to the tag columns derived from it (see tag.go).
+		fileColumn := c.table.File.Column(column.Name)
+		listedIn := func(names []string) bool {
+			return slices.Contains(names, column.Name) ||
+				(fileColumn != nil && fileColumn.tagOf != "" && slices.Contains(names, fileColumn.tagOf))
+		}
+		leaveOut := func(reason string) {
+			c.LeftOut = append(c.LeftOut, LeftOut{Column: column.Name, Reason: reason, Redundant: true})
+		}
+		isExcluded := listedIn(selection.Ignore) || (len(selection.Factors) > 0 && !listedIn(selection.Factors))
+		isTagList := fileColumn != nil && fileColumn.list != "" // its tag columns represent it
+
+		switch {
+		case isExcluded, isTagList: // neither needs an explanation
+		case listedIn(usedByError):
+			leaveOut("--error uses it")
+			errorColumns = append(errorColumns, column)
+		case listedIn(c.table.compared):
+			leaveOut("--compare uses it")
+		case column.Name == selection.Group:
+			leaveOut("--group uses it")
+		default:
+			columns = append(columns, column)
+		}
+	}
+	return columns, errorColumns
+}
+
 // noteClasses adds a note for each integer column that is treated as categorical although its name does not suggest it.
 func (c *Encoded) noteClasses() {
 	for _, f := range c.factors {
@@ -223,7 +234,7 @@ func (c *Encoded) dropUnknown(keep bool) {
 
 	c.Rows = *c.Where(known)
 	if c.Baseline != nil {
-		c.Baseline = (&loop.Rows{Error: c.Baseline}).Where(known).Error
+		c.Baseline = (&loop.Rows{Error: c.Baseline}).Where(known).Error // wrapped only to filter it the same way
 	}
 }
 
@@ -269,6 +280,7 @@ const maxLoss = 1e100
 
 // checkError rejects an error expression that is neither boolean nor a non-negative number, and casts it to DOUBLE.
 func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
+	// e.kind is the expression's SQL type. The newline ends any -- comment in the user's text before the parenthesis.
 	switch family := familyOf(e.kind); {
 	case e.kind == "BOOLEAN":
 		e.text = "(" + e.text + "\n)::BOOLEAN::INT::DOUBLE"
@@ -295,8 +307,9 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 	return nil
 }
 
-// factors turns columns into factors and lists the columns that it cannot use. existing is the number of factors that
-// were created earlier.
+// factors turns columns into factors and lists the columns that it cannot use. requested has the columns that the user
+// named as factors. existing is the number of factors that were created earlier, which keeps the names of their ENUM
+// types distinct.
 func (t *LoadedTable) factors(
 	ctx context.Context, relation string, profiles []profile, requested []string, existing int,
 ) ([]codedColumn, []LeftOut, error) {
@@ -314,8 +327,8 @@ func (t *LoadedTable) factors(
 
 		if reason != "" {
 			isConstant := p.family != unsupportedFamily && p.distinct <= 1
-			isUniqueID := p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1
-			leftOut = append(leftOut, LeftOut{p.Name, reason, isConstant || isUniqueID})
+			isUniqueID := p.looksLikeID() && p.distinct == p.nonNull && p.spaces < 1 // more spaces suggest prose
+			leftOut = append(leftOut, LeftOut{Column: p.Name, Reason: reason, Redundant: isConstant || isUniqueID})
 			continue
 		}
 
@@ -331,6 +344,7 @@ func (t *LoadedTable) factors(
 			coded.code = strings.Replace(coded.code, "%s", name, 1)
 		}
 
+		// Describe the two levels of a tag column, as in "weather has rain".
 		if fileColumn := t.File.Column(p.Name); fileColumn != nil && fileColumn.tagOf != "" {
 			coded.yes = fileColumn.tagOf + " has " + fileColumn.tag
 			coded.no = fileColumn.tagOf + " lacks " + fileColumn.tag
@@ -389,7 +403,7 @@ func (t *LoadedTable) readCodes(
 				continue
 			}
 
-			// A row without a group is a group of its own.
+			// A row without a group is a group of its own. The NUL keeps its key apart from the names of real groups.
 			key := "\x00" + fmt.Sprint(ungrouped)
 			if names.IsNull(i) {
 				ungrouped++

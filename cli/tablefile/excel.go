@@ -17,8 +17,8 @@ import (
 	"hone/internal/invalid"
 )
 
-// loadWorkbook loads one sheet of the Excel workbook at path into the table part. name is the file's display name, and
-// an empty sheet means the first.
+// loadWorkbook loads one sheet of the Excel workbook at path into a DuckDB table, whose name is part. name is the
+// file's display name, and an empty sheet means the first.
 func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet string) (err error) {
 	// Formatted values are used only to detect dates, and this pattern is easy to detect.
 	book, err := excelize.OpenFile(path, excelize.Options{
@@ -59,20 +59,24 @@ func (f *TableFile) loadWorkbook(ctx context.Context, part, path, name, sheet st
 		return err
 	}
 	f.workbook = true
-	return f.loadLines(ctx, part, name, lines, true)
+	const ragged = true // a sheet's rows may be shorter than its header
+	return f.loadLines(ctx, part, name, lines, ragged)
 }
 
 // sheetLines reads the rows of a sheet. A workbook stores dates as numbers, and only the cell format identifies them.
 type sheetLines struct {
-	rows     *excelize.Rows
-	number   int
-	merges   merges
-	dates    map[int]bool // by column
+	rows   *excelize.Rows
+	number int // of the row that was read last, from 1
+	merges merges
+	// dates and booleans are the sets of columns that detectFormats found to hold such values.
+	dates    map[int]bool
 	booleans map[int]bool
 	// since1904 is set if the workbook uses the 1904 date system of old Macs.
 	since1904 bool
 }
 
+// formattedDate matches the start of a date or time as a sheet displays it. Its four alternatives match, for example,
+// 2026-12-01, 8:30, 1-Dec and Dec 2026.
 var formattedDate = regexp.MustCompile(
 	`^\d{1,4}[-/. ][\p{L}\d]{1,9}\.?[-/., ]|^\d{1,2}:\d{2}|^\d{1,2}[-/ ]?\p{L}{3,9}\b|^\p{L}{3,9}[-,. ]+\d{1,4}\b`)
 
@@ -130,6 +134,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 			case formatted[i] == "TRUE" || formatted[i] == "FALSE":
 				b.booleans[i] = true
 			case formattedDate.MatchString(formatted[i]):
+				// It is a date only if it is not displayed as a number.
 				if _, err := strconv.ParseFloat(formatted[i], 64); err != nil {
 					b.dates[i] = true
 				}
@@ -140,6 +145,7 @@ func (b *sheetLines) detectFormats(book *excelize.File, sheet string) (err error
 	return nil
 }
 
+// next returns the next row, with its dates and booleans as text and its merged cells filled in, or io.EOF.
 func (b *sheetLines) next() (line, error) {
 	if !b.rows.Next() {
 		return line{}, cmp.Or(b.rows.Error(), io.EOF)

@@ -63,8 +63,8 @@ type grid struct {
 	notes         []string
 	// repeated counts the lines that repeat the header.
 	repeated int
-	header   []string
-	eof      bool
+	header   []string // as the file has it, unlike names
+	eof      bool     // whether source ended within the lines that were read ahead
 }
 
 const (
@@ -100,7 +100,7 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 // readHeader finds the header, and skips a line of units below it.
 func (g *grid) readHeader() error {
 	width := g.width()
-	g.joinHeaders()
+	g.joinHeaders() // a header of several lines becomes one line
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
 		g.notef("%s above the header (line %d) %s skipped.",
@@ -155,8 +155,9 @@ func (g *grid) width() int {
 }
 
 // headerAt returns the index of the first line that has a name for every column; one name may be missing, as above an
-// index. It returns 0 if there is no such line.
+// index. It returns 0 if there is no such line. width is the usual number of cells per line.
 func (g *grid) headerAt(width int) int {
+	// The fullest of the first lines shows how many columns are really in use.
 	maxFilled := 0
 	for _, r := range lists.Head(g.head, titleLines) {
 		if len(r.cells) <= width {
@@ -189,10 +190,12 @@ func (g *grid) isBlankColumn(column int) bool {
 }
 
 var (
+	// decimalCell needs a fraction, as in 0.5 or 0,5, because an integer may well be a column's name.
 	decimalCell = regexp.MustCompile(`^[-+]?\d*[.,]\d+$`)
 	booleanCell = regexp.MustCompile(`^(?i:true|false)$`)
 	numberCell  = regexp.MustCompile(`^[-+]?\d+([.,]\d+)*%?$`)
-	unitCell    = regexp.MustCompile(`^([\[(].{1,12}[\])]|[-–—]|[^\d\s]{1,6}(/[^\d\s]{1,4})?|)$`)
+	// unitCell matches a short text in brackets, a dash, a short word such as kg or km/h, or nothing.
+	unitCell = regexp.MustCompile(`^([\[(].{1,12}[\])]|[-–—]|[^\d\s]{1,6}(/[^\d\s]{1,4})?|)$`)
 )
 
 // looksLikeData reports whether a line has the same kind of values as the line below it, and so is not a header.
@@ -224,7 +227,7 @@ func isUnitsLine(first line, rows []line) bool {
 		// A column is numeric if at least 90% of its rows are numbers.
 		numbers := lists.Count(rows, func(r line) bool { return numberCell.MatchString(r.cell(i)) })
 		if numbers*10 < len(rows)*9 {
-			// In a text column, a word may be an ordinary value.
+			// In a text column, a word may be an ordinary value, so only a blank, a dash or brackets are accepted.
 			if c != "" && !strings.ContainsAny(c, "[(") && c != "-" {
 				return false
 			}
@@ -260,10 +263,12 @@ func (g *grid) uniqueNames(cells []string) []string {
 	return names
 }
 
+// totalCell matches the first cell of a summary line, such as "Total" or "Mean (all runs)".
 var totalCell = regexp.MustCompile(
 	`(?i)^(grand |sub-?)?(totals?|sum|summe|gesamt|total général|average|mean|count)\b.{0,12}$`)
 
-// next returns the next row, with one cell per column, or io.EOF.
+// next returns the next row, with one cell per column, or io.EOF. A line that may be a footer is held back until a row
+// follows it. At the end of the file it is still in pendingFooter, where noteSkipped finds it.
 func (g *grid) next() (line, error) {
 	for len(g.queued) == 0 {
 		r, err := g.nextLine()
@@ -338,7 +343,7 @@ func (g *grid) maybeFooter(r line) bool {
 		return r.isCodeFence()
 	}
 
-	// A total must leave some cell empty.
+	// A total must leave some cell empty. A full line may be a row that happens to start with such a word.
 	if totalCell.MatchString(r.cell(0)) && r.filled() < len(g.names) {
 		return true
 	}

@@ -36,7 +36,8 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 		return m, err
 	}
 
-	ranges, err := book.GetMergeCells(sheet, true)
+	const withoutValues = true // fill takes them from the rows
+	ranges, err := book.GetMergeCells(sheet, withoutValues)
 	if err != nil {
 		return m, err
 	}
@@ -57,7 +58,8 @@ func mergesOf(book *excelize.File, path, sheet string) (m merges, err error) {
 	return m, nil
 }
 
-// hasMerges reports whether any sheet of a workbook has merged cells.
+// hasMerges reports whether any sheet of a workbook has merged cells. A workbook is a ZIP archive with an XML file for
+// each sheet, in which each merged range is an element mergeCell.
 func hasMerges(path string) (bool, error) {
 	archive, err := zip.OpenReader(path)
 	if err != nil {
@@ -106,10 +108,12 @@ func streamContains(r io.Reader, word []byte) (bool, error) {
 	}
 }
 
-// fill fills in the merged cells of the next row. A range that is alone in its first row is a
-// title or a remark, and is left as it is.
+// fill fills in the merged cells of the next row, whose number is row. A range that spans several columns from the
+// first, and is the only content of its first row, is a title or a remark, and is left as it is.
 func (m *merges) fill(row int, cells []string) []string {
 	m.active = slices.DeleteFunc(m.active, func(r mergedRange) bool { return r.bottom < row })
+
+	// Activate the ranges that begin in this row, each with the value of its first cell.
 	alone := len(m.active) == 0 && line{cells: cells}.filled() == 1
 	for ; len(m.pending) > 0 && m.pending[0].top <= row; m.pending = m.pending[1:] {
 		r := m.pending[0]

@@ -33,7 +33,8 @@ var numberUnits = strings.Fields(
 
 var currencies = strings.Fields("€ $ £ ¥ EUR USD GBP CHF JPY US$")
 
-// numberText splits a string into prefix, number and suffix.
+// numberText captures three parts of a string: a prefix of up to 4 characters; a number, with any sign, separators,
+// exponent and parentheses; and a suffix of up to 8 characters.
 var numberText = regexp.MustCompile(
 	`^([^\d+\-.,()]{0,4}?)\s*([-+(]?[\d.,' ]*\d[.,]?(?:[eE][-+]?\d+)?[-)]?)\s*(\D{0,8})$`)
 
@@ -44,6 +45,7 @@ const (
 )
 
 var (
+	// plainNumber has a decimal point, and commaNumber a decimal comma, if any. Neither has thousands separators.
 	plainNumber = regexp.MustCompile(`^[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?$`)
 	commaNumber = regexp.MustCompile(`^[-+]?(\d+,?\d*|,\d+)([eE][-+]?\d+)?$`)
 	// grouped has, for each thousands separator, the pattern of a number that may use it.
@@ -55,7 +57,8 @@ var (
 	}
 )
 
-// numberCandidates returns the candidates that parse the sample as formatted numbers.
+// numberCandidates returns the candidates that parse a column as formatted numbers. sample has distinct strings of the
+// column, and col the counts over all its rows. comma is set if the file suggests decimal commas.
 func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candidate {
 	// Split each string into a prefix, a body and a suffix. The body is the number, with any minus moved to the front.
 	var bodies []string
@@ -65,19 +68,23 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	for _, s := range sample {
 		plain := toASCIISigns(s.Text)
 		m := numberText.FindStringSubmatch(plain)
-		if m == nil || (m[3] != "" && strings.HasSuffix(m[2], ".")) { // a file name such as 0012.png
+		if m == nil {
+			continue
+		}
+		prefix, number, suffix := m[1], m[2], m[3]
+		if suffix != "" && strings.HasSuffix(number, ".") { // a file name such as 0012.png
 			continue
 		}
 
-		body := m[2]
+		body := number
 		if inner, ok := strings.CutPrefix(body, "("); ok && strings.HasSuffix(inner, ")") {
 			body = "-" + strings.TrimSuffix(inner, ")")
 		} else if inner, ok := strings.CutSuffix(body, "-"); ok {
 			body = "-" + inner
 		}
-		needsNormalising = needsNormalising || body != m[2] || plain != s.Text
-		prefixes[strings.TrimSpace(m[1])]++
-		suffixes[strings.TrimSpace(m[3])]++
+		needsNormalising = needsNormalising || body != number || plain != s.Text
+		prefixes[strings.TrimSpace(prefix)]++
+		suffixes[strings.TrimSpace(suffix)]++
 		bodies = append(bodies, strings.TrimSpace(body))
 	}
 
@@ -97,11 +104,12 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		return nil // names such as cam1 and cam2
 	}
 
-	// Bare numbers mixed with numbers that have units, such as 5 and 5 km.
+	// Give up if bare numbers, which col.numbers counts, are mixed with numbers that have units, as in 5 and 5 km.
 	if col.numbers > 0 && (style.prefix != "" || style.suffix != "") {
 		return nil
 	}
 
+	// declaration.detail is the decimal sign that the user declared with --column: "comma", "point" or "".
 	note := style.inferSeparators(bodies, comma || col.declaration.detail == "comma", col)
 
 	// If the column has both 2.000 and 1,5, the point separates thousands.
@@ -124,6 +132,7 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	}
 
 	// Choose the note. Numbers with incompatible units, or with an unknown unit, stay text unless the user opts in.
+	// Several affixes count as units only if they recur, more than four times on average, among many distinct values.
 	unitCount := max(len(prefixes), len(suffixes))
 	switch {
 	case unitCount > 1 && unitCount*4 < len(bodies) && col.hasManyValues() && !col.isDeclared():
@@ -162,6 +171,7 @@ func toASCIISigns(s string) string {
 	}, s))
 }
 
+// mostFrequent returns the string with the highest count, and the first in sort order in a tie.
 func mostFrequent(counts map[string]int) string {
 	best := ""
 	for s, n := range counts {
@@ -183,16 +193,18 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 		s.comma = true
 	}
 
-	thousands := count(grouped[","])
-	dotted := slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ".") })
+	// One separator before exactly three digits is ambiguous. The first two cases settle that, and return a note.
+	commaGroupedCount := count(grouped[","])
+	firstWithPoint := slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ".") })
 	switch {
-	case comma && dotted >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
-		// 7.000 km in a file with decimal commas.
+	case comma && firstWithPoint >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
+		// Every point may separate thousands, as in 7.000 km, and the file has decimal commas: read 7000.
 		s.comma = true
 		s.group = "."
-		return col.separatorNote(bodies[dotted], strings.ReplaceAll(bodies[dotted], ".", ""), "point")
-	case s.comma && thousands == best && col.declaration.detail != "comma":
-		// 7,000 may mean seven or seven thousand.
+		return col.separatorNote(bodies[firstWithPoint], strings.ReplaceAll(bodies[firstWithPoint], ".", ""), "point")
+	case s.comma && commaGroupedCount == best && col.declaration.detail != "comma":
+		// The commas fit as well as thousands separators as they do as decimal signs: 7,000 may mean seven or seven
+		// thousand. The user's declaration decides, or else the file.
 		first := bodies[slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })]
 		comma = comma && col.declaration.detail != "point"
 		s.comma = comma
@@ -207,12 +219,13 @@ func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnSc
 			alternative = "point"
 		}
 		return col.separatorNote(first, readAs, alternative)
-	case thousands > best:
-		best = thousands
+	case commaGroupedCount > best:
+		best = commaGroupedCount
 		s.comma = false
 		s.group = ","
 	}
 
+	// Try the other thousands separators. With a point the decimal sign is the comma, and otherwise whichever occurs.
 	for _, group := range []string{".", " ", "'"} {
 		if n := count(grouped[group]); n > best {
 			best = n
@@ -254,6 +267,7 @@ func (s *numberStyle) sql(rawSQL string) string {
 		expr = `regexp_replace(regexp_replace(` + expr + `, '^\((.*)\)$', '-\1'), '^([^-].*)-$', '-\1')`
 	}
 
+	// A CASE without ELSE yields NULL, so a string with misplaced separators does not parse.
 	if s.group != "" {
 		point := "[.]"
 		if s.comma {

@@ -26,7 +26,8 @@ import (
 // batchRows is how many rows are handed to DuckDB at once.
 const batchRows = 8192
 
-// batches adapts next, which returns record batches until io.EOF, to array.RecordReader.
+// batches adapts next, which returns record batches until io.EOF, to array.RecordReader, the interface through which
+// DuckDB reads Arrow data. It owns each batch that next returns, and releases it when it moves on to the following one.
 type batches struct {
 	ctx     context.Context
 	schema  *arrow.Schema
@@ -89,7 +90,7 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 	b.next = func() (arrow.RecordBatch, error) {
 		for n := range batchRows {
 			r, err := next()
-			if errors.Is(err, io.EOF) && n > 0 {
+			if errors.Is(err, io.EOF) && n > 0 { // return the last rows now, and io.EOF from the next call
 				break
 			}
 			if err != nil {
@@ -98,7 +99,8 @@ func (f *TableFile) textBatches(ctx context.Context, names []string, next func()
 
 			for i, column := range columns {
 				cell := strings.TrimSpace(r.cells[i])
-				if len(cell) > maxMarkerLength || !f.missing[cell] {
+				isMissing := len(cell) <= maxMarkerLength && f.missing[cell] // the length saves most lookups
+				if !isMissing {
 					column.Append(cell)
 					continue
 				}
@@ -135,7 +137,7 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 	}()
 
 	b = &batches{ctx: ctx}
-	if format == formatArrowFile {
+	if format == formatArrowFile { // a file has an index of its batches, whereas a stream is read in sequence
 		r, err := ipc.NewFileReader(f)
 		if err != nil {
 			return nil, err
@@ -161,7 +163,7 @@ func arrowBatches(ctx context.Context, f *os.File, format string) (b *batches, e
 			if !r.Next() {
 				return nil, cmp.Or(r.Err(), io.EOF)
 			}
-			r.RecordBatch().Retain()
+			r.RecordBatch().Retain() // both r and b release the batch
 			return r.RecordBatch(), nil
 		}
 	}

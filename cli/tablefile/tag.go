@@ -29,12 +29,14 @@ const (
 // listText matches the start of a list of strings as JSON, Python and NumPy print it.
 var listText = regexp.MustCompile(`^\[(\]$|['"])`)
 
-// tagListSQL returns SQL for a column's value as a list of strings, or "" if the column is not a list of tags.
+// tagListSQL returns SQL for a column's value as a list of strings, or "" if the column is not a list of tags. col and
+// c describe the same column: col has its statistics, its first values (head) and the user's declaration, and c.text is
+// the SQL for its text.
 func tagListSQL(col *columnScan, c *FileColumn) string {
 	element, isList := strings.CutSuffix(col.Type, "[]")
 	isPrintedList := col.isString && len(col.head) > 0 && lists.Count(col.head, listText.MatchString) == len(col.head)
 	isDeclaredTags := col.declaration.kind == "tags"
-	holdsWords := familyOf(element) == textFamily && element != "BOOLEAN"
+	holdsWords := familyOf(element) == textFamily && element != "BOOLEAN" // that family includes booleans
 	holdsClasses := familyOf(element) == integerFamily && (isDeclaredTags || tagName.MatchString(col.Name))
 
 	switch {
@@ -59,6 +61,7 @@ func (f *TableFile) findTags(ctx context.Context, col *columnScan, c *FileColumn
 		return nil
 	}
 
+	// The tags come most frequent first. Asking for one more than the limit shows whether it is exceeded.
 	query := queries.Text("commonTags", elements, f.relation, maxVocabulary+1)
 	tags, err := sqlfile.Scan[string](f.store.conn.QueryContext(ctx, query))
 	if err != nil || len(tags) == 0 {
@@ -89,6 +92,7 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 		return c
 	}
 
+	// Append underscores until the name is unique.
 	name := list.Name + "." + tag
 	for slices.ContainsFunc(slices.Concat(f.Columns, f.tags), func(c FileColumn) bool {
 		return strings.EqualFold(c.Name, name)
@@ -108,28 +112,30 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 	return &f.tags[len(f.tags)-1]
 }
 
-// tagFields reads the factors that are named after a list column and a tag, such as
-// tags_glare, from that list. A tag that no row has is false in all rows.
+// tagFields returns an output field for each factor that is named after a list column and a tag, such as tags_glare.
+// The field says whether the row's list has the tag. A tag that no row has is false in all rows.
 func (f *TableFile) tagFields(list *FileColumn, space *loop.Space) (fields []OutputField) {
-	if list.list == "" {
+	if list.list == "" { // the column has no SQL for a list, so it does not hold tags
 		return nil
 	}
 
 	names := lists.Map(list.allTags, func(tag string) string { return list.Name + "." + tag })
 	for i := range space.Factors {
 		factor := &space.Factors[i]
-		tag, ok := strings.CutPrefix(factor.Name, list.Name+"_")
+
+		// The tag is the rest of the factor's name. If that resembles a tag that occurs, prefer the file's spelling.
+		tag, namesTag := strings.CutPrefix(factor.Name, list.Name+"_")
 		if at := spec.Alike(factor.Name, names); at >= 0 {
 			tag = list.allTags[at]
-			ok = true
+			namesTag = true
 		}
 
 		// The factor must be boolean, and must not have a column of its own.
-		_, yesNo := spec.LevelOf("false", spec.LevelNames(factor))
-		if ok && yesNo && spec.Alike(factor.Name, f.names()) < 0 {
-			m := OutputField{Parent: scenarioField, Column: f.addTag(list, tag).Name}
-			m.setFactor(factor)
-			fields = append(fields, m)
+		_, isBoolean := spec.LevelOf("false", spec.LevelNames(factor))
+		if namesTag && isBoolean && spec.Alike(factor.Name, f.names()) < 0 {
+			field := OutputField{Parent: scenarioField, Column: f.addTag(list, tag).Name}
+			field.setFactor(factor)
+			fields = append(fields, field)
 		}
 	}
 

@@ -137,12 +137,13 @@ func (f *TableFile) rowName(number int) string {
 	return name
 }
 
-// conversionSQL returns SQL for a column's value, converted as m.As says.
-func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputField) (string, error) {
-	switch m.As {
+// conversionSQL returns SQL for a column's value, converted as field.As says. It builds on two SQL expressions: c.text
+// is the cell as the file has it, and c.sql is its parsed value, or NULL.
+func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, field OutputField) (string, error) {
+	switch field.As {
 	case AsText:
 		text := c.text
-		for _, name := range m.Joined {
+		for _, name := range field.Joined {
 			if c := f.Column(name); c != nil {
 				text += " || '/' || " + c.text
 			}
@@ -163,14 +164,14 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		}
 		return fmt.Sprintf("coalesce(to_json(%s), to_json(%s))", verdictSQL(c.text), c.text), nil
 	case AsLevel:
-		return f.levelSQL(ctx, c, m.Levels)
+		return f.levelSQL(ctx, c, field.Levels)
 	case AsTimestamp:
 		if c.Kind == KindDate {
 			return "coalesce((" + c.sql + ")::VARCHAR, " + c.text + ")", nil
 		}
 		return c.text, nil
 	case AsEqual:
-		other := f.Column(m.Joined[0])
+		other := f.Column(field.Joined[0])
 		if c.Kind == KindNumber && other.Kind == KindNumber {
 			return c.sql + " = " + other.sql, nil
 		}
@@ -179,16 +180,18 @@ func (f *TableFile) conversionSQL(ctx context.Context, c *FileColumn, m OutputFi
 		if c.storedType == "VARCHAR" {
 			return c.text, nil
 		}
-	case AsValue, AsRow:
+	case AsValue, AsRow: // the former follows, and Write handles the latter
 	}
 
-	if c.Kind == KindNumber {
+	if c.Kind == KindNumber { // JSON has no NaN or infinity
 		return "CASE WHEN isfinite((" + c.sql + ")::DOUBLE) THEN " + c.sql + " END", nil
 	}
 	return c.sql, nil
 }
 
-// levelSQL returns SQL that maps a column's values to levels.
+// levelSQL returns SQL that maps a column's values to levels. It matches the distinct strings to levels in Go, and
+// writes the pairs as a CASE. Other strings stay as they are, including any beyond the query's limit, which bounds the
+// size of the CASE.
 func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string) (string, error) {
 	type spelling struct{ Text, Value *string }
 	query := queries.Text("spellings", c.text, c.sql, f.relation, 2*manyLevels)
@@ -212,7 +215,8 @@ func (f *TableFile) levelSQL(ctx context.Context, c *FileColumn, levels []string
 	return "CASE " + c.text + cases.String() + " ELSE " + c.text + " END", nil
 }
 
-// levelOf returns the level that matches a string, or else its parsed value.
+// levelOf returns the level that a cell stands for. value is the cell's parsed value, or nil. A level that is spelled
+// like text comes first, then one that equals the parsed value, and last one that only means the same boolean as text.
 func levelOf(text string, value *string, kind Kind, levels []string) (string, bool) {
 	level, ok := spec.LevelOf(text, levels)
 	if value == nil || (ok && spec.Fold(level) == spec.Fold(text)) {

@@ -41,7 +41,8 @@ type preemptionWatcher struct {
 	active bool
 	// warnedOutage and warnedPath record that a warning was logged about a failing service, and about a doubtful path.
 	warnedOutage, warnedPath bool
-	// startupUntil is the end of the service's startup, during which timeouts are expected and not logged.
+	// startupUntil is the end of the startup of Azure's service, during which timeouts are expected and not logged. It
+	// is zero on other clouds, and after the first valid response.
 	startupUntil time.Time
 }
 
@@ -121,7 +122,8 @@ func (n *preemptionWatcher) await(ctx context.Context, want bool) bool {
 			n.active = active
 			n.warnedOutage = false
 			n.startupUntil = time.Time{}
-		case !n.warnedOutage && (!os.IsTimeout(err) || time.Now().After(n.startupUntil)):
+		case os.IsTimeout(err) && !time.Now().After(n.startupUntil): // expected while the service starts
+		case !n.warnedOutage:
 			n.warnedOutage = true
 			n.log.Warn("cannot read the preemption notice; retrying", "error", err)
 		}
@@ -173,8 +175,8 @@ func (n *preemptionWatcher) poll(ctx context.Context) (bool, error) {
 	}
 
 	var parsed struct {
-		Action string // AWS
-		Events *[]azureEvent
+		Action string        // AWS
+		Events *[]azureEvent // Azure; a pointer, to tell an empty list from a missing one
 	}
 	if err := json.Unmarshal(body, &parsed); err != nil || (parsed.Action == "" && parsed.Events == nil) {
 		return false, fmt.Errorf("%s returned an unrecognised response: %.100q", n.url.Redacted(), body)
@@ -231,8 +233,8 @@ func (n *preemptionWatcher) fetch(
 	}
 
 	r.Header.Set("Metadata-Flavor", "Google")
-	r.Header.Set("Metadata", "true")
-	if method == http.MethodPut {
+	r.Header.Set("Metadata", "true") // Azure
+	if method == http.MethodPut {    // the request for an AWS session token, valid for six hours
 		r.Header.Set("X-aws-ec2-metadata-token-ttl-seconds", "21600")
 	} else if n.token != "" {
 		r.Header.Set("X-aws-ec2-metadata-token", n.token)

@@ -50,7 +50,8 @@ type gltf struct {
 	err  error
 }
 
-// gltfURI is a decoded URI and the raw JSON that it was read from. raw is truncated at a length that no path reaches.
+// gltfURI is a decoded URI and the raw JSON that it was read from, by which a correction finds it in the document. raw
+// is truncated at a length that no path reaches, because a data URI may hold a whole buffer.
 type gltfURI struct{ text, raw string }
 
 // UnmarshalJSON implements [json.Unmarshaler].
@@ -70,7 +71,7 @@ type gltfNode struct {
 		Instancing struct{ Attributes map[string]*gltfUint } `json:"EXT_mesh_gpu_instancing"`
 	}
 
-	// world is nil for a node outside the scene.
+	// world is the node's transform, combined with those of its ancestors. It is nil for a node outside the scene.
 	world *transform
 }
 
@@ -106,27 +107,31 @@ func openGLTF(f *file) error {
 	}
 
 	if err := g.loadBuffers(f, embedded); err != nil {
-		return cmp.Or(f.referenceErr, err)
+		return cmp.Or(f.referenceErr, err) // a missing file explains the failure best
 	}
 
-	// Replace the whole JSON with a copy that has the corrected URIs. In a GLB file, the JSON starts at byte 20, and
-	// the edit also covers the two lengths and the chunk type before it, from byte 8.
 	if g.corrections != nil {
-		oldLength := int64(len(text))
-		corrected := strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))
-		edit := Edit{To: oldLength, Text: corrected}
-		if isGLB {
-			padding := -len(corrected) & 3 // up to a multiple of 4 bytes
-			corrected += strings.Repeat(" ", padding)
-			newLength := uint32(len(corrected))
-			lengths := binary.LittleEndian.AppendUint32(nil, uint32(f.size-oldLength)+newLength) // of the file
-			lengths = binary.LittleEndian.AppendUint32(lengths, newLength)                       // of the JSON chunk
-			edit = Edit{From: 8, To: 20 + oldLength, Text: string(lengths) + "JSON" + corrected}
-		}
-		f.Edits[f.name] = []Edit{edit}
+		f.Edits[f.name] = []Edit{g.correctURIs(text, isGLB, f.size)}
+	}
+	return g.measure(f)
+}
+
+// correctURIs returns the edit that replaces text, the file's whole JSON, with a copy that has the corrected URIs.
+func (g *gltf) correctURIs(text []byte, isGLB bool, fileSize int64) Edit {
+	oldLength := int64(len(text))
+	corrected := strings.NewReplacer(g.corrections...).Replace(strings.TrimRight(string(text), " "))
+	if !isGLB {
+		return Edit{To: oldLength, Text: corrected}
 	}
 
-	return g.measure(f)
+	// In a GLB file, the JSON starts at byte 20 (see splitGLB). The edit also covers the two lengths and the chunk type
+	// before it, from byte 8.
+	padding := -len(corrected) & 3 // up to a multiple of 4 bytes
+	corrected += strings.Repeat(" ", padding)
+	newLength := uint32(len(corrected))
+	lengths := binary.LittleEndian.AppendUint32(nil, uint32(fileSize-oldLength)+newLength) // of the file
+	lengths = binary.LittleEndian.AppendUint32(lengths, newLength)                         // of the JSON chunk
+	return Edit{From: 8, To: 20 + oldLength, Text: string(lengths) + "JSON" + corrected}
 }
 
 // splitGLB returns the JSON chunk of a GLB file, and its binary chunk if it has one. The layout is:
@@ -138,9 +143,10 @@ func splitGLB(b []byte) (text, embedded []byte, err error) {
 		return nil, nil, errNoSignature
 	}
 
+	declaredFileSize := int64(binary.LittleEndian.Uint32(b[8:]))
 	for rest := b[12:]; len(rest) >= 8; {
 		size := int64(binary.LittleEndian.Uint32(rest))
-		if size > int64(len(rest)-8) || int64(binary.LittleEndian.Uint32(b[8:])) > int64(len(b)) {
+		if size > int64(len(rest)-8) || declaredFileSize > int64(len(b)) {
 			return nil, nil, errors.New("it is cut short")
 		}
 		if text == nil {
@@ -153,15 +159,15 @@ func splitGLB(b []byte) (text, embedded []byte, err error) {
 	return text, embedded, nil
 }
 
-// addReference records a reference, and returns the path of its file or "". Some exporters do not escape a name's %
-// signs.
+// addReference records that the model refers to another file, and returns that file's path, or "" if it is missing.
 func (g *gltf) addReference(f *file, uri gltfURI) string {
+	// Some exporters do not escape a name's % signs, so take the URI literally if only that finds a file.
 	reference, err := url.PathUnescape(uri.text)
 	if err != nil || (f.locate(f.name, reference) == "" && f.locate(f.name, uri.text) != "") {
 		reference = uri.text
 	}
 
-	// Correct the URI if another program would not find the file by it.
+	// plain is the simplest relative path to the file. Correct any other URI to it, so that every program resolves it.
 	name, plain := f.addReference(f.name, reference)
 	if unescaped, _ := url.PathUnescape(uri.text); !isPlain(unescaped, plain) {
 		g.corrections = append(g.corrections, uri.raw, `"`+(&url.URL{Path: plain}).String()+`"`)
@@ -207,6 +213,7 @@ func (g *gltf) loadBuffers(f *file, embedded []byte) (err error) {
 	return nil
 }
 
+// readReferenced reads a file that f refers to, given its path in the imported folder.
 func (f *file) readReferenced(name string) ([]byte, error) {
 	in, err := f.folder.Open(name)
 	if err != nil {

@@ -35,6 +35,7 @@ const (
 // background shows behind models and transparent images.
 var background = color.Gray{Y: 236}
 
+// recordDimensions sets the attributes width and height. It rejects an image that is empty or too large.
 func (f *file) recordDimensions(width, height int) error {
 	if width < 1 || height < 1 || width > maxPixels/height {
 		return fmt.Errorf("it has %d × %d pixels; 1 to %d are allowed", width, height, maxPixels)
@@ -58,7 +59,7 @@ func openImage(f *file) error {
 	if err == nil {
 		f.preview, err = imagefile.Decode(b, maxPixels)
 	}
-	if errors.Is(err, imagefile.ErrVariant) {
+	if errors.Is(err, imagefile.ErrVariant) { // a variant of the format that Hone cannot decode is still accepted
 		f.Note = fmt.Sprintf("it %v, so it has no thumbnail, and only exact copies of it are found", err)
 		return nil
 	}
@@ -72,6 +73,7 @@ func openImage(f *file) error {
 		return err
 	}
 
+	// The digest finds copies with the same pixels. The perceptual hash of the spectrum finds near duplicates.
 	f.Fingerprint = &fingerprint.Fingerprint{Digest: fingerprint.Digest(pixels.Sum(nil)), Distance: nearDistance}
 	if spectrum, ok := fingerprint.SpectrumOf(f.preview); ok {
 		f.Fingerprint.Hash, f.Fingerprint.Tone, f.Fingerprint.Near = spectrum.Hash()
@@ -101,7 +103,8 @@ func thumbnail(img image.Image) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// openRadiance decodes a Radiance RGBE image, one row at a time.
+// openRadiance decodes a Radiance RGBE image (.hdr), one row at a time. It records the size and the mean luminance, and
+// draws the preview.
 func openRadiance(f *file) error {
 	in := bufio.NewReader(f.in)
 	line, err := in.ReadSlice('\n')
@@ -129,7 +132,8 @@ func openRadiance(f *file) error {
 	}
 
 	// A pixel is three 8-bit mantissas and a shared exponent with a bias of 128, so a channel's value is
-	// mantissa × 2^(exponent-136). total sums the pixels' luminance, with the weights of Rec. 709.
+	// mantissa/256 × 2^(exponent-128) = mantissa × 2^(exponent-136). total sums the pixels' luminance, with the weights
+	// of Rec. 709.
 	small := blankThumbnail(width, height)
 	row := make([]byte, 4*width)
 	total := 0.0
@@ -140,7 +144,7 @@ func openRadiance(f *file) error {
 
 		for x := range width {
 			pixel := row[4*x:]
-			scale := math.Ldexp(1, int(row[4*x+3])-136)
+			scale := math.Ldexp(1, int(pixel[3])-136)
 			total += scale * (0.2126*float64(pixel[0]) + 0.7152*float64(pixel[1]) + 0.0722*float64(pixel[2]))
 		}
 
@@ -160,15 +164,18 @@ func openRadiance(f *file) error {
 	return nil
 }
 
-// readScanline reads a row that is stored plainly, or run-length encoded by channel.
+// readScanline fills row with 4 bytes per pixel. The file stores a row either so, or run-length encoded by channel.
 func readScanline(in *bufio.Reader, row []byte) error {
 	width := len(row) / 4
 	if _, err := io.ReadFull(in, row[:4]); err != nil {
 		return io.ErrUnexpectedEOF
 	}
 
-	// A run-length encoded row starts with the bytes 2, 2 and its width.
-	if width < 8 || row[0] != 2 || row[1] != 2 || int(row[2])<<8|int(row[3]) != width {
+	// A run-length encoded row starts with the bytes 2, 2 and its width, in two bytes. The format never encodes a row
+	// of fewer than 8 pixels. In a plain row, those four bytes are the first pixel.
+	declaredWidth := int(row[2])<<8 | int(row[3])
+	isEncoded := width >= 8 && row[0] == 2 && row[1] == 2 && declaredWidth == width
+	if !isEncoded {
 		_, err := io.ReadFull(in, row[4:])
 		return err
 	}
@@ -194,7 +201,7 @@ func readScanline(in *bufio.Reader, row []byte) error {
 			}
 
 			for i := range runLength {
-				row[4*(x+i)+channel] = values[i%stored]
+				row[4*(x+i)+channel] = values[i%stored] // the one repeated byte, or the i-th literal
 			}
 			x += runLength
 		}
@@ -231,6 +238,7 @@ func openFont(f *file) error {
 		return err
 	}
 
+	// Two lines of 44 pixels fit the thumbnail. Dot is the left end of a line's baseline.
 	page := blankThumbnail(thumbnailSide, thumbnailSide)
 	for i, text := range []string{"AaGg", "0123"} {
 		drawer := font.Drawer{Dst: page, Src: image.Black, Face: face, Dot: fixed.P(8, 54+50*i)}

@@ -115,6 +115,7 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 	return os.Rename(partial, complete)
 }
 
+// verify is [Verify] for the named file.
 func verify(name string, want loop.Digest) error {
 	file, err := os.Open(name)
 	if err != nil {
@@ -140,7 +141,8 @@ func Verify(content io.Reader, want loop.Digest) error {
 	return nil
 }
 
-// attempt appends the rest of a download to partial, and returns that file's size.
+// attempt sends one request, appends the rest of the download to the file partial, and returns that file's size. Its
+// error is a temporaryError if another attempt may succeed.
 func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (size int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -160,18 +162,8 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 		return 0, err
 	}
 
-	// Resume a partial file only if a change on the server would be noticed: by the checksum, or by the validator,
-	// which is the ETag or Last-Modified header saved when the download began.
-	request.Header.Set("Accept-Encoding", "identity")   // ranges count the stored bytes
-	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
-	canResume := len(validator) > 0 || !item.Declared.Digest.IsZero()
-	if info, err := os.Stat(partial); err == nil && info.Size() > 0 && canResume {
-		size = info.Size()
-		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", size))
-		if len(validator) > 0 {
-			request.Header.Set("If-Range", string(validator))
-		}
-	}
+	request.Header.Set("Accept-Encoding", "identity") // ranges count the stored bytes
+	size = requestRemainder(request, item, partial)
 
 	response, err := d.Client.Do(request)
 	if err != nil {
@@ -203,7 +195,7 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	}
 
 	tooLarge := fmt.Errorf("the download has more than %s (--max-size), or never ends", humanize.Size(d.MaxBytes))
-	if size+response.ContentLength > d.MaxBytes {
+	if size+response.ContentLength > d.MaxBytes { // an unknown length is -1; the loop below then enforces the limit
 		return size, tooLarge
 	}
 
@@ -217,13 +209,8 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 
-	// A download from the start saves its validator for later attempts.
-	if size == 0 {
-		validator = []byte(response.Header.Get("ETag"))
-		if len(validator) == 0 || validator[0] == 'W' { // If-Range does not accept a weak ETag
-			validator = []byte(response.Header.Get("Last-Modified"))
-		}
-		if err := os.WriteFile(partial+"-validator", validator, 0o600); err != nil {
+	if size == 0 { // the download starts from the beginning
+		if err := saveValidator(response, partial); err != nil {
 			return 0, err
 		}
 	}
@@ -251,6 +238,33 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 			return size, retryable(readErr)
 		}
 	}
+}
+
+// requestRemainder limits a request to the bytes that the file partial lacks, and returns the number of bytes that it
+// skips. It skips none unless a change of the file on the server would be noticed, by the checksum or by the validator.
+func requestRemainder(request *http.Request, item *Item, partial string) int64 {
+	validator, _ := os.ReadFile(partial + "-validator") // empty if there is none
+	canResume := len(validator) > 0 || !item.Declared.Digest.IsZero()
+	info, err := os.Stat(partial)
+	if err != nil || info.Size() == 0 || !canResume {
+		return 0
+	}
+
+	request.Header.Set("Range", fmt.Sprintf("bytes=%d-", info.Size()))
+	if len(validator) > 0 {
+		request.Header.Set("If-Range", string(validator))
+	}
+	return info.Size()
+}
+
+// saveValidator stores a response's validator beside the file partial, for later attempts. The validator is the ETag or
+// Last-Modified header, by which the server can tell whether its file is still the same.
+func saveValidator(response *http.Response, partial string) error {
+	validator := response.Header.Get("ETag")
+	if validator == "" || validator[0] == 'W' { // If-Range does not accept a weak ETag, W/"..."
+		validator = response.Header.Get("Last-Modified")
+	}
+	return os.WriteFile(partial+"-validator", []byte(validator), 0o600)
 }
 
 // isUnexpectedHTML reports whether a response is a web page although the file's name is not that of an HTML file.

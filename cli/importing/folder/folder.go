@@ -104,11 +104,12 @@ func walk(files fs.FS, visit func(file string) error) error {
 		case err != nil:
 			return err
 		case file == ".": // the root is not hidden
-		case strings.HasPrefix(base, "."), base == "__MACOSX", base == "@eaDir":
+		case strings.HasPrefix(base, "."), base == "__MACOSX", base == "@eaDir": // the last is Synology's thumbnails
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
 		case entry.IsDir(), slices.Contains(systemFiles, strings.ToLower(base)), strings.HasPrefix(base, "~$"):
+			// There is nothing to visit. Names with ~$ are the lock files of Microsoft Office.
 		default:
 			return visit(file)
 		}
@@ -119,8 +120,9 @@ func walk(files fs.FS, visit func(file string) error) error {
 // systemFiles are files that Windows and macOS create automatically.
 var systemFiles = []string{"thumbs.db", "ehthumbs.db", "desktop.ini", "icon\r"}
 
-// group groups files by stem, and decides whether their words belong to the example's name or to the member's. explicit
-// is set if the caller listed the words.
+// group returns the files of each example, by the example's name. For each stem, it decides whether the words belong to
+// the members' names or to the examples' names: x.left.png and x.right.png are either the members left.png and
+// right.png of the example x, or the examples x.left and x.right. explicit is set if the caller listed the words.
 func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	stems := map[string][]parsedName{}
 	for _, n := range names {
@@ -144,6 +146,8 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	var firstMember, firstSeparate *parsedName
 	for _, key := range lists.SortedKeys(stems) {
 		sameStem := stems[key]
+
+		// If x.png exists, then x is an example, and x.seg.png is one of its members.
 		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
 
 		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
@@ -230,7 +234,8 @@ func mergeSiblingDirs(examples map[string][]File) {
 
 	for _, name := range lists.SortedKeys(examples) {
 		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			// Look for an example with the same relative path in an image folder beside dir.
+			// Look for an example with the same relative path in an image folder beside dir. For the name
+			// labels/train/a and the dir labels, rest is /train/a and the target is images/train/a.
 			siblings := imageDirsIn[path.Dir(dir)]
 			if slices.Contains(siblings, dir) {
 				break // the example is itself in an image folder
@@ -265,13 +270,15 @@ var metadataTypes = []string{"txt", "json", "jsonl", "ndjson", "yaml", "yml", "t
 	"ini", "cfg", "xml", "csv", "tsv", "parquet", "xlsx", "html", "md", "rst", "pdf",
 	"names", "data", "cache", "log", "py", "sh"}
 
+// isMetadata reports whether a member name, such as boxes.json, has one of the metadataTypes. Type needs a whole file
+// name, so any stem is put before it.
 func isMetadata(ext string) bool {
 	first, _, _ := strings.Cut(Type("x."+ext), ".") // txt for txt.gz
 	return slices.Contains(metadataTypes, first)
 }
 
-// dropMetadataOnly drops the examples that consist only of metadata files, unless all examples do. It also detects the
-// COCO files among them.
+// dropMetadataOnly drops the examples that consist only of metadata files, such as a stray notes.txt. If all examples
+// do, as in a folder of texts, it drops only documentation. It also detects the COCO files among them.
 func (f *Folder) dropMetadataOnly(files fs.FS) {
 	hasOnlyMetadata := func(example Example) bool {
 		return !slices.ContainsFunc(example.Files, func(file File) bool { return !isMetadata(file.Ext) })
