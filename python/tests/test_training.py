@@ -50,6 +50,19 @@ def test_a_run_says_what_was_read(server: Server, caplog: pytest.LogCaptureFixtu
     assert impact["everything"]["difference"]["expected"] == 0
 
 
+def test_a_run_records_its_training_data_through_the_given_client(server: Server) -> None:
+    recorded = []
+
+    class Recording(hone.Client):
+        def trained(self, model: str, on: Any, **_: Any) -> list[str]:
+            recorded.append((model, list(on)))
+            return list(on)
+
+    with hone.Run(client=Recording(server.url), space="shapes", model="overridden@1", trained_on="made@1") as run:
+        run.log({"sample": hone.dataset("made.eval@1", server=server.url)[0], "correct": True})
+    assert recorded == [("overridden@1", ["made@1"])]
+
+
 def test_what_is_read_between_two_models_is_the_second_ones() -> None:
     it, a, b = Lessons(), Held(), Held()
     it.opened("a@1", a)

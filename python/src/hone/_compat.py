@@ -1,7 +1,7 @@
 """Keeps the module names of earlier releases importable, such as ``hone.client`` and ``hone.ahead``.
 
-An old name refers to the same module object as the new name. So pickles that name an old module still load, and a patch
-of an old module's attribute still takes effect. ``hone/__init__.py`` lists the old names.
+An old name refers to the same module object as the new name, so pickles that name an old module still load. The module
+has every name of the old module's ``__all__``. ``hone/__init__.py`` lists the old names.
 """
 
 import sys

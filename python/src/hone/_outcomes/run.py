@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from types import TracebackType
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
@@ -419,8 +420,10 @@ class Run(Posting):
         if not data:
             return
 
+        # The caller's client may override ``trained``. A run that was given no client has only a Transport.
+        record = getattr(self._client, "trained", partial(record_training_data, self._client))
         try:
-            record_training_data(self._client, self.model, data, patience)
+            record(self.model, on=data, patience=patience)
         except HoneError as error:
             log.warning("could not record that %s was trained on %s: %s", self.model, ", ".join(data), error)
 
