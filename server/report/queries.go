@@ -122,8 +122,9 @@ func passRate(name string, passed, rejected int64) PassRate {
 // byGate queries the pass rate of each gate in a slice, including the gates that rejected nothing.
 func (q *querier) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, error) {
 	type gateRow struct {
-		Gate, Reason string // empty for the samples that passed
-		Attempts     int64
+		Gate     *string // nil for the samples that passed, and empty for failures of the generator
+		Reason   string
+		Attempts int64
 	}
 	query := queries.Text("attempts_by_gate", q.arm.schema, q.arm.Name, api.InSlice(q.arm.space, slice))
 	rows, err := queryRows[gateRow](ctx, q, query)
@@ -134,8 +135,8 @@ func (q *querier) byGate(ctx context.Context, slice loop.Slice) ([]PassRate, err
 	attempts := lists.SumOf(rows, func(row gateRow) int64 { return row.Attempts })
 	out := []PassRate{}
 	for _, row := range rows {
-		if row.Gate != "" {
-			rate := passRate(row.Gate, attempts-row.Attempts, row.Attempts)
+		if row.Gate != nil {
+			rate := passRate(*row.Gate, attempts-row.Attempts, row.Attempts)
 			rate.Reason = row.Reason
 			out = append(out, rate)
 		}
