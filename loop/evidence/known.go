@@ -55,22 +55,19 @@ func (e *Evidence) Known(s *space.Space) []Known {
 			continue
 		}
 
-		var complete *Known // shared result for all factors whose value is always known
+		var alwaysKnownResult *Known // computed for the first such factor, and copied for the others
 		for f := range s.Factors {
 			k := Known{From: uint8(objective), Factor: f, P: 1}
 			alwaysKnown := !slices.Contains(e.Codes[f], space.Unknown)
-			if alwaysKnown && complete != nil {
-				k = *complete
+			if alwaysKnown && alwaysKnownResult != nil {
+				k = *alwaysKnownResult
 				k.Factor = f
-			} else {
-				tested := e.compareKnown(lines, &k)
-				if tested {
-					numTests++
-				}
+			} else if tested := e.compareKnown(lines, &k); tested {
+				numTests++
 			}
 
 			if alwaysKnown {
-				complete = &k
+				alwaysKnownResult = &k
 			}
 			results = append(results, k)
 		}
@@ -111,24 +108,20 @@ func (e *Evidence) newestLines(objective uint8) []int {
 type knownPart struct {
 	rows, units   int64
 	weight, fails float64
+	// lastGroup is the group of the part's latest line. Lines are ordered by group, so a change marks a new unit.
+	lastGroup uint32
 }
 
 // compareKnown fills in the counts, rates and p-value of k for the factor k.Factor. It returns false, and leaves k.P
 // unchanged, if there was too little to compare.
 func (e *Evidence) compareKnown(lines []int, k *Known) bool {
-	// parts[0] has the rows in which the factor is unknown, and parts[1] the others. The lines are ordered by group, so
-	// a change of lastGroup marks a new independent unit.
-	var parts [2]knownPart
-	lastGroup := [2]uint32{}
-	partOf := func(i int) int {
-		if e.Codes[k.Factor][i] == space.Unknown {
-			return 0
-		}
-		return 1
-	}
-
+	var known, unknown knownPart
 	for _, i := range lines {
-		part := &parts[partOf(i)]
+		part := &known
+		if e.Codes[k.Factor][i] == space.Unknown {
+			part = &unknown
+		}
+
 		rowWeight := float64(e.Weight[i]) / MicroUnits
 		part.rows += e.Rows[i]
 		part.weight += rowWeight * float64(e.Rows[i])
@@ -137,14 +130,12 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		switch group := e.Group[i]; {
 		case group == 0:
 			part.units += e.Rows[i]
-		case group != lastGroup[partOf(i)]:
-			lastGroup[partOf(i)] = group
+		case group != part.lastGroup:
+			part.lastGroup = group
 			part.units++
 		}
 	}
 
-	unknown := &parts[0]
-	known := &parts[1]
 	k.Rows = unknown.rows + known.rows
 	k.Known = known.rows
 	if known.weight > 0 {
@@ -157,14 +148,23 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		return false
 	}
 
-	// The difference of the two rates is a weighted sum over rows. Its variance is the sum of the squared residuals
-	// around the pooled rate, where the residuals of a group are added up before they are squared.
+	variance := e.clusterVariance(lines, k.Factor, known, unknown)
+	if variance > 0 {
+		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance)) // both tails of the normal distribution
+	}
+	return true
+}
+
+// clusterVariance returns the variance of the difference between the two parts' rates. That difference is a weighted
+// sum over rows. Its variance is the sum of the squared residuals around the pooled rate, where the residuals of a
+// group are added up before they are squared.
+func (e *Evidence) clusterVariance(lines []int, factor int, known, unknown knownPart) float64 {
 	pooledRate := (unknown.fails + known.fails) / (unknown.weight + known.weight)
 	variance := 0.0
 	groupResidual := 0.0
 	for position, i := range lines {
 		coefficient := float64(e.Weight[i]) / MicroUnits / known.weight
-		if partOf(i) == 0 {
+		if e.Codes[factor][i] == space.Unknown {
 			coefficient = -float64(e.Weight[i]) / MicroUnits / unknown.weight
 		}
 
@@ -183,10 +183,7 @@ func (e *Evidence) compareKnown(lines []int, k *Known) bool {
 		}
 	}
 
-	if variance > 0 {
-		k.P = math.Erfc(math.Abs(k.Rate-k.Unknown) / math.Sqrt(2*variance)) // both tails of the normal distribution
-	}
-	return true
+	return variance
 }
 
 // SeveritySum returns the sum of a line's severities. A row's severity is its error: from 0 to 1 if the evidence is
@@ -207,24 +204,26 @@ func (e *Evidence) squaredSeveritySum(line int) float64 {
 }
 
 // knownSentence explains that slices on the factor omit rows with a different failure rate.
+// The comparison reads "Of these 5% fail, of the others 20% fail" or, for a graded objective, "Of these it is 0.1 on
+// average, of the others 0.4". The objective is named if it is graded, or one of several.
 func (e *Evidence) knownSentence(s *space.Space, k *Known) string {
 	name := s.Factors[k.Factor].Name
-	where := ""
-	rate := display.Percent(k.Rate) + " fail"
-	unknown := display.Percent(k.Unknown) + " fail"
+	ofObjective := ""
+	knownOutcome := display.Percent(k.Rate) + " fail"
+	unknownOutcome := display.Percent(k.Unknown) + " fail"
 	if len(e.Learned) > 0 {
 		l := &e.Learned[k.From]
 		if len(e.Learned) > 1 {
-			where = " of " + l.Describe()
+			ofObjective = " of " + l.Describe()
 		}
 		if l.Graded() {
-			rate = "it is " + l.Measure(k.Rate) + " on average"
-			unknown = l.Measure(k.Unknown)
-			where = " of " + l.Describe()
+			knownOutcome = "it is " + l.Measure(k.Rate) + " on average"
+			unknownOutcome = l.Measure(k.Unknown)
+			ofObjective = " of " + l.Describe()
 		}
 	}
 
 	return fmt.Sprintf(
 		"%s is known of %s of the rows%s. Of these %s, of the others %s: what slices with %s say does not hold for all.",
-		name, display.Percent(statistics.Ratio(k.Known, k.Rows)), where, rate, unknown, name)
+		name, display.Percent(statistics.Ratio(k.Known, k.Rows)), ofObjective, knownOutcome, unknownOutcome, name)
 }

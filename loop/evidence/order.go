@@ -129,7 +129,8 @@ func Gather[T any](column []T, lines []int) []T {
 	return out
 }
 
-// Filter returns the lines for which keep returns true: a copy, or e itself if that is all of them.
+// Filter returns the lines for which keep returns true: a copy, or e itself if that is all of them. Use the result
+// only for its lines: a copy has no Scores or Labels.
 func Filter(e *Evidence, keep func(i int) bool) *Evidence {
 	first := 0 // the first line to drop; usually there is none, which saves the copy
 	for first < e.Len() && keep(first) {

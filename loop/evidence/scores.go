@@ -14,11 +14,18 @@ import (
 // This file defines, validates and encodes the sample scores in Evidence. A score says how useful a training sample is
 // to a model. A policy can tilt the mixture by scores: it then generates more samples like the high-scoring ones.
 
-// SampleScores are the scores that one model version gave to training samples; higher
-// means more useful. Rows are in canonical order (see Sort).
+// SampleScores give a value to each of a set of samples. The type serves four kinds of data:
+//
+//	kind      held in          Model                      View        Values
+//	scores    Evidence.Scores  version, or tilt_by        empty       usefulness to the model; higher is more
+//	view      Evidence.Scores  version, or tilt_by        the aspect  comparison with real images in that aspect
+//	labels    Evidence.Labels  a property, as LabelSize   empty       that property of the sample's label
+//	measured  Evidence.Scores  the objective              Measured    one of the MeasuredColumns columns
+//
+// Rows are in canonical order (see Sort), except that measured rows are ordered by age.
 type SampleScores struct {
-	// Model is the model version, LINE@VERSION, or a campaign's tilt_by, which has no @. Age counts the versions of
-	// the line that were sealed after it.
+	// Model is, for scores, the model version, LINE@VERSION, or the value of the campaign's setting tilt_by, which has
+	// no @. Age counts the versions of the line that were sealed after it.
 	Model string
 	Age   uint8
 	// Scored is the number of samples with a score; Values may be a uniform subsample of them. Unscored is
@@ -156,8 +163,14 @@ func validateScoreSets(s *space.Space, name string, sets []SampleScores) error {
 	return nil
 }
 
-// appendScores writes the last sections of an evidence object. Evidence without scores has none of them. The labels
-// and the details follow only if there are any, so that other evidence keeps its digest.
+// appendScores writes the last sections of an evidence object, which are optional:
+//
+//	section                                 written if
+//	Scores                                  there are any
+//	Labels                                  there are Scores, and hasScoreDetails
+//	View, Gap and Positions of every set    the same
+//
+// Labels only serve to protect factors from a tilt by Scores, and a Gap only describes a View.
 func (e *Evidence) appendScores(b []byte) []byte {
 	if len(e.Scores) == 0 {
 		return b

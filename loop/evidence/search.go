@@ -24,18 +24,25 @@ import (
 // Cell holds the counts of one slice and the result of testing it against the failure rate of the remaining rows.
 type Cell struct {
 	Slice space.Slice
-	// rows is the raw row count.
-	rows float64
-	// N is the effective sample size under importance weights, and K the failures among those N.
-	N, K float64
-	// skew is the discounted row count divided by N; it is 1 if all weights are equal.
-	skew float64
-	// Effective is the effective sample size after also allowing for groups. design is the design effect: the
-	// variance of K relative to that of N independent failures, estimated over all groups before the cell is
-	// tested. adjustedDesign is the design effect as re-estimated by the test.
-	Effective, design, adjustedDesign float64
+
+	// Counting sets these (cellFromSums). The size of a cell is corrected in two steps:
+	//
+	//	rawRows    the rows counted                               100
+	//	N          corrected for unequal weights and discounts     80
+	//	Effective  also corrected for groups: N / design effect    40, at a design effect of 2
+	//
+	// K is the failures among the N.
+	rawRows, N, K, Effective float64
+	// weightInequality is the discounted row count divided by N: 1 if all weights are equal, and 1.25 above.
+	weightInequality float64
 	// groupSize is the number of the cell's rows in a row's group, itself included, averaged over rows.
 	groupSize float64
+	// A design effect is the variance of K relative to that of N independent failures. A test of grouped rows estimates
+	// it again, without the variance that the cell itself explains. Otherwise the two are equal.
+	designBeforeTest, designAfterTest float64
+
+	// Testing sets Z, P and Q.
+
 	// Z is the z-score of the excess.
 	Z float64
 	// P is the one-sided p-value. Q is the q-value: the smallest false discovery rate at which the cell is
@@ -56,8 +63,7 @@ type Cell struct {
 func (c *Cell) Excess(rate float64) float64 { return c.K - c.N*rate }
 
 // Cover finds failing slices by greedy sequential covering. It picks the significant cell with the highest
-// z-score, narrows it while a significant narrower cell holds most of its excess failures, removes its rows,
-// and repeats.
+// z-score, adjusts its slice (adjustSlice), removes its rows, and repeats.
 //
 // It never tests a slice against wider or narrower ones. That would cost more in statistical power than
 // redundant findings cost in samples, and removing rows eliminates the redundancy anyway.
@@ -90,31 +96,38 @@ func (sc *SliceCounts) Cover(rule DescentRule, onFirstPass func(rate float64, te
 			prior = sc.fitPrior(rate, len(found), prior)
 		}
 
-		// Start from the best cell, and adjust its slice: drop predicates, add predicates, extend its runs, and finally
-		// prefer a nearly identical slice of an earlier round.
-		best := sc.best(significant, prior)
-		if sc.Widens && sc.grouped {
-			best = widen(best, significant, rate, sc.Settings.Descent)
-		}
-
-		best = preferSingleLevels(best, significant) // a run may include further levels by chance
-		best = descend(best, significant, rate, sc.Settings.Descent, rule)
-		best = sc.growRuns(best, rate)
-		if prior != nil { // only if sc.shrinks is set
-			// Try the narrower slices that qualify only once their runs have been grown.
-			best = sc.deepen(best, significant, rate, rule)
-		}
-
-		best = sc.preferRemembered(best, sc.Remembered, rate)
+		best := sc.adjustSlice(sc.best(significant, prior), significant, rate, rule)
 		if prior != nil {
 			best.prior = prior
-			best.expected, best.variance = prior.Expect(best.K/best.adjustedDesign, best.N/best.adjustedDesign)
+			best.expected, best.variance = prior.Expect(best.K/best.designAfterTest, best.N/best.designAfterTest)
 		}
 		found = append(found, best)
 		sc.Remove(best.Slice)
 	}
 
 	return found
+}
+
+// adjustSlice turns the best cell into the one to report. Each step may replace it, for example:
+//
+//	widen                fog ∧ model=a    → fog
+//	preferSingleLevels   speed 3-4        → speed 4
+//	descend              fog              → fog ∧ night
+//	growRuns             fog ∧ speed 4    → fog ∧ speed 4-5
+//	descendAfterGrowing  fog ∧ night      → fog ∧ night ∧ speed 4-5
+//	preferRemembered     fog ∧ speed 4-5  → fog ∧ speed 4-6, as in an earlier round
+func (sc *SliceCounts) adjustSlice(best Cell, significant []Cell, rate float64, rule DescentRule) Cell {
+	if sc.Widens && sc.grouped {
+		best = widen(best, significant, rate, sc.Settings.Descent)
+	}
+
+	best = preferSingleLevels(best, significant) // a run may include further levels by chance
+	best = descend(best, significant, rate, sc.Settings.Descent, rule)
+	best = sc.growRuns(best, rate)
+	if sc.shrinks && sc.Settings.Runs > 1 {
+		best = sc.descendAfterGrowing(best, significant, rate, rule)
+	}
+	return sc.preferRemembered(best, sc.Remembered, rate)
 }
 
 // widen is the inverse of descend. Among the significant cells that drop predicates of c, it returns the one
@@ -128,7 +141,7 @@ func widen(c Cell, significant []Cell, rate, fraction float64) Cell {
 	for i := range significant {
 		parent := &significant[i]
 		dropsPredicates := len(parent.Slice) < len(c.Slice) && c.Within(parent.Slice) &&
-			keepsRuns(c.Slice, parent.Slice)
+			isPredicateSubset(c.Slice, parent.Slice)
 		if !dropsPredicates {
 			continue
 		}
@@ -141,8 +154,8 @@ func widen(c Cell, significant []Cell, rate, fraction float64) Cell {
 	return widest
 }
 
-// keepsRuns reports whether a wider slice only drops predicates, and extends none.
-func keepsRuns(s space.Slice, wider space.Slice) bool {
+// isPredicateSubset reports whether a wider slice only drops predicates, and extends none.
+func isPredicateSubset(s space.Slice, wider space.Slice) bool {
 	return !slices.ContainsFunc(wider, func(p space.Predicate) bool { return !slices.Contains(s, p) })
 }
 
@@ -177,7 +190,7 @@ func descend(c Cell, significant []Cell, rate, fraction float64, rule DescentRul
 
 // refines reports whether the cell adds predicates to the slice of parent, but no run.
 func (c *Cell) refines(parent *Cell) bool {
-	return len(c.Slice) > len(parent.Slice) && c.Within(parent.Slice) && narrows(c.Slice, parent.Slice)
+	return len(c.Slice) > len(parent.Slice) && c.Within(parent.Slice) && addsNoRun(c.Slice, parent.Slice)
 }
 
 // Within reports whether the cell's slice equals the given slice or lies inside it.
@@ -192,38 +205,38 @@ func (c *Cell) Within(slice space.Slice) bool { return c.Slice.Within(slice) }
 func (sc *SliceCounts) Significant(rate float64, numFound int) (out []Cell, tested []int) {
 	var hits []promisingCell
 	var withRuns []Cell
-	tests := 0
-	runTests := 0
+	totalTests := 0
+	totalRunTests := 0
 	minRows := make([]float64, sc.Settings.Order)
 
 	// Collect the promising cells of each order, and count the tests.
 	for i := range minRows {
 		order := i + 1
-		found, numTests, rows := sc.testable(order, rate)
-		runs, numRunTests := sc.testableRuns(order, rate)
-		hits = append(hits, found...)
-		withRuns = append(withRuns, runs...)
-		tested = append(tested, numTests+numRunTests)
-		tests += numTests
-		runTests += numRunTests
-		minRows[i] = rows
+		orderHits, orderTests, orderMinRows := sc.hitsAndTestCount(order, rate)
+		orderRunHits, orderRunTests := sc.runHitsAndTestCount(order, rate)
+		hits = append(hits, orderHits...)
+		withRuns = append(withRuns, orderRunHits...)
+		tested = append(tested, orderTests+orderRunTests)
+		totalTests += orderTests
+		totalRunTests += orderRunTests
+		minRows[i] = orderMinRows
 	}
 
 	// Compute exact p-values only for the cells that may matter. Every slice with runs might become a discovery, so
 	// pruning counts them all as found.
 	var candidates []Cell
-	for _, h := range sc.pruneHits(hits, tests, numFound+len(withRuns)) {
+	for _, h := range sc.pruneHits(hits, totalTests, numFound+len(withRuns)) {
 		c := sc.cell(h.table, h.cell)
-		sc.test(&c, rate)
-		if c.Z >= sc.Settings.MinimumZ && c.N/c.design >= minRows[h.table.order-1] {
+		sc.setZAndP(&c, rate)
+		if c.Z >= sc.Settings.MinimumZ && c.N/c.designBeforeTest >= minRows[h.table.order-1] {
 			candidates = append(candidates, c)
 		}
 	}
 
-	if runTests == 0 {
-		candidates = benjaminiHochberg(candidates, tests, numFound)
+	if totalRunTests == 0 {
+		candidates = benjaminiHochberg(candidates, totalTests, numFound)
 	} else {
-		candidates = weightedBenjaminiHochberg(candidates, withRuns, tests, runTests, numFound)
+		candidates = weightedBenjaminiHochberg(candidates, withRuns, totalTests, totalRunTests, numFound)
 	}
 
 	// Decode the slices of the significant cells only.
@@ -237,7 +250,8 @@ func (sc *SliceCounts) Significant(rate float64, numFound int) (out []Cell, test
 }
 
 // promisingCell is a cell that may reach the minimum z-score. z approximates its z-score, and is infinite
-// where the z-score does not bound the binomial tail.
+// where the z-score does not bound the binomial tail: the scan of plain row counts (search_score_filter.go) makes it so
+// if the rate exceeds 1/4 and the cell has more than n·(1-rate) failures. pruneHits then keeps the cell.
 type promisingCell struct {
 	table *cellTable
 	cell  int
@@ -272,9 +286,9 @@ func (sc *SliceCounts) pruneHits(hits []promisingCell, tests, numFound int) []pr
 	return hits
 }
 
-// testable returns the promising cells of an order and the number of cells with enough rows to reach
+// hitsAndTestCount returns the promising cells of an order and the number of cells with enough rows to reach
 // significance. minRows is the number of rows required.
-func (sc *SliceCounts) testable(order int, rate float64) (hits []promisingCell, tests int, minRows float64) {
+func (sc *SliceCounts) hitsAndTestCount(order int, rate float64) (hits []promisingCell, tests int, minRows float64) {
 	hits, counts := sc.scan(order, rate)
 	// The p-value of n rows is at least rate^n. If even that misses the strictest threshold, the cell is
 	// neither tested nor counted as a test.
@@ -282,8 +296,8 @@ func (sc *SliceCounts) testable(order int, rate float64) (hits []promisingCell, 
 
 	// counts covers the cells with the minimum support. Count again only if minRows is the stricter requirement.
 	if minRows > sc.Settings.MinimumSupport/sc.dispersion {
-		tables := sc.count(order)
-		sc.executor.run(len(tables), func(i int) { counts[i] = sc.countLarge(tables[i], minRows) })
+		tables := sc.tablesOfOrder(order)
+		sc.executor.run(len(tables), func(i int) { counts[i] = sc.countTestable(tables[i], minRows) })
 	}
 	return hits, lists.Sum(counts), minRows
 }
@@ -294,7 +308,7 @@ func (sc *SliceCounts) TestCells(order int, rate float64) (found []Cell, support
 	hits, counts := sc.scan(order, rate)
 	for _, h := range hits {
 		c := sc.cell(h.table, h.cell)
-		sc.test(&c, rate)
+		sc.setZAndP(&c, rate)
 		if c.Z >= sc.Settings.MinimumZ {
 			found = append(found, c)
 		}
@@ -304,7 +318,7 @@ func (sc *SliceCounts) TestCells(order int, rate float64) (found []Cell, support
 
 // scan returns the promising cells of an order and, per table, the number of cells with the minimum support.
 func (sc *SliceCounts) scan(order int, rate float64) (hits []promisingCell, supported []int) {
-	tables := sc.count(order)
+	tables := sc.tablesOfOrder(order)
 	found := make([][]promisingCell, len(tables))
 	supported = make([]int, len(tables))
 	scanTable := func(i int) { found[i], supported[i] = sc.promisingCells(tables[i], rate) }
@@ -321,7 +335,7 @@ func (sc *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pr
 	for i := range table.keys {
 		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport {
 			supported++
-			sc.score(&c, rate)
+			sc.setZ(&c, rate)
 			if c.Z >= sc.Settings.MinimumZ {
 				hits = append(hits, promisingCell{table, i, c.Z})
 			}
@@ -330,8 +344,8 @@ func (sc *SliceCounts) promisingCells(table *cellTable, rate float64) (hits []pr
 	return hits, supported
 }
 
-// countLarge counts the cells of a table that have the minimum support and an effective size of minRows or more.
-func (sc *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
+// countTestable counts the cells of a table that have the minimum support and an effective size of minRows or more.
+func (sc *SliceCounts) countTestable(table *cellTable, minRows float64) (n int) {
 	if sc.unweighted() { // a cell is then one packed lane, whose upper bits hold its row count
 		for i := range table.keys {
 			rows := float64(table.sums[table.position(i)] >> rowShift)
@@ -343,7 +357,7 @@ func (sc *SliceCounts) countLarge(table *cellTable, minRows float64) (n int) {
 	}
 
 	for i := range table.keys {
-		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport && c.N/c.design >= minRows {
+		if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport && c.N/c.designBeforeTest >= minRows {
 			n++
 		}
 	}

@@ -22,9 +22,9 @@ import (
 
 // lineBatch holds lines in the columnar form used for counting, sorted by stratum.
 type lineBatch struct {
-	// lines is the input, in its original order.
-	lines *WeightedLines
-	// order maps each position in the batch to an index into lines. It is nil if the order is the same.
+	// input holds the lines in their original order.
+	input *WeightedLines
+	// order maps each position in the batch to an index into input. It is nil if the order is the same.
 	order []uint32
 	// lanes holds the values that each line adds to a cell's sums; they are zeroed when the line is removed.
 	// A packed stratum uses only the first lane. squaredErrors holds the squared errors of graded lines.
@@ -37,8 +37,8 @@ type lineBatch struct {
 	// places has a column per factor. A place is the 1-based index of the line's level among the factor's
 	// frequent levels, or 0 for any other code.
 	places [][]uint16
-	// tuples has a combined column for each tuple of several factors (see cube); tupleFactors lists the tuples.
-	tuples       [][]uint16
+	// tupleColumns has a column for each tuple of several factors (see cube); tupleFactors lists the tuples.
+	tupleColumns [][]uint16
 	tupleFactors [][]int
 }
 
@@ -49,42 +49,44 @@ func (batch *lineBatch) len() int { return len(batch.lanes[0]) }
 
 // column returns the codes of a factor in batch order.
 func (batch *lineBatch) column(factor int) []space.Code {
-	codes := batch.lines.codes[factor]
+	codes := batch.input.codes[factor]
 	if batch.order == nil {
 		return codes
 	}
 	out := make([]space.Code, batch.len())
-	for i, line := range batch.order {
-		out[i] = codes[line]
+	for position, index := range batch.order {
+		out[position] = codes[index]
 	}
 	return out
 }
 
-// inputIndex maps position i in the batch to an index into batch.lines.
-func (batch *lineBatch) inputIndex(i int) int {
+// inputIndex maps a position in the batch to an index into batch.input.
+func (batch *lineBatch) inputIndex(position int) int {
 	if batch.order == nil {
-		return i
+		return position
 	}
-	return int(batch.order[i])
+	return int(batch.order[position])
 }
 
-// stratumAt returns the stratum of the line at position i in the batch.
-func (batch *lineBatch) stratumAt(i uint32) int {
-	return batch.lines.stratumOf(batch.inputIndex(int(i)))
+// stratumAt returns the stratum of the line at a position in the batch.
+func (batch *lineBatch) stratumAt(position uint32) int {
+	return batch.input.stratumOf(batch.inputIndex(int(position)))
 }
 
-// extendRanges adds the line at position i, which must follow the lines added before, to the ranges.
-func (batch *lineBatch) extendRanges(stratum, i int) {
+// extendRanges adds the line at a position, which must follow the lines added before, to the ranges.
+func (batch *lineBatch) extendRanges(stratum, position int) {
 	if n := len(batch.ranges); n == 0 || batch.ranges[n-1].stratum != stratum {
-		batch.ranges = append(batch.ranges, lineRange{stratum: stratum, from: i})
+		batch.ranges = append(batch.ranges, lineRange{stratum: stratum, from: position})
 	}
-	batch.ranges[len(batch.ranges)-1].to = i + 1
+	batch.ranges[len(batch.ranges)-1].to = position + 1
 }
 
 // newBatch sorts lines by stratum and converts their counts to lanes.
 func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
-	batch := &lineBatch{lines: input}
+	batch := &lineBatch{input: input}
 	n := len(input.errors)
+
+	// Order the lines by stratum, and their groups with them.
 	if !slices.IsSorted(input.stratum) {
 		batch.order = make([]uint32, n)
 		for i := range batch.order {
@@ -98,21 +100,20 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 	batch.group = input.group
 	if input.group != nil && batch.order != nil {
 		batch.group = make([]uint32, n)
-		for position, line := range batch.order {
-			batch.group[position] = input.group[line]
+		for position, index := range batch.order {
+			batch.group[position] = input.group[index]
 		}
 	}
 
 	// One lane suffices unless some stratum is not packed.
-	batch.lanes = make([][]uint64, 1, laneCount)
-	for _, layout := range sc.strata {
-		if !layout.packed {
-			batch.lanes = batch.lanes[:laneCount]
-		}
+	numLanes := laneCount
+	if sc.allStrataPacked() {
+		numLanes = 1
 	}
 
-	for i := range batch.lanes {
-		batch.lanes[i] = make([]uint64, n)
+	batch.lanes = make([][]uint64, numLanes)
+	for index := range batch.lanes {
+		batch.lanes[index] = make([]uint64, n)
 	}
 
 	if sc.graded {
@@ -121,17 +122,17 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 
 	// Fill in the lanes, and record the range of each stratum.
 	for position := range n {
-		i := batch.inputIndex(position)
-		stratum := input.stratumOf(i)
+		index := batch.inputIndex(position)
+		stratum := input.stratumOf(index)
 		if sc.strata[stratum].discount <= 0 {
 			continue
 		}
 
 		batch.extendRanges(stratum, position)
-		if rows, weight := input.rowsAndWeight(i); rows > 0 {
-			batch.setLanes(sc, position, &sc.strata[stratum], rows, weight, input.errors[i])
+		if rows, weight := input.rowsAndWeight(index); rows > 0 {
+			batch.setLanes(sc, position, &sc.strata[stratum], rows, weight, input.errors[index])
 			if sc.graded {
-				batch.squaredErrors[position] = batch.squaredErrorsOf(sc, i, stratum, weight)
+				batch.squaredErrors[position] = batch.squaredErrorsOf(sc, index, stratum, weight)
 			}
 		}
 	}
@@ -139,23 +140,27 @@ func (sc *SliceCounts) newBatch(input *WeightedLines) *lineBatch {
 	return batch
 }
 
-// squaredErrorsOf returns the sum of a line's squared errors in fixed-point units. line is an index in the input.
-func (batch *lineBatch) squaredErrorsOf(sc *SliceCounts, line, stratum int, weight float64) uint64 {
-	return uint64(math.Round(batch.lines.squares[line] * sc.strata[stratum].unitOfErrors(sc, weight)))
+// squaredErrorsOf returns the sum of a line's squared errors in fixed-point units.
+func (batch *lineBatch) squaredErrorsOf(sc *SliceCounts, inputIndex, stratum int, weight float64) uint64 {
+	return uint64(math.Round(batch.input.squares[inputIndex] * sc.strata[stratum].errorScale(sc, weight)))
 }
 
-// unitOfErrors returns the amount that an error of 1 adds to a lane, for a row with the given weight. The rows of a
+// errorScale returns the amount that an error of 1 adds to a lane, for a row with the given weight. The rows of a
 // packed stratum all have the same weight, so its lane leaves the weight out.
-func (layout *stratumLanes) unitOfErrors(sc *SliceCounts, weight float64) float64 {
+func (layout *stratumLanes) errorScale(sc *SliceCounts, weight float64) float64 {
 	if layout.packed {
-		return sc.unit
+		return sc.packedErrorScale
 	}
-	return layout.unit * weight
+	return layout.weightScale * weight
 }
 
 // setLanes writes the lanes of a line that has the given number of rows, weight per row, and sum of errors.
+// For 3 rows of weight 2 with one failure, they are:
+//
+//	packed      3<<rowShift | 1·packedErrorScale
+//	not packed  rows 3, weight 6·weightScale, errors 2·weightScale, squared weight 12·squareScale
 func (batch *lineBatch) setLanes(sc *SliceCounts, position int, layout *stratumLanes, rows, weight, errors float64) {
-	units := layout.unitOfErrors(sc, weight)
+	units := layout.errorScale(sc, weight)
 	if layout.packed {
 		batch.lanes[0][position] = uint64(rows)<<rowShift | uint64(math.Round(errors*units))
 		return
@@ -165,7 +170,7 @@ func (batch *lineBatch) setLanes(sc *SliceCounts, position int, layout *stratumL
 	batch.lanes[laneRows][position] = uint64(rows)
 	batch.lanes[laneWeight][position] = max(1, uint64(math.Round(rows*units)))
 	batch.lanes[laneErrors][position] = uint64(math.Round(errors * units))
-	batch.lanes[laneSquare][position] = max(1, uint64(math.Round(rows*weight*weight*layout.squareUnit)))
+	batch.lanes[laneSquare][position] = max(1, uint64(math.Round(rows*weight*weight*layout.squareScale)))
 }
 
 // lanesOf returns the lanes that a stratum uses.
@@ -176,9 +181,9 @@ func (sc *SliceCounts) lanesOf(batch *lineBatch, stratum int) [][]uint64 {
 	return batch.lanes
 }
 
-// rowsOf returns the number of rows in the line at position i, or 0 if the line has been removed.
-func (sc *SliceCounts) rowsOf(batch *lineBatch, i int) uint64 {
-	return batch.lanes[laneRows][i] >> sc.rowCountShift(batch.lines.stratumOf(batch.inputIndex(i)))
+// rowsOf returns the number of rows in the line at a position, or 0 if the line has been removed.
+func (sc *SliceCounts) rowsOf(batch *lineBatch, position int) uint64 {
+	return batch.lanes[laneRows][position] >> sc.rowCountShift(batch.stratumAt(uint32(position)))
 }
 
 // rowCountShift returns the bit offset of the row count in a stratum's first lane.
@@ -191,38 +196,38 @@ func (sc *SliceCounts) rowCountShift(stratum int) int {
 
 // gather copies the given lines into a new batch, for memory locality when they are used repeatedly. The copy has
 // only the lanes, places and ranges that counting needs: its positions cannot be mapped back to the input.
-func (sc *SliceCounts) gather(batch *lineBatch, lines []uint32) *lineBatch {
+func (sc *SliceCounts) gather(batch *lineBatch, positions []uint32) *lineBatch {
 	compact := &lineBatch{
-		lines:  batch.lines,
+		input:  batch.input,
 		lanes:  make([][]uint64, len(batch.lanes)),
 		places: make([][]uint16, len(batch.places)),
 	}
 
 	for lane := range batch.lanes {
-		compact.lanes[lane] = make([]uint64, len(lines))
+		compact.lanes[lane] = make([]uint64, len(positions))
 	}
 
-	compact.copyLanes(batch, lines)
+	compact.copyLanes(batch, positions)
 	sc.executor.run(len(batch.places), func(f int) {
 		if batch.places[f] != nil {
-			compact.places[f] = make([]uint16, len(lines))
-			for i, line := range lines {
-				compact.places[f][i] = batch.places[f][line]
+			compact.places[f] = make([]uint16, len(positions))
+			for i, position := range positions {
+				compact.places[f][i] = batch.places[f][position]
 			}
 		}
 	})
 
-	for i, line := range lines {
-		compact.extendRanges(batch.stratumAt(line), i)
+	for i, position := range positions {
+		compact.extendRanges(batch.stratumAt(position), i)
 	}
 	return compact
 }
 
 // copyLanes copies the current lane values of the given lines from another batch.
-func (batch *lineBatch) copyLanes(from *lineBatch, lines []uint32) {
+func (batch *lineBatch) copyLanes(from *lineBatch, positions []uint32) {
 	for lane, values := range from.lanes {
-		for i, line := range lines {
-			batch.lanes[lane][i] = values[line]
+		for i, position := range positions {
+			batch.lanes[lane][i] = values[position]
 		}
 	}
 }
@@ -239,12 +244,12 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 
 		// If positions equal input indices, the input's columns can be scanned directly, which is faster.
 		if batch.order == nil && len(slice) > 0 {
-			found[chunk] = linesInSlice(batch.lines.codes, slice, from, to)
+			found[chunk] = linesInSlice(batch.input.codes, slice, from, to)
 			return
 		}
 
 		for i := from; i < to; i++ {
-			if lineInSlice(batch.lines.codes, slice, batch.inputIndex(i)) {
+			if lineInSlice(batch.input.codes, slice, batch.inputIndex(i)) {
 				found[chunk] = append(found[chunk], uint32(i))
 			}
 		}
@@ -254,9 +259,9 @@ func (batch *lineBatch) linesInSlice(slice space.Slice, executor Executor) []uin
 }
 
 // lineInSlice reports whether a line lies in a slice.
-func lineInSlice(codes [][]space.Code, slice space.Slice, line int) bool {
+func lineInSlice(codes [][]space.Code, slice space.Slice, inputIndex int) bool {
 	for _, predicate := range slice {
-		if !predicate.Holds(codes[predicate.Factor][line]) {
+		if !predicate.Holds(codes[predicate.Factor][inputIndex]) {
 			return false
 		}
 	}

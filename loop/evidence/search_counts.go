@@ -26,16 +26,16 @@ type SliceCounts struct {
 
 	// strata locates the lanes of each stratum within a cell.
 	strata []stratumLanes
-	// lanes is the number of sums per cell.
-	lanes int
+
+	lanesPerCell int
 	// graded is set if errors may lie between 0 and 1, and grouped if rows belong to groups.
 	graded, grouped bool
-	// unit is the amount that an error of 1 adds to a packed lane.
-	unit float64
+	// packedErrorScale is the amount that an error of 1 adds to a packed lane.
+	packedErrorScale float64
 
 	// The input. A line is one or more identical rows, and a batch holds lines in columns (search_batch.go).
 
-	// batches holds the counted lines: the initial batch, and one for each call of add.
+	// batches holds the counted lines: the initial batch, and one for each call of tryAdd.
 	batches []*lineBatch
 	// linesByGroup lists the lines sorted by group, if they have groups. groupTerms is at most one batch,
 	// from which cubes compute group sizes: see makeGroupTerms. mixedGroups is set if some group contains several
@@ -96,8 +96,8 @@ type stratumLanes struct {
 	lane     int
 	packed   bool
 	discount float64
-	// unit and squareUnit are the fixed-point scales of weights and squared weights.
-	unit, squareUnit float64
+	// weightScale and squareScale are the fixed-point scales of weights and squared weights.
+	weightScale, squareScale float64
 }
 
 // The lanes of a stratum whose rows differ in weight.
@@ -113,13 +113,15 @@ const (
 const (
 	rowShift  = 40
 	errorMask = 1<<rowShift - 1
+	// plainRow is the packed lane of one row without an error.
+	plainRow = 1 << rowShift
+	// maxPackedRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it.
+	// There are 24 bits for the rows, so at that scale their losses cannot overflow into the row count.
+	maxPackedRows = 1<<(64-rowShift) - 1
+	lossUnits     = 1 << (rowShift - 24)
 )
 
 const (
-	// maxSurveyRows is the capacity of a packed lane in rows, and lossUnits the fixed-point scale of a loss in it.
-	// There are 24 bits for the rows, so at that scale their losses cannot overflow into the row count.
-	maxSurveyRows = 1<<(64-rowShift) - 1
-	lossUnits     = 1 << (rowShift - 24)
 	// minSliceGroups is the minimum number of groups in a slice. With fewer, one bad group looks like a bad slice.
 	minSliceGroups = 5
 	// A narrower slice with at least redundantShare of a wider slice's rows is redundant: its extra predicate
@@ -131,20 +133,20 @@ const (
 // if searching that order would take too long.
 func CountSlices(space *space.Space, settings Search, input *WeightedLines, executor Executor) *SliceCounts {
 	sc := &SliceCounts{
-		Settings:   settings,
-		space:      space,
-		executor:   executor,
-		dispersion: 1,
-		unit:       1,
-		graded:     input.squares != nil,
-		grouped:    input.group != nil,
+		Settings:         settings,
+		space:            space,
+		executor:         executor,
+		dispersion:       1,
+		packedErrorScale: 1,
+		graded:           input.squares != nil,
+		grouped:          input.group != nil,
 	}
 	if sc.graded {
-		sc.unit = lossUnits
+		sc.packedErrorScale = lossUnits
 	}
 
 	sc.layOutStrata(input)
-	sc.total = make([]uint64, sc.lanes)
+	sc.total = make([]uint64, sc.lanesPerCell)
 	sc.squaredErrors = make([]uint64, len(sc.strata))
 	sc.batches = []*lineBatch{sc.newBatch(input)}
 	sc.addToTotals(sc.batches[0])
@@ -158,7 +160,7 @@ func CountSlices(space *space.Space, settings Search, input *WeightedLines, exec
 	return sc
 }
 
-// layOutStrata sets strata and lanes: it decides which lanes of a cell hold each stratum, and at which scales.
+// layOutStrata decides which lanes of a cell hold each stratum, and at which scales.
 func (sc *SliceCounts) layOutStrata(input *WeightedLines) {
 	discounts := input.discount
 	if discounts == nil {
@@ -190,13 +192,13 @@ func (sc *SliceCounts) layOutStrata(input *WeightedLines) {
 	// Assign each stratum its lanes, with the finest fixed-point scales at which its sums cannot overflow.
 	for s := range sc.strata {
 		layout := &sc.strata[s]
-		layout.packed = layout.packed && totals[s].rows <= maxSurveyRows
-		layout.lane = sc.lanes
-		layout.unit = fixedPointScale(totals[s].weight)
-		layout.squareUnit = fixedPointScale(totals[s].square)
-		sc.lanes++
+		layout.packed = layout.packed && totals[s].rows <= maxPackedRows
+		layout.lane = sc.lanesPerCell
+		layout.weightScale = fixedPointScale(totals[s].weight)
+		layout.squareScale = fixedPointScale(totals[s].square)
+		sc.lanesPerCell++
 		if !layout.packed {
-			sc.lanes += laneCount - 1
+			sc.lanesPerCell += laneCount - 1
 		}
 	}
 }
@@ -230,18 +232,19 @@ func (sc *SliceCounts) decodeStratum(lanes []uint64, s int) (rows float64, sums 
 	if layout.packed {
 		// Equal weights cancel out, so each row counts as 1.
 		rows = float64(first >> rowShift)
-		return rows, Stratum{Weight: rows, Fails: float64(first&errorMask) / sc.unit, Squares: rows}
+		return rows, Stratum{Weight: rows, Fails: float64(first&errorMask) / sc.packedErrorScale, Squares: rows}
 	}
 
 	return float64(first), Stratum{
-		Weight:  float64(lanes[layout.lane+laneWeight]) / layout.unit,
-		Fails:   float64(lanes[layout.lane+laneErrors]) / layout.unit,
-		Squares: float64(lanes[layout.lane+laneSquare]) / layout.squareUnit,
+		Weight:  float64(lanes[layout.lane+laneWeight]) / layout.weightScale,
+		Fails:   float64(lanes[layout.lane+laneErrors]) / layout.weightScale,
+		Squares: float64(lanes[layout.lane+laneSquare]) / layout.squareScale,
 	}
 }
 
 // Rate returns the failure rate and the effective sample size of the remaining rows. It also updates the
-// variance estimates, which tests use until the next call.
+// variance estimates, which tests use until the next call. If the rate is 0 or 1, or no rows remain, it leaves them as
+// they were: no cell can be tested then.
 func (sc *SliceCounts) Rate() (rate, effectiveRows float64) {
 	// The sums of the errors and of their squares, in effective rows.
 	errors := 0.0
@@ -260,7 +263,7 @@ func (sc *SliceCounts) Rate() (rate, effectiveRows float64) {
 		effectiveRows += n
 		errors += k
 		scale[stratum] = n / sums.Weight
-		squares += scale[stratum] * float64(sc.squaredErrors[stratum]) / sc.strata[stratum].unitOfErrors(sc, 1)
+		squares += scale[stratum] * float64(sc.squaredErrors[stratum]) / sc.strata[stratum].errorScale(sc, 1)
 	}
 
 	if effectiveRows == 0 {
@@ -285,23 +288,22 @@ func (sc *SliceCounts) cell(table *cellTable, i int) Cell {
 	if sc.grouped {
 		groupSize = float64(table.groupSize[i])
 	}
-	at := table.position(i) * sc.lanes
-	c := sc.cellFromSums(table.sums[at:at+sc.lanes], groupSize)
+	at := table.position(i) * sc.lanesPerCell
+	c := sc.cellFromSums(table.sums[at:at+sc.lanesPerCell], groupSize)
 	c.table = table
 	c.index = i
 	return c
 }
 
 // cellFromSums builds a cell from its lanes and its mean group size. N is its effective rows under the weights, and K
-// the failures among them. design is the variance of K relative to that of N independent failures; adjustedDesign
-// starts equal to it, and the test of grouped rows estimates it again.
+// the failures among them.
 func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	c := Cell{groupSize: groupSize, P: 1}
 	discountedRows := 0.0
 	for s := range sc.strata {
 		if rows, sums := sc.decodeStratum(lanes, s); rows > 0 {
 			n, k := sums.effectiveCounts(sc.strata[s].discount)
-			c.rows += rows
+			c.rawRows += rows
 			c.N += n
 			c.K += k
 			discountedRows += sc.strata[s].discount * rows
@@ -313,7 +315,7 @@ func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 	}
 
 	c.K = min(c.K, c.N)
-	c.skew = discountedRows / c.N
+	c.weightInequality = discountedRows / c.N
 	correlation := 0.0
 	if sc.grouped {
 		correlation = sc.clusters.correlation(0, 0) // before a test, the slice explains none of the variance
@@ -321,8 +323,8 @@ func (sc *SliceCounts) cellFromSums(lanes []uint64, groupSize float64) Cell {
 
 	design := DesignEffect(c.groupSize, correlation)
 	c.Effective = c.N / design
-	c.design = design * sc.dispersion
-	c.adjustedDesign = c.design
+	c.designBeforeTest = design * sc.dispersion
+	c.designAfterTest = c.designBeforeTest
 	return c
 }
 
@@ -346,26 +348,26 @@ func (sc *SliceCounts) Slice(c *Cell) space.Slice {
 	return slice
 }
 
-// test sets a cell's z-score and, if that reaches the minimum, its p-value: the probability of at least this
+// setZAndP sets a cell's z-score and, if that reaches the minimum, its p-value: the probability of at least this
 // many failures by chance, given the cell's effective sample size.
-func (sc *SliceCounts) test(c *Cell, rate float64) {
-	if !sc.score(c, rate) || !(c.Z >= sc.Settings.MinimumZ) {
+func (sc *SliceCounts) setZAndP(c *Cell, rate float64) {
+	if !sc.setZ(c, rate) || !(c.Z >= sc.Settings.MinimumZ) {
 		return
 	}
 	c.P = sc.tail(c, rate)
 	if sc.grouped {
 		// The variance was estimated from a limited number of groups, so Student's t
-		// replaces the normal distribution.
+		// replaces the normal distribution. The rates inside and outside the cell take two degrees of freedom.
 		c.P = statistics.StudentTail(statistics.NormalQuantile(c.P), sc.clusters.groups-2)
 	}
 }
 
-// score sets a cell's z-score. It returns false if there are too few groups to estimate their variance.
-func (sc *SliceCounts) score(c *Cell, rate float64) bool {
+// setZ sets a cell's z-score. It returns false if there are too few groups to estimate their variance.
+func (sc *SliceCounts) setZ(c *Cell, rate float64) bool {
 	if sc.grouped && !sc.adjustEffect(c, rate) {
 		return false
 	}
-	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.adjustedDesign*rate*(1-rate))
+	c.Z = c.Excess(rate) / math.Sqrt(c.N*c.designAfterTest*rate*(1-rate))
 	return true
 }
 
@@ -376,15 +378,15 @@ func (sc *SliceCounts) score(c *Cell, rate float64) bool {
 // the tail of a beta distribution with the same mean and variance, which is twice as skewed. For weighted
 // failures it interpolates between the two: the more the weights differ, the more skewed the sum.
 func (sc *SliceCounts) tail(c *Cell, rate float64) float64 {
-	effectiveRows := c.N / c.adjustedDesign
-	binomialTail := statistics.BinomialTail(c.K/c.adjustedDesign, effectiveRows, rate)
+	effectiveRows := c.N / c.designAfterTest
+	binomialTail := statistics.BinomialTail(c.K/c.designAfterTest, effectiveRows, rate)
 
-	// skewed is the weight of the beta tail, from 0 to 1. c.skew is 1 for equal weights, and grows as they differ.
-	skewed := min(1, c.skew-1)
+	// The beta tail's share is 0 for equal weights, and reaches 1 when unequal weights halve the effective rows.
+	betaShare := min(1, c.weightInequality-1)
 	if sc.graded || sc.grouped {
-		skewed = 1
+		betaShare = 1
 	}
-	if skewed <= 1e-9 {
+	if betaShare <= 1e-9 {
 		return binomialTail
 	}
 	if effectiveRows <= 1 {
@@ -393,5 +395,5 @@ func (sc *SliceCounts) tail(c *Cell, rate float64) float64 {
 
 	// Interpolate geometrically between the binomial tail and the larger of the two tails.
 	betaTail := mathext.RegIncBeta((1-rate)*(effectiveRows-1), rate*(effectiveRows-1), max(0, 1-c.K/c.N))
-	return binomialTail * math.Pow(max(binomialTail, betaTail)/max(binomialTail, 1e-300), skewed)
+	return binomialTail * math.Pow(max(binomialTail, betaTail)/max(binomialTail, 1e-300), betaShare)
 }

@@ -16,51 +16,25 @@ import (
 // the cell with the key rank·width + place, where rank identifies its cell in the prefix, and place its level of the
 // last factor (see cellTable).
 
-// add counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
+// tryAdd counts more lines into the existing tables, exactly. It returns false if the lines have weights, groups
 // or graded errors, or if they change the set of cells. The tables may then be partly updated, so the caller must
 // discard them and recount all lines.
-func (sc *SliceCounts) add(input *WeightedLines) bool {
+func (sc *SliceCounts) tryAdd(input *WeightedLines) bool {
 	arePlainRows := input.rows == nil && input.group == nil && input.squares == nil
 	allTablesCounted := len(sc.tables) >= sc.Settings.Order
-	fitPackedLane := sc.rowsLeft()+float64(len(input.errors)) <= maxSurveyRows
+	fitPackedLane := sc.rowsLeft()+float64(len(input.errors)) <= maxPackedRows
 	if !sc.extendable() || !arePlainRows || !allTablesCounted || !fitPackedLane {
 		return false
 	}
 
 	batch := sc.newBatch(input)
 
-	// Encode the new lines with the existing places.
-	countedFactors := 0
-	batch.places = make([][]uint16, len(sc.levels))
-	for f, levels := range sc.levels {
-		placeOf := sc.placesByLevel(f)
-		batch.places[f] = make([]uint16, batch.len())
-		for i, code := range input.codes[f] {
-			// Absent and Unknown are larger than any level. They, and all codes of a pinned factor, keep the place 0.
-			if int(code) >= len(placeOf) || sc.space.Factors[f].Pin != nil {
-				sc.unknown[f] = true
-				sc.hasOther[f] = true
-				continue
-			}
-			batch.places[f][i] = placeOf[code]
-			if placeOf[code] == 0 {
-				return false // this level may now be frequent enough to be counted
-			}
-		}
-
-		if len(levels) > 0 {
-			countedFactors++
-		}
-	}
-
-	// Every set of factors must have a table: the new rows might give a missing one its first cell.
-	for order, tables := range sc.tables[:sc.Settings.Order] {
-		if float64(len(tables)) != statistics.Choose(countedFactors, order+1) {
-			return false
-		}
+	if !sc.encodePlaces(batch) || !sc.hasEveryTable() {
+		return false
 	}
 
 	// Add the lines to every table. eachWantedTable visits the marked children of each prefix, so mark them all.
+	// The marks stay set, which is harmless: each pass over the tables sets its own first.
 	wantExistingTables([]*cellTable{sc.root})
 	for _, tables := range sc.tables[:sc.Settings.Order-1] {
 		wantExistingTables(tables)
@@ -86,10 +60,45 @@ func (sc *SliceCounts) add(input *WeightedLines) bool {
 	return true
 }
 
+// encodePlaces encodes a new batch with the existing places, and records the factors of which some line has no level.
+// It returns false if a line has a level without a place.
+func (sc *SliceCounts) encodePlaces(batch *lineBatch) bool {
+	batch.places = make([][]uint16, len(sc.levels))
+	for f := range sc.levels {
+		placeOf := sc.placesByLevel(f)
+		batch.places[f] = make([]uint16, batch.len())
+		for i, code := range batch.input.codes[f] {
+			// Absent and Unknown are larger than any level. They, and all codes of a pinned factor, keep the place 0.
+			if int(code) >= len(placeOf) || sc.space.Factors[f].Pin != nil {
+				sc.unknown[f] = true
+				sc.hasOther[f] = true
+				continue
+			}
+			batch.places[f][i] = placeOf[code]
+			if placeOf[code] == 0 {
+				return false // this level may now be frequent enough to be counted
+			}
+		}
+	}
+	return true
+}
+
+// hasEveryTable reports whether every set of counted factors has a table. New rows might give a missing table its
+// first cell.
+func (sc *SliceCounts) hasEveryTable() bool {
+	countedFactors := lists.Count(sc.levels, func(levels []int) bool { return len(levels) > 0 })
+	for order, tables := range sc.tables[:sc.Settings.Order] {
+		if float64(len(tables)) != statistics.Choose(countedFactors, order+1) {
+			return false
+		}
+	}
+	return true
+}
+
 // extendable reports whether lines can be added to the tables incrementally: a cell must be a single packed lane, and
 // the lines counted so far must be single rows, without groups or graded errors.
 func (sc *SliceCounts) extendable() bool {
-	return sc.lanes == 1 && !sc.grouped && !sc.graded && sc.batches[0].lines.rows == nil
+	return sc.lanesPerCell == 1 && !sc.grouped && !sc.graded && sc.batches[0].input.rows == nil
 }
 
 // prefixesPerTask is the number of prefix tables that one executor task handles with a shared rank buffer.
@@ -119,7 +128,7 @@ func (sc *SliceCounts) eachWantedTable(batch *lineBatch, visit func(table *cellT
 				if ranks == nil {
 					ranks = make([]uint32, batch.len())
 				}
-				sc.ranks(ranks, prefix, batch, 0)
+				sc.fillRanks(ranks, prefix, batch, 0)
 				for factor, table := range prefix.next {
 					if succeeded[task] && prefix.wanted[factor] {
 						succeeded[task] = visit(table, ranks)
@@ -148,24 +157,22 @@ func (sc *SliceCounts) extend(table *cellTable, batch *lineBatch, ranks []uint32
 	places := batch.places[table.factor]
 	values := batch.lanes[0]
 	for i, rank := range ranks {
-		// at indexes table.sums. A direct table has an entry for every possible key, so there it is the line's key. Any
-		// other table stores only its cells, so there it is the cell's position.
-		at := rank*width + uint32(places[i])
-		if !table.direct {
+		// The slot in table.sums is the line's key if the table is indexed by key, and otherwise its cell's index.
+		slot := rank*width + uint32(places[i])
+		if !table.indexedByKey {
 			if rank == 0 || places[i] == 0 {
 				continue // the line belongs to no slice over the table's factors
 			}
-			cell := table.rank(at)
+			cell := table.rank(slot)
 			if cell == 0 {
 				return false
 			}
-			at = cell - 1
+			slot = cell - 1
 		}
 
-		table.sums[at] += values[i]
-		// The upper bits of the sum are the row count. The limit is the count at which the cell becomes redundant, or 0
-		// where the table has no cell.
-		if table.sums[at]>>rowShift >= uint64(table.limit[at]) {
+		table.sums[slot] += values[i]
+		// The upper bits of the sum are the row count. redundantAt is 0 where the table has no cell, so that fails too.
+		if table.sums[slot]>>rowShift >= uint64(table.redundantAt[slot]) {
 			return false
 		}
 	}

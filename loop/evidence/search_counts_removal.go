@@ -10,31 +10,31 @@ import (
 // removes rows by subtracting them from the counted tables, which costs time in proportion to the slice and not to all
 // rows. The sums are integers, so the subtraction is exact. restore undoes all removals before the next search.
 //
-// A line is one or more identical rows, and a batch holds lines in columns. A table holds the cells (slices) of one set
-// of factors. Each cell has several integer sums, called lanes, and each line has a term for each lane. A line falls
-// into the cell with the key rank·width + place: see cellTable.
+// Repeated searches set sc.restorable, and follow this sequence:
 //
-// Each table extends its prefix table by one factor, starting from sc.root. rank is the 1-based position of the line's
-// cell in the prefix, and place that of its level of the added factor; 0 means none. A direct table has sums for every
-// key, and any other only for its cells. A cube is a dense table of several factors, from which smaller ones are
-// summed. A cell has sc.lanes lanes, and those of a stratum (a set of rows with separate sums) start at
-// sc.strata[stratum].lane.
+//	Remove   saves each table before its first change, subtracts the slice's lines, zeroes them, and records them in
+//	         sc.removed (to undo) and sc.nextCachedLines (to reuse)
+//	restore  puts back the saved sums and the lines; nextCachedLines becomes cachedLines
+//	Remove   in the next search, finds a slice's lines in cachedLines without a scan
+//
+// A batch holds lines (identical rows) in columns, and a table the cells (slices) of one set of factors. Both have
+// integer sums, called lanes: see search_batch.go. A line's cell has the key rank·width + place: see cellTable.
 
 // sliceLines are the lines of a batch that lie in a slice.
 type sliceLines struct {
 	slice space.Slice
 	batch *lineBatch
-	// lines are positions in batch.
-	lines []uint32
+
+	positions []uint32
 	// compact is a contiguous copy of the lines, which is faster to read once for every table. It is nil if no table
-	// has been counted yet.
+	// has been counted yet. It is never nil in a cached entry: a search counts tables before it removes any slice.
 	compact *lineBatch
 }
 
 // removedLines are the positions in a batch of the lines that one removal set to zero.
 type removedLines struct {
-	batch *lineBatch
-	lines []uint32
+	batch     *lineBatch
+	positions []uint32
 }
 
 // Remove subtracts the rows of a slice from every counted cell, except rows that also lie in a slice of except.
@@ -51,13 +51,13 @@ func (sc *SliceCounts) Remove(slice space.Slice, except ...space.Slice) {
 
 		if found.compact != nil {
 			// Refresh the copy, so that lines which an overlapping slice has already removed subtract zero.
-			found.compact.copyLanes(found.batch, found.lines)
+			found.compact.copyLanes(found.batch, found.positions)
 			sc.subtractFromTables(found.compact)
 		}
 
 		// Slices that span several adjacent levels are counted apart, in sc.runs. Zeroing the lines must come last.
-		sc.runs.remove(found.batch, found.lines)
-		sc.removed = append(sc.removed, sc.zeroLines(found.batch, found.lines))
+		sc.runs.remove(found.batch, found.positions)
+		sc.removed = append(sc.removed, sc.zeroLines(found.batch, found.positions))
 	}
 }
 
@@ -73,9 +73,9 @@ func (sc *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 			continue
 		}
 
-		found := &sliceLines{slice: slice, batch: batch, lines: batch.linesInSlice(slice, sc.executor)}
+		found := &sliceLines{slice: slice, batch: batch, positions: batch.linesInSlice(slice, sc.executor)}
 		if sc.root != nil { // tables have been counted
-			found.compact = sc.gather(batch, found.lines)
+			found.compact = sc.gather(batch, found.positions)
 		}
 		all = append(all, found)
 	}
@@ -87,17 +87,17 @@ func (sc *SliceCounts) linesIn(slice space.Slice) (all []*sliceLines) {
 func (sc *SliceCounts) excluding(found *sliceLines, excluded []space.Slice) *sliceLines {
 	batch := found.batch
 	rest := &sliceLines{slice: found.slice, batch: batch}
-	for _, line := range found.lines {
+	for _, line := range found.positions {
 		isExcluded := slices.ContainsFunc(excluded, func(s space.Slice) bool {
-			return lineInSlice(batch.lines.codes, s, batch.inputIndex(int(line)))
+			return lineInSlice(batch.input.codes, s, batch.inputIndex(int(line)))
 		})
 		if !isExcluded {
-			rest.lines = append(rest.lines, line)
+			rest.positions = append(rest.positions, line)
 		}
 	}
 
 	if found.compact != nil {
-		rest.compact = sc.gather(batch, rest.lines)
+		rest.compact = sc.gather(batch, rest.positions)
 	}
 	return rest
 }
@@ -111,7 +111,7 @@ func (sc *SliceCounts) zeroLines(batch *lineBatch, lines []uint32) removedLines 
 			continue // the line has no rows, or was removed earlier
 		}
 
-		removed.lines = append(removed.lines, line)
+		removed.positions = append(removed.positions, line)
 		stratum := batch.stratumAt(line)
 		for lane, values := range sc.lanesOf(batch, stratum) {
 			sc.total[sc.strata[stratum].lane+lane] -= values[line]
@@ -144,7 +144,7 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 	for _, tables := range sc.tables {
 		wantExistingTables(prefixes)
 		if batch.len() >= minCubeRemovalLines*len(sc.levels) {
-			cubes := sc.planCubes(prefixes, []*lineBatch{batch})
+			cubes := sc.planCubes(prefixes, []*lineBatch{batch}) // unmarks the tables that they cover
 			sc.executor.run(len(cubes), func(i int) { sc.subtractCube(batch, &cubes[i]) })
 		}
 		prefixes = tables
@@ -157,7 +157,7 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 
 		// Summing first avoids a lookup for each line, but needs an array with an entry for every key.
 		numKeys := sc.numKeys(table.prefix, table.factor)
-		if !table.direct && sc.dense(numKeys) {
+		if !table.indexedByKey && sc.dense(numKeys) {
 			sc.subtractSummed(table, batch, ranks, make([]uint64, numKeys))
 		} else {
 			sc.subtractLineByLine(table, batch, ranks)
@@ -167,7 +167,7 @@ func (sc *SliceCounts) subtractFromTables(batch *lineBatch) {
 }
 
 // subtractLineByLine subtracts each line of a batch from its cell. ranks holds each line's rank in the table's prefix,
-// from which the cell's key follows (see cellTable.keys). A direct table is indexed by key; any other needs a lookup.
+// from which the cell's key follows (see cellTable.keys). A table not indexed by key needs a lookup.
 func (sc *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ranks []uint32) {
 	width := uint32(sc.width(table.factor))
 	places := batch.places[table.factor]
@@ -176,21 +176,21 @@ func (sc *SliceCounts) subtractLineByLine(table *cellTable, batch *lineBatch, ra
 		to := span.to
 		for lane, values := range sc.lanesOf(batch, span.stratum) {
 			offset := sc.strata[span.stratum].lane + lane // of this lane within a cell
-			if table.direct {
-				subtractFromCells(table.sums[offset:], sc.lanes,
+			if table.indexedByKey {
+				subtractFromCells(table.sums[offset:], sc.lanesPerCell,
 					ranks[from:to], width, places[from:to], values[from:to])
 				continue
 			}
 			for line := from; line < to; line++ {
 				if rank := table.rank(ranks[line]*width + uint32(places[line])); rank > 0 {
-					table.sums[int(rank-1)*sc.lanes+offset] -= values[line]
+					table.sums[int(rank-1)*sc.lanesPerCell+offset] -= values[line]
 				}
 			}
 		}
 	}
 }
 
-// subtractFromCells subtracts values from one lane of a direct table. That lane of the cell with key k is
+// subtractFromCells subtracts values from one lane of a table indexed by key. That lane of the cell with key k is
 // sums[k*lanes].
 func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, places []uint16, values []uint64) {
 	// Lets the compiler drop two bounds checks.
@@ -201,7 +201,7 @@ func subtractFromCells(sums []uint64, lanes int, ranks []uint32, width uint32, p
 	}
 }
 
-// subtractSummed subtracts a batch from a table that is not direct, without a lookup for each line. One lane at a time,
+// subtractSummed subtracts a batch from a table not indexed by key, without a lookup for each line. One lane at a time,
 // it sums the lines in byKey, a zeroed array with an entry for every possible key, and subtracts these sums.
 func (sc *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks []uint32, byKey []uint64) {
 	width := uint32(sc.width(table.factor))
@@ -213,7 +213,7 @@ func (sc *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks 
 			addToCells(byKey, ranks[from:to], width, places[from:to], values[from:to])
 			offset := sc.strata[span.stratum].lane + lane
 			for cell, key := range table.keys {
-				table.sums[cell*sc.lanes+offset] -= byKey[key]
+				table.sums[cell*sc.lanesPerCell+offset] -= byKey[key]
 			}
 			clear(byKey)
 		}
@@ -222,9 +222,9 @@ func (sc *SliceCounts) subtractSummed(table *cellTable, batch *lineBatch, ranks 
 
 // save copies a table's sums before its first removal, for restore.
 func (table *cellTable) save() {
-	if !table.changed {
+	if !table.hasSaved {
 		table.saved = append(table.saved[:0], table.sums...)
-		table.changed = true
+		table.hasSaved = true
 	}
 }
 
@@ -232,7 +232,7 @@ func (table *cellTable) save() {
 // input, but the tables get back their saved sums.
 func (sc *SliceCounts) restore() {
 	for _, removed := range sc.removed {
-		for _, line := range removed.lines {
+		for _, line := range removed.positions {
 			sc.restoreLine(removed.batch, int(line))
 		}
 	}
@@ -244,26 +244,26 @@ func (sc *SliceCounts) restore() {
 
 	for _, tables := range sc.tables {
 		for _, table := range tables {
-			if table.changed {
+			if table.hasSaved {
 				table.sums, table.saved = table.saved, table.sums // keeps the buffer for the next save
-				table.changed = false
+				table.hasSaved = false
 			}
 		}
 	}
 }
 
 // restoreLine undoes zeroLines for one line: it recomputes the line's lanes and adds them to the totals.
-func (sc *SliceCounts) restoreLine(batch *lineBatch, line int) {
-	input := batch.inputIndex(line) // the line's index in batch.lines
-	stratum := batch.lines.stratumOf(input)
-	rows, weight := batch.lines.rowsAndWeight(input)
-	batch.setLanes(sc, line, &sc.strata[stratum], rows, weight, batch.lines.errors[input])
+func (sc *SliceCounts) restoreLine(batch *lineBatch, position int) {
+	inputIndex := batch.inputIndex(position)
+	stratum := batch.input.stratumOf(inputIndex)
+	rows, weight := batch.input.rowsAndWeight(inputIndex)
+	batch.setLanes(sc, position, &sc.strata[stratum], rows, weight, batch.input.errors[inputIndex])
 	for lane, values := range sc.lanesOf(batch, stratum) {
-		sc.total[sc.strata[stratum].lane+lane] += values[line]
+		sc.total[sc.strata[stratum].lane+lane] += values[position]
 	}
 
 	if sc.graded {
-		batch.squaredErrors[line] = batch.squaredErrorsOf(sc, input, stratum, weight)
-		sc.squaredErrors[stratum] += batch.squaredErrors[line]
+		batch.squaredErrors[position] = batch.squaredErrorsOf(sc, inputIndex, stratum, weight)
+		sc.squaredErrors[stratum] += batch.squaredErrors[position]
 	}
 }

@@ -83,17 +83,16 @@ func (sc *SliceCounts) dense(cells int) bool {
 	return cells <= maxDense && cells <= denseCells*(sc.batches[0].len()+256)
 }
 
-// count returns the tables of an order, counting them on first use.
-func (sc *SliceCounts) count(order int) []*cellTable {
+// tablesOfOrder returns the tables of an order, counting them on first use.
+func (sc *SliceCounts) tablesOfOrder(order int) []*cellTable {
 	if sc.root == nil {
 		sc.indexLevels()
 	}
 
 	// Before the first table, and only if no rows have been removed, prepare two optimisations. Each builds a batch of
-	// auxiliary lines that are counted with the input: sc.corrections, for which every stratum must have a single lane,
-	// and sc.groupTerms, whose sums give the sizes of the groups in a cell.
+	// auxiliary lines that are counted with the input: sc.corrections and sc.groupTerms.
 	if sc.tables == nil && len(sc.removed) == 0 {
-		if sc.lanes == len(sc.strata) {
+		if sc.allStrataPacked() {
 			sc.splitCorrections()
 		}
 		if sc.grouped {
@@ -107,7 +106,15 @@ func (sc *SliceCounts) count(order int) []*cellTable {
 	return sc.tables[order-1]
 }
 
-// countNext counts the tables of the next order.
+// allStrataPacked reports whether every stratum has a single lane.
+func (sc *SliceCounts) allStrataPacked() bool { return sc.lanesPerCell == len(sc.strata) }
+
+// countNext counts the tables of the next order. The flags prefix.wanted are its list of work:
+//
+//	markWanted    sets the flag of every table to count
+//	planCubes     clears those of the tables that a cube covers
+//	tabulateCube  sets a flag again if the cube cannot tell which of the table's cells to keep
+//	countWanted   counts the tables whose flags are still set
 func (sc *SliceCounts) countNext() {
 	prefixes := []*cellTable{sc.root}
 	if n := len(sc.tables); n > 0 {
@@ -140,7 +147,7 @@ func (sc *SliceCounts) countNext() {
 	if len(sc.tables) == sc.Settings.Order {
 		// Drop the columns that were built for cubes. They take 200 MB at ten million lines.
 		for _, batch := range batches {
-			batch.tuples = nil
+			batch.tupleColumns = nil
 			batch.tupleFactors = nil
 		}
 	}
@@ -189,11 +196,12 @@ func (sc *SliceCounts) countWanted(prefix *cellTable) {
 }
 
 // subsetsHaveCells reports whether every table that omits one of the factors has cells. If one has none, no
-// slice over all the factors has the minimum support (Apriori pruning).
+// slice over all the factors has the minimum support (Apriori pruning). For the prefix {a, b} and the factor c, it
+// checks {a, c} and {b, c}.
 func (sc *SliceCounts) subsetsHaveCells(prefix *cellTable, factor int) bool {
 	// Each table on the path from the prefix to the root adds one factor, and so stands for the factor to omit.
-	for skip := prefix; skip != sc.root; skip = skip.prefix {
-		if subset := sc.tableWithout(prefix, skip); subset.next == nil || subset.next[factor] == nil {
+	for omitted := prefix; omitted != sc.root; omitted = omitted.prefix {
+		if subset := sc.tableWithout(prefix, omitted); subset.next == nil || subset.next[factor] == nil {
 			return false
 		}
 	}
@@ -222,7 +230,7 @@ func (sc *SliceCounts) splitCorrections() {
 
 	for _, r := range batch.ranges {
 		for i, v := range batch.lanes[0][r.from:r.to] {
-			if v == 1<<rowShift { // one row, no error
+			if v == plainRow {
 				continue
 			}
 			exceptions = append(exceptions, uint32(r.from+i))
@@ -232,18 +240,18 @@ func (sc *SliceCounts) splitCorrections() {
 		}
 	}
 
-	// A correction is a line's difference from one row without an error.
+	// A correction is a line's difference from a plainRow. For a line without rows it wraps around, as the sums do.
 	corrections := sc.gather(batch, exceptions)
 	for i := range corrections.lanes[0] {
-		corrections.lanes[0][i] -= 1 << rowShift
+		corrections.lanes[0][i] -= plainRow
 	}
 	sc.sparse = true
 	sc.corrections = []*lineBatch{corrections}
 }
 
-// ranks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is
+// fillRanks writes to out the rank of each line's cell in prefix, starting at line from of the batch. A rank is
 // the cell's 1-based position in its table; 0 means no cell.
-func (sc *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
+func (sc *SliceCounts) fillRanks(out []uint32, prefix *cellTable, batch *lineBatch, from int) {
 	switch prefix.order {
 	case 0: // the root has a single cell, with all lines
 		for i := range out {
@@ -255,14 +263,14 @@ func (sc *SliceCounts) ranks(out []uint32, prefix *cellTable, batch *lineBatch, 
 			out[i] = uint32(place)
 		}
 	default:
-		// A line's rank in the parent table and its place give its key. prefix.ranks is a lookup array from key to
+		// A line's rank in the parent table and its place give its key. prefix.rankByKey is a lookup array from key to
 		// rank, which is nil if it would need too much memory.
-		sc.ranks(out, prefix.prefix, batch, from)
+		sc.fillRanks(out, prefix.prefix, batch, from)
 		width := uint32(sc.width(prefix.factor))
 		places := batch.places[prefix.factor][from : from+len(out)]
 		for i, place := range places {
-			if prefix.ranks != nil {
-				out[i] = prefix.ranks[out[i]*width+uint32(place)]
+			if prefix.rankByKey != nil {
+				out[i] = prefix.rankByKey[out[i]*width+uint32(place)]
 			} else {
 				out[i] = prefix.rank(out[i]*width + uint32(place))
 			}

@@ -283,10 +283,10 @@ func (n *naive) count(slice space.Slice) (c Cell, scale map[int]float64) {
 	for i, s := range strata {
 		if s.rows > 0 {
 			scale[i] = s.discount * (s.weight / s.squares)
-			c.rows, c.N, c.K, even = c.rows+s.rows, c.N+scale[i]*s.weight, c.K+scale[i]*s.fails, even+s.discount*s.rows
+			c.rawRows, c.N, c.K, even = c.rawRows+s.rows, c.N+scale[i]*s.weight, c.K+scale[i]*s.fails, even+s.discount*s.rows
 		}
 	}
-	c.skew = even / c.N
+	c.weightInequality = even / c.N
 	return c, scale
 }
 
@@ -325,7 +325,7 @@ func (n *naive) anova() groupVariance {
 	for _, name := range names {
 		g := groups[name]
 		c.groups += g.square / g.weight
-		c.groupSize += g.rows * g.rows / all.rows
+		c.rowWeightedGroupSize += g.rows * g.rows / all.rawRows
 		mates += g.weight * g.weight / c.rows
 		c.between += g.weight * (g.errors/g.weight - mean) * (g.errors/g.weight - mean)
 	}
@@ -336,7 +336,7 @@ func (n *naive) anova() groupVariance {
 			c.within += a[i] * c.scale * (o.err - g.errors/g.weight) * (o.err - g.errors/g.weight)
 		}
 	}
-	c.size = (c.rows - mates) / (c.groups - 1)
+	c.anovaGroupSize = (c.rows - mates) / (c.groups - 1)
 	return c
 }
 
@@ -347,7 +347,7 @@ func (n *naive) cover() (found []Cell) {
 	for len(found) < n.settings.Slices {
 		all, scale := n.count(nil)
 		rate := all.K / all.N
-		if all.rows == 0 || rate <= 0 || rate >= 1 {
+		if all.rawRows == 0 || rate <= 0 || rate >= 1 {
 			break
 		}
 
@@ -359,7 +359,7 @@ func (n *naive) cover() (found []Cell) {
 		}
 
 		binary := !slices.ContainsFunc(n.rows, func(o outcome) bool { return o.err != 0 && o.err != 1 })
-		tester := &SliceCounts{Settings: n.settings, grouped: n.grouped(), graded: !binary, dispersion: 1, rows: all.rows}
+		tester := &SliceCounts{Settings: n.settings, grouped: n.grouped(), graded: !binary, dispersion: 1, rows: all.rawRows}
 		if !binary {
 			tester.dispersion = squares / all.N / (rate * (1 - rate))
 		}
@@ -379,24 +379,24 @@ func (n *naive) cover() (found []Cell) {
 
 			for _, c := range kept {
 				s, _ := n.count(c.Slice)
-				c.rows, c.N, c.K, c.skew, c.P = s.rows, s.N, s.K, s.skew, 1
+				c.rawRows, c.N, c.K, c.weightInequality, c.P = s.rawRows, s.N, s.K, s.weightInequality, 1
 				design := 1.0
 				if n.grouped() {
 					design += tester.clusters.correlation(0, 0) * max(0, c.groupSize-1)
 				}
 
-				c.Effective, c.design = c.N/design, design*tester.dispersion
-				c.adjustedDesign = c.design
-				if s.rows > 0 && c.Effective >= n.settings.MinimumSupport {
+				c.Effective, c.designBeforeTest = c.N/design, design*tester.dispersion
+				c.designAfterTest = c.designBeforeTest
+				if s.rawRows > 0 && c.Effective >= n.settings.MinimumSupport {
 					supported = append(supported, &c)
 				}
 			}
 
 			for _, c := range supported {
-				if c.N/c.design < math.Log(part*n.settings.FalseDiscovery/float64(len(supported)))/math.Log(rate) {
+				if c.N/c.designBeforeTest < math.Log(part*n.settings.FalseDiscovery/float64(len(supported)))/math.Log(rate) {
 					continue
 				}
-				if tester.test(c, rate); c.Z >= n.settings.MinimumZ {
+				if tester.setZAndP(c, rate); c.Z >= n.settings.MinimumZ {
 					candidates = append(candidates, c)
 				}
 
@@ -453,7 +453,7 @@ func (n *naive) cover() (found []Cell) {
 		if n.shrinks {
 			prior = n.expect(tester, rate, len(found), prior)
 			score := func(c *Cell) float64 {
-				mean, variance := prior.Expect(c.K/c.adjustedDesign, c.N/c.adjustedDesign)
+				mean, variance := prior.Expect(c.K/c.designAfterTest, c.N/c.designAfterTest)
 				return (mean - rate) / math.Sqrt(variance)
 			}
 			best = slices.MinFunc(significant, func(a, b Cell) int {
@@ -524,7 +524,7 @@ func (n *naive) expect(tester *SliceCounts, rate float64, found int, last *stati
 		if n.grouped() {
 			design += tester.clusters.correlation(0, 0) * max(0, c.groupSize-1)
 		}
-		if s.rows == 0 || s.N/design < n.settings.MinimumSupport {
+		if s.rawRows == 0 || s.N/design < n.settings.MinimumSupport {
 			continue
 		}
 
@@ -581,7 +581,7 @@ func compareCovers(t rapid.TB, s *space.Space, settings Search, rows []outcome, 
 
 		for i := range got {
 			a, b := got[i], want[i]
-			if !a.Slice.Equal(b.Slice) || a.rows != b.rows || !looptest.Near(a.N, b.N) || !looptest.Near(a.K, b.K) || !looptest.Near(a.Effective, b.Effective) || !looptest.Near(a.Z, b.Z) || !looptest.Near(a.P, b.P) || !looptest.Near(a.Q, b.Q) {
+			if !a.Slice.Equal(b.Slice) || a.rawRows != b.rawRows || !looptest.Near(a.N, b.N) || !looptest.Near(a.K, b.K) || !looptest.Near(a.Effective, b.Effective) || !looptest.Near(a.Z, b.Z) || !looptest.Near(a.P, b.P) || !looptest.Near(a.Q, b.Q) {
 				t.Fatalf("found %d is %+v, want %+v", i, a, b)
 			}
 		}
@@ -635,14 +635,14 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 		check := func() {
 			for order := 1; order <= settings.Order; order++ {
 				want := twin.kept[order-1]
-				for _, table := range tally.count(order) {
+				for _, table := range tally.tablesOfOrder(order) {
 					for i := range table.keys {
 						c := tally.cell(table, i)
 						if c.Slice = tally.Slice(&c); len(want) == 0 || !c.Slice.Equal(want[0].Slice) {
 							t.Fatalf("%v is counted, want %+v", c.Slice, want[:min(1, len(want))])
 						}
 						w, _ := twin.count(c.Slice)
-						if c.rows != w.rows || c.rows > 0 && (!looptest.Near(c.N, w.N) || !looptest.Near(c.K, w.K) || !looptest.Near(c.skew, w.skew) || !looptest.Near(c.groupSize, want[0].groupSize)) {
+						if c.rawRows != w.rawRows || c.rawRows > 0 && (!looptest.Near(c.N, w.N) || !looptest.Near(c.K, w.K) || !looptest.Near(c.weightInequality, w.weightInequality) || !looptest.Near(c.groupSize, want[0].groupSize)) {
 							t.Fatalf("%v has %+v, want %+v", c.Slice, c, w)
 						}
 						want = want[1:]
@@ -661,7 +661,7 @@ func TestTallyEqualsItsTwin(t *testing.T) {
 			}
 
 			if c := tally.clusters; tally.grouped && all.K > 0 && all.K < all.N {
-				if w := twin.anova(); !looptest.Near(c.groups, w.groups) || !looptest.Near(c.groupSize, w.groupSize) || c.groups > 1.01 && !looptest.Near(c.size, w.size) || math.Abs(c.between-w.between) > 1e-9*w.rows || math.Abs(c.within-w.within) > 1e-9*w.rows {
+				if w := twin.anova(); !looptest.Near(c.groups, w.groups) || !looptest.Near(c.rowWeightedGroupSize, w.rowWeightedGroupSize) || c.groups > 1.01 && !looptest.Near(c.anovaGroupSize, w.anovaGroupSize) || math.Abs(c.between-w.between) > 1e-9*w.rows || math.Abs(c.within-w.within) > 1e-9*w.rows {
 					t.Fatalf("%+v, want %+v", c, w)
 				}
 			}

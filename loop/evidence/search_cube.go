@@ -46,11 +46,11 @@ const (
 // planCubes plans the cubes that count the batches into the wanted tables. Each cube starts from a table that no
 // cube covers yet, and greedily adds the factors that cover the most other tables, up to the size limit. The
 // tables that it covers are no longer marked as wanted. A cube for a single table saves nothing, and is
-// skipped unless rows have groups.
+// skipped unless rows have groups: without a cube, the group sizes would take another pass over the lines.
 func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (out []cube) {
-	// The first batch is the initial input. Each cell has sc.lanes sums.
-	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, sc.lanes))
-	tuples := sc.tuples(maxCells)
+	// The first batch is the initial input. Each cell has sc.lanesPerCell sums.
+	maxCells := min(maxCube, batches[0].len()/cubeLines/max(1, sc.lanesPerCell))
+	tuples := sc.partitionIntoTuples(maxCells)
 
 	// singles has a set for each factor that has frequent levels.
 	var singles [][]int
@@ -66,8 +66,7 @@ func (sc *SliceCounts) planCubes(prefixes []*cellTable, batches []*lineBatch) (o
 				continue
 			}
 
-			// The wanted table adds factor f to prefix. Following the prefixes up to the root gives its other factors.
-			// The cube starts with all of the table's factors.
+			// Seed the cube with the factors of the wanted table: f, and those on the path from prefix to the root.
 			order := prefix.order + 1
 			c := cube{cells: sc.extent(f), factors: []int{f}, tuples: tuples}
 			for at := prefix; at != sc.root && c.cells <= maxCells; at = at.prefix {
@@ -196,9 +195,11 @@ func (sc *SliceCounts) firstPlace(factor int) uint32 {
 // extent returns the size of a factor's dimension in a cube.
 func (sc *SliceCounts) extent(factor int) int { return sc.width(factor) - int(sc.firstPlace(factor)) }
 
-// tuples partitions the factors into sets of adjacent factors that a cube reads as one column. The sets are
+// partitionIntoTuples makes sets of adjacent factors that a cube reads as one column. The sets are
 // sized so that four multi-factor tuples fit in a cube of maxCells cells.
-func (sc *SliceCounts) tuples(maxCells int) (tuples [][]int) {
+// Four is the number of columns that locate reads at once. Such a tuple has at most ⁴√maxCube < 27 cells, so its
+// coordinates fit a uint16.
+func (sc *SliceCounts) partitionIntoTuples(maxCells int) (tuples [][]int) {
 	cells := maxCells + 1 // of the last tuple; too many at first, so that the first factor starts a tuple
 	for f := range sc.levels {
 		if len(sc.levels[f]) == 0 {
@@ -225,7 +226,7 @@ func (sc *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
 	}
 
 	batch.tupleFactors = tuples
-	batch.tuples = make([][]uint16, len(tuples))
+	batch.tupleColumns = make([][]uint16, len(tuples))
 	sc.executor.run(len(tuples), func(i int) {
 		if len(tuples[i]) < 2 {
 			return
@@ -239,7 +240,7 @@ func (sc *SliceCounts) buildTupleColumns(batch *lineBatch, tuples [][]int) {
 				column[line] = column[line]*extent + place - first
 			}
 		}
-		batch.tuples[i] = column
+		batch.tupleColumns[i] = column
 	})
 }
 
@@ -252,6 +253,9 @@ type cubeColumn struct {
 // columns returns a cube's columns, and the offset to subtract from the cell index computed from them. A factor's
 // column holds places, not coordinates; the offset subtracts firstPlace for all of them at once. A tuple's column holds
 // coordinates already.
+//
+// For two factors with extent 3 and firstPlace 1, the offset is 1·3 + 1, and the places (2, 1) give the cell
+// 2·3 + 1 - 4 = 3, that of the coordinates (1, 0).
 func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn, offset uint32) {
 	for i := 0; i < len(c.factors); i++ {
 		f := c.factors[i]
@@ -263,7 +267,7 @@ func (sc *SliceCounts) columns(batch *lineBatch, c *cube) (columns []cubeColumn,
 		for at, tuple := range c.tuples {
 			size := len(tuple)
 			if size > 1 && tuple[0] == f && i+size <= len(c.factors) && slices.Equal(tuple, c.factors[i:i+size]) {
-				column.places = batch.tuples[at]
+				column.places = batch.tupleColumns[at]
 				firstPlace = 0
 				for _, f := range tuple[1:] {
 					column.extent *= uint32(sc.extent(f))

@@ -15,27 +15,14 @@ import (
 func (sc *SliceCounts) tabulateCube(c *cube) {
 	sums := sc.newSums(c.cells)
 	if sc.sparse && len(sc.removed) == 0 {
-		// Most lines are one row without an error. Count every line as such, and then correct for the other lines. rows
-		// holds 32-bit counters, lane after lane.
-		rows := make([]uint32, c.cells*sc.lanes)
-		sc.forEachBlock(sc.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
-			stratumRows := rows[sc.strata[r.stratum].lane*c.cells:][:c.cells]
-			for _, cell := range cells {
-				stratumRows[cell]++
-			}
-		})
-
-		for lane, laneSums := range sums {
-			for i, n := range rows[lane*c.cells:][:c.cells] {
-				laneSums[i] = uint64(n) << rowShift // a packed lane is rows<<rowShift | errors
-			}
-		}
+		sc.sumAsPlainRows(sums, c)
 		sc.sumCells(sums, sc.corrections, c)
 	} else {
 		sc.sumCells(sums, sc.batches, c)
 	}
 
 	// Grouped rows need an extra lane, from which the group sizes follow: see makeGroupTerms.
+	groupTermLane := len(sums)
 	if sc.grouped {
 		groupTerms := make([]uint64, c.cells)
 		sc.forEachBlock(sc.groupTerms, c, func(batch *lineBatch, r lineRange, cells []uint32) {
@@ -47,17 +34,36 @@ func (sc *SliceCounts) tabulateCube(c *cube) {
 	// Prune each derived table, and attach it to the tree of tables. A wantedTable is the table that adds a factor to a
 	// prefix, and belongs in prefix.next[factor]. A cube only bounds a cell's number of groups, which may not be enough
 	// to tell whether to keep the cell.
-	sc.readCube(c, sums, func(wanted wantedTable, sums [][]uint64) {
-		raw := rawTable{cube: true, sums: sums[:sc.lanes]}
+	sc.readCube(c, sums, func(table wantedTable, sums [][]uint64) {
+		raw := rawTable{cube: true, sums: sums[:sc.lanesPerCell]}
 		if sc.grouped {
-			raw.groupTerms = sums[sc.lanes]
+			raw.groupTerms = sums[groupTermLane]
 		}
 		if sc.groupCountUncertain(&raw) {
-			wanted.prefix.wanted[wanted.factor] = true // fall back to counting line by line
+			table.prefix.wanted[table.factor] = true // countNext will then count it line by line
 			return
 		}
-		wanted.prefix.next[wanted.factor] = sc.buildTable(wanted.prefix, wanted.factor, raw)
+		table.prefix.next[table.factor] = sc.buildTable(table.prefix, table.factor, raw)
 	})
+}
+
+// sumAsPlainRows sets the sums of a cube as if every line were a plainRow. It requires sc.sparse, which implies that
+// every stratum has one packed lane. It does not read the lines' lanes, so it would also count removed lines.
+func (sc *SliceCounts) sumAsPlainRows(sums [][]uint64, c *cube) {
+	// rows holds 32-bit counters, lane after lane.
+	rows := make([]uint32, c.cells*sc.lanesPerCell)
+	sc.forEachBlock(sc.batches, c, func(_ *lineBatch, r lineRange, cells []uint32) {
+		stratumRows := rows[sc.strata[r.stratum].lane*c.cells:][:c.cells]
+		for _, cell := range cells {
+			stratumRows[cell]++
+		}
+	})
+
+	for lane, laneSums := range sums {
+		for i, n := range rows[lane*c.cells:][:c.cells] {
+			laneSums[i] = uint64(n) << rowShift // a packed lane is rows<<rowShift | errors
+		}
+	}
 }
 
 // sumCells adds the lines' lane values to the cells of a cube.
@@ -105,7 +111,7 @@ func (sc *SliceCounts) subtractCube(batch *lineBatch, c *cube) {
 		// The table keeps only some of the cube's cells, and stores the lanes of each cell together.
 		for i := range table.keys {
 			from := sc.coordinate(table, i)
-			to := table.sums[table.position(i)*sc.lanes:]
+			to := table.sums[table.position(i)*sc.lanesPerCell:]
 			for lane := range sums {
 				to[lane] -= sums[lane][from]
 			}

@@ -48,7 +48,7 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 		settings.Order = 1 + rng.IntN(4)
 		tally := CountSlices(s, settings, l, backwards)
 		for order := 1; order <= settings.Order; order++ {
-			for _, table := range tally.count(order) {
+			for _, table := range tally.tablesOfOrder(order) {
 				for i := range table.keys {
 					c := tally.cell(table, i)
 					slice := tally.Slice(&c)
@@ -61,8 +61,8 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 						}
 					}
 
-					if worth, fails := sums.effectiveCounts(1); c.rows != rows || !looptest.Near(c.N, worth) || !looptest.Near(c.K, fails) {
-						t.Fatalf("%v has %v rows worth %v, of which %v fail, want %v, %v and %v", slice, c.rows, c.N, c.K, rows, worth, fails)
+					if worth, fails := sums.effectiveCounts(1); c.rawRows != rows || !looptest.Near(c.N, worth) || !looptest.Near(c.K, fails) {
+						t.Fatalf("%v has %v rows worth %v, of which %v fail, want %v, %v and %v", slice, c.rawRows, c.N, c.K, rows, worth, fails)
 					}
 				}
 			}
@@ -105,7 +105,7 @@ func TestCubesEqualTheirTwin(t *testing.T) {
 func TestManyLevelsGetNoCube(t *testing.T) {
 	lines := &lineBatch{lanes: [][]uint64{make([]uint64, cubeLines*maxCube)}}
 	for _, test := range []struct{ factors, levels int }{{1, 6000}, {7, 1460}} {
-		c := &SliceCounts{lanes: 1, levels: make([][]int, test.factors), hasOther: make([]bool, test.factors), root: &cellTable{factor: -1}}
+		c := &SliceCounts{lanesPerCell: 1, levels: make([][]int, test.factors), hasOther: make([]bool, test.factors), root: &cellTable{factor: -1}}
 		for f := range c.levels {
 			c.levels[f] = make([]int, test.levels)
 		}

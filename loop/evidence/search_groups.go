@@ -19,25 +19,24 @@ import (
 // sum equals the sum of their squares, which gives equally weighted rows a weight of 1.
 type groupVariance struct {
 	rows, groups float64
-	// size is the adjusted mean group size used in the analysis of variance. groupSize is the size of a row's
-	// group, averaged over rows.
-	size, groupSize float64
+	// For N rows in k groups of sizes n, anovaGroupSize is n₀ = (N - Σn²/N)/(k-1), and rowWeightedGroupSize is Σn²/N.
+	anovaGroupSize, rowWeightedGroupSize float64
 	// between and within are sums of squares; scale is the factor applied to the weights.
 	between, within, scale float64
 }
 
-// groupANOVA computes the variance of errors between and within groups, around the overall failure rate. scale converts
-// a weight of 1 to effective rows, per stratum. A row without a group forms its own group.
+// groupANOVA computes the variance of errors between and within groups, around the overall failure rate.
+// effectiveRowsPerWeight is indexed by stratum. A row without a group forms its own group.
 //
 // For rows with weights w and errors e, a Stratum holds Weight = Σw, Fails = Σwe and Squares = Σw².
-func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
+func (sc *SliceCounts) groupANOVA(rate float64, effectiveRowsPerWeight []float64) groupVariance {
 	anova := groupVariance{}
 	var overall Stratum
 	totalSumOfSquares := 0.0
 	squaredGroupWeights := 0.0
 
 	batch := sc.batches[0]
-	lanes := make([]uint64, sc.lanes)
+	lanes := make([]uint64, sc.lanesPerCell)
 	squaredErrors := make([]uint64, len(sc.strata))
 	for i := 0; i < batch.len(); {
 		// Add up the lanes of the next group's lines.
@@ -60,16 +59,16 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 		var pooled Stratum
 		rows := 0.0
 		sumOfSquares := 0.0
-		for s := range sc.strata {
+		for s, scale := range effectiveRowsPerWeight {
 			n, sums := sc.decodeStratum(lanes, s)
 			// squares is Σwe², which equals Σwe if all errors are 0 or 1.
 			squares := sums.Fails
 			if sc.graded {
-				squares = float64(squaredErrors[s]) / sc.strata[s].unitOfErrors(sc, 1)
+				squares = float64(squaredErrors[s]) / sc.strata[s].errorScale(sc, 1)
 			}
 			rows += n
-			sumOfSquares += scale[s] * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
-			pooled.Add(scale[s]*sums.Weight, scale[s]*sums.Fails, scale[s]*scale[s]*sums.Squares)
+			sumOfSquares += scale * (squares - 2*rate*sums.Fails + rate*rate*sums.Weight)
+			pooled.Add(scale*sums.Weight, scale*sums.Fails, scale*scale*sums.Squares)
 		}
 
 		if rows == 0 {
@@ -82,7 +81,7 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 		// Group 0 collects the ungrouped rows. Each is a group of its own, so all their variance is between groups.
 		if group == 0 {
 			anova.groups += pooled.Weight
-			anova.groupSize += rows
+			anova.rowWeightedGroupSize += rows
 			squaredGroupWeights += pooled.Squares
 			anova.between += sumOfSquares
 			continue
@@ -92,7 +91,7 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 		// between groups.
 		excess := pooled.Fails - pooled.Weight*rate
 		anova.groups += pooled.Squares / pooled.Weight
-		anova.groupSize += rows * rows
+		anova.rowWeightedGroupSize += rows * rows
 		squaredGroupWeights += pooled.Weight * pooled.Weight
 		anova.between += excess * excess / pooled.Weight
 	}
@@ -100,11 +99,11 @@ func (sc *SliceCounts) groupANOVA(rate float64, scale []float64) groupVariance {
 	// Rescale the weights as groupVariance describes. The variance that is not between groups is within them.
 	anova.scale = overall.Weight / overall.Squares
 	anova.groups *= anova.scale
-	anova.groupSize /= sc.rows
+	anova.rowWeightedGroupSize /= sc.rows
 	anova.rows = overall.Weight * anova.scale
 	anova.within = (totalSumOfSquares - anova.between) * anova.scale
 	anova.between *= anova.scale
-	anova.size = (anova.rows - squaredGroupWeights/overall.Squares) / (anova.groups - 1)
+	anova.anovaGroupSize = (anova.rows - squaredGroupWeights/overall.Squares) / (anova.groups - 1)
 	return anova
 }
 
@@ -119,7 +118,7 @@ func (c *groupVariance) correlation(between, within float64) float64 {
 	if meanSquareBetween <= meanSquareWithin {
 		return 0
 	}
-	return (meanSquareBetween - meanSquareWithin) / (meanSquareBetween + (c.size-1)*meanSquareWithin)
+	return (meanSquareBetween - meanSquareWithin) / (meanSquareBetween + (c.anovaGroupSize-1)*meanSquareWithin)
 }
 
 // DesignEffect returns the factor by which intraclass correlation inflates the variance of a mean, for groups
@@ -128,10 +127,10 @@ func DesignEffect(groupSize, correlation float64) float64 { return 1 + max(0, gr
 
 // adjustEffect re-estimates a cell's design effect, taking the cell's own failure rate as true: a failing
 // slice made of whole groups is no evidence that groups differ in other ways. It returns false if too little
-// data remains for the estimate, and otherwise sets c.adjustedDesign.
+// data remains for the estimate, and otherwise sets c.designAfterTest.
 func (sc *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 	anova := &sc.clusters
-	share := c.rows / sc.rows
+	share := c.rawRows / sc.rows
 	if share >= 1 || anova.groups < 3 {
 		return false
 	}
@@ -141,11 +140,13 @@ func (sc *SliceCounts) adjustEffect(c *Cell, rate float64) bool {
 
 	// The cell's rate explains some variance. All of that is between groups if the cell consists of whole
 	// groups, and none if every group is represented in the cell proportionally.
+	// betweenShare interpolates linearly: with groups of 10 rows and a share of 0.2, it is 1 if the cell has 10 rows of
+	// each of its groups, and 0 if it has 2.
 	explained := shift * shift * c.N * anova.scale * (1 - share)
-	betweenShare := min(1, max(0, c.groupSize/anova.groupSize-share)/(1-share))
+	betweenShare := min(1, max(0, c.groupSize/anova.rowWeightedGroupSize-share)/(1-share))
 	correlation := anova.correlation(explained*betweenShare, explained*(1-betweenShare))
 	// dispersion is the variance of graded errors relative to that of binary ones at the same rate.
-	c.adjustedDesign = DesignEffect(c.groupSize, correlation) * sc.dispersion
+	c.designAfterTest = DesignEffect(c.groupSize, correlation) * sc.dispersion
 	return true
 }
 
@@ -189,7 +190,7 @@ func (sc *SliceCounts) addGroupRows(spread *groupSpread, batch *lineBatch, line 
 func (batch *lineBatch) byGroup() []uint32 {
 	lines := make([]uint32, batch.len())
 	offsets := denseByGroup[uint32](batch.group)
-	if offsets == nil {
+	if offsets == nil { // the group IDs are too sparse to index an array
 		for i := range lines {
 			lines[i] = uint32(i)
 		}
@@ -221,7 +222,7 @@ func (sc *SliceCounts) countGroupSizes(prefix *cellTable, factors []int, counts 
 	batch := sc.batches[0]
 	ranks := make([]uint32, batch.len())
 	keys := make([]uint32, batch.len())
-	sc.ranks(ranks, prefix, batch, 0)
+	sc.fillRanks(ranks, prefix, batch, 0)
 
 	for j, f := range factors {
 		width := uint32(sc.width(f))
@@ -255,7 +256,8 @@ type groupScenario struct {
 // levels. Each pair of scenarios in a group gets the term (0, 2ab), at the levels that they share, so that only the
 // cells that contain both receive it.
 //
-// It builds no lines if there would be too many, or if their sums could overflow.
+// It leaves sc.groupTerms nil, so that tables are counted without cubes, if there would be too many terms, or if
+// their sums could overflow.
 func (sc *SliceCounts) makeGroupTerms() {
 	batch := sc.batches[0]
 	codes := sc.packScenarios()
@@ -327,6 +329,7 @@ func (sc *SliceCounts) makeGroupTerms() {
 }
 
 // sharedPlaces returns, per factor, the place that each pair of lines has in common, or 0 where they differ.
+// It sets sc.hasOther for the factors that get a 0, which gives their dimension in every cube a coordinate for it.
 func (sc *SliceCounts) sharedPlaces(batch *lineBatch, pairs [][2]uint32) [][]uint16 {
 	places := make([][]uint16, len(batch.places))
 	sc.executor.run(len(places), func(f int) {

@@ -51,7 +51,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		twin.tables = [][]*cellTable{} // so that it makes no group terms, and looks at each line
 
 		for order := 1; order <= settings.Order; order++ {
-			got, want := tally.count(order), twin.count(order)
+			got, want := tally.tablesOfOrder(order), twin.tablesOfOrder(order)
 			if len(got) != len(want) {
 				t.Fatalf("%d: %d tables of %d factors, want %d", seed, len(got), order, len(want))
 			}
@@ -61,7 +61,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 					t.Fatalf("%d: table %d of %d factors has\n%v %v %v, want\n%v %v %v", seed, i, order, o.keys, o.sums, o.groupSize, w.keys, w.sums, w.groupSize)
 				}
 				for at, mates := range o.groupSize {
-					if c := tally.cell(o, at); tally.mixedGroups && float64(mates)*minSliceGroups > c.rows {
+					if c := tally.cell(o, at); tally.mixedGroups && float64(mates)*minSliceGroups > c.rawRows {
 						unsure++
 					}
 				}
@@ -69,7 +69,7 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		}
 
 		slice := space.Slice{{Factor: 0}}
-		if n := len(tally.linesIn(slice)[0].lines); n >= minCubeRemovalLines*len(s.Factors) {
+		if n := len(tally.linesIn(slice)[0].positions); n >= minCubeRemovalLines*len(s.Factors) {
 			removed++
 		}
 
@@ -77,9 +77,9 @@ func TestGroupsInCubesEqualTheirTwin(t *testing.T) {
 		for _, o := range slices.Concat(tally.tables...) {
 			for i := range o.keys {
 				c := tally.cell(o, i)
-				if want := tally.CountSlice(tally.Slice(&c)); c.rows != want.rows || c.N != want.N || c.K != want.K {
+				if want := tally.CountSlice(tally.Slice(&c)); c.rawRows != want.rawRows || c.N != want.N || c.K != want.K {
 					t.Fatalf("%d: %v has %v rows, worth %v, of which %v fail once another slice was taken away, want %v, %v and %v",
-						seed, tally.Slice(&c), c.rows, c.N, c.K, want.rows, want.N, want.K)
+						seed, tally.Slice(&c), c.rawRows, c.N, c.K, want.rawRows, want.N, want.K)
 				}
 			}
 		}

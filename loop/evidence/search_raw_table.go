@@ -62,7 +62,7 @@ func (sc *SliceCounts) newRaw(cells int) rawTable {
 
 // newSums allocates the lanes of the given number of cells.
 func (sc *SliceCounts) newSums(cells int) [][]uint64 {
-	return lists.Tabulate(sc.lanes, func(int) []uint64 { return make([]uint64, cells) })
+	return lists.Tabulate(sc.lanesPerCell, func(int) []uint64 { return make([]uint64, cells) })
 }
 
 // forEachRankBlock splits the lines into blocks that fit the CPU cache, and calls visit with each block and with the
@@ -75,7 +75,7 @@ func (sc *SliceCounts) forEachRankBlock(
 		for _, r := range batch.ranges {
 			for from := r.from; from < r.to; from += countBlockLines {
 				to := min(r.to, from+countBlockLines)
-				sc.ranks(ranks[:to-from], prefix, batch, from)
+				sc.fillRanks(ranks[:to-from], prefix, batch, from)
 				visit(batch, lineRange{r.stratum, from, to}, ranks[:to-from])
 			}
 		}
@@ -87,7 +87,7 @@ func (sc *SliceCounts) forEachRankBlock(
 func (sc *SliceCounts) tabulate(prefix *cellTable, factors []int) {
 	counts := lists.Map(factors, func(f int) rawTable { return sc.newRaw(sc.numKeys(prefix, f)) })
 	// The fast path counts every line as a row, so it does not apply once lines have been removed.
-	if sc.sparse && sc.lanes == 1 && len(sc.removed) == 0 {
+	if sc.sparse && sc.lanesPerCell == 1 && len(sc.removed) == 0 {
 		sc.tabulateSparse(prefix, factors, counts)
 	} else {
 		sc.tabulateLanes(prefix, factors, counts)

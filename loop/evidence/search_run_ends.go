@@ -13,7 +13,7 @@ import (
 // such as "speed is in bins 3 to 5". Only slices of one or two factors are counted with runs (search_runs.go). Other
 // slices are found with single levels, and growRuns then extends them.
 //
-// Cover is the greedy search for failing slices (search.go). A Cell is a slice with its counts; sc.test sets its
+// Cover is the greedy search for failing slices (search.go). A Cell is a slice with its counts; sc.setZAndP sets its
 // z-score Z and p-value P against rate, the failure rate of the remaining rows. Its excess is its failures minus those
 // expected at that rate, and its field runs is nil unless it comes from a table with runs. Settings.Runs is the longest
 // run allowed, in levels, so a value below 2 disables runs.
@@ -42,9 +42,9 @@ func weightedBenjaminiHochberg(withoutRuns, withRuns []Cell, tests, runTests, nu
 	return all
 }
 
-// narrows reports whether inner, which lies inside outer, adds no run of its own. A run that spans most levels holds
+// addsNoRun reports whether inner, which lies inside outer, adds no run of its own. A run that spans most levels holds
 // most of the failures of any slice, and so is uninformative.
-func narrows(inner space.Slice, outer space.Slice) bool {
+func addsNoRun(inner space.Slice, outer space.Slice) bool {
 	return !slices.ContainsFunc(inner, func(p space.Predicate) bool { return p.Run > 0 && !slices.Contains(outer, p) })
 }
 
@@ -52,7 +52,7 @@ func narrows(inner space.Slice, outer space.Slice) bool {
 // significantly more (5 %, Bonferroni-corrected for the run ends examined) and it raises the slice's z-score.
 // Slices that were counted with runs are returned unchanged.
 func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
-	if sc.Settings.Runs < 2 || c.runs != nil || sc.runs.has(c.Slice) {
+	if sc.Settings.Runs < 2 || c.runs != nil || sc.runs.coversFactorsOf(c.Slice) {
 		return c
 	}
 
@@ -62,39 +62,13 @@ func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	for grown := true; grown; {
 		grown = false
 		for _, p := range c.Slice {
-			factor := &sc.space.Factors[p.Factor]
-			if !space.AllowsRuns(factor) {
+			if !space.AllowsRuns(&sc.space.Factors[p.Factor]) {
 				continue
 			}
 
 			for _, nextLevel := range []int{p.Level - 1, p.Last() + 1} {
-				p = *c.Slice.Of(p.Factor) // the run may have grown at its other end
-
-				// Skip a level that does not exist, or that would make the run too long or span all levels. p.Run
-				// counts the levels after the first, so the longer run would have p.Run+2.
-				maxLength := min(sc.Settings.Runs, len(factor.Levels)-1)
-				if nextLevel < 0 || nextLevel >= len(factor.Levels) || p.Run+2 > maxLength {
-					continue
-				}
-
-				// The added level must fail significantly on its own.
-				neighbour := sc.CountSlice(c.Slice.With(space.Predicate{Factor: p.Factor, Level: nextLevel}))
-				if neighbour.N == 0 {
-					continue
-				}
-
-				sc.test(&neighbour, rate)
-				if neighbour.P > .05/float64(numEnds) {
-					continue
-				}
-
-				longerRun := space.Predicate{Factor: p.Factor, Level: min(p.Level, nextLevel), Run: p.Run + 1}
-				wider := sc.CountSlice(c.Slice.With(longerRun))
-				sc.test(&wider, rate)
-
-				if wider.Z > c.Z {
-					wider.Q = c.Q // only the search assigns q-values, so keep that of the slice that it found
-					c = wider
+				if longer, ok := sc.tryExtendRun(c, p.Factor, nextLevel, numEnds, rate); ok {
+					c = longer
 					grown = true
 				}
 			}
@@ -104,17 +78,47 @@ func (sc *SliceCounts) growRuns(c Cell, rate float64) Cell {
 	return c
 }
 
-// deepen repeatedly replaces c by a narrower significant cell that keeps the fraction Settings.Descent of its excess,
-// and that rule allows, if there is a rule. descend does the same, but takes each cell as it was counted. That misses a
-// narrower slice which was counted with single levels only, and keeps enough of the excess only once its runs are
-// grown.
-func (sc *SliceCounts) deepen(c Cell, significant []Cell, rate float64, rule DescentRule) Cell {
-	for sc.Settings.Runs > 1 { // the condition is constant: the loop ends by a break
+// tryExtendRun returns c with its run on a factor extended to the adjacent nextLevel, and whether that is better.
+func (sc *SliceCounts) tryExtendRun(c Cell, factor, nextLevel, numEnds int, rate float64) (Cell, bool) {
+	p := c.Slice.Of(factor)
+	numLevels := len(sc.space.Factors[factor].Levels)
+
+	// Skip a level that does not exist, or that would make the run too long or span all levels. p.Run
+	// counts the levels after the first, so the longer run would have p.Run+2.
+	maxLength := min(sc.Settings.Runs, numLevels-1)
+	if nextLevel < 0 || nextLevel >= numLevels || p.Run+2 > maxLength {
+		return c, false
+	}
+
+	// The added level must fail significantly on its own.
+	neighbour := sc.CountSlice(c.Slice.With(space.Predicate{Factor: factor, Level: nextLevel}))
+	if neighbour.N == 0 {
+		return c, false
+	}
+
+	sc.setZAndP(&neighbour, rate)
+	if neighbour.P > .05/float64(numEnds) {
+		return c, false
+	}
+
+	longerRun := space.Predicate{Factor: factor, Level: min(p.Level, nextLevel), Run: p.Run + 1}
+	longer := sc.CountSlice(c.Slice.With(longerRun))
+	sc.setZAndP(&longer, rate)
+
+	longer.Q = c.Q // only the search assigns q-values, so keep that of the slice that it found
+	return longer, longer.Z > c.Z
+}
+
+// descendAfterGrowing repeatedly replaces c by a narrower significant cell that, once its runs are grown, keeps the
+// fraction Settings.Descent of c's excess. rule, unless it is nil, may veto that. For example, fog ∧ night ∧ speed 4
+// may hold half of the excess of fog ∧ night, too little for descend, while fog ∧ night ∧ speed 4-5 holds all of it.
+func (sc *SliceCounts) descendAfterGrowing(c Cell, significant []Cell, rate float64, rule DescentRule) Cell {
+	for {
 		// Find the narrower cell with the highest z-score, among those counted without runs.
 		next := -1
 		for i := range significant {
 			child := &significant[i]
-			if !child.refines(&c) || sc.runs.has(child.Slice) {
+			if !child.refines(&c) || sc.runs.coversFactorsOf(child.Slice) {
 				continue
 			}
 			if next < 0 || child.Z > significant[next].Z {
@@ -166,7 +170,7 @@ func preferSingleLevels(best Cell, significant []Cell) Cell {
 
 // preferRemembered replaces a slice with a nearly identical one from earlier rounds: one that shares at least half
 // of the level combinations and has a close z-score. Otherwise noise would move the ends of a run from round
-// to round, and damping, which follows each boosted slice over the rounds, would lose track of it each time.
+// to round, and each round would take the slice for a new one, without the history of its earlier rounds.
 func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate float64) Cell {
 	best := c
 	if sc.Settings.Runs < 2 || slices.ContainsFunc(remembered, c.Slice.Equal) {
@@ -183,7 +187,7 @@ func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate f
 			continue
 		}
 
-		sc.test(&previous, rate)
+		sc.setZAndP(&previous, rate)
 
 		// The first close slice replaces c even with a lower z-score. Later ones must beat it.
 		isFirst := best.Slice.Equal(c.Slice)
@@ -214,8 +218,8 @@ func sharedLevels(a space.Slice, b space.Slice) float64 {
 	return intersection / (sizeA + sizeB - intersection)
 }
 
-// has reports whether slices on the same factors as slice are counted with runs.
-func (runs *runCounts) has(slice space.Slice) bool {
+// coversFactorsOf reports whether slices on the same factors as slice are counted with runs.
+func (runs *runCounts) coversFactorsOf(slice space.Slice) bool {
 	return runs != nil && slices.ContainsFunc(runs.tables, func(table *runTable) bool {
 		return len(table.factors) == len(slice) && !slices.ContainsFunc(slice, func(p space.Predicate) bool {
 			return !slices.Contains(table.factors, p.Factor)
@@ -226,7 +230,7 @@ func (runs *runCounts) has(slice space.Slice) bool {
 // CountSlice builds the cell of a slice by scanning all remaining lines. It adds up their lanes, the integer sums of a
 // cell. If rows have groups, it visits them group by group, so that spread can sum the squared group sizes.
 func (sc *SliceCounts) CountSlice(slice space.Slice) Cell {
-	lanes := make([]uint64, sc.lanes)
+	lanes := make([]uint64, sc.lanesPerCell)
 	spread := groupSpread{}
 	rows := uint64(0)
 	for _, batch := range sc.batches {

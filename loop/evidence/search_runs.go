@@ -12,10 +12,10 @@ import (
 // factors has a two-dimensional table of sums by level. A slice is a rectangle (box) in that table, and a summed-area
 // table gives its sums in constant time. search_run_ends.go adjusts the ends of the runs that were found.
 //
-// A place is an index along one side of the table: a level plus 1, or 0 for a row without a level. A table of one
-// factor has a dummy second factor with the single place 1. Each entry has several integer sums, called lanes. A line
-// is one or more identical input rows. Unlike in the other tables, every level has a place here, however rare it is.
-// The entry of the places a and b is at a·height + b.
+// A slot is an index along one side of the table: a level plus 1, or 0 for a row without a level. A table of one
+// factor has a dummy second factor with the single slot 1. Each entry has several integer sums, called lanes. A line
+// is one or more identical input rows. Unlike in the other tables, every level has a slot here, however rare it is.
+// The entry of the slots a and b is at a·numSecond + b.
 
 // Limits on the search over runs of levels. If there would be more than maxBoxes slices, or counting them
 // would take more than maxRunWork additions, the maximum run length is reduced. A factor with more than
@@ -41,24 +41,24 @@ type runCounts struct {
 // runTable holds the counts of one or two factors by level, and the slices with runs (boxes) to be tested.
 type runTable struct {
 	factors []int
-	// maxRun is the maximum run length. width and height are the numbers of places of the first and the
-	// second factor: place 0 for codes that are not levels, then one per level.
-	maxRun        int
-	width, height int
-	// sums is indexed by lane and place. saved is a snapshot from before rows were removed, if they will be restored.
+	// maxRun is the maximum run length. numFirst and numSecond are the numbers of slots of the first and the
+	// second factor: slot 0 for codes that are not levels, then one per level.
+	maxRun              int
+	numFirst, numSecond int
+	// sums is indexed by lane and slot. saved is a snapshot from before rows were removed, if they will be restored.
 	sums, saved [][]uint64
 	boxes       []box
 }
 
-// box is an inclusive range of places for each factor.
+// box is an inclusive range of slots for each factor.
 type box struct {
 	first, last [2]uint16
 	// groupSize is as in Cell, and 1 if rows have no groups.
 	groupSize float32
 }
 
-// boxesOf returns the number of predicates on a factor (levels and runs), and the most that hold for one row.
-func boxesOf(f *space.Factor, maxRun int) (boxes, containing float64) {
+// countPredicates returns the number of predicates on a factor (levels and runs), and the most that hold for one row.
+func countPredicates(f *space.Factor, maxRun int) (boxes, containing float64) {
 	levels := len(f.Levels)
 	boxes = float64(levels)
 	containing = 1
@@ -95,18 +95,18 @@ func (sc *SliceCounts) countRuns() *runCounts {
 	}
 
 	// Give the tables of each order the longest runs that fit the limits.
-	for order := range min(2, sc.Settings.Order) {
+	for orderIndex := range min(2, sc.Settings.Order) {
 		maxRun := sc.Settings.Runs
-		for maxRun > 1 && !sc.countable(sets[order], maxRun) {
+		for maxRun > 1 && !sc.countable(sets[orderIndex], maxRun) {
 			maxRun--
 		}
-		for i := 0; i < len(sets[order]) && maxRun > 1; i++ {
-			runs.tables = append(runs.tables, sc.newRunTable(sets[order][i], maxRun))
+		for i := 0; i < len(sets[orderIndex]) && maxRun > 1; i++ {
+			runs.tables = append(runs.tables, sc.newRunTable(sets[orderIndex][i], maxRun))
 		}
 	}
 
 	for _, batch := range sc.batches {
-		runs.add(batch, nil, false)
+		runs.addOrSubtract(batch, nil, false) // add all lines
 	}
 	sc.executor.run(len(runs.tables), func(i int) { sc.listBoxes(runs.tables[i]) })
 	return runs
@@ -120,7 +120,7 @@ func (sc *SliceCounts) countable(sets [][]int, maxRun int) bool {
 		boxes := 1.0
 		containing := 1.0
 		for _, f := range set {
-			factorBoxes, factorContaining := boxesOf(&sc.space.Factors[f], maxRun)
+			factorBoxes, factorContaining := countPredicates(&sc.space.Factors[f], maxRun)
 			boxes *= factorBoxes
 			containing *= factorContaining
 		}
@@ -136,36 +136,36 @@ func (sc *SliceCounts) countable(sets [][]int, maxRun int) bool {
 	return totalBoxes <= maxBoxes && work <= maxRunWork
 }
 
-// newRunTable returns an empty table of one or two factors. With one, the height of 2 is that of the dummy factor.
+// newRunTable returns an empty table of one or two factors. With one, numSecond of 2 is that of the dummy factor.
 func (sc *SliceCounts) newRunTable(factors []int, maxRun int) *runTable {
 	table := &runTable{
-		factors: factors,
-		maxRun:  maxRun,
-		width:   len(sc.space.Factors[factors[0]].Levels) + 1,
-		height:  2,
-		sums:    make([][]uint64, sc.lanes),
+		factors:   factors,
+		maxRun:    maxRun,
+		numFirst:  len(sc.space.Factors[factors[0]].Levels) + 1,
+		numSecond: 2,
+		sums:      make([][]uint64, sc.lanesPerCell),
 	}
 	if len(factors) > 1 {
-		table.height = len(sc.space.Factors[factors[1]].Levels) + 1
+		table.numSecond = len(sc.space.Factors[factors[1]].Levels) + 1
 	}
 
 	for lane := range table.sums {
-		table.sums[lane] = make([]uint64, table.width*table.height)
+		table.sums[lane] = make([]uint64, table.numFirst*table.numSecond)
 	}
 	return table
 }
 
-// place returns a line's level plus 1, or 0 if its code is not a level.
-func (batch *lineBatch) place(factor, line int) uint16 {
-	code := batch.lines.codes[factor][batch.inputIndex(line)]
+// slot returns a line's level plus 1, or 0 if its code is not a level.
+func (batch *lineBatch) slot(factor, line int) uint16 {
+	code := batch.input.codes[factor][batch.inputIndex(line)]
 	if !code.IsLevel() {
 		return 0
 	}
 	return uint16(code) + 1
 }
 
-// add adds the selected lines of a batch to every table, or subtracts them. A nil selection means all lines.
-func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
+// addOrSubtract adds the selected lines of a batch to every table, or subtracts them. A nil selection means all lines.
+func (runs *runCounts) addOrSubtract(batch *lineBatch, selected []uint32, subtract bool) {
 	// One task handles consecutive tables with the same first factor, so that they share its column. starts holds the
 	// index of each task's first table.
 	var starts []int
@@ -182,8 +182,8 @@ func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 			tables = runs.tables[starts[i]:starts[i+1]]
 		}
 
-		firstPlaces := make([]uint32, countBlockLines)
-		secondPlaces := make([]uint16, countBlockLines)
+		firstSlots := make([]uint32, countBlockLines)
+		secondSlots := make([]uint16, countBlockLines)
 		values := make([][]uint64, laneCount)
 		for lane := range values {
 			values[lane] = make([]uint64, countBlockLines)
@@ -193,7 +193,7 @@ func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 			// Gather the lines' values. Negated values subtract, because unsigned sums wrap around.
 			lanes := runs.counter.lanesOf(batch, stratum)
 			for j, line := range lines {
-				firstPlaces[j] = uint32(batch.place(tables[0].factors[0], int(line)))
+				firstSlots[j] = uint32(batch.slot(tables[0].factors[0], int(line)))
 				for lane := range lanes {
 					values[lane][j] = lanes[lane][line]
 					if subtract {
@@ -204,16 +204,16 @@ func (runs *runCounts) add(batch *lineBatch, selected []uint32, subtract bool) {
 
 			for _, table := range tables {
 				for j, line := range lines {
-					secondPlaces[j] = 1
+					secondSlots[j] = 1
 					if len(table.factors) > 1 {
-						secondPlaces[j] = batch.place(table.factors[1], int(line))
+						secondSlots[j] = batch.slot(table.factors[1], int(line))
 					}
 				}
 
 				// Each stratum has its own lanes in a table, starting at strata[stratum].lane.
 				for lane := range lanes {
 					addToCells(table.sums[runs.counter.strata[stratum].lane+lane],
-						firstPlaces[:len(lines)], uint32(table.height), secondPlaces, values[lane])
+						firstSlots[:len(lines)], uint32(table.numSecond), secondSlots, values[lane])
 				}
 			}
 		})
@@ -247,7 +247,7 @@ func (sc *SliceCounts) forEachChunk(batch *lineBatch, selected []uint32, f func(
 	}
 }
 
-// forEachRun calls f with the first and last place of every level and run of the i-th factor, in slice order.
+// forEachRun calls f with the first and last slot of every level and run of the i-th factor, in slice order.
 func (sc *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int)) {
 	if i == len(table.factors) {
 		f(1, 1) // the dummy second factor
@@ -272,31 +272,31 @@ func (sc *SliceCounts) forEachRun(table *runTable, i int, f func(first, last int
 // shorter box. Both filters use row counts only, not failures, so they do not bias the tests.
 func (sc *SliceCounts) listBoxes(table *runTable) {
 	// Sum the row counts of all strata. Each is in its stratum's first lane, above the errors if that lane is packed.
-	rows := make([]uint64, table.width*table.height)
+	rows := make([]uint64, table.numFirst*table.numSecond)
 	for s := range sc.strata {
 		for i, v := range table.sums[sc.strata[s].lane] {
 			rows[i] += v >> sc.rowCountShift(s)
 		}
 	}
 
-	// summedArea is a summed-area table of rows, including the places of codes that are not levels.
-	// before(a, b) is the number of rows whose places are less than a and b.
-	stride := table.height + 1
-	summedArea := make([]uint64, (table.width+1)*stride)
+	// summedArea is a summed-area table of rows, including the slots of codes that are not levels.
+	// before(a, b) is the number of rows whose slots are less than a and b.
+	stride := table.numSecond + 1
+	summedArea := make([]uint64, (table.numFirst+1)*stride)
 	before := func(a, b int) uint64 { return summedArea[a*stride+b] }
-	for a := range table.width {
-		for b := range table.height {
-			summedArea[(a+1)*stride+b+1] = rows[a*table.height+b] + before(a, b+1) + before(a+1, b) - before(a, b)
+	for a := range table.numFirst {
+		for b := range table.numSecond {
+			summedArea[(a+1)*stride+b+1] = rows[a*table.numSecond+b] + before(a, b+1) + before(a+1, b) - before(a, b)
 		}
 	}
 
-	// rowsIn counts the rows in the box with the places a0 to a1 of the first factor, and b0 to b1 of the second.
+	// rowsIn counts the rows in the box with the slots a0 to a1 of the first factor, and b0 to b1 of the second.
 	rowsIn := func(a0, a1, b0, b1 int) uint64 {
 		return before(a1+1, b1+1) - before(a0, b1+1) - before(a1+1, b0) + before(a0, b0)
 	}
 
-	lastA := table.width - 1
-	lastB := table.height - 1
+	lastA := table.numFirst - 1
+	lastB := table.numSecond - 1
 	sc.forEachRun(table, 0, func(a0, a1 int) {
 		sc.forEachRun(table, 1, func(b0, b1 int) {
 			n := rowsIn(a0, a1, b0, b1)
@@ -342,12 +342,12 @@ func (sc *SliceCounts) listBoxes(table *runTable) {
 
 // countBoxGroups computes each box's mean group size, and drops boxes with too few groups.
 func (sc *SliceCounts) countBoxGroups(table *runTable) {
-	// containing lists, for each place, the boxes that contain it.
-	containing := make([][]uint32, table.width*table.height)
+	// containing lists, for each slot, the boxes that contain it.
+	containing := make([][]uint32, table.numFirst*table.numSecond)
 	for i, b := range table.boxes {
 		for x := b.first[0]; x <= b.last[0]; x++ {
 			for y := b.first[1]; y <= b.last[1]; y++ {
-				at := int(x)*table.height + int(y)
+				at := int(x)*table.numSecond + int(y)
 				containing[at] = append(containing[at], uint32(i))
 			}
 		}
@@ -357,11 +357,11 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 	spreads := make([]groupSpread, len(table.boxes))
 	batch := sc.batches[0]
 	for _, line := range sc.linesByGroup {
-		secondPlace := 1 // of the dummy factor
+		secondSlot := 1 // of the dummy factor
 		if len(table.factors) > 1 {
-			secondPlace = int(batch.place(table.factors[1], int(line)))
+			secondSlot = int(batch.slot(table.factors[1], int(line)))
 		}
-		at := int(batch.place(table.factors[0], int(line)))*table.height + secondPlace
+		at := int(batch.slot(table.factors[0], int(line)))*table.numSecond + secondSlot
 		for _, i := range containing[at] {
 			sc.addGroupRows(&spreads[i], batch, int(line))
 		}
@@ -369,7 +369,7 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 
 	// The mean size of a row's group is the sum of the squared group sizes, divided by the number of rows.
 	kept := table.boxes[:0]
-	lanes := make([]uint64, sc.lanes)
+	lanes := make([]uint64, sc.lanesPerCell)
 	prefix := sc.prefixSums(table)
 	for i, b := range table.boxes {
 		if spreads[i].groups >= minSliceGroups {
@@ -381,17 +381,17 @@ func (sc *SliceCounts) countBoxGroups(table *runTable) {
 	table.boxes = kept
 }
 
-// prefixSums returns a summed-area table over the levels, for each lane: the entry of the places a and b sums the
-// places 1 to a and 1 to b. The entries of place 0 stay 0, so that read needs no special case for the first level.
+// prefixSums returns a summed-area table over the levels, for each lane: the entry of the slots a and b sums the
+// slots 1 to a and 1 to b. The entries of slot 0 stay 0, so that read needs no special case for the first level.
 func (sc *SliceCounts) prefixSums(table *runTable) [][]uint64 {
-	prefix := make([][]uint64, sc.lanes)
+	prefix := make([][]uint64, sc.lanesPerCell)
 	for lane, sums := range table.sums {
 		prefix[lane] = make([]uint64, len(sums))
-		for a := 1; a < table.width; a++ {
+		for a := 1; a < table.numFirst; a++ {
 			row := uint64(0)
-			for b := 1; b < table.height; b++ {
-				row += sums[a*table.height+b]
-				prefix[lane][a*table.height+b] = row + prefix[lane][(a-1)*table.height+b]
+			for b := 1; b < table.numSecond; b++ {
+				row += sums[a*table.numSecond+b]
+				prefix[lane][a*table.numSecond+b] = row + prefix[lane][(a-1)*table.numSecond+b]
 			}
 		}
 	}
@@ -400,8 +400,8 @@ func (sc *SliceCounts) prefixSums(table *runTable) [][]uint64 {
 
 // read writes the sums of a box to lanes. prefix is the result of prefixSums.
 func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
-	high := int(b.last[0]) * table.height
-	low := int(b.first[0]-1) * table.height
+	high := int(b.last[0]) * table.numSecond
+	low := int(b.first[0]-1) * table.numSecond
 	right := int(b.last[1])
 	left := int(b.first[1]) - 1
 	for lane, sums := range prefix {
@@ -413,16 +413,16 @@ func (table *runTable) read(prefix [][]uint64, b *box, lanes []uint64) {
 // have the minimum support and an effective size of minRows or more.
 func (table *runTable) testBoxes(sc *SliceCounts, rate, minRows float64) (found []Cell, supported int) {
 	prefix := sc.prefixSums(table)
-	lanes := make([]uint64, sc.lanes)
+	lanes := make([]uint64, sc.lanesPerCell)
 	for i := range table.boxes {
 		table.read(prefix, &table.boxes[i], lanes)
 		c := sc.cellFromSums(lanes, float64(table.boxes[i].groupSize))
-		if !(c.Effective >= sc.Settings.MinimumSupport) || c.N/c.design < minRows {
+		if !(c.Effective >= sc.Settings.MinimumSupport) || c.N/c.designBeforeTest < minRows {
 			continue
 		}
 
 		supported++
-		sc.test(&c, rate)
+		sc.setZAndP(&c, rate)
 		if c.Z >= sc.Settings.MinimumZ {
 			c.runs = table
 			c.index = i
@@ -444,9 +444,10 @@ func (table *runTable) slice(i int) space.Slice {
 	return slice
 }
 
-// testableRuns is like testable, for slices with runs. A first pass counts the tests, which gives the number of rows
-// that a slice needs to reach significance. If that is stricter than the minimum support, a second pass applies it.
-func (sc *SliceCounts) testableRuns(order int, rate float64) (found []Cell, tests int) {
+// runHitsAndTestCount returns the slices with runs that reach the minimum z-score, and the number of
+// tests. The p-value of n rows is at least rate^n, so a slice needs minRows rows to reach the strictest threshold. A
+// first pass counts the tests, which gives minRows. If that exceeds the minimum support, a second pass applies it.
+func (sc *SliceCounts) runHitsAndTestCount(order int, rate float64) (found []Cell, tests int) {
 	found, tests = sc.TestRuns(order, rate, 0)
 	minRows := math.Log(runFDRShare*sc.Settings.FalseDiscovery/float64(max(tests, 1))) / math.Log(rate)
 	if minRows > sc.Settings.MinimumSupport/sc.dispersion {
@@ -455,7 +456,7 @@ func (sc *SliceCounts) testableRuns(order int, rate float64) (found []Cell, test
 	return found, tests
 }
 
-// TestRuns is like TestCells, for slices with runs.
+// TestRuns applies testBoxes to every table with order factors. It counts the tables on first use.
 func (sc *SliceCounts) TestRuns(order int, rate, minRows float64) (found []Cell, supported int) {
 	if sc.Settings.Runs < 2 {
 		return nil, 0
@@ -485,8 +486,8 @@ func (runs *runCounts) remove(batch *lineBatch, lines []uint32) {
 			table.saved = lists.Map(table.sums, slices.Clone)
 		}
 	}
-	if len(lines) > 0 { // add would take nil to mean all lines
-		runs.add(batch, lines, true)
+	if len(lines) > 0 { // addOrSubtract would take nil to mean all lines
+		runs.addOrSubtract(batch, lines, true)
 	}
 }
 
@@ -508,7 +509,7 @@ func (runs *runCounts) extend(batch *lineBatch) {
 	if runs == nil {
 		return
 	}
-	runs.add(batch, nil, false)
+	runs.addOrSubtract(batch, nil, false) // add all lines
 	runs.counter.executor.run(len(runs.tables), func(i int) {
 		runs.tables[i].boxes = nil
 		runs.counter.listBoxes(runs.tables[i])

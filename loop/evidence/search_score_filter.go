@@ -33,14 +33,14 @@ func (sc *SliceCounts) newScoreFilter(rate float64) *scoreFilter {
 	s.threshold = sc.Settings.MinimumZ * sc.Settings.MinimumZ * s.variance * (1 - 1e-9)
 	for rows := range s.minErrors {
 		n := float64(rows)
-		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*sc.unit-1))
+		s.minErrors[rows] = uint64(max(0, (n*rate+math.Sqrt(s.threshold*n))*sc.packedErrorScale-1))
 	}
 	return s
 }
 
 // unweighted reports whether all rows are independent and have the same weight.
 func (sc *SliceCounts) unweighted() bool {
-	return sc.lanes == 1 && sc.strata[0].packed && sc.strata[0].discount == 1 && !sc.grouped
+	return sc.lanesPerCell == 1 && sc.strata[0].packed && sc.strata[0].discount == 1 && !sc.grouped
 }
 
 // hits returns the promising cells of a table and the number of cells with the minimum support.
@@ -49,7 +49,7 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 	sums := table.sums
 	minErrors := s.minErrors
 	support := s.support
-	direct := table.direct
+	direct := table.indexedByKey
 	for i, key := range table.keys {
 		at := i
 		if direct {
@@ -69,7 +69,7 @@ func (s *scoreFilter) hits(table *cellTable) (hits []promisingCell, supported in
 		}
 
 		n := float64(rows)
-		excess := float64(errors)/s.sc.unit - n*s.rate
+		excess := float64(errors)/s.sc.packedErrorScale - n*s.rate
 		if excess >= 0 && excess*excess >= s.threshold*n {
 			z := excess / math.Sqrt(n*s.variance)
 			// The normal tail bounds the binomial tail only for rates up to 1/4, or for at most n·(1-rate)

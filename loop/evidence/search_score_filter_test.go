@@ -50,8 +50,8 @@ func TestPromisingHitsSuffice(t *testing.T) {
 		tests := lists.Sum(tested)
 		for order := 1; order <= settings.Order; order++ {
 			found, _ := tally.TestCells(order, all)
-			_, _, least := tally.testable(order, all)
-			cells = append(cells, slices.DeleteFunc(found, func(c Cell) bool { return c.N/c.design < least })...)
+			_, _, least := tally.hitsAndTestCount(order, all)
+			cells = append(cells, slices.DeleteFunc(found, func(c Cell) bool { return c.N/c.designBeforeTest < least })...)
 		}
 
 		ranked := slices.Clone(cells)
@@ -80,7 +80,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 
 		var every []promisingCell
 		for order := 1; order <= settings.Order; order++ {
-			found, _, _ := tally.testable(order, all)
+			found, _, _ := tally.hitsAndTestCount(order, all)
 			every = append(every, found...)
 		}
 		left += len(every) - len(tally.pruneHits(slices.Clone(every), tests, already))
@@ -97,7 +97,7 @@ func TestPromisingHitsSuffice(t *testing.T) {
 func TestScoresBoundTails(t *testing.T) {
 	bounds := 0
 	for _, rate := range []float64{1e-4, .003, .05, .2, .25, .3, .45, .5, .8} {
-		tally := &SliceCounts{Settings: Search{MinimumSupport: 1}, lanes: 1, strata: []stratumLanes{{packed: true, discount: 1}}, dispersion: 1, unit: 1}
+		tally := &SliceCounts{Settings: Search{MinimumSupport: 1}, lanesPerCell: 1, strata: []stratumLanes{{packed: true, discount: 1}}, dispersion: 1, packedErrorScale: 1}
 		for _, n := range []uint64{1, 2, 5, 12, 40, 300, 5000, 1 << 20} {
 			o := &cellTable{}
 			for k := uint64(0); k <= n; k += 1 + n/64 {

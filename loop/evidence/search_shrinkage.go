@@ -33,7 +33,7 @@ func logBucket(x float64) int {
 func (sc *SliceCounts) binCells() []statistics.Cells {
 	cells := 0
 	for order := range sc.Settings.Order {
-		for _, table := range sc.count(order + 1) {
+		for _, table := range sc.tablesOfOrder(order + 1) {
 			cells += len(table.keys)
 		}
 	}
@@ -45,7 +45,7 @@ func (sc *SliceCounts) binCells() []statistics.Cells {
 	// Visit every step-th cell, continuing across tables. Each stands for step cells.
 	at := 0
 	for order := range sc.Settings.Order {
-		for _, table := range sc.count(order + 1) {
+		for _, table := range sc.tablesOfOrder(order + 1) {
 			for ; at < len(table.keys); at += step {
 				c := sc.cell(table, at)
 				if c.Effective < sc.Settings.MinimumSupport {
@@ -53,8 +53,8 @@ func (sc *SliceCounts) binCells() []statistics.Cells {
 				}
 
 				// Dividing by the design effect gives the equivalent numbers of independent rows and failures.
-				n := c.N / c.design
-				k := c.K / c.design
+				n := c.N / c.designBeforeTest
+				k := c.K / c.designBeforeTest
 				rowBucket := min(numBuckets-1, logBucket(n))
 				failureBucket := min(numBuckets-1, logBucket(k))
 				bin := &bins[rowBucket*numBuckets+failureBucket]
@@ -88,7 +88,7 @@ func (sc *SliceCounts) best(significant []Cell, prior *statistics.Prior) Cell {
 	score := func(c *Cell) float64 { return c.Z }
 	if prior != nil {
 		score = func(c *Cell) float64 {
-			mean, variance := prior.Expect(c.K/c.adjustedDesign, c.N/c.adjustedDesign)
+			mean, variance := prior.Expect(c.K/c.designAfterTest, c.N/c.designAfterTest)
 			return (mean - prior.Rate) / math.Sqrt(variance)
 		}
 	}

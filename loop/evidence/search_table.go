@@ -19,6 +19,13 @@ import (
 //
 // For example, if fog is the second cell of the table {weather}, and low the first of three frequent levels of light,
 // the cell's key is 2·4 + 1. In a table of one factor every frequent level is a cell, so its ranks equal its places.
+//
+// That cell is addressed in four ways. If it is the fifth of its table:
+//
+//	key         9        rank·width + place
+//	index       4        in keys, rowCounts and groupSize; its rank is index + 1
+//	position    9 or 4   in sums and redundantAt: the key if indexedByKey, otherwise the index
+//	coordinate           in a cube over the same factors
 type cellTable struct {
 	prefix *cellTable
 	// factor is the last factor, and order the number of factors.
@@ -31,32 +38,32 @@ type cellTable struct {
 
 	// keys holds the cells' keys in ascending order.
 	keys []uint32
-	// sums holds the lanes of each cell, cell by cell. A direct table is indexed by key and has an entry for
+	// sums holds the lanes of each cell, cell by cell. With indexedByKey, it has an entry for
 	// every possible key, because nearly all keys are cells.
-	sums   []uint64
-	direct bool
+	sums         []uint64
+	indexedByKey bool
 	// rowCounts is each cell's row count when it was counted, which tables of the next order need. groupSize is
 	// each cell's mean group size, as in Cell.
 	rowCounts []uint32
 	groupSize []float32
 
-	// limit and dropped serve to add lines to a counted table, which is valid only while it keeps the same cells.
-	// limit is the row count at which a cell would become redundant with a wider one. It is 0 where there is
-	// no cell, and nil if lines cannot be added. dropped is set if some cell was dropped as redundant.
-	limit   []uint32
-	dropped bool
-	// saved is a snapshot of sums from before rows were removed, taken only if they will be restored. changed
+	// These two serve to add lines to a counted table, which is valid only while it keeps the same cells. redundantAt
+	// is the row count at which a cell would become redundant. It is 0 for a missing cell, which no line may reach, and
+	// MaxUint32 for a key with rank or place 0, which any number may. It is nil if lines cannot be added.
+	redundantAt []uint32
+	dropped     bool
+	// saved is a snapshot of sums from before rows were removed, taken only if they will be restored. hasSaved
 	// is set while it is valid.
-	saved   []uint64
-	changed bool
-	// ranks maps keys to ranks, with 0 for no cell. It is nil if it would need too much memory.
-	ranks []uint32
+	saved    []uint64
+	hasSaved bool
+	// rankByKey maps keys to ranks, with 0 for no cell. It is nil if it would need too much memory.
+	rankByKey []uint32
 }
 
 // rank returns the rank of the cell with the given key, or 0 if there is none.
 func (table *cellTable) rank(key uint32) uint32 {
-	if table.ranks != nil {
-		return table.ranks[key]
+	if table.rankByKey != nil {
+		return table.rankByKey[key]
 	}
 	if at, ok := slices.BinarySearch(table.keys, key); ok {
 		return uint32(at + 1)
@@ -98,7 +105,7 @@ func (sc *SliceCounts) buildTable(prefix *cellTable, factor int, raw rawTable) *
 			firstIndex := firstKey
 			if raw.cube {
 				// A cube is indexed by coordinates, not by keys. It omits place 0 if no line has it: firstPlace is
-				// then 1, and extent is one less than width.
+				// then 1, and extent is one less than width. firstIndex may then wrap below 0; adding a place undoes it.
 				firstIndex = sc.coordinate(prefix, prefixCell)*uint32(sc.extent(factor)) - sc.firstPlace(factor)
 			}
 			for place := uint32(1); place < filter.width; place++ {
@@ -125,14 +132,14 @@ type cellFilter struct {
 	// factors, and parentPrefixes their prefixes. For the table {a, b, c} they are {a, c} and {b, c}, and {a} and {b}.
 	// The remaining parent table, {a, b}, is the table's own prefix.
 	parents, parentPrefixes []*cellTable
-	// rank and rows cache the prefix cell of the last key: its rank and row count. prefixRanks holds the rank of the
+	// The cached fields describe the prefix cell of the last key. prefixRanks holds the rank of the
 	// cell that contains it in each of parentPrefixes.
-	prefixRanks []uint32
-	rank        uint32
-	rows        uint64
-	// rawIndices holds each kept cell's index in the raw table; limit is as in cellTable.
-	rawIndices []int
-	limit      []uint32
+	prefixRanks      []uint32
+	cachedPrefixRank uint32
+	cachedPrefixRows uint64
+	// rawIndices holds each kept cell's index in the raw table; redundantAt is as in cellTable.
+	rawIndices  []int
+	redundantAt []uint32
 }
 
 // keepIfValid keeps the raw cell at index i if it passes the filters.
@@ -144,20 +151,21 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 		return
 	}
 
-	// Drop the cell if it is redundant with its smallest parent.
+	// Drop the cell if it is redundant with its smallest parent. A cell of one factor has none.
 	table := filter.table
 	parentRows := uint64(math.MaxUint64)
 	if table.order > 1 {
 		// Keys arrive in order, so the prefix cell seldom changes.
-		if rank != filter.rank {
-			filter.rank = rank
-			filter.rows = uint64(table.prefix.rowCounts[rank-1])
+		if rank != filter.cachedPrefixRank {
+			filter.cachedPrefixRank = rank
+			filter.cachedPrefixRows = uint64(table.prefix.rowCounts[rank-1])
 			for j, subset := range filter.parentPrefixes {
 				filter.prefixRanks[j] = filter.sc.project(table.prefix, int(rank)-1, subset)
 			}
 		}
 
-		parentRows = filter.sc.minParentRows(filter.rows, filter.parents, filter.prefixRanks, filter.width, place)
+		parentRows = filter.sc.minParentRows(
+			filter.cachedPrefixRows, filter.parents, filter.prefixRanks, filter.width, place)
 		if redundant(rows, parentRows) {
 			table.dropped = true
 			return
@@ -179,7 +187,7 @@ func (filter *cellFilter) keepIfValid(i int, key uint32) {
 		table.rowCounts = append(table.rowCounts, uint32(min(rows, math.MaxUint32)))
 	}
 	if filter.sc.extendable() {
-		filter.limit = append(filter.limit, minRedundantRows(parentRows))
+		filter.redundantAt = append(filter.redundantAt, minRedundantRows(parentRows))
 	}
 }
 
@@ -188,43 +196,43 @@ func (table *cellTable) layOut(filter *cellFilter, sc *SliceCounts) {
 	numKeys := sc.numKeys(table.prefix, table.factor)
 
 	// Index the table by key if that wastes little memory: a quarter of the cells, plus 256 entries.
-	table.direct = numKeys <= len(table.keys)+len(table.keys)/4+256
+	table.indexedByKey = numKeys <= len(table.keys)+len(table.keys)/4+256
 
 	// A table that will be a prefix gets a lookup table of ranks, unless that would be both large and sparse. A table
 	// of one factor needs none, because its ranks are its places.
 	needsRanks := table.order > 1 && table.order < sc.Settings.Order
 	if needsRanks && numKeys <= max(1<<16, 8*len(table.keys)) {
-		table.ranks = make([]uint32, numKeys)
+		table.rankByKey = make([]uint32, numKeys)
 		for i, key := range table.keys {
-			table.ranks[key] = uint32(i + 1)
+			table.rankByKey[key] = uint32(i + 1)
 		}
 	}
 
 	size := len(table.keys)
-	if table.direct {
+	if table.indexedByKey {
 		size = numKeys
 	}
 
-	table.sums = make([]uint64, size*sc.lanes)
+	table.sums = make([]uint64, size*sc.lanesPerCell)
 	if sc.extendable() {
-		table.limit = make([]uint32, size)
+		table.redundantAt = make([]uint32, size)
 	}
 
 	for i := range table.keys {
 		at := table.position(i)
 		for lane, sums := range filter.raw.sums {
-			table.sums[at*sc.lanes+lane] = sums[filter.rawIndices[i]]
+			table.sums[at*sc.lanesPerCell+lane] = sums[filter.rawIndices[i]]
 		}
-		if table.limit != nil {
-			table.limit[at] = filter.limit[i]
+		if table.redundantAt != nil {
+			table.redundantAt[at] = filter.redundantAt[i]
 		}
 	}
 
 	// Lines with an unknown or rare level belong to no cell, so their keys have no limit.
-	if table.direct && table.limit != nil {
+	if table.indexedByKey && table.redundantAt != nil {
 		for key := range uint32(numKeys) {
 			if key < filter.width || key%filter.width == 0 { // rank 0 or place 0
-				table.limit[key] = math.MaxUint32
+				table.redundantAt[key] = math.MaxUint32
 			}
 		}
 	}
@@ -232,7 +240,7 @@ func (table *cellTable) layOut(filter *cellFilter, sc *SliceCounts) {
 
 // position returns the position of the i-th cell in sums, in units of cells.
 func (table *cellTable) position(i int) int {
-	if table.direct {
+	if table.indexedByKey {
 		return int(table.keys[i])
 	}
 	return i
@@ -282,6 +290,7 @@ func (sc *SliceCounts) minParentRows(
 // project returns the rank of the cell that contains the given prefix cell in the table subset, whose factors are a
 // subset of the prefix's. cell counts from 0. It decodes the cell's key one factor at a time, from the last, skips the
 // factors that subset lacks, and encodes the others again as a key of subset.
+// For example, fog ∧ low ∧ night projects onto {weather, time} as fog ∧ night.
 func (sc *SliceCounts) project(prefix *cellTable, cell int, subset *cellTable) uint32 {
 	if subset == sc.root {
 		return 1

@@ -46,7 +46,7 @@ func TestBoostedChildDoesNotConvictItsParent(t *testing.T) {
 	plain.Sort()
 	rate := func(e *Evidence, slice space.Slice) (float64, float64) {
 		t := CountSlices(s, DefaultPolicySearch(), NewWeightedLines(e, .5, 3), nil)
-		for _, table := range t.count(len(slice)) {
+		for _, table := range t.tablesOfOrder(len(slice)) {
 			for i := range table.keys {
 				if c := t.cell(table, i); t.Slice(&c).Equal(slice) {
 					return c.K / c.N, c.N

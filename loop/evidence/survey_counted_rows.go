@@ -14,7 +14,7 @@ type CountedRows struct {
 	rows    *Rows
 	added   []*Rows // rows added to the counts but not yet merged into rows
 	counter *SliceCounts
-	survey  Survey  // the fields that are known before the search
+	header  Survey  // the fields of a survey that are known before the search
 	total   float64 // the sum of all errors
 }
 
@@ -35,11 +35,11 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 	}
 
 	c := &CountedRows{search: search, rows: &clone}
-	if err := c.check(r); err != nil {
+	if err := c.admit(r); err != nil {
 		return nil, err
 	}
 	if len(r.Error) > 0 {
-		c.counter = clone.newSliceCounts(&c.survey, search)
+		c.counter = clone.newSliceCounts(&c.header, search)
 	}
 	return c, nil
 }
@@ -47,23 +47,23 @@ func (r *Rows) Count(search Search) (*CountedRows, error) {
 // Add counts more rows of the same space. It is fast if errors are binary, rows have no groups, and no rare
 // level becomes frequent. Otherwise it recounts all rows.
 func (c *CountedRows) Add(added *Rows) error {
-	groupingDiffers := c.survey.Rows > 0 && (added.Group == nil) != (c.rows.Group == nil)
+	groupingDiffers := c.header.Rows > 0 && (added.Group == nil) != (c.rows.Group == nil)
 	if len(added.Codes) != len(c.rows.Codes) || groupingDiffers {
 		return invalid.Errorf("rows",
 			"%d factors; added rows must have %d like the earlier rows, and groups only if those have groups",
 			len(added.Codes), len(c.rows.Codes))
 	}
 
-	if err := c.check(added); err != nil {
+	if err := c.admit(added); err != nil {
 		return err
 	}
 
 	c.added = append(c.added, added)
 	lines := &WeightedLines{codes: added.Codes, errors: added.Error, group: added.Group}
-	counted := c.counter != nil && !c.survey.Loss && c.counter.add(lines)
+	counted := c.counter != nil && !c.header.Loss && c.counter.tryAdd(lines)
 	if !counted {
 		c.mergeAdded()
-		c.counter = c.rows.newSliceCounts(&c.survey, c.search)
+		c.counter = c.rows.newSliceCounts(&c.header, c.search)
 	}
 	return nil
 }
@@ -81,17 +81,17 @@ func (c *CountedRows) mergeAdded() {
 	c.added = nil
 }
 
-// check validates new rows and updates the survey's totals.
-func (c *CountedRows) check(r *Rows) error {
-	rows := c.survey.Rows + len(r.Error)
-	if rows > maxSurveyRows {
-		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxSurveyRows).
+// admit validates new rows and, if they are valid, adds them to the totals. Call it once for each table.
+func (c *CountedRows) admit(r *Rows) error {
+	rows := c.header.Rows + len(r.Error)
+	if rows > maxPackedRows {
+		return invalid.Errorf("rows", "%d rows; at most %d are searched", rows, maxPackedRows).
 			WithRemedy("take a sample of them")
 	}
 
 	total := c.total
-	loss := c.survey.Loss
-	maxGroup := c.survey.maxGroup
+	loss := c.header.Loss
+	maxGroup := c.header.maxGroup
 
 	for _, e := range r.Error {
 		if !(e >= 0) || math.IsInf(e, 0) {
@@ -111,12 +111,12 @@ func (c *CountedRows) check(r *Rows) error {
 	}
 
 	c.total = total
-	c.survey.Rows = rows
-	c.survey.Loss = loss
-	c.survey.maxGroup = maxGroup
-	c.survey.Order = c.search.Order
+	c.header.Rows = rows
+	c.header.Loss = loss
+	c.header.maxGroup = maxGroup
+	c.header.Order = c.search.Order
 	if rows > 0 {
-		c.survey.Rate = total / float64(rows)
+		c.header.Rate = total / float64(rows)
 	}
 	return nil
 }
@@ -131,9 +131,9 @@ func (c *CountedRows) Survey() Survey {
 }
 
 // runSurvey surveys all rows. It removes the rows of its findings from the counts, so it may be called again only if
-// the counts are restorable.
+// the counts are restorable. The single survey of a table (survey.go) calls it directly, and saves the cost of that.
 func (c *CountedRows) runSurvey() Survey {
-	survey := c.survey
+	survey := c.header
 	counts := c.counter
 	if survey.Rows == 0 {
 		return survey
@@ -151,6 +151,7 @@ func (c *CountedRows) runSurvey() Survey {
 	}
 
 	// Search. Cover calls back once, before it removes any rows, with the overall rate and the number of slices tested.
+	// restFailsLess vetoes narrowing a slice if the rows that this would leave out fail nearly as much.
 	builder := findingBuilder{CountedRows: c, survey: &survey}
 	cells := counts.Cover(restFailsLess, func(rate float64, tested []int) {
 		builder.rate = rate
@@ -158,7 +159,7 @@ func (c *CountedRows) runSurvey() Survey {
 		counts.fillDetectable(&survey, rate)
 	})
 
-	counts.Rate()                                          // updates the correlation for the remaining rows
+	counts.Rate()                                          // updates counts.clusters for the remaining rows
 	survey.Correlation = counts.clusters.correlation(0, 0) // no slice explains any of the remaining variance
 	if counts.restorable {
 		counts.restore()
@@ -168,7 +169,7 @@ func (c *CountedRows) runSurvey() Survey {
 	for i := range cells {
 		f := builder.finding(&cells[i])
 		switch {
-		case f.Lift <= 1:
+		case f.Lift <= 1: // dropped
 		case f.Again < minReplication: // Again is the probability of finding the slice in a new table
 			survey.Uncertain = append(survey.Uncertain, f)
 		default:

@@ -129,7 +129,7 @@ func TestAddedRowsWithTheFirstUnknownValue(t *testing.T) {
 	if err := counted.Add(part(first, first+more)); err != nil || counted.counter != tally {
 		t.Fatal(err, "or all rows were counted again")
 	}
-	if len(tally.cachedLines) == 0 || len(tally.cachedLines[0].lines) < minCubeRemovalLines*len(s.Factors) {
+	if len(tally.cachedLines) == 0 || len(tally.cachedLines[0].positions) < minCubeRemovalLines*len(s.Factors) {
 		t.Fatal("no large slice was taken away")
 	}
 

@@ -61,9 +61,9 @@ type findingRows struct {
 	rows, known, outsideRows int
 	// failures sums the errors in the slice, and squares their squares.
 	failures, squares, outsideFailures float64
-	// byRemover splits the slice's rows by the earlier cell that removed them from the search. The last entry
+	// byEarlierCell splits the slice's rows by the earlier cell that removed them from the search. The last entry
 	// holds the remaining rows, on which the slice was found. Each entry has N rows, and K is their sum of errors.
-	byRemover []statistics.Cells
+	byEarlierCell []statistics.Cells
 	// inFinding counts the slice's rows in each earlier finding, and repeated those in any.
 	inFinding []int
 	repeated  int
@@ -71,8 +71,8 @@ type findingRows struct {
 
 func (f *findingBuilder) newCounts() findingRows {
 	return findingRows{
-		byRemover: make([]statistics.Cells, len(f.earlierCells)+1),
-		inFinding: make([]int, len(f.earlierFindings)),
+		byEarlierCell: make([]statistics.Cells, len(f.earlierCells)+1),
+		inFinding:     make([]int, len(f.earlierFindings)),
 	}
 }
 
@@ -85,9 +85,9 @@ func (counts *findingRows) add(other *findingRows) {
 	counts.failures += other.failures
 	counts.squares += other.squares
 	counts.outsideFailures += other.outsideFailures
-	for i := range counts.byRemover {
-		counts.byRemover[i].N += other.byRemover[i].N
-		counts.byRemover[i].K += other.byRemover[i].K
+	for i := range counts.byEarlierCell {
+		counts.byEarlierCell[i].N += other.byEarlierCell[i].N
+		counts.byEarlierCell[i].K += other.byEarlierCell[i].K
 	}
 
 	for i := range counts.inFinding {
@@ -126,8 +126,8 @@ func (f *findingBuilder) addRow(counts *findingRows, r *Rows, row int, groupSize
 	if f.survey.Loss {
 		e = min(1, e/f.survey.Cap) // clipped and scaled, as in the search
 	}
-	counts.byRemover[remover].N++
-	counts.byRemover[remover].K += e
+	counts.byEarlierCell[remover].N++
+	counts.byEarlierCell[remover].K += e
 }
 
 // scan counts a range of rows.
@@ -170,7 +170,7 @@ func (f *findingBuilder) count(slice space.Slice, groupSizes []float64) findingR
 	if !f.survey.Loss && f.counter.fullyKnown(slice) {
 		// All levels are known and errors are binary, so the counts outside follow by subtraction.
 		for batch, found := range f.counter.linesIn(slice) {
-			for _, line := range found.lines {
+			for _, line := range found.positions {
 				f.addRow(&counts, tables[batch], found.batch.inputIndex(int(line)), groupSizes)
 			}
 		}
@@ -250,7 +250,7 @@ func (f *findingBuilder) finding(cell *Cell) Finding {
 	out.Again = f.replicationProbability(mean, deviation, out.Effective)
 
 	f.earlierCells = append(f.earlierCells, cell)
-	if out.Lift > 1 && out.Again >= minReplication {
+	if out.Lift > 1 && out.Again >= minReplication { // as runSurvey selects Findings, whose numbers sentences cite
 		f.earlierFindings = append(f.earlierFindings, cell)
 	}
 	return out
@@ -282,9 +282,9 @@ func (f *findingBuilder) replicationProbability(mean, deviation, effectiveRows f
 
 // posterior returns the posterior mean and standard deviation of the slice's rate, and its observed mean.
 //
-// For rows that were removed with an earlier slice, the prior is centred on that slice's rate. That rate is
-// itself uncertain, so the result is averaged over one standard deviation below and above it. For the remaining rows,
-// the search has already stored the posterior in cell. designEffect is the slice's rows per effective row.
+// It averages over the parts in counts.byEarlierCell. If fog was found before night, then night has two parts:
+// fog ∧ night, which is shrunk towards the rate of fog, and the rest, whose posterior the search has stored in cell.
+// designEffect is the slice's rows per effective row.
 func (f *findingBuilder) posterior(
 	cell *Cell, counts *findingRows, designEffect float64,
 ) (mean, deviation, observed float64) {
@@ -292,7 +292,7 @@ func (f *findingBuilder) posterior(
 	// positive, although the remaining rows may all have the same loss, and so a dispersion of 0.
 	designEffect *= max(f.counter.dispersion, 1e-6)
 	variance := 0.0
-	for i, part := range counts.byRemover {
+	for i, part := range counts.byEarlierCell {
 		if part.N == 0 {
 			continue
 		}
@@ -300,16 +300,7 @@ func (f *findingBuilder) posterior(
 		partMean := cell.expected
 		partVariance := cell.variance
 		if i < len(f.earlierCells) {
-			remover := f.earlierCells[i]
-			spread := math.Sqrt(remover.variance)
-			failures := part.K / designEffect
-			rows := part.N / designEffect
-			low, lowVariance := remover.prior.ExpectAround(remover.expected-spread, failures, rows)
-			high, highVariance := remover.prior.ExpectAround(remover.expected+spread, failures, rows)
-			partMean = (low + high) / 2
-
-			// The law of total variance: the mean of the two variances, plus the variance of the two means.
-			partVariance = (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
+			partMean, partVariance = f.earlierCells[i].posteriorOfPart(part.K/designEffect, part.N/designEffect)
 		}
 
 		share := part.N / float64(counts.rows)
@@ -319,6 +310,17 @@ func (f *findingBuilder) posterior(
 	}
 
 	return mean, intervalInflation * math.Sqrt(variance), observed
+}
+
+// posteriorOfPart returns the posterior of the rate of some of the rows that were removed with c. The prior is centred
+// on c's rate. That rate is itself uncertain, so the result is averaged over one standard deviation below and above it.
+func (c *Cell) posteriorOfPart(failures, rows float64) (mean, variance float64) {
+	spread := math.Sqrt(c.variance)
+	low, lowVariance := c.prior.ExpectAround(c.expected-spread, failures, rows)
+	high, highVariance := c.prior.ExpectAround(c.expected+spread, failures, rows)
+
+	// The law of total variance: the mean of the two variances, plus the variance of the two means.
+	return (low + high) / 2, (lowVariance+highVariance)/2 + (high-low)*(high-low)/4
 }
 
 // sentence describes a finding for the user.
@@ -351,7 +353,7 @@ func (f *findingBuilder) sentence(finding *Finding, counts *findingRows) string 
 		where := "the findings above"
 		largest := slices.Index(counts.inFinding, slices.Max(counts.inFinding))
 		if float64(counts.inFinding[largest]) >= .9*float64(counts.repeated) {
-			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1)
+			where = fmt.Sprintf("finding %d", f.rows.Listed+largest+1) // Listed findings precede this survey's
 		}
 		fmt.Fprintf(&b, " %s of these rows are in %s.", display.Percent(finding.Repeated), where)
 	}

@@ -44,10 +44,10 @@ func (sc *SliceCounts) fillDetectable(s *Survey, rate float64) {
 func (sc *SliceCounts) typicalEffect() float64 {
 	sum := 0.0
 	rows := 0.0
-	for _, table := range sc.count(1) {
+	for _, table := range sc.tablesOfOrder(1) {
 		for i := range table.keys {
 			if c := sc.cell(table, i); c.Effective >= sc.Settings.MinimumSupport {
-				sum += c.N * c.design
+				sum += c.N * c.designBeforeTest
 				rows += c.N
 			}
 		}

@@ -19,6 +19,9 @@ import (
 // a real condition is not expected to predict failures that well.
 const leakThreshold = .9
 
+// alwaysFailsRate is the mean error above which a level counts as always failing. A loss is compared in its own unit.
+const alwaysFailsRate = .9
+
 // Unfit returns the factors that a search should exclude, by index, each with the reason. A factor is unfit
 // if it leaks the outcome, either alone, like a score, or jointly, like a prediction together with its label.
 // It is also unfit if it duplicates another factor or a column that the errors were computed from.
@@ -351,14 +354,14 @@ func (r *Rows) explainedJointly(rows, set []int) float64 {
 	return 1 - residual/variance
 }
 
-// markLeak takes a set of factors that predicts failures, and marks those to exclude as unfit.
+// markLeak takes a set of factors that predicts failures, marks those to exclude as unfit, and returns at most one leak
+// to report. The first case that matches applies:
 //
-// A single slice that always fails also predicts failures, and finding it is the purpose of the search. So
-// the set counts as leakage only if it fails in several combinations that share no level, or if it is a
-// prediction and its label: two factors with the same level names, whose rows fail where the two differ. The
-// label is kept, and so is any factor without a level that always fails, except that one factor is always excluded.
-//
-// It returns the one leak to report, or none for a failing slice and for a prediction with its label.
+//	case           the failing combinations            excluded                                   reported
+//	label pair     are those where two names differ    the prediction                             no
+//	failing slice  all share a level                   nothing: the search is meant to find it    no
+//	leak           share no level                      the likely prediction, and every factor    yes
+//	                                                   with a level that always fails
 func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 	cells := r.sumByCombination(rows, set)
 	factors := lists.Map(set, func(f int) *space.Factor { return &r.Space.Factors[f] })
@@ -371,11 +374,11 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 
 	mean /= n
 
-	// Go through the combinations. One fails if its mean error is above the overall mean. sums has the totals by level.
-	var common []int // per factor, the level that all failing combinations share, or -1
+	// Go through the combinations. One fails if its mean error is above the overall mean.
+	var sharedLevels []int // per factor, the level that all failing combinations share, or -1
 	isLabelPair := len(set) == 2
-	passing := 0
-	sums := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
+	numPassing := 0
+	byLevel := lists.Map(factors, func(f *space.Factor) []combination { return make([]combination, len(f.Levels)) })
 	for at, c := range cells {
 		if c.n == 0 {
 			continue
@@ -387,7 +390,7 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		for i := len(set) - 1; i >= 0; i-- {
 			levels[i] = rest % len(factors[i].Levels)
 			rest /= len(factors[i].Levels)
-			sum := &sums[i][levels[i]]
+			sum := &byLevel[i][levels[i]]
 			sum.sum += c.sum
 			sum.n += c.n
 		}
@@ -396,32 +399,32 @@ func (r *Rows) markLeak(rows, set []int, unfit map[int]string) []Leak {
 		namesDiffer := factors[0].Levels[levels[0]].Name != factors[1].Levels[levels[1]].Name
 		isLabelPair = isLabelPair && fails == namesDiffer
 		if !fails {
-			passing++
+			numPassing++
 			continue
 		}
-		if common == nil {
-			common = levels
+		if sharedLevels == nil {
+			sharedLevels = levels
 		}
 
 		for i := range levels {
-			if levels[i] != common[i] {
-				common[i] = -1
+			if levels[i] != sharedLevels[i] {
+				sharedLevels[i] = -1
 			}
 		}
 	}
 
-	isLabelPair = isLabelPair && passing > 1 // excludes two flags that are both unset on every passing row
+	isLabelPair = isLabelPair && numPassing > 1 // excludes two flags that are both unset on every passing row
 
 	// If all failing combinations share a level, they are a failing slice and not a leak.
-	if !isLabelPair && slices.ContainsFunc(common, func(l int) bool { return l >= 0 }) {
+	if !isLabelPair && slices.ContainsFunc(sharedLevels, func(l int) bool { return l >= 0 }) {
 		return nil
 	}
 
 	// Exclude the prediction. Unless the other factor is its label, also exclude those with a level that always fails.
 	prediction := likelyPrediction(factors)
 	for i, f := range set {
-		alwaysFails := slices.ContainsFunc(sums[i], func(l combination) bool {
-			return l.n > 1 && l.sum/l.n > leakThreshold
+		alwaysFails := slices.ContainsFunc(byLevel[i], func(l combination) bool {
+			return l.n > 1 && l.sum/l.n > alwaysFailsRate
 		})
 		if i != prediction && (isLabelPair || !alwaysFails) {
 			continue
