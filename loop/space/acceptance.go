@@ -12,12 +12,9 @@ import (
 // rate, so this file computes it exactly. A distribution is given as a tree of marginals, one for each factor (see
 // tree.go), and the constraints are divided into independent groups (see constraint_group.go).
 //
-// "Class" has two meanings here. The hidden class is the space's latent variable. An equivalence class is a set of one
-// factor's levels that no constraint or dependent factor distinguishes, so that one level can stand for all of them.
-//
-// ConditionOn restricts marginals to a slice. It returns the conditional marginals, which are nil if the slice is
-// impossible, and the slice's mass without constraints. A float64(...) around a product keeps the compiler from fusing
-// it with an addition, which would round differently on some machines.
+// Two partitions shorten the sums. A level group is a set of one factor's levels that no constraint or dependent factor
+// distinguishes. A variant is a set of hidden classes (values of the space's latent variable) under which a constraint
+// group has the same distributions. In both, one member stands for all.
 
 // maxAcceptanceWork limits the exact computation of an acceptance rate, in constraint evaluations (about one
 // second). Constraints that exceed it couple too many factors.
@@ -31,7 +28,7 @@ const MinAcceptance = 1e-3
 type Feasibility struct {
 	space      *Space
 	groups     []constraintGroup
-	classIndex *classDependence
+	classIndex *classDependence // which factors depend on the hidden class, for the samplers
 }
 
 // NewFeasibility prepares the constraints of a space for computing masses and acceptance rates.
@@ -86,7 +83,7 @@ func (x *Feasibility) countedAcceptance(marginals []Marginal, work *int) (float6
 				return 0, group.tooComplexError()
 			}
 		}
-		overClasses += float64(p) // not fused, so that importance weights are the same on any machine
+		overClasses += float64(p) // the conversion prevents a fused multiply-add, whose rounding varies by machine
 	}
 
 	return product * overClasses, nil
@@ -100,6 +97,7 @@ func (x *Feasibility) Mass(marginals []Marginal, slice Slice) (float64, error) {
 		return 0, err
 	}
 
+	// conditioned is nil if the slice is impossible, and mass ignores the constraints.
 	conditioned, mass := ConditionOn(x.space, marginals, slice)
 	if conditioned == nil {
 		return 0, nil
@@ -150,8 +148,8 @@ func (x *Feasibility) validateInTarget(target []Marginal, field string, slice Sl
 type acceptanceSum struct {
 	space *Space
 	group *constraintGroup
-	// masses[i][r][c] is the mass that row r of the group's i-th factor puts on equivalence class c of its
-	// levels (see constraintGroup.levelClass).
+	// masses[i][r][c] is the mass that row r of the group's i-th factor puts on level group c of its
+	// levels (see constraintGroup.levelGroupOf).
 	masses [][][]float64
 	// codes is the combination so far. Factors that the enumeration has not reached are Unknown.
 	codes []Code
@@ -160,10 +158,9 @@ type acceptanceSum struct {
 	memo []map[string]float64
 	// work counts constraint evaluations. Once it exceeds maxAcceptanceWork, sums are meaningless.
 	work *int
-	// hiddenClass is the class that the sum is conditional on. variants caches the sum for each of the group's
-	// variants (sets of hidden classes with equal distributions), -1 if it has not been computed.
-	hiddenClass int
-	variants    []float64
+	// hiddenClass is the class that the sum is conditional on. An entry of sumByVariant is -1 until it is computed.
+	hiddenClass  int
+	sumByVariant []float64
 }
 
 // newAcceptanceSum prepares the enumeration of one group under the marginals.
@@ -183,8 +180,8 @@ func newAcceptanceSum(s *Space, g *constraintGroup, marginals []Marginal, work *
 		a.masses[i] = make([][]float64, len(marginals[f])/levels)
 		for r := range a.masses[i] {
 			row := MarginalRow(marginals[f], r, levels)
-			sums := make([]uint64, len(g.reps[i]))
-			for l, c := range g.levelClass[i] {
+			sums := make([]uint64, len(g.representatives[i]))
+			for l, c := range g.levelGroupOf[i] {
 				sums[c] += LevelMass(row, l)
 			}
 			a.masses[i][r] = lists.Map(sums, func(sum uint64) float64 { return float64(sum) / Whole })
@@ -215,29 +212,29 @@ func (a *acceptanceSum) dependsOnClass() bool {
 
 // givenClass returns the group's acceptance rate given a hidden class.
 func (a *acceptanceSum) givenClass(class int) float64 {
-	if a.variants == nil {
-		a.variants = slices.Repeat([]float64{-1}, len(a.group.variantReps))
+	if a.sumByVariant == nil {
+		a.sumByVariant = slices.Repeat([]float64{-1}, len(a.group.variantReps))
 	}
 
 	v := a.group.variant[class]
-	if a.variants[v] < 0 {
+	if a.sumByVariant[v] < 0 {
 		a.hiddenClass = a.group.variantReps[v]
 		for _, memo := range a.memo {
 			clear(memo)
 		}
-		a.variants[v] = a.sum(0)
+		a.sumByVariant[v] = a.sum(0)
 	}
-	return a.variants[v]
+	return a.sumByVariant[v]
 }
 
 // sum returns the probability that the factors from depth on complete a.codes to a feasible scenario.
 func (a *acceptanceSum) sum(depth int) float64 {
-	*a.work += 1 + len(a.group.live[depth])
+	*a.work += 1 + len(a.group.openConstraints[depth])
 	if *a.work > maxAcceptanceWork {
-		return 0
+		return 0 // abandoned: countedAcceptance makes the same test, and discards the result
 	}
 
-	state, result := a.evaluateLive(depth)
+	state, result := a.evaluateOpen(depth)
 	switch result {
 	case satisfied:
 		return 1
@@ -250,13 +247,13 @@ func (a *acceptanceSum) sum(depth int) float64 {
 		return p
 	}
 
-	// Sum over the values of this factor: one representative level for each equivalence class, or Absent.
+	// Sum over the values of this factor: one representative level for each level group, or Absent.
 	total := 0.0
 	masses := a.row(depth)
 	if masses == nil {
 		total = a.assign(depth, Absent)
 	} else {
-		for c, rep := range a.group.reps[depth] {
+		for c, rep := range a.group.representatives[depth] {
 			if masses[c] > 0 {
 				// Not fused, so that importance weights are the same on any machine.
 				total += float64(masses[c] * a.assign(depth, Code(rep)))
@@ -293,7 +290,7 @@ func (a *acceptanceSum) assign(depth int, code Code) float64 {
 	defer func() { a.codes[f] = Unknown }()
 
 	// Check the constraints whose last factor this is.
-	for _, c := range a.group.ends[depth] {
+	for _, c := range a.group.constraintsEndingAt[depth] {
 		if a.space.Constraints[c].evaluate(a.codes) == violated {
 			return 0
 		}
@@ -301,13 +298,13 @@ func (a *acceptanceSum) assign(depth int, code Code) float64 {
 	return a.sum(depth + 1)
 }
 
-// evaluateLive evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
+// evaluateOpen evaluates the constraints that involve a factor at or after depth. state is the memoization key: it
 // encodes everything about the earlier factors that affects the remaining ones. That is the state of each of these
 // constraints, followed by the codes of the earlier factors that are parents of remaining ones.
-func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constraintState) {
+func (a *acceptanceSum) evaluateOpen(depth int) (state []byte, overall constraintState) {
 	overall = satisfied
 	state = make([]byte, 0, 64)
-	for _, i := range a.group.live[depth] {
+	for _, i := range a.group.openConstraints[depth] {
 		c := &a.space.Constraints[i]
 		result := c.evaluate(a.codes)
 		switch result {
@@ -315,17 +312,18 @@ func (a *acceptanceSum) evaluateLive(depth int) (state []byte, overall constrain
 			return nil, violated
 		case undecided:
 			// A constraint is "if When, then Then". For an undecided one, the key needs to record only whether Then is
-			// already violated. The value violated is free to say so, because a real violation returns above.
+			// already violated.
+			const undecidedThenFalse = violated // free to reuse, because a real violation returns above
 			overall = undecided
 			if c.consequent(a.codes) == violated {
-				result = violated
+				result = undecidedThenFalse
 			}
 		case satisfied:
 		}
 		state = append(state, byte(result))
 	}
 
-	for _, f := range a.group.parents[depth] {
+	for _, f := range a.group.rememberedParents[depth] {
 		state = append(state, byte(a.codes[f]), byte(a.codes[f]>>8))
 	}
 	return state, overall

@@ -11,14 +11,14 @@ import (
 // random scenario satisfies them by enumerating combinations of levels. Four reductions keep that enumeration small:
 //
 //   - Constraints without a factor in common are independent, and form separate groups (constraintGroups).
-//   - Levels that no constraint tells apart are enumerated as one (classifyLevels).
+//   - Levels that no constraint tells apart are enumerated as one (groupLevels).
 //   - Factors are ordered so that partial sums can be memoized under few keys (orderFactors, indexDependencies).
 //   - Hidden classes under which a group's factors have equal distributions share one sum (findVariants).
 //
 // A factor's parents are the earlier factors that determine its presence (When) or its distribution (Given). A row is
 // one of a factor's conditional distributions, and Given.Of[l] is the row that level l of the parent selects.
 //
-// "Class" has two meanings here: an equivalence class is a set of levels of one factor, and the hidden class is the
+// Levels of a factor that are enumerated as one form a level group. A class is always a value of the hidden class, the
 // space's latent variable. A factor's depth is its position in the order of enumeration.
 
 // constraintGroup is a connected component of constraints: they share factors, directly or through the
@@ -29,16 +29,15 @@ type constraintGroup struct {
 	// factors and constraints are indices into the space's lists.
 	factors     []int
 	constraints []int
-	// levelClass[i][l] is the equivalence class of level l of factors[i]. Levels are equivalent if no constraint or
-	// dependent factor distinguishes them. reps[i] has one representative level per equivalence class.
-	levelClass [][]int
-	reps       [][]int
-	// live[i] lists the constraints with a factor at position i or later. parents[i] lists the factors before
-	// i on which a factor at i or later depends. The factors before i affect the later ones only through
-	// these two lists. ends[i] lists the constraints whose last factor is at i.
-	live    [][]int
-	parents [][]int
-	ends    [][]int
+	// levelGroupOf[i][l] is the level group of level l of factors[i], and representatives[i] has one level of each.
+	levelGroupOf    [][]int
+	representatives [][]int
+	// The factors before depth i affect the later ones only through openConstraints[i], which have a factor at depth i
+	// or later, and rememberedParents[i], the earlier factors on which one at depth i or later depends.
+	openConstraints   [][]int
+	rememberedParents [][]int
+	// constraintsEndingAt[i] lists the constraints whose last factor is at depth i.
+	constraintsEndingAt [][]int
 	// A variant is a set of hidden classes in which the group's factors have the same distributions. variant maps each
 	// hidden class to its variant, and variantReps holds a representative hidden class for each variant. Both are nil
 	// if the group does not depend on the hidden class.
@@ -107,7 +106,8 @@ func (s *Space) constraintGroups() []constraintGroup {
 	}
 
 	for g := range groups {
-		groups[g].classifyLevels(s)
+		// Each step needs the one before it. orderFactors keeps only the fields that are set by then.
+		groups[g].groupLevels(s)
 		groups[g].orderFactors(s)
 		groups[g].indexDependencies(s)
 		groups[g].findVariants(s)
@@ -115,10 +115,10 @@ func (s *Space) constraintGroups() []constraintGroup {
 	return groups
 }
 
-// classifyLevels partitions each factor's levels into equivalence classes, filling in levelClass and reps. A level's
+// groupLevels partitions each factor's levels, filling in levelGroupOf and representatives. A level's
 // signature records which level sets contain it, and which row it selects in each dependent factor. Levels with equal
 // signatures are equivalent.
-func (g *constraintGroup) classifyLevels(s *Space) {
+func (g *constraintGroup) groupLevels(s *Space) {
 	signatures := make(map[int][][]byte, len(g.factors))
 	for _, f := range g.factors {
 		signatures[f] = make([][]byte, len(s.Factors[f].Levels))
@@ -153,62 +153,46 @@ func (g *constraintGroup) classifyLevels(s *Space) {
 		}
 	}
 
-	// Number the distinct signatures. The first level with a signature represents its class.
+	// Number the distinct signatures. The first level with a signature represents its level group.
 	for _, f := range g.factors {
-		class := make([]int, len(s.Factors[f].Levels))
+		groupOfLevel := make([]int, len(s.Factors[f].Levels))
 		var reps []int
-		classOf := make(map[string]int)
+		groupOfSignature := make(map[string]int)
 		for l, signature := range signatures[f] {
-			c, ok := classOf[string(signature)]
+			levelGroup, ok := groupOfSignature[string(signature)]
 			if !ok {
-				c = len(reps)
-				classOf[string(signature)] = c
+				levelGroup = len(reps)
+				groupOfSignature[string(signature)] = levelGroup
 				reps = append(reps, l)
 			}
-			class[l] = c
+			groupOfLevel[l] = levelGroup
 		}
 
-		g.levelClass = append(g.levelClass, class)
-		g.reps = append(g.reps, reps)
+		g.levelGroupOf = append(g.levelGroupOf, groupOfLevel)
+		g.representatives = append(g.representatives, reps)
 	}
 }
 
 // orderFactors chooses the variable elimination order. It greedily picks the factor that leaves the fewest
 // combinations to memoize, always placing parents before their children. Chains and stars of constraints are
-// then cheap at any length. It must follow classifyLevels, and reorders factors, levelClass and reps together. Below,
-// i and j are positions in the original g.factors.
+// then cheap at any length: once the hub of a star is placed, only the hub is remembered while its leaves follow.
+//
+// It reorders factors, levelGroupOf and representatives together. i and j are positions in the original g.factors.
 func (g *constraintGroup) orderFactors(s *Space) {
 	position := make(map[int]int, len(g.factors))
 	for i, f := range g.factors {
 		position[f] = i
 	}
 
-	// Two factors are neighbours if they share a constraint, or one is a parent of the other.
-	adjacent := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
-	for _, c := range g.constraints {
-		sets := s.Constraints[c].sets()
-		for _, a := range sets {
-			for _, b := range sets {
-				adjacent[position[a.Factor]][position[b.Factor]] = a.Factor != b.Factor
-			}
-		}
-	}
-
-	for i, f := range g.factors {
-		for _, parent := range s.parents(f) {
-			j := position[parent]
-			adjacent[i][j] = true
-			adjacent[j][i] = true
-		}
-	}
+	adjacent := g.adjacency(s, position)
 
 	// unplaced[i] is how many of i's neighbours have yet to be placed.
 	unplaced := lists.Map(adjacent, func(row []bool) int { return lists.Count(row, func(is bool) bool { return is }) })
 	placed := make([]bool, len(adjacent))
 
-	// logSize is the logarithm of a factor's number of cases: its equivalence classes, and being absent. The cases of
+	// logSize is the logarithm of a factor's number of cases: its level groups, and being absent. The cases of
 	// the remembered factors multiply, so their logarithms add up.
-	logSize := func(i int) float64 { return math.Log(float64(len(g.reps[i]) + 1)) }
+	logSize := func(i int) float64 { return math.Log(float64(len(g.representatives[i]) + 1)) }
 	isUnplaced := func(f int) bool { return !placed[position[f]] }
 
 	ordered := constraintGroup{constraints: g.constraints}
@@ -245,36 +229,59 @@ func (g *constraintGroup) orderFactors(s *Space) {
 			}
 		}
 		ordered.factors = append(ordered.factors, g.factors[best])
-		ordered.levelClass = append(ordered.levelClass, g.levelClass[best])
-		ordered.reps = append(ordered.reps, g.reps[best])
+		ordered.levelGroupOf = append(ordered.levelGroupOf, g.levelGroupOf[best])
+		ordered.representatives = append(ordered.representatives, g.representatives[best])
 	}
 	*g = ordered
 }
 
-// indexDependencies fills in live, parents and ends.
+// adjacency marks the pairs of positions whose factors are neighbours: they share a constraint, or one is a parent of
+// the other. position maps a factor to its index in g.factors.
+func (g *constraintGroup) adjacency(s *Space, position map[int]int) [][]bool {
+	adjacent := lists.Map(g.factors, func(int) []bool { return make([]bool, len(g.factors)) })
+	for _, c := range g.constraints {
+		sets := s.Constraints[c].sets()
+		for _, a := range sets {
+			for _, b := range sets {
+				adjacent[position[a.Factor]][position[b.Factor]] = a.Factor != b.Factor
+			}
+		}
+	}
+
+	for i, f := range g.factors {
+		for _, parent := range s.parents(f) {
+			j := position[parent]
+			adjacent[i][j] = true
+			adjacent[j][i] = true
+		}
+	}
+	return adjacent
+}
+
+// indexDependencies fills in openConstraints, rememberedParents and constraintsEndingAt.
 func (g *constraintGroup) indexDependencies(s *Space) {
 	depth := make(map[int]int, len(g.factors))
 	for i, f := range g.factors {
 		depth[f] = i
 	}
 
-	g.live = make([][]int, len(g.factors)+1)
-	g.parents = make([][]int, len(g.factors)+1)
-	g.ends = make([][]int, len(g.factors))
+	g.openConstraints = make([][]int, len(g.factors)+1)
+	g.rememberedParents = make([][]int, len(g.factors)+1)
+	g.constraintsEndingAt = make([][]int, len(g.factors))
 
-	// A constraint is live at every depth up to that of its last factor.
+	// A constraint is open at every depth up to that of its last factor.
 	for _, c := range g.constraints {
 		last := 0
 		for _, set := range s.Constraints[c].sets() {
 			last = max(last, depth[set.Factor])
 		}
 		for i := range last + 1 {
-			g.live[i] = append(g.live[i], c)
+			g.openConstraints[i] = append(g.openConstraints[i], c)
 		}
-		g.ends[last] = append(g.ends[last], c)
+		g.constraintsEndingAt[last] = append(g.constraintsEndingAt[last], c)
 	}
 
-	// A factor is listed in parents at every depth after its own, up to that of its last child.
+	// A factor is remembered at every depth after its own, up to that of its last child.
 	lastChild := make([]int, len(s.Factors))
 	for i, f := range g.factors {
 		for _, parent := range s.parents(f) {
@@ -284,7 +291,7 @@ func (g *constraintGroup) indexDependencies(s *Space) {
 
 	for i, f := range g.factors {
 		for j := i + 1; j <= lastChild[f]; j++ {
-			g.parents[j] = append(g.parents[j], f)
+			g.rememberedParents[j] = append(g.rememberedParents[j], f)
 		}
 	}
 }

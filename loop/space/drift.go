@@ -14,6 +14,16 @@ import (
 // alarm rate. Each yields an e-value, here called evidence: if the target is correct, it ever reaches x with a
 // probability of at most 1/x. So evidence of 1/α is significant at level α.
 //
+// The false alarm probability, driftAlpha, is divided as follows:
+//
+//	80 % single factors (factorAlphaShare)
+//	     20 % likelihood ratio (ratioWeight), equally among the factors
+//	          10 % unexpected values (unexpectedWeight)
+//	          90 % other shares: 10 % of all levels jointly (jointWeight), 90 % of one level at a time
+//	     80 % deviation of one level, among all levels in proportion to levelWeight
+//	10 % pairs of factors (pairAlphaShare)
+//	10 % slices (sliceAlphaShare)
+//
 // This file tests single factors. drift_pairs.go tests pairs and slices, and drift_target.go updates the target.
 
 // Sighting counts the observations of one factor value in deployment.
@@ -105,9 +115,9 @@ func (s *Space) TargetShares() ([][]float64, error) {
 // how far any level ever deviates from its share (see [statistics.Stray]), and detects a shift of five
 // percentage points sooner.
 //
-// A group counts as one unit, split by the shares of its rows. By the AM-GM inequality, this gives a smaller
-// ratio than the martingale over groups, and it also reduces the deviations. Both tests therefore allow
-// arbitrary dependence within a group.
+// Both tests allow arbitrary dependence within a group, because a group counts as one unit, split by the shares of its
+// rows. If its two rows alone have the likelihood ratios a and b, it contributes √(ab). That is at most (a+b)/2, whose
+// expectation under the target is 1 however the rows depend on each other. Splitting also reduces the deviations.
 func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 	if len(sightings) == 0 {
 		return Drift{}, nil
@@ -120,42 +130,42 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 
 	// Make each factor's shares conditional on its presence, and sum what all levels need of the false alarm
 	// probability, so that each level can be given its part of the total.
-	totalAlpha := 0.0
+	totalWeight := 0.0
 	for f := range target {
 		present := lists.Sum(target[f])
 		for l := range target[f] {
 			target[f][l] = statistics.Ratio(target[f][l], present)
 			if l > 0 || len(target[f]) != 2 { // a binary factor's levels deviate together, so count one
-				totalAlpha += levelAlpha(target[f][l])
+				totalWeight += levelWeight(target[f][l])
 			}
 		}
 	}
 
 	// The evidence is that of the stronger test, each weighted by its part of the false alarm probability. The ratio is
 	// corrected for the number of factors, and the p-value for all levels and both directions (Bonferroni).
-	evidence := func(ratio, pValue float64) float64 {
+	eValue := func(ratio, minWeightedP float64) float64 {
 		fromRatio := ratioWeight * ratio / float64(len(s.Factors))
-		fromDeviation := (1 - ratioWeight) / max(2*totalAlpha*pValue, math.SmallestNonzeroFloat64)
+		fromDeviation := (1 - ratioWeight) / max(2*totalWeight*minWeightedP, math.SmallestNonzeroFloat64)
 		return max(fromRatio, fromDeviation)
 	}
 	const minEvidence = 1 / (factorAlphaShare * driftAlpha)
 
 	var out Drift
 	for f := range s.Factors {
-		d, ratio, pValue := s.driftOf(f, target[f], sightings)
+		d, ratio, minWeightedP := s.driftOf(f, target[f], sightings)
 		if d.Things == 0 {
 			continue
 		}
 
-		d.Evidence = evidence(ratio, pValue)
+		d.Evidence = eValue(ratio, minWeightedP)
 		d.Drifted = d.Evidence >= minEvidence && d.Effect >= minDriftEffect
 
 		// If there are new values, test again without them, to see whether they are the only cause.
 		if d.Drifted && len(d.New) > 0 {
 			hasLevel := func(v Sighting) bool { return v.Factor == f && s.Factors[f].Held(v.Value) >= 0 }
-			// pValue still applies, because it never depends on values without a level.
+			// minWeightedP still applies, because it never depends on values without a level.
 			withoutNew, ratio, _ := s.driftOf(f, target[f], lists.Filter(sightings, hasLevel))
-			d.OnlyNew = withoutNew.Effect < minDriftEffect || evidence(ratio, pValue) < minEvidence
+			d.OnlyNew = withoutNew.Effect < minDriftEffect || eValue(ratio, minWeightedP) < minEvidence
 		}
 		out.Factors = append(out.Factors, d)
 	}
@@ -163,10 +173,10 @@ func (s *Space) Drift(sightings []Sighting) (Drift, error) {
 	return out, nil
 }
 
-// levelAlpha returns the part of the false alarm probability that a level with this share needs to detect a shift
+// levelWeight returns the relative false alarm probability that a level with this share needs to detect a shift
 // of five percentage points within driftHorizon units with 90 % power. Shares near one half need the most. Every
 // level gets a minimum, so that larger shifts can be detected earlier.
-func levelAlpha(share float64) float64 {
+func levelWeight(share float64) float64 {
 	const shift = .05
 	const z90 = 1.2816 // the standard normal's 90th percentile
 	const minAlpha = 1e-4
@@ -177,18 +187,18 @@ func levelAlpha(share float64) float64 {
 	return max(minAlpha, math.Erfc((signal-z90)/math.Sqrt2)/2)
 }
 
-// driftOf compares factor f with its target. ratio is the mixture likelihood ratio, and pValue is the result
-// of deviationP.
-func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d FactorDrift, ratio, pValue float64) {
+// driftOf compares factor f with its target. ratio is the mixture likelihood ratio, and minWeightedP is the result
+// of smallestWeightedP.
+func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d FactorDrift, ratio, minWeightedP float64) {
 	factor := &s.Factors[f]
 	d = FactorDrift{Factor: f, Levels: make([]LevelDrift, len(factor.Levels))}
 	for l := range d.Levels {
 		d.Levels[l].Target = target[l]
 	}
 
-	// Count the observations by level. A value without a level is new, and unexpected.
+	// Count the observations by level. A value without a level is new, and outside the target.
 	counts := make([]float64, len(factor.Levels))
-	unexpected := 0.0
+	outsideTarget := 0.0
 	for _, v := range sightings {
 		if v.Factor != f || !(v.Things > 0) || v.Value == AbsentName {
 			continue
@@ -198,7 +208,7 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 			counts[l] += v.Things
 		} else {
 			d.addNew(factor, v)
-			unexpected += v.Things
+			outsideTarget += v.Things
 		}
 	}
 
@@ -207,37 +217,35 @@ func (s *Space) driftOf(f int, target []float64, sightings []Sighting) (d Factor
 		return d, 1, 1
 	}
 
-	// known counts the observations that have a level, and expected those whose level has a target share. A level
-	// without a target share is unexpected too. Here expected means foreseen by the target: both expected and
-	// expectedCounts are observed counts, not means.
-	known := d.Things - unexpected
-	expected := 0.0
-	var shares, expectedCounts []float64 // of the levels with a positive target share
+	// An observation is in the target if its level has a positive target share.
+	withLevel := d.Things - outsideTarget
+	inTarget := 0.0
+	var shares, inTargetCounts []float64 // of the levels with a positive target share
 	for l := range d.Levels {
 		level := &d.Levels[l]
-		if known > 0 {
-			level.Observed = counts[l] / known
+		if withLevel > 0 {
+			level.Observed = counts[l] / withLevel
 		}
 
-		level.Next = (counts[l] + targetPseudoCount*level.Target) / (known + targetPseudoCount)
+		level.Next = (counts[l] + targetPseudoCount*level.Target) / (withLevel + targetPseudoCount)
 		if level.Target > 0 {
 			shares = append(shares, level.Target)
-			expectedCounts = append(expectedCounts, counts[l])
-			expected += counts[l]
+			inTargetCounts = append(inTargetCounts, counts[l])
+			inTarget += counts[l]
 		} else {
-			unexpected += counts[l]
+			outsideTarget += counts[l]
 		}
 	}
 
-	d.Effect = stabilityIndex(counts, target, known)
+	d.Effect = stabilityIndex(counts, target, withLevel)
 
 	// New values beyond the tolerated share add to the effect, like one more level with that share.
-	if unlisted := (d.Things - known) / d.Things; unlisted > unexpectedShare {
-		d.Effect += (unlisted - unexpectedShare) * math.Log(unlisted/unexpectedShare)
+	if newShare := (d.Things - withLevel) / d.Things; newShare > unexpectedShare {
+		d.Effect += (newShare - unexpectedShare) * math.Log(newShare/unexpectedShare)
 	}
-	ratio = (1-unexpectedWeight)*dirichletRatio(expectedCounts, shares, expected) +
-		unexpectedWeight*unexpectedRatio(unexpected, d.Things)
-	return d, ratio, deviationP(expectedCounts, shares, expected)
+	ratio = (1-unexpectedWeight)*dirichletRatio(inTargetCounts, shares, inTarget) +
+		unexpectedWeight*unexpectedRatio(outsideTarget, d.Things)
+	return d, ratio, smallestWeightedP(inTargetCounts, shares, inTarget)
 }
 
 // addNew counts a value that the factor has no level for. Numbers beyond the same end of its range are pooled.
@@ -265,15 +273,15 @@ func stabilityIndex(counts, shares []float64, n float64) (index float64) {
 	return index
 }
 
-// deviationP returns the minimum over levels of the probability of so large a deviation from the level's share,
-// divided by levelAlpha(share). Multiplying by the sum of levelAlpha over all levels makes it a weighted Bonferroni
+// smallestWeightedP returns the minimum over levels of the probability of so large a deviation from the level's share,
+// divided by levelWeight(share). Multiplying by the sum of levelWeight over all levels makes it a weighted Bonferroni
 // p-value. Stray tests for an excess only, so a level's shortfall is tested as an excess of the other levels.
-func deviationP(counts, shares []float64, n float64) float64 {
+func smallestWeightedP(counts, shares []float64, n float64) float64 {
 	smallest := math.Inf(1)
 	for l, p := range shares {
 		ofLevel := statistics.Stray(counts[l], n, p, driftHorizon)
 		ofOthers := statistics.Stray(n-counts[l], n, 1-p, driftHorizon)
-		smallest = min(smallest, min(ofLevel, ofOthers)/levelAlpha(p))
+		smallest = min(smallest, min(ofLevel, ofOthers)/levelWeight(p))
 	}
 	return smallest
 }

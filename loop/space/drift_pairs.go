@@ -25,6 +25,8 @@ type Presence struct{ Count, Of float64 }
 // PresenceAmong computes the Presence of a slice on conditional factors. Of the items that have the factors, recorded
 // have known levels and missing do not; absent items lack the factors. Absence is always known, so absent is scaled by
 // the recorded fraction. Otherwise a slice would seem rarer the more values are missing.
+//
+// With 10 items in the slice, 40 recorded, 10 missing and 50 absent, it is 10 of 40 + 50·0.8 = 80.
 func PresenceAmong(count, recorded, missing, absent float64) Presence {
 	if missing > 0 {
 		absent *= recorded / (recorded + missing)
@@ -149,10 +151,8 @@ func (s *Space) DriftOfPairs(sightings []PairSighting) ([]PairDrift, error) {
 			table.shares[cell] = statistics.Ratio(table.shares[cell], sum)
 		}
 
-		d := table.drift()
+		d := table.drift(numPairs)
 		d.Factors = pair
-		d.Evidence /= numPairs
-		d.Drifted = d.Drifted && d.Evidence >= 1/(pairAlphaShare*driftAlpha)
 		out = append(out, d)
 	}
 
@@ -166,17 +166,17 @@ type pairTable struct {
 	width          int
 }
 
-// drift tests the table. The caller corrects Evidence for the number of pairs, and adds significance to Drifted, which
-// here says only that the effect is large enough.
-func (t *pairTable) drift() (d PairDrift) {
+// drift tests the table, as one of numPairs tables.
+func (t *pairTable) drift(numPairs float64) (d PairDrift) {
 	d.Things = lists.Sum(t.counts)
 	if d.Things == 0 {
 		return d
 	}
 
 	explained := t.fitted(d.Things)
-	d.Evidence = min(t.likelihoodRatio(t.shares, d.Things), t.likelihoodRatio(explained, d.Things))
-	d.Drifted = stabilityIndex(t.counts, explained, d.Things) >= minDriftEffect
+	d.Evidence = min(t.likelihoodRatio(t.shares, d.Things), t.likelihoodRatio(explained, d.Things)) / numPairs
+	d.Drifted = d.Evidence >= 1/(pairAlphaShare*driftAlpha) &&
+		stabilityIndex(t.counts, explained, d.Things) >= minDriftEffect
 
 	for cell, share := range t.shares {
 		d.Cells = append(d.Cells, PairCell{

@@ -41,7 +41,8 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 	}
 
 	// Choose the factors to refit, and copy their shares, so that s stays as it is. An independent factor gets its new
-	// shares (LevelDrift.Next) at once, and a dependent one from the fitting below.
+	// shares (LevelDrift.Next) at once, and a dependent one from the fitting below. d.Factors is in the space's order,
+	// so a parent is marked as changed before its children are visited.
 	for i := range d.Factors {
 		f := &d.Factors[i]
 		factor := &next.Factors[f.Factor]
@@ -77,30 +78,10 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 			WithRemedy("hone space drift %s shows what was observed", s.Name)
 	}
 
-	// Constraints remove mass, and parents have shares of their own. Iterative proportional fitting (Deming
-	// and Stephan 1940) adjusts the factors in turn until their marginals match the observed shares.
-	const iterations = 20
-	for range iterations {
-		if len(s.Constraints) == 0 && !hasConditional {
-			break // the shares that were set above are exact
-		}
-
-		shares, err := next.TargetShares()
-		if err != nil {
+	// Without constraints and dependent factors, the shares that were set above are exact.
+	if len(s.Constraints) > 0 || hasConditional {
+		if err := next.fitProportionally(refitted); err != nil {
 			return nil, err
-		}
-
-		for _, f := range refitted {
-			// Scale each level by its wanted share over its current one, among the scenarios that have the factor.
-			present := lists.Sum(shares[f.Factor])
-			scale := make([]float64, len(f.Levels))
-			for l, share := range shares[f.Factor] {
-				scale[l] = 1
-				if share > 0 {
-					scale[l] = f.Levels[l].Next / (share / present)
-				}
-			}
-			next.scaleTarget(f.Factor, scale)
 		}
 	}
 
@@ -117,6 +98,33 @@ func (s *Space) Retarget(d *Drift) (*Space, error) {
 		roundShares(next.Classes)
 	}
 	return &next, next.Validate()
+}
+
+// fitProportionally adjusts the target in place until the factors' marginals match their new shares. Setting the shares
+// is not enough, because constraints remove mass, and parents have shares of their own. This is iterative proportional
+// fitting (Deming and Stephan 1940).
+func (s *Space) fitProportionally(refitted []*FactorDrift) error {
+	const iterations = 20
+	for range iterations {
+		shares, err := s.TargetShares()
+		if err != nil {
+			return err
+		}
+
+		for _, f := range refitted {
+			// Scale each level by its wanted share over its current one, among the scenarios that have the factor.
+			present := lists.Sum(shares[f.Factor])
+			scale := make([]float64, len(f.Levels))
+			for l, share := range shares[f.Factor] {
+				scale[l] = 1
+				if share > 0 {
+					scale[l] = f.Levels[l].Next / (share / present)
+				}
+			}
+			s.scaleTarget(f.Factor, scale)
+		}
+	}
+	return nil
 }
 
 // scaleTarget multiplies the shares of factor f's levels by the entries of scale. If the factor depends on the

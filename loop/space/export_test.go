@@ -6,7 +6,7 @@ package space
 const (
 	MaxDensityRatio = maxDensityRatio
 	MaxDifference   = maxDifference
-	MixedBatchSize  = mixedBatchSize
+	MixedBatchSize  = classSumBatchSize
 	Violated        = violated
 )
 

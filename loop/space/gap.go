@@ -18,6 +18,8 @@ type Represented struct {
 }
 
 const (
+	// noFactor takes the place of a pair's second factor for a slice of one level.
+	noFactor = -1
 	// gapDraws is the number of target scenarios drawn to estimate the shares of levels and pairs.
 	gapDraws = 20_000
 	// minDeployedShare is the share of deployment below which a slice is never reported as underrepresented.
@@ -36,11 +38,12 @@ const (
 // the share of everything else. Only the factors and pairs that occur in counts are examined, and their
 // missing counts are taken as 0.
 func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Represented, error) {
-	type pair [2]int // factors; the second is -1 for a level alone
+	type pair [2]int // factors; the second is noFactor for a level alone
 	type table struct {
 		// byLevels holds the counts by the levels of the pair's factors. For a level alone, the second code is 0.
 		byLevels map[[2]Code]Represented
-		// The denominators that all combinations of the pair's levels share.
+		// The denominators that all combinations of the pair's levels share. Each is the largest that occurs in counts,
+		// so that it also serves the combinations whose counts are missing.
 		observed, made, evaluated float64
 	}
 
@@ -53,7 +56,7 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 			continue // a pinned factor is held constant on purpose
 		}
 
-		factors := pair{-1, -1}
+		factors := pair{noFactor, noFactor}
 		var levels [2]Code
 		for i, p := range c.Slice {
 			factors[i] = p.Factor
@@ -88,12 +91,11 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 			target[codes] += 0 // adds the key if it is missing
 		}
 
-		// A combination is a gap if its share falls short even of a lower confidence bound of its share of deployment.
 		for codes, share := range target {
 			r, ok := counted.byLevels[codes]
 			if !ok {
 				r.Slice = Slice{{Factor: factors[0], Level: int(codes[0])}}
-				if factors[1] >= 0 {
+				if factors[1] != noFactor {
 					r.Slice = append(r.Slice, Predicate{Factor: factors[1], Level: int(codes[1])})
 				}
 			}
@@ -103,37 +105,15 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 			r.Evaluated.Of = counted.evaluated
 			r.Deployment = r.Deployed(share)
 
-			// As in Deployed, the target counts as targetPseudoCount further observations. Without real observations
-			// there is no sampling error, and the bound is the target share itself.
-			lowerBound := r.Deployment
-			if r.Observed.Of > 0 {
-				lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share,
-					r.Observed.Of+targetPseudoCount)
-			}
-			if lowerBound < minDeployedShare {
-				continue
-			}
-			if r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound) {
+			if r.isGap(share, unboosted) {
 				gaps = append(gaps, r)
 			}
 		}
 	}
 
-	// shortfall is how much share a slice lacks: in the training samples or the evaluated examples, whichever is more.
-	shortfall := func(r *Represented) float64 {
-		deficit := 0.0
-		if r.Made.Of > 0 {
-			deficit = r.Deployment*unboosted - r.Made.Share()
-		}
-		if r.Evaluated.Of > 0 {
-			deficit = max(deficit, r.Deployment-r.Evaluated.Share())
-		}
-		return deficit
-	}
-
 	// Levels before pairs, and then the largest shortfall first. The last comparison undoes the map's random order.
 	slices.SortFunc(gaps, func(a, b Represented) int {
-		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(shortfall(&b), shortfall(&a)),
+		return cmp.Or(len(a.Slice)-len(b.Slice), cmp.Compare(b.shortfall(unboosted), a.shortfall(unboosted)),
 			CompareSlices(a.Slice, b.Slice))
 	})
 
@@ -148,13 +128,39 @@ func (s *Space) Underrepresented(counts []Represented, unboosted float64) ([]Rep
 	return out, nil
 }
 
+// isGap reports whether the slice's share of the training samples or of the evaluated examples falls short even of a
+// lower confidence bound of its share of deployment. share is its target share.
+func (r *Represented) isGap(share, unboosted float64) bool {
+	// As in Deployed, the target counts as targetPseudoCount further observations. Without real observations
+	// there is no sampling error, and the bound is the target share itself.
+	lowerBound := r.Deployment
+	if r.Observed.Of > 0 {
+		lowerBound, _ = statistics.Wilson(r.Observed.Count+targetPseudoCount*share,
+			r.Observed.Of+targetPseudoCount)
+	}
+	return lowerBound >= minDeployedShare &&
+		(r.Made.fallsShortOf(lowerBound*unboosted) || r.Evaluated.fallsShortOf(lowerBound))
+}
+
+// shortfall is how much share a slice lacks: in the training samples or the evaluated examples, whichever is more.
+func (r *Represented) shortfall(unboosted float64) float64 {
+	deficit := 0.0
+	if r.Made.Of > 0 {
+		deficit = r.Deployment*unboosted - r.Made.Share()
+	}
+	if r.Evaluated.Of > 0 {
+		deficit = max(deficit, r.Deployment-r.Evaluated.Share())
+	}
+	return deficit
+}
+
 // drawnPairShares returns the share of gapDraws drawn scenarios that has each combination of two factors' levels. If
-// the second factor is -1, the second code of each combination is 0.
+// the second factor is noFactor, the second code of each combination is 0.
 func drawnPairShares(drawn []Scenario, factors [2]int) map[[2]Code]float64 {
 	shares := make(map[[2]Code]float64)
 	for i := range drawn {
 		codes := [2]Code{drawn[i].Codes[factors[0]]}
-		if factors[1] >= 0 {
+		if factors[1] != noFactor {
 			codes[1] = drawn[i].Codes[factors[1]]
 		}
 		if codes[0].IsLevel() && codes[1].IsLevel() {

@@ -9,7 +9,13 @@ import (
 	"hone/loop/sample"
 )
 
-// Budget specifies the samples that one round may generate.
+// Budget specifies the samples that one round may generate, and the variant of the procedure that decides it.
+//
+// Three things are called pins:
+//
+//	Budget.Pins            manual overrides of slices in the training mixture (see Override), as are Bans
+//	Factor.Pin             fixes a factor at one level in every generated sample; Hold does so for training only
+//	EvaluationPlan.Pinned  slices that get evaluation samples in every round
 type Budget struct {
 	Campaign string `json:"campaign"`
 	// Number of the round, from 1.
@@ -30,6 +36,9 @@ type Budget struct {
 	// Pins and Bans are manual overrides for this round only. They take precedence over the policy's.
 	Pins []Override `json:"pins,omitempty"`
 	Bans []Override `json:"bans,omitempty"`
+
+	// The remaining fields select the decision procedure.
+
 	// Revision selects the decision procedure, so that a stored round replays as it was
 	// decided. New rounds should use LatestRevision.
 	Revision int `json:"revision,omitempty"`
@@ -45,11 +54,13 @@ type Budget struct {
 
 // The revisions of the decision procedure after 0.
 const (
-	// RealExamples adds the twin test (see [Twin]) and the replay of failures on real examples.
+	// RealExamples adds two uses of real examples: the twin test, which compares real with synthetic failures (see
+	// [Twin]), and the replay, which generates samples near the real examples on which the model failed.
 	RealExamples = 1
-	// MainEffects does not split a main effect of grouped rows by a factor that varies within
-	// groups. Its sentences write a run of numeric bins as an interval, and state shares of the
-	// whole round also with a canary.
+	// MainEffects makes three changes:
+	//   - A failing slice of grouped rows is not split by a factor that varies within groups.
+	//   - Explanations write a run of numeric bins as an interval.
+	//   - Explanations state shares of the whole round, even if a policy on trial (a canary) decides part of it.
 	MainEffects    = 2
 	LatestRevision = MainEffects
 )
@@ -139,7 +150,7 @@ const MaxRequests = 10_000
 func Requested(requests []Request) (n uint64) {
 	for _, r := range requests {
 		n += r.Count
-		if n >= sample.MaxQuota || r.Count >= sample.MaxQuota {
+		if n >= sample.MaxQuota || r.Count >= sample.MaxQuota { // a huge Count may have made n wrap around
 			return sample.MaxQuota
 		}
 	}

@@ -11,18 +11,26 @@ import "hone/internal/lists"
 // column for each dependent factor, whose entries say which row of the factor's conditional table the class uses.
 // Neighbouring lines often start with the same entries, so the product over that shared prefix is computed only once.
 //
-// In the code, table.rows holds the entries line after line, and p.classShares holds p(class) for each line.
-// table.sharedPrefix is the number of leading entries that a line shares with the one before it. table.nextDistinct
-// has the layout of rows, and holds the next line that differs in that column or an earlier one. A [Density] is a
-// probability with an extended exponent, against underflow; it is zero exactly if its field Scaled is.
+// For four classes and two factors:
+//
+//	line  rows   sharedPrefix  nextDistinct
+//	0     0 0    0             2 1
+//	1     0 1    1             2 2
+//	2     1 0    0             4 3
+//	3     1 2    1             4 4
+//
+// sharedPrefix counts the leading entries that a line shares with the one before it. nextDistinct is the next line that
+// differs in that column or an earlier one. rows and nextDistinct are stored line after line, and p.classShares holds
+// p(class) for each line. A [Density] is a probability with an extended exponent, against underflow; it is zero exactly
+// if its field Scaled is.
 
 // codeShares returns the share of each scenario's code in every row of every class-dependent factor. The rows of
-// the j-th such factor begin at row first[j], and each row has one entry per scenario.
-func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, first []int) {
+// the j-th such factor begin at row firstRow[j], and each row has one entry per scenario.
+func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, firstRow []int) {
 	rows := 0
-	first = make([]int, len(p.classIndex.factors))
+	firstRow = make([]int, len(p.classIndex.factors))
 	for j, f := range p.classIndex.factors {
-		first[j] = rows
+		firstRow[j] = rows
 		rows += len(p.space.Factors[f].Given.Rows)
 	}
 
@@ -41,18 +49,18 @@ func (p *ComponentSampler) codeShares(scenarios [][]Code) (shares []float64, fir
 		}
 	}
 
-	return shares, first
+	return shares, firstRow
 }
 
-// mixedDensity marginalises over the hidden class: it sums p(class)·p(codes | class) for the class-dependent
+// sumOverClasses marginalises over the hidden class: it sums p(class)·p(codes | class) for the class-dependent
 // factors. Neighbouring classes share a prefix of rows, whose product is computed once. If that product is 0,
 // as in most cells of a joint table, all classes with the prefix are skipped.
-func (p *ComponentSampler) mixedDensity(codes []Code) Density {
+func (p *ComponentSampler) sumOverClasses(codes []Code) Density {
 	table := p.classIndex
-	width := len(p.classIndex.factors)
-	shares, first := p.codeShares([][]Code{codes})
-	product := make([]Density, width+1) // product[j] is that of the first j columns
-	product[0].Scaled = 1               // the empty product
+	numFactors := len(table.factors)
+	shares, firstRow := p.codeShares([][]Code{codes})
+	product := make([]Density, numFactors+1) // product[j] is that of the first j columns
+	product[0].Scaled = 1                    // the empty product
 
 	// prefixLen is the number of columns for which product is up to date.
 	total := Density{}
@@ -65,18 +73,18 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 		}
 
 		// Extend the product along this line, until it is complete or 0.
-		rows := table.rows[line*width : (line+1)*width]
-		for ; prefixLen < width && product[prefixLen].Scaled > 0; prefixLen++ {
-			share := shares[first[prefixLen]+int(rows[prefixLen])]
+		rowOfFactor := table.rows[line*numFactors : (line+1)*numFactors]
+		for ; prefixLen < numFactors && product[prefixLen].Scaled > 0; prefixLen++ {
+			share := shares[firstRow[prefixLen]+int(rowOfFactor[prefixLen])]
 			product[prefixLen+1] = product[prefixLen].Scale(share)
 		}
 
 		// A zero stays in every line with the same prefix, so skip those lines.
 		if product[prefixLen].Scaled == 0 {
-			line = int(table.nextDistinct[line*width+prefixLen-1])
+			line = int(table.nextDistinct[line*numFactors+prefixLen-1])
 			continue
 		}
-		total = total.Add(product[width].Scale(p.classShares[line]))
+		total = total.Add(product[numFactors].Scale(p.classShares[line]))
 		line++
 	}
 
@@ -84,32 +92,32 @@ func (p *ComponentSampler) mixedDensity(codes []Code) Density {
 }
 
 const (
-	// mixedBatchSize is the batch size of mixedDensities, chosen so that its working set fits the L1 cache.
-	mixedBatchSize = 64
+	// classSumBatchSize is the batch size of sumsOverClasses, chosen so that its working set fits the L1 cache.
+	classSumBatchSize = 64
 	// maxUnscaledFactors is the largest number of shares, each at least 2^-32, that may be multiplied as plain float64
-	// values without risk of underflow.
+	// values without risk of underflow: with the class's share, that is 25·32 = 800 bits of the 1022 available.
 	maxUnscaledFactors = 24
 )
 
-// mixedDensities is the batch form of mixedDensity. Its results are bit-identical, and it is much faster
+// sumsOverClasses is the batch form of sumOverClasses. Its results are bit-identical, and it is much faster
 // because it looks up each class's rows once per batch.
-func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
+func (p *ComponentSampler) sumsOverClasses(scenarios [][]Code) []Density {
 	table := p.classIndex
-	width := len(p.classIndex.factors)
+	numFactors := len(table.factors)
 	out := make([]Density, 0, len(scenarios))
-	if width > maxUnscaledFactors {
-		return lists.Map(scenarios, p.mixedDensity)
+	if numFactors > maxUnscaledFactors {
+		return lists.Map(scenarios, p.sumOverClasses)
 	}
 
-	products := make([]float64, (width+1)*mixedBatchSize)
-	total := make([]float64, mixedBatchSize)
+	products := make([]float64, (numFactors+1)*classSumBatchSize)
+	total := make([]float64, classSumBatchSize)
 	for len(scenarios) > 0 {
-		n := min(mixedBatchSize, len(scenarios))
-		shares, first := p.codeShares(scenarios[:n])
+		n := min(classSumBatchSize, len(scenarios))
+		shares, firstRow := p.codeShares(scenarios[:n])
 
-		// This is the loop of mixedDensity with a vector of n scenarios in place of each number. The last column is
+		// This is the loop of sumOverClasses with a vector of n scenarios in place of each number. The last column is
 		// multiplied in while accumulating.
-		column := func(j, row int) []float64 { return shares[(first[j]+row)*n:][:n] }
+		column := func(j, row int) []float64 { return shares[(firstRow[j]+row)*n:][:n] }
 		product := func(j int) []float64 { return products[j*n:][:n] } // product[j] is that of the first j columns
 		for at := range n {
 			products[at] = 1
@@ -122,11 +130,11 @@ func (p *ComponentSampler) mixedDensities(scenarios [][]Code) []Density {
 			if share == 0 {
 				continue
 			}
-			rows := table.rows[line*width : (line+1)*width]
-			for ; prefixLen < width-1; prefixLen++ {
-				multiply(product(prefixLen+1), product(prefixLen), column(prefixLen, int(rows[prefixLen])))
+			rowOfFactor := table.rows[line*numFactors : (line+1)*numFactors]
+			for ; prefixLen < numFactors-1; prefixLen++ {
+				multiply(product(prefixLen+1), product(prefixLen), column(prefixLen, int(rowOfFactor[prefixLen])))
 			}
-			accumulate(total[:n], share, product(prefixLen), column(prefixLen, int(rows[prefixLen])))
+			accumulate(total[:n], share, product(prefixLen), column(prefixLen, int(rowOfFactor[prefixLen])))
 		}
 
 		for _, sum := range total[:n] {
@@ -190,10 +198,10 @@ func (p *ComponentSampler) Densities(scenarios [][]Code) []Density {
 		distinctIndex[i] = at
 	}
 
-	mixed := p.mixedDensities(distinct)
+	classSums := p.sumsOverClasses(distinct)
 	for i := range out {
 		if out[i].Scaled > 0 {
-			out[i] = out[i].Mul(mixed[distinctIndex[i]])
+			out[i] = out[i].Mul(classSums[distinctIndex[i]])
 		}
 	}
 	return out

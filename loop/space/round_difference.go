@@ -129,14 +129,10 @@ func (r *Round) largestShareChange(other *Round) (largest float64) {
 			continue
 		}
 
-		// The counterpart is the training component of the same arm that draws from the same distribution. Its number
-		// may differ. Fixed also includes the level by which quota_by has split the component.
 		otherShare := uint64(0)
 		for j := range other.Components {
 			candidate := &other.Components[j]
-			sameKind := candidate.Domain == sample.Train && candidate.Canary == c.Canary && candidate.Over == c.Over &&
-				len(candidate.Cover) == len(c.Cover)
-			if sameKind && candidate.Slice.Equal(c.Slice) && candidate.Fixed().Equal(c.Fixed()) {
+			if c.isCounterpart(candidate) {
 				otherShare = candidate.Share
 			}
 		}
@@ -144,6 +140,15 @@ func (r *Round) largestShareChange(other *Round) (largest float64) {
 	}
 
 	return largest
+}
+
+// isCounterpart reports whether other is the training component of another round that corresponds to c, whatever its
+// number. It must be in the same arm (stable or canary), draw over the same marginals (Over), fix the same levels,
+// including that of quota_by, and cover as many slices, though not necessarily the same ones. [ShareChange.Of] is
+// coarser: a part of the mixture spans both arms and all levels of quota_by.
+func (c *Component) isCounterpart(other *Component) bool {
+	return other.Domain == sample.Train && other.Canary == c.Canary && other.Over == c.Over &&
+		len(other.Cover) == len(c.Cover) && other.Slice.Equal(c.Slice) && other.Fixed().Equal(c.Fixed())
 }
 
 // ShareChange is the change in the share of one part of the training mixture between two rounds. Components

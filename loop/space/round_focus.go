@@ -10,7 +10,8 @@ import (
 	"hone/loop/sample"
 )
 
-// Focus concentrates a round's curriculum component on the scenarios from which a model has most to learn. It works by
+// Focus concentrates a round's curriculum component on the scenarios from which a model has most to learn. That
+// component is the one drawn over OverCurriculum: the base, tilted towards levels that fail. A focus works by
 // rejection sampling: a forest of regression trees scores each draw, and the score determines the probability of
 // keeping it. That takes only integer arithmetic, so all machines draw the same scenarios (I4). Package focusing fits
 // the forest.
@@ -130,16 +131,17 @@ func (p *ComponentSampler) setFocus(r *Round) error {
 		return invalid.Errorf("round", "the focus does not fit the space")
 	}
 
-	// meanKept normalises the component's density. It is estimated on first use, from draws that share no values.
-	independent := *p
-	independent.Sticky = nil
+	// meanKept normalises the component's density. It is estimated on first use, without sticky factors: those
+	// repeat a value over many draws, so the draws would cover fewer scenarios.
+	nonSticky := *p
+	nonSticky.Sticky = nil
 	p.focus = &focusSampler{
 		Focus:     focus,
 		unfocused: *p,
 		meanKept: sync.OnceValue(func() (mean float64) {
 			for index := range uint32(focusDraws) {
-				if x, err := DrawScenario(independent.space, &independent, index); err == nil {
-					mean += float64(focus.Kept(independent.space, x)) / focusDraws
+				if x, err := DrawScenario(nonSticky.space, &nonSticky, index); err == nil {
+					mean += float64(focus.Kept(nonSticky.space, x)) / focusDraws
 				}
 			}
 			return mean
@@ -149,19 +151,19 @@ func (p *ComponentSampler) setFocus(r *Round) error {
 }
 
 // draw returns the first kept candidate for an index. The n-th candidates of all indices form one low-discrepancy
-// sequence.
+// sequence. The loop ends because every candidate is kept with a probability of at least 1/256.
 func (f *focusSampler) draw(index uint32) (Scenario, error) {
 	candidates := f.unfocused
 	for {
 		x, err := DrawScenario(candidates.space, &candidates, index)
 
-		// The complemented key gives the decision to keep a sequence of its own, apart from the factors' sequences.
-		variate := int(point(^candidates.redrawKey, index) >> 24) // uniform from 0 to 255
-		if err != nil || variate < f.Kept(candidates.space, x) {
+		// Whether to keep x is decided by another sequence than the factors', whose key is the complement of redrawKey.
+		keepVariate := int(point(^candidates.redrawKey, index) >> 24) // uniform from 0 to 255
+		if err != nil || keepVariate < f.Kept(candidates.space, x) {
 			return x, err
 		}
 
-		// Derive the sequences of the next candidate.
+		// Hash the keys, which select the sequences of the factors and of redraws, to get the next candidate.
 		candidates.keys = lists.Map(candidates.keys, sample.Mix64)
 		candidates.redrawKey = sample.Mix64(candidates.redrawKey)
 	}

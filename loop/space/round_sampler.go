@@ -44,6 +44,12 @@ type componentName struct {
 }
 
 // ComponentSampler is a component prepared for sampling.
+// Its kind is the first of these that applies:
+//
+//	coverParts is set   draws from one of coverParts
+//	focus is set        filters the draws of focus.unfocused, which is of one of the next two kinds
+//	strata is set       draws a stratum, and then from its plain sampler
+//	otherwise           plain: draws from marginals
 type ComponentSampler struct {
 	space     *Space
 	Component *Component
@@ -137,18 +143,7 @@ func NewSampler(s *Space, r *Round) (*Sampler, error) {
 // it has no tilt.
 func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
 	if len(c.Cover) > 0 {
-		p := ComponentSampler{space: x.space, Component: c, coverParts: make([]ComponentSampler, len(c.Cover))}
-		for i, slice := range c.Cover {
-			part := *c
-			part.Slice = slice
-			part.Cover = nil
-			var err error
-			p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted)
-			if err != nil {
-				return ComponentSampler{}, err
-			}
-		}
-		return p, nil
+		return newCoverSampler(x, r, c, tilted)
 	}
 
 	if c.Canary && r.Canary == nil {
@@ -162,10 +157,9 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 			c.Over)
 	}
 
-	// tilted.By is the stratifying factor, or negative, and tilted has a tree of marginals and shapes for each stratum.
-	// A tilt without strata has one of each, and just replaces the marginals. One with strata is applied by stratify.
+	// A tilt without strata just replaces the marginals and the shapes. One with strata is applied by stratify, below.
 	var shapes []shape
-	if tilted != nil && tilted.By < 0 {
+	if tilted != nil && !tilted.stratified() {
 		shapes = tilted.shapes[0]
 		over = tilted.trees[0]
 	}
@@ -192,7 +186,7 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 	}
 
 	// A stratified component is not drawn from these marginals; stratify checks its strata instead.
-	stratified := tilted != nil && tilted.By >= 0
+	stratified := tilted != nil && tilted.stratified()
 	if acceptance < MinAcceptance && !stratified {
 		return ComponentSampler{}, invalid.Errorf("round", "the constraints leave %.2g of component %s",
 			acceptance, s.Describe(fixed)).
@@ -218,6 +212,22 @@ func NewComponentSampler(x *Feasibility, r *Round, c *Component, tilted *Distrib
 		err = p.stratify(x, tilted)
 	}
 	return p, err
+}
+
+// newCoverSampler prepares a component with a Cover: a list of slices, each of which gets a sub-component.
+func newCoverSampler(x *Feasibility, r *Round, c *Component, tilted *Distribution) (ComponentSampler, error) {
+	p := ComponentSampler{space: x.space, Component: c, coverParts: make([]ComponentSampler, len(c.Cover))}
+	for i, slice := range c.Cover {
+		part := *c
+		part.Slice = slice
+		part.Cover = nil
+		var err error
+		p.coverParts[i], err = NewComponentSampler(x, r, &part, tilted)
+		if err != nil {
+			return ComponentSampler{}, err
+		}
+	}
+	return p, nil
 }
 
 // stratify divides a component into the strata of its tilt. Its own marginals stay
@@ -258,7 +268,7 @@ func (p *ComponentSampler) stratify(x *Feasibility, tilted *Distribution) error 
 	p.strata = strata
 	p.by = tilted.By
 	p.strataShares = Quantise(weights)
-	p.classShares = nil
+	p.classShares = nil // each stratum has its own, and Densities must not batch over the untilted ones
 	return nil
 }
 
@@ -292,7 +302,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 	if p.strata != nil {
 		level, fraction := InverseCDF(p.strataShares, p.variate(p.by, index, 0))
 		stratum := p.strata[level]
-		stratum.Sticky = p.Sticky
+		stratum.Sticky = p.Sticky // callers that need independent draws clear Sticky after stratify has copied it
 		out, err := DrawScenario(s, &stratum, index)
 		if err == nil {
 			out.Fractions[p.by] = fraction // the position in the bin comes from the draw that chose the level
@@ -333,7 +343,7 @@ func DrawScenario(s *Space, p *ComponentSampler, index uint32) (Scenario, error)
 }
 
 // coverPart returns the Cover sub-component for an index. Training samples cycle through the sub-components,
-// because they must complete the coverage. Evaluation samples pick one at random.
+// so that every slice gets a sample. Evaluation samples pick one at random, from a sequence with a key of its own.
 func (p *ComponentSampler) coverPart(index uint32) *ComponentSampler {
 	n := uint64(len(p.coverParts))
 	if p.Component.Domain == sample.Train {
@@ -399,7 +409,7 @@ func (p *ComponentSampler) densityAt(x Scenario) Density {
 	// probability of keeping the draw, and the positions in the bins. d.Scaled is 0 only if the density is.
 	d := p.classFreeDensity(codes)
 	if p.classShares != nil && d.Scaled > 0 {
-		d = d.Mul(p.mixedDensity(codes))
+		d = d.Mul(p.sumOverClasses(codes))
 	}
 	if p.focus != nil && d.Scaled > 0 {
 		d = d.Scale(float64(p.focus.Kept(p.space, x)) / p.focus.meanKept())

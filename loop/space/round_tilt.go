@@ -173,6 +173,17 @@ type stratumSlice struct {
 	acceptance, Mass float64
 }
 
+// stratified reports whether the distribution has a stratifying factor.
+func (d *Distribution) stratified() bool { return d.By >= 0 }
+
+// stratum returns the slice and the share of a stratum. Without a stratifying factor, the only stratum is everything.
+func (d *Distribution) stratum(i int) (slice Slice, share float64) {
+	if !d.stratified() {
+		return nil, 1
+	}
+	return Slice{{Factor: d.By, Level: i}}, d.Shares[i]
+}
+
 // Within splits a slice by stratum. Strata in which the slice cannot be drawn are left
 // out.
 func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, error) {
@@ -181,20 +192,18 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 	for stratum, tree := range d.trees {
 		part := stratumSlice{Stratum: stratum, slice: slice}
 
-		// Narrow the slice to this stratum. Without a stratifying factor, the only stratum is everything.
-		var wholeStratum Slice
-		share := 1.0
-		if d.By >= 0 {
-			share = d.Shares[stratum]
+		// Narrow the slice to this stratum.
+		wholeStratum, share := d.stratum(stratum)
+		if d.stratified() {
 			if share == 0 || (fixedStrata != nil && !fixedStrata.Holds(Code(stratum))) {
 				continue
 			}
-			wholeStratum = Slice{{Factor: d.By, Level: stratum}}
 			part.slice = slice.With(wholeStratum[0])
 		}
 
 		var err error
-		part.marginals, part.Mass = ConditionOn(x.space, tree, part.slice)
+		var unconstrainedMass float64
+		part.marginals, unconstrainedMass = ConditionOn(x.space, tree, part.slice)
 		if part.marginals == nil {
 			continue
 		}
@@ -215,7 +224,8 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 
 		// The stratum's share, times the slice's probability within the stratum under the constraints. The slice can be
 		// drawn, so its mass must stay positive even if the product underflows.
-		part.Mass = max(math.SmallestNonzeroFloat64, share*part.Mass*part.acceptance/(stratumMass*stratumAcceptance))
+		part.Mass = max(math.SmallestNonzeroFloat64,
+			share*unconstrainedMass*part.acceptance/(stratumMass*stratumAcceptance))
 		out = append(out, part)
 	}
 
@@ -224,7 +234,7 @@ func (d *Distribution) Within(x *Feasibility, slice Slice) ([]stratumSlice, erro
 
 // Mass is the probability of a slice, with constraints.
 func (d *Distribution) Mass(x *Feasibility, slice Slice) (total float64, err error) {
-	if d.By < 0 {
+	if !d.stratified() {
 		return x.Mass(d.trees[0], slice)
 	}
 	parts, err := d.Within(x, slice)
@@ -233,7 +243,7 @@ func (d *Distribution) Mass(x *Feasibility, slice Slice) (total float64, err err
 
 // Drawable reports whether a component that fixes the slice can be drawn.
 func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
-	if d.By < 0 {
+	if !d.stratified() {
 		return x.Drawable(d.trees[0], slice)
 	}
 	parts, err := d.Within(x, slice)
@@ -244,9 +254,10 @@ func (d *Distribution) Drawable(x *Feasibility, slice Slice) (bool, error) {
 // draw different scenarios and must not be given such a round.
 func (r *Round) Tilted() bool { return r.Tilt != nil || (r.Canary != nil && r.Canary.Tilt != nil) }
 
-// Revised reports whether the round uses a feature added after the original decision procedure: a tilt, a
-// replay of real failures, or a twin test, which compares real with synthetic failures. Their state in the memory
-// counts too.
+// Revised reports whether the round uses a feature that the original decision procedure lacked. The coordinator needs
+// that to tell which version of its state can hold the round. The features are a tilt, a replay (samples near real
+// failures) and a twin test (a comparison of real with synthetic failures). Their traces in Memory, which carries state
+// from round to round, count too.
 func (r *Round) Revised() bool {
 	hasRevisedState := func(m *Memory) bool {
 		return m.Tilted || slices.ContainsFunc(m.Probed, func(p Probed) bool { return p.Twin })
@@ -283,13 +294,7 @@ func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
 		// sums accumulates each level's share over the strata, weighted by their shares.
 		sums := make([]TiltedLevel, len(s.Factors[f.Factor].Levels))
 		for stratum, tree := range d.trees {
-			share := 1.0
-			var slice Slice
-			if d.By >= 0 {
-				share = d.Shares[stratum]
-				slice = Slice{{Factor: d.By, Level: stratum}}
-			}
-
+			slice, share := d.stratum(stratum)
 			before, _ := ConditionOn(s, base, slice)
 			after, _ := ConditionOn(s, tree, slice)
 			if before == nil || after == nil {
@@ -299,13 +304,12 @@ func (t *Tilt) Levels(s *Space, base []Marginal) []TiltedLevel {
 			from := NodeShares(s, before, f.Factor)
 			to := NodeShares(s, after, f.Factor)
 			for l := range sums {
-				sums[l] = TiltedLevel{
-					Factor:  f.Factor,
-					Level:   l,
-					Stratum: -1,
-					From:    sums[l].From + share*from[l],
-					To:      sums[l].To + share*to[l],
-				}
+				overallLevel := &sums[l]
+				overallLevel.Factor = f.Factor
+				overallLevel.Level = l
+				overallLevel.Stratum = -1
+				overallLevel.From += share * from[l]
+				overallLevel.To += share * to[l]
 
 				if len(f.Odds) > 1 {
 					stratified = append(stratified, TiltedLevel{

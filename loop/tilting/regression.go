@@ -65,16 +65,21 @@ type regression struct {
 }
 
 // term is one part of a factor's effect: a curve times a coefficient or, without a curve, a coefficient for each cell.
-// An interaction has its own coefficients in each stratum.
+// An interaction has its own coefficients in each stratum. coefficients is indexed by:
+//
+//	             curve           no curve
+//	main effect  0 (only one)    cell
+//	interaction  stratum         stratum·cells + cell
 type term struct {
 	grid        *grid
 	curve       []float64
 	interaction bool
-	// centres holds the curve's mean in each stratum, which ranks within strata cannot show.
+	// centres holds the curve's mean in each stratum. It is subtracted from the curve, because the ranks have mean 0 in
+	// each stratum.
 	centres      []float64
 	coefficients []float64
-	// fitted holds the sums from which the coefficients were last set.
-	fitted sums
+	// lastSums holds the sums from which the coefficients were last set.
+	lastSums sums
 }
 
 // regress fits the effects of the factors. stratifier is the stratifying factor, or -1. Only the factors in
@@ -118,7 +123,7 @@ func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, stratif
 	values := scores.Values
 	// standardise rewrites one stratum's values in place, and reports whether they differ.
 	standardise := statistics.Ranks
-	if scores.View != "" {
+	if isView(scores) {
 		values = slices.Clone(values)
 		statistics.Ranks(values)
 		standardise = centre
@@ -242,22 +247,22 @@ func (r *regression) newTerm(g *grid, curve []float64, interaction bool) *term {
 }
 
 // at returns the index of the coefficient that applies to a cell of a stratum, and the predictor that it multiplies.
-func (t *term) at(stratum, cell int) (group int, predictor float64) {
+func (t *term) at(stratum, cell int) (coefficient int, predictor float64) {
 	if t.interaction {
-		group = stratum
+		coefficient = stratum
 	}
 	if t.curve == nil {
-		return group*t.grid.cells() + cell, 1
+		return coefficient*t.grid.cells() + cell, 1
 	}
-	return group, t.curve[cell] - t.centres[stratum]
+	return coefficient, t.curve[cell] - t.centres[stratum]
 }
 
 // add adds sign times a term's fitted values to the residuals.
 func (r *regression) add(residuals []float64, sign float64, t *term) {
 	for row, cell := range r.cellOf[t.grid] {
 		if cell >= 0 {
-			group, predictor := t.at(int(r.stratumOf[row]), int(cell))
-			residuals[row] += sign * t.coefficients[group] * predictor
+			coefficient, predictor := t.at(int(r.stratumOf[row]), int(cell))
+			residuals[row] += sign * t.coefficients[coefficient] * predictor
 		}
 	}
 }
@@ -323,7 +328,7 @@ func (r *regression) backfit() {
 // shrink sets the coefficients to their ridge estimates. The less significant a term is, the more it is shrunk, because
 // noise would otherwise accumulate over the rounds.
 func (t *term) shrink(s sums) {
-	t.fitted = s
+	t.lastSums = s
 	if len(t.coefficients) == 1 {
 		// kept = χ⁴/(χ⁴ + halvedChiSquare²) is a smooth threshold: near 0 for noise, and near 1 for a clear effect.
 		strength := s.chiSquare * s.chiSquare
@@ -375,16 +380,17 @@ func (r *regression) significant() bool {
 
 // relevance is the evidence that a factor has any effect, on the scale of a chi-squared statistic with two degrees of
 // freedom: about 2 without an effect, and larger with one. A curve adds its own χ². A term with several coefficients
-// adds 2+2z, because such a statistic has the mean 2 and the standard deviation 2.
+// adds 2+2z, because such a statistic has the mean 2 and the standard deviation 2. For example, χ² = 16 with 8
+// degrees of freedom has z = 2, and adds 6.
 func (r *regression) relevance(g *grid) (total float64) {
 	for _, t := range r.terms {
-		if t.grid != g || t.fitted.freedom == 0 {
+		if t.grid != g || t.lastSums.freedom == 0 {
 			continue
 		}
-		z := (t.fitted.chiSquare - t.fitted.freedom) / math.Sqrt(2*t.fitted.freedom)
+		z := (t.lastSums.chiSquare - t.lastSums.freedom) / math.Sqrt(2*t.lastSums.freedom)
 		switch {
 		case len(t.coefficients) == 1:
-			total += t.fitted.chiSquare
+			total += t.lastSums.chiSquare
 		case !t.interaction || z > relevantMinZ:
 			total += max(0, 2+2*z)
 		}
@@ -404,10 +410,10 @@ func (r *regression) effect(g *grid) table {
 			effect = effect.expand(len(r.informative))
 		}
 
-		for stratum, row := range effect {
-			for cell := range row {
-				group, predictor := t.at(stratum, cell)
-				row[cell] += t.coefficients[group] * predictor
+		for stratum, effectByCell := range effect {
+			for cell := range effectByCell {
+				coefficient, predictor := t.at(stratum, cell)
+				effectByCell[cell] += t.coefficients[coefficient] * predictor
 			}
 		}
 	}

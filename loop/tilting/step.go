@@ -53,20 +53,21 @@ const (
 	maxCheckedCells = 2000
 )
 
-// override ends each note on a protected factor: one that is not tilted, because that would distort the labels.
-const override = "To tilt such a factor nevertheless, give it tilt: true in the space."
+// overrideHint ends each note on a protected factor: one that is not tilted, because that would distort the labels.
+const overrideHint = "To tilt such a factor nevertheless, give it tilt: true in the space."
 
-// Protections returns those of a round's notes that name protected factors, followed by one override.
+// Protections returns those of a round's notes that name protected factors, followed by one overrideHint.
+// A round stores its notes only as text, so they are recognised by that ending.
 func Protections(notes []string) (sentences []string) {
 	for _, note := range notes {
-		if sentence, ok := strings.CutSuffix(note, " "+override); ok {
+		if sentence, ok := strings.CutSuffix(note, " "+overrideHint); ok {
 			sentences = append(sentences, sentence)
 		}
 	}
 	if len(sentences) == 0 {
 		return nil
 	}
-	return append(sentences, override)
+	return append(sentences, overrideHint)
 }
 
 // Input is what a step depends on.
@@ -189,7 +190,13 @@ func (x *stepper) chooseFactors() {
 	}
 }
 
-// stratifier returns the factor within whose levels scores are ranked, or -1.
+// stratifier returns the factor within whose levels scores are ranked. That is the first of:
+//
+//  1. the previous tilt's stratifying factor
+//  2. the budget's quota_by
+//  3. a factor that determines the class of the labels
+//  4. the factor that GuessClass takes for the class, if there is no previous tilt
+//  5. none: -1
 func (x *stepper) stratifier() int {
 	if x.Previous != nil && x.Previous.By != nil {
 		return *x.Previous.By
@@ -209,7 +216,7 @@ func (x *stepper) stratifier() int {
 		}
 	}
 
-	// Once a factor has converged, it has no effect of its own either, and would be mistaken for a class.
+	// GuessClass looks for a factor without an effect of its own, and would mistake a converged factor for one.
 	if x.Previous != nil {
 		return -1
 	}
@@ -219,7 +226,7 @@ func (x *stepper) stratifier() int {
 // fitScores regresses the scores that call for a step. If there are none, it notes why.
 func (x *stepper) fitScores() (fits []fit) {
 	x.Informative = make([]bool, numStrata(x.Space, x.by))
-	modelScores := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View == "" })
+	modelScores := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return !isView(&s) })
 
 	var reasons []string
 	for i := range x.Evidence.Scores {
@@ -231,7 +238,7 @@ func (x *stepper) fitScores() (fits []fit) {
 		}
 
 		f := fit{regression: r, model: scores.Model}
-		if scores.View != "" {
+		if isView(scores) {
 			f.stepSize = stepSize{gain: viewStepSize.gain * scores.Gap * scores.Gap, limit: viewStepSize.limit}
 		} else {
 			decay := math.Sqrt(float64(x.steps))
@@ -245,9 +252,17 @@ func (x *stepper) fitScores() (fits []fit) {
 			x.Informative[stratum] = x.Informative[stratum] || informative
 		}
 	}
-	if len(fits) > 0 {
-		return fits
+	if len(fits) == 0 {
+		x.noteNoStep(reasons)
 	}
+	return fits
+}
+
+// isView reports whether the scores compare samples with real images, and so are not a model's.
+func isView(scores *evidence.SampleScores) bool { return scores.View != "" }
+
+// noteNoStep notes each distinct reason for which no step is taken.
+func (x *stepper) noteNoStep(reasons []string) {
 
 	outcome := "The tilt stays as it is"
 	if x.Previous == nil {
@@ -257,12 +272,11 @@ func (x *stepper) fitScores() (fits []fit) {
 	for _, reason := range slices.Compact(reasons) {
 		x.notef("%s: %s.", outcome, reason)
 	}
-	return nil
 }
 
 // regress fits one set of scores, or says why they call for no step.
 func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason string) {
-	if scores.View != "" && scores.Gap == 0 {
+	if isView(scores) && scores.Gap == 0 {
 		return nil, "the recent samples do not differ significantly from the real images"
 	}
 	if x.Previous != nil && scores.Age > 0 {
@@ -276,15 +290,20 @@ func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason 
 		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)
 	case len(r.ranks) == 0:
 		return nil, "all sample scores are equal"
-	case scores.View == "" && !r.significant(): // a view has passed a two-sample test instead
+	case !isView(scores) && !r.significant(): // a view has passed a two-sample test instead
 		return nil, fmt.Sprintf("the factors predict the %d sample scores no better than chance", len(r.ranks))
 	}
 	return r, ""
 }
 
-// move returns a factor's log odds after the step, unless the factor is protected.
+// move returns a factor's log odds after the step. The first case that applies decides:
+//
+//	the space says tilt: false                          no tilt
+//	the space says tilt: true                           the step
+//	the factor must stay fixed (fixedBecause)           no tilt, with a note
+//	the step would minimise a property of the labels    the previous odds, or no tilt if they do so too; with a note
+//	otherwise                                           the step
 func (x *stepper) move(g *grid, fits []fit) table {
-	// If the space sets the factor's key tilt, that overrides the protections below.
 	if g.Tilt != nil && !*g.Tilt {
 		return g.newTable()
 	}
@@ -295,7 +314,7 @@ func (x *stepper) move(g *grid, fits []fit) table {
 	}
 
 	if reason := x.fixedBecause(g); reason != "" {
-		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, override)
+		x.notef("Factor %s is not tilted, because %s. %s", g.Name, reason, overrideHint)
 		return g.newTable()
 	}
 	for _, effect := range x.labels[g] {
@@ -303,7 +322,7 @@ func (x *stepper) move(g *grid, fits []fit) table {
 			continue
 		}
 		x.notef("Factor %s does not follow the scores, which would minimise the %s of the labelled objects. %s",
-			g.Name, effect.property, override)
+			g.Name, effect.property, overrideHint)
 
 		// Refuse the step. If the previous odds do the same harm, the effect was not yet known: undo those too.
 		if effect.minimises(g, before) {
