@@ -255,15 +255,15 @@ func (s *Space) DriftOfSlices(sightings []SliceSighting) ([]SliceDrift, error) {
 
 		// Apply the two tests of Space.Drift to the counts inside and outside the slice: a likelihood ratio, and
 		// Stray's test of an excess in either count, whose p-value is therefore doubled. ratioWeight divides the false
-		// alarm probability between the two. They need a target share strictly between 0 and 1; otherwise, test the
-		// slice's observations as unexpected values.
+		// alarm probability between the two. They need a target share strictly between 0 and 1; otherwise, test for
+		// unexpected values: those inside a slice whose share is 0, or outside one whose share is 1.
 		if share > 0 && share < 1 {
 			pValue := min(statistics.Stray(counts[0], d.Things, share, driftHorizon),
 				statistics.Stray(counts[1], d.Things, 1-share, driftHorizon))
 			d.Evidence = max(ratioWeight*dirichletRatio(counts, shares, d.Things),
 				(1-ratioWeight)/max(2*pValue, math.SmallestNonzeroFloat64))
 		} else {
-			d.Evidence = unexpectedRatio(counts[0], d.Things)
+			d.Evidence = unexpectedRatio(math.Abs(counts[0]-share*d.Things), d.Things)
 		}
 
 		d.Evidence /= float64(len(sightings))

@@ -141,3 +141,16 @@ func TestPresenceAmong(t *testing.T) {
 		}
 	}
 }
+
+// If the target puts everything in a slice, the observations outside it are the unexpected ones.
+func TestCertainSliceDrifts(t *testing.T) {
+	sp := &space.Space{Name: "parts", Factors: []space.Factor{
+		{Name: "ground", Kind: space.Categorical, Levels: []space.Level{{Name: "plain", Target: 1}, {Name: "metal"}}},
+	}}
+	for count, want := range map[float64]bool{1000: false, 0: true} {
+		d, err := sp.DriftOfSlices([]space.SliceSighting{{space.Slice{{}}, space.Presence{count, 1000}}})
+		if err != nil || d[0].Drifted != want || (d[0].Evidence > 1) != want {
+			t.Errorf("%v of 1,000 things in the slice: %+v, %v", count, d, err)
+		}
+	}
+}
