@@ -155,7 +155,7 @@ func widen(c Cell, significant []Cell, rate, fraction float64) Cell {
 }
 
 // isPredicateSubset reports whether a wider slice only drops predicates, and extends none.
-func isPredicateSubset(s space.Slice, wider space.Slice) bool {
+func isPredicateSubset(s, wider space.Slice) bool {
 	return !slices.ContainsFunc(wider, func(p space.Predicate) bool { return !slices.Contains(s, p) })
 }
 

@@ -44,7 +44,7 @@ func weightedBenjaminiHochberg(withoutRuns, withRuns []Cell, tests, runTests, nu
 
 // addsNoRun reports whether inner, which lies inside outer, adds no run of its own. A run that spans most levels holds
 // most of the failures of any slice, and so is uninformative.
-func addsNoRun(inner space.Slice, outer space.Slice) bool {
+func addsNoRun(inner, outer space.Slice) bool {
 	return !slices.ContainsFunc(inner, func(p space.Predicate) bool { return p.Run > 0 && !slices.Contains(outer, p) })
 }
 
@@ -201,7 +201,7 @@ func (sc *SliceCounts) preferRemembered(c Cell, remembered []space.Slice, rate f
 }
 
 // sharedLevels returns the Jaccard index of the two slices' sets of level combinations.
-func sharedLevels(a space.Slice, b space.Slice) float64 {
+func sharedLevels(a, b space.Slice) float64 {
 	if !space.Overlaps(a, b) { // also if their factors differ
 		return 0
 	}
