@@ -97,6 +97,6 @@ func (l *Leader) FillCommit(s *state.State, c *state.Commit, deliveries []*Deliv
 		}
 	}
 
-	c.Meters = l.readings(s, maps.Keys(meterKeys))
+	c.Meters = l.takeReadings(s, maps.Keys(meterKeys))
 	c.Awaited = l.tooEarlyToHalt(s, deliveries)
 }

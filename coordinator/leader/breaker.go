@@ -38,18 +38,19 @@ func (p Timeouts) OrDefault() Timeouts {
 
 // breaker is a circuit breaker for a campaign whose samples cannot be judged, because a gate fails or the lake is
 // unavailable. A worker keeps each unit that could not be judged, to deliver it again. Without the breaker, workers
-// would fill up with such kept units, and take no more work of any campaign. The breaker has three states:
+// would fill up with such kept units, and take no more work of any campaign. The breaker has four states:
 //
-//   - closed (backoff is 0): units are leased and judged as usual. tripThreshold consecutive failures open it.
-//   - open (openUntil is set): leasing is suspended, and only occasional probes go to the gates.
-//   - half-open (backoff is set, openUntil is not): leasing has resumed, but the next failure opens it again.
+//	state         isOpen  hasTripped  leasing    to the gates    next state
+//	closed        no      no          yes        every delivery  open, after tripThreshold consecutive failures
+//	open          yes     yes         suspended  only probes     half-open, at openUntil
+//	half-open     no      yes         yes        only probes     open, after one failure
+//	gate loading  yes     no          suspended  every delivery  closed, at openUntil, but one failure opens it
 //
-// In every state, a committed delivery deletes the breaker. [Leader.GateLoading] uses a fourth combination, openUntil
-// without a backoff: leasing is suspended, but every delivery goes to the gates.
+// In every state, a committed delivery deletes the breaker, which closes it.
 type breaker struct {
 	// consecutiveFailures counts the consecutive units that could not be judged.
 	consecutiveFailures int
-	// openUntil is when the open period ends; zero while the breaker is closed. backoff is its length, which doubles.
+	// openUntil is when the open period ends, if isOpen. backoff is its length, which doubles.
 	openUntil time.Time
 	backoff   time.Duration
 	// probeStarted is when the outstanding probe was sent, and nextProbe when another may be. A probe is a delivery
@@ -57,8 +58,14 @@ type breaker struct {
 	probeStarted, nextProbe time.Time
 }
 
+func (b *breaker) isOpen() bool     { return !b.openUntil.IsZero() }
+func (b *breaker) hasTripped() bool { return b.backoff > 0 }
+
 // tripThreshold is the number of consecutive unjudged units that opens the breaker.
 const tripThreshold = 8
+
+// aboutToTrip is the count with which a half-open breaker starts: one more failure opens it.
+const aboutToTrip = tripThreshold - 1
 
 // MaxKept is the number of unjudged units that a worker may keep: few enough to leave space for other work, but as
 // many as it may have finished when it learns of the first failure.
@@ -68,10 +75,10 @@ func MaxKept(slots int) int { return 30 + 3*slots }
 // too long, or keeps too many.
 func (l *Leader) recordUnjudged(
 	s *state.State, sess *session, u loop.Unit, cause error, now time.Time,
-) (exhausted bool) {
+) (giveUp bool) {
 	campaign := u.Campaign
 	l.recordFailure(u, cause.Error(), now)
-	l.recordExhausted(campaign, cause.Error()) // pauses the campaign if the cause is an exhausted API quota
+	l.pauseIfQuotaSpent(campaign, cause.Error())
 	b := l.breakers[campaign]
 	if b == nil {
 		b = new(breaker)
@@ -80,11 +87,11 @@ func (l *Leader) recordUnjudged(
 
 	// A redelivery of a kept unit counts as another failure only after the breaker has tripped.
 	isRedelivery := sess != nil && !sess.kept[u].IsZero()
-	if !isRedelivery || b.backoff > 0 {
+	if !isRedelivery || b.hasTripped() {
 		b.consecutiveFailures++
 	}
 
-	if b.consecutiveFailures >= tripThreshold && b.openUntil.IsZero() &&
+	if b.consecutiveFailures >= tripThreshold && !b.isOpen() &&
 		!fault.Planted("go on making what cannot be judged") {
 		b.trip(now, &l.options.Timeouts)
 		l.updateLeasing(s, campaign)
@@ -102,19 +109,20 @@ func (b *breaker) trip(now time.Time, timeouts *Timeouts) {
 }
 
 // recordKept records that a worker keeps a unit for redelivery, or reports that it should give the unit up.
-func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts *Timeouts) (exhausted bool) {
+func (b *breaker) recordKept(sess *session, u loop.Unit, now time.Time, timeouts *Timeouts) (giveUp bool) {
 	if sess == nil {
 		return false
 	}
 	if since, known := sess.kept[u]; known {
-		// A count this high means that no other unit can be judged either, so this unit is not the cause.
-		return now.Sub(since) >= timeouts.KeepTimeout && b.consecutiveFailures < tripThreshold-1
+		// If other units cannot be judged either, this unit is not the cause.
+		keptTooLong := now.Sub(since) >= timeouts.KeepTimeout
+		return keptTooLong && b.consecutiveFailures < aboutToTrip
 	}
 
 	if len(sess.kept) >= MaxKept(sess.worker.Slots) {
 		// The worker keeps too many. But while the breaker is half-open the gates are being probed, so wait for the
 		// result.
-		halfOpen := b.backoff != 0 && b.openUntil.IsZero()
+		halfOpen := b.hasTripped() && !b.isOpen()
 		return !halfOpen
 	}
 
@@ -138,7 +146,7 @@ func (l *Leader) StagingFailed(s *state.State, worker string, u loop.Unit, cause
 func (l *Leader) resetBreaker(s *state.State, campaign string) {
 	if b := l.breakers[campaign]; b != nil {
 		delete(l.breakers, campaign)
-		if !b.openUntil.IsZero() {
+		if b.isOpen() {
 			l.updateLeasing(s, campaign)
 		}
 	}
@@ -154,17 +162,17 @@ func (b *breaker) probeFailed(now time.Time, timeouts *Timeouts) {
 }
 
 // BreakerAllows reports whether a campaign's delivery may go to the gates now. Once the breaker has tripped, only
-// occasional probes may. For the other deliveries the caller calls ShortCircuited, so that they do not block other
-// campaigns.
+// occasional probes may, and a true result starts one. For the other deliveries the caller calls ShortCircuited, so
+// that they do not block other campaigns.
 func (l *Leader) BreakerAllows(campaign string, now time.Time) bool {
 	b := l.breakers[campaign]
-	return b == nil || b.backoff == 0 || b.startProbe(now)
+	return b == nil || !b.hasTripped() || b.startProbe(now)
 }
 
 // startProbe reports whether a probe may be sent now, and records it. No probe starts once the open period is over,
 // because newly leased units would find the gates busy.
 func (b *breaker) startProbe(now time.Time) bool {
-	openPeriodIsOver := !b.openUntil.IsZero() && !now.Before(b.openUntil)
+	openPeriodIsOver := b.isOpen() && !now.Before(b.openUntil)
 	if !b.probeStarted.IsZero() || now.Before(b.nextProbe) || openPeriodIsOver {
 		return false
 	}
@@ -173,8 +181,8 @@ func (b *breaker) startProbe(now time.Time) bool {
 }
 
 // ShortCircuited records that the breaker kept a delivery from the gates, and returns the gates' last error. As with
-// [Leader.InDoubt], the worker keeps the unit for redelivery, unless exhausted says that it should give the unit up.
-func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exhausted bool, cause error) {
+// [Leader.InDoubt], the worker keeps the unit for redelivery, unless giveUp is true.
+func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (giveUp bool, cause error) {
 	l.dequeue(s, d)
 	cause = errors.New(l.failures[d.Unit.Campaign].problem)
 	b := l.breakers[d.Unit.Campaign]
@@ -187,7 +195,7 @@ func (l *Leader) ShortCircuited(s *state.State, d *Delivery, now time.Time) (exh
 
 // GateLoading records that a delivery must wait for a gate to load its references. That is no failure: the worker keeps
 // the unit without a time limit, and every redelivery goes to the gates. Leasing stops until one of them is committed,
-// so that workers stay free for other campaigns.
+// or until MinBackoff passes without another call, so that workers stay free for other campaigns.
 func (l *Leader) GateLoading(s *state.State, d *Delivery, cause error, now time.Time) {
 	campaign := d.Unit.Campaign
 	l.endJudging(d)
@@ -217,15 +225,16 @@ func (l *Leader) halfOpenBreakers(s *state.State, now time.Time) {
 }
 
 // tryHalfOpen half-opens the breaker and returns true if the open period is over and a probe could be sent at once.
+// If the next probe is not due yet, it extends the open period until then.
 func (b *breaker) tryHalfOpen(now time.Time) bool {
-	if b.openUntil.IsZero() || now.Before(b.openUntil) || !b.probeStarted.IsZero() {
+	if !b.isOpen() || now.Before(b.openUntil) || !b.probeStarted.IsZero() {
 		return false
 	}
 	if now.Before(b.nextProbe) {
 		b.openUntil = b.nextProbe
 		return false
 	}
-	b.consecutiveFailures = tripThreshold - 1 // one more failure trips it
+	b.consecutiveFailures = aboutToTrip
 	b.openUntil = time.Time{}
 	return true
 }
@@ -233,5 +242,5 @@ func (b *breaker) tryHalfOpen(now time.Time) bool {
 // breakerOpen reports whether a campaign's circuit breaker is open.
 func (l *Leader) breakerOpen(campaign string) bool {
 	b := l.breakers[campaign]
-	return b != nil && !b.openUntil.IsZero()
+	return b != nil && b.isOpen()
 }

@@ -50,7 +50,7 @@ const (
 	ByLoading
 )
 
-// DeadlineState says whether a deadline will be met.
+// DeadlineState says whether a deadline will be met. The values are ordered: a greater one is worse.
 type DeadlineState int
 
 // Assuming that the campaign is served before all work that can wait, its deadline is DeadlineMet if it is after the
@@ -103,7 +103,7 @@ func (l *Leader) currentOutlook(s *state.State, now time.Time) *outlook {
 		if isStopped(s, name) || info.terms.Total() == 0 {
 			continue
 		}
-		for _, d := range l.demands(s, o, info.campaign, info.terms) {
+		for _, d := range l.campaignDemands(s, o, info.campaign, info.terms) {
 			o.demandsOf[name] = append(o.demandsOf[name], len(o.demands))
 			o.demands = append(o.demands, d)
 		}
@@ -139,9 +139,9 @@ const earlyBias = .3
 // maxForecast caps forecasts, in seconds.
 const maxForecast = 100 * 365 * 24 * 3600
 
-// demands returns a campaign's demands on workers and gates; none while its throughput is unknown.
-func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms schedule.Terms) []demand {
-	d, ok := l.demand(o, c, terms)
+// campaignDemands returns a campaign's demands on workers and gates; none while its throughput is unknown.
+func (l *Leader) campaignDemands(s *state.State, o *outlook, c *loop.Campaign, terms schedule.Terms) []demand {
+	d, ok := l.workerDemand(o, c, terms)
 	if !ok {
 		return nil
 	}
@@ -162,8 +162,8 @@ func (l *Leader) demands(s *state.State, o *outlook, c *loop.Campaign, terms sch
 	return all
 }
 
-// bottleneck returns the index of the campaign's demand that finishes last.
-func (o *outlook) bottleneck(name string, forecasts []forecast) (i int, ok bool) {
+// lastDemand returns the index of the campaign's demand that finishes last.
+func (o *outlook) lastDemand(name string, forecasts []forecast) (i int, ok bool) {
 	if len(o.demandsOf[name]) == 0 {
 		return 0, false
 	}
@@ -180,15 +180,18 @@ func (o *outlook) deadlineStatus(name string) (worst DeadlineState) {
 	return worst
 }
 
-// demand returns a campaign's demand on workers; ok is false while its throughput is unknown. terms are what the
+// workerDemand returns a campaign's demand on workers; ok is false while its throughput is unknown. terms are what the
 // scheduler knows of the campaign: its priority, deadline and remaining samples. All times are in seconds from o.at.
-func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
+func (l *Leader) workerDemand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d demand, ok bool) {
 	capacity := o.capacity[c.Generator]
 	samples := terms.Total()
 	if capacity.Rate == 0 {
 		return d, false
 	}
 
+	// Generators that share workers form a group, which is the resource that their campaigns compete for. If 4 of a
+	// group's 10 slots have this generator, share is 0.4. rank orders campaigns as the scheduler's fair queueing does.
+	//
 	// rate is the samples per second that all workers of the generator make with the campaign's settings.
 	rate := capacity.Rate / l.schedule.Slowdown(c.Generator, c.SettingsFor.Overall(c.Settings))
 	secondsPerSample := float64(capacity.Slots) / rate
@@ -202,7 +205,7 @@ func (l *Leader) demand(o *outlook, c *loop.Campaign, terms schedule.Terms) (d d
 		priority:   terms.Priority,
 		due:        math.Inf(1),
 		duration:   min(float64(waiting)/rate*(1+earlyBias*capacity.ColdShare), maxForecast),
-		loadTime:   capacity.Loading,
+		startDelay: capacity.Loading,
 		unitTime:   secondsPerSample * float64(min(samples, uint64(c.UnitSize))),
 		rank:       l.schedule.VirtualTime(c.Name, c.Generator, samples),
 	}
@@ -220,7 +223,7 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 		return Completion{}
 	}
 
-	i, ok := o.bottleneck(name, o.forecasts)
+	i, ok := o.lastDemand(name, o.forecasts)
 	if !ok {
 		// There is no forecast. The cause is known only if the campaign is running and has no usable worker.
 		generator := info.campaign.Generator
@@ -233,7 +236,7 @@ func (l *Leader) Completion(s *state.State, name string, now time.Time) Completi
 		return Completion{Bottleneck: ByNoWorkers}
 	}
 
-	c := o.completion(&o.demands[i], &o.forecasts[i])
+	c := o.toCompletion(&o.demands[i], &o.forecasts[i])
 	c.Deadline = o.deadlineStatus(name)
 	c.Bottleneck = l.dominantBottleneck(s, o, name, c.Bottleneck)
 	return c
@@ -244,8 +247,8 @@ func forecastTime(start time.Time, seconds float64) time.Time {
 	return start.Add(time.Duration(min(seconds, maxForecast) * float64(time.Second)))
 }
 
-// completion converts a demand's forecast to times, and names what the demand mostly waits for.
-func (o *outlook) completion(d *demand, f *forecast) Completion {
+// toCompletion converts a demand's forecast to times, and names what the demand mostly waits for.
+func (o *outlook) toCompletion(d *demand, f *forecast) Completion {
 	earliest, latest := f.interval(d)
 	c := Completion{
 		Expected:   forecastTime(o.at, f.at),
@@ -268,7 +271,7 @@ func (o *outlook) completion(d *demand, f *forecast) Completion {
 
 // dominantBottleneck returns a campaign's bottleneck: the forecast's, unless a cause that the forecast ignores
 // dominates.
-func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, expected Bottleneck) Bottleneck {
+func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, forecastCause Bottleneck) Bottleneck {
 	spec, _ := s.CampaignSpec(name)
 	spent, _ := s.Spent(name)
 	capacity := o.capacity[spec.Generator]
@@ -279,13 +282,13 @@ func (l *Leader) dominantBottleneck(s *state.State, o *outlook, name string, exp
 		return ByBudget
 	case o.lowMemorySlots[spec.Generator] > capacity.Slots:
 		return ByMemory
-	case o.gateBacklog[name] > 0, expected == ByGates:
+	case o.gateBacklog[name] > 0, forecastCause == ByGates:
 		return ByGates
 	case 4*spent.Loading > spent.Millis: // more than a quarter of the time
 		return ByLoading
 	}
 
-	return expected
+	return forecastCause
 }
 
 // AdmitDeadline is admission control for deadlines. It reports whether an existing or new campaign can meet a deadline,
@@ -299,8 +302,8 @@ func (l *Leader) AdmitDeadline(
 		return DeadlineUnknown, time.Time{}
 	}
 
-	// Demand 0, the first of own, identifies the campaign to admit.
-	status, earliestSeconds := admit(append(own, others...), 0)
+	const firstOwnDemand = 0
+	status, earliestSeconds := admit(append(own, others...), firstOwnDemand)
 	return status, forecastTime(now, earliestSeconds)
 }
 
@@ -316,7 +319,7 @@ func (l *Leader) splitDemands(s *state.State, c *loop.Campaign, deadline, now ti
 	terms.Deadline = deadline
 
 	others = lists.Filter(o.demands, func(d demand) bool { return d.campaign != c.Name })
-	return others, l.demands(s, o, c, terms)
+	return others, l.campaignDemands(s, o, c, terms)
 }
 
 // Endangers lists the campaigns whose deadlines are at risk or missed because of the running campaign c: those whose
@@ -391,7 +394,7 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 			o = l.currentOutlook(s, now)
 		}
 
-		i, ok := o.bottleneck(name, o.urgentForecasts)
+		i, ok := o.lastDemand(name, o.urgentForecasts)
 		if !ok {
 			continue
 		}
@@ -405,7 +408,7 @@ func (l *Leader) logDeadlines(s *state.State, now time.Time) {
 		case status > max(logged, DeadlineMet): // endangered, and worse than last logged
 			l.loggedDeadlines[name] = status
 			l.logLine("a deadline is "+status.String(), "campaign", name, "deadline",
-				l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.completion(d, f).Expected.UTC())
+				l.campaignInfos[name].terms.Deadline.UTC(), "expected", o.toCompletion(d, f).Expected.UTC())
 		case logged > DeadlineMet && latest < safeFraction*d.due:
 			delete(l.loggedDeadlines, name)
 			l.logLine("a deadline is safe again", "campaign", name)

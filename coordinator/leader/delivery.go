@@ -8,12 +8,23 @@ import (
 	"hone/loop"
 )
 
-// This file follows a delivery. One that has no open index is Settled at once. Any other is Staged, and then ends in
-// one of four ways: Committed, Rejected as a whole, DeliveryLost, or InDoubt.
+// This file follows a delivery. One that has no open index is Settled at once. Any other is Staged, which charges it
+// and puts it in the gate queue. Every ending takes it out again:
+//
+//	ending        kept by its worker  its charge is  its open indices are
+//	Committed     no                  forgotten      offered to other workers
+//	Rejected      no                  forgotten      retried on another worker
+//	DeliveryLost  no                  remembered     requeued for any worker
+//	InDoubt       yes                 remembered     left with the worker, if possible (see requeue)
+//
+// A remembered charge is not made again for a redelivery (meter.go). breaker.go has two more endings like InDoubt.
 //
 // Meanwhile its unit moves through the sets of the worker's session: leased while it is generated, judging from Staged
 // until a verdict, and kept if it could not be judged and awaits redelivery. A session that has ended is nil. A unit's
 // status counts its samples: Fresh ones are those whose index was open, and the Rejected ones are among them.
+
+// noWorker is passed where there is no worker to avoid, or none that keeps a unit.
+const noWorker = ""
 
 // Delivery is a finished unit on its way through the gates into the log.
 type Delivery struct {
@@ -25,11 +36,12 @@ type Delivery struct {
 	Epoch  uint64
 	// GateChanges is the number of changes to the campaign's gates at the time that the delivery was checked.
 	GateChanges int
-	// keptKey is the pack of rejected samples that LimitKept has counted.
-	keptKey string
-	// observed means that its verdicts were counted in the worker's health, and poison that its generator cannot
-	// produce it.
-	observed, poison bool
+	// countedRejectsPack is the pack of rejected samples that LimitKept has counted.
+	countedRejectsPack string
+	// observed means that its verdicts were counted in the worker's health.
+	observed bool
+	// poison marks a delivery that the leader made up, to reject a sample that the generator cannot produce.
+	poison bool
 	// queued means that it is counted in its campaign's gate queue.
 	queued bool
 }
@@ -72,14 +84,14 @@ func (l *Leader) Settled(s *state.State, d *Delivery, status loop.Standing, now 
 	l.RecordMeter(s, d.Meter) // wasted work is still charged
 	if sess := l.sessions[d.Session]; sess != nil {
 		if _, wasLeased := sess.leased[d.Unit]; wasLeased {
-			l.chargeDelivery(s, d)
+			l.chargeDelivery(s, d) // for a delivery without a reading; the same reading again adds nothing
 		}
 		delete(sess.leased, d.Unit)
 	}
 
 	l.schedule.Settled(d.Unit, d.Worker, now)
 	l.dropRedeliveryState(d)
-	l.offerUnit(s, d.Unit, status, "", now)
+	l.offerUnit(s, d.Unit, status, noWorker, now)
 	l.wants.Dispatch = true
 }
 
@@ -104,7 +116,8 @@ func (l *Leader) Committed(s *state.State, d *Delivery, status loop.Standing, no
 	l.resetBreaker(s, d.Unit.Campaign)
 	l.schedule.Done(d.Unit, now)
 	if committed < d.Unit.Count { // otherwise none of its indices is open
-		l.updateLeasing(s, d.Unit.Campaign) // another commit of the same entry may have halted it
+		// The same log entry may have paused the campaign. If so, suspend leasing before the indices are on offer.
+		l.updateLeasing(s, d.Unit.Campaign)
 		l.offerUnit(s, d.Unit, status, d.Worker, now)
 	}
 	l.wants.Dispatch = true
@@ -130,7 +143,7 @@ func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.S
 	l.endJudging(d)
 	l.dequeue(s, d)
 	l.ProbeInconclusive(d.Unit.Campaign) // tells the circuit breaker nothing about the gates
-	l.requeue(s, d.Unit, "", now)
+	l.requeue(s, d.Unit, noWorker, now)
 	status := s.ClassifyUnit(d.Unit)
 	if status.Fresh > 0 && !fault.Planted("answer committed instead of again") {
 		return loop.Standing{Again: true}
@@ -139,9 +152,9 @@ func (l *Leader) DeliveryLost(s *state.State, d *Delivery, now time.Time) loop.S
 }
 
 // InDoubt records that the result of a delivery is unknown, and why (C10). Its worker keeps it and redelivers it.
-// If exhausted is true, the worker has retried for too long or keeps too many units, and the caller rejects the
+// If giveUp is true, the worker has retried for too long or keeps too many units, and the caller rejects the
 // delivery.
-func (l *Leader) InDoubt(s *state.State, d *Delivery, cause error, now time.Time) (exhausted bool) {
+func (l *Leader) InDoubt(s *state.State, d *Delivery, cause error, now time.Time) (giveUp bool) {
 	l.endJudging(d)
 	l.dequeue(s, d)
 	if b := l.breakers[d.Unit.Campaign]; b != nil {
@@ -164,8 +177,8 @@ func (l *Leader) endJudging(d *Delivery) {
 
 // dropRedeliveryState drops the per-unit state that was kept for a redelivery.
 func (l *Leader) dropRedeliveryState(d *Delivery) {
-	delete(l.meters.usageCharged, workerUnit{d.Worker, d.Unit})
-	delete(l.meters.charged, workerUnit{d.Worker, d.Unit})
+	delete(l.meters.durationAtUsageCharge, workerUnit{d.Worker, d.Unit})
+	delete(l.meters.millisCharged, workerUnit{d.Worker, d.Unit})
 	l.endJudging(d)
 	if sess := l.sessions[d.Session]; sess != nil {
 		delete(sess.kept, d.Unit)
@@ -179,7 +192,7 @@ func (l *Leader) requeue(s *state.State, u loop.Unit, keeper string, now time.Ti
 	status := s.ClassifyUnit(u)
 	allOpen := status.Fresh == u.Count
 	steered, _ := s.Steered(u.Campaign)
-	mayKeep := keeper != "" && allOpen && steered.To != state.Closed &&
+	mayKeep := keeper != noWorker && allOpen && steered.To != state.Closed &&
 		!fault.Planted("lease to others what a worker keeps")
 	if mayKeep && l.schedule.AwaitRedelivery(u, keeper, now) {
 		return
@@ -191,6 +204,6 @@ func (l *Leader) requeue(s *state.State, u loop.Unit, keeper string, now time.Ti
 	} else {
 		l.schedule.Done(u, now)
 	}
-	l.offerUnit(s, u, status, "", now)
+	l.offerUnit(s, u, status, noWorker, now)
 	l.wants.Dispatch = true
 }

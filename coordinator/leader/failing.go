@@ -41,9 +41,9 @@ func (l *Leader) extendFailureStreak(sess *session, campaign string, now time.Ti
 // pays. It is part of the program protocol, and is text so that workers and gate machines of any release pass it on.
 const quotaMarker = "API quota exhausted"
 
-// recordExhausted reports whether a problem is an exhausted quota of an outside service, and if so marks the campaign
+// pauseIfQuotaSpent reports whether a problem is an exhausted quota of an outside service, and if so marks the campaign
 // for [Leader.PauseCommands].
-func (l *Leader) recordExhausted(campaign, problem string) bool {
+func (l *Leader) pauseIfQuotaSpent(campaign, problem string) bool {
 	_, detail, found := strings.Cut(problem, quotaMarker)
 	if info := l.campaignInfos[campaign]; found && info != nil {
 		detail, _, _ = strings.Cut(detail, "\n") // the program's standard error follows

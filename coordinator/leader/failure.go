@@ -15,7 +15,7 @@ import (
 // Unfinished charges for a unit that a worker returns half done, unless the worker's own meter counts it.
 func (l *Leader) Unfinished(s *state.State, sessionID string, u loop.Unit, now time.Time) {
 	if sess := l.sessions[sessionID]; sess != nil && !sess.worker.Metered {
-		l.chargeTime(s, sess, u, now)
+		l.chargeUndelivered(s, sess, u, now)
 	}
 }
 
@@ -32,7 +32,7 @@ func (l *Leader) Fail(
 
 	l.wants.Dispatch = true
 	// If the worker is stopping, or an API quota is exhausted, neither the unit nor the worker is at fault.
-	if problem == "" || l.recordExhausted(u.Campaign, problem) {
+	if problem == "" || l.pauseIfQuotaSpent(u.Campaign, problem) {
 		delete(sess.leased, u)
 		l.schedule.Returned(u, sess.worker.Name, now)
 		return nil, true
@@ -43,7 +43,7 @@ func (l *Leader) Fail(
 	l.extendFailureStreak(sess, u.Campaign, now)
 	l.Unfinished(s, sessionID, u, now)
 	delete(sess.leased, u)
-	delete(l.meters.charged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
+	delete(l.meters.millisCharged, workerUnit{sess.worker.Name, u}) // it has nothing to deliver
 	l.applyHealthChanges(l.health.Failed(sess.worker.Name, l.generatorOf(u.Campaign), now))
 	if d := l.rejectPoison(s, sess, u, problem); d != nil {
 		// Keep the unit in flight until the rejection is committed. There is no worker or duration to learn from.

@@ -83,7 +83,7 @@ func (l *Leader) recheckCampaigns(s *state.State, w *loop.Worker) {
 // checkOutputs returns an error if a gate would reject all of a generator's output. A generator that declares no
 // outputs is assumed to produce the required ones.
 func (l *Leader) checkOutputs(generator string, gates []string) *loop.Error {
-	declared := l.outputs[generator]
+	declared := l.sessionsByOutputs[generator]
 
 	// declared counts the workers by their list of output files, joined by spaces; "" is for workers that declare none.
 	if len(declared) == 0 || declared[""] > 0 {
@@ -154,13 +154,14 @@ func (l *Leader) checkFit(s *state.State, name string) *loop.Error {
 // campaigns.
 func (l *Leader) countOutputs(s *state.State, w *loop.Worker, delta int) {
 	for _, g := range w.Generators {
+		// This is read only while no worker has the generator, so the last one to leave has set it.
 		l.lastDrewShapes[g.Name] = w.Shapes
 
 		outputs := strings.Join(w.Outputs[g.Name], " ")
-		counts := l.outputs[g.Name]
+		counts := l.sessionsByOutputs[g.Name]
 		if counts == nil {
 			counts = make(map[string]int)
-			l.outputs[g.Name] = counts
+			l.sessionsByOutputs[g.Name] = counts
 		}
 		before := counts[outputs]
 		counts[outputs] += delta

@@ -139,7 +139,7 @@ func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 		a.next = now.Add(time.Duration(a.luck.ExpFloat64() * float64(5*time.Minute)))
 		l, o := &Leader{schedule: a.Schedule}, &outlook{at: now, capacity: a.Capacities()}
 		for _, campaign := range slices.Sorted(maps.Keys(a.of)) {
-			if d, ok := l.demand(o, a.of[campaign], a.terms[campaign]); ok && a.terms[campaign].Remaining > 0 {
+			if d, ok := l.workerDemand(o, a.of[campaign], a.terms[campaign]); ok && a.terms[campaign].Remaining > 0 {
 				o.demands = append(o.demands, d)
 			}
 		}
@@ -148,7 +148,7 @@ func (a *asker) Next(name string, free int, now time.Time) []loop.Lease {
 		for i := range o.demands {
 			d := &o.demands[i]
 			if _, ok := a.told[d.campaign]; !ok || a.luck.IntN(3) == 0 {
-				a.told[d.campaign] = told{now, o.completion(d, &forecasts[i])}
+				a.told[d.campaign] = told{now, o.toCompletion(d, &forecasts[i])}
 			}
 		}
 	}

@@ -23,7 +23,8 @@ type GateLoad struct {
 
 // gateGroup is a set of slots that a campaign's samples must pass.
 type gateGroup struct {
-	// name is empty for the server's gates that share its CPUs, and then slots is 0.
+	// name is that of a gate with its own slots, or of a team: the gate machines that offer a list of gates. The
+	// server's other gates share its CPUs, and form one group without a name or slots.
 	name  string
 	slots int
 	// interval is in seconds per sample.
@@ -68,22 +69,25 @@ func (g *GateLoad) groups(gates []string, generator string) (groups []gateGroup)
 func (l *Leader) gateDemands(workers *demand, c *loop.Campaign, gates []string, samples uint64) (all []demand) {
 	for _, group := range l.options.Gates.groups(gates, c.Generator) {
 		// The demand keeps the campaign's priority, deadline and rank, but no plan covers the gates.
-		d := *workers
+		const noPlan = -1
 		interval := group.interval
-		d.resource = "gate " + group.name
-		d.gate = true
-		d.share = 1      // all of the gate's slots can serve it
-		d.unmeasured = 0 // groups returns only those of known throughput
-		d.planned = -1   // no plan
+		d := demand{
+			campaign: workers.campaign,
+			priority: workers.priority,
+			due:      workers.due,
+			rank:     workers.rank,
+			resource: "gate " + group.name,
+			gate:     true,
+			share:    1, // all of the gate's slots can serve it
+			planned:  noPlan,
+		}
 
 		// A batch is committed as a whole, so on average half of one is judged already.
 		batchSamples := min(samples, uint64(max(c.UnitSize, group.slots)))
 		d.unitTime = interval * float64(batchSamples)
 		d.duration = min(interval*float64(samples)-d.unitTime/2, maxForecast)
 		if info := l.campaignInfos[c.Name]; info == nil || info.queued == 0 {
-			d.loadTime += workers.unitTime // the gate waits for the first unit
-		} else {
-			d.loadTime = 0
+			d.startDelay = workers.startDelay + workers.unitTime // the gate is idle until the first unit arrives
 		}
 		all = append(all, d)
 	}
@@ -130,16 +134,19 @@ func (l *Leader) adjustGateQueue(s *state.State, info *campaignInfo, samples int
 }
 
 // throttle applies backpressure: it suspends leasing for a campaign while its gate queue is long.
+//
+//	queue  when                                                   effect
+//	slow   it takes too long to drain, or a gate is missing       new workers do not wait for it (awaitsVerdict)
+//	full   it takes too long to drain, and keeps the gate busy    leasing is suspended
 func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 	campaign := info.campaign.Name
-	hasSlottedGates := len(l.options.Gates.Slots) > 0 || l.options.Gates.Capacity != nil
-	if !hasSlottedGates || (info.queued == 0 && !info.slow) {
+	hasGateQueues := len(l.options.Gates.Slots) > 0 || l.options.Gates.Capacity != nil
+	if !hasGateQueues || (info.queued == 0 && !info.queueSlow) {
 		return
 	}
 
 	gates, _ := s.Gates(campaign)
 
-	// The queue is slow if it takes too long to drain, or a gate is missing. Leasing stops only if it is also full.
 	slow := info.queued > 0 && l.missingGate(s, campaign) != ""
 	full := false
 	for _, group := range l.options.Gates.groups(gates, info.campaign.Generator) {
@@ -149,14 +156,15 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 			// Several batches are judged at once. The next must already be queued, or another campaign takes the slot.
 			// So the queue is full only beyond a few samples per slot plus a few units. Larger factors would leave more
 			// uncommitted units with the workers.
+			keepsGateBusy := info.queued > 5*group.slots+4*info.campaign.UnitSize
 			slow = true
-			full = full || info.queued > 5*group.slots+4*info.campaign.UnitSize
+			full = full || keepsGateBusy
 		}
 	}
 
-	if slow != info.slow || full != info.throttled {
-		info.slow = slow
-		info.throttled = full
+	if slow != info.queueSlow || full != info.queueFull {
+		info.queueSlow = slow
+		info.queueFull = full
 		l.updateLeasing(s, campaign)
 		l.wants.Dispatch = true
 	}
@@ -165,14 +173,14 @@ func (l *Leader) throttle(s *state.State, info *campaignInfo) {
 // throttled reports whether a campaign is under backpressure from its gates.
 func (l *Leader) throttled(campaign string) bool {
 	info := l.campaignInfos[campaign]
-	return info != nil && info.throttled
+	return info != nil && info.queueFull
 }
 
 // awaitsVerdict reports whether a verdict on a worker's samples is expected soon: one of its units is at the gates, in
 // a queue that is not slow.
 func (l *Leader) awaitsVerdict(sess *session) bool {
 	for u := range sess.judging {
-		if info := l.campaignInfos[u.Campaign]; info == nil || !info.slow {
+		if info := l.campaignInfos[u.Campaign]; info == nil || !info.queueSlow {
 			return true
 		}
 	}

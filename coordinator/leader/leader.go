@@ -80,10 +80,10 @@ type Leader struct {
 	// lastDrewShapes says, by generator, whether the worker that last joined or left supports tilts within numeric
 	// bins (shapes): see [Leader.WholeBins].
 	lastDrewShapes map[string]bool
-	// outputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why its
-	// generator cannot serve it.
-	outputs      map[string]map[string]int
-	unfitReasons map[string]string
+	// sessionsByOutputs counts sessions by generator and declared output files. unfitReasons holds, by campaign, why
+	// its generator cannot serve it.
+	sessionsByOutputs map[string]map[string]int
+	unfitReasons      map[string]string
 
 	// health distinguishes faulty workers from hard samples.
 	health *health.Tracker
@@ -132,7 +132,7 @@ func New(o Options) *Leader {
 		steps:             make(map[string]stepStatus),
 		keptRejections:    make(map[string]state.Kept),
 		lastDrewShapes:    make(map[string]bool),
-		outputs:           make(map[string]map[string]int),
+		sessionsByOutputs: make(map[string]map[string]int),
 		unfitReasons:      make(map[string]string),
 		loggedDeadlines:   make(map[string]DeadlineState),
 		health:            health.New(o.Health),
@@ -208,7 +208,7 @@ func (l *Leader) Tick(s *state.State, now time.Time) []schedule.Grant {
 	for _, g := range expired {
 		l.logLine("lease expired", "worker", g.Worker, "unit", g.Lease.Unit.ID())
 		if sess := l.workers[g.Worker]; sess != nil {
-			l.chargeTime(s, sess, g.Lease.Unit, now)
+			l.chargeUndelivered(s, sess, g.Lease.Unit, now)
 			delete(sess.leased, g.Lease.Unit)
 			delete(sess.judging, g.Lease.Unit) // no result will arrive
 		}

@@ -28,13 +28,15 @@ type meters struct {
 	unreported map[string]int64
 	// unreportedUsage likewise holds the cost of its usage, in millionths.
 	unreportedUsage map[string]int64
-	// usageCharged holds the deliveries without a reading whose usage has been charged, and which may be delivered
-	// again. The value is the unit's duration, which tells a regenerated unit from a redelivery.
-	usageCharged map[workerUnit]int64
 	// exhausted marks the campaigns whose budget is exhausted.
 	exhausted map[string]bool
-	// charged holds the milliseconds charged for the units that a worker without meters may deliver again.
-	charged map[workerUnit]int64
+
+	// The rest is only for deliveries without a reading, and keeps a redelivery from being charged twice.
+
+	// millisCharged holds the milliseconds that were charged for each unit.
+	millisCharged map[workerUnit]int64
+	// durationAtUsageCharge has the units whose usage was charged. A unit with another duration was generated again.
+	durationAtUsageCharge map[workerUnit]int64
 }
 
 // workerUnit is a unit at a worker.
@@ -43,8 +45,8 @@ type workerUnit struct {
 	unit   loop.Unit
 }
 
-// meterKey identifies a meter: connection is the ID of a worker process or, for the term's own meter, Options.Run.
-type meterKey struct{ connection, campaign string }
+// meterKey identifies a meter: source is the ID of a worker process or, for the term's own meter, Options.Run.
+type meterKey struct{ source, campaign string }
 
 // meter is the current reading, and the part of it that is in state. Their Micros are not kept up to date: readings
 // computes the cost from the time and the usage.
@@ -52,19 +54,19 @@ type meter struct{ current, replicated state.Meter }
 
 func newMeters() meters {
 	return meters{
-		byKey:           map[meterKey]*meter{},
-		unreported:      map[string]int64{},
-		exhausted:       map[string]bool{},
-		charged:         map[workerUnit]int64{},
-		unreportedUsage: map[string]int64{},
-		usageCharged:    map[workerUnit]int64{},
+		byKey:                 map[meterKey]*meter{},
+		unreported:            map[string]int64{},
+		exhausted:             map[string]bool{},
+		millisCharged:         map[workerUnit]int64{},
+		unreportedUsage:       map[string]int64{},
+		durationAtUsageCharge: map[workerUnit]int64{},
 	}
 }
 
 // meter returns a meter, which starts at its reading in state.
 func (l *Leader) meter(s *state.State, key meterKey) *meter {
 	if l.meters.byKey[key] == nil {
-		reading := s.Reading(key.campaign, key.connection)
+		reading := s.Reading(key.campaign, key.source)
 		l.meters.byKey[key] = &meter{current: reading, replicated: reading}
 	}
 	return l.meters.byKey[key]
@@ -100,14 +102,15 @@ func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 		return
 	}
 
+	// The worker is of an older build, so the term's meter takes its time and usage.
 	key := workerUnit{d.Worker, d.Unit}
-	l.charge(s, key, d.Millis, d.Loading)
+	l.chargeTermMeter(s, key, d.Millis, d.Loading)
 
 	// A unit that was generated again has another duration, and its usage is charged again.
-	millis, seen := l.meters.usageCharged[key]
+	millis, seen := l.meters.durationAtUsageCharge[key]
 	isRedelivery := seen && millis == d.Millis
 	if len(d.Usage) > 0 && !isRedelivery {
-		l.meters.usageCharged[key] = d.Millis
+		l.meters.durationAtUsageCharge[key] = d.Millis
 		l.RecordUsage(s, d.Unit.Campaign, d.Usage)
 	}
 }
@@ -115,19 +118,20 @@ func (l *Leader) chargeDelivery(s *state.State, d *Delivery) {
 // maxCharge caps the charge for a unit, in milliseconds, because a worker's clock is not trusted.
 const maxCharge = int64(7 * 24 * time.Hour / time.Millisecond)
 
-// charge adds a unit's generation and load time to the term's meter. A unit that is charged again pays only the
-// difference.
-func (l *Leader) charge(s *state.State, key workerUnit, millis, loading int64) {
+// chargeTermMeter adds a unit's generation and load time to the term's meter. A unit that is charged again pays only
+// the difference.
+func (l *Leader) chargeTermMeter(s *state.State, key workerUnit, millis, loading int64) {
 	loading = min(loading, maxCharge)
-	increase := max(0, min(millis, maxCharge)+loading-l.meters.charged[key])
-	l.meters.charged[key] += increase
+	increase := max(0, min(millis, maxCharge)+loading-l.meters.millisCharged[key])
+	l.meters.millisCharged[key] += increase
 	l.addTime(s, meterKey{l.options.Run, key.unit.Campaign}, increase, loading)
 }
 
-// chargeTime charges a unit that ends without a delivery for the time since it was leased, up to its reservation. An
-// expired lease has no reservation any more and is charged in full: it hung all that time. The estimate advances the
-// worker's own meter, so if the worker reports the unit after all, it pays only the difference.
-func (l *Leader) chargeTime(s *state.State, sess *session, u loop.Unit, now time.Time) {
+// chargeUndelivered charges a unit that ends without a delivery for the time since it was leased, up to its
+// reservation. An expired lease has no reservation any more and is charged in full: it hung all that time. The estimate
+// advances the worker's own meter, so if the worker reports the unit after all, it pays only the difference: after an
+// estimate of 60 s, a reading of 70 s adds 10 s.
+func (l *Leader) chargeUndelivered(s *state.State, sess *session, u loop.Unit, now time.Time) {
 	since, ok := sess.leased[u]
 	if !ok {
 		return // the worker announced it, so its start time is unknown
@@ -141,26 +145,28 @@ func (l *Leader) chargeTime(s *state.State, sess *session, u loop.Unit, now time
 	if sess.worker.Metered {
 		l.addTime(s, meterKey{sess.worker.Process, u.Campaign}, elapsed, 0)
 	} else {
-		l.charge(s, workerUnit{sess.worker.Name, u}, elapsed, 0)
+		l.chargeTermMeter(s, workerUnit{sess.worker.Name, u}, elapsed, 0)
 	}
 }
 
 // maxReadings bounds the readings of one command. The others stay pending.
 const maxReadings = 4096
 
-// PendingMeters returns the readings that no commit has carried: those of failed units and wasted work. It also
-// half-opens circuit breakers ([Timeouts]) and logs endangered deadlines. The caller calls it every few seconds,
-// replicates the readings, and then calls Accounted.
+// PendingMeters returns the readings that no commit has carried: those of failed units and wasted work. The caller
+// calls it every few seconds, replicates the readings, and then calls Accounted.
+//
+// It also does the periodic work that no event triggers: it forgets old charges, updates each campaign's backpressure,
+// idle timer and rate limit, half-opens circuit breakers, and logs endangered deadlines.
 func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
-	readings := l.readings(s, maps.Keys(l.meters.byKey))
+	readings := l.takeReadings(s, maps.Keys(l.meters.byKey))
 
 	// Forget the charges for units that have no open index left.
 	isSettled := func(key workerUnit, _ int64) bool { return s.ClassifyUnit(key.unit).Fresh == 0 }
-	maps.DeleteFunc(l.meters.charged, isSettled)
-	maps.DeleteFunc(l.meters.usageCharged, isSettled)
+	maps.DeleteFunc(l.meters.millisCharged, isSettled)
+	maps.DeleteFunc(l.meters.durationAtUsageCharge, isSettled)
 
-	for _, info := range l.campaignInfos { // the gates' throughput may have become known
-		l.throttle(s, info)
+	for _, info := range l.campaignInfos {
+		l.throttle(s, info) // the gates' throughput may have become known
 		l.resetIdleTimer(s, info, now)
 		if now.After(info.rateLimit.until) {
 			info.rateLimit = rateLimit{}
@@ -172,10 +178,11 @@ func (l *Leader) PendingMeters(s *state.State, now time.Time) []state.Meter {
 	return readings
 }
 
-// readings returns the readings of the given meters that are not yet in state; none until all nodes support them
-// (C25).
-func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.Meter) {
-	if s.Version() < 2 { // the encoding version that added meters
+// takeReadings returns the readings of the given meters that are not yet in state; none until all nodes support them
+// (C25). It deletes the meters that have nothing new.
+func (l *Leader) takeReadings(s *state.State, keys iter.Seq[meterKey]) (out []state.Meter) {
+	const versionWithMeters = 2
+	if s.Version() < versionWithMeters {
 		return nil
 	}
 
@@ -192,7 +199,7 @@ func (l *Leader) readings(s *state.State, keys iter.Seq[meterKey]) (out []state.
 		}
 
 		reading := m.current
-		reading.Connection = key.connection
+		reading.Connection = key.source
 		reading.Campaign = key.campaign
 		timeCost := toMicros(spec.Price.Of(float64(reading.Millis)))
 		reading.Micros = min(uint64(timeCost)+reading.UsageMicros, state.MaxMicros)

@@ -108,7 +108,7 @@ func (l *Leader) Obstacles(s *state.State, campaign *loop.Campaign) Obstacles {
 
 // otherVersions lists the workers' versions of a pinned generator, if none of them is the pinned one.
 func (l *Leader) otherVersions(campaign *loop.Campaign) (versions []string) {
-	if campaign.GeneratorVersion == "" || len(l.outputs[campaign.Generator]) == 0 {
+	if campaign.GeneratorVersion == "" || len(l.sessionsByOutputs[campaign.Generator]) == 0 {
 		return nil
 	}
 
@@ -213,7 +213,7 @@ func (l *Leader) Supplies(visit func(schedule.Place, Supply)) {
 // RetainedEntries counts the entries kept for departed workers and possible redeliveries. The count must not grow over
 // time.
 func (l *Leader) RetainedEntries() (n int) {
-	n = len(l.meters.byKey) + len(l.meters.charged) + len(l.meters.usageCharged)
+	n = len(l.meters.byKey) + len(l.meters.millisCharged) + len(l.meters.durationAtUsageCharge)
 	for _, s := range l.sessions {
 		n += len(s.kept)
 	}

@@ -26,8 +26,8 @@ type demand struct {
 	gate bool
 	// duration is the time that its workers need if they do nothing else, and unitTime one worker's time for a unit.
 	duration, unitTime float64
-	// loadTime is the remaining load time of its generator once it is served.
-	loadTime float64
+	// startDelay is the remaining load time of its generator once it is served.
+	startDelay float64
 	// unmeasured is the fraction of its workers whose throughput is not known yet.
 	unmeasured float64
 	// planned is its finish time under the scheduler's plan, which divides the workers among generators and so serves
@@ -229,7 +229,7 @@ func (s *simulation) recordFinish(i int, now, urgentTime float64) {
 	}
 
 	s.out[i] = forecast{
-		at:         now + d.loadTime + d.drainTime(),
+		at:         now + d.startDelay + d.drainTime(),
 		waitTime:   waitTime,
 		urgentWait: min(waitTime, urgentTime-ownUrgentTime),
 		urgent:     s.out[i].urgent,

@@ -64,7 +64,7 @@ func TestForesee(t *testing.T) {
 		}
 
 		f := simulate(demands, false)[0]
-		limit := (&outlook{}).completion(&demands[0], &f).Bottleneck
+		limit := (&outlook{}).toCompletion(&demands[0], &f).Bottleneck
 		if math.Abs(f.at/hour-test.ends) > .01 || limit != test.limit {
 			t.Errorf("%s: ends after %.2f hours, limit %d; want %.2f and %d", test.name, f.at/hour, limit, test.ends, test.limit)
 		}

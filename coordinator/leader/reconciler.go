@@ -11,8 +11,13 @@ import (
 // Reconciler decides the successive steps of one campaign. [Reconciler.Next] uses the Leader, so calls must be
 // serialised with the Leader's methods.
 //
-// A round is opened, generated until it is settled, checked for duplicates, and published; then the next is opened.
-// Settled means that no sample is missing, except replacements for those that reviewers have rejected (see [Settled]).
+// A round passes through these states, and then the next is opened:
+//
+//	generating  samples are missing
+//	settled     no sample is missing, except replacements for those that reviewers have rejected (see [Settled])
+//	complete    it has its replacements too, and all samples are checked for duplicates
+//	published   its dataset versions exist; after ReplacementGrace, this may come before it has its replacements
+//
 // A published version never changes, so replacements that arrive later go into a revision: a further version that
 // repeats it with them.
 type Reconciler struct {
@@ -85,6 +90,9 @@ type Proposal struct {
 
 // Next returns the campaign's next step. The caller passes nil for models, unless the last step was FindModels: looking
 // them up is I/O, so Next asks for them only when a decision depends on them.
+//
+// In order of priority, it finishes an interrupted pass for duplicates, ends a campaign that cannot go on, begins the
+// first round, waits until the campaign is settled, moves towards the next round, and moves towards publishing.
 func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 	// Catch up with the rounds that were opened since the last call.
 	for {
@@ -136,7 +144,7 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		price := &campaign.Campaign.Price
 		return c.giveUp(s, &step, &state.GiveUp{
 			Campaign: c.name,
-			Version:  campaign.Version,
+			Version:  campaign.Version, // whose cost limit was reached; a user may raise it meanwhile (C15)
 			Reason: fmt.Sprintf("money: %s of %s are spent",
 				price.Amount(float64(campaign.Spent.Micros)/1e6), price.Amount(campaign.Campaign.Money)),
 		}, now)
@@ -148,40 +156,40 @@ func (c *Reconciler) Next(s *state.State, models *Models, now time.Time) Step {
 		return step // a revoke may have opened an index of an earlier round, too
 	}
 
-	// From here on the campaign is settled, so any pending samples are replacements.
-	pending := campaign.Total.Pending > 0
-
-	// The next round comes before replacements and revisions (C32). It may begin if all of these hold:
-	//   - the latest round has no version left to publish;
-	//   - no version is withheld by a failed privacy audit;
-	//   - the round is complete, or has published its versions regardless. The first condition does not imply this: a
-	//     round that has no samples yet has nothing to publish.
-	unpublished := Unpublished(s, c.name, &round)
-	nothingToPublish := len(unpublished) == 0
-	isComplete := !pending && !dedup.Due()
+	// The next round comes before replacements and revisions (C32). An empty Unpublished does not imply Published: a
+	// round that has no samples yet has nothing to publish.
+	nothingToPublish := len(Unpublished(s, c.name, &round)) == 0
+	isComplete := campaign.Total.Pending == 0 && !dedup.Due()
 	if nothingToPublish && !steered.Withheld && (isComplete || Published(s, c.name, &round)) {
 		if next := c.towardsNextRound(s, step, models, now); next.Action != Wait {
 			return next
 		}
 	}
+	return c.towardsPublishing(s, step, now)
+}
 
-	if pending && c.awaitingReplacementsSince.IsZero() {
+// towardsPublishing returns the step towards a settled campaign's next dataset version, or a step that waits.
+func (c *Reconciler) towardsPublishing(s *state.State, step Step, now time.Time) Step {
+	campaign := &step.Campaign
+	unpublished := Unpublished(s, c.name, step.Round)
+	lacksReplacements := campaign.Total.Pending > 0
+	if lacksReplacements && c.awaitingReplacementsSince.IsZero() {
 		c.awaitingReplacementsSince = now
 	}
 
-	// Otherwise work towards publishing. A case that sets no Action waits.
 	switch {
-	case pending && (nothingToPublish || !hasNextRound(&campaign)):
-		// Wait for all replacements if only a revision is left to publish, or if this is the campaign's last version,
-		// which must be complete.
-	case pending && now.Sub(c.awaitingReplacementsSince) < ReplacementGrace:
+	case lacksReplacements && (len(unpublished) == 0 || !hasNextRound(campaign)):
+		step.Action = Wait // a revision, and the campaign's last version, must have all replacements
+	case lacksReplacements && now.Sub(c.awaitingReplacementsSince) < ReplacementGrace:
 		step.Action = WaitBriefly
-	case dedup.Due():
+	case s.Deduplication(c.name).Due():
 		step.Action = Deduplicate
-		step.DedupPass = passOf(s, &campaign)
-	case steered.Withheld: // until a user resumes or closes the campaign (C31)
+		step.DedupPass = passOf(s, campaign)
+	case campaign.Steered.Withheld:
+		step.Action = Wait // a privacy audit has failed, and a user must resume or close the campaign (C31)
 	case len(unpublished) > 0:
-		// Publish the training set last, so that a model trained on it is newer than all of the round's versions.
+		// The training set is first in the list. Publish it last, so that a model trained on it is newer than all of
+		// the round's versions.
 		step.Action = Publish
 		step.Domain = unpublished[len(unpublished)-1]
 	default: // all is published, but a version may need a revision
@@ -262,14 +270,13 @@ func (c *Reconciler) decide(s *state.State, step *Step, models *Models) Step {
 		return *step
 	}
 
-	// changed says why the last proposal must be replaced, and is empty if it stands.
-	last, exists, changed := Proposed(s, &step.Campaign, models)
-	if exists && changed == "" {
+	last, exists, whyOutdated := Proposed(s, &step.Campaign, models)
+	if exists && whyOutdated == "" {
 		return *step
 	}
 
 	step.Action = Propose
-	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.SystemAuthor, Reason: changed}
+	step.Proposal = Proposal{Serial: len(s.Proposals(c.name)) + 1, Author: state.SystemAuthor, Reason: whyOutdated}
 
 	// A proposal that no user has ruled on passes its pins and bans on to its replacement.
 	if exists && last.Ruling == nil && last.Open.Budget != nil {

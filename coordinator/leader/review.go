@@ -15,8 +15,7 @@ import (
 // giving it training components of its own. A pin forces that, and a ban forbids it.
 //
 // When a slice is first boosted, its first samples are queued for reviewers. If the policy requires a sign-off, the
-// next round waits for their verdicts, and bans the slice if too few were accepted. The last functions limit how many
-// rejected samples are kept for reviewers to see.
+// next round waits for their verdicts, and bans the slice if too few were accepted.
 
 // SignOffState is the status of a boosted slice's sign-off (C32).
 type SignOffState string
@@ -31,7 +30,8 @@ const (
 	SignOffFailed      SignOffState = "failed"
 )
 
-// NewSlice is a slice in the first round that generated training samples for it, with its review.
+// NewSlice is a newly boosted slice: one in the first round that generated training samples for it, with its
+// review. TiltedSamples also uses it without a Slice, as the review queue of a round.
 type NewSlice struct {
 	Slice loop.Slice
 	Round int
@@ -182,6 +182,8 @@ func signOffOf(s *state.State, campaign *state.Campaign) (required loop.SignOff,
 		return required, nil
 	}
 
+	// A campaign has a stable policy, and may try a canary policy on a share of its samples. The pins of both are
+	// exempt, but the requirement is that of the stable one.
 	arms := ArmsOf(s, campaign)
 	space := s.CampaignSpace(campaign)
 	for _, p := range space.Space.Protected {
@@ -264,7 +266,9 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 
 	exempt := pinnedSlices(d.Space, pins, d.Budget.Day)
 	for _, n := range d.signOffs {
-		if n.SignOff != SignOffFailed || containsAny(n.Slice, exempt) || slices.ContainsFunc(banned, n.Slice.Within) {
+		containsPin := containsAny(n.Slice, exempt)
+		alreadyBanned := slices.ContainsFunc(banned, n.Slice.Within)
+		if n.SignOff != SignOffFailed || containsPin || alreadyBanned {
 			continue
 		}
 		banned = append(banned, n.Slice)
@@ -276,65 +280,3 @@ func (d *Decision) Override(pins, bans []loop.Override) {
 		})
 	}
 }
-
-// keptPack returns the pack of a delivery's rejected samples, or nil.
-func keptPack(j *loop.Judged) *loop.Object {
-	for i := range j.Rejected {
-		at := slices.IndexFunc(j.Packs, func(p loop.Object) bool { return p.Key == j.Rejected[i].Address.Key })
-		if at >= 0 {
-			return &j.Packs[at]
-		}
-	}
-	return nil
-}
-
-// LimitKept removes the addresses of rejected samples whose pack exceeds its campaign's limit, or was dropped in
-// repacking. It counts packs whose commit is still in flight, so that no committed row has the address of a pack that
-// the state machine does not keep (C32).
-func (l *Leader) LimitKept(s *state.State, deliveries []*Delivery) {
-	for _, d := range deliveries {
-		pack := keptPack(&d.Judged)
-		// Count a pack that is not counted yet, if it fits the limit. keptKey then names it.
-		if pack != nil && d.keptKey != pack.Key {
-			name := d.Unit.Campaign
-			kept, limit := l.keptOf(s, name)
-			kept = kept.Add(pack)
-			if kept.Within(limit) {
-				l.keptRejections[name] = kept
-				d.keptKey = pack.Key
-			}
-		}
-
-		// A rejected sample outside the counted pack keeps its verdict, but no reference to its bytes.
-		for i := range d.Judged.Rejected {
-			if r := &d.Judged.Rejected[i]; pack == nil || r.Address.Key != d.keptKey {
-				r.Digest = loop.Digest{}
-				r.Address = loop.Address{}
-				r.Gates = ""
-			}
-		}
-	}
-}
-
-// keptOf returns how much of a campaign's rejected samples is kept, including commits in flight, and the limit.
-func (l *Leader) keptOf(s *state.State, campaign string) (kept, limit state.Kept) {
-	kept, limit = s.KeptRejections(campaign)
-	if counted, ok := l.keptRejections[campaign]; ok {
-		kept = counted
-	}
-	return kept, limit
-}
-
-// KeepAllowance returns how many bytes of rejected samples the gates may keep of one of the campaign's deliveries.
-func (l *Leader) KeepAllowance(s *state.State, campaign string) int64 {
-	kept, limit := l.keptOf(s, campaign)
-
-	// A pack has up to one sample per gate.
-	if gates, _ := s.Gates(campaign); kept.Samples+int64(len(gates)) > limit.Samples {
-		return 0
-	}
-	return max(0, limit.Bytes-kept.Bytes)
-}
-
-// RecountKept forgets the count of a campaign's kept rejected samples, some of which were deleted.
-func (l *Leader) RecountKept(campaign string) { delete(l.keptRejections, campaign) }

@@ -17,6 +17,10 @@ import (
 
 // Dispatch is pull-based. A worker requests units (RequestUnits), and gets at once what the schedule has for it. If
 // part of the request is unfilled, its session waits in Leader.idle until Dispatch finds more work.
+//
+// Dispatch polls the waiting workers only while the schedule is Ready. After a poll in which each could take all that
+// it requested, MarkPolled tells the schedule that polling is pointless until something changes or time passes.
+// MarkSkipped undoes that when leaseLimit holds a worker back, because the schedule is not told when a limit rises.
 
 // session is one connection of a worker.
 type session struct {
@@ -24,7 +28,7 @@ type session struct {
 	worker loop.Worker
 	since  time.Time
 	// requested is the number of further units that the worker has requested, and initialRequest its request when it
-	// held none. idle means that the session is in Leader.idle.
+	// held none, which caps a new worker until its first verdict. idle means that the session is in Leader.idle.
 	requested, initialRequest int
 	idle                      bool
 	// leased maps the worker's leased units to their lease times.
@@ -117,13 +121,13 @@ func (l *Leader) endSession(s *state.State, sess *session, now time.Time) {
 		return cmp.Or(sess.leased[a].Compare(sess.leased[b]), cmp.Compare(a.ID(), b.ID()))
 	})
 	for _, u := range lists.Head(oldestFirst, sess.worker.Slots) {
-		l.chargeTime(s, sess, u, now)
+		l.chargeUndelivered(s, sess, u, now)
 	}
 
 	l.health.Leave(sess.worker.Name)
 	delete(l.sessions, sess.id)
 	delete(l.workers, sess.worker.Name)
-	l.releaseGPUs(sess, nil)
+	l.releaseGPUs(sess, nil /* kept */)
 	l.slots -= sess.worker.Slots
 	l.countOutputs(s, &sess.worker, -1)
 	l.recheckCampaigns(s, &sess.worker)
@@ -154,11 +158,12 @@ func (l *Leader) RequestUnits(id string, free int, now time.Time) (out Assignmen
 // grantLeases grants a session the leases available now, and adds it to the idle list if it has capacity left.
 func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	limit := l.leaseLimit(sess)
-	if l.schedule.PlanPending(now) { // after the plan, the worker might have to switch models at once
+	// The plan divides the workers among the generators. Lease nothing while it is pending: the worker might load one
+	// model, and have to switch at once.
+	if l.schedule.PlanPending(now) {
 		limit = 0
 	}
 
-	// The limit can rise without the schedule's knowledge, so it must not conclude that this worker has had its chance.
 	if limit < sess.requested {
 		l.schedule.MarkSkipped()
 	}
@@ -167,32 +172,14 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 	sess.requested -= len(leases)
 
 	// A worker that got fewer leases than it may have is starved: more indices may have to be reserved.
-	needsReserve := limit > len(leases)
-	if needsReserve {
+	if limit > len(leases) {
+		l.wants.Reserve = true
 		for _, g := range sess.worker.Generators {
 			l.starvedGenerators[g.Name] = true
 		}
 	}
 
-	var lastPlace schedule.Place
-	for _, lease := range leases {
-		sess.leased[lease.Unit] = now
-		if straggler := l.Straggler(lease.Unit, sess.worker.Name); straggler != "" {
-			l.logLine("speculative execution: a straggler's unit was leased to a second worker",
-				"unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
-		}
-
-		delete(l.meters.charged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
-
-		// Consecutive leases usually share a place, which is then checked once.
-		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
-			lastPlace = next
-			needsReserve = needsReserve || l.nextReservation(lastPlace) > 0
-			l.limitStaging(lastPlace.Campaign)
-		}
-	}
-
-	l.wants.Reserve = l.wants.Reserve || needsReserve
+	l.recordLeases(sess, leases, now)
 	if sess.requested > 0 && !sess.idle {
 		sess.idle = true
 		// Dispatch does not prune the idle list while there is nothing to lease, so drop ended sessions here.
@@ -202,6 +189,27 @@ func (l *Leader) grantLeases(sess *session, now time.Time) []loop.Lease {
 		l.idle = append(l.idle, sess)
 	}
 	return leases
+}
+
+// recordLeases adds new leases to a session, and updates the reservations and staging limits that they draw on.
+func (l *Leader) recordLeases(sess *session, leases []loop.Lease, now time.Time) {
+	var lastPlace schedule.Place
+	for _, lease := range leases {
+		sess.leased[lease.Unit] = now
+		if straggler := l.Straggler(lease.Unit, sess.worker.Name); straggler != "" {
+			l.logLine("speculative execution: a straggler's unit was leased to a second worker",
+				"unit", lease.Unit.ID(), "worker", sess.worker.Name, "late", straggler)
+		}
+
+		delete(l.meters.millisCharged, workerUnit{sess.worker.Name, lease.Unit}) // regenerating it is charged anew
+
+		// Consecutive leases usually share a place, which is then checked once.
+		if next := schedule.PlaceOf(lease.Unit); next != lastPlace {
+			lastPlace = next
+			l.wants.Reserve = l.wants.Reserve || l.nextReservation(lastPlace) > 0
+			l.limitStaging(lastPlace.Campaign)
+		}
+	}
 }
 
 // Dispatch leases the available work to the waiting workers.
@@ -343,7 +351,7 @@ func (s *session) describe(w *Worker) {
 
 // hasWorkerFor reports whether a worker that is connected, and not held, has the generator.
 func (l *Leader) hasWorkerFor(generator string) bool {
-	if len(l.outputs[generator]) == 0 { // no session has it
+	if len(l.sessionsByOutputs[generator]) == 0 { // no session has it
 		return false
 	}
 	for _, s := range l.sessions {

@@ -9,7 +9,7 @@ import (
 	"hone/loop"
 )
 
-// StopCheck checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Afford) against its results,
+// StopCheck checks a campaign's stopping conditions (Campaign.Until) and budget (Campaign.Money) against its results,
 // before its next round is decided. It has two steps, because the leader does no I/O: Reconciler.stoppingCheck copies
 // what the state knows, and the caller runs Query and passes the result to [StopCheck.Evaluate].
 type StopCheck struct {
@@ -50,13 +50,18 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 		check.space = v.Space
 	}
 
+	// The query selects the outcomes of the model versions that the conditions need, and the campaign's spending. A
+	// policy's Window is how many versions of each line it reads.
 	check.Query = EvidenceQuery(s, campaign, &loop.Policy{Window: versionsNeeded(spec)}, models)
+	check.Query.FirstRound = 1 // spending covers all rounds,
+	check.Query.Sliced = nil   // and all components, not just those that fix a slice,
+	check.Query.Timed = true   // and needs their generator time
 
 	// Only a model that was sealed after the campaign was last resized can stop it.
-	amended := int64(0)
+	resizedAt := int64(0)
 	for i := range campaign.Amendments {
 		if a := &campaign.Amendments[i]; a.Resizes() {
-			amended = a.At
+			resizedAt = a.At
 		}
 	}
 
@@ -64,22 +69,17 @@ func (c *Reconciler) stoppingCheck(s *state.State, campaign *state.Campaign, mod
 		sealed := models.Sealed(s, source.ModelLine)
 		check.progress.Lines = append(check.progress.Lines,
 			lineProgress(s, spec, source.ModelLine, afterSearch(s, spec, sealed)))
-		if n := len(sealed); n > 0 && sealed[n-1].At > amended {
+		if n := len(sealed); n > 0 && sealed[n-1].At > resizedAt {
 			check.newModel = true
 		}
 	}
 
-	// Without a new model, only the cost limit (Money) can resize the campaign.
 	check.key = fmt.Sprint(campaign.Version, campaign.Round, campaign.Total.Committed+campaign.Total.Pending,
 		check.progress.Day, check.Query.Models)
-	if check.key == c.lastCheckKey || (!check.newModel && spec.Money == 0) {
+	mayResize := check.newModel || spec.Money != 0
+	if check.key == c.lastCheckKey || !mayResize {
 		return nil
 	}
-
-	// Spending covers all rounds and all components, not just those that fix a slice, and needs their generator time.
-	check.Query.FirstRound = 1
-	check.Query.Sliced = nil
-	check.Query.Timed = true
 	return check
 }
 
@@ -94,43 +94,50 @@ func (check *StopCheck) Evaluate(evidence *loop.Evidence) *state.ExtendCampaign 
 	spec := check.campaign.Campaign
 	SetSpending(&check.progress, spec, evidence.Made, check.campaign.Spent)
 
-	// Fill in the failure rates in deployment: of each version, and of the newest on each condition's slice. The
-	// evidence identifies a version by from, the position of its line in LearnFrom, and by its age, 0 for the newest.
+	check.fillFailureRates(evidence)
+
+	// If a condition holds, shrink to what is decided already.
+	if check.newModel {
+		if condition, description := spec.Reached(check.space, check.progress); condition >= 0 {
+			reason := fmt.Sprintf("until[%d]: %s", condition, description)
+			return check.resize(check.progress.Decided, check.campaign.Round, reason)
+		}
+	}
+
+	// Otherwise fit the size that a user last wanted to the budget. That may use half of the amendments; the rest are
+	// reserved for users and the final stop.
+	if len(check.campaign.Amendments) < state.MaxAmendments/2 {
+		if samples, rounds, reason := spec.Afford(&check.progress, check.campaign.Wanted); reason != "" {
+			return check.resize(samples, rounds, reason)
+		}
+	}
+
+	check.reconciler.lastCheckKey = check.key
+	return nil
+}
+
+// fillFailureRates estimates the failure rates in deployment, that is, in real use: of each version as a whole, and of
+// the newest on each condition's slice. The evidence identifies a version by from, the position of its line in
+// LearnFrom, and by its age, 0 for the newest.
+func (check *StopCheck) fillFailureRates(evidence *loop.Evidence) {
 	for from := range check.progress.Lines {
 		line := &check.progress.Lines[from]
 		for i := range line.Versions {
 			age := len(line.Versions) - 1 - i
-			line.Versions[i].Proportion = evidence.InDeployment(nil, uint8(from), uint8(age))
+			line.Versions[i].Proportion = evidence.InDeployment(nil /* slice */, uint8(from), uint8(age))
 		}
-		for i := range spec.Until {
-			if f := spec.Until[i].Failure; f != nil {
+		for i, until := range check.campaign.Campaign.Until {
+			if f := until.Failure; f != nil {
 				line.Slices[i] = evidence.InDeployment(f.Slice, uint8(from), 0)
 			}
 		}
 	}
+}
 
-	// If a condition holds, shrink to what is decided already. Otherwise fit the size to the budget.
-	samples := check.progress.Decided
-	rounds := check.campaign.Round
-
-	reason := ""
-	if check.newModel {
-		if condition, description := spec.Reached(check.space, check.progress); condition >= 0 {
-			reason = fmt.Sprintf("until[%d]: %s", condition, description)
-		}
-	}
-
-	// Resizing for the budget may use half of the amendments; the rest are reserved for users and the final stop.
-	if reason == "" && len(check.campaign.Amendments) < state.MaxAmendments/2 {
-		samples, rounds, reason = spec.Afford(&check.progress, check.campaign.Wanted)
-	}
-	if reason == "" {
-		check.reconciler.lastCheckKey = check.key
-		return nil
-	}
-
+// resize returns the command that gives the campaign a new size.
+func (check *StopCheck) resize(samples uint64, rounds int, reason string) *state.ExtendCampaign {
 	return &state.ExtendCampaign{
-		Campaign: spec.Name,
+		Campaign: check.campaign.Campaign.Name,
 		Version:  check.campaign.Version,
 		Samples:  samples,
 		Rounds:   rounds,

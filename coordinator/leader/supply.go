@@ -29,13 +29,13 @@ type campaignInfo struct {
 	decided uint64
 	// terms are the priority, deadline and remaining work that were last passed to the schedule.
 	terms schedule.Terms
-	// queued counts its samples in the gate queue. slow means that the queue takes long to drain, and throttled that
-	// it is also full. unitTime is the generation time of its last unit.
-	queued          int
-	slow, throttled bool
-	unitTime        time.Duration
-	staging         staging
-	throughput      throughput
+	// queued counts its samples in the gate queue; see throttle for queueSlow and queueFull. unitTime is the generation
+	// time of its last unit.
+	queued               int
+	queueSlow, queueFull bool
+	unitTime             time.Duration
+	staging              staging
+	throughput           throughput
 	// failureStreak is nil unless its last unit failed.
 	failureStreak *failureStreak
 	// rateLimit is zero unless its generator has recently waited for an outside service.
@@ -71,7 +71,7 @@ func (l *Leader) Begin(s *state.State, now time.Time) {
 		l.scan(s, c.Campaign.Name, inherit, now)
 	}
 	l.restoreHolds(s, now)
-	l.OverBudget(s, now)
+	l.OverBudget(s, now) // refreshes l.overBudget
 }
 
 // Rescan rescans a campaign that a log entry has changed, and offers its newly reserved indices to the schedule.
@@ -105,7 +105,7 @@ func (l *Leader) Rescan(s *state.State, name string, reopened bool, now time.Tim
 		}
 	}
 
-	if l.scan(s, name, false, now) {
+	if l.scan(s, name, false /* inherit */, now) {
 		l.wants.Dispatch = true
 	}
 }
@@ -134,7 +134,8 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 
 	// Offer the indices of the open rounds, and drop the rounds that have become terminal.
 	remaining := uint64(0)
-	info.open = slices.DeleteFunc(info.open, func(number int) bool {
+	var stillOpen []int
+	for _, number := range info.open {
 		round, _ := s.Round(name, number)
 		for i := range round.Components {
 			p := &round.Components[i]
@@ -152,13 +153,15 @@ func (l *Leader) scan(s *state.State, name string, inherit bool, now time.Time) 
 					Attempt:   loop.MaxAttempt,
 					Count:     int(p.Quota),
 				}, now)
-			} else {
-				offered = l.scanPlace(s, at, info.campaign, p, inherit, now) || offered
+			} else if l.scanPlace(s, at, info.campaign, p, inherit, now) {
+				offered = true
 			}
 		}
-
-		return round.Terminal
-	})
+		if !round.Terminal {
+			stillOpen = append(stillOpen, number)
+		}
+	}
+	info.open = stillOpen
 
 	l.updateTerms(s, info, remaining, now)
 	if len(info.open) == 0 {
@@ -204,6 +207,8 @@ func (l *Leader) scanPlace(
 	if p == nil {
 		round, _ := s.Round(at.Campaign, at.Round)
 		decided := &round.Decided.Round
+		// The template lists what a worker must support. Rules change the settings for some samples, and Own summarises
+		// them for this component. Shaped rounds are tilted within numeric bins. Usage is priced, so must be reported.
 		p = &place{run: schedule.Run{
 			Place:     at,
 			Generator: campaign.Generator,
@@ -232,7 +237,7 @@ func (l *Leader) scanPlace(
 	if p.offered >= p.reserved {
 		return false
 	}
-	l.offer(s, at, p, p.offered, p.reserved, "", now)
+	l.offer(s, at, p, p.offered, p.reserved, noWorker, now)
 	p.offered = p.reserved
 	return true
 }
@@ -296,8 +301,10 @@ func (l *Leader) offer(s *state.State, at schedule.Place, p *place, first, end u
 	}
 }
 
-// offerUnit offers the open indices of a returned unit. Its stale indices are at a later attempt, which a worker of
-// the previous leader may hold, so like all inherited indices they wait for the reconnect window (C2).
+// offerUnit offers the open indices of a returned unit. A stale index is one that has moved on to a later attempt,
+// which a worker of the previous leader may hold (C2). status only counts them, so if there are any, all inherited
+// indices wait for the reconnect window: of a unit with indices 10 to 19 and inherited = 16, only 16 to 19 are offered
+// now.
 func (l *Leader) offerUnit(s *state.State, u loop.Unit, status loop.Standing, avoid string, now time.Time) {
 	at := schedule.PlaceOf(u)
 	if p := l.places[at]; p != nil {
@@ -313,7 +320,7 @@ func (l *Leader) offerUnit(s *state.State, u loop.Unit, status loop.Standing, av
 func (l *Leader) offerInherited(s *state.State, now time.Time) {
 	for _, at := range l.sortedPlaces() { // the round that is offered first is leased first
 		if p := l.places[at]; p.inherited > 0 {
-			l.offer(s, at, p, 0, p.inherited, "", now)
+			l.offer(s, at, p, 0, p.inherited, noWorker, now)
 			p.inherited = 0
 		}
 	}
