@@ -35,12 +35,12 @@ type auditInputs struct {
 
 func auditInputsOf(c *state.Campaign) auditInputs { return auditInputs{c.GateChanges, c.LastRevoke} }
 
-// auditProgress is an audit that has read all samples of the rounds first to last. A training version includes the
-// earlier ones, so its audit continues the previous one.
+// auditProgress is an audit that has read the rounds from firstRound up to, but not including, nextRound. A training
+// version includes the earlier ones, so its audit continues the previous one.
 type auditProgress struct {
 	loop.Auditing
-	inputs      auditInputs
-	first, last int
+	inputs                auditInputs
+	firstRound, nextRound int
 }
 
 // auditResult is the result of an audit, with the number of samples that the version had.
@@ -78,27 +78,14 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 		return nil, loop.NotFound("campaign", "campaign %q was deleted", c.name)
 	}
 
-	// Continue the split's previous audit if it has the same inputs and covers a prefix of the selected rounds.
-	progress := c.audits[selection.Domain]
 	inputs := auditInputsOf(&campaign)
-	delete(c.audits, selection.Domain) // it is invalid after an error
-	canContinue := progress != nil && progress.inputs == inputs &&
-		progress.first == selection.FirstRound && progress.last <= selection.LastRound
-	if !canContinue {
-		progress = &auditProgress{inputs: inputs, first: selection.FirstRound, last: selection.FirstRound - 1}
-	}
-
-	// restart begins an audit that has read no round. Auditing stays nil if the gates have no audit.
-	restart := func() (err error) {
-		progress.Auditing, err = options.Auditor.NewAudit(ctx, space.Space, gates, gating)
-		progress.last = progress.first - 1
-		return err
-	}
-
-	if progress.Auditing == nil {
-		if err := restart(); err != nil || progress.Auditing == nil {
+	progress := c.takeResumableAudit(selection, inputs)
+	if progress == nil {
+		auditing, err := options.Auditor.NewAudit(ctx, space.Space, gates, gating)
+		if gatesHaveNoAudit := auditing == nil; err != nil || gatesHaveNoAudit {
 			return nil, err
 		}
+		progress = &auditProgress{auditing, inputs, selection.FirstRound, selection.FirstRound}
 	}
 
 	snapshot, err := options.Node.Snapshot()
@@ -110,39 +97,50 @@ func (c *campaignRunner) audit(ctx context.Context, selection loop.Selection) (*
 
 	// An audit reads a limited number of samples. Beyond that limit it takes them at equal intervals. The interval
 	// changes with each version, so the samples that the previous audit took cannot be reused.
-	limit := min(samples, progress.Limit())
-	hasReadRounds := progress.last >= progress.first
-	if limit < samples && hasReadRounds {
-		if err := restart(); err != nil {
+	toRead := min(samples, progress.Limit())
+	hasReadRounds := progress.nextRound > progress.firstRound
+	if toRead < samples && hasReadRounds {
+		progress.nextRound = progress.firstRound
+		progress.Auditing, err = options.Auditor.NewAudit(ctx, space.Space, gates, gating)
+		if err != nil {
 			return nil, err
 		}
 	}
 
-	// Read the rounds that the audit has not seen yet.
-	take := evenlySpaced(samples, limit)
-
-	for ; progress.last < selection.LastRound; progress.last++ {
+	take := evenlySpaced(samples, toRead)
+	for ; progress.nextRound <= selection.LastRound; progress.nextRound++ {
 		round := selection
-		round.FirstRound = progress.last + 1
-		round.LastRound = progress.last + 1
+		round.FirstRound = progress.nextRound
+		round.LastRound = progress.nextRound
 		if err := progress.Add(ctx, c.t.coordinator.readSamples(ctx, round, take)); err != nil {
 			return nil, err
 		}
 	}
 
 	result := &auditResult{progress.Result(), inputs, samples}
-	if result.Samples != limit {
-		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, limit, errAuditStale)
+	if result.Samples != toRead {
+		return nil, fmt.Errorf("read %d samples instead of %d: %w", result.Samples, toRead, errAuditStale)
 	}
 
 	// Only an audit that has read every sample can be continued by the next version's.
-	if limit == samples {
+	if toRead == samples {
 		c.audits[selection.Domain] = progress
 	}
 	c.t.log.Info("audited", "campaign", c.name, "split", selection.Domain.String(),
 		"round", selection.LastRound, "result", result.Describe(samples),
 		"took", time.Since(began).Round(time.Millisecond))
 	return result, nil
+}
+
+// takeResumableAudit returns the split's previous audit if it has the same inputs and has read a prefix of the selected
+// rounds, or else nil. It removes the audit from c.audits, because an error would leave it invalid.
+func (c *campaignRunner) takeResumableAudit(selection loop.Selection, inputs auditInputs) *auditProgress {
+	p := c.audits[selection.Domain]
+	delete(c.audits, selection.Domain)
+	if p == nil || p.inputs != inputs || p.firstRound != selection.FirstRound || p.nextRound > selection.LastRound+1 {
+		return nil
+	}
+	return p
 }
 
 // errAuditStale means that an audit no longer describes its version, and must be repeated.
@@ -192,15 +190,17 @@ func (a *auditResult) checkCurrent(campaign *state.Campaign, samples uint64) err
 func (c *campaignRunner) withhold(ctx context.Context, version string, a *auditResult) error {
 	var campaign state.Campaign
 	c.t.node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
-	if err := a.checkCurrent(&campaign, a.samples); err != nil {
-		return err
+	if a.inputs != auditInputsOf(&campaign) {
+		return errAuditStale
 	}
 
 	remedy := "The generator reproduces its training records: retrain it, and start a new campaign"
+	mayBeGuessing := a.Lower <= membership.FalsePositives // Lower bounds the attack's true-positive rate
+	exploitsRejectedCopies := a.Attack == membership.Hole
 	switch {
-	case a.Lower <= membership.FalsePositives: // the confidence interval includes the rate of guessing
+	case mayBeGuessing:
 		remedy = "The audit can neither show nor exclude a leak: use more protected and holdout records"
-	case a.Attack == membership.Hole: // the attack exploits the gate that rejects copies, not the generator
+	case exploitsRejectedCopies:
 		remedy = "The rejected copies leave gaps that reveal the records: start a new campaign with a lower false_rejections or fewer samples"
 	}
 

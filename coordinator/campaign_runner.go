@@ -85,7 +85,7 @@ type campaignRunner struct {
 	// reviseAfter is the earliest start of the next revised version: one that is published again, with replacements
 	// for its withdrawn samples.
 	reviseAfter time.Time
-	// ended is set if the campaign had ended when it last had nothing to do.
+	// ended is set if the campaign had ended when it last had nothing to do. Its duplicate index may then expire.
 	ended bool
 }
 
@@ -172,14 +172,14 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 	case leader.Deduplicate:
 		return step.Action, c.deduplicate(ctx, step.DedupPass)
 	case leader.Publish:
-		// If samples had to be revoked, the step is outdated and is computed again.
+		// No version may have samples of a withdrawn asset. If some had to be revoked, the step is outdated.
 		if found, err := c.revokeLate(ctx, &step.Campaign); found || err != nil {
 			return step.Action, err
 		}
 		return c.publishStep(ctx, &step)
 	case leader.Open, leader.Propose:
 		// A move to a newer version of the space outdates the step too.
-		if moved, err := c.t.followTarget(ctx, &step.Campaign); moved || err != nil {
+		if moved, err := c.t.adoptLatestSpace(ctx, &step.Campaign); moved || err != nil {
 			return step.Action, err
 		}
 		if step.Action == leader.Open {
@@ -193,7 +193,7 @@ func (c *campaignRunner) advance(ctx context.Context) (leader.Action, error) {
 		}
 		c.t.log.Info("campaign ended", "campaign", c.name, "why", cmp.Or(step.GiveUp.Reason, "closed"),
 			"given_up", event.(state.GivenUp).Indices)
-	default: // there is nothing to do
+	default: // Wait or WaitBriefly
 		current := step.Campaign.State
 		c.ended = current == state.Done || current == state.DoneShort || current == state.Closed
 		if c.ended {
@@ -211,16 +211,16 @@ func (c *campaignRunner) checkStopping(ctx context.Context, check *leader.StopCh
 		return fmt.Errorf("read the evidence for the stopping conditions of %s: %w", c.name, err)
 	}
 
-	extend := check.Evaluate(&evidence)
-	if extend == nil {
+	resize := check.Evaluate(&evidence)
+	if resize == nil {
 		return nil
 	}
-	if _, err := c.t.node.Propose(ctx, state.Command{ExtendCampaign: extend}); err != nil {
-		return fmt.Errorf("resize %s (%s): %w", c.name, extend.Reason, err)
+	if _, err := c.t.node.Propose(ctx, state.Command{ExtendCampaign: resize}); err != nil {
+		return fmt.Errorf("resize %s (%s): %w", c.name, resize.Reason, err)
 	}
 
 	c.t.log.Info("campaign resized", "campaign", c.name,
-		"samples", extend.Samples, "rounds", extend.Rounds, "why", extend.Reason)
+		"samples", resize.Samples, "rounds", resize.Rounds, "why", resize.Reason)
 	return nil
 }
 
@@ -254,7 +254,9 @@ type decisionOptions struct {
 	epoch uint64
 }
 
-// decide reads the evidence and decides the round after previous, which is nil for the first round.
+// decide reads the evidence and decides the round after previous, which is nil for the first round. leader.Decide
+// collects the inputs from the state, the campaign's policies (Arms) compute the round from those and the evidence, and
+// SetRound completes the command. Budget holds all settings of the round: its size, overrides and ways of tilting.
 func (t *term) decide(
 	ctx context.Context, campaign *state.Campaign, previous *state.Round, options decisionOptions,
 ) (*state.OpenRound, error) {
@@ -269,46 +271,32 @@ func (t *term) decide(
 	d.Open.Build = t.options.Build
 	d.Open.Architecture = runtime.GOARCH
 
-	// The evidence is the outcomes and scores that the decision is based on. There is some only if the campaign learns
-	// from models, or is tilted (draws some levels more often) by a gate's scores. Unless this is a dry run, it is also
-	// stored in the lake, so that the decision can be replayed.
-	dryRun := options.epoch == 0
-	var evidence *loop.Evidence
-	var digest loop.Digest
-	var upload errgroup.Group
-	if len(d.Query.Models) > 0 || d.Query.TiltBy != "" {
-		read, sequence, err := t.options.View.Evidence(ctx, d.Query)
-		if err != nil {
-			return nil, err
-		}
-		if err := d.Read(sequence); err != nil {
-			return nil, err
-		}
-		if err := t.coordinator.inspectSamples(ctx, &d.Query, &read); err != nil {
-			return nil, err
-		}
-		if !read.Empty() {
-			evidence = &read
-		}
-
-		if !read.Empty() && !dryRun {
-			encoded := read.Encode()
-			digest = sha256.Sum256(encoded)
-			upload.Go(func() error { // concurrently with the decision
-				object, err := t.options.Parts.PutEvidence(ctx, options.epoch, int64(read.Len()), encoded)
-				d.Open.EvidenceKey = object.Key
-				return err
-			})
-		}
+	evidence, err := t.readEvidence(ctx, d)
+	if err != nil {
+		return nil, err
 	}
 
-	// With an accumulating tilt or an objective, the round may also be tilted within numeric bins (a shape).
-	// WholeBins forbids that if some worker cannot draw shapes. A tilt needs scores, so only then is it worth waiting
-	// for workers to reconnect.
-	if d.Budget.Accumulate || d.Query.Objective != "" {
+	// Store the evidence in the lake, so that the decision can be replayed.
+	dryRun := options.epoch == 0
+	var digest loop.Digest
+	var upload errgroup.Group
+	if evidence != nil && !dryRun {
+		encoded := evidence.Encode()
+		digest = sha256.Sum256(encoded)
+		upload.Go(func() error { // concurrently with the decision
+			object, err := t.options.Parts.PutEvidence(ctx, options.epoch, int64(evidence.Len()), encoded)
+			d.Open.EvidenceKey = object.Key
+			return err
+		})
+	}
+
+	// Some rounds may have shapes: a numeric bin, say 0 to 10, is then drawn with a slope instead of uniformly. Shapes
+	// come from scores, so only with scores is it worth waiting to learn whether all workers can draw them.
+	mayHaveShapes := d.Budget.Accumulate || d.Query.Objective != ""
+	if mayHaveShapes {
 		scored := evidence != nil && len(evidence.Scores) > 0
 		awaitWorkers := scored && !dryRun
-		d.Budget.WholeBins = t.wholeBins(ctx, campaign, awaitWorkers)
+		d.Budget.WholeBins = t.mustDrawBinsUniformly(ctx, campaign, awaitWorkers)
 	}
 
 	// The decision uses half of the CPUs, which leaves the others for deliveries.
@@ -322,9 +310,30 @@ func (t *term) decide(
 	return d.Open, nil
 }
 
-// wholeBins returns Budget.WholeBins for a campaign's next round. With awaitWorkers, a new leader first lets workers
-// reconnect, so that a failover does not change the round.
-func (t *term) wholeBins(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
+// readEvidence returns the outcomes and scores that a decision is based on, or nil. There are some only if the campaign
+// learns from models, or is tilted (draws some levels more often) by a gate's scores.
+func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evidence, error) {
+	if len(d.Query.Models) == 0 && d.Query.TiltBy == "" {
+		return nil, nil //nolint:nilnil // there is no evidence
+	}
+
+	evidence, sequence, err := t.options.View.Evidence(ctx, d.Query)
+	if err != nil {
+		return nil, err
+	}
+	// Record the sequence at which it was read, which must not be older than the previous round's.
+	if err := d.Read(sequence); err != nil {
+		return nil, err
+	}
+	if err := t.coordinator.inspectSamples(ctx, &d.Query, &evidence); err != nil || evidence.Empty() {
+		return nil, err
+	}
+	return &evidence, nil
+}
+
+// mustDrawBinsUniformly reports whether some worker of a campaign cannot draw shapes. The answer is provisional
+// while the previous leader's workers may reconnect. awaitWorkers waits for them, so that a failover changes no round.
+func (t *term) mustDrawBinsUniformly(ctx context.Context, campaign *state.Campaign, awaitWorkers bool) bool {
 	for {
 		var wholeBins, provisional bool
 		t.withLeader(func(l *leader.Leader, s *state.State, _ time.Time) {

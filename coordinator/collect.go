@@ -32,15 +32,18 @@ type Collection interface {
 	// Objects lists the objects of a kind that were put under an epoch up to last.
 	Objects(ctx context.Context, kind string, lastEpoch uint64) iter.Seq2[loop.Object, error]
 	// Packs returns the keys of the packs that a part of samples or an address object references, and the bases of a
-	// delta. listed holds the objects that the caller also asks about; it may omit the packs of a base among them.
+	// delta. listed holds the objects that the caller also asks about. If delta D has base B, the result has B itself,
+	// but may lack B's packs if B is listed: the caller gets those when it asks about B.
 	Packs(ctx context.Context, key string, listed map[string]bool) ([]string, error)
 	// Delete removes an object. Deleting a missing object succeeds.
 	Delete(ctx context.Context, key string) error
 	// Erase stores a copy of a pack in which the given samples are overwritten.
 	Erase(ctx context.Context, epoch uint64, pack string, samples []loop.Address) (loop.Object, error)
-	// UnusedRanges returns, by campaign, the ranges of packs up to an epoch to which no live row of the parts in lists
-	// refers. whole includes the packs that have no sample in use.
-	UnusedRanges(ctx context.Context, lists []loop.Part, lastEpoch uint64, whole bool) (map[string][]loop.Address, error)
+	// UnusedRanges returns, by campaign, the byte ranges to which no live row of the parts refers, in the packs up to
+	// an epoch. A pack in which no sample is in use is left out, unless includeUnusedPacks is set.
+	UnusedRanges(
+		ctx context.Context, parts []loop.Part, lastEpoch uint64, includeUnusedPacks bool,
+	) (map[string][]loop.Address, error)
 	// Versioned reports whether deleted objects still use storage.
 	Versioned(ctx context.Context) bool
 	// StagingWorkers lists the workers that may have staged data.
@@ -78,7 +81,6 @@ func (t *term) collect(
 	out.DryRun = dryRun
 	out.Epoch = t.node.Epoch()
 	out.Versioned = t.options.Collection.Versioned(ctx)
-	lastEpoch := out.Epoch
 
 	// Read the deletions before the epoch closes, so that all objects with their data are of closed epochs.
 	var deletions []state.Deletion
@@ -90,7 +92,7 @@ func (t *term) collect(
 
 	// A server that runs on a copy of the data directory would take the original's new objects for garbage. The
 	// leaders' marks in the lake, which are unrelated to the mark phase, reveal such a copy (C18).
-	if err := t.checkMarks(ctx); err != nil {
+	if err := t.claimLake(ctx); err != nil {
 		return out, err
 	}
 
@@ -99,7 +101,9 @@ func (t *term) collect(
 		return out, failed(err)
 	}
 
-	// Close the epoch. A dry run closes nothing, and scans the open epoch as well.
+	// Close the epoch. out.Epoch is then the next, open one. A dry run closes nothing, and scans the open epoch as
+	// well.
+	sweepThrough := out.Epoch
 	if !dryRun {
 		event, err := t.node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 			return state.Command{RaiseEpoch: &state.RaiseEpoch{Closes: s.Epoch()}}, nil
@@ -109,9 +113,9 @@ func (t *term) collect(
 		}
 
 		out.Epoch = event.(state.EpochRaised).Epoch
-		lastEpoch = out.Epoch - 1
+		sweepThrough = out.Epoch - 1
 		if fault.Planted("delete a key of the open epoch") {
-			lastEpoch = out.Epoch
+			sweepThrough = out.Epoch
 		}
 	}
 
@@ -138,6 +142,17 @@ func (t *term) collect(
 
 	out.Staged.Units += abandoned
 
+	// Replacing the snapshots by a single new one releases the objects that only older ones reference.
+	if options.ReplaceSnapshots && !dryRun {
+		stored, err := t.storedSnapshots(ctx)
+		if len(stored) > 0 {
+			err = t.snapshot(ctx, 1) // keeps only the new snapshot
+		}
+		if err != nil {
+			return out, failed(err)
+		}
+	}
+
 	// Mark the keys that are in use, and then sweep the objects that have any other key.
 	kept, pinned, err := t.liveKeys(ctx, options, &out.Sequence, aside)
 	if err != nil {
@@ -145,7 +160,8 @@ func (t *term) collect(
 	}
 
 	// The copy of a pack is garbage at once if its other samples were deleted too. It is of the open epoch, so only
-	// another collection can delete it, and the purge is not complete before that.
+	// another collection can delete it, and the purge is not complete before that. Only a pass that has
+	// copied a pack is repeated, and only the last pass is reported.
 	if slices.ContainsFunc(purge.copies, func(key string) bool { return !kept[key] }) {
 		return t.collect(ctx, options, progress)
 	}
@@ -154,7 +170,7 @@ func (t *term) collect(
 		t:         t,
 		kept:      kept,
 		pinned:    pinned,
-		lastEpoch: lastEpoch,
+		lastEpoch: sweepThrough,
 		verify:    purging,
 		aside:     aside,
 		progress:  progress,
@@ -241,17 +257,6 @@ func (t *term) sweepAbandonedImports(ctx context.Context, idle time.Duration, dr
 func (t *term) liveKeys(
 	ctx context.Context, options api.Collect, sequence *uint64, aside setAside,
 ) (kept, pinned map[string]bool, err error) {
-	// Replacing the snapshots by a single new one releases the objects that only older ones reference.
-	if options.ReplaceSnapshots && !options.DryRun {
-		stored, err := t.storedSnapshots(ctx)
-		if len(stored) > 0 {
-			err = t.snapshot(ctx, 1) // keeps only the new snapshot
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-
 	cache := packLists{}
 
 	// A dry run that would replace the snapshots ignores what the present ones pin.
@@ -329,8 +334,8 @@ func (t *term) referencedKeys(
 				return nil, 0, err
 			}
 
-			// A purge may have replaced a listed pack by a copy, and Forwarded gives the copy's key. A replaced pack is
-			// garbage for ever, so a later state will do.
+			// A purge may have replaced a listed pack by a copy, and Forwarded gives the copy's key. This state may be
+			// newer than sequence. That is safe, because nothing can refer to a replaced pack again.
 			view(func(s *state.State) {
 				for _, pack := range packs {
 					kept[s.Forwarded(pack)] = true

@@ -71,56 +71,17 @@ func (t *term) commitLoop(ctx context.Context) error {
 	var carriedOver [][]*delivery
 	var lastCommit time.Time
 	for {
-		// Start with the deliveries that the previous batch deferred, or else wait for the first. Then linger for more.
 		batch := pendingBatch{t: t}
-		for _, judged := range carriedOver {
+		for _, judged := range carriedOver { // what the previous batch deferred
 			batch.add(judged)
 		}
-		if len(batch.deliveries) == 0 {
-			select {
-			case judged := <-t.judged:
-				batch.add(judged)
-			case <-ctx.Done():
-				return errors.Join(context.Cause(ctx), group.Wait())
-			}
+		if !batch.start(ctx) {
+			break
 		}
-		if batch.isBelow(enoughRows) {
-			gather(ctx, t.judged, t.options.Linger, batch.add)
-		}
-
-		// Deliveries that are not urgent wait for a larger batch, until bulkInterval has passed since the last commit.
-		targetRows := enoughRows
-		if batch.deliveries[0].Unit.Count >= leader.LargeUnit {
-			targetRows = bulkRows
-		}
-
-		for batch.isBelow(targetRows) && time.Since(lastCommit) < bulkInterval {
-			if ctx.Err() != nil || !t.canWait(batch.deliveries) {
-				break
-			}
-			gather(ctx, t.judged, bulkInterval/8, func(judged []*delivery) bool {
-				batch.add(judged)
-				return false // check the conditions again after every arrival
-			})
-		}
-
+		batch.waitForBulk(ctx, lastCommit)
 		lastCommit = time.Now()
-
-		// Keep growing the batch while earlier batches occupy all commit slots.
-		for acquired := false; !acquired; {
-			arrivals := t.judged
-			if !batch.isBelow(maxPartRows) {
-				arrivals = nil // a nil channel is never selected
-			}
-
-			select {
-			case judged := <-arrivals:
-				batch.add(judged)
-			case semaphore <- struct{}{}:
-				acquired = true
-			case <-ctx.Done():
-				return errors.Join(context.Cause(ctx), group.Wait())
-			}
+		if !batch.growUntilAcquired(ctx, semaphore) {
+			break
 		}
 
 		carriedOver = batch.deferred
@@ -130,11 +91,67 @@ func (t *term) commitLoop(ctx context.Context) error {
 			return nil
 		})
 	}
+	return errors.Join(context.Cause(ctx), group.Wait())
+}
+
+// start waits for the first delivery of an empty batch, and returns false if ctx ends first. It then lingers for more,
+// up to enoughRows.
+func (b *pendingBatch) start(ctx context.Context) bool {
+	if len(b.deliveries) == 0 {
+		select {
+		case judged := <-b.t.judged:
+			b.add(judged)
+		case <-ctx.Done():
+			return false
+		}
+	}
+	if b.isBelow(enoughRows) {
+		gather(ctx, b.t.judged, b.t.options.Linger, b.add)
+	}
+	return true
+}
+
+// waitForBulk lets a batch that is not urgent grow, until bulkInterval has passed since the last commit.
+func (b *pendingBatch) waitForBulk(ctx context.Context, lastCommit time.Time) {
+	const recheckEvery = bulkInterval / 8 // a batch may become urgent without an arrival
+	targetRows := enoughRows
+	if b.deliveries[0].Unit.Count >= leader.LargeUnit {
+		targetRows = bulkRows
+	}
+
+	for b.isBelow(targetRows) && time.Since(lastCommit) < bulkInterval &&
+		ctx.Err() == nil && b.t.canWait(b.deliveries) {
+		gather(ctx, b.t.judged, recheckEvery, func(judged []*delivery) bool {
+			b.add(judged)
+			return false // check the conditions again after every arrival
+		})
+	}
+}
+
+// growUntilAcquired acquires a commit slot, and meanwhile grows the batch up to maxPartRows. It returns false if ctx
+// ends first.
+func (b *pendingBatch) growUntilAcquired(ctx context.Context, semaphore chan<- struct{}) bool {
+	for {
+		arrivals := b.t.judged
+		if !b.isBelow(maxPartRows) {
+			arrivals = nil // a nil channel is never selected
+		}
+
+		select {
+		case judged := <-arrivals:
+			b.add(judged)
+		case semaphore <- struct{}{}:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // canWait reports whether a batch may wait for more deliveries: see [leader.Leader.CanWait].
 func (t *term) canWait(batch []*delivery) (can bool) {
-	// Only direct uploads, which workers write to the lake themselves, can wait. Others need not take the leader's lock.
+	// CanWait requires every delivery to be a direct upload, which its worker wrote to the lake. Testing the first here
+	// saves taking the leader's lock.
 	if batch[0].Direct {
 		t.withLeader(func(l *leader.Leader, _ *state.State, _ time.Time) { can = l.CanWait(unwrapAll(batch)) })
 	}
@@ -160,7 +177,8 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	}
 
 	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and
-	// each call may drop deliveries from the batch.
+	// each call may drop deliveries from the batch. Whoever drops a delivery responds to it or requeues it, and this
+	// function responds to those that remain.
 	var readings []state.Meter // the meter readings that the last prepared command carries
 	prepare := func(epoch uint64) (state.Command, error) {
 		batch = t.dropErased(batch)
@@ -172,6 +190,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 		batch = packed
 		commit, err := t.buildCommit(ctx, epoch, batch)
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
+			// Adds the meter readings, and what the leader knows of the workers' health.
 			l.FillCommit(s, &commit, unwrapAll(batch), now)
 		})
 		readings = commit.Meters
@@ -236,19 +255,19 @@ type Repacker interface {
 // epoch are repacked with their verdicts, and get a response here if that fails. Those whose campaign's gates have
 // changed, or whose gate machine has been held, go back into the gate queue.
 func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery) ([]*delivery, error) {
-	var ready, stale, rejudge []*delivery
+	var ready, ofOldEpoch, rejudge []*delivery
 	for _, d := range batch {
 		switch {
 		case t.gatesChangedSince(d), t.gateMachineHeld(d):
 			rejudge = append(rejudge, d)
 		case d.Epoch != epoch && len(d.Judged.Packs) > 0:
-			stale = append(stale, d)
+			ofOldEpoch = append(ofOldEpoch, d)
 		default:
 			ready = append(ready, d)
 		}
 	}
 
-	repacked, err := t.repack(ctx, epoch, stale)
+	repacked, err := t.repack(ctx, epoch, ofOldEpoch)
 	if err != nil {
 		return nil, err
 	}
@@ -258,28 +277,28 @@ func (t *term) ensurePacked(ctx context.Context, epoch uint64, batch []*delivery
 	return append(ready, repacked...), nil
 }
 
-// repack writes the packs of stale deliveries again under the epoch. A stage that is no Repacker judges them again.
-func (t *term) repack(ctx context.Context, epoch uint64, stale []*delivery) (repacked []*delivery, err error) {
-	if len(stale) == 0 {
+// repack writes the packs of deliveries again, under the given epoch. A stage that is no Repacker judges them again.
+func (t *term) repack(ctx context.Context, epoch uint64, ofOldEpoch []*delivery) (repacked []*delivery, err error) {
+	if len(ofOldEpoch) == 0 {
 		return nil, nil
 	}
 
 	stage, ok := t.options.Gates.(Repacker)
 	if !ok {
-		return t.runGates(ctx, epoch, stale)
+		return t.runGates(ctx, epoch, ofOldEpoch)
 	}
 
-	judged := lists.Map(stale, func(d *delivery) loop.Judged { return d.Judged })
+	judged := lists.Map(ofOldEpoch, func(d *delivery) loop.Judged { return d.Judged })
 	judged, err = stage.Repack(ctx, epoch, judged)
 	if err != nil {
 		return nil, err
 	}
 
-	for i, d := range stale {
+	for i, d := range ofOldEpoch {
 		d.Judged = judged[i]
 		d.Epoch = epoch
 		if d.Judged.Err != nil {
-			t.respondUnjudged(d, d.Judged.Err)
+			t.handleUnjudged(d, d.Judged.Err)
 		} else {
 			repacked = append(repacked, d)
 		}
@@ -296,7 +315,7 @@ func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery)
 	fault.Point("commit-judged")
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		l.RecordVerdicts(s, unwrapAll(batch), now)
-		l.LimitKept(s, unwrapAll(batch))
+		l.LimitKept(s, unwrapAll(batch)) // the rejected samples that are kept for reviewers
 	})
 	b := leader.BatchOf(unwrapAll(batch))
 	command = b.Commit

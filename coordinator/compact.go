@@ -15,8 +15,9 @@ import (
 // Merger merges parts. Package lake implements it.
 type Merger interface {
 	// Merge writes the live rows of parts, in order, into one part. Each row keeps the sequence and time of the change
-	// that added it. Merge takes the longest compatible prefix of parts. It writes nothing if that prefix is one part
-	// out of several, or has no live rows. A missing or damaged part yields a *loop.Damage.
+	// that added it. Merge takes the longest compatible prefix of parts. taken is the length of that prefix.
+	// If it is one part out of several, or has no live rows, Merge writes nothing and returns an object without a key.
+	// A missing or damaged part yields a *loop.Damage.
 	Merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error)
 }
 
@@ -27,9 +28,15 @@ var tierLimits = [...]int64{16, 256, 4096, 65_536, maxMergedRows}
 // The catalogue is the state's list of changes, which references every part.
 //
 // Merging large parts costs the leader about as much as ingesting their rows, and every node's view has to follow. So
-// parts of 4096 rows or more are merged only while the catalogue has more than someParts, and those of 65,536 or more
-// only while it has more than manyParts, oldest first. This keeps the catalogue within the limit of C21 up to about
-// 1e10 rows, without moving references into a lake object. A part with maxMergedRows rows is never merged.
+// large parts are merged only while the catalogue has many parts, oldest first:
+//
+//	rows of a part       tier    merged while the catalogue has
+//	below 4096           1 to 3  any number of parts
+//	below 65,536         4       more than someParts
+//	below maxMergedRows  5       more than manyParts
+//	any more             none    never
+//
+// This keeps the catalogue within the limit of C21 up to about 1e10 rows, without moving references into a lake object.
 const (
 	someParts     = 1024
 	manyParts     = 4096
@@ -54,11 +61,11 @@ func (t *term) compact(ctx context.Context) error {
 		// posts and deliveries.
 		for {
 			began := time.Now()
-			merged, err := c.step(ctx)
+			progressed, err := c.step(ctx)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, replica.ErrStale) { // a concurrent revoke
 				t.log.Warn("cannot compact parts; retrying", "error", err)
 			}
-			if err != nil || !merged {
+			if err != nil || !progressed {
 				break
 			}
 
@@ -83,7 +90,7 @@ type compaction struct {
 }
 
 // step performs the next compaction, and reports whether there was one.
-func (c *compaction) step(ctx context.Context) (merged bool, err error) {
+func (c *compaction) step(ctx context.Context) (progressed bool, err error) {
 	unlock, err := c.t.lockParts(ctx)
 	if err != nil {
 		return false, err
@@ -92,8 +99,8 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 
 	var run []loop.Added // the adjacent parts to merge
 	c.t.node.View(func(s *state.State) {
-		// Compaction needs encoding version 2 (C25). While the catalogue is unchanged, there is still nothing to merge.
-		if s.Version() < 2 || s.Sequence() == c.idleSequence {
+		const versionWithCompaction = 2 // (C25)
+		if s.Version() < versionWithCompaction || s.Sequence() == c.idleSequence {
 			return
 		}
 
@@ -119,7 +126,7 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 		return false, nil
 	}
 
-	event, taken, err := c.t.merge(ctx, run, false /* forwards */)
+	event, taken, err := c.t.merge(ctx, run, false /* updatePackKeys */)
 	if errors.Is(err, errIncompatible) {
 		// The first part does not fit its successor, or the taken parts have no live rows. Marking them counts as a
 		// step, because the next one picks another run.
@@ -140,11 +147,13 @@ func (c *compaction) step(ctx context.Context) (merged bool, err error) {
 	return true, nil
 }
 
-// merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. forwards allows
-// rewriting a single part that has no void rows, so that it names the successors of rewritten packs (C35).
-func (t *term) merge(ctx context.Context, run []loop.Added, forwards bool) (event state.Event, taken int, err error) {
+// merge replaces the longest compatible prefix of run by one part, and returns the prefix's length. A purge replaces
+// packs by copies (C35). updatePackKeys allows rewriting a single part that has no void rows, so that it names them.
+func (t *term) merge(
+	ctx context.Context, run []loop.Added, updatePackKeys bool,
+) (event state.Event, taken int, err error) {
 	event, err = t.node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
-		command := state.Compact{Forwards: forwards}
+		command := state.Compact{Forwards: updatePackKeys}
 		command.Part, taken, err = t.options.Merger.Merge(ctx, epoch, run)
 		if err != nil {
 			return state.Command{}, err
@@ -201,7 +210,7 @@ func (c *compaction) skipDamaged(run []loop.Added, damage *loop.Damage) error {
 	return nil
 }
 
-// errIncompatible means that parts cannot be merged.
+// errIncompatible means that the Merger wrote nothing: see [Merger.Merge].
 var errIncompatible = errors.New("the parts cannot be merged")
 
 // pickCompaction selects the parts to merge next, list.Parts[first:first+n]; n is 0 if there are none. A list has the
@@ -226,9 +235,8 @@ func pickCompaction(
 	return nil, 0, 0
 }
 
-// pickRun selects the first run of parts to merge: fanIn adjacent, compatible parts of one size tier, with any smaller
-// ones between them; or fewer if they reach maxMergedRows; or a single part that was voided too often. n is 0 if there
-// is none.
+// pickRun selects the first part that was voided too often, or else the first run of the smallest tier that has one. n
+// is 0 if there is neither.
 func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable map[uint64]bool) (first, n int) {
 	for i := range parts {
 		if parts[i].Voids >= maxVoids && parts[i].Rows > 0 {
@@ -236,11 +244,12 @@ func pickRun(parts []state.PartSummary, limits []int64, fanIn int, unmergeable m
 		}
 	}
 
-	// For each tier, grow a run from first. A part of a larger tier ends the run, and so does an incompatible
-	// neighbour.
+	// For each tier, grow a run until it has fanIn parts of that tier, or maxMergedRows rows. Smaller parts are merged
+	// along. A larger part ends the run, and so does an incompatible neighbour. For the tier [16, 256) and a fanIn of
+	// 3, parts with 20, 300, 20, 5, 40 and 30 rows have the run 20, 5, 40, 30.
 	lowerLimit := int64(0)
 	for _, upperLimit := range limits {
-		first := 0
+		first = 0
 		inTier := 0
 		rows := int64(0)
 		for i := range parts {

@@ -17,15 +17,18 @@ import (
 
 // deduplicate performs one pass over a campaign's unchecked samples, and records its result (C28). It runs in the
 // campaign's own goroutine and holds no lock, so it does not delay other campaigns.
+//
+// The deduplicator has an in-memory index of the fingerprints of the samples that earlier passes kept. A pass calls:
+//
+//  1. Begin, whose callback keeps withdrawn samples from matching, and which says whether the index must be rebuilt;
+//  2. Keep for each sample that was kept before, but only to rebuild the index, as in a new term;
+//  3. Check for each unchecked sample, which looks it up in the index;
+//  4. Next for a command that rejects duplicates, and Recorded once it is applied, until none is left.
 func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass) error {
 	began := time.Now()
 	deduplicator := &c.duplicates
-	// The deduplicator has an in-memory index of the fingerprints of the samples that earlier passes kept, which a new
-	// term must rebuild. Each unchecked sample is then looked up in it.
-	//
-	// Classify says how a delivery of a name would be judged, so JudgedDuplicate means that it is still committed.
 	rebuild := deduplicator.Begin(pass, func(name loop.Name) (withdrawn bool) {
-		c.t.node.View(func(s *state.State) { withdrawn = s.Classify(c.name, name) != state.JudgedDuplicate })
+		c.t.node.View(func(s *state.State) { withdrawn = !isCommitted(s, c.name, name) })
 		return withdrawn
 	})
 	if rebuild {
@@ -67,6 +70,11 @@ func (c *campaignRunner) deduplicate(ctx context.Context, pass *leader.DedupPass
 	return nil
 }
 
+// isCommitted reports whether a sample is committed and not withdrawn, so that delivering it again would be redundant.
+func isCommitted(s *state.State, campaign string, name loop.Name) bool {
+	return s.Classify(campaign, name) == state.JudgedDuplicate
+}
+
 // eachFingerprint calls visit for each sample that the query selects from the view, until an error or the end of ctx.
 func (c *campaignRunner) eachFingerprint(
 	ctx context.Context, q loop.FingerprintQuery, visit func(loop.Fingerprinted) error,
@@ -83,48 +91,50 @@ func (c *campaignRunner) eachFingerprint(
 }
 
 // rejectDuplicates completes a command with the duplicates' rows and verdicts, and proposes it. A compaction or
-// a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So a sample that is
-// withdrawn during the pass may still have matched another, as if it had been withdrawn just afterwards.
+// a revoke makes the command stale; the rows are then looked up again, without repeating the pass. So B may be
+// rejected as a copy of A, although A was withdrawn during the pass. The result is the same as if A had been withdrawn
+// just after it.
 func (c *campaignRunner) rejectDuplicates(
 	ctx context.Context, space string, command *state.Deduplicate, duplicates []leader.Duplicate,
 ) (state.Deduplicated, error) {
 	node := c.t.node
 	for {
-		// Leave out the duplicates that were withdrawn meanwhile. A name that is still committed classifies as
-		// JudgedDuplicate, because another delivery of it would be one.
+		// Leave out the duplicates that were withdrawn meanwhile.
 		var sequence uint64
 		node.View(func(s *state.State) {
 			campaign, _ := s.Campaign(c.name)
 			sequence = s.Sequence()
 			command.LastRevoke = campaign.LastRevoke
 			duplicates = slices.DeleteFunc(duplicates, func(d leader.Duplicate) bool {
-				return s.Classify(c.name, d.Name) != state.JudgedDuplicate
+				return !isCommitted(s, c.name, d.Name)
 			})
 		})
 
 		event, err := node.ProposePut(ctx, func(epoch uint64) (state.Command, error) {
 			attempt := *command
-			err := c.locateRows(ctx, epoch, space, &attempt, duplicates)
+			err := c.addRowsAndVerdicts(ctx, epoch, space, &attempt, duplicates)
 			return state.Command{Deduplicate: &attempt}, err
 		})
 		if err == nil {
 			return event.(state.Deduplicated), nil
 		}
 
-		// Retry only if rows may have moved, or samples were revoked since the command was made.
+		// Retry only if rows may have moved, or samples were revoked since the command was made. A command without
+		// duplicates names no rows, and rows move only when the sequence advances.
 		var campaign state.Campaign
 		node.View(func(s *state.State) { campaign, _ = s.Campaign(c.name) })
 		rowsMoved := errors.Is(err, replica.ErrStale) && len(duplicates) > 0 && node.Sequence() != sequence
 		revoked := campaign.LastRevoke != command.LastRevoke
-		if ctx.Err() != nil || (!rowsMoved && !revoked) {
+		worthRetrying := rowsMoved || revoked
+		if ctx.Err() != nil || !worthRetrying {
 			return state.Deduplicated{}, err
 		}
 	}
 }
 
-// locateRows looks up the part and row of each duplicate, writes a part with a rejecting verdict for each, and puts
-// both into the command.
-func (c *campaignRunner) locateRows(
+// addRowsAndVerdicts looks up the part and row of each duplicate, writes a part with a rejecting verdict for each, and
+// puts both into the command.
+func (c *campaignRunner) addRowsAndVerdicts(
 	ctx context.Context, epoch uint64, space string, command *state.Deduplicate, duplicates []leader.Duplicate,
 ) error {
 	if len(duplicates) == 0 {
@@ -137,35 +147,23 @@ func (c *campaignRunner) locateRows(
 		return err
 	}
 
-	// A verdict's row needs the sample's scenario, which is drawn again. The names are grouped by round, so one sampler
-	// serves until the round changes.
-	var definition loop.Definition
-	var sampler *loop.Sampler
 	command.Samples = make([]state.RevokedSample, len(names))
-	verdicts := make([]loop.VerdictRow, len(names))
 	for i, name := range names {
 		row, ok := rows[name]
 		if !ok {
 			return fmt.Errorf("sample %s is no longer committed", name.Key())
 		}
-
-		if i == 0 || name.Round != names[i-1].Round {
-			definition, err = c.t.coordinator.definition(c.name, name.Round)
-			if err != nil {
-				return err
-			}
-			sampler, err = loop.NewSampler(&definition.Space, &definition.Round)
-			if err != nil {
-				return err
-			}
-		}
-
-		scenario, err := sampler.Scenario(name.Domain, name.Component, name.Index)
-		if err != nil {
-			return err
-		}
-
 		command.Samples[i] = state.RevokedSample{Campaign: c.name, Name: name, Reference: row.Reference, Row: row.Row}
+	}
+
+	scenarios, definition, err := c.t.coordinator.drawScenarios(c.name, names)
+	if err != nil {
+		return err
+	}
+
+	verdicts := make([]loop.VerdictRow, len(names))
+	for i, name := range names {
+		row := rows[name]
 		verdicts[i] = loop.VerdictRow{
 			Campaign:  c.name,
 			Name:      name,
@@ -174,7 +172,7 @@ func (c *campaignRunner) locateRows(
 			Millis:    row.Millis,
 			Gate:      loop.DuplicatesGate,
 			Reason:    duplicates[i].Reason(),
-			Scenario:  scenario,
+			Scenario:  scenarios[i],
 			Scores:    []loop.Score{{Name: loop.DuplicatesGate + ".distance", Value: float64(duplicates[i].Distance)}},
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"hone/coordinator/state"
 )
 
-// followTarget moves a campaign with follow_target to the latest version of its space before its next round is decided.
-// It reports whether the campaign has changed.
-func (t *term) followTarget(ctx context.Context, campaign *state.Campaign) (bool, error) {
+// adoptLatestSpace moves a campaign with follow_target to the latest version of its space before its next round is
+// decided. It reports whether the campaign has changed.
+func (t *term) adoptLatestSpace(ctx context.Context, campaign *state.Campaign) (bool, error) {
 	c := campaign.Campaign
 	if !c.FollowTarget {
 		return false, nil

@@ -199,7 +199,7 @@ func (t *term) reroute() {
 			return false
 		}
 
-		missing := t.lanes.capacity(gates, d.Generator.Name).Missing
+		missing := t.lanes.poolCapacity(gates, d.Generator.Name).Missing
 		if missing != "" {
 			t.reject(d, invalid.Errorf("unit", "its campaign is closed, and %s", missing))
 		}

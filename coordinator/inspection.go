@@ -34,7 +34,8 @@ type Comparer interface {
 const (
 	// maxCompared applies to a tilt that does not accumulate, which compares all rounds with the real images.
 	maxCompared = 3000
-	// A tilt that accumulates compares only recent samples, so that its steps end when those match.
+	// A tilt that accumulates compares only recent samples, so that it stops moving once those resemble the real
+	// images.
 	maxRecent    = 1500
 	recentRounds = 3
 	// Labels are summarised in the earliest samples, in which the factors still vary most.
@@ -53,6 +54,10 @@ type inspection struct {
 
 // inspectSamples adds the evidence that comes from the samples' bytes: their likeness to real images, and their labels.
 // It is stored with the round's other evidence, so a replay reads no sample (I4).
+//
+//	tilt by        does not accumulate  accumulates
+//	likeness       likeness             likenessByComparison, and labels
+//	stored scores  nothing              labels
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
 	needsLikeness := q.TiltBy == loop.LikenessGate
 	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores
@@ -71,7 +76,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 	if needsLikeness {
 		compare := x.likeness
 		if q.Accumulate {
-			compare = x.views
+			compare = x.likenessByComparison
 		}
 		scores, err := compare(ctx)
 		if err != nil {
@@ -106,23 +111,22 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 
 // likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
 func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
-	var names []loop.Name
-	samples := x.read(ctx, 1, x.query.LastRound, maxCompared, &names)
-	values, err := x.c.options.Comparer.Likeness(ctx, x.space, x.gating, samples)
+	reader := x.newReader(ctx, 1, x.query.LastRound, maxCompared)
+	values, err := x.c.options.Comparer.Likeness(ctx, x.space, x.gating, reader.samples)
 	if err != nil {
 		return nil, err
 	}
 
-	scenarios, err := x.scenarios(names)
+	scenarios, err := x.scenarios(reader.namesRead)
 	if err != nil {
 		return nil, err
 	}
-	return []loop.SampleScores{x.pair(x.query.TiltBy, scenarios, values)}, nil
+	return []loop.SampleScores{x.scoreTable(x.query.TiltBy, scenarios, values)}, nil
 }
 
-// views scores the samples of the recent rounds once per view. A view is here one way of comparing images, not the
-// analytics database.
-func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
+// likenessByComparison scores the samples of the recent rounds once per way of comparing images, such as by colour.
+// Each result names that way (View), and says how well it tells samples from real images (Gap).
+func (x *inspection) likenessByComparison(ctx context.Context) ([]loop.SampleScores, error) {
 	// Go back until there are enough samples, by at most recentRounds.
 	last := x.query.LastRound
 	first := last
@@ -130,24 +134,24 @@ func (x *inspection) views(ctx context.Context) ([]loop.SampleScores, error) {
 		first--
 	}
 
-	var names []loop.Name
 	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
-	untilted := x.read(ctx, 1, 1, neighbours.FramingImages, new([]loop.Name))
-	recent := x.read(ctx, first, last, maxRecent, &names)
-	comparisons, usable, err := x.c.options.Comparer.CompareViews(ctx, x.space, x.gating, untilted, recent)
+	untilted := x.newReader(ctx, 1, 1, neighbours.FramingImages)
+	recent := x.newReader(ctx, first, last, maxRecent)
+	comparisons, usable, err := x.c.options.Comparer.CompareViews(
+		ctx, x.space, x.gating, untilted.samples, recent.samples)
 	if err != nil {
 		return nil, err
 	}
 
 	// The comparisons have scores only for the usable samples.
-	scored := lists.Filter(lists.Indices(len(names)), func(i int) bool { return usable[i] })
-	scenarios, err := x.scenarios(evidence.Gather(names, scored))
+	scored := lists.Filter(lists.Indices(len(recent.namesRead)), func(i int) bool { return usable[i] })
+	scenarios, err := x.scenarios(evidence.Gather(recent.namesRead, scored))
 	if err != nil {
 		return nil, err
 	}
 
 	return lists.Map(comparisons, func(c neighbours.Comparison) loop.SampleScores {
-		scores := x.pair(x.query.TiltBy, scenarios, c.Scores)
+		scores := x.scoreTable(x.query.TiltBy, scenarios, c.Scores)
 		scores.View = c.View
 		scores.Gap = c.Gap
 		return scores
@@ -161,19 +165,19 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 		last++
 	}
 
-	var names []loop.Name
-	summaries, err := x.c.options.Comparer.SummariseLabels(ctx, x.read(ctx, 1, last, maxSummarised, &names))
+	reader := x.newReader(ctx, 1, last, maxSummarised)
+	summaries, err := x.c.options.Comparer.SummariseLabels(ctx, reader.samples)
 	if err != nil {
 		return nil, err
 	}
-	scenarios, err := x.scenarios(names)
+	scenarios, err := x.scenarios(reader.namesRead)
 	if err != nil {
 		return nil, err
 	}
 
 	var labels []loop.SampleScores
 	add := func(property string, value func(annotation.Summary) float64) {
-		scores := x.pair(property, scenarios, lists.Map(summaries, value))
+		scores := x.scoreTable(property, scenarios, lists.Map(summaries, value))
 		if scores.Scored > 0 && slices.Min(scores.Values) < slices.Max(scores.Values) {
 			labels = append(labels, scores)
 		}
@@ -191,10 +195,14 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 	return labels, nil
 }
 
-// read yields about limit samples of a range of rounds, or all if they are fewer, and appends their names to names.
-func (x *inspection) read(
-	ctx context.Context, first, last int, limit uint64, names *[]loop.Name,
-) iter.Seq2[[]byte, error] {
+// sampleReader yields the bytes of some samples. Once samples has been consumed, namesRead has their names, in order.
+type sampleReader struct {
+	samples   iter.Seq2[[]byte, error]
+	namesRead []loop.Name
+}
+
+// newReader returns a reader of about limit samples of a range of rounds, or of all if they are fewer.
+func (x *inspection) newReader(ctx context.Context, first, last int, limit uint64) *sampleReader {
 	selection := loop.Selection{
 		Space:      x.query.Space,
 		Campaign:   x.query.Campaign,
@@ -205,8 +213,9 @@ func (x *inspection) read(
 	}
 
 	total := x.count(first, last)
-	return func(yield func([]byte, error) bool) {
-		*names = nil // the samples may be read repeatedly
+	r := new(sampleReader)
+	r.samples = func(yield func([]byte, error) bool) {
+		r.namesRead = nil // the samples may be read repeatedly
 		take := evenlySpaced(total, limit)
 		if x.query.Accumulate {
 			// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's
@@ -221,11 +230,12 @@ func (x *inspection) read(
 			if !take(name) {
 				return false
 			}
-			*names = append(*names, name)
+			r.namesRead = append(r.namesRead, name)
 			return true
 		})
 		samples(yield)
 	}
+	return r
 }
 
 // evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.
@@ -242,30 +252,43 @@ func evenlySpaced(total, limit uint64) func(loop.Name) bool {
 }
 
 // scenarios derives the scenarios of samples from their names.
-func (x *inspection) scenarios(names []loop.Name) (_ []loop.Scenario, err error) {
-	scenarios := make([]loop.Scenario, len(names))
+func (x *inspection) scenarios(names []loop.Name) ([]loop.Scenario, error) {
+	scenarios, _, err := x.c.drawScenarios(x.query.Campaign, names)
+	if errors.Is(err, loop.ErrNotFound) {
+		err = loop.NotFound("campaign", "campaign %q was deleted", x.query.Campaign)
+	}
+	return scenarios, err
+}
+
+// drawScenarios draws the scenarios of a campaign's samples again, and also returns the definition of the last one's
+// round. The names are grouped by round, so one sampler serves until the round changes.
+func (c *Coordinator) drawScenarios(
+	campaign string, names []loop.Name,
+) (scenarios []loop.Scenario, last loop.Definition, err error) {
+	scenarios = make([]loop.Scenario, len(names))
 	var sampler *loop.Sampler
 	for i, name := range names {
 		if i == 0 || name.Round != names[i-1].Round {
-			sampler, err = x.c.samplerOf(x.query, name.Round)
-			if err != nil {
-				return nil, err
+			last, err = c.definition(campaign, name.Round)
+			if err == nil {
+				sampler, err = loop.NewSampler(&last.Space, &last.Round)
 			}
 		}
-		scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index)
+		if err == nil {
+			scenarios[i], err = sampler.Scenario(name.Domain, name.Component, name.Index)
+		}
 		if err != nil {
-			return nil, err
+			return nil, last, err
 		}
 	}
-
-	return scenarios, nil
+	return scenarios, last, nil
 }
 
-// pair joins scenarios with their values, and leaves out those whose value is NaN. model names what the values measure.
+// scoreTable joins scenarios with their values, and leaves out those whose value is NaN.
 // The result has a column per factor: each sample's level (Codes) and, for a tilt that accumulates, its position
 // within that level's numeric bin (Positions).
-func (x *inspection) pair(model string, scenarios []loop.Scenario, values []float64) loop.SampleScores {
-	out := loop.SampleScores{Model: model, Codes: make([][]loop.Code, len(x.space.Factors))}
+func (x *inspection) scoreTable(measure string, scenarios []loop.Scenario, values []float64) loop.SampleScores {
+	out := loop.SampleScores{Model: measure, Codes: make([][]loop.Code, len(x.space.Factors))}
 	if x.query.Accumulate {
 		out.Positions = make([][]uint8, len(x.space.Factors))
 	}
@@ -287,22 +310,4 @@ func (x *inspection) pair(model string, scenarios []loop.Scenario, values []floa
 	}
 	out.Sort()
 	return out
-}
-
-// samplerOf returns the sampler of a round of the query's campaign. A campaign's space versions all have the same
-// levels.
-func (c *Coordinator) samplerOf(q *loop.EvidenceQuery, number int) (*loop.Sampler, error) {
-	var round state.Round
-	var space state.SpaceVersion
-	c.node.View(func(s *state.State) {
-		round, _ = s.Round(q.Campaign, number)
-		if round.Decided != nil {
-			space, _ = s.Space(q.Space, round.Decided.Round.SpaceVersion)
-		}
-	})
-
-	if space.Space == nil {
-		return nil, loop.NotFound("campaign", "campaign %q was deleted", q.Campaign)
-	}
-	return loop.NewSampler(space.Space, &round.Decided.Round)
 }

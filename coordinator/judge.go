@@ -106,18 +106,21 @@ func gather[T any](ctx context.Context, from <-chan T, linger time.Duration, tak
 
 // judgeBatch runs a batch through the gates, and passes the judged deliveries to commitLoop.
 func (t *term) judgeBatch(ctx context.Context, batch []*delivery) {
-	// No pack may be written with a sample that a user has erased. dropErased removes such deliveries now, and
-	// interruptErased cancels a registered batch later. Registering before dropErased reads the state leaves no gap.
+	// No pack may be written with a sample that a user has erased, so a purge can interrupt the batch:
+	//
+	//  1. The batch is registered, and only then does dropErased remove what is erased already. That leaves no gap.
+	//  2. After a later erasure, interruptErased cancels gateCtx with the cause ErrRerouted, and waits for done.
+	//  3. runGates sees that cause and queues the deliveries again, so that they pass dropErased once more.
 	gateCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	original := batch // its address is the key, and batch is reassigned below
+	registered := batch // a slice cannot be a key, but its address can
 	done := make(chan struct{})
-	t.batchesAtGates.Store(&original, func() {
+	t.batchesAtGates.Store(&registered, func() {
 		cancel(loop.ErrRerouted)
 		<-done
 	})
-	defer t.batchesAtGates.Delete(&original)
+	defer t.batchesAtGates.Delete(&registered)
 	defer close(done)
 
 	batch = t.dropErased(batch)
@@ -167,7 +170,7 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 	deliveries := lists.Map(batch, func(d *delivery) loop.Delivery { return d.Delivery.Delivery })
 	lookup := &gateLookup{t: t, byCampaign: make(map[string]campaignGates)}
 	results, err := t.options.Gates.Judge(ctx, lookup.lookup, epoch, deliveries)
-	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see interruptErased
+	if err != nil && errors.Is(context.Cause(ctx), loop.ErrRerouted) { // see judgeBatch
 		results = slices.Repeat([]loop.Judged{{Err: loop.ErrRerouted}}, len(batch))
 		err = nil
 	}
@@ -189,7 +192,7 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 		d.Judged = results[i]
 		d.Epoch = epoch
 		if d.Judged.Err != nil {
-			t.respondUnjudged(d, d.Judged.Err)
+			t.handleUnjudged(d, d.Judged.Err)
 			continue
 		}
 		judged = append(judged, d)
@@ -198,8 +201,9 @@ func (t *term) runGates(ctx context.Context, epoch uint64, batch []*delivery) (j
 	return judged, nil
 }
 
-// respondUnjudged responds to a delivery that the gates could not judge.
-func (t *term) respondUnjudged(d *delivery, err error) {
+// handleUnjudged requeues, or responds to, a delivery that the gates could not judge.
+func (t *term) handleUnjudged(d *delivery, err error) {
+	// Not-found and conflict errors count as invalid too, but they are failures of the stage, not of the worker's data.
 	rejection, isRejection := invalid.As(err)
 	isStageFailure := errors.Is(err, loop.ErrNotFound) || errors.Is(err, loop.ErrConflict) ||
 		errors.Is(err, loop.ErrUnavailable)
@@ -220,13 +224,12 @@ func (t *term) respondUnjudged(d *delivery, err error) {
 		t.respondStagingGone(d)
 	case errors.Is(err, loop.ErrGateLoading):
 		t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) { l.GateLoading(s, &d.Delivery, err, now) })
-		t.retryLater(d, false, err) // waiting for a gate to load does not exhaust the worker's retries
+		t.retryOrReject(d, false /* exhausted */, err) // waiting for a gate to load uses up no retries
 	case isRejection && !isStageFailure:
 		t.log.Warn("delivery refused", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.withLeader(inconclusive)
 		t.reject(d, rejection)
 	default:
-		// Not-found and unavailable errors are failures of the stage, not invalid data from the worker.
 		t.log.Error("delivery not judged", "worker", d.Worker, "unit", d.Unit.ID(), "error", err)
 		t.respondUnknown(d, fmt.Errorf("judge: %w", err))
 	}
@@ -252,7 +255,7 @@ func (t *term) respondUnknown(d *delivery, err error) {
 	t.withLeader(func(l *leader.Leader, s *state.State, now time.Time) {
 		exhausted = l.InDoubt(s, &d.Delivery, err, now)
 	})
-	t.retryLater(d, exhausted, err)
+	t.retryOrReject(d, exhausted, err)
 }
 
 // applyBreaker turns away the deliveries that a circuit breaker blocks, so that they do not delay others, and returns
@@ -276,14 +279,14 @@ func (t *term) applyBreaker(batch []*delivery) (rest []*delivery) {
 	})
 
 	for _, b := range blocked {
-		t.retryLater(b.d, b.exhausted, b.cause)
+		t.retryOrReject(b.d, b.exhausted, b.cause)
 	}
 	return rest
 }
 
-// retryLater asks the worker to redeliver a unit or, if the worker has exhausted its retry budget, rejects
+// retryOrReject asks the worker to redeliver a unit or, if the worker has exhausted its retry budget, rejects
 // the delivery.
-func (t *term) retryLater(d *delivery, exhausted bool, cause error) {
+func (t *term) retryOrReject(d *delivery, exhausted bool, cause error) {
 	if exhausted {
 		t.log.Error("unit could not be judged and will be regenerated",
 			"worker", d.Worker, "unit", d.Unit.ID(), "error", cause)

@@ -27,10 +27,10 @@ type SlottedGates interface {
 // each set of such gates. So a slow gate delays only the campaigns that name it. A gate machine is a separate machine
 // that runs gates for the server; together they are the pool.
 type lanes struct {
-	// gates and pool are the gate stage, or nil if it does not implement that interface. slots is gates.Slots().
-	gates SlottedGates
-	slots map[string]int
-	pool  PooledGates
+	// slotted and pool are the gate stage, or nil if it does not implement that interface.
+	slotted     SlottedGates
+	slotsByGate map[string]int
+	pool        PooledGates
 	// wake is signalled when a delivery has arrived or a batch has ended, and changed when the pool has changed.
 	wake, changed chan struct{}
 
@@ -74,15 +74,15 @@ const rerouteEvery = time.Second
 func newLanes(gates Gates) *lanes {
 	l := &lanes{wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), byKey: make(map[laneKey]*lane)}
 	if slotted, ok := gates.(SlottedGates); ok {
-		l.gates = slotted
-		l.slots = slotted.Slots()
+		l.slotted = slotted
+		l.slotsByGate = slotted.Slots()
 	}
 	l.pool, _ = gates.(PooledGates)
 	return l
 }
 
-// capacity describes the gate machines that offer a list of gates. The zero value means that the server runs them.
-func (l *lanes) capacity(gates []string, generator string) loop.GateCapacity {
+// poolCapacity describes the gate machines that offer a list of gates. The zero value means that the server runs them.
+func (l *lanes) poolCapacity(gates []string, generator string) loop.GateCapacity {
 	if l.pool == nil {
 		return loop.GateCapacity{}
 	}
@@ -100,7 +100,7 @@ func (t *term) route(deliveries []*delivery) {
 		if d.Unit.Campaign != campaign {
 			campaign = d.Unit.Campaign
 			t.node.View(func(s *state.State) { gates, _ = s.Gates(campaign) })
-			pooled = t.lanes.capacity(gates, d.Generator.Name).Pooled()
+			pooled = t.lanes.poolCapacity(gates, d.Generator.Name).Pooled()
 		}
 		if !t.lanes.put(d, gates, pooled) {
 			unlaned = append(unlaned, d)
@@ -117,7 +117,7 @@ func (t *term) route(deliveries []*delivery) {
 func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 	if !pooled {
 		// On the server, only the slotted gates identify the lane.
-		gates = lists.Filter(gates, func(name string) bool { return l.slots[name] > 0 })
+		gates = lists.Filter(gates, func(name string) bool { return l.slotsByGate[name] > 0 })
 		if len(gates) == 0 {
 			return false
 		}
@@ -132,7 +132,7 @@ func (l *lanes) put(d *delivery, gates []string, pooled bool) bool {
 	if target == nil {
 		target = &lane{gates: gates, pooled: pooled, waiting: make(map[string][]*delivery)}
 		for _, name := range gates {
-			target.slots += l.slots[name]
+			target.slots += l.slotsByGate[name]
 		}
 		l.byKey[key] = target
 	}
@@ -208,11 +208,13 @@ func (t *term) judgeLanes(ctx context.Context) error {
 	}
 }
 
-// delayReason is why a lane with waiting deliveries starts no batch, if the end of another batch does not resolve it.
+// delayReason is why a lane starts no batch.
 type delayReason int
 
 const (
 	noDelay   delayReason = iota
+	laneEmpty             // no delivery waits
+	laneBusy              // it waits for a running batch to end
 	tooSmall              // a small batch waits for more deliveries
 	noMachine             // the lane has no gate machine
 )
@@ -224,7 +226,7 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	campaigns := slices.Collect(maps.Keys(lane.waiting))
 	t.lanes.mu.Unlock()
 	if len(campaigns) == 0 {
-		return nil, noDelay
+		return nil, laneEmpty
 	}
 
 	// Ranking takes the leader's lock, so the lanes are unlocked meanwhile. Only this goroutine removes waiting
@@ -239,25 +241,13 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	t.lanes.mu.Lock()
 	defer t.lanes.mu.Unlock()
 	waiting := lane.waiting[campaigns[0]]
-	capacity := t.lanes.capacityOf(lane, waiting[0].Generator.Name)
+	capacity := t.lanes.laneCapacity(lane, waiting[0].Generator.Name)
 	if capacity.Machines == 0 {
 		return nil, noMachine
 	}
 
-	// Count the running work that this batch would have to wait for.
-	batches := 0
-	samples := 0
-	for _, b := range lane.running {
-		if b.priority >= batch.priority {
-			batches++
-			samples += b.samples
-		}
-	}
-
-	// The lane is busy enough with two batches per machine and four samples per slot. It needs that surplus because a
-	// batch ends with its slowest sample, and the other batches must keep all slots busy meanwhile.
-	if batches >= 2*capacity.Machines && samples >= 4*capacity.Slots {
-		return nil, noDelay
+	if lane.isBusy(capacity, batch.priority) {
+		return nil, laneBusy
 	}
 
 	// Take the oldest n deliveries: enough to reach the batch size, but no more than fit in a pack.
@@ -288,19 +278,34 @@ func (t *term) nextBatch(lane *lane) (batch *laneBatch, reason delayReason) {
 	}
 
 	lane.running = append(lane.running, batch)
-	lane.nextBatchAt = now.Add(t.batchSpacing() / time.Duration(capacity.Machines))
+	lane.nextBatchAt = now.Add(t.batchSpacing() / time.Duration(capacity.Machines)) // one spacing for each machine
 	return batch, noDelay
 }
 
-// capacityOf returns the capacity of a lane's gate machines, or that of the server as one machine with the interval
+// isBusy reports whether enough work of at least a priority is running: two batches per machine and four samples per
+// slot. It needs that surplus because a batch ends with its slowest sample, and the other batches must keep all slots
+// busy meanwhile.
+func (l *lane) isBusy(capacity loop.GateCapacity, priority int) bool {
+	batches := 0
+	samples := 0
+	for _, b := range l.running {
+		if b.priority >= priority {
+			batches++
+			samples += b.samples
+		}
+	}
+	return batches >= 2*capacity.Machines && samples >= 4*capacity.Slots
+}
+
+// laneCapacity returns the capacity of a lane's gate machines, or that of the server as one machine with the interval
 // of its slowest gate.
-func (l *lanes) capacityOf(lane *lane, generator string) loop.GateCapacity {
+func (l *lanes) laneCapacity(lane *lane, generator string) loop.GateCapacity {
 	if lane.pooled {
 		return l.pool.Capacity(lane.gates, generator)
 	}
 	c := loop.GateCapacity{Machines: 1, Slots: lane.slots}
 	for _, gate := range lane.gates {
-		c.Interval = max(c.Interval, l.gates.Interval(gate, generator))
+		c.Interval = max(c.Interval, l.slotted.Interval(gate, generator))
 	}
 	return c
 }

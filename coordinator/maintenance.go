@@ -122,8 +122,8 @@ func (t *term) snapshot(ctx context.Context, keep int) error {
 	defer t.options.OnMaintenance()
 
 	// A leader that runs on an outdated copy of the data directory must store nothing, because a restore would take its
-	// snapshot for the latest. checkMarks detects that.
-	if err := t.checkMarks(ctx); err != nil {
+	// snapshot for the latest. claimLake detects that.
+	if err := t.claimLake(ctx); err != nil {
 		return err
 	}
 	snapshot, err := t.node.Snapshot()

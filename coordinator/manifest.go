@@ -89,7 +89,7 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 
 		// rest[:n] is one round's selection. missing counts its samples that the view has yet to yield.
 		// isSelected must be asked in component order, which is the order of the view.
-		isSelected := selector(rest[:n])
+		isSelected := orderedContains(rest[:n])
 		missing := state.Count(rest[:n])
 
 		// A few samples are looked up by index. Without indices, the view yields the whole round.
@@ -138,5 +138,21 @@ func (r *selectionReader) samples(yield func(loop.ManifestRow, loop.Address) boo
 			return
 		}
 		rest = rest[n:]
+	}
+}
+
+// orderedContains returns a membership test for a selection, which is sorted by round and component. The test must be
+// called in that order too: like one side of a merge, it discards the entries that it has passed.
+func orderedContains(selection []state.Selected) func(component *state.Selected, index uint64) bool {
+	return func(component *state.Selected, index uint64) bool {
+		for len(selection) > 0 {
+			next := &selection[0]
+			order := cmp.Or(next.Round-component.Round, next.Component-component.Component)
+			if order >= 0 {
+				return order == 0 && next.Indices.Contains(index)
+			}
+			selection = selection[1:]
+		}
+		return false
 	}
 }

@@ -26,6 +26,12 @@ import (
 // A tenure is a period of leadership with a random ID, which a log entry begins, and the position says how far the
 // history has advanced under it. For example, if a copy is taken at position 100 and the original marks 120, the copy's
 // state does not include that mark, so the copy deletes nothing.
+//
+// If the original has not advanced since the copy, the copy cannot tell it from a predecessor that has stopped. Then:
+//
+//  1. The copy removes the original's mark, as every new leader does, and deletes nothing for takeoverWait.
+//  2. Within markInterval, the original finds its mark gone. It begins a new tenure, and marks that.
+//  3. The copy's state lacks that tenure, so its next check finds a foreign mark.
 
 // Marks stores the leaders' marks in the lake. Package lake implements it.
 type Marks interface {
@@ -53,9 +59,10 @@ type marker struct {
 	mu sync.Mutex
 	// tenure is zero until one is committed.
 	tenure state.Tenure
-	// marked is set once the term has written a mark, and written is the content of the tenure's mark.
-	marked  bool
-	written string
+	// everWrote is set once the term has written a mark. written is the content of the tenure's mark, or "" before the
+	// first.
+	everWrote bool
+	written   string
 	// takenOver is when the term last removed a predecessor's mark.
 	takenOver time.Time
 }
@@ -77,11 +84,11 @@ func (t *term) keepMark(ctx context.Context) error {
 	for {
 		sequence := t.node.Sequence()
 		var err error
-		// Until a checkMarks has run with marks in use, lastListedAt stays zero, so updateMark needs no such test.
+		// Until a claimLake has run with marks in use, lastListedAt stays zero, so updateMark needs no such test.
 		if time.Since(lastListedAt) < listInterval {
 			err = t.updateMark(ctx)
 		} else {
-			err = t.checkMarks(ctx)
+			err = t.claimLake(ctx)
 			if t.usesMarks() && err == nil {
 				lastListedAt = time.Now()
 			}
@@ -128,6 +135,7 @@ func (t *term) updateMark(ctx context.Context) error {
 		}
 	}
 
+	// Begin a tenure if the term has none yet, or has just dropped it.
 	if m.tenure.ID == "" {
 		if err := t.markEarlierRelease(ctx); err != nil {
 			return err
@@ -148,15 +156,15 @@ func (t *term) updateMark(ctx context.Context) error {
 
 	// A term whose history has not advanced yet writes its first mark only if no mark is foreign. So an outdated copy
 	// that has stored nothing leaves no mark, and the original continues to collect garbage.
-	if !m.marked && position == m.tenure.Start {
-		if _, err := t.readMarks(ctx); err != nil {
+	if !m.everWrote && position == m.tenure.Start {
+		if _, err := t.verifyMarks(ctx); err != nil {
 			return err
 		}
 	}
 	if err := t.options.Marks.PutMark(ctx, t.markName(m.tenure.ID), content); err != nil {
 		return err
 	}
-	m.marked = true
+	m.everWrote = true
 	m.written = content
 	return nil
 }
@@ -212,8 +220,9 @@ func (t *term) markEarlierRelease(ctx context.Context) error {
 	return t.options.Marks.PutMark(ctx, t.markName("earlier-release"), "0")
 }
 
-// readMarks returns the names of the cluster's marks, or a conflict if one is foreign.
-func (t *term) readMarks(ctx context.Context) ([]string, error) {
+// verifyMarks returns the names of the cluster's marks, or a conflict if one is foreign. It updates
+// marker.problem.
+func (t *term) verifyMarks(ctx context.Context) ([]string, error) {
 	prefix := t.markName("")
 	names, err := t.options.Marks.Marks(ctx, prefix)
 	if err != nil {
@@ -249,9 +258,9 @@ func (t *term) readMarks(ctx context.Context) ([]string, error) {
 	return nil, loop.Conflict("lake", "%s", problem)
 }
 
-// checkMarks returns an error unless the leader's mark is current and no mark is foreign. It removes the marks of
+// claimLake returns an error unless the leader's mark is current and no mark is foreign. It removes the marks of
 // earlier tenures.
-func (t *term) checkMarks(ctx context.Context) error {
+func (t *term) claimLake(ctx context.Context) error {
 	if !t.usesMarks() {
 		return nil
 	}
@@ -262,7 +271,7 @@ func (t *term) checkMarks(ctx context.Context) error {
 	m := &t.marker
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	names, err := t.readMarks(ctx)
+	names, err := t.verifyMarks(ctx)
 	for _, name := range names {
 		if name != t.markName(m.tenure.ID) && err == nil {
 			err = t.options.Marks.DeleteMark(ctx, name)
@@ -272,18 +281,18 @@ func (t *term) checkMarks(ctx context.Context) error {
 	return err
 }
 
-// confirmOwnership is checkMarks for a caller that is about to delete: it also waits for a predecessor to object.
+// confirmOwnership is claimLake for a caller that is about to delete: it also waits out takeoverWait.
 func (t *term) confirmOwnership(ctx context.Context) error {
 	for {
 		began := time.Now()
-		if err := t.checkMarks(ctx); err != nil {
+		if err := t.claimLake(ctx); err != nil {
 			return err
 		}
 
 		t.marker.mu.Lock()
 		safeFrom := t.marker.takenOver.Add(takeoverWait)
 		t.marker.mu.Unlock()
-		if !began.Before(safeFrom) { // only a check that began after the wait would have seen an objection
+		if !began.Before(safeFrom) { // only a check that began after the wait would have seen the original's new mark
 			return nil
 		}
 		if !wait.Sleep(ctx, time.Until(safeFrom)) {

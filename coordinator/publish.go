@@ -164,19 +164,3 @@ func (c *campaignRunner) publish(ctx context.Context, campaign *state.Campaign, 
 }
 
 var errSuperseded = errors.New("samples were withdrawn or replaced meanwhile")
-
-// selector returns a membership test for a selection, which is sorted by round and component. The test must be called
-// in that order too: like one side of a merge, it discards the entries that it has passed.
-func selector(selection []state.Selected) func(part *state.Selected, index uint64) bool {
-	return func(part *state.Selected, index uint64) bool {
-		for len(selection) > 0 {
-			next := &selection[0]
-			order := cmp.Or(next.Round-part.Round, next.Component-part.Component)
-			if order >= 0 {
-				return order == 0 && next.Indices.Contains(index)
-			}
-			selection = selection[1:]
-		}
-		return false
-	}
-}

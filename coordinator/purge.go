@@ -19,6 +19,8 @@ import (
 type purge struct {
 	t         *term
 	deletions []state.Deletion
+	// hasErasure is set if one of the deletions erases individual samples.
+	hasErasure bool
 	// lastEpoch is the latest closed epoch.
 	lastEpoch uint64
 	// aside is shared with the collection.
@@ -48,18 +50,19 @@ func (p *purge) rewrite(ctx context.Context) error {
 			lastErasure = time.UnixMicro(p.deletions[i].At)
 		}
 	}
-	erased := !lastErasure.IsZero()
-	if erased {
+	p.hasErasure = !lastErasure.IsZero()
+	if p.hasErasure {
+		// An import that has staged nothing since the erasure counts as abandoned.
 		if err := p.t.sweepCopies(ctx, time.Since(lastErasure)); err != nil {
 			return fmt.Errorf("purge staged copies: %w", err)
 		}
 	}
 
-	for _, step := range []func(context.Context, bool) error{p.erasePacks, p.rewriteParts} {
+	for _, step := range []func(context.Context) error{p.erasePacks, p.rewriteParts} {
 		// A concurrent revoke or seal voids more rows. The repetition skips what is done.
-		err := step(ctx, erased)
+		err := step(ctx)
 		for tries := 1; isStale(err) && tries < deleteAttempts; tries++ {
-			err = step(ctx, erased)
+			err = step(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("purge deleted data: %w", err)
@@ -70,11 +73,14 @@ func (p *purge) rewrite(ctx context.Context) error {
 }
 
 // record tells the state which deletions are purged, once the collection has deleted the unreferenced objects. kept are
-// the keys that the state references. If the purge cannot be recorded as complete, the next collection repeats it.
+// the keys that the state references. If nothing is recorded, the next collection repeats the purge.
+//
+//	what has failed                   what is recorded
+//	nothing                           that the deletions are purged
+//	only packs (p.skipped)            the same, with those packs as exceptions
+//	any other object (p.aside)        nothing: it may hold the data of any deletion
 func (p *purge) record(ctx context.Context, kept map[string]bool) error {
-	// An object that was set aside so far may hold the data of any deletion. And if it is a part, no view could be
-	// rebuilt from it. The skipped packs, which are added below, are different: the command names them as exceptions.
-	verified := len(p.aside) == 0
+	onlyPacksFailed := len(p.aside) == 0 // before the loop adds the skipped packs, for the collection's report
 	node := p.t.node
 
 	command := &state.Purge{Through: p.deletions[len(p.deletions)-1].Number, Since: p.rewritten}
@@ -82,26 +88,30 @@ func (p *purge) record(ctx context.Context, kept map[string]bool) error {
 		pack := p.skipped[key]
 		if kept[key] {
 			p.aside[key] = pack.err
-			command.SetAside = append(command.SetAside, state.SetAsidePack{Key: key, Unused: pack.unused > 0})
+			hasUnusedRanges := pack.unused > 0
+			command.SetAside = append(command.SetAside, state.SetAsidePack{Key: key, Unused: hasUnusedRanges})
 			continue
 		}
 
 		// Its dataset was deleted, so the whole pack is garbage.
-		if _, err := node.Propose(ctx, state.Command{Purge: &state.Purge{Pack: key, Erased: pack.erased}}); err != nil {
+		dropPack := &state.Purge{Pack: key, Erased: pack.erased}
+		if _, err := node.Propose(ctx, state.Command{Purge: dropPack}); err != nil {
 			return err
 		}
 	}
 
 	// Earlier encoding versions cannot record exceptions.
-	if !verified || (len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions) {
+	if !onlyPacksFailed || (len(command.SetAside) > 0 && node.EncodingVersion() < state.UnfinishedDeletions) {
 		return nil
 	}
 
-	p.t.awaitView(ctx) // a view that has applied every deletion keeps serving decisions while it is rewritten
+	// The view rewrites its files when it applies the command. It keeps serving decisions meanwhile only if it has
+	// applied every deletion, so let it catch up first.
+	p.t.awaitView(ctx)
 	if _, err := node.Propose(ctx, state.Command{Purge: command}); err != nil {
 		return fmt.Errorf("record the purge: %w", err)
 	}
-	p.t.awaitView(ctx)
+	p.t.awaitView(ctx) // until its files with the purged data are gone
 	return nil
 }
 
@@ -128,15 +138,15 @@ func (c *Coordinator) UnusedRanges(
 	return c.options.Collection.UnusedRanges(ctx, parts, lastEpoch, whole)
 }
 
-// erasePacks rewrites the packs that have erased samples or deleted assets. With includeUnused, it also removes all
+// erasePacks rewrites the packs that have erased samples or deleted assets. After an erasure, it also removes all
 // unused samples up to an epoch: no query finds them, but they may be about the same person.
-func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
+func (p *purge) erasePacks(ctx context.Context) error {
 	t := p.t
 	p.skipped = map[string]skippedPack{}
 
 	// Collect the byte ranges to overwrite, by pack.
 	ranges := map[string][]loop.Address{}
-	if includeUnused {
+	if p.hasErasure {
 		const wholePacks = false // the collection deletes a pack that has no sample in use
 		found, err := t.coordinator.UnusedRanges(ctx, p.lastEpoch, wholePacks)
 		if err := p.aside.add(ctx, "the unused samples", err); err != nil {
@@ -159,12 +169,14 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 		var rewritten loop.Object
 		_, err := t.node.ProposePut(ctx, func(epoch uint64) (_ state.Command, err error) {
 			rewritten, err = t.options.Collection.Erase(ctx, epoch, pack, ranges[pack])
-			return state.Command{Purge: &state.Purge{
+			onlyUnusedRanges := erasing[pack] == nil
+			replacePack := &state.Purge{
 				Pack:      pack,
 				Rewritten: rewritten.Key,
 				Erased:    len(erasing[pack]),
-				Unused:    erasing[pack] == nil,
-			}}, err
+				Unused:    onlyUnusedRanges,
+			}
+			return state.Command{Purge: replacePack}, err
 		})
 		if isObjectFault(ctx, err) {
 			erased := len(erasing[pack])
@@ -181,13 +193,13 @@ func (p *purge) erasePacks(ctx context.Context, includeUnused bool) error {
 
 // rewriteParts rewrites the parts that are older than the last deletion and have void rows. That includes rows that
 // were void before, such as those of a repeated post: no query finds them, but they may be about the same person. It
-// also rewrites the parts that name a replaced pack, so that SQL shows where the samples are. It looks for those only
-// if erased is set, which means that one of the deletions erases samples.
-func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
+// also rewrites the parts that name a replaced pack, so that SQL shows where the samples are. Only an erasure can leave
+// such parts.
+func (p *purge) rewriteParts(ctx context.Context) error {
 	t := p.t
 
-	// A Purge without a pack drops the parts that have no live row, so that they need no rewriting.
-	if _, err := t.node.Propose(ctx, state.Command{Purge: &state.Purge{}}); err != nil {
+	dropPartsWithoutLiveRows := &state.Purge{}
+	if _, err := t.node.Propose(ctx, state.Command{Purge: dropPartsWithoutLiveRows}); err != nil {
 		return err
 	}
 
@@ -204,7 +216,7 @@ func (p *purge) rewriteParts(ctx context.Context, erased bool) error {
 	lastDeletion := p.deletions[len(p.deletions)-1].Sequence
 	for _, partList := range partLists {
 		for _, part := range partList.Parts {
-			mayNameReplacedPack := erased && partList.Kind == loop.SampleParts
+			mayNameReplacedPack := p.hasErasure && partList.Kind == loop.SampleParts
 			if part.Reference > lastDeletion && !mayNameReplacedPack {
 				continue
 			}

@@ -134,7 +134,7 @@ func (p *republication) publish(
 
 // selection returns the samples of a version that are in the slice and have not been revoked.
 func (p *republication) selection(from *state.DatasetVersion) (out []state.Selected, revoked int64, err error) {
-	isRevoked := selector(from.Advisory)
+	isRevoked := orderedContains(from.Advisory)
 	for i := range from.Selection {
 		selected := &from.Selection[i]
 		var indices []uint64

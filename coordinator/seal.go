@@ -34,8 +34,8 @@ type SealResult struct {
 }
 
 // Seal closes a model version if all its outcomes were posted. A restarted job may have posted some examples twice,
-// perhaps with different outcomes; then the last one counts (C22). The request states the number of rows. If that
-// equals the number of all posted rows, duplicates are kept.
+// perhaps with different outcomes; then the last one counts (C22). The request states the number of rows. If 110
+// rows were posted for 100 examples, rows=100 drops the repeats, rows=110 keeps them, and any other number is rejected.
 func (c *Coordinator) Seal(ctx context.Context, in *SealRequest) (SealResult, error) {
 	version := func() (v state.ModelVersion) {
 		c.node.ViewAs(ctx, func(s *state.State) { v, _ = s.Model(in.Line, in.Version) })
@@ -92,7 +92,7 @@ func (c *Coordinator) trySeal(
 	if in.Ranks > 1 {
 		var err error
 		complete := allPosted(&posted, sizes) && c.allScored(&v, posted.Scores)
-		rows, err = rowsOfRanks(&v, distinct, maxObjects(posted.Sets), complete)
+		rows, err = rowsOfRanks(&v, distinct, maxRowsPerExample(posted.Sets), complete)
 		if err != nil || rows == ranksPending {
 			return SealResult{ModelVersion: v}, err
 		}
@@ -101,16 +101,15 @@ func (c *Coordinator) trySeal(
 	seal := &state.SealModel{Line: in.Line, Version: in.Version, Rows: rows}
 
 	// Void the repeated outcomes if the number of rows leaves them out. Repeated scores are always voided.
-	const ofScores = true
 	dropRepeats := repeated > 0 && rows == distinct
 	if dropRepeats {
-		if err := c.voidRows(ctx, in, posted.Repeated, !ofScores); err != nil {
+		if err := c.voidRows(ctx, in, posted.Repeated, false /* scores */); err != nil {
 			return SealResult{}, err
 		}
 	}
 
 	if len(posted.RepeatedScores) > 0 {
-		if err := c.voidRows(ctx, in, posted.RepeatedScores, ofScores); err != nil {
+		if err := c.voidRows(ctx, in, posted.RepeatedScores, true /* scores */); err != nil {
 			return SealResult{}, err
 		}
 	}
@@ -201,8 +200,8 @@ func (c *Coordinator) voidRows(ctx context.Context, in *SealRequest, rows []loop
 // ranksPending is returned by rowsOfRanks while some ranks have not finished.
 const ranksPending = ^uint64(0)
 
-// maxObjects is the largest number of outcomes that an example of the sets has.
-func maxObjects(sets []loop.PostedSet) uint64 {
+// maxRowsPerExample is the largest number of outcomes that an example of the sets has.
+func maxRowsPerExample(sets []loop.PostedSet) uint64 {
 	largest := int64(1)
 	for _, set := range sets {
 		largest = max(largest, set.Objects)
@@ -211,13 +210,17 @@ func maxObjects(sets []loop.PostedSet) uint64 {
 }
 
 // rowsOfRanks returns the number of rows that count for a version posted by several ranks, once all have finished.
-// distinct is the number of rows after deduplication, and objects the maximum number of rows per example. complete
+// distinct is the number of rows after deduplication, and rowsPerExample the most that one example has. complete
 // means that all examples, and all scores if there are any, are known to be posted.
 //
-// Three cases are valid: the ranks shard the set, each repeating at most one example as padding; every rank evaluates
-// the whole set; or a single rank does, which is detectable if the set's size is known. Anything else is rejected,
-// because ranks that each number their examples from 0 give different examples the same names.
-func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool) (uint64, error) {
+// For 2 ranks and a set of 5 examples, each with one row:
+//
+//	rows of the ranks  distinct  result
+//	5, unfinished      5         5 if complete: one rank evaluates the set alone; otherwise ranksPending
+//	5, 5               5         5: every rank evaluates the whole set
+//	3, 3               5         5: the ranks shard the set, and repeat fewer examples than there are ranks as padding
+//	4, 4               5         rejected: too many repeats for padding, so different examples may share a name
+func rowsOfRanks(v *state.ModelVersion, distinct, rowsPerExample uint64, complete bool) (uint64, error) {
 	sum := uint64(0)
 	largest := uint64(0)
 	for _, r := range v.Finished {
@@ -232,7 +235,7 @@ func rowsOfRanks(v *state.ModelVersion, distinct, objects uint64, complete bool)
 		return ranksPending, nil
 	case distinct == largest: // one rank posted every example
 		return distinct, nil
-	case distinct <= sum && sum-distinct < uint64(v.Ranks)*objects: // the ranks shard the set, with some padding
+	case distinct <= sum && sum-distinct < uint64(v.Ranks)*rowsPerExample: // the ranks shard the set, with some padding
 		return distinct, nil
 	}
 
@@ -251,8 +254,8 @@ func (c *Coordinator) evalSetSizes(sets []loop.PostedSet) []int64 {
 			version, err := strconv.Atoi(versionText)
 			d, ok := s.Dataset(name, version)
 
-			// Outcomes of the source mixture on a campaign's training set are for samples that the model has not seen.
-			// Only the set's newest samples can be unseen, so its size does not say how many to expect.
+			// Mixture marks outcomes on generated samples that the model has not been trained on. Of a campaign's
+			// training set, only the newest samples can be such, so its size does not say how many to expect.
 			onlyUnseen := set.Mixture && d.Campaign == name
 			if ok && err == nil && version > 0 && !onlyUnseen {
 				sizes[i] = int64(d.Samples - d.Erased())
@@ -273,7 +276,7 @@ func allPosted(posted *loop.Posted, sizes []int64) bool {
 }
 
 // allScored reports whether no other rank can be about to post scores of a version: it has none,
-// or one for each sample that it was trained on.
+// or one for each sample of the largest dataset that it was trained on.
 func (c *Coordinator) allScored(v *state.ModelVersion, scores int64) bool {
 	trained := uint64(0)
 	c.node.View(func(s *state.State) {
@@ -292,7 +295,8 @@ func partialSets(sets []loop.PostedSet, sizes []int64, dropRepeats bool) (parts 
 
 		// Unnamed examples are told apart by digest, so samples with equal bytes look like one. If repeats are kept and
 		// no example has several outcomes, the rows are the better count.
-		if set.Unnamed && !dropRepeats && set.Objects == 0 {
+		oneRowPerExample := set.Objects == 0
+		if set.Unnamed && !dropRepeats && oneRowPerExample {
 			examples = set.Rows
 		}
 		part := state.PartialSet{EvalSet: set.EvalSet, Examples: uint64(examples), Of: uint64(sizes[i])}

@@ -78,8 +78,8 @@ func newTerm(ctx context.Context, c *Coordinator) *term {
 	lanes := newLanes(c.options.Gates)
 	// Tell the leader what is known about the gates' throughput, for backpressure and ETAs.
 	load := leader.GateLoad{}
-	if lanes.gates != nil {
-		load = leader.GateLoad{Slots: lanes.slots, Interval: lanes.gates.Interval}
+	if lanes.slotted != nil {
+		load = leader.GateLoad{Slots: lanes.slotsByGate, Interval: lanes.slotted.Interval}
 	}
 	if lanes.pool != nil {
 		load.Capacity = lanes.pool.Capacity

@@ -12,14 +12,19 @@ import (
 
 // This file decides whether campaigns may run under the budgets (C36). Each running campaign has a reservation: what it
 // is expected to spend from now on, or 0 if that is unknown. It fits a budget if its reservation, those of the other
-// campaigns and the money already spent stay within the limit. Spending, reservations and limits are in millionths of
-// the currency. add and subtract saturate.
+// campaigns and the money already spent stay within the limit (Micros). Spending, reservations and limits are in
+// millionths of the currency. add and subtract saturate.
 //
 // A budget covers the campaigns of its owner. It applies to those of them that have a price in its currency.
 
-// ApplyPrice raises a campaign's price of generator time to that of its owner's budget, or else to that of the
-// installation's. If the campaign already exists, the price that it was created with is used instead, so that a
-// repeated request stays a duplicate.
+// ApplyPrice gives a campaign a minimum price of generator time. The floor is the price in its owner's budget, or else
+// in the installation's:
+//
+//	the requested price is       a new campaign gets  an existing one gets
+//	missing, or below the floor  the floor            at least the price that it was created with
+//	at least the floor           the requested price  the requested price
+//
+// So a repeated request stays a duplicate, even if the budget's price has changed.
 func ApplyPrice(s *state.State, c *loop.Campaign) {
 	var floor loop.Price
 	for _, b := range s.Budgets() { // the installation's comes first
@@ -29,8 +34,8 @@ func ApplyPrice(s *state.State, c *loop.Campaign) {
 		}
 	}
 
-	existing, ok := s.CampaignSpec(c.Name)
-	if ok && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
+	existing, isRetry := s.CampaignSpec(c.Name)
+	if isRetry && (c.Price.GPUHour < floor.GPUHour || !c.Price.Known()) {
 		floor = existing.Price
 	}
 	if !c.Price.Known() {
@@ -78,7 +83,9 @@ func (l *Ledger) CheckExtend(e *state.ExtendCampaign) error {
 
 	// An extension that adds no samples or rounds needs admission only if it raises a running campaign's reservation.
 	raisesReservation := c.State == state.Running && needed > reserved
-	if c.Steered.To == state.Paused || (!grows && !raisesReservation) {
+	needsAdmission := grows || raisesReservation
+	staysPaused := c.Steered.To == state.Paused // Steered is what was asked for; State also reflects the progress
+	if staysPaused || !needsAdmission {
 		return nil
 	}
 	return l.admit(&spec, reserved, needed)
@@ -173,9 +180,8 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 		}
 	}
 
-	// l.finished is 1 for a finished campaign and otherwise 0, so the difference sorts finished campaigns last.
 	slices.SortStableFunc(running, func(x, y *state.Campaign) int {
-		return cmp.Or(l.finished[x.Campaign.Name]-l.finished[y.Campaign.Name],
+		return cmp.Or(l.finishedRank[x.Campaign.Name]-l.finishedRank[y.Campaign.Name],
 			cmp.Compare(y.Campaign.Priority, x.Campaign.Priority), cmp.Compare(x.At, y.At))
 	})
 
@@ -189,8 +195,9 @@ func (l *Ledger) PauseCommands() (pauses []*state.SteerCampaign) {
 			// campaign has no limit of its own, and too few samples for an estimate. Such a campaign is paused once the
 			// budget is spent.
 			costIsKnown := c.Campaign.Money > 0 || l.paid(c) >= minSamples
-			finishing := needed == 0 && (costIsKnown || s.Spent < s.Micros)
-			if s.appliesTo(c.Campaign) && !finishing && !s.fits(granted[i], needed) {
+			hasMoneyLeft := s.Spent < s.Micros
+			exempt := needed == 0 && (costIsKnown || hasMoneyLeft)
+			if s.appliesTo(c.Campaign) && !exempt && !s.fits(granted[i], needed) {
 				reason = s.shortfall(granted[i], needed)
 			}
 		}

@@ -64,9 +64,9 @@ type Ledger struct {
 
 	campaigns []state.Campaign
 	queued    func(campaign string) uint64
-	// finished is 1 for the campaigns that have published their last round: they run only to replace samples. It is a
-	// number so that it can serve as a sort key.
-	finished map[string]int
+	// finishedRank is 1 for the campaigns that have published their last round: they run only to replace samples. It is
+	// a number so that it can serve as a sort key.
+	finishedRank map[string]int
 	// history sums the work of all campaigns, by generator and settings.
 	history map[string]costHistory
 }
@@ -86,17 +86,17 @@ func Read(s *state.State, now time.Time, queued func(campaign string) uint64) *L
 	}
 
 	l := &Ledger{
-		campaigns: s.Campaigns(),
-		queued:    queued,
-		finished:  map[string]int{},
-		history:   map[string]costHistory{},
+		campaigns:    s.Campaigns(),
+		queued:       queued,
+		finishedRank: map[string]int{},
+		history:      map[string]costHistory{},
 	}
 
 	for i := range l.campaigns {
 		c := &l.campaigns[i]
 		// Round n publishes version n of the dataset that is named after the campaign.
 		if _, ok := s.Dataset(c.Campaign.Name, c.Campaign.Rounds); ok {
-			l.finished[c.Campaign.Name] = 1
+			l.finishedRank[c.Campaign.Name] = 1
 		}
 		if c.Spent.Millis > 0 {
 			key := historyKey(c.Campaign)

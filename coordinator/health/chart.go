@@ -23,6 +23,8 @@ const (
 	// such a speedup, or throttled hardware, adds to a nonzero chart.
 	suspectSpeedup   = 20
 	suspicionPenalty = 4
+	// minBadResults is how many rejected samples and failed units, together, allRejected requires.
+	minBadResults = 4
 	// maxUncompared bounds the units that wait for a peer to be compared with.
 	maxUncompared = 64
 )
@@ -33,6 +35,9 @@ type observation struct {
 	class             Class
 	samples, rejected int
 }
+
+// isWholeUnit reports whether the observation counts units and their failures, not samples and their rejections.
+func (o observation) isWholeUnit() bool { return o.class == Class{} }
 
 // chart is the CUSUM state of one worker and generator. For each fault rate it has a score, which every unit updates:
 //
@@ -46,9 +51,9 @@ type chart struct {
 	scores       [len(faultRates)]float64
 	// lastClean is when all scores were last 0.
 	lastClean time.Time
-	// ownRates is the worker's contribution to the counts of the [pool], which has those of all the generator's
+	// ownCounts is the worker's contribution to the counts of the [pool], which has those of all the generator's
 	// workers. The difference gives the peers' rates.
-	ownRates map[Class]counts
+	ownCounts map[Class]counts
 	// unsharedClasses are classes of sticky levels (factor levels that many consecutive samples share) that were
 	// charted although no other worker had made any.
 	unsharedClasses map[Class]bool
@@ -62,7 +67,7 @@ type chart struct {
 	logSeconds float64
 	timedUnits int
 
-	since, until      time.Time     // start of the current status; end of the hold, at which probation starts
+	statusAt, until   time.Time     // start of the current status; end of the hold, at which probation starts
 	backoff           time.Duration // length of the latest hold
 	probationProgress int           // samples judged on probation
 }
@@ -77,35 +82,23 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 			continue
 		}
 
-		if observed.class.Sticky != "" && !p.seenByOthers(c, observed.class) {
-			// These levels may be hard for all workers, so all their units count as one observation.
-			if c.unsharedClasses[observed.class] {
-				continue
-			}
-
-			// Create the set at its first use, and start it afresh when it is full.
-			if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxOwnClasses {
-				c.unsharedClasses = make(map[Class]bool)
-			}
-			c.unsharedClasses[observed.class] = true
+		if !c.admitSticky(p, observed.class) {
+			continue
 		}
 
-		if observed.class != (Class{}) { // it counts samples, not a whole unit
+		if !observed.isWholeUnit() {
 			samples += observed.samples
 			c.samples += observed.samples
 			c.rejected += observed.rejected
 		}
 
-		allZero := true
 		for i, faultRate := range faultRates {
 			if observed.rejected > 0 || c.scores[i] > 0 { // a unit without a rejection never raises a chart
 				faultyRate := rate + (1-rate)*faultRate
 				c.scores[i] = max(0, c.scores[i]+logLikelihoodRatio(observed, rate, precision, faultyRate))
 			}
-			allZero = allZero && c.scores[i] == 0
 		}
-
-		if allZero {
+		if c.maxScore() == 0 {
 			c.lastClean = now
 			c.samples = 0
 			c.rejected = 0
@@ -118,6 +111,24 @@ func (c *chart) step(p *pool, now time.Time) (samples int) {
 		c.uncompared = append(remaining[:0], remaining[len(remaining)-maxUncompared:]...)
 	}
 	return samples
+}
+
+// admitSticky reports whether to chart a unit of a class. Sticky levels that no peer has made may be hard for all
+// workers, so only their first unit is charted: ten rejected units of one such scene count as one.
+func (c *chart) admitSticky(p *pool, class Class) bool {
+	if class.Sticky == "" || p.seenByOthers(c, class) {
+		return true
+	}
+	if c.unsharedClasses[class] {
+		return false
+	}
+
+	// Create the set at its first use, and start it afresh when it is full.
+	if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxOwnClasses {
+		c.unsharedClasses = make(map[Class]bool)
+	}
+	c.unsharedClasses[class] = true
+	return true
 }
 
 // logLikelihoodRatio returns the clamped log-likelihood ratio of a unit: a faulty worker with rejection rate faultyRate
@@ -143,16 +154,16 @@ func (c *chart) maxScore() float64 {
 }
 
 // allRejected reports whether the worker has only bad results so far, while no peer has delivered: none of its samples
-// was accepted, and its rejected samples and failed units add up to at least 4.
+// was accepted, and its rejected samples and failed units add up to at least minBadResults.
 func (c *chart) allRejected() bool {
 	rejected := 0
 	for _, u := range c.uncompared {
-		if u.rejected < u.samples && u.class != (Class{}) {
+		if u.rejected < u.samples && !u.isWholeUnit() {
 			return false
 		}
 		rejected += u.rejected
 	}
-	return rejected >= 4
+	return rejected >= minBadResults
 }
 
 // hold cordons the worker, with exponential backoff.
@@ -160,7 +171,7 @@ func (c *chart) hold(now time.Time, o *Options) {
 	c.backoff = min(max(2*c.backoff, o.MinHold), o.MaxHold)
 	c.status = Held
 	c.statusReason = c.reason()
-	c.since = now
+	c.statusAt = now
 	c.until = now.Add(c.backoff)
 }
 
@@ -187,7 +198,7 @@ func (c *chart) change(generator string) Change {
 		Status:    c.status,
 		Reason:    c.statusReason,
 		Since:     c.lastClean,
-		At:        c.since,
+		At:        c.statusAt,
 	}
 	if c.status == Held {
 		change.Until = c.until

@@ -34,6 +34,9 @@ func (r *counts) halved() counts { return counts{r.samples / 2, r.rejected / 2, 
 // pool holds the statistics of all workers of one generator. Each worker has a chart, its running score of being worse
 // than its peers. The pool is the baseline for that comparison: the counts of a class (a group of samples with its own
 // rejection rate), less the worker's own, give the rejection rate of its peers.
+//
+// That difference is approximate. Halving keeps it for a class, but overall is never halved, and a chart forgets its
+// own counts beyond maxOwnClasses. In both cases some of the worker's own past then counts as its peers'.
 type pool struct {
 	overall [2]counts // summed over the classes, by observationKind
 	classes map[Class]*counts
@@ -68,20 +71,20 @@ func (p *pool) add(c *chart, u observation) {
 
 	total.add(u)
 	p.overall[observationKind(u.class)].add(u)
-	own, known := c.ownRates[u.class]
-	if !known && len(c.ownRates) >= maxOwnClasses {
-		clear(c.ownRates) // the peers' rates now include a little of the worker's own
+	own, known := c.ownCounts[u.class]
+	if !known && len(c.ownCounts) >= maxOwnClasses {
+		clear(c.ownCounts) // the peers' rates now include a little of the worker's own
 	}
 
 	own.add(u)
-	c.ownRates[u.class] = own
+	c.ownCounts[u.class] = own
 
 	// The workers' contributions are halved along with the total, so that they can still be subtracted from it.
 	if total.samples > halveAt {
 		*total = total.halved()
 		for _, c := range p.charts {
-			if own, known := c.ownRates[u.class]; known {
-				c.ownRates[u.class] = own.halved()
+			if own, known := c.ownCounts[u.class]; known {
+				c.ownCounts[u.class] = own.halved()
 			}
 		}
 	}
@@ -93,7 +96,7 @@ func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known b
 	// Subtract the worker's own counts, from those of the generator as a whole and from those of the class.
 	peers := counts{}
 	overall := p.overall[observationKind(class)]
-	for other, own := range c.ownRates {
+	for other, own := range c.ownCounts {
 		if observationKind(other) == observationKind(class) {
 			overall = subtract(overall, own)
 		}
@@ -103,28 +106,35 @@ func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known b
 		return 0, 0, false
 	}
 	if total := p.classes[class]; total != nil {
-		peers = subtract(*total, c.ownRates[class])
+		peers = subtract(*total, c.ownCounts[class])
 	}
 
 	// Shrink the class's rate towards the overall rate. Half a rejection in one extra sample keeps both rates above 0.
 	overallRate := (overall.rejected + .5) / (overall.samples + 1)
 	mean = (peers.rejected + .5 + priorSamples*overallRate) / (peers.samples + 1 + priorSamples)
 
-	// The predictive variance includes both the variation between units and the uncertainty of the estimate. For the
-	// latter, samples of one unit are correlated, so their number is divided by the design effect. A beta distribution
-	// with correlation r has the precision 1/r - 1.
+	const maxMean = .999 // a beta distribution needs a mean below 1
+	return min(mean, maxMean), predictivePrecision(peers), true
+}
+
+// predictivePrecision returns the precision of the next unit's rejection rate, given the peers' counts. With r the
+// correlation within a unit and n the effective number of samples, the predictive correlation is r + (1-r)/(1+n): the
+// variation between units, plus the uncertainty of the estimate. Samples of one unit are correlated, so n is their
+// number divided by the design effect. A beta distribution with correlation c has the precision 1/c - 1.
+func predictivePrecision(peers counts) float64 {
+	const r = 1 / (1 + unitPrecision)
 	samplesPerUnit := peers.samples / max(1, peers.units)
 	designEffect := 1 + (samplesPerUnit-1)/(1+unitPrecision)
-	effectiveSamples := (peers.samples + priorSamples) / designEffect
-	correlation := 1/(1+unitPrecision) + unitPrecision/(1+unitPrecision)/(1+effectiveSamples)
-	return min(mean, .999), 1/correlation - 1, true
+	n := (peers.samples + priorSamples) / designEffect
+	correlation := r + (1-r)/(1+n)
+	return 1/correlation - 1
 }
 
 // seenByOthers reports whether other workers have made enough samples of a class to know its rate: enough to outweigh
 // the prior four times.
 func (p *pool) seenByOthers(c *chart, class Class) bool {
 	total := p.classes[class]
-	return total != nil && subtract(*total, c.ownRates[class]).samples >= 4*priorSamples
+	return total != nil && subtract(*total, c.ownCounts[class]).samples >= 4*priorSamples
 }
 
 // subtract returns a - b, with no count below 0.
@@ -135,7 +145,7 @@ func subtract(a, b counts) counts {
 // reset discards the pool's statistics after a fleet-wide change in the generator, a gate or the scenarios. Suspect
 // and recently held workers become healthy again.
 func (p *pool) reset(generator string, now time.Time, window time.Duration) []Change {
-	changes := []Change{{
+	changes := []Change{{ // without a Worker, it is a notice about the whole fleet
 		Generator: generator,
 		Reason:    "many workers are failing at the same time: check the generator, the gates and the scenarios, not the machines",
 		Since:     now,
@@ -147,14 +157,14 @@ func (p *pool) reset(generator string, now time.Time, window time.Duration) []Ch
 	clear(p.uncompared)
 
 	for _, c := range p.charts {
-		clear(c.ownRates)
+		clear(c.ownCounts)
 		c.scores = [len(faultRates)]float64{}
 		c.uncompared = nil
 		c.lastClean = now
 		c.samples = 0
 		c.rejected = 0
 
-		recentlyHeld := c.status == Held && now.Sub(c.since) < window
+		recentlyHeld := c.status == Held && now.Sub(c.statusAt) < window
 		if recentlyHeld || c.status == Suspect {
 			c.setHealthy()
 			c.backoff = 0

@@ -170,7 +170,7 @@ func (t *Tracker) observe(
 			t.held[c] = generator
 		}
 		if c.status != previous && c.status != Held { // chart.hold sets the time of a hold
-			c.since = now
+			c.statusAt = now
 		}
 		if c.status != previous || (c.statusReason != previousReason && c.status == Held) {
 			changes = append(changes, c.change(generator))
@@ -201,7 +201,7 @@ func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 
 	c := p.charts[worker]
 	if c == nil {
-		c = &chart{worker: worker, ownRates: make(map[Class]counts), lastClean: now}
+		c = &chart{worker: worker, ownCounts: make(map[Class]counts), lastClean: now}
 		p.charts[worker] = c
 	}
 	return p, c
@@ -324,7 +324,7 @@ func (t *Tracker) Holds() (holds []Hold) {
 			Generator:   generator,
 			Reason:      c.statusReason,
 			LastHealthy: c.lastClean,
-			At:          c.since,
+			At:          c.statusAt,
 			Until:       c.until,
 		})
 	}
@@ -341,7 +341,7 @@ func (t *Tracker) RestoreHold(h Hold) {
 	c.status = Held
 	c.statusReason = h.Reason
 	c.lastClean = h.LastHealthy
-	c.since = h.At
+	c.statusAt = h.At
 	c.until = h.Until
 	c.backoff = h.Until.Sub(h.At)
 	t.held[c] = h.Generator
@@ -363,7 +363,7 @@ func (t *Tracker) Tick(now time.Time) (changes []Change) {
 		if !c.until.After(now) {
 			delete(t.held, c)
 			c.status = Probation
-			c.since = now
+			c.statusAt = now
 			c.scores = [len(faultRates)]float64{}
 			c.probationProgress = 0
 			changes = append(changes, c.change(generator))
