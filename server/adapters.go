@@ -100,9 +100,9 @@ type assetStore struct {
 	*lake.Lake
 }
 
-// workerSource gives the view what it needs from the coordinator: worker data, through the embedded methods, and each
+// lateCoordinator gives the view what it needs from the coordinator: worker data, through the embedded methods, and each
 // caller's scope. It is late-bound, because the view is created before the coordinator, which depends on it.
-type workerSource struct{ *coordinator.Coordinator }
+type lateCoordinator struct{ *coordinator.Coordinator }
 
 // flightQueries adapts the view to the Flight SQL server. Any node serves these queries from its local view.
 type flightQueries struct {

@@ -8,13 +8,8 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"net"
-	"net/http"
 	"slices"
-	"strconv"
-	"time"
 
-	"hone/api"
 	"hone/gate"
 	"hone/internal/lists"
 	"hone/internal/usage"
@@ -30,17 +25,17 @@ import (
 type gateProgram struct{ *program.Gate }
 
 func (g gateProgram) Judge(ctx context.Context, s *gate.Sample) (bool, string, []loop.Score, error) {
-	return g.Gate.Judge(ctx, g.testSample(s))
+	return g.Gate.Judge(ctx, g.toProgramSample(s))
 }
 
 func (g gateProgram) JudgeBatch(ctx context.Context, samples []*gate.Sample) ([]loop.Verdict, error) {
-	return g.Gate.JudgeBatch(ctx, lists.Map(samples, g.testSample))
+	return g.Gate.JudgeBatch(ctx, lists.Map(samples, g.toProgramSample))
 }
 
 var _ gate.Batched = gateProgram{}
 
-// testSample converts a sample to the form that a program receives.
-func (g gateProgram) testSample(s *gate.Sample) program.TestSample {
+// toProgramSample converts a sample to the form that a program receives.
+func (g gateProgram) toProgramSample(s *gate.Sample) program.TestSample {
 	return program.TestSample{
 		Space:    s.Space,
 		Index:    s.Name.Index,
@@ -69,7 +64,7 @@ func (g gateProgram) load(ctx context.Context, data *gate.Data) (gateProgram, er
 					yield(program.TestSample{}, err)
 					return
 				}
-				if !yield(g.testSample(s), nil) {
+				if !yield(g.toProgramSample(s), nil) {
 					return
 				}
 			}
@@ -89,8 +84,9 @@ func (g calibratedProgram) Parameters() []loop.GateParameter {
 // Batch is 1, because a gate.Scorer takes one sample.
 func (calibratedProgram) Batch() int { return 1 }
 
-// Configure returns a plan with the program's checks. Its scorer lists the program's scores in the order of the checks,
-// with NaN for a missing one, and asks for review if the program gives none.
+// Configure returns a plan with the program's checks. The stage calls Fit, which may read FitShare of the reference
+// dataset, and calibrates the thresholds on the rest. A check's Floor is its lowest threshold, and a check with a Flag
+// sends samples to review instead of rejecting them.
 func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Plan, _ error) {
 	checks, fitShare := g.Checks()
 	for _, c := range checks {
@@ -100,25 +96,30 @@ func (g calibratedProgram) Configure(*loop.Space, json.RawMessage) (plan gate.Pl
 	plan.FitShare = fitShare
 	plan.Fit = func(ctx context.Context, data *gate.Data) (gate.Scorer, error) {
 		loaded, err := g.load(ctx, data)
-		return func(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
-			accepted, reason, scores, err := loaded.Judge(ctx, s)
-			if err != nil || !accepted {
-				return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
-			}
-
-			values := slices.Repeat([]float64{math.NaN()}, len(checks))
-			for _, score := range scores {
-				i := slices.IndexFunc(checks, func(c program.Check) bool { return c.Name == score.Name })
-				if i < 0 {
-					return gate.Scored{}, fmt.Errorf("the score %s is not among the program's checks", score.Name)
-				}
-				values[i] = score.Value
-			}
-			return gate.Scored{Values: values, Review: len(scores) == 0}, nil
-		}, err
+		return calibratedProgram{loaded}.score, err
 	}
 
 	return plan, nil
+}
+
+// score lists the program's scores of a sample in the order of the checks, with NaN for a missing one. It asks for
+// review if the program gives no score at all.
+func (g calibratedProgram) score(ctx context.Context, s *gate.Sample) (gate.Scored, error) {
+	checks, _ := g.Checks()
+	accepted, reason, scores, err := g.Judge(ctx, s)
+	if err != nil || !accepted {
+		return gate.Scored{Reject: cmp.Or(reason, "no reason given")}, err
+	}
+
+	values := slices.Repeat([]float64{math.NaN()}, len(checks))
+	for _, score := range scores {
+		i := slices.IndexFunc(checks, func(c program.Check) bool { return c.Name == score.Name })
+		if i < 0 {
+			return gate.Scored{}, fmt.Errorf("the score %s is not among the program's checks", score.Name)
+		}
+		values[i] = score.Value
+	}
+	return gate.Scored{Values: values, Review: len(scores) == 0}, nil
 }
 
 // adapt wraps a gate program in the adapter that matches what the program declares.
@@ -135,7 +136,7 @@ func adapt(g *program.Gate) gate.Gate {
 // OpenGates starts the --gate-cmd programs and returns them with the built-in gates, and a function that stops
 // them.
 func OpenGates(
-	ctx context.Context, values []string, o program.Options,
+	ctx context.Context, gateFlags []string, o program.Options,
 ) (gates []gate.Gate, stop func() error, err error) {
 	var opened []*program.Gate
 	stop = func() (err error) {
@@ -145,21 +146,21 @@ func OpenGates(
 		return err
 	}
 
-	// A program may override any built-in gate but these two, because users had programs with the names of the others
-	// before those were built in. The last gate of a name wins.
-	reservedNames := map[string]bool{gate.Format{}.Name(): true, gate.Blank{}.Name(): true}
+	// Format and Blank cannot be replaced, and no two programs may share a name. The other built-in gates came later, so
+	// a program of the same name replaces them: gate.New keeps the last gate of a name.
+	takenNames := map[string]bool{gate.Format{}.Name(): true, gate.Blank{}.Name(): true}
 	gates = gate.BuiltIn()
 
-	for _, value := range values {
-		name, command, err := usage.NamedCommand("gate-cmd", value)
-		if err == nil && reservedNames[name] {
+	for _, flag := range gateFlags {
+		name, command, err := usage.NamedCommand("gate-cmd", flag)
+		if err == nil && takenNames[name] {
 			err = usage.Errorf("--gate-cmd: there is a gate %q already; give this one another name", name)
 		}
 		if err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}
 
-		reservedNames[name] = true
+		takenNames[name] = true
 		o.Name = name
 		o.Command = command
 		g, err := program.OpenGate(ctx, o)
@@ -173,23 +174,4 @@ func OpenGates(
 	}
 
 	return gates, stop, nil
-}
-
-// loadWait is how long deliveries wait for a gate that has just begun to load. Small references load within it, which
-// saves their workers a redelivery.
-const loadWait = time.Second
-
-// selfClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
-func selfClient(listener net.Addr, secure *nodeTLS) *api.Client {
-	address := listener.String()
-	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
-		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
-	}
-
-	// A request to this node must not go through a proxy from the environment.
-	client := secure.client(address)
-	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
-		transport.Proxy = nil
-	}
-	return client
 }

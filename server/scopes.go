@@ -16,7 +16,7 @@ import (
 )
 
 // scope returns the spaces that a request's caller may see, or nil if it sees all (C39).
-func (w *workerSource) scope(ctx context.Context) (scope *analytics.Scope) {
+func (w *lateCoordinator) scope(ctx context.Context) (scope *analytics.Scope) {
 	w.Node().View(func(s *state.State) { scope = scopeOf(s, route.AccessOf(ctx).CanSee) })
 	if scope != nil {
 		scope.Records = func() (r loop.Records) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"hone/analytics"
@@ -51,7 +52,7 @@ type Options struct {
 
 	// Maintenance schedules snapshots and garbage collection.
 	Maintenance coordinator.Maintenance
-	// DefaultCollection leaves the interval of garbage collection to the data directory: see collectsByDefault.
+	// DefaultCollection is set if --gc-every is not, which leaves the interval to the data directory.
 	DefaultCollection bool
 
 	Peers PeerOptions
@@ -122,11 +123,13 @@ func Run(ctx context.Context, o Options) (err error) {
 		o.Logger.Warn("other users of this machine may be able to read the data directory", "data", o.Dir, "error", err)
 	}
 
-	collects, err := collectsByDefault(o.Dir)
+	// Without --gc-every, only a directory that was created with garbage collection on by default collects. The owner of
+	// an older one may rely on restoring old snapshots, which need the garbage.
+	directoryCollects, err := collectsByDefault(o.Dir)
 	if err != nil {
 		return err
 	}
-	if collects && o.DefaultCollection {
+	if directoryCollects && o.DefaultCollection {
 		o.Maintenance.CollectEvery = defaultCollectEvery
 	}
 
@@ -214,13 +217,13 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 
 	defer func() {
 		if errors.Is(err, loop.ErrConflict) && node.NeverJoined() {
-			// Remove Raft data created by a start with a missing flag; it would make the corrected command fail
-			// too.
+			// For example, --join was forgotten: the node began a cluster of its own, and found that the lake belongs to
+			// another. Remove its Raft data, which would make the corrected command fail too.
 			err = errors.Join(err, os.RemoveAll(RaftDir(o.Dir)))
 		}
 	}()
 
-	forwardPacks(store, node)
+	forwardPacks(store, node) // reads of a pack that an erasure has replaced go to its successor
 
 	// A new cluster claims the lake. Any other node checks that the lake is its cluster's.
 	checkOwner := store.CheckOwner
@@ -237,19 +240,20 @@ func (p *process) runNode(ctx context.Context, o *Options, gates []gate.Gate) (e
 func (p *process) serve(
 	ctx context.Context, o *Options, node *replica.Node, store *lake.Lake, gates []gate.Gate,
 ) error {
-	// The analytics view comes first, because the coordinator reads it. workers gets its coordinator below.
+	// The coordinator needs the analytics view and the gate pool, and both need the coordinator. So they come first, and
+	// get late, which is filled in once the coordinator exists.
 	memory := budgetOf(o.Memory)
 	memory.limitHeap()
 
-	workers := new(workerSource)
+	late := new(lateCoordinator)
 	viewOptions := analytics.Options{
 		Dir:       filepath.Join(o.Dir, "analytics"),
 		Cluster:   node.Cluster(),
 		Catalogue: node,
 		Parts:     store,
-		Machines:  workers,
-		Records:   workers,
-		Scope:     workers.scope,
+		Machines:  late,
+		Records:   late,
+		Scope:     late.scope,
 		DiskSpace: func() (int64, int64) { return freeSpace(o.Dir) },
 		Logger:    o.Logger,
 	}
@@ -272,7 +276,7 @@ func (p *process) serve(
 	pool := gatepool.New(gatepool.Options{
 		Stage:     stage,
 		Lake:      store,
-		Leader:    workers,
+		Leader:    late,
 		Authorise: nameAuthoriser{}.Authorise,
 		Cluster:   node.Cluster(),
 		Logger:    o.Logger,
@@ -310,7 +314,7 @@ func (p *process) serve(
 		Maintenance:   o.Maintenance,
 		OnMaintenance: disk.Invalidate,
 	})
-	workers.Coordinator = coord
+	late.Coordinator = coord
 
 	// The two ways in which data arrives: samples through the workers' hub, and outcomes through ingestion.
 	var uploads gpuworker.Uploads
@@ -332,7 +336,7 @@ func (p *process) serve(
 		Samples: current,
 		Parts:   outcomeParts{store, coord},
 		Log:     coord,
-		Join:    replica.WithRequests,
+		Join:    replica.WithRequests, // attributes each post of a combined command to its request
 		Logger:  o.Logger,
 	}
 	memory.configureIngest(&ingestOptions)
@@ -384,8 +388,8 @@ func (p *process) serve(
 
 	p.stopStartingServer()
 
-	// The parts stop in this order, so the leadership moves while everything else still runs. A part that returns stops
-	// them all, so one with nothing to do waits for its context.
+	// The components stop in this order, so the leadership moves while everything else still runs. One that returns
+	// stops them all, so one with nothing to do waits for its context.
 	return runInOrder(ctx,
 		func(ctx context.Context) error {
 			<-ctx.Done()
@@ -412,11 +416,14 @@ func (p *process) serve(
 			})
 		},
 		func(ctx context.Context) error { return store.WatchOwnership(ctx, node.Cluster()) },
+		// The lake's tables.sql, with which it can be queried without a server.
 		func(ctx context.Context) error { return maintainTablesSQL(ctx, coord, store, o.Logger) },
 		func(ctx context.Context) error {
 			return followDeletions(ctx, nodeDeletionPoll, localDeletions(node), stage, store, o.Logger)
 		},
+		// The addresses and CA pins in the data directory's operator token.
 		func(ctx context.Context) error { return p.secure.keepOperatorToken(ctx, o.Dir, node, o.Logger) },
+		// Each owner's copy of the view.
 		func(ctx context.Context) error { return prepareScopes(ctx, node, view) },
 		operatorToken.run,
 		guard.Run,
@@ -481,22 +488,22 @@ const transferTimeout = 2 * time.Second
 // delivery, which is faster than syncing a file.
 const smallBundle = 64 << 10
 
-// runInOrder runs all parts until ctx ends or one returns. It then stops them in the given order, waiting for
+// runInOrder runs all components until ctx ends or one returns. It then stops them in the given order, waiting for
 // each.
-func runInOrder(ctx context.Context, parts ...func(context.Context) error) error {
-	anyDone := make(chan struct{}, len(parts))
+func runInOrder(ctx context.Context, components ...func(context.Context) error) error {
+	anyDone := make(chan struct{}, len(components))
 	type running struct {
 		stop context.CancelFunc
 		done chan error
 	}
-	started := make([]running, len(parts))
+	started := make([]running, len(components))
 
 	// Start dependencies first.
-	for i, run := range slices.Backward(parts) {
-		partCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
+	for i, run := range slices.Backward(components) {
+		componentCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 		started[i] = running{stop, make(chan error, 1)}
 		go func() {
-			started[i].done <- run(partCtx)
+			started[i].done <- run(componentCtx)
 			anyDone <- struct{}{}
 		}()
 	}
@@ -507,11 +514,30 @@ func runInOrder(ctx context.Context, parts ...func(context.Context) error) error
 	}
 
 	var err error
-	for _, part := range started {
-		part.stop()
-		if partErr := <-part.done; !errors.Is(partErr, context.Canceled) {
-			err = errors.Join(err, partErr)
+	for _, component := range started {
+		component.stop()
+		if componentErr := <-component.done; !errors.Is(componentErr, context.Canceled) {
+			err = errors.Join(err, componentErr)
 		}
 	}
 	return err
+}
+
+// loadWait is how long deliveries wait for a gate that has just begun to load. Small references load within it, which
+// saves their workers a redelivery.
+const loadWait = time.Second
+
+// selfClient returns a client of this node's own API, through which its gates read datasets as a gate machine's do.
+func selfClient(listener net.Addr, secure *nodeTLS) *api.Client {
+	address := listener.String()
+	if tcp, ok := listener.(*net.TCPAddr); ok && tcp.IP.IsUnspecified() {
+		address = net.JoinHostPort("localhost", strconv.Itoa(tcp.Port))
+	}
+
+	// A request to this node must not go through a proxy from the environment.
+	client := secure.client(address)
+	if transport, ok := client.HTTP.Transport.(*http.Transport); ok {
+		transport.Proxy = nil
+	}
+	return client
 }

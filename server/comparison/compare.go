@@ -14,9 +14,8 @@ import (
 )
 
 // Request selects a comparison of two sides. A side is a list of model versions, one per training run; side 0 is the
-// control. An example is paired if all models have an outcome on it. A group is the examples that are not independent
-// of each other, and so count as one for the interval. The target is the distribution that deployment is expected to
-// have.
+// control. An example is paired if both sides have an outcome on it: all their models or, with BySeed, the two of a
+// seed. The examples of a group are not independent, and so count as one for the interval.
 type Request struct {
 	Source
 	// Sides holds the control's models, and those that are compared with them.
@@ -51,7 +50,8 @@ type Result struct {
 	Interval [2]float64 `json:"interval"`
 	EvalSet  string     `json:"eval_set"`
 	HeldOut  bool       `json:"held_out"`
-	// Metric describes the compared figure, and Accuracy and Control are its values for the two sides.
+	// Metric describes the compared figure, and Accuracy and Control are its values for side 1 and side 0. Despite
+	// its name, Accuracy may be a loss or another criterion.
 	Metric    string         `json:"metric"`
 	Direction loop.Direction `json:"direction"`
 	Accuracy  float64        `json:"accuracy"`
@@ -67,7 +67,9 @@ type Result struct {
 	Findings []string `json:"findings,omitempty"`
 	Warnings []string `json:"warnings"`
 
-	// request is set by [Source.Campaigns].
+	// The remaining fields are not sent.
+
+	// request is what [Result.Explain] needs. Only [Source.Campaigns] sets it.
 	request *Request
 	// hasInterval says that there are enough runs for an interval. exampleMargin is the half-width that the sampling of
 	// examples alone would give it.
@@ -116,7 +118,7 @@ func (r *Request) compare(ctx context.Context, sets []Set) (Result, error) {
 			Seeds:    min(len(r.Sides[0]), len(r.Sides[1])),
 			Warnings: []string{},
 		}
-		out.Metric, out.Direction = r.describeCriterion()
+		out.Metric, out.Direction = r.describeFigure()
 
 		usable, err := compareOn(ctx, &out)
 		if err != nil {
@@ -164,6 +166,7 @@ func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool
 	}
 
 	// Prefer the examples drawn from the target, which estimate accuracy in deployment. With too few, use all examples.
+	// Paired sides have the same groups, so testing side 0 is enough.
 	minGroups := float64(r.minGroups())
 	whole := &out.Counts[0]
 	sums := &whole.Target
@@ -188,18 +191,13 @@ func (r *Request) compareAccuracy(ctx context.Context, out *Result) (usable bool
 
 // summariseAccuracy computes a result's figures from sums in which K of a side's N outcomes are failures.
 func (r *Result) summariseAccuracy(sums statistics.Difference, bySeed bool) {
-	halfWidth := func() float64 {
-		lower, expected, upper := sums.Interval(alpha)
-		return max(upper-expected, expected-lower) // one end may be clipped
-	}
-
 	// Without seeds to pair the runs by, each side's outcomes are pooled.
 	if !bySeed {
 		r.Control = 1 - sums.K[0]/sums.N[0]
 		r.Accuracy = 1 - sums.K[1]/sums.N[1]
 		r.Gain = r.Accuracy - r.Control
 		r.hasInterval = len(sums.Runs[0])+len(sums.Runs[1]) > 2 // some side has two runs, whose variation shows
-		r.conclude(halfWidth())
+		r.conclude(halfWidth(sums))
 		return
 	}
 
@@ -207,8 +205,15 @@ func (r *Result) summariseAccuracy(sums statistics.Difference, bySeed bool) {
 		run := sums.Runs[1][seed]
 		r.addRun([2]float64{1 - control.K/control.N, 1 - run.K/run.N})
 	}
-	sums.Runs = [2][]statistics.Count{} // the margin then covers only the examples
-	r.summariseRuns(halfWidth())
+	sums.Runs = [2][]statistics.Count{} // summariseRuns adds their variation itself
+	r.summariseRuns(halfWidth(sums))
+}
+
+// halfWidth returns the margin of a difference. It covers the sampling of examples and, if sums has runs, their
+// variation.
+func halfWidth(sums statistics.Difference) float64 {
+	lower, expected, upper := sums.Interval(alpha)
+	return max(upper-expected, expected-lower) // one end may be clipped
 }
 
 // warn lists what weakens a result.
@@ -244,8 +249,12 @@ func (s *Set) Caveats() []string {
 	return []string{"Accuracy is measured on " + describe(s.Name) + ".", fmt.Sprintf(notHeldOut, s.Used)}
 }
 
-// Obstacle returns the sentence that says why models cannot be compared, if err is a validation error with a remedy.
-// Otherwise it returns "" and err, which may be nil.
+// Obstacle separates the errors that only say why models cannot be compared from the fatal ones:
+//
+//	err                               sentence            error
+//	nil                               ""                  nil
+//	a validation error with a remedy  "No comparison..."  nil
+//	any other                         ""                  err
 func Obstacle(err error) (string, error) {
 	if e, ok := invalid.As(err); ok && e.Remedy != "" {
 		return fmt.Sprintf("No comparison: %s (%s).", e.Problem, e.Remedy), nil

@@ -20,12 +20,15 @@ func (s *Source) labelColumn() string {
 
 	isMetric := func(m loop.Metric) bool { return strings.EqualFold(m.Name, "label") }
 	if slices.ContainsFunc(s.Space.Metrics(), isMetric) {
-		return "NULL::VARCHAR"
+		return "NULL::VARCHAR" // the column holds a measurement, not a class
 	}
 
-	// The space has a factor named label, which describes a whole image. A detector's outcome is about one object,
-	// named true:CLASS:N or, for a false detection, false:CLASS:N. A true object's label is its class, and a false
-	// detection has no label.
+	// The space has a factor named label, which describes a whole image. But a detector's outcome is about one object:
+	//
+	//	object       label
+	//	true:cat:2   cat
+	//	false:cat:1  NULL, since a false detection has none
+	//	any other    the factor's level
 	return fmt.Sprintf(`if(regexp_matches(%[1]s, '^(true|false):.+:\d+$'),
 		nullif(regexp_extract(%[1]s, '^true:(.+):\d+$', 1), ''), "label"::VARCHAR)`, s.object())
 }
@@ -41,11 +44,14 @@ func (s *Source) predictionColumn() string {
 // NoClass stands for a missing label or prediction, as of a false detection or a missed object.
 const NoClass = "(none)"
 
+// anyClass matches every class when a [Cell] selects outcomes.
+const anyClass = ""
+
 // Limits of a [Confusion].
 const (
-	matrixClasses  = 10   // of Shown
-	listedClasses  = 1001 // of Classes
-	listedMistakes = 6    // of Mistakes
+	maxShown    = 10
+	maxClasses  = 1001
+	maxMistakes = 6
 )
 
 // Cell is a cell of a confusion matrix. In a [Listing] an empty class matches any; in a [Confusion] it stands for all
@@ -72,10 +78,10 @@ type Confusion struct {
 func (s *Source) inCell(c Cell) string {
 	condition := fmt.Sprintf("(%s IS NOT NULL OR (%s IS NOT NULL AND NOT correct))",
 		s.predictionColumn(), s.labelColumn())
-	if c.Label != "" {
+	if c.Label != anyClass {
 		condition += " AND " + orNoClass(s.labelColumn()) + " = " + api.SQLText(c.Label)
 	}
-	if c.Prediction != "" {
+	if c.Prediction != anyClass {
 		condition += " AND " + orNoClass(s.predictionColumn()) + " = " + api.SQLText(c.Prediction)
 	}
 	return condition
@@ -94,14 +100,14 @@ type confusionRow struct {
 func (r *Request) Confusion(ctx context.Context, set *Set, slice loop.Slice, selected Cell) (Confusion, error) {
 	rows, err := Rows[confusionRow](ctx, &r.Source, queries.Text("confusion",
 		r.identifiedOutcomes(r.Sides[1][0], set),
-		api.InSlice(r.Space, slice)+" AND "+r.inCell(Cell{}),
+		api.InSlice(r.Space, slice)+" AND "+r.inCell(Cell{}), // any label and prediction
 		orNoClass(r.labelColumn()),
 		orNoClass(r.predictionColumn()),
 		NoClass,
-		[]string{selected.Label, selected.Prediction},
-		matrixClasses,
-		listedClasses,
-		listedMistakes,
+		[]string{selected.Label, selected.Prediction}, // the classes that must be shown
+		maxShown,
+		maxClasses,
+		maxMistakes,
 	))
 
 	out := Confusion{Counts: map[Cell]int{}}

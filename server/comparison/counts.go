@@ -47,7 +47,7 @@ func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error
 		return r.count(ctx, set)
 	}
 	seedsPerBatch := 10
-	if loop.EvaluatedCampaign(set.Name) != "" {
+	if loop.EvaluatedCampaign(set.Name) != "" { // a campaign generated the set
 		seedsPerBatch = 4 // each model needs a join with the samples
 	}
 
@@ -66,6 +66,7 @@ func (r *Request) countInBatches(ctx context.Context, set *Set) ([]Counts, error
 			continue
 		}
 
+		// With set.Own, each model is evaluated on the set of its own campaign, so each seed has other examples.
 		for i := range total {
 			total[i].Target.addSeeds(&counts[i].Target, set.Own)
 			total[i].All.addSeeds(&counts[i].All, set.Own)
@@ -123,9 +124,14 @@ func (r *Request) count(ctx context.Context, set *Set) ([]Counts, error) {
 // countQuery returns the query named counts for one partition of the groups of examples.
 //
 // The query has a column per model at each step, so those lists of columns are generated here. The models are numbered
-// from 0, the controls first. For model #, _has# says that it was evaluated on an example, _paired# that the example
-// counts, and _rate# is its failure rate there. _n# and _k# are its outcomes and failures in a group. counts.sql has
-// the steps.
+// from 0, the controls first. With one model per side, the columns of model 0 are:
+//
+//	per object   _rate0         avg(_failed) FILTER (_model = 0)   its failure rate
+//	per example  _has0          count(_rate0) OVER example > 0     it was evaluated on the example
+//	             _paired0       _has0 AND _has1                    the example counts for it
+//	per object   _paired_rate0  if(_paired0, _rate0, NULL)
+//	per group    _n0, _k0       count and sum of _paired_rate0     its outcomes and failures
+//	             _na, _ka       (_n0) / 1, (_k0) / 1               the means of side 0; _nb and _kb are side 1's
 func (r *Request) countQuery(set *Set, partitions, partition int) string {
 	// The factors' levels are needed only to assign rows to slices.
 	var levels, aggregatedLevels []string
@@ -159,18 +165,7 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 		pairings = append(pairings, fmt.Sprint(strings.Join(required, " AND "), " AS _paired", i))
 	}
 
-	// A side's rows and failures in a group are the means over its models. The variance needs their pairwise products.
-	rows := r.perModel("_n#")
-	failures := r.perModel("_k#")
-	terms := [][]string{rows[:controls], failures[:controls], rows[controls:], failures[controls:]}
-	totals := []string{"_na", "_ka", "_nb", "_kb"} // the means of the terms: a is side 0, and b is side 1
-	var means, products []string
-	for i, total := range totals {
-		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(terms[i], " + "), len(terms[i]), total))
-		withEach := lists.Map(totals, func(other string) string { return "sum(" + total + " * " + other + ")" })
-		products = append(products, "["+sqlList(withEach)+"]")
-	}
-
+	means, products := r.covarianceColumns()
 	runs := r.perModel("{n: sum(_n#), k: sum(_k#)}")
 	return queries.Text("counts",
 		sqlfile.UnionAll(outcomes),
@@ -194,6 +189,23 @@ func (r *Request) countQuery(set *Set, partitions, partition int) string {
 		sqlList(runs[:controls]),
 		sqlList(runs[controls:]),
 	)
+}
+
+// covarianceColumns returns the SQL for each side's outcomes and failures in a group, which are the means over its
+// models, and for the 4×4 matrix of their products, summed over the groups. The variance of the difference in failure
+// rates, sum(_kb)/sum(_nb) - sum(_ka)/sum(_na), needs that matrix.
+func (r *Request) covarianceColumns() (means, products []string) {
+	controls := len(r.Sides[0])
+	rows := r.perModel("_n#")
+	failures := r.perModel("_k#")
+	byModel := [][]string{rows[:controls], failures[:controls], rows[controls:], failures[controls:]}
+	names := []string{"_na", "_ka", "_nb", "_kb"}
+	for i, name := range names {
+		means = append(means, fmt.Sprintf("(%s) / %d AS %s", strings.Join(byModel[i], " + "), len(byModel[i]), name))
+		withEach := lists.Map(names, func(other string) string { return "sum(" + name + " * " + other + ")" })
+		products = append(products, "["+sqlList(withEach)+"]")
+	}
+	return means, products
 }
 
 // perModel repeats an SQL term for each model, with the model's number in the place of #.

@@ -20,6 +20,9 @@ import (
 // whole evaluation set (WholeSet). With WorstOf, it is the worst such value among the levels of the named factors.
 
 const (
+	// allExamples is the Slice of the cells that cover the whole set.
+	allExamples = ""
+
 	accuracyMetric = "accuracy"
 	ofTheWorst     = " of the worst "
 	// minSliceGroups is the number of independent examples that a slice needs to be named as the worst, or as changed.
@@ -51,8 +54,8 @@ func (s *Source) Tasks(ctx context.Context, m Model) ([]string, error) {
 	return Rows[string](ctx, s, queries.Text("tasks", s.Outcomes(m, nil), r.outcomes(m)))
 }
 
-// describeCriterion names the compared figure, and says which of its values are better.
-func (r *Request) describeCriterion() (name string, direction loop.Direction) {
+// describeFigure names the compared figure, and says which of its values are better.
+func (r *Request) describeFigure() (name string, direction loop.Direction) {
 	c := r.Criterion
 	if c == nil {
 		return accuracyMetric, loop.Higher
@@ -84,7 +87,14 @@ func (r *Request) describeCriterion() (name string, direction loop.Direction) {
 //
 // A quantile or a minimum has no simple formula for its variance, so the margin of the examples comes from a
 // delete-a-group jackknife (Kott 2001): the examples are divided into folds, and the gain is computed again without
-// each. Such a gain is a replicate. A cell has both sides' values for one seed, slice and omitted fold.
+// each. Such a gain is a replicate.
+//
+// A cell has both sides' values for one seed, slice and omitted fold. With WorstOf weather, a seed has these:
+//
+//	Slice        Omitted  use
+//	""           noFold   the counts of examples and groups
+//	weather=fog  noFold   the worst of the levels is the seed's value
+//	weather=fog  0 to 19  the worst of the levels without that fold goes into its replicate
 func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable bool, _ error) {
 	c := r.Criterion
 	replicates := make([]float64, folds) // the mean gain without each fold
@@ -97,7 +107,7 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 
 	// Each seed adds a run, and its share of each replicate.
 	for _, cells := range bySeed {
-		whole := lists.Find(cells, func(c *cell) bool { return c.Slice == "" && c.Omitted == noFold })
+		whole := lists.Find(cells, func(c *cell) bool { return c.Slice == allExamples && c.Omitted == noFold })
 		if whole == nil || (!c.WholeSet && whole.Groups < r.minGroups()) {
 			return false, nil
 		}
@@ -132,11 +142,11 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 			whole.Examples).WithRemedy("post it once, in a row without an example")
 	}
 
-	// Without WorstOf, the only candidate is "", which stands for all examples. With it, the candidates are the slices
-	// that have enough groups.
-	isCandidate := map[string]bool{"": len(c.WorstOf) == 0}
+	// Without WorstOf, the only candidate is allExamples. With it, the candidates are the slices that have
+	// enough groups.
+	isCandidate := map[string]bool{allExamples: len(c.WorstOf) == 0}
 	for _, cell := range cells {
-		if cell.Slice == "" || cell.Omitted != noFold {
+		if cell.Slice == allExamples || cell.Omitted != noFold {
 			continue
 		}
 		isCandidate[cell.Slice] = cell.Groups >= minSliceGroups

@@ -73,9 +73,8 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 	summaries := lists.Map(r.models(), func(m Model) string {
 		return queries.Text("example_summary", r.identifiedOutcomes(m, &set))
 	})
-	// A set is simple if each model has one outcome for each of the same examples, which allows cheaper queries.
-	isSimple, err := Rows[bool](ctx, &r.Source, queries.Text("is_simple", sqlfile.UnionAll(summaries)))
-	set.simple = err == nil && isSimple[0]
+	oneEach, err := Rows[bool](ctx, &r.Source, queries.Text("is_simple", sqlfile.UnionAll(summaries)))
+	set.oneOutcomePerExample = err == nil && oneEach[0]
 	return set, err
 }
 
@@ -83,7 +82,7 @@ func (r *Request) Inspect(ctx context.Context) (Set, error) {
 // With a control, it lists the examples that both were evaluated on.
 func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Page, error) {
 	model := r.Sides[1][0]
-	value, join, err := r.sortValue(listing.Sort, OfModels(model.String()))
+	sortValue, scoreJoin, err := r.sortValue(listing.Sort, OfModels(model.String()))
 	if err != nil {
 		return Page{}, err
 	}
@@ -110,7 +109,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Pag
 	}
 	// Each example carries the one column that its sort value needs: its loss, or the digest by which scores are joined.
 	sortColumn := "_loss"
-	if join != "" {
+	if scoreJoin != "" {
 		sortColumn = "_digest"
 	}
 	examples := r.examplesQuery(set, where, listing.Cell, sortColumn)
@@ -118,7 +117,7 @@ func (r *Request) Examples(ctx context.Context, set *Set, listing *Listing) (Pag
 	page, err := r.list(ctx, queries.Text("example_page",
 		r.Schema, model.Line, model.Version,
 		examples, sqlList(counts), filters[listing.Result],
-		value, join, order(listing.Sort), listing.Limit, listing.Offset,
+		sortValue, scoreJoin, order(listing.Sort), listing.Limit, listing.Offset,
 		r.rebinned(), r.levels(),
 	))
 	if err != nil || len(page.Examples) == 0 {
@@ -137,7 +136,7 @@ func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn st
 	outcomes := queries.Text("listed_outcomes", r.identifiedOutcomes(r.Sides[1][0], set), where, inCell)
 
 	examples := queries.Text("grouped_examples", outcomes, sortColumn)
-	if set.simple {
+	if set.oneOutcomePerExample {
 		examples = queries.Text("simple_examples", outcomes, sortColumn)
 	}
 	if len(r.Sides[0]) == 0 {
@@ -145,7 +144,7 @@ func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn st
 	}
 
 	control := r.identifiedOutcomes(r.Sides[0][0], set)
-	if set.simple {
+	if set.oneOutcomePerExample {
 		return queries.Text("with_simple_control", examples, control)
 	}
 	return queries.Text("with_control", examples, control, where)
@@ -153,25 +152,31 @@ func (r *Request) examplesQuery(set *Set, where string, cell Cell, sortColumn st
 
 // Samples lists the committed samples that meet an SQL condition. Their score is the latest that any model gave them.
 func (s *Source) Samples(ctx context.Context, where string, listing *Listing) (Page, error) {
-	value, join, err := s.sortValue(listing.Sort, "true")
+	sortValue, scoreJoin, err := s.sortValue(listing.Sort, "true")
 	if err != nil {
 		return Page{}, err
 	}
-	if value == "_loss" {
+	if sortValue == "_loss" {
 		return Page{}, invalid.Errorf("sort", "a sample has a loss only for a model").
 			WithRemedy("open a model that was evaluated on it")
 	}
 
 	return s.list(ctx, queries.Text("sample_page",
 		s.Schema, where+" AND "+api.InSlice(s.Space, listing.Slice),
-		value, join, order(listing.Sort), listing.Limit, listing.Offset,
+		sortValue, scoreJoin, order(listing.Sort), listing.Limit, listing.Offset,
 		s.rebinned(), s.levels(), api.PlaceOf("chosen"),
 	))
 }
 
 // sortValue returns the expression that a listing is sorted by, and the join on _digest that it needs, if any. scorers
-// selects the models whose scores count.
-func (s *Source) sortValue(sort, scorers string) (value, join string, _ error) {
+// is the SQL condition for the models whose scores count.
+//
+//	sort       value   join
+//	""         NULL    none
+//	loss       _loss   none: outcomes have that column, and samples do not
+//	score      _found  adds _found, the sample's latest score
+//	gate:NAME  _found  adds _found, the gate's score
+func (s *Source) sortValue(sort, scorers string) (sortValue, scoreJoin string, _ error) {
 	key := strings.TrimPrefix(sort, "-")
 	gate, isGate := strings.CutPrefix(key, "gate:")
 	switch {

@@ -80,8 +80,11 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 
 	fixedStrategies := []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
 	isFixed := slices.Contains(fixedStrategies, first.Strategy)
-	if isFixed && ExperimentOf(model.Campaign) == "" {
-		return nil // the experiment is about something else, such as a setting
+	// An arm such as fog.hone is meant to be steered. Any other campaign with a fixed strategy is unsteered on purpose,
+	// and is compared for something else, such as a setting.
+	isArm := ExperimentOf(model.Campaign) != ""
+	if isFixed && !isArm {
+		return nil
 	}
 
 	query := queries.Text("earlier_scores", r.Schema, model.Line, model.Version)
@@ -110,13 +113,11 @@ func (r *Request) warnOfUnsteered(ctx context.Context, out *Result) error {
 		reason = "there were no sample scores (run.log_scores), and no outcomes on a set that the campaign learns from"
 	}
 
+	warning := "No round was steered: " + reason + ". Any difference between the arms has another cause."
 	if len(unsteered) < out.Seeds {
-		out.Warnings = append(out.Warnings,
-			fmt.Sprintf("No round was steered in %d of %d seeds: %s.", len(unsteered), out.Seeds, reason))
-	} else {
-		out.Warnings = append(out.Warnings,
-			"No round was steered: "+reason+". Any difference between the arms has another cause.")
+		warning = fmt.Sprintf("No round was steered in %d of %d seeds: %s.", len(unsteered), out.Seeds, reason)
 	}
+	out.Warnings = append(out.Warnings, warning)
 	return nil
 }
 
@@ -142,7 +143,7 @@ func (r *Request) findChangedSlices(ctx context.Context, out *Result) error {
 		}
 	}
 	var figure Result // holds only the metric and its direction
-	figure.Metric, figure.Direction = request.describeCriterion()
+	figure.Metric, figure.Direction = request.describeFigure()
 
 	changes, err := request.sliceChanges(ctx, &out.Set, &figure)
 	if err != nil {
@@ -193,15 +194,15 @@ func (r *Request) sliceChanges(ctx context.Context, set *Set, figure *Result) ([
 	byName := map[string]sliceChange{}
 	// Measure several factors per query, but fewer for a larger set, so that the rows stay within maxMeasuredRows.
 	for batch := range slices.Chunk(factors, max(1, maxMeasuredRows/set.Rows)) {
-		bySeed, err := r.measure(ctx, set, batch, 0)
+		bySeed, err := r.measure(ctx, set, batch, 0) // no folds: there is no interval
 		// Factors with too many levels to measure are left out.
 		if _, fatal := Obstacle(err); fatal != nil {
 			return nil, fatal
 		}
 
 		for _, cell := range slices.Concat(bySeed...) {
-			// A cell has both sides' values for one slice and one seed. The empty slice is the whole set.
-			if cell.Slice == "" || cell.Groups < minSliceGroups {
+			// A cell has both sides' values for one slice and one seed.
+			if cell.Slice == allExamples || cell.Groups < minSliceGroups {
 				continue
 			}
 

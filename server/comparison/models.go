@@ -33,14 +33,15 @@ type Model struct {
 	Round int
 	// Sealed is set once the version accepts no more outcomes.
 	Sealed bool
-	// failed, if set, is the SQL for the entry's definition of a failure; it is NULL for an outcome that does not
-	// count. The view examined has the same, but takes too much memory to be read once for each of many models.
-	failed string
+	// failureSQL, if set, is the entry's definition of a failure. It is NULL for an outcome that does not count. The SQL
+	// view "examined" has this as a column, but takes too much memory to be read once for each of many models.
+	failureSQL string
 }
 
 func (m Model) String() string { return m.Line + "@" + m.Version }
 
 // Newest returns the newest version with outcomes of a campaign's learn_from entry: a sealed one, if there is one.
+// It fails only if no version has outcomes; the error then asks for a sealed one, which a comparison needs.
 func (s *Source) Newest(ctx context.Context, campaign string, entry int) (Model, error) {
 	models, err := s.newest(ctx, []string{campaign}, entry)
 	if err == nil && len(models) == 0 {
@@ -63,27 +64,31 @@ func (s *Source) newest(ctx context.Context, campaigns []string, entry int) (map
 
 	models := map[string]Model{}
 	for _, row := range rows {
-		row.failed = failureSQL(row.Task, &loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
+		row.failureSQL = buildFailureSQL(row.Task,
+			&loop.Metric{Name: row.Metric, Better: row.Better, Fail: row.Threshold})
 		models[row.Campaign] = row.Model
 	}
 	return models, err
 }
 
-// failureSQL returns [Model].failed for an entry's task and metric. Either name may be empty.
-func failureSQL(task string, metric *loop.Metric) string {
-	counts := "true"
+// buildFailureSQL returns [Model].failureSQL for an entry's task and metric. Without a task, all tasks count. Without a
+// metric that has a threshold, the posted column correct decides. For the task detect and no metric, it is:
+//
+//	CASE WHEN true AND _task = 'detect' THEN NOT correct END
+func buildFailureSQL(task string, metric *loop.Metric) string {
+	isCounted := "true"
 	if task != "" {
-		counts += " AND _task = " + api.SQLText(task)
+		isCounted += " AND _task = " + api.SQLText(task)
 	}
 	if metric.Name != "" {
-		counts += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
+		isCounted += " AND " + api.SQLName(metric.Name) + " IS NOT NULL"
 	}
 
 	failed := "NOT correct"
 	if metric.Fail != nil {
 		failed = api.Fails(metric, api.SQLName(metric.Name))
 	}
-	return fmt.Sprintf("CASE WHEN %s THEN %s END", counts, failed)
+	return fmt.Sprintf("CASE WHEN %s THEN %s END", isCounted, failed)
 }
 
 func noSealedModelError(campaign string) error {

@@ -44,10 +44,10 @@ func (r *Request) outcomes(m Model) string {
 	required := "_failed"
 	if !r.measuresCorrectness() {
 		required = r.Criterion.Metric
-	} else if m.failed == "" {
+	} else if m.failureSQL == "" {
 		return r.Outcomes(m, r.Task)
 	}
-	return queries.Text("outcomes", r.Schema, m.Line, m.Version, r.Task, cmp.Or(m.failed, "NULL"), required)
+	return queries.Text("outcomes", r.Schema, m.Line, m.Version, r.Task, cmp.Or(m.failureSQL, "NULL"), required)
 }
 
 // identifiedOutcomes returns the query for a model's outcomes on a set, with the column _example, which identifies an

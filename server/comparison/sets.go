@@ -17,15 +17,16 @@ import (
 type Set struct {
 	// Name is loop.NoEvalSet for outcomes that were posted without a set.
 	Name string
-	// Own is true if Name stands for the set that each model's own campaign generated.
+	// Own is true if Name stands for the set that each model's own campaign generated. Name is then that of
+	// the last model, such as b.eval, and [Set.Of] gives a.eval for a model of campaign a.
 	Own bool
 	// Used says why the set is not held out; it is empty if the set is held out.
 	Used string
 	// Rows is the largest number of outcomes that one of the models has on the set.
 	Rows int
-	// simple is true if each model has exactly one outcome for each of the same examples, and none names a group.
-	// Listing them then needs no grouping, and joins only the control's failures.
-	simple bool
+	// oneOutcomePerExample also requires that all models have the same examples, and that none names a group. Listing
+	// them then needs no grouping, and joins only the control's failures.
+	oneOutcomePerExample bool
 }
 
 // Of returns the set's name for one model.
@@ -83,7 +84,10 @@ type setRow struct {
 //
 // Each version of a set that a campaign generates has new examples, and is held out until a decision uses it. The
 // versions of any other set share their examples, but an example may change between versions. So only the latest
-// version that all models have counts.
+// version that all models have counts. If one model has outcomes on versions 1 and 2, and the other on 1, 2 and 3:
+//
+//	real    an imported set        the result is real@2
+//	x.eval  campaign x's own set   the result is x.eval, with all its versions
 func (r *Request) sets(ctx context.Context) ([]Set, error) {
 	rows, err := Rows[setRow](ctx, &r.Source, r.setsQuery())
 	if err != nil {
@@ -119,7 +123,7 @@ func (r *Request) setsQuery() string {
 		versionOf(r.EvalSet),
 		onSet(r.EvalSet),
 		nameOfSet,
-		loop.EvaluationSet(""),
+		loop.EvaluationSet(""), // the suffix of a generated set's name
 	)
 }
 

@@ -90,41 +90,13 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 
 	ctx := route.WithAccess(httpRequest.Context(), r)
 
-	// Reads and workers' requests need no check of owners here, and no attribution.
+	// Reads change nothing. The handlers of workers' routes check the worker's name themselves: see bindWorkerName.
 	if op.Method == http.MethodGet || slices.Contains(route.Roles(op), api.RoleWorker) {
 		next(huma.WithContext(c, ctx))
 		return
 	}
 
-	// Attribute the request's commands to the caller, for the audit log, and check that it owns what it changes.
-	path := clip(httpRequest.URL.Path)
-	var space, version string
-	// An entry may have a space and a version only once the cluster's encoding has these fields (C25).
-	if g.node.EncodingVersion() >= state.TracingSpaces {
-		if slices.Contains(postPaths, op.Path) {
-			space = clip(c.Query("space"))
-		}
-		version = clip(c.Param("version"))
-	}
-
-	ctx = replica.WithRequest(ctx, func() state.Request {
-		entry := state.Request{
-			Author:    r.caller.Name,
-			TokenID:   r.caller.TokenID,
-			Operation: op.OperationID,
-			Path:      path,
-			Kind:      r.kind,
-			Name:      clip(r.name),
-			Claim:     r.claim,
-			Space:     space,
-			Version:   version,
-		}
-		if r.caller.Name != "" {
-			entry.Role = string(r.caller.Role)
-		}
-		return entry
-	})
-
+	ctx, space := r.attribute(ctx, c, httpRequest.URL.Path)
 	if err := r.checkURLOwners(ctx, c); err != nil {
 		route.WriteProblem(w, api.ProblemFrom(err))
 		return
@@ -139,10 +111,43 @@ func (g *Guard) Authorise(c huma.Context, next func(huma.Context)) {
 	}
 }
 
+// attribute returns a context whose commands are attributed to the caller in the audit log, and the space that a post
+// of rows names. The entry is built when a command is proposed, so it has the kind, name and claim that the checks of
+// owners (owners.go) have set by then.
+func (r *request) attribute(ctx context.Context, c huma.Context, path string) (_ context.Context, space string) {
+	op := c.Operation()
+	var version string
+	// An entry may have a space and a version only once the cluster's encoding has these fields (C25).
+	if r.guard.node.EncodingVersion() >= state.TracingSpaces {
+		if slices.Contains(postPaths, op.Path) {
+			space = clip(c.Query("space"))
+		}
+		version = clip(c.Param("version"))
+	}
+
+	return replica.WithRequest(ctx, func() state.Request {
+		entry := state.Request{
+			Author:    r.caller.Name,
+			TokenID:   r.caller.TokenID,
+			Operation: op.OperationID,
+			Path:      clip(path),
+			Kind:      r.kind,
+			Name:      clip(r.name),
+			Claim:     r.claim,
+			Space:     space,
+			Version:   version,
+		}
+		if r.caller.Name != "" {
+			entry.Role = string(r.caller.Role)
+		}
+		return entry
+	}), space
+}
+
 // grantsAccess reports whether a route hands out rights that would outlast the log-only mode.
 func grantsAccess(op *huma.Operation) bool {
 	return strings.HasPrefix(op.Path, "/v1/tokens") || op.Path == "/v1/owners" ||
-		op.Path == "/v1/cluster/ca" || op.Path == codePath || op.Path == signOnPath
+		op.Path == "/v1/cluster/ca" || op.Path == codePath || op.Path == ssoPath
 }
 
 // allows reports whether a role may use a route.
@@ -151,7 +156,8 @@ func allows(role api.Role, op *huma.Operation) bool {
 }
 
 // admit returns nil if the caller may use a route with these roles, and otherwise the error response. stale is set if
-// the node serves the request from its own state, which may lag behind the leader's.
+// the node serves the request from its own state, which may lag behind the leader's. A caller that is not
+// authenticated becomes anonymous.
 func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.Problem {
 	g := r.guard
 
@@ -163,6 +169,7 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 	if authFailure != "" {
 		tokenName := r.caller.Name
 		r.caller = principal{Caller: api.Caller{Role: api.RoleAnyone}}
+		// The server's mode decides the role. r.logOnly, false on routes that grant access, decides the refusal.
 		if g.options.LogOnly {
 			r.caller.Role = api.RoleOperator // as before the migration
 		}
@@ -172,7 +179,7 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 		if authFailure == unknownToken && !r.logOnly && !g.started() {
 			return stillStartingProblem()
 		}
-		return r.refuse(authFailure, tokenName, unauthenticated(authFailure))
+		return r.refuseUnlessLogOnly(authFailure, tokenName, unauthenticated(authFailure))
 	}
 
 	// A derived token is computed from the CA's key instead of being stored. With the role operator, it is the recovery
@@ -180,11 +187,12 @@ func (r *request) admit(authFailure reason, roles []api.Role, stale bool) *api.P
 	isRecoveryToken := r.caller.derived && r.caller.Role == api.RoleOperator
 	switch {
 	case !slices.ContainsFunc(roles, r.caller.Has):
-		return r.refuse(wrongRole, r.caller.Name,
+		return r.refuseUnlessLogOnly(wrongRole, r.caller.Name,
 			route.Forbidden("%s, but this request needs the role %s", r.describe(), JoinRoles(roles, " or ")))
 	case isRecoveryToken && r.operation != createTokens && r.operation != "cluster":
 		// The route "cluster" is allowed because a new token lists the nodes.
-		return r.refuse(wrongRole, r.caller.Name, route.Forbidden("the recovery token can only create tokens"))
+		return r.refuseUnlessLogOnly(wrongRole, r.caller.Name,
+			route.Forbidden("the recovery token can only create tokens"))
 	case stale && r.caller.Role != api.RoleOperator && !r.caller.derived && !r.logOnly && g.isolated():
 		return api.NewProblem(http.StatusServiceUnavailable,
 			"this node has no leader and may have missed a revocation, so it serves only operators")
@@ -199,8 +207,8 @@ func stillStartingProblem() *api.Problem {
 // started reports whether the node's state is ready. Until then, a token that it does not know may still be valid.
 func (g *Guard) started() bool { return wait.Closed(g.options.Coordinator.Ready()) }
 
-// refuse records that the request is rejected, and returns p. In log-only mode it returns nil, and the request goes on.
-func (r *request) refuse(cause reason, token string, p *api.Problem) *api.Problem {
+// refuseUnlessLogOnly records that the request is rejected, and returns p. In log-only mode it returns nil.
+func (r *request) refuseUnlessLogOnly(cause reason, token string, p *api.Problem) *api.Problem {
 	r.guard.refusals.add(refusal{
 		reason:    cause,
 		client:    r.client,
@@ -215,9 +223,9 @@ func (r *request) refuse(cause reason, token string, p *api.Problem) *api.Proble
 	return p
 }
 
-// forbid is refuse for a caller with a valid token.
+// forbid is refuseUnlessLogOnly for a caller with a valid token.
 func (r *request) forbid(cause reason, format string, args ...any) error {
-	if p := r.refuse(cause, r.caller.Name, route.Forbidden(format, args...)); p != nil {
+	if p := r.refuseUnlessLogOnly(cause, r.caller.Name, route.Forbidden(format, args...)); p != nil {
 		return p
 	}
 	return nil

@@ -25,7 +25,8 @@ import (
 
 // ownership is what the state says about a resource's owner.
 type ownership struct {
-	exists bool
+	// nameInUse is set if the resource exists, or is a model line that a campaign learns from.
+	nameInUse bool
 	// declared is the owner that the latest version's document names. assigned comes from an operator or from a claim.
 	declared, assigned string
 	// learnerOwner is the owner of the campaign that learns from a model line without versions.
@@ -43,25 +44,25 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 	switch kind {
 	case route.Campaign:
 		if c, ok := s.CampaignSpec(name); ok {
-			o.exists = true
+			o.nameInUse = true
 			o.declared = c.Owner
 		}
 	case route.Space:
 		if v, ok := s.Space(name, 0); ok {
-			o.exists = true
+			o.nameInUse = true
 			o.declared = v.Space.Owner
 		}
 	case route.Policy:
-		o.exists = route.BuiltInPolicies[name] != "" // all owners share them
+		o.nameInUse = route.BuiltInPolicies[name] != "" // all owners share them
 		if versions := s.PolicyVersions(name); len(versions) > 0 {
-			o.exists = true
+			o.nameInUse = true
 			o.declared = versions[len(versions)-1].Policy.Owner
 		}
 	case route.Model:
-		_, o.exists = s.ModelLine(name)
-		if !o.exists && o.assigned == "" {
+		_, o.nameInUse = s.ModelLine(name)
+		if !o.nameInUse && o.assigned == "" {
 			campaign := ownershipOf(s, route.Campaign, s.CampaignLearningFrom(name))
-			o.exists = campaign.exists
+			o.nameInUse = campaign.nameInUse
 			o.learnerOwner = campaign.owner()
 		}
 	case route.Dataset:
@@ -69,11 +70,11 @@ func ownershipOf(s *state.State, kind route.Kind, name string) ownership {
 		latest, exists := s.Dataset(name, 0)
 		// Creating the campaign x must not take over a dataset x.eval that was imported earlier.
 		publisher := ownershipOf(s, route.Campaign, campaign)
-		if publisher.exists && (!exists || latest.Campaign == campaign) {
+		if publisher.nameInUse && (!exists || latest.Campaign == campaign) {
 			publisher.campaign = campaign
 			return publisher
 		}
-		o.exists = exists
+		o.nameInUse = exists
 		o.declared = latest.Owner
 	}
 
@@ -113,7 +114,7 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 			return nil
 		}
 		if r.kind != route.Model {
-			return r.checkOwner(ctx, r.kind, r.name, "", false)
+			return r.checkOrClaim(ctx, r.kind, r.name, "", checkOnly)
 		}
 
 		// A model line exists from its first mention, so this request may create it and must claim it.
@@ -125,14 +126,18 @@ func (r *request) checkURLOwners(ctx context.Context, c huma.Context) error {
 		return nil
 	}
 
-	// Observations move a space's target, also when they are posted as outcomes.
+	// Observations move a space's target, also when they are posted as outcomes:
+	//
+	//	outcomes or scores   the model line
+	//	with observed_by     the model line, and then the space
+	//	observations         the space
 	if op.Path != "/v1/observations" {
 		line, _, _ := strings.Cut(c.Query("model"), "@")
 		if err := r.RequireOwner(ctx, route.Model, line, ""); err != nil || c.Query("observed_by") == "" {
 			return err
 		}
 	}
-	return r.checkOwner(ctx, route.Space, c.Query("space"), "", false)
+	return r.checkOrClaim(ctx, route.Space, c.Query("space"), "", checkOnly)
 }
 
 // RequireOwner implements [route.Access]. declared is the owner that the request gives the resource, or "".
@@ -140,12 +145,15 @@ func (r *request) RequireOwner(ctx context.Context, kind route.Kind, name, decla
 	if kind == route.Worker {
 		return r.bindWorkerName(ctx, name)
 	}
-	return r.checkOwner(ctx, kind, name, declared, true)
+	return r.checkOrClaim(ctx, kind, name, declared, claimIfFree)
 }
 
-// checkOwner returns an error unless the caller may change a resource. With claim, the command that creates the
+// The values of checkOrClaim's parameter claim.
+const checkOnly, claimIfFree = false, true
+
+// checkOrClaim returns an error unless the caller may change a resource. With claim, the command that creates the
 // resource also assigns it to the caller's owner. Without it, the resource is only checked.
-func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
+func (r *request) checkOrClaim(ctx context.Context, kind route.Kind, name, declared string, claim bool) error {
 	if r.kind == "" { // the audit log names the first resource of a request
 		r.kind = kind
 		r.name = name
@@ -171,7 +179,7 @@ func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declare
 	switch {
 	case o.owner() != "" && !r.caller.Owns(o.owner()):
 		return r.forbid(wrongOwner, "%s, and %s %s belongs to %s", restriction, kind, name, o.owner())
-	case o.owner() == "" && o.exists:
+	case o.owner() == "" && o.nameInUse:
 		if o.campaign != "" {
 			kind = route.Campaign
 			name = o.campaign
@@ -198,7 +206,7 @@ func (r *request) checkOwner(ctx context.Context, kind route.Kind, name, declare
 	}
 
 	r.claim = assign
-	assign.New = !o.exists
+	assign.New = !o.nameInUse
 	return nil
 }
 
@@ -210,7 +218,7 @@ func (r *request) bindWorkerName(ctx context.Context, worker string) error {
 		return r.Require(api.RoleTuner, "upload imports")
 	case !r.caller.Has(api.RoleWorker) && !r.caller.Has(api.RoleGate):
 		return r.Require(api.RoleWorker, "use a worker's name")
-	case r.caller.Name == "":
+	case r.caller.Name == "": // no token, so there is nothing to bind the name to
 		return nil
 	case !loop.ValidName(worker):
 		return invalid.Errorf("worker", "%.80q is not a worker's name", worker)
@@ -265,6 +273,7 @@ func (c *routes) listOwners(ctx context.Context, _ *struct{}) (api.OwnershipList
 		visible := c.Node.Visible(ctx, s)
 		add := func(kind route.Kind, name string) {
 			// A name that is claimed but unused, or whose resource was deleted, may belong to a private space.
+			// An owner's budget is hidden exactly if the owner has such a space.
 			owner := ownershipOf(s, kind, name).owner()
 			isVisibleClaim := !s.Has(kind, name) && !visible.Hides(state.BudgetKind, owner)
 			if owner != "" && (visible.Has(kind, name) || isVisibleClaim) {
@@ -312,7 +321,8 @@ func (c *routes) setOwner(ctx context.Context, in *route.Body[api.Ownership]) (a
 		case o.declared != "" && o.declared != body.Owner:
 			return state.Command{}, loop.Conflict("owner", "%s %s itself names the owner %s, which takes precedence",
 				body.Kind, body.Name, o.declared)
-		case !o.exists && o.assigned == "" && body.Owner != "" && body.Kind != route.Worker && body.Kind != route.Model:
+		case !o.nameInUse && o.assigned == "" && body.Owner != "" &&
+			body.Kind != route.Worker && body.Kind != route.Model:
 			// Only the name of a worker or a model line can get an owner before it is used.
 			return state.Command{}, loop.NotFound("name", "there is no %s %q", body.Kind, body.Name)
 		case body.Kind == route.Worker && body.Owner != "" && !s.HasActiveToken(body.Owner, time.Now().UnixMicro()):

@@ -31,9 +31,9 @@ const (
 	// maxCodes bounds a token's unused sign-in codes.
 	maxCodes = 32
 	// maxSignIn is small, because any client may send this body without a token, and memory is reserved for it.
-	maxSignIn  = 8 << 10
-	codePath   = "/v1/session/code"
-	signOnPath = "/v1/sso"
+	maxSignIn = 8 << 10
+	codePath  = "/v1/session/code"
+	ssoPath   = "/v1/sso"
 )
 
 // cookieName includes the cluster, because all ports of a host share their cookies.
@@ -85,7 +85,7 @@ func (g *Guard) verifyCookie(value string) (principal, reason) {
 	}
 
 	var seconds, micros int64
-	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // a node wrote it
+	_, _ = fmt.Sscanf(parts[2], "%d_%d", &seconds, &micros) // in the form without microseconds, they stay 0
 	expires := time.Unix(seconds, 1000*micros)
 	tokenID := parts[0]
 	stored, ok := g.token(tokenID)
@@ -181,11 +181,11 @@ func (c *routes) registerSessions(to huma.API) {
 		"End a session, or a token from single sign-on", tag, api.RoleAnyone)
 	huma.Register(to, o, c.signOut)
 
-	o = route.Post(signOnPath, "sign-on",
+	o = route.Post(ssoPath, "sign-on",
 		"Begin or continue single sign-on, which ends with a token", tag, api.RoleAnyone)
 	o.MaxBodyBytes = maxSignIn
 	o.Errors = append(o.Errors, http.StatusUnauthorized, http.StatusForbidden)
-	route.Add(to, c, c.signOn, o)
+	route.Add(to, c, c.ssoSignOn, o)
 }
 
 // whoami describes the caller. It rejects an invalid token, but treats an invalid cookie like none.
@@ -196,7 +196,7 @@ func (c *routes) whoami(ctx context.Context, _ *struct{}) (api.Identity, error) 
 	}
 	if r.authFailure != "" && r.sentToken {
 		r.logOnly = false // so that a token can be tested during a migration
-		return api.Identity{}, r.refuse(r.authFailure, "", unauthenticated(r.authFailure))
+		return api.Identity{}, r.refuseUnlessLogOnly(r.authFailure, "", unauthenticated(r.authFailure))
 	}
 	return c.guard.identity(r.caller.Caller), nil
 }
@@ -255,7 +255,7 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		stored, _ := g.token(found.tokenID) // a token outlasts its codes
 		caller, authFailure = principalOf(&stored, found.readOnly)
 	} else {
-		return nil, r.refuse(invalidToken, "",
+		return nil, r.refuseUnlessLogOnly(invalidToken, "",
 			api.NewProblem(http.StatusUnauthorized, "the sign-in code has expired or was used; run hone open again"))
 	}
 
@@ -265,7 +265,7 @@ func (c *routes) signIn(ctx context.Context, in *route.Body[api.SignIn]) (*sessi
 		authFailure = invalidToken
 	}
 	if authFailure != "" {
-		return nil, r.refuse(authFailure, caller.Name, unauthenticated(authFailure))
+		return nil, r.refuseUnlessLogOnly(authFailure, caller.Name, unauthenticated(authFailure))
 	}
 	return &sessionResponse{g.newCookie(&caller), g.identity(caller.Caller)}, nil
 }
@@ -280,14 +280,16 @@ func (c *routes) signOut(ctx context.Context, _ *struct{}) (_ *sessionResponse, 
 	// Name the token in the audit log.
 	r.kind = "token"
 	r.name = r.caller.Name
-	if !r.caller.sessionExpiry.IsZero() {
+	hasSession := !r.caller.sessionExpiry.IsZero()
+	if hasSession {
 		command.Session = r.caller.sessionExpiry.UnixMicro()
 	}
 
-	isSignOnToken := strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly
-	if command.Session != 0 || isSignOnToken {
+	// The tokens from single sign-on are named after a person. Any other token outlasts a sign-out.
+	isSSOToken := strings.HasPrefix(r.caller.Name, state.PersonPrefix) && !r.caller.readOnly
+	if hasSession || isSSOToken {
 		_, err = c.Node.Propose(ctx, state.Command{EndTokens: command})
-	} else if _, known := c.Node.Leader(); r.authFailure == unknownToken && !(known && c.guard.started()) {
+	} else if _, hasLeader := c.Node.Leader(); r.authFailure == unknownToken && (!hasLeader || !c.guard.started()) {
 		// Without a known token there is nothing to end, but this node's copy of the tokens may be out of date.
 		err = errors.New("this node may not know the token yet")
 	}

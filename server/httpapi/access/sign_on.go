@@ -13,9 +13,9 @@ import (
 	"hone/server/sso"
 )
 
-// signOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on
+// ssoSignOn is one step of single sign-on. The last step creates an ordinary token, so that no other request depends on
 // the identity provider. A person's subject identifies the account, whereas two accounts may have the same name.
-func (c *routes) signOn(ctx context.Context, in *route.Body[api.SignOn]) (api.SignOnStep, error) {
+func (c *routes) ssoSignOn(ctx context.Context, in *route.Body[api.SignOn]) (api.SignOnStep, error) {
 	config := c.guard.options.SSO
 	r := requestOf(ctx)
 	if config == nil {
@@ -89,7 +89,7 @@ func (c *routes) refusePerson(ctx context.Context, p *sso.Person) error {
 			return err
 		}
 	}
-	return r.refuse(failedSignOn, r.name, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
+	return r.refuseUnlessLogOnly(failedSignOn, r.name, api.NewProblem(http.StatusForbidden, fmt.Sprintf(
 		"the account %s is in no group that has a role in Hone (the provider lists the groups %q); ask an operator for access",
 		p.Name, p.Groups)))
 }

@@ -139,7 +139,7 @@ func (c *routes) readList(ctx context.Context, in *tar.Reader) ([]loop.StoredAss
 		if err == nil && licences[a.License] == "" {
 			licences[a.License], err = license.Normalise(a.License)
 		}
-		if invalid, ok := errors.AsType[*loop.Error](err); ok {
+		if invalid, ok := errors.AsType[*loop.Error](err); ok { // neither returns another kind of error
 			invalid.Field = fmt.Sprintf("assets[%d].%s", len(assets), invalid.Field)
 			return nil, invalid
 		}

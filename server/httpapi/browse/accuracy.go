@@ -103,20 +103,19 @@ func (c *routes) curves(
 	learns := len(subject.Campaign.LearnFrom) > 0
 	var controlSource *report.Source
 	if control != nil {
-		control.Schema = subject.Schema
+		control.Schema = subject.Schema // both are of one space, and so have the same tables
 		controlSource = &control.Source
 	}
 
-	// The basis says which outcomes are charted: the exam's or, if that is off, those that each campaign learns from.
-	basis := report.Basis{
-		Caveats: []string{
+	// The basis says which outcomes are charted.
+	var basis report.Basis
+	switch {
+	case !learns: // there are none
+	case exam == api.None:
+		basis.Caveats = []string{
 			"Each campaign is measured on the outcomes that it learns from. They are not held out, and may differ between the campaigns.",
-		},
-	}
-
-	if !learns {
-		basis = report.Basis{}
-	} else if exam != api.None {
+		}
+	default:
 		basis, err = subject.Basis(ctx, controlSource, exam)
 	}
 
@@ -127,25 +126,22 @@ func (c *routes) curves(
 	if err != nil {
 		return out, err
 	}
-	if basis.Exam != loop.NoEvalSet {
+	if basis.Exam != loop.NoEvalSet { // in the response, the unnamed set is ""
 		out.Exam = basis.Exam
 	}
 
-	// Chart the selected slice. Without one, chart the boosted slices and, if another campaign generated the exam, the
-	// slices that its first round pinned.
 	charted := []loop.Slice{slice}
 	var examDecision *api.Decision
-	c.View(ctx, func(s *state.State) {
-		if len(slice) > 0 {
-			return
-		}
-		charted = campaigns.Boosted(s.Rounds(subject.Campaign.Name))
-		if examiner := loop.EvaluatedCampaign(out.Exam); examiner != subject.Campaign.Name {
-			if d, ok := s.Definition(examiner, 1); ok {
+	if len(slice) == 0 {
+		// Chart the boosted slices and, if another campaign generated the exam, the slices that its first round pinned.
+		c.View(ctx, func(s *state.State) {
+			charted = campaigns.Boosted(s.Rounds(subject.Campaign.Name))
+			examiner := loop.EvaluatedCampaign(out.Exam) // "", which has no rounds, if no campaign generated it
+			if d, ok := s.Definition(examiner, 1); ok && examiner != subject.Campaign.Name {
 				examDecision = api.NewDecision(&d.Space, &d.Round)
 			}
-		}
-	})
+		})
+	}
 
 	out.Slices, out.Model, err = subject.Accuracy(ctx, examDecision, charted, controlSource, &basis)
 	out.Verdict = basis.Verdict
@@ -171,6 +167,7 @@ func controls(s *state.State, subject *loop.Campaign) (names []string, defaultCo
 	var uniform []string
 	for _, other := range s.Campaigns() {
 		candidate := other.Campaign
+		// A campaign with no Samples generates only evaluation samples, and so trains no model.
 		if candidate.Space != subject.Space || candidate.Samples == 0 ||
 			len(candidate.LearnFrom) == 0 || candidate.Name == subject.Name {
 			continue

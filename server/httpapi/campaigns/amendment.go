@@ -81,7 +81,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 
 	// c.proposal responds with err if there is one, and otherwise with the proposal of that serial number.
 	if err != nil || retriedSerial > 0 {
-		return c.proposal(ctx, in.Name, retriedSerial, err)
+		return c.proposalAfterChange(ctx, in.Name, retriedSerial, err)
 	}
 
 	// Decide the round again with the new overrides, and propose the result.
@@ -108,7 +108,7 @@ func (c *routes) amendRound(ctx context.Context, in *roundRequest[api.Amend]) (a
 		Reason: in.Body.Reason,
 		Amends: true,
 	}})
-	return c.proposal(ctx, in.Name, proposal.Serial+1, err)
+	return c.proposalAfterChange(ctx, in.Name, proposal.Serial+1, err)
 }
 
 // withDefaultAuthor defaults the author and reason of each pin or ban to those of the amendment.

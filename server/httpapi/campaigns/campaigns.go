@@ -1,7 +1,6 @@
 package campaigns
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,13 +10,10 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
-	"hone/coordinator"
 	"hone/coordinator/budget"
 	"hone/coordinator/leader"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
 	"hone/loop/decide"
@@ -69,26 +65,7 @@ func authoriseCampaign(ctx context.Context, campaign *loop.Campaign, force bool)
 
 // createCampaign creates a campaign that uses the latest versions of its space and policy.
 func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.Put, error) {
-	command := state.CreateCampaign{Document: string(in.RawBody)}
-	var space *loop.Space
-	var arms loop.Arms           // the policy and its canary, if any: a newer version that gets a share of each round
-	var builtIn *state.PutPolicy // a built-in policy that no campaign has used yet
-
-	// Parse the document against the latest version of its space, and check the caller's rights.
-	campaign, err := spec.ParseCampaign(in.RawBody, func(name string) (_ *loop.Space, err error) {
-		c.View(ctx, func(s *state.State) {
-			v, ok := s.Space(name, 0) // 0 is the latest version
-			if !ok {
-				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string {
-					return v.Space.Name
-				})
-				return
-			}
-			space = v.Space
-			command.SpaceVersion = v.Space.Version
-		})
-		return space, err
-	})
+	campaign, space, err := c.parseCampaign(ctx, in.RawBody)
 	if err == nil {
 		err = c.checkLearnFrom(ctx, &campaign)
 	}
@@ -99,33 +76,14 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, err
 	}
 
-	// Apply the price, and find the policy: a stored one with its canary, or else a built-in one. A campaign that lists
-	// its samples (Make) has no policy.
-	c.applyPrice(&campaign)
-	c.View(ctx, func(s *state.State) {
-		err = campaign.Validate(space) // only now is the price known
-		if err != nil || len(campaign.Make) > 0 {
-			return
-		}
+	// The campaign gets the price of its owner's budget, even if the caller may not see that budget.
+	c.Node.View(func(s *state.State) { budget.ApplyPrice(s, &campaign) })
 
-		if v, ok := s.Policy(campaign.Policy, 0); ok {
-			arms.Stable = v.Policy
-			command.PolicyVersion = v.Policy.Version
-			if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
-				arms.Canary = canary.Policy
-				arms.Share = canary.Canary
-			}
-		} else if document, ok := route.BuiltInPolicies[campaign.Policy]; ok {
-			builtIn = &state.PutPolicy{Document: document}
-			builtIn.Policy, err = spec.ParsePolicy([]byte(document))
-			arms.Stable = &builtIn.Policy
-			command.PolicyVersion = 1
-		} else {
-			err = route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string {
-				return v.Policy.Name
-			})
-		}
-	})
+	var policy initialPolicy
+	err = campaign.Validate(space)             // only now is the price known
+	if err == nil && len(campaign.Make) == 0 { // a campaign that lists its samples has no policy
+		c.View(ctx, func(s *state.State) { policy, err = findInitialPolicy(s, &campaign) })
+	}
 
 	// Check that the gates, the assets' licences, the end date and the generator allow the campaign.
 	if err == nil {
@@ -145,10 +103,10 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	}
 
 	// Dry-run the first round, which has no previous round and no evidence. If it cannot be decided, the campaign would
-	// silently never start. A round's budget is its numbers of samples, not money.
-	firstBudget := leader.Budget(&campaign, 1, 0)
-	firstBudget.Day = leader.Day(time.Now())
-	if _, err := arms.Decide(space, nil, nil, firstBudget, campaign.Seed); err != nil {
+	// silently never start.
+	firstRoundSizes := leader.Budget(&campaign, 1, 0)
+	firstRoundSizes.Day = leader.Day(time.Now())
+	if _, err := policy.arms.Decide(space, nil, nil, firstRoundSizes, campaign.Seed); err != nil {
 		return api.Put{}, err
 	}
 
@@ -159,23 +117,16 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	}
 
 	// Create the campaign, if the spending budgets admit it.
-	command.Campaign = campaign
+	command := state.CreateCampaign{
+		Campaign:      campaign,
+		Document:      string(in.RawBody),
+		SpaceVersion:  space.Version,
+		PolicyVersion: policy.version,
+	}
 	var event state.Event
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckCreate(&command.Campaign) },
 		func() (err error) {
-			event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
-
-			// A built-in policy must be stored like any other, so that rounds can be replayed from it. Store it only
-			// once its absence is the reason for the rejection, so that a failed request leaves no policy behind.
-			rejection, ok := invalid.As(err)
-			if ok && rejection.Field == "policy" && builtIn != nil {
-				builtIn.Next = 1
-				builtIn.Reason = "built in"
-				_, err = c.Node.Propose(ctx, state.Command{PutPolicy: builtIn})
-				if err == nil {
-					event, err = c.Node.Propose(ctx, state.Command{CreateCampaign: &command})
-				}
-			}
+			event, err = c.proposeCampaign(ctx, &command, policy.builtIn)
 			return err
 		})
 	if err != nil {
@@ -193,8 +144,76 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		Name:    created.Name,
 		Version: created.Version,
 		Created: created.Created,
-		Warning: steeringWarning(&campaign, arms.Stable),
+		Warning: steeringWarning(&campaign, policy.arms.Stable),
 	}, nil
+}
+
+// parseCampaign parses a campaign's document against the latest version of its space, and returns both.
+func (c *routes) parseCampaign(ctx context.Context, document []byte) (_ loop.Campaign, space *loop.Space, _ error) {
+	campaign, err := spec.ParseCampaign(document, func(name string) (_ *loop.Space, err error) {
+		c.View(ctx, func(s *state.State) {
+			v, ok := s.Space(name, 0) // 0 is the latest version
+			if !ok {
+				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string {
+					return v.Space.Name
+				})
+				return
+			}
+			space = v.Space
+		})
+		return space, err
+	})
+	return campaign, space, err
+}
+
+// initialPolicy is the policy with which a campaign starts.
+type initialPolicy struct {
+	version int
+	// arms has the policy and its canary, if any: a newer version that gets a share of each round.
+	arms loop.Arms
+	// builtIn is the command that stores a built-in policy, if no campaign has used it yet.
+	builtIn *state.PutPolicy
+}
+
+// findInitialPolicy returns the policy that a campaign names: a stored one, or else a built-in one.
+func findInitialPolicy(s *state.State, campaign *loop.Campaign) (p initialPolicy, err error) {
+	if v, ok := s.Policy(campaign.Policy, 0); ok {
+		p.arms.Stable = v.Policy
+		p.version = v.Policy.Version
+		if canary, ok := s.Canary(campaign.Policy); ok && campaign.TriesCanaries() {
+			p.arms.Canary = canary.Policy
+			p.arms.Share = canary.Canary
+		}
+		return p, nil
+	}
+
+	document, ok := route.BuiltInPolicies[campaign.Policy]
+	if !ok {
+		return p, route.MissingName("policy", campaign.Policy, s.Policies(), func(v state.PolicyVersion) string {
+			return v.Policy.Name
+		})
+	}
+	p.builtIn = &state.PutPolicy{Document: document, Next: 1, Reason: "built in"}
+	p.builtIn.Policy, err = spec.ParsePolicy([]byte(document))
+	p.arms.Stable = &p.builtIn.Policy
+	p.version = 1
+	return p, err
+}
+
+// proposeCampaign proposes a new campaign. Its built-in policy, if any, must be stored like any other, so that rounds
+// can be replayed from it. That happens only once its absence is the reason for a rejection, so that a failed request
+// leaves no policy behind.
+func (c *routes) proposeCampaign(
+	ctx context.Context, command *state.CreateCampaign, builtIn *state.PutPolicy,
+) (state.Event, error) {
+	event, err := c.Node.Propose(ctx, state.Command{CreateCampaign: command})
+	if rejection, ok := invalid.As(err); !ok || rejection.Field != "policy" || builtIn == nil {
+		return event, err
+	}
+	if _, err := c.Node.Propose(ctx, state.Command{PutPolicy: builtIn}); err != nil {
+		return nil, err
+	}
+	return c.Node.Propose(ctx, state.Command{CreateCampaign: command})
 }
 
 // steeringWarning says why outcomes may not steer a new campaign, or returns "". policy may be nil.
@@ -204,7 +223,7 @@ func steeringWarning(c *loop.Campaign, policy *loop.Policy) string {
 		return ""
 	}
 	if policy.Objective != "" {
-		if len(c.LearnFrom) != 1 {
+		if len(c.LearnFrom) != 1 { // without an entry it learns nothing, and further entries are ignored
 			return "An objective learns only from the first entry of learn_from, and needs one."
 		}
 		return ""
@@ -258,11 +277,6 @@ func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) er
 	return nil
 }
 
-// applyPrice gives a campaign the price of its owner's budget, even if the caller may not see that budget.
-func (c *routes) applyPrice(campaign *loop.Campaign) {
-	c.Node.View(func(s *state.State) { budget.ApplyPrice(s, campaign) })
-}
-
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
 // checks.
 func (c *routes) campaignExists(ctx context.Context, name string) (exists bool) {
@@ -286,218 +300,4 @@ func (c *routes) checkEndDate(ctx context.Context, campaign *loop.Campaign) erro
 		}
 	}
 	return nil
-}
-
-// formatDeadline formats a deadline, or returns "" if there is none.
-func formatDeadline(deadline int64) string {
-	if deadline == 0 {
-		return ""
-	}
-	return route.RFC3339(deadline)
-}
-
-// countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training
-// samples.
-func countedDomain(c *loop.Campaign) loop.Domain {
-	if c.Samples == 0 {
-		return loop.Evaluation
-	}
-	return loop.Train
-}
-
-// describeInSpace fills in the fields of a campaign that name factors and levels of its space.
-func describeInSpace(out *api.Campaign, definition *loop.Campaign, space *loop.Space) {
-	out.SettingsFor = definition.SettingsFor.Describe(space)
-	if len(definition.Hold) > 0 {
-		out.Hold = space.Describe(definition.Hold)
-	}
-	if by := space.Factor(definition.QuotaBy); by >= 0 {
-		out.Classes = lists.Map(space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
-	}
-}
-
-// showCampaign describes a campaign from the replicated state and from l, which has what only the leader knows: the
-// samples in flight, the obstacles and the ETA.
-func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
-	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
-		campaign, ok := s.Campaign(in.Name)
-		if !ok {
-			err = *s.CampaignNotFound(in.Name)
-			return
-		}
-
-		definition := campaign.Campaign
-		out = api.Campaign{
-			Name:             in.Name,
-			State:            coordinator.StateOf(s, &campaign),
-			Round:            campaign.Round,
-			Rounds:           definition.Rounds,
-			FirstSamples:     definition.FirstSamples,
-			SearchSamples:    definition.SearchSamples,
-			SearchRounds:     definition.SearchRounds,
-			Space:            humanize.Versioned(definition.Space, campaign.SpaceVersion),
-			Generator:        definition.Generator,
-			GeneratorVersion: definition.GeneratorVersion,
-			Settings:         definition.Settings,
-			Gates:            definition.Gates,
-			Owner:            definition.Owner,
-			Seed:             definition.Seed,
-			Document:         campaign.Document,
-			Sequence:         s.Sequence(),
-			Version:          campaign.Version,
-			Samples:          definition.Samples,
-			Money:            definition.Money,
-			Spent:            float64(campaign.Spent.Millis) / 1000, // seconds of generator time
-			Loading:          float64(campaign.Spent.Loading) / 1000,
-			Usage:            usageOf(&campaign),
-			Priority:         definition.Priority.String(),
-			Deadline:         formatDeadline(campaign.Deadline),
-			Completion:       completion(l.Completion(s, &campaign)),
-		}
-
-		for _, entry := range definition.LearnFrom {
-			out.ModelLines = append(out.ModelLines, entry.ModelLine)
-		}
-
-		if space, ok := s.Space(definition.Space, campaign.SpaceVersion); ok {
-			describeInSpace(&out, definition, space.Space)
-		}
-
-		// The effect on other campaigns' deadlines and, if its own is at risk, the earliest one that is feasible.
-		if names := l.Endangers(s, &campaign); len(names) > 0 {
-			out.Completion = cmp.Or(out.Completion, new(api.Completion))
-			out.Completion.Endangers = strings.Join(names, ",")
-		}
-		eta := out.Completion
-		mayBeLate := eta != nil && (eta.Deadline == api.DeadlineAtRisk || eta.Deadline == api.DeadlineMissed)
-		if mayBeLate && campaign.State != state.Done {
-			eta.Possible = route.ToSecond(l.EarliestDeadline(definition, time.UnixMicro(campaign.Deadline)))
-		}
-
-		describeUserChanges(&out, &campaign)
-		if campaign.PolicyVersion > 0 {
-			out.Policy = humanize.Versioned(definition.Policy, campaign.PolicyVersion)
-			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
-				out.Canary = &api.Canary{
-					Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version),
-					Share:  fromMillionths(arms.Share),
-				}
-			}
-		}
-
-		out.Proposal = latestProposal(s, in.Name)
-		out.Verdicts = len(s.Reviews(in.Name))
-		out.Partial = describePartialEvaluation(s, definition, c.Coordinator.KnownModels(definition.Name))
-		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
-			out.Cost = new(metered(definition, spent))
-		}
-
-		// What it waits for, and its sample counts. inFlight is indexed by domain: training, evaluation or probe.
-		var inFlight [3]uint64
-		obstacles := l.Obstacles(s, definition)
-		out.Halt = l.Stalled(s, &campaign)
-
-		if obstacles != nil {
-			inFlight = obstacles.InFlight
-			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
-				out.Staging = &staging
-			}
-			models := c.Coordinator.KnownModels(in.Name)
-			out.Waiting = waiting(s, &campaign, obstacles, &models)
-		}
-
-		describeSampleCounts(&out, &campaign, inFlight)
-	})
-
-	if err == nil {
-		c.addGateStatus(ctx, &out)
-	}
-	return out, err
-}
-
-// describeUserChanges fills in who last paused, resumed or closed a campaign, and its amendments.
-func describeUserChanges(out *api.Campaign, campaign *state.Campaign) {
-	if steered := campaign.Steered; steered.To != "" {
-		out.Steered = &api.Steered{
-			To:       string(steered.To),
-			At:       route.RFC3339(steered.At),
-			Author:   steered.Author,
-			Reason:   steered.Reason,
-			Halt:     steered.Halt,
-			Withheld: steered.Withheld,
-		}
-	}
-
-	for i, a := range campaign.Amendments {
-		// The campaign as created is version 1, so the first amendment makes version 2.
-		out.Amendments = append(out.Amendments, amendmentResponse(&a, 2+i, campaign.Campaign.Space))
-	}
-}
-
-// describeSampleCounts fills in a campaign's sample counts, and the reasons for its abandoned samples. inFlight is
-// indexed by domain.
-func describeSampleCounts(out *api.Campaign, campaign *state.Campaign, inFlight [3]uint64) {
-	domain := countedDomain(campaign.Campaign)
-	out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
-	out.GivenUp = campaign.GivenUp[domain]
-	if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
-		evaluation := accounting(campaign.Requested[loop.Evaluation],
-			campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
-		evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
-		out.Evaluation = &evaluation
-	}
-
-	for _, a := range campaign.Abandoned {
-		byGate := humanize.Optional(" by gate %q", a.Gate)
-		out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
-			a.Round, a.Domain, a.Component, a.Indices.Count(),
-			humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
-	}
-}
-
-// amendmentResponse converts an amendment to its API form. version is the campaign's version after the amendment.
-func amendmentResponse(a *state.Amendment, version int, space string) api.Amendment {
-	out := api.Amendment{
-		Version: version,
-		Samples: a.Samples,
-		Rounds:  a.Rounds,
-		Money:   a.Money,
-		At:      route.RFC3339(a.At),
-		Author:  a.Author,
-		Reason:  a.Reason,
-	}
-
-	if a.Policy != "" {
-		out.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
-	}
-	if a.SpaceVersion > 0 {
-		out.Space = humanize.Versioned(space, a.SpaceVersion)
-	}
-	if a.Priority != nil {
-		out.Priority = a.Priority.String()
-	}
-	if a.Deadline != nil {
-		out.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
-	}
-	if a.Gated {
-		out.Gates = amendedGates(a)
-	}
-	return out
-}
-
-// accounting upholds I3: requested = committed + abandoned + in flight + pending. Samples of future rounds count as
-// pending.
-func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Counts {
-	settled := counts.Committed + counts.Abandoned
-	unsettled := requested - min(requested, settled) // min keeps the unsigned difference from wrapping
-	inFlight = min(inFlight, unsettled)
-	return api.Counts{
-		Requested: requested,
-		Committed: counts.Committed,
-		Rejected:  counts.Rejected,
-		Replaced:  counts.Replaced,
-		Abandoned: counts.Abandoned,
-		InFlight:  inFlight,
-		Pending:   requested - min(requested, settled+inFlight),
-	}
 }

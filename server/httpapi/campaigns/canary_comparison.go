@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/coordinator/state"
-	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/sqlfile"
 	"hone/loop"
@@ -21,6 +21,12 @@ import (
 // canaryRounds is how many of a canary's most recent rounds are compared.
 const canaryRounds = 64
 
+// The indices of the arms in a pair of totals.
+const (
+	stableArm = iota
+	canaryArm
+)
+
 type canaryRequest struct {
 	PolicyPath
 	Version  int    `query:"version" minimum:"0" doc:"A canary version. Defaults to the latest that each campaign ran"`
@@ -29,11 +35,11 @@ type canaryRequest struct {
 
 // canaryTrial is a campaign that ran a canary, with the rounds that had two arms.
 type canaryTrial struct {
-	forecastInputs
-	response api.CanaryTrial
-	price    loop.Price
-	rounds   []state.Round
-	spaces   []*loop.Space // one per round
+	campaignSnapshot // read after the trial is found, by policyCanary
+	response         api.CanaryTrial
+	price            loop.Price
+	rounds           []state.Round
+	spaces           []*loop.Space // one per round
 }
 
 // policyCanary compares the arms in each campaign that has run, or is running, a canary of a policy.
@@ -66,7 +72,7 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 	}
 
 	for _, trial := range found {
-		trial.forecastInputs, err = c.readForecastInputs(ctx, trial.response.Campaign)
+		trial.campaignSnapshot, err = c.readSnapshot(ctx, trial.response.Campaign)
 		if err != nil {
 			return out, err
 		}
@@ -80,9 +86,11 @@ func (c *routes) policyCanary(ctx context.Context, in *canaryRequest) (api.Canar
 
 // findCanaryTrial gathers the rounds in which a campaign ran a canary of the policy. It returns nil if the campaign has
 // never run one and is not running one now.
+//
+// The canary's version is the requested one, or else the campaign's current canary, or else the last that it ran.
 func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest) *canaryTrial {
 	name := campaign.Campaign.Name
-	version := in.Version
+	version := in.Version // 0 until one is found
 	usesPolicy := campaign.Campaign.Policy == in.Name
 	if version == 0 && usesPolicy {
 		version = campaign.Canary
@@ -134,9 +142,9 @@ func findCanaryTrial(s *state.State, campaign *state.Campaign, in *canaryRequest
 
 // fillArmResults computes each arm's sample counts and failure rates, per round and in total.
 func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
-	var totals [2]armTotals    // 0 is the stable arm and 1 the canary, as in roundTotals
+	var totals [2]armTotals
 	if len(trial.rounds) > 0 { // a canary that has just started has no round yet
-		schema, err := c.schema(ctx, &trial.forecastInputs)
+		schema, err := c.schema(ctx, &trial.campaignSnapshot)
 		if err != nil {
 			return err
 		}
@@ -161,8 +169,8 @@ func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
 			roundTotals := armTotalsOfRound(r, times, failures)
 
 			// Add each arm's effective sample size: its number of samples, discounted for their unequal weights.
-			for arm, canary := range []bool{false, true} {
-				sampler, err := loop.NewSampler(trial.spaces[i], decided.Arm(canary))
+			for arm := range totals {
+				sampler, err := loop.NewSampler(trial.spaces[i], decided.Arm(arm == canaryArm))
 				if err != nil {
 					return err
 				}
@@ -176,14 +184,14 @@ func (c *routes) fillArmResults(ctx context.Context, trial *canaryTrial) error {
 
 			trial.response.Rounds = append(trial.response.Rounds, api.CanaryRound{
 				Round:      decided.Number,
-				CanaryArms: compareTotals(&roundTotals[0], &roundTotals[1], &trial.price),
+				CanaryArms: compareTotals(&roundTotals[stableArm], &roundTotals[canaryArm], &trial.price),
 				OnlyStable: boostedOnlyBy(trial.spaces[i], decided, false),
 				OnlyCanary: boostedOnlyBy(trial.spaces[i], decided, true),
 			})
 		}
 	}
 
-	trial.response.Together = compareTotals(&totals[0], &totals[1], &trial.price)
+	trial.response.Together = compareTotals(&totals[stableArm], &totals[canaryArm], &trial.price)
 	return nil
 }
 
@@ -195,9 +203,9 @@ func armTotalsOfRound(r *state.Round, times, failures map[componentKey]component
 	for j := range decided.Components {
 		component := &decided.Components[j]
 		progress := &r.Components[j]
-		arm := &roundTotals[0]
+		arm := &roundTotals[stableArm]
 		if component.Canary {
-			arm = &roundTotals[1]
+			arm = &roundTotals[canaryArm]
 		}
 
 		// Training components give counts and times. Evaluation components drawn from the mixture give
@@ -278,7 +286,8 @@ func (trial *canaryTrial) splitCondition(split string) string {
 }
 
 // failuresQuery returns the query componentFailures, which counts the outcomes and failures on each evaluation
-// component, or "" if there is no sealed model version. versions has a tuple (line, version, position) for each.
+// component, or "" if there is no sealed model version. versions has a tuple (line, version, position) for each. A
+// newer version has a higher position, by which the query picks the newest one that was evaluated on a round.
 func (trial *canaryTrial) failuresQuery(schema string) string {
 	var versions []string
 	for _, line := range trial.modelLines() {
@@ -292,5 +301,5 @@ func (trial *canaryTrial) failuresQuery(schema string) string {
 
 	samples := api.SamplesByPlace(schema, trial.splitCondition("evaluation"))
 	return queries.Text("componentFailures", schema, trial.campaign.Name,
-		humanize.List(versions), samples, api.OfSample("o", "s"))
+		strings.Join(versions, ", "), samples, api.OfSample("o", "s"))
 }

@@ -16,24 +16,32 @@ import (
 // the slice, against how many of its samples they could train on. The curves are loaded from the analytics tables with
 // load, and extrapolated with forecast.
 type learningCurves struct {
-	*forecastInputs
-	entry     int // the index in the campaign's learn_from that names the model line
-	modelLine string
-	points    [][]api.ForecastPoint // by index in slices, then by version; the first curve is the overall one
+	// The snapshot has the slices, the sealed versions, the sampling and the number of extra samples.
+	*campaignSnapshot
+	learnFromIndex int // of the entry that names the model line
+	modelLine      string
+	// points has a point per version for each curve. With n slices, the first of which is the empty one, they are:
+	//
+	//	overall   the rows drawn from the target
+	//	1 to n-1  the rows of that slice
+	//	n         all rows, which replace the overall curve if that has none
+	points [][]api.ForecastPoint
 	// latestRoundSamples counts the samples of each slice in the campaign's latest round.
 	latestRoundSamples []int64
 }
 
-func newLearningCurves(inputs *forecastInputs, entry int) *learningCurves {
+// overall is the index of the empty slice, and of its curve.
+const overall = 0
+
+func newLearningCurves(inputs *campaignSnapshot, entry int) *learningCurves {
 	modelLine := inputs.campaign.LearnFrom[entry].ModelLine
 	c := &learningCurves{
-		forecastInputs:     inputs,
-		entry:              entry,
+		campaignSnapshot:   inputs,
+		learnFromIndex:     entry,
 		modelLine:          modelLine,
 		latestRoundSamples: make([]int64, len(inputs.slices)),
 	}
 
-	// There is one more curve than slices: the last is the fallback for the overall curve. See loadOutcomes.
 	for range len(inputs.slices) + 1 {
 		c.points = append(c.points, lists.Map(inputs.sealed[modelLine], func(version string) api.ForecastPoint {
 			return api.ForecastPoint{ModelVersion: version}
@@ -67,7 +75,7 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 		switch {
 		case i == len(c.slices): // the fallback
 			condition = "true"
-		case i > 0: // a slice: StandsFor omits rows that were drawn for a narrower slice, and so would bias it
+		case i != overall: // a slice: StandsFor omits rows that were drawn for a narrower slice, and so would bias it
 			condition = api.InSlice(c.space, c.slices[i]) +
 				" AND " + api.StandsFor(c.space, c.slices[i], c.campaign.QuotaBy)
 		}
@@ -85,8 +93,8 @@ func (c *learningCurves) loadOutcomes(ctx context.Context, view route.Queries, s
 		}
 	}
 
-	if !slices.ContainsFunc(c.points[0], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
-		c.points[0] = c.points[len(c.slices)]
+	if !slices.ContainsFunc(c.points[overall], func(point api.ForecastPoint) bool { return point.Rows > 0 }) {
+		c.points[overall] = c.points[len(c.slices)]
 	}
 	return nil
 }
@@ -121,15 +129,14 @@ func (c *learningCurves) outcomeSelection(schema string) *api.JudgedBy {
 	return &api.JudgedBy{
 		Schema:   schema,
 		Campaign: c.campaign,
-		Entry:    c.entry,
+		Entry:    c.learnFromIndex,
 		Where:    "model_version IN (" + humanize.List(versions) + ")",
 	}
 }
 
-// forecast extrapolates the curve of the i-th slice to the additional samples. A slice gets the same share of those as
-// it has in the latest round.
+// forecast extrapolates the curve of the i-th slice to its part of the additional samples.
 func (c *learningCurves) forecast(i int) api.SliceForecast {
-	learnFrom := &c.campaign.LearnFrom[c.entry]
+	learnFrom := &c.campaign.LearnFrom[c.learnFromIndex]
 	out := api.SliceForecast{
 		ModelLine: learnFrom.ModelLine,
 		Task:      learnFrom.Task,
@@ -140,8 +147,8 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 	}
 	if c.campaign.SearchRounds > 0 {
 		// The first rounds are a search, whose samples are not part of the training set. The versions that were trained
-		// on those have none of the training set's samples, and are left out.
-		searchVersions := lists.Count(c.points[0], func(p api.ForecastPoint) bool { return p.Samples == 0 })
+		// on those have none of the training set's samples, and are left out. Counts accumulate, so they come first.
+		searchVersions := lists.Count(c.points[overall], func(p api.ForecastPoint) bool { return p.Samples == 0 })
 		out.Curve = out.Curve[searchVersions:]
 	}
 
@@ -156,14 +163,9 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.Samples = max(out.Samples, point.Samples)
 	}
 
-	// The overall curve (i == 0) has exact counts, and gets all additional samples. A slice's counts are estimates if
-	// only a subset of the samples was read (the zero Sampling reads all), and its part is rounded.
-	out.Estimated = i > 0 && c.sampling != Sampling{}
-	if total := uint64(c.latestRoundSamples[0]); i == 0 {
-		out.More = c.extraSamples
-	} else if total > 0 {
-		out.More = (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total
-	}
+	// A slice's counts are estimates if only a subset of the samples was read (the zero Sampling reads all).
+	out.Estimated = i != overall && c.sampling != Sampling{}
+	out.More = c.extraSamplesFor(i)
 
 	extrapolation := loop.Extrapolate(points, out.More)
 	out.Outlook = extrapolation.Outlook
@@ -175,4 +177,16 @@ func (c *learningCurves) forecast(i int) api.SliceForecast {
 		out.Best = &extrapolation.Best
 	}
 	return out
+}
+
+// extraSamplesFor returns the i-th slice's part of the additional samples: the share that it has in the latest round.
+func (c *learningCurves) extraSamplesFor(i int) uint64 {
+	if i == overall {
+		return c.extraSamples
+	}
+	total := uint64(c.latestRoundSamples[overall])
+	if total == 0 {
+		return 0
+	}
+	return (c.extraSamples*uint64(c.latestRoundSamples[i]) + total/2) / total // rounded
 }

@@ -36,8 +36,8 @@ func (c *routes) registerForecasts(to huma.API) {
 			"Forecast the effect of more samples, by slice", "Campaigns", api.RoleViewer))
 }
 
-// forecastInputs is the part of the state that a forecast needs.
-type forecastInputs struct {
+// campaignSnapshot is the part of a campaign's state that queries of its outcomes need.
+type campaignSnapshot struct {
 	campaign *loop.Campaign
 	space    *loop.Space
 	sealed   map[string][]string // the versions that the campaign learns from, by model line, oldest first
@@ -45,7 +45,8 @@ type forecastInputs struct {
 	sequence uint64
 	// extraSamples is how many more samples the forecast assumes.
 	extraSamples uint64
-	sampling     Sampling
+	// sampling says which subset of a large campaign's samples is read.
+	sampling Sampling
 }
 
 type forecastRequest struct {
@@ -54,8 +55,8 @@ type forecastRequest struct {
 	Money   float64 `query:"money" minimum:"0" maximum:"1e12" doc:"Forecast as many samples as this amount buys, at the campaign's price and the cost per sample so far"`
 }
 
-// readForecastInputs reads a campaign's inputs from one state, with the default number of additional samples.
-func (c *routes) readForecastInputs(ctx context.Context, name string) (inputs forecastInputs, err error) {
+// readSnapshot reads a campaign's inputs from one state, with the default number of additional samples.
+func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaignSnapshot, err error) {
 	inputs.sealed = map[string][]string{}
 	inputs.extraSamples = forecastSamples
 	models, err := c.Coordinator.Models(ctx, name)
@@ -145,7 +146,7 @@ func trueFirst(a, b bool) int {
 
 // forecast predicts the effect and the cost of more samples, given as a number or as an amount of money.
 func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecast, error) {
-	inputs, err := c.readForecastInputs(ctx, in.Name)
+	inputs, err := c.readSnapshot(ctx, in.Name)
 	if err != nil {
 		return api.Forecast{}, err
 	}
@@ -211,8 +212,14 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 
 	out.Flat = spent.flatSlices(inputs.space, out.Slices, forecastedSlices)
 
-	// A slice is flat if more samples do not help it, as when it has made no progress since it was first boosted. Its
-	// curve also covers the versions before that, and so may still fall. Do not claim then that more samples pay.
+	doubtFlatSlices(&out)
+	return out, nil
+}
+
+// doubtFlatSlices changes the outlook of each flat slice from Pays to Unclear. A slice is flat if more samples have not
+// helped it. For example, fog failed on 40%, 30%, 20%, 20% and 20% of its rows, and was first boosted after the third
+// version. Its whole curve falls, but the boost has shown no gain.
+func doubtFlatSlices(out *api.Forecast) {
 	for i := range out.Slices {
 		f := &out.Slices[i]
 		isFlat := slices.ContainsFunc(out.Flat, func(flat api.FlatSlice) bool { return flat.Name == f.Name })
@@ -222,11 +229,10 @@ func (c *routes) forecast(ctx context.Context, in *forecastRequest) (api.Forecas
 				" But its own samples have shown no significant progress so far, so whether more would pay is open."
 		}
 	}
-	return out, nil
 }
 
 // modelLines returns the model lines that the campaign learns from, each once.
-func (inputs *forecastInputs) modelLines() []string {
+func (inputs *campaignSnapshot) modelLines() []string {
 	var modelLines []string
 	for _, from := range inputs.campaign.LearnFrom {
 		if !slices.Contains(modelLines, from.ModelLine) {
@@ -237,7 +243,7 @@ func (inputs *forecastInputs) modelLines() []string {
 }
 
 // schema returns the SQL schema that has the tables of the campaign's space.
-func (c *routes) schema(ctx context.Context, inputs *forecastInputs) (string, error) {
+func (c *routes) schema(ctx context.Context, inputs *campaignSnapshot) (string, error) {
 	schema, err := api.Schema(ctx, c.TrustedQueries.Query, inputs.space.Name, inputs.sequence)
 	if err != nil {
 		return "", fmt.Errorf("tables of %s: %w", inputs.campaign.Name, err)

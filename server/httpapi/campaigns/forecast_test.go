@@ -44,7 +44,7 @@ var (
 // that were not requested are omitted.
 func TestCurves(t *testing.T) {
 	n := func(i int) json.Number { return json.Number(fmt.Sprint(i)) }
-	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m", EvalSet: "e"}}}, space: forecastSpace(),
+	o := &campaignSnapshot{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m", EvalSet: "e"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "2", "3"}}, slices: []loop.Slice{nil, {{Factor: 0, Level: 1}, {Factor: 1, Level: 0}}}, sequence: 7, extraSamples: forecastSamples}
 	k := newLearningCurves(o, 0)
 	err := k.load(t.Context(), routetest.Tables{

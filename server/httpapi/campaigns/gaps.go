@@ -22,7 +22,7 @@ import (
 //   - breaking: the model fails unusually often on the slice
 //   - costly: the slice is rare, but its failures are expensive
 
-// maxGaps is the maximum number of slices in each list.
+// maxGaps is the maximum number of slices in each list. The breaking slices have that limit for each objective.
 const maxGaps = 10
 
 func (c *routes) registerGaps(to huma.API) {
@@ -85,19 +85,18 @@ func (c *routes) findGaps(ctx context.Context, in *CampaignPath) (out api.Gaps, 
 	if err := finder.addUnderrepresented(ctx, &out, unboosted); err != nil {
 		return out, err
 	}
-	err = finder.addFailing(ctx, &out, &evidence)
+	err = finder.addBreakingAndCostly(ctx, &out, &evidence)
 	return out, err
 }
 
 // unboostedPart returns the fraction of a campaign's training samples that are not in boosted components.
 func unboostedPart(rounds []state.Round) float64 {
-	all := uint64(0)
-	boosted := uint64(0)
+	var all, boosted uint64
 	for _, round := range rounds {
 		for _, component := range round.Decided.Round.Components {
 			if component.Domain == loop.Train {
 				all += component.Quota
-				if component.Reason != nil { // the base has none
+				if component.Reason != nil { // only a boost has a reason
 					boosted += component.Quota
 				}
 			}
@@ -125,7 +124,8 @@ type gapRow struct {
 	Sources               []string
 }
 
-// addUnderrepresented finds the under-represented slices.
+// addUnderrepresented finds the under-represented slices. Boosts lower the share of all other slices on purpose, so
+// the comparison allows for them: unboosted is the fraction of the training samples outside boosts.
 func (g *gapQueries) addUnderrepresented(ctx context.Context, out *api.Gaps, unboosted float64) error {
 	rows, err := route.Select[gapRow](ctx, g.view, queries.Text("gaps", g.schema, out.Campaign), g.atLeast)
 	if err != nil {
@@ -185,8 +185,8 @@ func (g *gapQueries) slice(fixed map[string]string) (slice loop.Slice, ok bool) 
 	return slice, len(slice) > 0
 }
 
-// addFailing finds the failing slices and the rare but costly ones.
-func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *loop.Evidence) error {
+// addBreakingAndCostly finds the breaking slices and the rare but costly ones.
+func (g *gapQueries) addBreakingAndCostly(ctx context.Context, out *api.Gaps, evidence *loop.Evidence) error {
 	// Each entry of the campaign's learn_from is an objective with failures of its own. Evidence that lists none has
 	// one objective. The response names the objective only if there are several.
 	for entry := range max(1, len(evidence.Learned)) {
@@ -203,7 +203,7 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *lo
 
 		out.Examples += int64(survey.Rows)
 
-		// The candidates for a high cost are the failing slices, and those that the space declares as risks.
+		// The candidates for a high cost are the breaking slices, and those that the space declares as risks.
 		var candidates []loop.Slice
 		for i, finding := range slices.Concat(survey.Findings, survey.Uncertain) {
 			candidates = append(candidates, finding.Slice)
@@ -233,15 +233,15 @@ func (g *gapQueries) addFailing(ctx context.Context, out *api.Gaps, evidence *lo
 		if err != nil {
 			return err
 		}
-		bySlice, overall := evidence.Costs(g.space, uint8(entry), candidates, shares)
+		bySlice, total := evidence.Costs(g.space, uint8(entry), candidates, shares)
 
 		// The overall figures are those of the objective whose failures cost most per 1,000 items in deployment.
-		if overall.PerThousand > out.PerThousand {
-			out.Rate = overall.Rate
-			out.PerThousand = overall.PerThousand
+		if total.PerThousand > out.PerThousand {
+			out.Rate = total.Rate
+			out.PerThousand = total.PerThousand
 		}
 
-		for _, cost := range loop.Costly(bySlice, &overall) {
+		for _, cost := range loop.Costly(bySlice, &total) {
 			out.Costly = append(out.Costly, api.CostlySlice{
 				Name:        g.space.Describe(cost.Slice),
 				Slice:       g.space.Names(cost.Slice),

@@ -114,7 +114,7 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 		return api.PolicyPut{}, err
 	}
 
-	meta := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
+	request := api.Because{Author: in.Author, Reason: in.Reason, Expected: in.Expected}
 	share, err := c.canaryShare(ctx, &policy, in.Canary)
 	if err != nil {
 		return api.PolicyPut{}, err
@@ -123,69 +123,82 @@ func (c *routes) putPolicy(ctx context.Context, in *putPolicyRequest) (api.Polic
 		return api.PolicyPut{}, err
 	}
 
-	return c.newPolicy(ctx, policy.Name, meta, func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
-		return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
-	})
+	return c.putNextVersion(ctx, policy.Name, request,
+		func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error) {
+			return &state.PutPolicy{Policy: policy, Document: string(in.RawBody), Canary: share}, nil
+		})
 }
 
-// newPolicy proposes the policy version that change derives from the latest one, which is nil if there is none. If
-// another version is stored concurrently it calls change again, unless the request names an expected version. The
-// response lists the campaigns that could switch to the new version.
-func (c *routes) newPolicy(
+// policyChange derives a policy's next version from the latest one.
+type policyChange func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error)
+
+// putNextVersion proposes the policy version that change derives from the latest one, which is nil if there is none. If
+// another version is stored concurrently it calls change again, unless the request names an expected version. The field
+// Canary of a version is its share of each round, in millionths, and is 0 unless it is a canary.
+func (c *routes) putNextVersion(
 	ctx context.Context,
 	name string,
-	meta api.Because,
-	change func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+	request api.Because,
+	change policyChange,
 ) (api.PolicyPut, error) {
 	endedCanary := 0 // the canary version that the new one ends, if any
 	event, err := c.Node.ProposeWithRetry(ctx, func(s *state.State) (state.Command, error) {
 		var latest *state.PolicyVersion
-		version := 0
 		endedCanary = 0 // this function may run again
-		if versions := s.PolicyVersions(name); len(versions) > 0 {
-			version = len(versions)
+		versions := s.PolicyVersions(name)
+		version := len(versions)
+		if version > 0 {
 			latest = &versions[version-1]
 		}
 
-		put, err := change(s, latest)
+		command, err := change(s, latest)
 		if err != nil {
 			return state.Command{}, err
 		}
 
 		// If the latest version already has this content, the request is a retry and not a conflict.
-		same := latest != nil && latest.Canary == put.Canary && len(latest.Policy.Changes(&put.Policy)) == 0
-		if meta.Expected != 0 && meta.Expected != version && !same {
+		isRetry := latest != nil && latest.Canary == command.Canary && len(latest.Policy.Changes(&command.Policy)) == 0
+		if request.Expected != 0 && request.Expected != version && !isRetry {
 			return state.Command{}, loop.Conflict("expected",
 				"version %d of policy %q is the latest, not %d: it was changed concurrently",
-				version, name, meta.Expected)
+				version, name, request.Expected)
 		}
 
 		if latest != nil && latest.Canary > 0 {
 			endedCanary = version
 		}
-		put.Next = version + 1
-		put.Author = meta.Author
-		put.Reason = meta.Reason
-		return state.Command{PutPolicy: put}, nil
+		command.Next = version + 1
+		command.Author = request.Author
+		command.Reason = request.Reason
+		return state.Command{PutPolicy: command}, nil
 	})
 	if err != nil {
 		return api.PolicyPut{}, err
 	}
 
-	// List the campaigns that could use the new version, and dry-run some of them to report which could not.
-	put := event.(state.PolicyPut)
-	out := api.PolicyPut{Put: api.Put{Name: put.Name, Version: put.Version, Created: put.Created}}
+	stored := event.(state.PolicyPut)
+	out := c.describeStored(ctx, stored)
+	if stored.Created {
+		out.Ended = endedCanary
+	}
+	return out, nil
+}
+
+// describeStored returns the response for a stored version. It lists the campaigns that could switch to the version,
+// and dry-runs some of them to report which could not.
+func (c *routes) describeStored(ctx context.Context, stored state.PolicyPut) api.PolicyPut {
+	out := api.PolicyPut{Put: api.Put{Name: stored.Name, Version: stored.Version, Created: stored.Created}}
 	var dryRuns []func() error
 	c.View(ctx, func(s *state.State) {
-		v, _ := s.Policy(put.Name, put.Version)
+		v, _ := s.Policy(stored.Name, stored.Version)
 		out.Canary = fromMillionths(v.Canary)
-		out.Campaigns = campaignsBehind(s, put.Name, put.Version)
+		out.Campaigns = campaignsBehind(s, stored.Name, stored.Version)
 		if v.Canary > 0 {
 			out.Campaigns = canaryUsers(s, out.Campaigns)
 		}
 
 		out.Campaigns = slices.DeleteFunc(out.Campaigns, func(user api.PolicyUser) bool {
-			current, _ := s.Policy(put.Name, user.Version)
+			current, _ := s.Policy(stored.Name, user.Version)
 			return len(current.Policy.Changes(v.Policy)) == 0 // the campaign's version has the same content
 		})
 		if v.Canary > 0 {
@@ -194,8 +207,8 @@ func (c *routes) newPolicy(
 
 		for _, user := range lists.Head(out.Campaigns, maxDryRuns) {
 			campaign, _ := s.Campaign(user.Campaign)
-			dryRuns = append(dryRuns,
-				dryRun(s, &campaign, loop.Arms{Stable: v.Policy}, fmt.Sprintf("follow %s@%d", put.Name, put.Version)))
+			dryRuns = append(dryRuns, dryRun(s, &campaign, loop.Arms{Stable: v.Policy},
+				fmt.Sprintf("follow %s@%d", stored.Name, stored.Version)))
 		}
 	})
 
@@ -205,10 +218,7 @@ func (c *routes) newPolicy(
 			out.Campaigns[i].Refused = rejection.Error()
 		}
 	}
-	if put.Created {
-		out.Ended = endedCanary
-	}
-	return out, nil
+	return out
 }
 
 // campaignsBehind returns the campaigns that use an older version of a policy and still have rounds to decide.

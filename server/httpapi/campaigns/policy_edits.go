@@ -14,23 +14,23 @@ import (
 	"hone/spec"
 )
 
-// editPolicy stores the policy version that edit derives from the latest one, and returns the diff. meta has the author
-// and the reason. A version whose Canary is not 0 is on trial, with that share of each round in millionths.
+// editPolicy stores the policy version that edit derives from the latest one, and returns the diff.
+// A version whose Canary is not 0 is on trial, with that share of each round in millionths.
 func (c *routes) editPolicy(
 	ctx context.Context,
 	name string,
-	meta api.Because,
-	edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+	request api.Because,
+	edit policyChange,
 ) (out api.PolicyEdited, err error) {
 	editedVersion := 0
-	out.PolicyPut, err = c.newPolicy(ctx, name, meta,
+	out.PolicyPut, err = c.putNextVersion(ctx, name, request,
 		func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 			if latest == nil {
 				return nil, missingPolicy(name, 0)
 			}
 			editedVersion = latest.Policy.Version
 			put, err := edit(s, latest)
-			if err != nil && isRetry(s, latest, meta, edit) {
+			if err != nil && editMadeLatest(s, latest, request, edit) {
 				// Storing the same content again is a no-op that returns the existing version.
 				return &state.PutPolicy{Policy: *latest.Policy, Document: latest.Document, Canary: latest.Canary}, nil
 			}
@@ -41,6 +41,7 @@ func (c *routes) editPolicy(
 	}
 
 	c.View(ctx, func(s *state.State) {
+		// An edit that stores nothing, such as a retry, returns the latest version, so its diff is empty.
 		before, _ := s.Policy(name, min(editedVersion, out.Version))
 		after, _ := s.Policy(name, out.Version)
 		out.Diff = policyDiff(&before, &after)
@@ -48,16 +49,17 @@ func (c *routes) editPolicy(
 	return out, nil
 }
 
-// isRetry reports whether this same edit created the latest version, which means that the request is a retry after a
-// lost response (C10).
-func isRetry(
+// editMadeLatest reports whether this same edit created the latest version, which means that the request is a retry
+// after a lost response (C10). For example, a repeated unpin fails because the pin is gone. But on the previous version
+// it succeeds, and gives the latest. Version 1 stands in for its own predecessor, since 0 would select the latest.
+func editMadeLatest(
 	s *state.State,
 	latest *state.PolicyVersion,
-	meta api.Because,
-	edit func(*state.State, *state.PolicyVersion) (*state.PutPolicy, error),
+	request api.Because,
+	edit policyChange,
 ) bool {
 	before, ok := s.Policy(latest.Policy.Name, max(1, latest.Policy.Version-1))
-	if !ok || latest.Author != meta.Author || latest.Reason != meta.Reason {
+	if !ok || latest.Author != request.Author || latest.Reason != request.Reason {
 		return false
 	}
 	put, err := edit(s, &before)
@@ -103,15 +105,15 @@ func (c *routes) banSlice(ctx context.Context, in *policyRequest[api.Ban]) (api.
 }
 
 // setOverride adds a pin (a slice with a fixed share) or a ban (an excluded slice) to a policy's document. list is
-// spec.Pins or spec.Bans.
+// spec.Pins or spec.Bans. It fails while there is a canary: the edit could be meant for that or for the stable version.
 func (c *routes) setOverride(
-	ctx context.Context, name, list string, meta api.Because, o loop.Override,
+	ctx context.Context, name, list string, request api.Because, o loop.Override,
 ) (api.PolicyEdited, error) {
 	if o.Expired(leader.Day(time.Now())) {
 		return api.PolicyEdited{}, invalid.Errorf("expires", "%s is in the past", o.Expires).
 			WithRemedy("give a future date, or none")
 	}
-	return c.editPolicy(ctx, name, meta, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
+	return c.editPolicy(ctx, name, request, func(s *state.State, latest *state.PolicyVersion) (*state.PutPolicy, error) {
 		if err := cmp.Or(checkNotCanary(latest), checkSliceKnown(s, name, &o)); err != nil {
 			return nil, err
 		}

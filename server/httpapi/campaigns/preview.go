@@ -10,7 +10,6 @@ import (
 	"hone/internal/lists"
 	"hone/loop"
 	loopspace "hone/loop/space"
-	"hone/server/httpapi/route"
 )
 
 // previewSamples is the number of samples from which level shares are estimated.
@@ -29,13 +28,8 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 	var space state.SpaceVersion
 	var policy state.PolicyVersion
 	var err error
-	c.View(ctx, func(s *state.State) {
-		var ok bool
-		campaign, ok = s.Campaign(in.Name)
-		if !ok {
-			err = route.MissingCampaign(in.Name)
-			return
-		}
+	notFound := c.viewCampaign(ctx, in.Name, func(s *state.State, current *state.Campaign, _ *loop.Space) {
+		campaign = *current
 		if err = checkPreviewable(&campaign, in.Number); err != nil {
 			return
 		}
@@ -47,8 +41,7 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		space = s.CampaignSpace(&campaign)
 		policy, _ = s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 	})
-
-	if err != nil {
+	if err := cmp.Or(notFound, err); err != nil {
 		return api.Preview{}, err
 	}
 
@@ -61,50 +54,53 @@ func (c *routes) previewRound(ctx context.Context, in *RoundPath) (api.Preview, 
 		out.Void = invalidated.Problem
 	}
 
-	// open is the command that would open the round, and contains the decision. A proposal has one until it is approved
-	// or rejected. Without one, decide the round now, and store nothing.
-	open := proposal.Open
-	if open != nil {
+	// A proposal has the command that would open its round until it is approved or rejected, even if it is invalidated.
+	// Without one, decide the round now, and store nothing.
+	openCommand := proposal.Open
+	if openCommand != nil {
 		out.Standing = "proposed"
 	} else {
-		open, err = c.Coordinator.Decide(ctx, &campaign, previous)
+		openCommand, err = c.Coordinator.Decide(ctx, &campaign, previous)
 		if err != nil {
 			return api.Preview{}, err
 		}
 	}
 
-	out.Digest = open.Round.Digest()
-	out.Sequence = open.Sequence
-	out.Decision = api.NewDecision(space.Space, &open.Round)
+	out.Digest = openCommand.Round.Digest()
+	out.Sequence = openCommand.Sequence
+	out.Decision = api.NewDecision(space.Space, &openCommand.Round)
 	addEdits(out.Decision, space.Document)
 
-	// Compare it with the previous round. For the first round that is the zero round, which has no samples.
-	var before loop.Round
-	if previous != nil {
-		before = previous.Decided.Round
-	}
-	out.Factors, err = factorChanges(space.Space, &before, &open.Round)
-	if err != nil {
+	if err := compareWithPrevious(&out, space.Space, previous, &openCommand.Round); err != nil {
 		return api.Preview{}, err
 	}
-
-	out.Change, err = mixtureChange(space.Space, &before, &open.Round)
-	if err != nil {
-		return api.Preview{}, err
-	}
-
-	out.Slices = sliceChanges(space.Space, &before, &open.Round)
-	out.Price = c.price(ctx, in.Name, &open.Round)
+	out.Price = c.estimateRoundCost(ctx, in.Name, &openCommand.Round)
 
 	// Report the policy's limits, unless the campaign lists what to make instead of following a policy.
 	if policy.Policy != nil && len(campaign.Campaign.Make) == 0 {
 		amended := policy.Policy
-		if open.Budget != nil {
-			amended = amended.Amended(*open.Budget)
+		if openCommand.Budget != nil {
+			amended = amended.Amended(*openCommand.Budget) // adds the pins and bans of this round only
 		}
-		out.Guards = guards(space.Space, amended, &open.Round)
+		out.Guards = guards(space.Space, amended, &openCommand.Round)
 	}
 	return out, nil
+}
+
+// compareWithPrevious fills in how the next round differs from the previous one, which is nil before the first round.
+func compareWithPrevious(out *api.Preview, space *loop.Space, previous *state.Round, next *loop.Round) (err error) {
+	var before loop.Round // the zero round has no samples
+	if previous != nil {
+		before = previous.Decided.Round
+	}
+	out.Factors, err = factorChanges(space, &before, next)
+	if err != nil {
+		return err
+	}
+
+	out.Slices = sliceChanges(space, &before, next)
+	out.Change, err = mixtureChange(space, &before, next)
+	return err
 }
 
 // checkPreviewable rejects any round but the campaign's next.
@@ -193,7 +189,7 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 		for index := range n {
 			scenario, err := to.Scenario(loop.Train, c.Number, index)
 			if err != nil || to.Density(scenario.Codes) == 0 {
-				return nil, err
+				return nil, err // err is nil if the probability has underflowed
 			}
 			ratio := loopspace.MixtureDensityAt(from, scenario).Div(loopspace.MixtureDensityAt(to, scenario))
 			change += share / float64(n) * max(0, 1-ratio)
@@ -206,9 +202,9 @@ func mixtureChange(space *loop.Space, before, next *loop.Round) (*float64, error
 	return &change, nil
 }
 
-// price returns a round's size and its estimated cost, based on the cost per sample so far including rejected
-// attempts. If that is unknown, the cost is omitted.
-func (c *routes) price(ctx context.Context, name string, r *loop.Round) api.Price {
+// estimateRoundCost returns a round's size and its estimated cost, based on the cost per sample so far including
+// rejected attempts. If that is unknown, the cost is omitted.
+func (c *routes) estimateRoundCost(ctx context.Context, name string, r *loop.Round) api.Price {
 	p := api.Price{Training: r.Quota(loop.Train), Evaluation: r.Quota(loop.Evaluation)}
 	spent, err := c.readSpending(ctx, name)
 	if err != nil {

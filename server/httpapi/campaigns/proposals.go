@@ -113,9 +113,7 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 		return nil
 	}
 	campaign, _ := s.Campaign(name)
-	space := s.CampaignSpace(&campaign)
-	response := proposalResponse(name, space.Space, &p)
-	return &response
+	return new(proposalResponse(name, s.CampaignSpace(&campaign).Space, &p))
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
@@ -134,8 +132,7 @@ func reviewedProposal(s *state.State, name string, number int, digest loop.Diges
 		return p, route.MissingCampaign(name)
 	}
 
-	all := s.Proposals(name)
-	all = slices.DeleteFunc(all, func(p state.Proposal) bool { return p.Number != number })
+	all := slices.DeleteFunc(s.Proposals(name), func(p state.Proposal) bool { return p.Number != number })
 	if len(all) == 0 {
 		return p, loop.NotFound("round", "no round %d of campaign %q was proposed", number, name)
 	}
@@ -174,21 +171,21 @@ func (c *routes) ruleProposal(ctx context.Context, in *roundRequest[api.Rule], a
 		Author:   in.Body.Author,
 		Reason:   in.Body.Reason,
 	}})
-	return c.proposal(ctx, in.Name, p.Serial, err)
+	return c.proposalAfterChange(ctx, in.Name, p.Serial, err)
 }
 
-// proposal returns the current state of a proposal. err is the result of the change that precedes it, and is returned
-// in its place if it is not nil.
-func (c *routes) proposal(ctx context.Context, name string, serial int, err error) (out api.Proposal, _ error) {
+// proposalAfterChange returns the response to a change whose result was err: that error, or else the proposal as it is
+// now. The response is empty if the proposal no longer exists.
+func (c *routes) proposalAfterChange(
+	ctx context.Context, name string, serial int, err error,
+) (out api.Proposal, _ error) {
 	if err != nil {
 		return out, route.StaleAsConflict(err)
 	}
 
-	c.View(ctx, func(s *state.State) {
+	_ = c.viewCampaign(ctx, name, func(s *state.State, _ *state.Campaign, space *loop.Space) {
 		if all := s.Proposals(name); serial >= 1 && serial <= len(all) {
-			campaign, _ := s.Campaign(name)
-			space := s.CampaignSpace(&campaign)
-			out = proposalResponse(name, space.Space, &all[serial-1])
+			out = proposalResponse(name, space, &all[serial-1])
 		}
 	})
 	return out, nil
@@ -276,10 +273,10 @@ func (c *routes) proposeRound(ctx context.Context, in *campaignRequest[*api.Stee
 	})
 
 	if isRetry {
-		return c.proposal(ctx, in.Name, next.Serial-1, nil)
+		return c.proposalAfterChange(ctx, in.Name, next.Serial-1, nil)
 	}
 	if err == nil {
 		err = c.Coordinator.ProposeRound(ctx, &campaign, previous, next)
 	}
-	return c.proposal(ctx, in.Name, next.Serial, err)
+	return c.proposalAfterChange(ctx, in.Name, next.Serial, err)
 }

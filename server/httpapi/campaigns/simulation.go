@@ -27,8 +27,14 @@ import (
 //
 // It estimates how often the model would fail on a simulated round by reweighting the evidence's outcomes (see
 // loop.OffPolicy). That is optimistic if the same rows decided the round, so it cross-validates: the rows are divided
-// into folds, and the round is decided again without each fold. A view is the whole evidence, or the evidence without
-// one fold. Lists of views, and of the rounds decided from them, begin with the whole evidence.
+// into folds, and the round is decided again without each fold. So each round is decided from a list of subsets of the
+// evidence, which gives a list of rounds:
+//
+//	[0]    from all rows: the round that is shown
+//	[1+f]  without fold f: only for the estimate
+//
+// A loop.Chain keeps the list that it last decided in Last, and continues each subset from its own previous round. If
+// Last has only one round, all subsets continue from that.
 const (
 	simulationTimeout = 90 * time.Second
 	// maxPastRounds is the number of recent rounds that the evidence rows may have been drawn from.
@@ -52,12 +58,12 @@ type simulationInputs struct {
 	current   *loop.Policy       // the campaign's own
 	rounds    []state.Round      // the campaign's rounds so far
 	query     loop.EvidenceQuery // selects the evidence that both policies need
-	// past has the samplers of the recent rounds, from which the evidence's rows may have been drawn.
-	past []*loop.Sampler
+	// recentSamplers are those of the rounds from which the evidence's rows may have been drawn.
+	recentSamplers []*loop.Sampler
 }
 
 func (c *routes) simulate(ctx context.Context, in *campaignRequest[api.Simulate]) (api.Simulation, error) {
-	sim, err := c.gather(ctx, in)
+	sim, err := c.readSimulationInputs(ctx, in)
 	if err != nil {
 		return api.Simulation{}, err
 	}
@@ -90,41 +96,37 @@ func timeoutError(ctx context.Context) error {
 		simulationTimeout)
 }
 
-// gather reads the state and parses the candidate policy.
-func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) (sim *simulationInputs, err error) {
+// readSimulationInputs reads the state and parses the candidate policy.
+func (c *routes) readSimulationInputs(
+	ctx context.Context, in *campaignRequest[api.Simulate],
+) (*simulationInputs, error) {
 	candidate, err := spec.ParsePolicy([]byte(in.Body.Policy))
 	if err != nil {
 		return nil, err
 	}
 
-	sim = &simulationInputs{candidate: &candidate}
+	sim := &simulationInputs{candidate: &candidate}
 	models, err := c.Coordinator.Models(ctx, in.Name)
 	if err != nil {
 		return nil, err
 	}
 
-	c.View(ctx, func(s *state.State) {
-		var ok bool
-		sim.campaign, ok = s.Campaign(in.Name)
-		if !ok {
-			err = route.MissingCampaign(in.Name)
-			return
+	err = c.viewCampaign(ctx, in.Name, func(s *state.State, campaign *state.Campaign, space *loop.Space) {
+		if len(campaign.Campaign.Make) > 0 || campaign.Campaign.Samples == 0 {
+			return // it has no policy, and sim.space stays nil
 		}
-		if len(sim.campaign.Campaign.Make) > 0 || sim.campaign.Campaign.Samples == 0 {
-			err = loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
-			return
-		}
-
-		space := s.CampaignSpace(&sim.campaign)
-		policy, _ := s.Policy(sim.campaign.Campaign.Policy, sim.campaign.PolicyVersion)
-		sim.space = space.Space
+		sim.campaign = *campaign
+		sim.space = space
+		policy, _ := s.Policy(campaign.Campaign.Policy, campaign.PolicyVersion)
 		sim.current = policy.Policy
 		sim.rounds = s.Rounds(in.Name)
-		sim.query = leader.EvidenceQuery(s, &sim.campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)
+		sim.query = leader.EvidenceQuery(s, campaign, leader.CoveringPolicy(policy.Policy, &candidate), &models)
 	})
-
 	if err != nil {
 		return nil, err
+	}
+	if sim.space == nil {
+		return nil, loop.Conflict("campaign", "%q lists its samples explicitly, so it has no policy", in.Name)
 	}
 
 	for i := max(0, len(sim.rounds)-maxPastRounds); i < len(sim.rounds); i++ {
@@ -133,7 +135,7 @@ func (c *routes) gather(ctx context.Context, in *campaignRequest[api.Simulate]) 
 		round := &sim.rounds[i].Decided.Round
 		sampler, err := loop.NewSampler(sim.space, round)
 		if err == nil && round.SpaceVersion == sim.space.Version {
-			sim.past = append(sim.past, sampler)
+			sim.recentSamplers = append(sim.recentSamplers, sampler)
 		}
 	}
 	return sim, nil
@@ -157,7 +159,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 			"campaign %q has no evidence: its sealed model versions have no usable outcomes; post outcomes of an evaluation set drawn from the target or the mixture", name)
 	}
 
-	outcomes, err := loop.NewOffPolicy(sim.space, &evidence, sim.past)
+	estimator, err := loop.NewOffPolicy(sim.space, &evidence, sim.recentSamplers)
 	if err != nil {
 		return api.Simulation{}, err
 	}
@@ -172,8 +174,7 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	}
 
 	result := loop.NewSimulation(sim.space)
-	// Each round is decided once for each view of the evidence: all rows, and then all but one fold at a time.
-	views := evidence.Views()
+	subsets := evidence.Views()
 	quota := sim.campaign.Domains[loop.Train].Quota // the training samples of all rounds so far
 	for i := range rounds {
 		if err := ctx.Err(); err != nil {
@@ -182,16 +183,16 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 
 		budget := sim.budget(sim.campaign.Round+1+i, quota)
 		quota += budget.Train
-		candidateRounds, err := candidate.Decide(views, budget)
+		candidateRounds, err := candidate.Decide(subsets, budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("the candidate's round %d: %w", budget.Number, err)
 		}
 
-		currentRounds, err := current.Decide(views, budget)
+		currentRounds, err := current.Decide(subsets, budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("round %d: %w", budget.Number, err)
 		}
-		if err := result.Add(outcomes, generationTimes, candidateRounds, currentRounds); err != nil {
+		if err := result.Add(estimator, generationTimes, candidateRounds, currentRounds); err != nil {
 			return api.Simulation{}, err
 		}
 	}
@@ -261,20 +262,20 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 			return api.Simulation{}, err
 		}
 
-		var past decisionInputs
-		c.View(ctx, func(s *state.State) { past, err = decisionInputsOf(s, sim.rounds[i].Decided) })
+		var inputs decisionInputs
+		c.View(ctx, func(s *state.State) { inputs, err = decisionInputsOf(s, sim.rounds[i].Decided) })
 		if err != nil {
 			return api.Simulation{}, err
 		}
 
-		number := past.budget.Number
-		if past.space.Version != sim.space.Version {
+		number := inputs.budget.Number
+		if inputs.space.Version != sim.space.Version {
 			return api.Simulation{}, loop.Conflict("campaign",
 				"round %d was decided for version %d of space %s, and the campaign has version %d now",
-				number, past.space.Version, sim.space.Name, sim.space.Version)
+				number, inputs.space.Version, sim.space.Name, sim.space.Version)
 		}
 
-		evidence, err = c.evidence(ctx, past.decided)
+		evidence, err = c.evidence(ctx, inputs.decided)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("evidence of round %d: %w", number, err)
 		}
@@ -282,48 +283,39 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 		// Only the latest rounds are reported. An earlier one only feeds the later ones.
 		reported := i >= len(sim.rounds)-rounds
 
-		// A round is decided once for each view of its evidence: all rows, and then all but one fold at a time.
-		views := []*loop.Evidence{nil} // a round without evidence is decided once, from nil
-		var outcomes *loop.OffPolicy
+		subsets := []*loop.Evidence{nil} // a round without evidence is decided once, from nil
+		var estimator *loop.OffPolicy
 		if evidence != nil {
-			views = evidence.Views()
+			subsets = evidence.Views()
 			if !reported {
-				views = views[:1]
+				subsets = subsets[:1]
 			}
-			outcomes, err = loop.NewOffPolicy(sim.space, evidence, sim.past)
+			estimator, err = loop.NewOffPolicy(sim.space, evidence, sim.recentSamplers)
 			if err != nil {
 				return api.Simulation{}, err
 			}
 		}
 
-		candidateRounds, err := candidate.Decide(views, past.budget)
+		candidateRounds, err := candidate.Decide(subsets, inputs.budget)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("the candidate's round %d: %w", number, err)
 		}
 
-		// Keep only the round decided from the full evidence: the next round's views split different rows.
+		// Keep only the round decided from the full evidence: the next round's subsets split different rows.
 		candidate.Last = candidateRounds[:1]
 		if !reported {
 			continue
 		}
 
-		// Decide the same views with the policy that the round had. For the full evidence, the stored round stands,
-		// unless a second policy version, the canary, decided a part of it.
-		actual := loop.Chain{Space: past.space, Policy: past.arms.Stable, Seed: past.seed}
-		if past.previous != nil {
-			actual.Last = []*loop.Round{past.previous}
-		}
-		currentRounds, err := actual.Decide(views, past.budget)
+		currentRounds, err := inputs.decideAgain(subsets)
 		if err != nil {
 			return api.Simulation{}, fmt.Errorf("round %d: %w", number, err)
 		}
 
-		if past.decided.Round.Canary == nil {
-			currentRounds[0] = &past.decided.Round
-		} else {
+		if inputs.decided.Round.Canary != nil {
 			canaryRoundNumbers = append(canaryRoundNumbers, number)
 		}
-		if err := result.Add(outcomes, generationTimes, candidateRounds, currentRounds); err != nil {
+		if err := result.Add(estimator, generationTimes, candidateRounds, currentRounds); err != nil {
 			return api.Simulation{}, err
 		}
 	}
@@ -342,6 +334,20 @@ func (c *routes) simulatePast(ctx context.Context, sim *simulationInputs, rounds
 				strings.Trim(fmt.Sprint(canaryRoundNumbers), "[]")))
 	}
 	return sim.withNames(out, sim.rounds[len(sim.rounds)-1].Decided.Models), err
+}
+
+// decideAgain decides a past round from each subset of its evidence, with the stable policy that it had. For the full
+// evidence the stored round stands, unless a canary decided a part of it.
+func (inputs *decisionInputs) decideAgain(subsets []*loop.Evidence) ([]*loop.Round, error) {
+	actual := loop.Chain{Space: inputs.space, Policy: inputs.arms.Stable, Seed: inputs.seed}
+	if inputs.previous != nil {
+		actual.Last = []*loop.Round{inputs.previous}
+	}
+	rounds, err := actual.Decide(subsets, inputs.budget)
+	if err == nil && inputs.decided.Round.Canary == nil {
+		rounds[0] = &inputs.decided.Round
+	}
+	return rounds, err
 }
 
 // currentEvidence returns the current evidence and the generation times so far. A decision uses the times only if its

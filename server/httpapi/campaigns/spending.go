@@ -22,7 +22,9 @@ type spending struct {
 	// generationTimes has the times of training samples by the slice of their component, and all others under the empty
 	// slice.
 	generationTimes []loop.Made
-	progress        loop.Progress
+	// progress has the committed training samples (Samples), and the time and money spent (Millis, Money). Those include
+	// evaluation samples and wasted work, so Millis/Samples is the whole cost of a training sample.
+	progress loop.Progress
 	// generators counts the committed samples by the generator's version, most first.
 	generators []api.MadeCount
 }
@@ -30,14 +32,15 @@ type spending struct {
 // tally is a row of the query tallies.
 type tally struct {
 	componentKey
-	Generator                  string
-	Accepted, Rejected, Micros int64
+	Generator          string
+	Accepted, Rejected int64
+	Micros             int64 // the generation time, in microseconds
 }
 
 // readSpending queries the view for the campaign's generation times, if it has committed samples.
 func (c *routes) readSpending(ctx context.Context, name string) (*spending, error) {
 	spent := &spending{}
-	sequence := uint64(0)
+	var sequence uint64
 	c.View(ctx, func(s *state.State) {
 		spent.campaign, _ = s.Campaign(name)
 		spent.rounds = s.Rounds(name)
@@ -182,7 +185,7 @@ func (p *spending) sliceTime(slice loop.Slice) (millis, perSample float64) {
 
 // flatSlices returns the slices that more samples do not help, with their cost: those that are damped or quarantined,
 // and those that are forecast not to improve. forecastedSlices has the slice of each forecast. Damping reduces a
-// slice's boost, and quarantine excludes its rows from the slice search. The latest round's memory records both.
+// slice's boost, and quarantine suspends it. The latest round's memory records both.
 func (p *spending) flatSlices(
 	space *loop.Space, forecasts []api.SliceForecast, forecastedSlices []loop.Slice,
 ) []api.FlatSlice {
@@ -193,32 +196,14 @@ func (p *spending) flatSlices(
 
 	out := []api.FlatSlice{}
 
-	// add lists a slice once, with the history of its quota: the first round, the largest quota, and the latest.
+	// add lists a slice once.
 	add := func(slice loop.Slice, why string) {
 		flat := api.FlatSlice{Name: space.Describe(slice), Slice: space.Names(slice), Why: why}
 		if slices.ContainsFunc(out, func(o api.FlatSlice) bool { return o.Name == flat.Name }) {
 			return
 		}
 
-		for i := range p.rounds {
-			round := &p.rounds[i].Decided.Round
-			quota := uint64(0)
-			for _, component := range round.Components {
-				if component.Domain == loop.Train && component.Slice.Equal(slice) {
-					quota += component.Quota
-				}
-			}
-
-			flat.Samples += quota
-			flat.Latest = quota
-			if quota > 0 && flat.Since == 0 {
-				flat.Since = round.Number
-			}
-			if quota > flat.Most {
-				flat.Most = quota
-				flat.MostRound = round.Number
-			}
-		}
+		p.addQuotaHistory(&flat, slice)
 
 		// The saving per round is the cost of the samples by which the quota has shrunk from its largest.
 		millis, perSample := p.sliceTime(slice)
@@ -242,6 +227,29 @@ func (p *spending) flatSlices(
 		}
 	}
 	return out
+}
+
+// addQuotaHistory fills in a slice's total, latest and largest quota, and the first round in which it had one.
+func (p *spending) addQuotaHistory(flat *api.FlatSlice, slice loop.Slice) {
+	for i := range p.rounds {
+		round := &p.rounds[i].Decided.Round
+		quota := uint64(0)
+		for _, component := range round.Components {
+			if component.Domain == loop.Train && component.Slice.Equal(slice) {
+				quota += component.Quota
+			}
+		}
+
+		flat.Samples += quota
+		flat.Latest = quota
+		if quota > 0 && flat.Since == 0 {
+			flat.Since = round.Number
+		}
+		if quota > flat.Most {
+			flat.Most = quota
+			flat.MostRound = round.Number
+		}
+	}
 }
 
 // usageOf lists a campaign's usage by name, with the cost of what has a price.

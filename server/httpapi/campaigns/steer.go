@@ -3,11 +3,8 @@ package campaigns
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"net/http"
 	"reflect"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -15,10 +12,12 @@ import (
 	"hone/coordinator/budget"
 	"hone/coordinator/replica"
 	"hone/coordinator/state"
-	"hone/internal/wait"
 	"hone/loop"
 	"hone/server/httpapi/route"
 )
+
+// This file has the changes that a user makes to a campaign as a whole. To steer a campaign means here to pause, resume
+// or close it (state.SteerCampaign), not to change what its rounds generate.
 
 type extendRequest struct {
 	CampaignPath
@@ -90,18 +89,18 @@ func (c *routes) steerTo(
 		}
 
 		if target != state.Running {
-			return c.steered(ctx, in.Name, steer())
+			return c.respondAfterChange(ctx, in.Name, steer())
 		}
 
 		// A campaign that resumes spends money again, so the budgets must admit it.
 		err := c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckResume(in.Name) }, steer)
-		return c.steered(ctx, in.Name, err)
+		return c.respondAfterChange(ctx, in.Name, err)
 	}
 }
 
-// steered returns the response to a change whose result was err: that error, or else the changed campaign. It notifies
-// the leader first, so that every lease granted after the response reflects the change.
-func (c *routes) steered(ctx context.Context, name string, err error) (api.Campaign, error) {
+// respondAfterChange returns the response to a change whose result was err: that error, or else the changed
+// campaign. It notifies the leader first, so that every lease granted after the response reflects the change.
+func (c *routes) respondAfterChange(ctx context.Context, name string, err error) (api.Campaign, error) {
 	if err != nil {
 		return api.Campaign{}, route.StaleAsConflict(err)
 	}
@@ -109,8 +108,9 @@ func (c *routes) steered(ctx context.Context, name string, err error) (api.Campa
 	return c.showCampaign(ctx, &route.Named{Name: name})
 }
 
-// extendCampaign computes new totals from one version of the campaign and proposes them for that version only, so
-// that concurrent extensions never overwrite each other.
+// extendCampaign changes a campaign's totals. A command is valid for one version of the campaign only, so concurrent
+// extensions never overwrite each other. After a concurrent change, a request that expects a version fails, and any
+// other request computes its totals again.
 func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Campaign, error) {
 	var command state.Command
 	var err error
@@ -121,24 +121,58 @@ func (c *routes) extendCampaign(ctx context.Context, in *extendRequest) (api.Cam
 
 	err = c.withinBudgets(ctx, func(b *budget.Ledger) error { return b.CheckExtend(command.ExtendCampaign) },
 		func() (err error) {
-			if in.Body.Version == 0 { // no version is expected, so compute the totals again after a concurrent change
+			if in.Body.Version == 0 { // no version is expected
 				_, err = c.Node.ProposeWithRetry(ctx, in.command)
 			} else {
 				_, err = c.Node.Propose(ctx, command)
 			}
 			return err
 		})
-	return c.steered(ctx, in.Name, err)
+	return c.respondAfterChange(ctx, in.Name, err)
 }
 
-// command returns the extension for the current state. A total that the request omits stays as it is.
+// command returns the extension for the current state.
 func (in *extendRequest) command(s *state.State) (state.Command, error) {
 	campaign, ok := s.Campaign(in.Name)
 	if !ok {
 		return state.Command{}, route.MissingCampaign(in.Name)
 	}
 
-	space := s.CampaignSpace(&campaign)
+	next := in.newTotals(&campaign)
+	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota
+	if allDecided && in.Body.Money != nil && next.Money != campaign.Campaign.Money {
+		return state.Command{}, loop.Conflict("rounds",
+			"all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
+	}
+
+	toValidate := next
+	if campaign.Round > 0 {
+		toValidate.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
+	}
+	if err := toValidate.Validate(s.CampaignSpace(&campaign).Space); err != nil {
+		return state.Command{}, err
+	}
+
+	newLimit := 0.0 // in the command, 0 leaves the spending limit unchanged
+	if in.Body.Money != nil {
+		newLimit = next.Money
+	}
+	return state.Command{ExtendCampaign: &state.ExtendCampaign{
+		Campaign: in.Name,
+		Version:  cmp.Or(in.Body.Version, campaign.Version),
+		Samples:  next.Samples,
+		Rounds:   next.Rounds,
+		Money:    newLimit,
+		Author:   in.Body.Author,
+		Reason:   in.Body.Reason,
+	}}, nil
+}
+
+// newTotals returns the campaign's definition with the requested samples, rounds and spending limit.
+//
+// For example, a user asked for 1,000 samples in 5 rounds, and the limit cut that to 600 in 3. A request in round 2
+// that gives only more money yields 1,000 in 5 again. Once the last round is decided, omitted totals stay as they are.
+func (in *extendRequest) newTotals(campaign *state.Campaign) loop.Campaign {
 	next := *campaign.Campaign
 	if campaign.Round < next.Rounds {
 		// Restore the samples and rounds that the spending limit cut: Wanted is what a user last requested. The leader
@@ -154,9 +188,7 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		next.Rounds = *in.Body.Rounds
 	}
 
-	money := 0.0 // in the command, 0 leaves the spending limit unchanged
 	if in.Body.Money != nil {
-		money = *in.Body.Money
 		next.Money = *in.Body.Money
 		if next.ByMoney && in.Body.Samples == nil {
 			// Only money limits this campaign, so Samples is just a plan: at least PilotSamples per remaining round.
@@ -167,112 +199,7 @@ func (in *extendRequest) command(s *state.State) (state.Command, error) {
 		}
 	}
 
-	allDecided := next.Rounds == campaign.Round && next.Samples == campaign.Domains[loop.Train].Quota
-	if allDecided && in.Body.Money != nil && money != campaign.Campaign.Money {
-		return state.Command{}, loop.Conflict("rounds",
-			"all %d rounds are decided, so more money would buy nothing: add rounds as well", next.Rounds)
-	}
-
-	toValidate := next
-	if campaign.Round > 0 {
-		toValidate.FirstSamples = 0 // the first round is decided, so its size no longer constrains the others
-	}
-	if err := toValidate.Validate(space.Space); err != nil {
-		return state.Command{}, err
-	}
-
-	return state.Command{ExtendCampaign: &state.ExtendCampaign{
-		Campaign: in.Name,
-		Version:  cmp.Or(in.Body.Version, campaign.Version),
-		Samples:  next.Samples,
-		Rounds:   next.Rounds,
-		Money:    money,
-		Author:   in.Body.Author,
-		Reason:   in.Body.Reason,
-	}}, nil
-}
-
-// A watch sends changes to counts alone once per countsInterval, and any update at most once per minWatchInterval.
-const (
-	countsInterval   = time.Second
-	minWatchInterval = time.Second / 10
-)
-
-// watchCampaign sends the campaign whenever it has changed.
-func (c *routes) watchCampaign(ctx context.Context, in *route.Named) (*huma.StreamResponse, error) {
-	if _, err := c.showCampaign(ctx, in); err != nil {
-		return nil, c.Problem(ctx, err)
-	}
-
-	return &huma.StreamResponse{Body: func(response huma.Context) {
-		response.SetHeader("Content-Type", api.NDJSON)
-		response.SetHeader("Cache-Control", "no-store")
-		lines := json.NewEncoder(response.BodyWriter())
-		flusher, _ := response.BodyWriter().(http.Flusher)
-
-		// Units in flight and the reason for waiting are not in the log, so poll for them.
-		countsTicker := time.NewTicker(countsInterval)
-		defer countsTicker.Stop()
-
-		throttle := time.NewTicker(minWatchInterval)
-		defer throttle.Stop()
-
-		var lastSent api.Campaign
-		sendCounts := true
-		for {
-			changed := c.Node.Changed() // before the read, so that no change is missed
-			current, err := c.showCampaign(ctx, in)
-			if err != nil {
-				return
-			}
-
-			// The document is not sent, and the sequence would make every change in the cluster count as an update.
-			current.Document = ""
-			current.Sequence = 0
-
-			// Send any change after the counts' tick, and otherwise only a change of more than the counts.
-			countsDue := sendCounts && !reflect.DeepEqual(current, lastSent)
-			if countsDue || !reflect.DeepEqual(withoutCounts(current), withoutCounts(lastSent)) {
-				if lines.Encode(current) != nil {
-					return // the client has disconnected
-				}
-				if flusher != nil {
-					flusher.Flush()
-				}
-				lastSent = current
-				if current.Ended() {
-					return
-				}
-			}
-
-			if !wait.For(ctx, throttle.C) {
-				return
-			}
-
-			select {
-			case <-changed:
-				sendCounts = false
-			case <-countsTicker.C:
-				sendCounts = true
-			case <-ctx.Done():
-				return
-			}
-		}
-	}}, nil
-}
-
-// withoutCounts returns the part of a campaign whose changes a watch sends immediately.
-func withoutCounts(c api.Campaign) api.Campaign {
-	if c.Ended() {
-		return c
-	}
-	c.Counts = api.Counts{Requested: c.Requested}
-	c.Evaluation = nil
-	c.Spent = 0
-	c.Loading = 0
-	c.Usage = nil
-	c.Cost = nil
-	return c
+	return next
 }
 
 // commandBuilder builds a command that changes a campaign at one of its versions. check, which may be nil, must succeed
@@ -299,7 +226,7 @@ func (c *routes) amend(ctx context.Context, name string, expected int, build com
 			_, err = c.Node.Propose(ctx, command)
 		}
 		if !errors.Is(err, replica.ErrStale) || ctx.Err() != nil || expected != 0 {
-			return c.steered(ctx, name, err)
+			return c.respondAfterChange(ctx, name, err)
 		}
 	}
 }

@@ -16,8 +16,11 @@ import (
 	"hone/spec"
 )
 
-// If extra samples do not help a slice, a campaign damps it: it multiplies the slice's boost by Damping, which is 1 for
-// an undamped slice. It quarantines a heavily damped slice, which suspends the boost.
+// If extra samples do not help a slice, a campaign damps it: it multiplies the slice's boost by Damping.
+// It quarantines a heavily damped slice, which suspends the boost.
+
+// undamped is the Damping of a slice whose boost is not reduced.
+const undamped = 1
 
 // suspectSlices is the maximum number of slices in a response. Each needs a scan of the outcomes.
 const suspectSlices = 24
@@ -40,20 +43,20 @@ func (c *routes) registerSuspects(to huma.API) {
 // suspects lists a model's failures in the slices where more samples have not helped, which suggests wrong labels. It
 // is read-only and, like a forecast, is computed from the analytics tables.
 func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspects, error) {
-	inputs, err := c.readForecastInputs(ctx, in.Name)
+	inputs, err := c.readSnapshot(ctx, in.Name)
 	if err != nil {
 		return api.Suspects{}, err
 	}
 
 	// Choose the slices: the round's damped and quarantined ones and the unlearnable ones, or else the requested one.
-	var remembered []loop.Remembered
+	var chosen []loop.Remembered
 	c.View(ctx, func(s *state.State) {
 		round, ok := s.Round(in.Name, in.Number)
 		if !ok {
 			err = route.MissingRound(in.Name, in.Number)
 			return
 		}
-		remembered = damped(round.Decided.Round.Memory.Slices)
+		chosen = damped(round.Decided.Round.Memory.Slices)
 	})
 
 	if err != nil {
@@ -65,7 +68,7 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		if err != nil {
 			return api.Suspects{}, err
 		}
-		remembered = []loop.Remembered{{Slice: slice, Damping: 1}}
+		chosen = []loop.Remembered{{Slice: slice, Damping: undamped}}
 	}
 
 	// Without a sealed model version, there are no outcomes to query, and no schema is needed.
@@ -78,9 +81,9 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	}
 
 	var found []suspectEntry
-	for i := range remembered {
+	for i := range chosen {
 		for entry := range inputs.campaign.LearnFrom {
-			found = append(found, inputs.newSuspectEntry(entry, &remembered[i]))
+			found = append(found, inputs.newSuspectEntry(entry, &chosen[i]))
 		}
 	}
 
@@ -91,7 +94,9 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 		}
 
 		for _, s := range unlearnable {
-			same := func(other suspectEntry) bool { return other.entry == s.entry && other.Name == s.Name }
+			same := func(other suspectEntry) bool {
+				return other.learnFromIndex == s.learnFromIndex && other.Name == s.Name
+			}
 			if !slices.ContainsFunc(found, same) {
 				found = append(found, s)
 			}
@@ -101,21 +106,13 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 	// List the failures of each slice whose model line has a sealed version.
 	out := api.Suspects{Campaign: in.Name, Round: in.Number, Sequence: inputs.sequence, Slices: []api.SuspectSlice{}}
 	out.LeftOut = max(0, len(found)-suspectSlices)
-	for _, s := range found[:len(found)-out.LeftOut] {
-		if s.ModelVersion == "" {
-			out.Slices = append(out.Slices, s.SuspectSlice)
-			continue
-		}
-
-		slice, err := spec.PredicatesOf(inputs.space, "slice", s.Slice)
-		if err != nil {
-			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
-		}
-
-		curves := &learningCurves{forecastInputs: &inputs, entry: s.entry, modelLine: s.ModelLine}
-		s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, slice, in.Top)
-		if err != nil {
-			return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
+	for _, s := range lists.Head(found, suspectSlices) {
+		if s.ModelVersion != "" {
+			curves := newLearningCurves(&inputs, s.learnFromIndex)
+			s.Examples, s.Failures, err = curves.failures(ctx, c.Queries, schema, s.predicates, in.Top)
+			if err != nil {
+				return api.Suspects{}, fmt.Errorf("suspects of %s: %w", in.Name, err)
+			}
 		}
 		out.Slices = append(out.Slices, s.SuspectSlice)
 	}
@@ -126,11 +123,12 @@ func (c *routes) suspects(ctx context.Context, in *suspectsRequest) (api.Suspect
 // suspectEntry is a slice with suspect failures, for one entry of learn_from.
 type suspectEntry struct {
 	api.SuspectSlice
-	entry int // an index into the campaign's LearnFrom
+	learnFromIndex int
+	predicates     loop.Slice // the slice, which SuspectSlice has by name
 }
 
 // newSuspectEntry returns the entry of a slice, without its failures.
-func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
+func (inputs *campaignSnapshot) newSuspectEntry(entry int, r *loop.Remembered) suspectEntry {
 	from := &inputs.campaign.LearnFrom[entry]
 	out := suspectEntry{api.SuspectSlice{
 		ModelLine:   from.ModelLine,
@@ -143,7 +141,7 @@ func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) sus
 		Damping:     r.Damping,
 		Sentence:    r.Sentence,
 		Examples:    []api.Failure{},
-	}, entry}
+	}, entry, r.Slice}
 	if sealed := inputs.sealed[from.ModelLine]; len(sealed) > 0 {
 		out.ModelVersion = sealed[len(sealed)-1]
 	}
@@ -151,7 +149,7 @@ func (inputs *forecastInputs) newSuspectEntry(entry int, r *loop.Remembered) sus
 }
 
 // unlearnable returns the slices that are forecast to be unlearnable, whether or not they are damped.
-func (inputs *forecastInputs) unlearnable(
+func (inputs *campaignSnapshot) unlearnable(
 	ctx context.Context, view route.Queries, schema string,
 ) ([]suspectEntry, error) {
 	var out []suspectEntry
@@ -168,7 +166,7 @@ func (inputs *forecastInputs) unlearnable(
 			if f := curves.forecast(i); len(slice) > 0 && f.Outlook == loop.Unlearnable {
 				out = append(out, inputs.newSuspectEntry(entry, &loop.Remembered{
 					Slice:    slice,
-					Damping:  1,
+					Damping:  undamped,
 					Sentence: f.Sentence,
 				}))
 			}
@@ -180,7 +178,7 @@ func (inputs *forecastInputs) unlearnable(
 
 // damped returns the quarantined slices, and then the damped ones, most damped first.
 func damped(memory []loop.Remembered) []loop.Remembered {
-	filtered := lists.Filter(memory, func(r loop.Remembered) bool { return r.Quarantined || r.Damping < 1 })
+	filtered := lists.Filter(memory, func(r loop.Remembered) bool { return r.Quarantined || r.Damping < undamped })
 	slices.SortStableFunc(filtered, func(a, b loop.Remembered) int {
 		return cmp.Or(trueFirst(a.Quarantined, b.Quarantined), cmp.Compare(a.Damping, b.Damping))
 	})

@@ -33,9 +33,9 @@ func TestDamped(t *testing.T) {
 
 // A failure has exactly the fields that are known.
 func TestFailures(t *testing.T) {
-	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
+	o := &campaignSnapshot{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "it's 2"}}, sequence: 7}
-	k := &learningCurves{forecastInputs: o, modelLine: "m"}
+	k := &learningCurves{campaignSnapshot: o, modelLine: "m"}
 	columns := []string{"eval_set", "example", "sample", "uri", "loss", "made", "object", "total"}
 	got, total, err := k.failures(t.Context(), routetest.Tables{`model_version = 'it''s 2' AND failed AND true AND "light" IN ('it''s day')`: {Columns: columns, Rows: [][]any{
 		{"field@1", "a", "", "s3://a", json.Number("2.5"), "", "box-3", json.Number("41")},
@@ -63,7 +63,7 @@ func TestFailures(t *testing.T) {
 func TestUnlearnable(t *testing.T) {
 	n := func(i int) json.Number { return json.Number(fmt.Sprint(i)) }
 	day := loop.Slice{{Factor: 0, Level: 1}}
-	o := &forecastInputs{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
+	o := &campaignSnapshot{campaign: &loop.Campaign{Name: "c", LearnFrom: []loop.LearnFrom{{ModelLine: "m"}}}, space: forecastSpace(),
 		sealed: map[string][]string{"m": {"1", "2", "3", "4", "5"}}, slices: []loop.Slice{nil, day, {{Factor: 0, Level: 0}}}, sequence: 7}
 
 	var rows, samples [][]any

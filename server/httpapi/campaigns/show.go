@@ -1,0 +1,236 @@
+package campaigns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"hone/api"
+	"hone/coordinator"
+	"hone/coordinator/leader"
+	"hone/coordinator/state"
+	"hone/internal/humanize"
+	"hone/internal/lists"
+	"hone/loop"
+	"hone/server/httpapi/route"
+)
+
+// formatDeadline formats a deadline, or returns "" if there is none.
+func formatDeadline(deadline int64) string {
+	if deadline == 0 {
+		return ""
+	}
+	return route.RFC3339(deadline)
+}
+
+// countedDomain returns the domain that a campaign's counts refer to: training, or evaluation if it has no training
+// samples.
+func countedDomain(c *loop.Campaign) loop.Domain {
+	if c.Samples == 0 {
+		return loop.Evaluation
+	}
+	return loop.Train
+}
+
+// describeInSpace fills in the fields of a campaign that name factors and levels of its space.
+func describeInSpace(out *api.Campaign, definition *loop.Campaign, space *loop.Space) {
+	out.SettingsFor = definition.SettingsFor.Describe(space)
+	if len(definition.Hold) > 0 {
+		out.Hold = space.Describe(definition.Hold)
+	}
+	if by := space.Factor(definition.QuotaBy); by >= 0 {
+		out.Classes = lists.Map(space.Factors[by].Levels, func(l loop.Level) string { return l.Name })
+	}
+}
+
+// showCampaign describes a campaign from the replicated state and from l, which has what only the leader knows: the
+// samples in flight, the obstacles and the ETA.
+func (c *routes) showCampaign(ctx context.Context, in *route.Named) (out api.Campaign, err error) {
+	c.Coordinator.ViewAs(ctx, func(s *state.State, l *coordinator.Leadership) {
+		campaign, ok := s.Campaign(in.Name)
+		if !ok {
+			err = *s.CampaignNotFound(in.Name)
+			return
+		}
+
+		definition := campaign.Campaign
+		out = api.Campaign{
+			Name:             in.Name,
+			State:            coordinator.StateOf(s, &campaign),
+			Round:            campaign.Round,
+			Rounds:           definition.Rounds,
+			FirstSamples:     definition.FirstSamples,
+			SearchSamples:    definition.SearchSamples,
+			SearchRounds:     definition.SearchRounds,
+			Space:            humanize.Versioned(definition.Space, campaign.SpaceVersion),
+			Generator:        definition.Generator,
+			GeneratorVersion: definition.GeneratorVersion,
+			Settings:         definition.Settings,
+			Gates:            definition.Gates,
+			Owner:            definition.Owner,
+			Seed:             definition.Seed,
+			Document:         campaign.Document,
+			Sequence:         s.Sequence(),
+			Version:          campaign.Version,
+			Samples:          definition.Samples,
+			Money:            definition.Money,
+			Spent:            float64(campaign.Spent.Millis) / 1000, // seconds of generator time
+			Loading:          float64(campaign.Spent.Loading) / 1000,
+			Usage:            usageOf(&campaign),
+			Priority:         definition.Priority.String(),
+			Deadline:         formatDeadline(campaign.Deadline),
+			Completion:       completion(l.Completion(s, &campaign)),
+		}
+
+		for _, entry := range definition.LearnFrom {
+			out.ModelLines = append(out.ModelLines, entry.ModelLine)
+		}
+
+		if space, ok := s.Space(definition.Space, campaign.SpaceVersion); ok {
+			describeInSpace(&out, definition, space.Space)
+		}
+
+		describeDeadlines(&out, s, l, &campaign)
+		describeUserChanges(&out, &campaign)
+		if campaign.PolicyVersion > 0 {
+			out.Policy = humanize.Versioned(definition.Policy, campaign.PolicyVersion)
+			if arms := leader.ArmsOf(s, &campaign); arms.Canary != nil {
+				out.Canary = &api.Canary{
+					Policy: humanize.Versioned(arms.Canary.Name, arms.Canary.Version),
+					Share:  fromMillionths(arms.Share),
+				}
+			}
+		}
+
+		out.Proposal = latestProposal(s, in.Name)
+		out.Verdicts = len(s.Reviews(in.Name))
+		out.Partial = describePartialEvaluation(s, definition, c.Coordinator.KnownModels(definition.Name))
+		if spent := campaign.Spent; spent.Millis+spent.Micros > 0 {
+			out.Cost = new(metered(definition, spent))
+		}
+
+		// What it waits for, and its sample counts. inFlight is indexed by domain: training, evaluation or probe.
+		var inFlight [3]uint64
+		obstacles := l.Obstacles(s, definition)
+		out.Halt = l.Stalled(s, &campaign)
+
+		if obstacles != nil {
+			inFlight = obstacles.InFlight
+			if staging := api.Staging(obstacles.Staging); staging.Staged+staging.Leased > 0 {
+				out.Staging = &staging
+			}
+			models := c.Coordinator.KnownModels(in.Name)
+			out.Waiting = waiting(s, &campaign, obstacles, &models)
+		}
+
+		describeSampleCounts(&out, &campaign, inFlight)
+	})
+
+	if err == nil {
+		c.addGateStatus(ctx, &out)
+	}
+	return out, err
+}
+
+// describeDeadlines adds the campaigns whose deadlines this one endangers and, if its own is at risk or missed, the
+// earliest one that is feasible.
+func describeDeadlines(out *api.Campaign, s *state.State, l *coordinator.Leadership, campaign *state.Campaign) {
+	if names := l.Endangers(s, campaign); len(names) > 0 {
+		out.Completion = cmp.Or(out.Completion, new(api.Completion))
+		out.Completion.Endangers = strings.Join(names, ",")
+	}
+	forecast := out.Completion
+	mayBeLate := forecast != nil && (forecast.Deadline == api.DeadlineAtRisk || forecast.Deadline == api.DeadlineMissed)
+	if mayBeLate && campaign.State != state.Done {
+		forecast.Possible = route.ToSecond(l.EarliestDeadline(campaign.Campaign, time.UnixMicro(campaign.Deadline)))
+	}
+}
+
+// describeUserChanges fills in who last paused, resumed or closed a campaign, and its amendments.
+func describeUserChanges(out *api.Campaign, campaign *state.Campaign) {
+	if steered := campaign.Steered; steered.To != "" {
+		out.Steered = &api.Steered{
+			To:       string(steered.To),
+			At:       route.RFC3339(steered.At),
+			Author:   steered.Author,
+			Reason:   steered.Reason,
+			Halt:     steered.Halt,
+			Withheld: steered.Withheld,
+		}
+	}
+
+	for i, a := range campaign.Amendments {
+		// The campaign as created is version 1, so the first amendment makes version 2.
+		out.Amendments = append(out.Amendments, amendmentResponse(&a, 2+i, campaign.Campaign.Space))
+	}
+}
+
+// describeSampleCounts fills in a campaign's sample counts, and the reasons for its abandoned samples. inFlight is
+// indexed by domain.
+func describeSampleCounts(out *api.Campaign, campaign *state.Campaign, inFlight [3]uint64) {
+	domain := countedDomain(campaign.Campaign)
+	out.Counts = accounting(campaign.Requested[domain], campaign.Domains[domain], inFlight[domain])
+	out.GivenUp = campaign.GivenUp[domain]
+	if domain == loop.Train && campaign.Requested[loop.Evaluation]+campaign.GivenUp[loop.Evaluation] > 0 {
+		evaluation := accounting(campaign.Requested[loop.Evaluation],
+			campaign.Domains[loop.Evaluation], inFlight[loop.Evaluation])
+		evaluation.GivenUp = campaign.GivenUp[loop.Evaluation]
+		out.Evaluation = &evaluation
+	}
+
+	for _, a := range campaign.Abandoned {
+		byGate := humanize.Optional(" by gate %q", a.Gate)
+		out.Reasons = append(out.Reasons, fmt.Sprintf("round %d, %s component %d: %d %s abandoned%s: %s",
+			a.Round, a.Domain, a.Component, a.Indices.Count(),
+			humanize.Plural(a.Indices.Count(), "sample"), byGate, a.Reason))
+	}
+}
+
+// amendmentResponse converts an amendment to its API form. version is the campaign's version after the amendment.
+func amendmentResponse(a *state.Amendment, version int, space string) api.Amendment {
+	out := api.Amendment{
+		Version: version,
+		Samples: a.Samples,
+		Rounds:  a.Rounds,
+		Money:   a.Money,
+		At:      route.RFC3339(a.At),
+		Author:  a.Author,
+		Reason:  a.Reason,
+	}
+
+	if a.Policy != "" {
+		out.Policy = humanize.Versioned(a.Policy, a.PolicyVersion)
+	}
+	if a.SpaceVersion > 0 {
+		out.Space = humanize.Versioned(space, a.SpaceVersion)
+	}
+	if a.Priority != nil {
+		out.Priority = a.Priority.String()
+	}
+	if a.Deadline != nil {
+		out.Deadline = cmp.Or(formatDeadline(*a.Deadline), "none")
+	}
+	if a.Gated {
+		out.Gates = amendedGates(a)
+	}
+	return out
+}
+
+// accounting upholds I3: requested = committed + abandoned + in flight + pending. Samples of future rounds count as
+// pending.
+func accounting(requested uint64, counts state.Counts, inFlight uint64) api.Counts {
+	settled := counts.Committed + counts.Abandoned
+	unsettled := requested - min(requested, settled) // min keeps the unsigned difference from wrapping
+	inFlight = min(inFlight, unsettled)
+	return api.Counts{
+		Requested: requested,
+		Committed: counts.Committed,
+		Rejected:  counts.Rejected,
+		Replaced:  counts.Replaced,
+		Abandoned: counts.Abandoned,
+		InFlight:  inFlight,
+		Pending:   requested - min(requested, settled+inFlight),
+	}
+}
