@@ -245,6 +245,9 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 	var query []string
 	var b strings.Builder
 	b.WriteString("curl")
+	if r.Method != http.MethodGet {
+		b.WriteString(" -X " + r.Method)
+	}
 
 	for _, p := range o.Parameters {
 		example := fmt.Sprint(parameterExample(p))
@@ -263,7 +266,7 @@ func (d *docs) curl(r *docsRoute, o *huma.Operation) string {
 	if len(r.Bodies) > 0 {
 		// The content types are sorted, and the last is the easiest to type.
 		body := r.Bodies[len(r.Bodies)-1]
-		fmt.Fprintf(&b, " -X %s -H 'Content-Type: %s'", r.Method, body.Kind)
+		fmt.Fprintf(&b, " -H 'Content-Type: %s'", body.Kind)
 		if body.Kind == "application/json" {
 			fmt.Fprintf(&b, " \\\n  -d '%s'", compact(body.Example))
 		} else {
