@@ -76,7 +76,7 @@ func (c *routes) readSnapshot(ctx context.Context, name string) (inputs campaign
 		}
 
 		rounds := s.Rounds(name)
-		largestQuota := uint64(0)
+		var largestQuota uint64
 		inputs.slices = append([]loop.Slice{nil}, Boosted(rounds)...)
 
 		for _, round := range rounds {

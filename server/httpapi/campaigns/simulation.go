@@ -168,9 +168,8 @@ func (c *routes) simulateFuture(ctx context.Context, sim *simulationInputs, roun
 	candidate := sim.chain(sim.candidate)
 	current := sim.chain(sim.current)
 	if n := len(sim.rounds); n > 0 {
-		last := []*loop.Round{&sim.rounds[n-1].Decided.Round}
-		candidate.Last = last
-		current.Last = last
+		candidate.Last = []*loop.Round{&sim.rounds[n-1].Decided.Round}
+		current.Last = candidate.Last
 	}
 
 	result := loop.NewSimulation(sim.space)

@@ -233,7 +233,7 @@ func (p *spending) flatSlices(
 func (p *spending) addQuotaHistory(flat *api.FlatSlice, slice loop.Slice) {
 	for i := range p.rounds {
 		round := &p.rounds[i].Decided.Round
-		quota := uint64(0)
+		var quota uint64
 		for _, component := range round.Components {
 			if component.Domain == loop.Train && component.Slice.Equal(slice) {
 				quota += component.Quota
