@@ -13,6 +13,9 @@ import (
 // This file holds the data that authorisation needs: tokens, and the assignments of resources to owners. A token is
 // either created by an operator, or issued to a person at single sign-on (see [State.signIn]). The server checks
 // requests against this data; the state only stores it.
+//
+// A claim is an [AssignOwner] that accompanies a command which creates a resource. It assigns the new name to the
+// request's owner in the same step (C33).
 
 // Token is a credential (C33). The state holds only hashes of its secret. Times are in Unix microseconds.
 type Token struct {
@@ -26,7 +29,7 @@ type Token struct {
 	// Hash verifies the secret, and ReadOnlyHash a second secret that allows only reading.
 	Hash         loop.Digest `cbor:"6,keyasint"`
 	ReadOnlyHash loop.Digest `cbor:"7,keyasint"`
-	// Apply sets the remaining fields. Holder identifies the node that has used a one-time token.
+	// Apply sets Created, Revoked and Holder. Holder identifies the node that has used up the token to join the cluster.
 	Created int64  `cbor:"8,keyasint,omitempty"`
 	Revoked *int64 `cbor:"9,keyasint,omitempty"`
 	Holder  string `cbor:"10,keyasint,omitempty"`
@@ -47,17 +50,21 @@ type CreateTokens struct {
 	Tokens []Token `cbor:"1,keyasint"`
 	// First makes the command a Conflict if the cluster has other tokens.
 	First bool `cbor:"2,keyasint,omitempty"`
-	// Person replaces Tokens in single sign-on. It must have a Subject and an expiry.
+	// Person replaces Tokens in single sign-on. The proposer must set its Subject and Expires.
 	Person *Token `cbor:"3,keyasint,omitempty"`
 }
 
-// EndTokens revokes tokens or, with a Holder, uses up one-time tokens: only that holder may repeat it. Result:
-// AccessChanged.
+// EndTokens does one of three things to each token. Result: AccessChanged.
+//
+//	field set  effect
+//	Session    signs out one browser session; the token stays valid
+//	Holder     uses up a one-time token, with which a node joins; only that holder may repeat the command
+//	neither    revokes the token
 type EndTokens struct {
 	IDs    []string `cbor:"1,keyasint"`
 	Holder string   `cbor:"2,keyasint,omitempty"`
 	Reason string   `cbor:"3,keyasint,omitempty"`
-	// Session, if set, ends only the browser session that expires at this time.
+	// Session is the session's expiry time, which also identifies it.
 	Session int64 `cbor:"4,keyasint,omitempty"`
 }
 
@@ -76,7 +83,7 @@ type Assignment struct {
 type AssignOwner struct {
 	Assignment Assignment `cbor:"1,keyasint"`
 	Previous   string     `cbor:"2,keyasint,omitempty"`
-	// New is set in a claim whose proposer saw no such resource.
+	// New matters only in a claim: see [State.checkClaim]. It is set if the proposer saw no such resource.
 	New bool `cbor:"3,keyasint,omitempty"`
 }
 
@@ -98,15 +105,17 @@ const (
 type access struct {
 	tokens      map[string]Token
 	assignments map[resource]Assignment
-	// counts counts the assignments by kind and owner: the name in its key is the owner's. It is derived.
-	counts map[resource]int
+	// counts has the number of assignments. It is derived.
+	counts map[ownerKey]int
 }
+
+type ownerKey struct{ kind, owner string }
 
 // resource identifies something that can have an owner, such as the campaign of a name.
 type resource struct{ kind, name string }
 
 func newAccess() access {
-	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, counts: map[resource]int{}}
+	return access{tokens: map[string]Token{}, assignments: map[resource]Assignment{}, counts: map[ownerKey]int{}}
 }
 
 // snapshot returns a copy to encode. It omits counts, which is not stored.
@@ -207,6 +216,9 @@ func (s *State) endTokens(c *EndTokens) Event {
 		return *r
 	}
 
+	signsOut, usesUp := c.Session != 0, c.Holder != ""
+	revokes := !signsOut && !usesUp
+
 	for _, id := range c.IDs {
 		t, ok := s.access.tokens[id]
 		if !ok {
@@ -214,7 +226,7 @@ func (s *State) endTokens(c *EndTokens) Event {
 		}
 
 		usedByAnother := t.Holder != "" && t.Holder != c.Holder
-		if c.Holder != "" && (t.Revoked != nil || usedByAnother) {
+		if usesUp && (t.Revoked != nil || usedByAnother) {
 			return *refused(Conflict, "token", "the token %s works once, and was used or revoked", t.Name).
 				remedy("hone token create NAME --role node creates another")
 		}
@@ -225,17 +237,17 @@ func (s *State) endTokens(c *EndTokens) Event {
 	for _, id := range c.IDs {
 		t := s.access.tokens[id]
 
-		// The command signs out one session, uses up a one-time token, or revokes the token.
-		if c.Session != 0 && !t.HasSignedOut(c.Session) {
+		switch {
+		case signsOut && !t.HasSignedOut(c.Session):
 			t.signOut(c.Session)
-			duplicate = false
-		} else if c.Holder != "" && t.Holder == "" {
+		case usesUp && t.Holder == "":
 			t.Holder = c.Holder
-			duplicate = false
-		} else if c.Holder == "" && c.Session == 0 && t.Revoked == nil {
+		case revokes && t.Revoked == nil:
 			t.Revoked = new(s.logTime)
-			duplicate = false
+		default: // done already
+			continue
 		}
+		duplicate = false
 		s.access.tokens[id] = t
 	}
 
@@ -261,7 +273,7 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	s.beginWrite()
 	s.access.unassign(resource{a.Kind, a.Name})
 	if a.Owner != "" {
-		if s.access.counts[resource{a.Kind, a.Owner}] >= maxAssignments {
+		if s.access.counts[ownerKey{a.Kind, a.Owner}] >= maxAssignments {
 			s.access.unassign(s.access.oldest(a.Kind, a.Owner))
 		}
 		a.At = s.logTime
@@ -270,15 +282,63 @@ func (s *State) assignOwner(c *AssignOwner) Event {
 	return AccessChanged{}
 }
 
+// applyClaiming applies a command and, if it takes effect, its claim: the assignment of the name that it creates to the
+// request's owner (C33).
+func (s *State) applyClaiming(c *Command) Event {
+	if r := s.checkClaim(c.Claim); r != nil {
+		return *r
+	}
+	event := s.apply(c)
+	if c.Claim != nil && tookEffect(event) {
+		s.assignOwner(c.Claim)
+	}
+	return event
+}
+
+// checkClaim rejects a claim, which may be nil, if the name was taken after the proposer had checked it. So of two
+// owners who create the same name at once, one is rejected.
+func (s *State) checkClaim(c *AssignOwner) *Refused {
+	if c == nil {
+		return nil
+	}
+
+	a := &c.Assignment
+
+	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
+	// New.
+	current := s.AssignedOwner(a.Kind, a.Name)
+	if current == a.Owner {
+		return nil
+	}
+	if current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name)) {
+		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).
+			remedy(anotherName)
+	}
+	return nil
+}
+
+// nameInUse reports whether a resource exists, or a campaign uses its name.
+func (s *State) nameInUse(kind, name string) bool {
+	switch kind {
+	case SpaceKind:
+		return len(s.spaces[name]) > 0
+	case PolicyKind:
+		return len(s.policies[name]) > 0
+	case ModelKind:
+		return s.models[name] != nil || s.CampaignLearningFrom(name) != ""
+	}
+	return len(s.datasets[name]) > 0 || s.CampaignPublishing(name) != ""
+}
+
 func (a *access) assign(assignment Assignment) {
 	a.assignments[resource{assignment.Kind, assignment.Name}] = assignment
-	a.counts[resource{assignment.Kind, assignment.Owner}]++
+	a.counts[ownerKey{assignment.Kind, assignment.Owner}]++
 }
 
 func (a *access) unassign(r resource) {
 	if previous, ok := a.assignments[r]; ok {
 		delete(a.assignments, r)
-		a.counts[resource{previous.Kind, previous.Owner}]--
+		a.counts[ownerKey{previous.Kind, previous.Owner}]--
 	}
 }
 
@@ -400,8 +460,10 @@ func (s *State) signIn(t Token) Event {
 	var removed, personTokens []Token
 	cutoff := s.logTime - endedTokenRetention
 	for _, old := range s.access.tokens {
+		// Only an operator's token may have Expires 0: see [CreateTokens.Person].
 		ended := old.Expires < cutoff || (old.Revoked != nil && *old.Revoked < cutoff)
-		if ended && old.Subject != "" && old.Created < latest[old.Subject] {
+		superseded := old.Subject != "" && old.Created < latest[old.Subject]
+		if ended && superseded {
 			removed = append(removed, old)
 		} else if old.Subject == t.Subject {
 			personTokens = append(personTokens, old)
@@ -440,15 +502,16 @@ func (s *State) NameTaken(name, subject string) bool {
 }
 
 // HasSignedOut reports whether the browser session that expires at this time was signed out. A full list also ends all
-// sessions before its first, so a session that has left the list stays signed out.
-func (t *Token) HasSignedOut(session int64) bool {
-	i, listed := slices.BinarySearch(t.SignedOut, session)
+// sessions before its first, so a session that has left the list stays signed out. For example, if the list had room
+// for two, signing out 10, 20 and 30 would leave [20 30], and every session up to 20 would count as signed out.
+func (t *Token) HasSignedOut(sessionExpiry int64) bool {
+	i, listed := slices.BinarySearch(t.SignedOut, sessionExpiry)
 	return listed || (i == 0 && len(t.SignedOut) == maxSignedOut)
 }
 
 // signOut adds a session to a copy of the list.
-func (t *Token) signOut(session int64) {
-	all := append(slices.Clone(t.SignedOut), session)
+func (t *Token) signOut(sessionExpiry int64) {
+	all := append(slices.Clone(t.SignedOut), sessionExpiry)
 	slices.Sort(all)
 	t.SignedOut = all[max(0, len(all)-maxSignedOut):]
 }

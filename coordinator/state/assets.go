@@ -71,8 +71,8 @@ func (s *State) changeAssets(c *loop.AssetChange) Event {
 // deriveAssets updates the referenced keys and the index for a change.
 func (s *State) deriveAssets(c *loop.AssetChange) {
 	if imported := c.Import; imported != nil {
-		s.reference(imported.Pack.Key)
-		s.assets.lists = append(s.assets.lists, s.reference(imported.List.Key))
+		s.retainKey(imported.Pack.Key)
+		s.assets.lists = append(s.assets.lists, s.retainKey(imported.List.Key))
 	}
 
 	if withdrawal := c.Withdrawal; withdrawal != nil {

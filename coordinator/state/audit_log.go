@@ -46,18 +46,18 @@ type AuditEntry struct {
 	Spaces []string `cbor:"5,keyasint,omitempty"`
 }
 
-// AuditedChanges is how many of each author's latest changes the audit log keeps at least. It keeps at most twice as
-// many.
-const AuditedChanges = 100_000
+// MinAuditEntriesPerAuthor is how many of each author's latest changes the audit log keeps. It may keep twice as many.
+const MinAuditEntriesPerAuthor = 100_000
 
 // auditLog holds the changes, oldest first. Entries are appended or the slice is replaced, so snapshots can share it.
 type auditLog struct {
 	entries []AuditEntry
 	// counts has the number of entries by verified author. It is derived.
 	counts map[string]int
-	// hiddenUntil is set only in a partial state, which is what one reader may see ([State.VisibleTo]). It has the time
-	// at which each private dataset was deleted: a public one may have taken the name, and must not reveal its entries.
-	hiddenUntil map[resource]int64
+	// privateDeletedAt is set only in a partial state, which is what one reader may see ([State.VisibleTo]). Suppose
+	// that a private dataset "faces" is deleted at time 5, and a public "faces" is created later. The reader sees the
+	// name, but must not see its entries up to time 5.
+	privateDeletedAt map[resource]int64
 }
 
 // verifiedAuthor returns the author if a token proves it. All stated authors share "", since a client can invent them.
@@ -75,22 +75,24 @@ func (l *auditLog) append(e AuditEntry) {
 
 // audit adds a change to the audit log. An author's changes displace only that author's own.
 func (s *State) audit(c *Command, index uint64, result Event) {
-	request := c.By
-	log := &s.auditLog
-	entry := AuditEntry{At: s.logTime, Request: *request}
-
-	// Before encoding version Claiming, all authors share one limit, and entries have no index or number.
-	author := request.verifiedAuthor()
+	entry := s.newAuditEntry(c, index, result)
 	sharedLimit := s.version < Claiming
-	if !sharedLimit {
+	s.auditLog.makeRoom(c.By.verifiedAuthor(), sharedLimit)
+	s.auditLog.append(entry)
+}
+
+// newAuditEntry returns the next entry of the audit log. index is the command's Raft entry.
+func (s *State) newAuditEntry(c *Command, index uint64, result Event) AuditEntry {
+	entry := AuditEntry{At: s.logTime, Request: *c.By}
+	if s.version >= Claiming { // earlier entries have no index or number
 		entry.Index = index
 		entry.Number = 1
-		if d, ok := result.(Deleted); ok && request.Kind == "" { // the deletion's record says what it removed
+		if d, ok := result.(Deleted); ok && c.By.Kind == "" { // the deletion's record says what it removed
 			entry.Request.Kind = "deletion"
 			entry.Request.Name = strconv.Itoa(d.Number)
 		}
-		if n := len(log.entries); n > 0 {
-			entry.Number += log.entries[n-1].Number
+		if n := len(s.auditLog.entries); n > 0 {
+			entry.Number += s.auditLog.entries[n-1].Number
 		}
 	}
 
@@ -101,24 +103,33 @@ func (s *State) audit(c *Command, index uint64, result Event) {
 			entry.Spaces = slices.Compact(append(entry.Spaces, s.SpaceOf(&v)))
 		}
 	}
+	return entry
+}
 
-	// At the limit, drop the oldest AuditedChanges entries. Build a new slice, because snapshots share the old one.
-	if log.counts[author] >= 2*AuditedChanges || (sharedLimit && len(log.entries) >= 2*AuditedChanges) {
-		old := log.entries
+// makeRoom drops the older half of an author's entries if they are at the limit. With sharedLimit, all authors count as
+// one. It builds a new slice, because snapshots share the old one.
+func (l *auditLog) makeRoom(author string, sharedLimit bool) {
+	const limit = 2 * MinAuditEntriesPerAuthor
+	if l.counts[author] >= limit || (sharedLimit && len(l.entries) >= limit) {
+		old := l.entries
 		dropped := 0
-		*log = auditLog{counts: map[string]int{}}
+		*l = auditLog{counts: map[string]int{}}
 		for _, earlier := range old {
-			if dropped < AuditedChanges && (sharedLimit || earlier.Request.verifiedAuthor() == author) {
+			if dropped < MinAuditEntriesPerAuthor && (sharedLimit || earlier.Request.verifiedAuthor() == author) {
 				dropped++
 			} else {
-				log.append(earlier)
+				l.append(earlier)
 			}
 		}
 	}
-	log.append(entry)
 }
 
-// Attribute sets c.By to r, completed with the command's name and with the reason and author that it states.
+// Attribute sets c.By to r, and moves r.Claim to c.Claim. It completes the request from the command:
+//
+//	Command     the name of the command's field, such as "SteerCampaign"
+//	Reason      the command's Reason; for a space without one, its visibility
+//	Author      the command's Author, unless the request has one
+//	Kind, Name  for SetBudget, the budget
 func (c *Command) Attribute(r Request) {
 	c.By = nil
 	c.Claim = nil
@@ -161,7 +172,8 @@ func (c *Command) Attribute(r Request) {
 }
 
 // tookEffect reports whether a command took effect. An event says that its command was a repetition by a true field
-// Duplicate or a false field Created.
+// Duplicate or a false field Created. Other no-ops count as effective. The audit log is replicated, so that rule cannot
+// change without a new encoding version.
 func tookEffect(e Event) bool {
 	if _, refused := e.(Refused); refused {
 		return false
@@ -189,7 +201,7 @@ func (s *State) AuditLog() []AuditEntry {
 		r := &e.Request
 		ofHiddenSpace := s.Hides(SpaceKind, r.Space) || s.hidesAny(e.Spaces)
 		ofHiddenVersion := r.Kind == ModelKind && s.hidesVersion(ModelName{r.Name, r.Version})
-		ofEarlierResource := e.At <= s.auditLog.hiddenUntil[resource{r.Kind, r.Name}]
+		ofEarlierResource := e.At <= s.auditLog.privateDeletedAt[resource{r.Kind, r.Name}]
 		return !s.Has(r.Kind, r.Name) || ofHiddenSpace || ofHiddenVersion || ofEarlierResource
 	})
 }

@@ -16,9 +16,6 @@ import (
 //
 // Records arrive in the order of [State.records], and some belong to an earlier one: a round to the last campaign, a
 // component to the last round. Derived data, such as open indices and reference counts, is computed on the way.
-//
-// Some fields of the records keep older names than the state's: Last is logTime, Remembered the number of idempotency
-// keys per generation, Forgotten is removedInstances, Trial is streak, Spent is meters, and Spared is refunded.
 type builder struct {
 	// version is the active encoding version.
 	version int
@@ -40,12 +37,12 @@ func (b *builder) add(r *record) error {
 		if b.s != nil {
 			return errOrder
 		}
-		if r.Header.Remembered < 1 || r.Header.Epoch < 1 {
+		if r.Header.KeysPerGeneration < 1 || r.Header.Epoch < 1 {
 			return errors.New("the header is out of bounds")
 		}
 
-		b.s = newSized(r.Header.Cluster, r.Header.Remembered)
-		b.s.logTime = r.Header.Last
+		b.s = newSized(r.Header.Cluster, r.Header.KeysPerGeneration)
+		b.s.logTime = r.Header.LogTime
 		b.s.epoch = r.Header.Epoch
 		b.s.version = b.version
 		b.s.tenures = r.Header.Tenures
@@ -119,11 +116,11 @@ func (b *builder) add(r *record) error {
 		return b.addWorker(r.Worker)
 	case r.Hold != nil:
 		return b.addHold(r.Hold)
-	case r.Forgotten != nil:
-		if len(b.s.removedInstances) > 0 || len(r.Forgotten) > maxForgotten {
+	case r.RemovedInstances != nil:
+		if len(b.s.removedInstances) > 0 || len(r.RemovedInstances) > maxForgotten {
 			return errOrder
 		}
-		b.s.removedInstances = r.Forgotten
+		b.s.removedInstances = r.RemovedInstances
 		return nil
 	}
 
@@ -149,8 +146,7 @@ func (b *builder) addPolicy(r *PolicyVersion) error {
 	return nil
 }
 
-// addCampaign adds a campaign, to which the following round records belong. Version 0 of a space means the latest to
-// versionAt, so it is invalid in the record, and passes in an amendment that does not change the space.
+// addCampaign adds a campaign, to which the following round records belong.
 func (b *builder) addCampaign(r *campaignRecord) error {
 	if r.Campaign == nil || b.s.campaigns[r.Campaign.Name] != nil {
 		return errOrder
@@ -158,6 +154,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	if rejection := checkCampaign(r.Campaign); rejection != nil {
 		return rejection
 	}
+	// versionAt takes 0 for the latest version, but a campaign is pinned to a particular one.
 	if _, ok := versionAt(b.s.spaces[r.Campaign.Space], r.SpaceVersion); !ok || r.SpaceVersion == 0 {
 		return fmt.Errorf("campaign %q is of a space that is not there", r.Campaign.Name)
 	}
@@ -173,11 +170,10 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	}
 
 	if r.Steered != nil {
-		// To is the state that a user has steered the campaign to. Resuming a campaign that is already running only
-		// increments the counter Answers, and leaves To empty.
-		onlyResumed := r.Steered.To == "" && r.Steered.Answers > 0
+		// Resuming a campaign that was never paused advances the steering version, and leaves To empty.
+		onlyResumed := r.Steered.To == "" && r.Steered.Advances > 0
 		validState := steerable(r.Steered.To) || onlyResumed
-		if !validState || r.Steered.Answers < 0 {
+		if !validState || r.Steered.Advances < 0 {
 			return fmt.Errorf("campaign %q is %q, which is no state to steer to", r.Campaign.Name, r.Steered.To)
 		}
 		b.campaign.steered = *r.Steered
@@ -188,6 +184,7 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 		if _, ok := versionAt(b.s.policies[a.Policy], a.PolicyVersion); !ok && a.Policy != "" {
 			return fmt.Errorf("campaign %q follows a policy that is not there", r.Campaign.Name)
 		}
+		// An amendment that keeps the space has version 0, which passes.
 		if _, ok := versionAt(b.s.spaces[r.Campaign.Space], a.SpaceVersion); !ok {
 			return fmt.Errorf("campaign %q follows a version of its space that is not there", r.Campaign.Name)
 		}
@@ -200,12 +197,12 @@ func (b *builder) addCampaign(r *campaignRecord) error {
 	if r.Deduplication != nil {
 		b.campaign.deduplication = *r.Deduplication
 	}
-	if r.Trial != nil {
-		b.campaign.streak = *r.Trial
+	if r.Streak != nil {
+		b.campaign.streak = *r.Streak
 	}
 
-	if r.Spent != nil {
-		if err := b.campaign.meters.restore(r.Spent); err != nil {
+	if r.Meters != nil {
+		if err := b.campaign.meters.restore(r.Meters); err != nil {
 			return err
 		}
 	}
@@ -261,17 +258,16 @@ func (b *builder) addComponent(r *componentRecord) error {
 	comp.open.subtract(&comp.abandoned)
 
 	var err error
-	comp.attempts, err = restoreAttempts(r.Attempts, comp.reserved)
-	if err != nil {
+	if comp.attempts, err = restoreAttempts(r.Attempts, comp.reserved); err != nil {
 		return err
 	}
 
-	comp.refunded, err = restoreAttempts(r.Spared, comp.reserved)
-	if err != nil {
+	if comp.refunded, err = restoreAttempts(r.Refunded, comp.reserved); err != nil {
 		return err
 	}
 
 	for i := range comp.attempts {
+		// An abandoned index has no next attempt.
 		if comp.attempts[i].indices.intersectionCount(&comp.abandoned) > 0 {
 			return errors.New("the attempts are of indices that have none")
 		}
@@ -350,19 +346,19 @@ func (b *builder) addChange(r *changeRecord) error {
 
 	switch {
 	case r.Space != "":
-		v, ok := versionAt(b.s.spaces[r.Space], r.Version)
+		v, ok := versionAt(b.s.spaces[r.Space], r.SpaceVersion)
 		if !ok {
 			return fmt.Errorf("change %d is of a space that is not there", c.Sequence)
 		}
 		c.Space = v.Space
-	case r.Round != "": // the campaign's name
-		campaign := b.s.campaigns[r.Round]
-		if campaign == nil || campaign.round(r.Number) == nil || campaign.round(r.Number).sequence != 0 {
+	case r.RoundCampaign != "":
+		campaign := b.s.campaigns[r.RoundCampaign]
+		if campaign == nil || campaign.round(r.RoundNumber) == nil || campaign.round(r.RoundNumber).sequence != 0 {
 			return fmt.Errorf("change %d is of a round that is not there", c.Sequence)
 		}
 
 		// A round's record lacks its sequence and time, which come from this change.
-		opened := campaign.round(r.Number)
+		opened := campaign.round(r.RoundNumber)
 		opened.sequence = c.Sequence
 		opened.openedAt = c.At
 		c.Round = opened.decided
@@ -399,22 +395,22 @@ func (b *builder) addChange(r *changeRecord) error {
 	return nil
 }
 
-// addKeys adds packed idempotency keys to their generation, the current or the previous one. Each takes packedKey
+// addKeys adds packed idempotency keys to their generation, the current or the previous one. Each takes packedKeySize
 // bytes: the hash of the key, the hash of the request's body, and a sequence.
 func (b *builder) addKeys(r *keysRecord) error {
 	generation := &b.s.keys.current
 	if r.Previous {
 		generation = &b.s.keys.previous
 	}
-	if len(r.Uses)%packedKey != 0 || generation.uses.len()+len(r.Uses)/packedKey > b.s.keys.size {
+	if len(r.Uses)%packedKeySize != 0 || generation.uses.len()+len(r.Uses)/packedKeySize > b.s.keys.size {
 		return errors.New("the keys do not fit")
 	}
-	if len(generation.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKey {
-		// The first record is full, so more will probably follow.
+	if len(generation.positions) == 0 && len(r.Uses) >= keysPerRecord*packedKeySize {
+		// Preallocate: the first record is full, so more will probably follow.
 		generation.positions = make(map[[keyBytes]byte]int, min(b.s.keys.size, KeysPerGeneration))
 	}
 
-	for packed := range slices.Chunk(r.Uses, packedKey) {
+	for packed := range slices.Chunk(r.Uses, packedKeySize) {
 		use := keyUse{
 			key:      [keyBytes]byte(packed),
 			body:     [keyBytes]byte(packed[keyBytes:]),
@@ -528,7 +524,8 @@ func (b *builder) finish() (*State, error) {
 
 func (b *builder) addWorker(w *SteeredWorker) error {
 	_, known := b.s.workers[w.Name]
-	if known || w.Version < 1 || w.To < WorkerFree || w.To > WorkerDraining || len(b.s.workers) >= maxSteeredWorkers {
+	invalidState := w.To < WorkerFree || w.To > WorkerDraining
+	if known || w.Version < 1 || invalidState || len(b.s.workers) >= maxSteeredWorkers {
 		return fmt.Errorf("worker %q is there twice, or as it never was", w.Name)
 	}
 	b.s.workers[w.Name] = *w

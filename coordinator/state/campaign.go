@@ -2,7 +2,9 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
+	"strings"
 
 	"hone/internal/lists"
 	"hone/loop"
@@ -78,26 +80,8 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 		return *refused(NotFound, "space", "there is no version %d of space %q", c.SpaceVersion, c.Campaign.Space)
 	}
 
-	// All names of the campaign's datasets must be free.
-	sets := campaignSets(campaignName)
-	if s.version < Claiming {
-		// Before that version only the training and the evaluation set were reserved, and not their revised sets.
-		sets = sets[:2]
-	}
-
-	includeRevised := s.version >= Claiming
-	for _, set := range sets {
-		if other := s.publisher(set, includeRevised); other != "" {
-			return *refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
-				remedy(anotherName)
-		}
-		if len(s.datasets[set]) == 0 && s.LastVersion(set) > 0 {
-			return *refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", set).
-				remedy(anotherName)
-		}
-		if len(s.datasets[set]) > 0 {
-			return *refused(Conflict, "name", "there is a dataset %q already", set).remedy(anotherName)
-		}
+	if r := s.checkDatasetNamesFree(campaignName); r != nil {
+		return *r
 	}
 
 	// The policy comes last, so that the proposer can tell that only a built-in policy is missing.
@@ -110,7 +94,7 @@ func (s *State) createCampaign(c *CreateCampaign) Event {
 	}
 
 	s.beginWrite()
-	s.claimInputs(&c.Campaign)
+	s.claimLearningInputs(&c.Campaign)
 	s.campaigns[campaignName] = &campaign{
 		generation:    s.generation,
 		spec:          &c.Campaign,
@@ -269,7 +253,8 @@ func (s *State) CampaignSpace(c *Campaign) SpaceVersion {
 	return space
 }
 
-// CampaignSpec returns the current definition of a campaign. It is shared and must not be modified.
+// CampaignSpec returns the current definition of a campaign, even of a deleted one. It is shared and must not be
+// modified.
 func (s *State) CampaignSpec(name string) (*loop.Campaign, bool) {
 	c := s.campaigns[name]
 	if c == nil {
@@ -299,13 +284,16 @@ type Uncommitted struct {
 // Uncommitted returns a campaign's abandoned and pending training indices, in the order of their rounds. If there are
 // more than limit of either kind, each component contributes its first ones, in proportion. These are representative,
 // because every range of a component's indices is balanced in each factor.
+//
+// For example, with a limit of 10, components with 75 and 25 pending indices contribute 8 and 3 (7.5 and 2.5, rounded
+// up), with the weights 75/8 and 25/3.
 func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 	view, ok := s.Campaign(campaign)
 	if !ok {
 		return nil
 	}
 
-	total := view.Domains[loop.Train]
+	training := view.Domains[loop.Train]
 	for n, r := range s.campaigns[campaign].rounds {
 		for _, comp := range r.components {
 			if comp.domain != loop.Train {
@@ -330,12 +318,111 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 			}
 
 			pending := comp.quota - comp.committed.count - comp.abandoned.count
-			take(&comp.abandoned, comp.abandoned.count, total.Abandoned, true)
-			take(&comp.open, pending, total.Pending, false)
+			take(&comp.abandoned, comp.abandoned.count, training.Abandoned, true /* abandoned */)
+			take(&comp.open, pending, training.Pending, false /* abandoned */)
 		}
 	}
 
 	return all
+}
+
+// claimLearningInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless
+// they are in use. Otherwise another owner could create them, and decide the campaign's rounds.
+func (s *State) claimLearningInputs(c *loop.Campaign) {
+	claim := func(kind, name string) {
+		if s.version >= Claiming && loop.ValidName(name) && !s.nameInUse(kind, name) {
+			// The assignment is rejected, without effect, if the name has an owner already.
+			s.assignOwner(&AssignOwner{Assignment: Assignment{Kind: kind, Name: name, Owner: c.Owner}})
+		}
+	}
+
+	for _, from := range c.LearnFrom {
+		claim(ModelKind, from.ModelLine)
+
+		// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
+		set, _, _ := strings.Cut(from.EvalSet, "@")
+		if loop.EvaluatedCampaign(set) == "" && set != c.Name {
+			claim(DatasetKind, set)
+		}
+	}
+}
+
+// CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
+func (s *State) CampaignLearningFrom(line string) (first string) {
+	namesLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
+	for name, c := range s.campaigns {
+		if c.deleted || !slices.ContainsFunc(c.spec.LearnFrom, namesLine) {
+			continue
+		}
+
+		// Ties go by name, so map order does not matter (I6).
+		if first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0 {
+			first = name
+		}
+	}
+	return first
+}
+
+// ownDatasetNames returns the names of the datasets that a campaign publishes: NAME for training, NAME.eval,
+// NAME.revised and NAME.eval.revised. In a revised set, replacements stand for withdrawn samples.
+func ownDatasetNames(name string) []string {
+	return []string{name, loop.EvaluationSet(name), RevisedSet(name), RevisedSet(loop.EvaluationSet(name))}
+}
+
+// checkDatasetNamesFree rejects a new campaign if the name of one of its datasets is reserved, in use, or was deleted.
+func (s *State) checkDatasetNamesFree(campaign string) *Refused {
+	names := ownDatasetNames(campaign)
+	includeRevised := s.version >= Claiming
+	if !includeRevised {
+		names = names[:2] // NAME and NAME.eval
+	}
+
+	for _, name := range names {
+		if other := s.reservingCampaign(name, includeRevised); other != "" {
+			return refused(Conflict, "name", "its datasets would bear the same name as those of campaign %q", other).
+				remedy(anotherName)
+		}
+		if len(s.datasets[name]) > 0 {
+			return refused(Conflict, "name", "there is a dataset %q already", name).remedy(anotherName)
+		}
+		if s.LastVersion(name) > 0 {
+			return refused(Conflict, "name", "dataset %q was deleted, and version numbers are not used twice", name).
+				remedy(anotherName)
+		}
+	}
+	return nil
+}
+
+// CampaignPublishing returns the campaign for which a dataset's name is reserved, or "". A deleted campaign keeps its
+// names.
+func (s *State) CampaignPublishing(set string) string {
+	return s.reservingCampaign(set, true /* revised */)
+}
+
+// reservingCampaign is CampaignPublishing. The names of revised sets were not reserved before encoding version
+// Claiming, so includeRevised is false for older logs, and another dataset may still have such a name.
+func (s *State) reservingCampaign(set string, includeRevised bool) string {
+	// The set may be NAME or NAME.eval of a campaign NAME.
+	for _, name := range [...]string{set, loop.EvaluatedCampaign(set)} {
+		if s.campaigns[name] != nil {
+			return name
+		}
+	}
+
+	if !includeRevised {
+		return ""
+	}
+
+	// Or it may be NAME.revised or NAME.eval.revised, unless another dataset took that name first.
+	base := strings.TrimSuffix(set, revisedSuffix)
+	versions := s.datasets[set]
+	for _, name := range [...]string{base, loop.EvaluatedCampaign(base)} {
+		taken := len(versions) > 0 && versions[0].Campaign != name
+		if s.campaigns[name] != nil && !taken {
+			return name
+		}
+	}
+	return ""
 }
 
 // anotherName is the remedy for a name that is taken.

@@ -39,9 +39,9 @@ func (s *State) updateDerived(c *loop.Change) {
 	case c.Assets != nil:
 		s.deriveAssets(c.Assets)
 	case c.Space != nil && c.Space.Assets != nil:
-		s.reference(c.Space.Assets.Key)
+		s.retainKey(c.Space.Assets.Key)
 	case c.Part != nil:
-		s.reference(c.Part.Object.Key)
+		s.retainKey(c.Part.Object.Key)
 		if len(c.Part.Void) > 0 {
 			s.void[c.Sequence] = roaring.BitmapOf(c.Part.Void...)
 		}
@@ -54,13 +54,13 @@ func (s *State) updateDerived(c *loop.Change) {
 		void.AddMany(c.Void.Rows)
 	case c.Round != nil:
 		if c.Round.EvidenceKey != "" {
-			s.reference(c.Round.EvidenceKey)
+			s.retainKey(c.Round.EvidenceKey)
 		}
 	case c.Replace != nil:
-		s.reference(c.Replace.Part.Object.Key)
-		s.lastCompaction = c.Sequence
+		s.retainKey(c.Replace.Part.Object.Key)
+		s.lastRemoval = c.Sequence
 	case c.Deleted != nil:
-		s.lastCompaction = c.Sequence
+		s.lastRemoval = c.Sequence
 	}
 }
 
@@ -101,8 +101,12 @@ func (s *State) findChange(sequence uint64) (*loop.Change, bool) {
 	return s.changes.at(i), true
 }
 
-// Changes returns up to limit changes after a sequence, in order. A change that follows a gap left by compaction has
-// Whole set. The values that the changes point to are shared and must not be modified.
+// Changes returns up to limit changes after a sequence, in order. The values that they point to are shared and must not
+// be modified.
+//
+// A change that follows a gap has Whole set, to the sequence at which the reader is complete again. Suppose that change
+// 6 has compacted the parts 3 and 4, which leaves 1, 2, 5, 6. A reader at 2 gets change 5 with Whole 6: it lacks the
+// rows of 3 and 4 until it has applied 6.
 func (s *State) Changes(after uint64, limit int) []loop.Change {
 	from := s.positionAfter(after)
 	limit = min(limit, s.changes.len()-from)
@@ -118,14 +122,13 @@ func (s *State) Changes(after uint64, limit int) []loop.Change {
 		}
 	}
 
-	// Fill in the fields that depend on the current state. Whole is the sequence from which the reader is complete
-	// again, after a gap. Purged is the sequence of the last purge; a view that is older holds copies of purged data.
+	// Fill in the fields that depend on the current state. A view is rebuilt when Purged changes (C35).
 	for i := range changes {
 		if changes[i].Sequence != after+1 {
-			changes[i].Whole = s.lastCompaction
+			changes[i].Whole = s.lastRemoval
 		}
 		after = changes[i].Sequence
-		changes[i].Purged = s.retention.rebuilt
+		changes[i].Purged = s.retention.lastExternalPurge
 	}
 	return changes
 }

@@ -71,7 +71,7 @@ func TestACampaignReservesAllItsDatasetsNamesC33(t *testing.T) {
 	for _, suffix := range []string{".eval", ".revised", ".eval.revised"} {
 		s := claiming(t)
 		refusedAs(t, s, Conflict, creation("c"+suffix, ""))
-		if s.checkOwner("c"+suffix, datasetOwner{imported: true}) == nil || s.checkOwner("c"+suffix, datasetOwner{campaign: "c"}) != nil {
+		if s.checkOrigin("c"+suffix, datasetOrigin{imported: true}) == nil || s.checkOrigin("c"+suffix, datasetOrigin{campaign: "c"}) != nil {
 			t.Errorf("c%s is not reserved for campaign c", suffix)
 		}
 		answer[CampaignCreated](t, s, creation("d"+suffix, ""))
@@ -82,7 +82,7 @@ func TestACampaignReservesAllItsDatasetsNamesC33(t *testing.T) {
 	s := prepared(t, 10, 1, 1)
 	answer[CampaignCreated](t, s, creation("c.revised", "vision", loop.LearnFrom{ModelLine: "detector"}))
 	answer[VersionRaised](t, s, raise(Claiming))
-	if len(s.Assignments()) > 0 || s.checkOwner("c.revised", datasetOwner{campaign: "c.revised"}) != nil {
+	if len(s.Assignments()) > 0 || s.checkOrigin("c.revised", datasetOrigin{campaign: "c.revised"}) != nil {
 		t.Errorf("the owners are %+v, and c.revised is reserved for %s", s.Assignments(), s.CampaignPublishing("c.revised"))
 	}
 }

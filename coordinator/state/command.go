@@ -193,7 +193,7 @@ type ChangeTerms struct {
 	Reason   string `cbor:"6,keyasint,omitempty"`
 }
 
-// SteerWorker holds (cordons), drains or releases a worker. The command is idempotent. Result: WorkerSteered.
+// SteerWorker cordons, drains or releases a worker for a user. The command is idempotent. Result: WorkerSteered.
 type SteerWorker struct {
 	Worker string      `cbor:"1,keyasint"`
 	To     WorkerState `cbor:"2,keyasint,omitempty"`
@@ -208,11 +208,13 @@ type SteerWorker struct {
 
 // HoldWorker records that the leader has stopped leasing a generator's units to a worker whose samples are far worse
 // than other workers'. The hold survives a failover, and tells users which samples may be bad. Result: WorkerHeldBack.
+//
+// It has two variants: with Gate it holds a gate machine instead, and with Until 0 it cancels a mistaken hold.
 type HoldWorker struct {
 	Worker    string `cbor:"1,keyasint"`
 	Generator string `cbor:"2,keyasint"`
 	// Since is when the worker was last known to be healthy and Until is when it will be tried again, both in Unix
-	// microseconds. Until 0 cancels a mistaken hold.
+	// microseconds.
 	Since  int64  `cbor:"3,keyasint"`
 	Until  int64  `cbor:"4,keyasint,omitempty"`
 	Reason string `cbor:"5,keyasint,omitempty"`
@@ -220,15 +222,19 @@ type HoldWorker struct {
 	Gate string `cbor:"6,keyasint,omitempty"`
 }
 
-// GiveUp abandons the open indices of a closed campaign; the leader proposes it once no worker is generating them. With
-// a Reason, it instead ends a campaign that has reached its cost limit: all outstanding indices are abandoned with that
-// reason, and the request is reduced to what the rounds have decided (C14). Result: GivenUp.
+// GiveUp abandons a campaign's outstanding indices, in one of two cases. Result: GivenUp.
+//
+//   - The campaign is closed, and no worker is generating its open indices any more. Only Campaign is set.
+//   - The campaign has reached its cost limit ([GiveUp.atCostLimit]). The rest of each quota is abandoned too, and the
+//     request is reduced to what the rounds have decided (C14).
 type GiveUp struct {
 	Campaign string `cbor:"1,keyasint"`
 	// Reason describes the spending; Version is the campaign version whose cost limit was reached (C15).
 	Reason  string `cbor:"2,keyasint,omitempty"`
 	Version int    `cbor:"3,keyasint,omitempty"`
 }
+
+func (g *GiveUp) atCostLimit() bool { return g.Reason != "" }
 
 // Account reports the usage of worker connections between commits. Result: Accounted.
 type Account struct {
@@ -445,6 +451,12 @@ type NoteTraining struct {
 
 // Publish creates a dataset version from committed samples of one campaign (C26). Repeating the same manifest for the
 // same version is a duplicate. Result: Published.
+//
+// Two examples for a campaign "cars":
+//
+//	Name          Version  Revises  Base         meaning
+//	cars          3        0        2            round 3, stored as its difference from cars@2
+//	cars.revised  1        3        BaseRevised  cars@3 with replacements, stored as its difference from cars@3
 type Publish struct {
 	Name string `cbor:"1,keyasint"`
 	// ExpectedLatest is the latest version at the time of proposing; 0 if none.
@@ -473,8 +485,8 @@ type Publish struct {
 	// Base, if not 0, is the dataset's version that Manifest and Addresses are deltas of. The manifest's digest and
 	// size are then those of the full manifest, not of the object under its key. See also [BaseRevised].
 	Base int `cbor:"60,keyasint,omitempty"`
-	// Checked states that no sample awaited the check for duplicates at Sequence (C28). Replacements that were
-	// committed since are not selected, so they do not make the command stale.
+	// Checked states that no sample awaited the check for duplicates at Sequence (C28). Without it, a sample that was
+	// committed after Sequence and awaits the check would make the command stale, although it is not selected.
 	Checked bool `cbor:"61,keyasint,omitempty"`
 }
 
@@ -528,7 +540,8 @@ type Import struct {
 type Compact struct {
 	Inputs []Compacting `cbor:"1,keyasint"`
 	Part   loop.Object  `cbor:"2,keyasint"`
-	// Forwards allows a single input without void rows: Part names the successors of its rewritten packs (C35).
+	// Forwards allows a single input without void rows. A purge rewrites packs under new keys, and Part is then the
+	// input with those keys in place of the old ones (C35).
 	Forwards bool `cbor:"60,keyasint,omitempty"`
 }
 

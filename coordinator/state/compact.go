@@ -27,7 +27,7 @@ func (s *State) compact(c *Compact) Event {
 	for i := range inputs {
 		replaced[inputs[i].Reference] = true
 		delete(s.void, inputs[i].Reference)
-		s.unreference(inputs[i].Part.Object.Key)
+		s.releaseKey(inputs[i].Part.Object.Key)
 	}
 
 	s.removeChanges(func(c *loop.Change) bool {

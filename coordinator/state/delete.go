@@ -42,6 +42,12 @@ const (
 // Delete removes data from the state and from all views, and closes the lake's epoch (C35). The bytes stay in the lake
 // until a garbage collection has purged them. The command holds positions, never the deleted values or a user's
 // condition, because the log outlives it. Result: Deleted.
+//
+// Every kind may have Rows and Examples. The other fields that select data belong to particular kinds:
+//
+//	DeleteDataset  Version, Published
+//	DeleteSamples  Published, Withdraw, Erased, Addresses, Kept, Quoting, Unjudged
+//	DeleteAssets   Assets, Addresses
 type Delete struct {
 	// ID identifies the request, so that a retry is a duplicate (C10).
 	ID     string       `cbor:"1,keyasint"`
@@ -124,8 +130,8 @@ type Deletion struct {
 	Rows uint64 `cbor:"14,keyasint,omitempty"`
 	// External is set if the data may be personal, so that no node may keep a copy in the files of its view.
 	External bool `cbor:"15,keyasint,omitempty"`
-	// Rewritten is the log time from which the state references none of the deleted data, as an earlier snapshot may.
-	// It is 0 until the deletion is purged.
+	// Rewritten is the log time from which the state references none of the deleted data. An earlier snapshot may
+	// still reference some. It is 0 until the deletion is purged.
 	Rewritten int64 `cbor:"16,keyasint,omitempty"`
 	// Spaces lists the spaces that lost data, so that the record stays as private as they are (C39). Before encoding
 	// version TracingSpaces, it lists only those that were private.
@@ -201,6 +207,7 @@ func (s *State) delete(c *Delete) Event {
 	s.voidRows(c.Rows)
 	s.eraseExamples(c.Examples)
 
+	// Outcomes tells the views that a model version may have lost its last outcome on an evaluation set.
 	change := loop.Deleted{Outcomes: len(d.Models) > 0}
 	switch c.Kind {
 	case DeleteDataset:
@@ -223,7 +230,7 @@ func (s *State) delete(c *Delete) Event {
 	s.epoch++
 	d.Sequence = s.addChange(loop.Change{Deleted: &change})
 	s.retention.record(d)
-	s.retention.endBegun(&d) // the request is no longer unfinished: see TrackDeletion
+	s.retention.finishTracked(&d)
 	return Deleted{Deletion: d}
 }
 
@@ -252,24 +259,26 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 			remedy("say why, without naming a person: the reason is kept")
 	}
 
-	// Any kind of deletion may list examples and rows. Each check also fills in its part of the record.
-	if r := s.checkExamples(c.Examples, &d); r != nil {
+	// Any kind of deletion may list examples and rows. Each plan… function validates its part of the command, and
+	// fills in its part of the record.
+	if r := s.planExamples(c.Examples, &d); r != nil {
 		return d, r
 	}
-	samples, r := s.checkRows(c.Rows, &d)
+	samples, r := s.planRows(c.Rows, &d)
 	if r != nil {
 		return d, r
 	}
 
 	switch c.Kind {
 	case DeleteDataset:
-		r = s.checkDeleteDataset(c, &d)
+		r = s.planDeleteDataset(c, &d)
 	case DeleteCampaign:
-		r = s.checkDeleteCampaign(c.Name, &d)
+		r = s.planDeleteCampaign(c.Name, &d)
 		if r != nil {
 			return d, r
 		}
-		d.External = s.version >= ErasingEverywhere // earlier logs must replay as they were applied
+		// The campaign's rows must leave the views' files too. Earlier logs must replay as they were applied.
+		d.External = s.version >= ErasingEverywhere
 
 		// The command must list the row of every committed sample.
 		if campaign, _ := s.Campaign(c.Name); samples != campaign.Total.Committed {
@@ -286,12 +295,12 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 	case DeleteRows:
 		d.External = true
 	case DeleteSamples:
-		r = s.checkErase(c, &d)
+		r = s.planErase(c, &d)
 	case DeleteAssets:
 		d.Assets = c.Assets
 		r = s.checkAddresses(c.Addresses, loop.MaxAssetBytes+tarBlock) // an address includes the tar header
 	case DeleteSeal:
-		r = s.checkUnseal(c.Name, &d)
+		r = s.planUnseal(c.Name, &d)
 	default:
 		r = refused(Invalid, "kind", "%q is not a kind of deletion", c.Kind)
 	}
@@ -299,8 +308,8 @@ func (s *State) CheckDelete(c *Delete) (d Deletion, r *Refused) {
 	return d, r
 }
 
-// checkRows counts the rows to delete into d, and returns how many of them are samples.
-func (s *State) checkRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Refused) {
+// planRows counts the rows to delete into d, and returns how many of them are samples.
+func (s *State) planRows(all []DeletedRows, d *Deletion) (samples uint64, _ *Refused) {
 	type counter struct {
 		ModelName
 		scores bool
@@ -385,7 +394,7 @@ func countsAny(counted []loop.EvidenceModel, models []ModelName) bool {
 	})
 }
 
-// voidRows voids rows that checkRows has accepted.
+// voidRows voids rows that planRows has accepted.
 func (s *State) voidRows(all []DeletedRows) {
 	byPart := map[uint64]*set{}
 	for i := range all {
@@ -416,8 +425,8 @@ func (s *State) voidRows(all []DeletedRows) {
 // tarBlock is the alignment of samples in a pack.
 const tarBlock = 512
 
-// checkErase validates the erasure of samples, and lists in d the dataset versions that lose some.
-func (s *State) checkErase(c *Delete, d *Deletion) *Refused {
+// planErase validates the erasure of samples, and lists in d the dataset versions that lose some.
+func (s *State) planErase(c *Delete, d *Deletion) *Refused {
 	if c.Published != s.PublishedVersions() {
 		return refused(Stale, "published", "a dataset version was published meanwhile")
 	}
@@ -473,8 +482,21 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		v.Erasures = append(slices.Clip(v.Erasures), Erasure{d.Number, c.Reason, x.Rows})
 	}
 
-	// Skip the current attempt of the units in flight, so that a late delivery cannot bring an erased sample back.
-	for _, x := range c.Unjudged {
+	s.skipAttempts(c.Unjudged)
+	s.queueOverwrites(c.Addresses, d)
+
+	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
+	for _, name := range lists.SortedKeys(s.campaigns) {
+		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
+		if slices.Contains(c.Quoting, name) {
+			s.mutableCampaign(name).eraseReasons()
+		}
+	}
+}
+
+// skipAttempts moves units in flight to their next attempt, so that a late delivery cannot bring an erased sample back.
+func (s *State) skipAttempts(inFlight []UnjudgedUnit) {
+	for _, x := range inFlight {
 		u := x.Unit
 		comp := s.mutableComponent(u.Campaign, u.Round, u.Domain, u.Component)
 		for i := range u.Count {
@@ -482,22 +504,17 @@ func (s *State) erase(c *Delete, d *Deletion) {
 		}
 	}
 
-	// Queue the bytes for overwriting, under the current key of their pack.
-	for _, a := range c.Addresses {
+}
+
+// queueOverwrites lists bytes for the next purge to overwrite, under the current key of their pack.
+func (s *State) queueOverwrites(addresses []loop.Address, d *Deletion) {
+	for _, a := range addresses {
 		a.Key = s.Forwarded(a.Key)
 		if s.version >= UnfinishedDeletions && !slices.Contains(d.Packs, a.Key) {
 			d.Packs = append(d.Packs, a.Key)
 		}
 		if pending := s.retention.erasing[a.Key]; !slices.Contains(pending, a) {
 			s.retention.erasing[a.Key] = append(slices.Clip(pending), a)
-		}
-	}
-
-	// Release the packs of rejected samples that hold an erased one, and remove the reasons that may quote one.
-	for _, name := range lists.SortedKeys(s.campaigns) {
-		s.dropKept(name, func(key string) bool { return slices.Contains(c.Kept, key) })
-		if slices.Contains(c.Quoting, name) {
-			s.mutableCampaign(name).eraseReasons()
 		}
 	}
 }
@@ -531,8 +548,8 @@ func (c *campaign) eraseReasons() {
 	}
 }
 
-// checkUnseal rejects the reopening of a model version that is not sealed, or from which a round was decided.
-func (s *State) checkUnseal(name string, d *Deletion) *Refused {
+// planUnseal rejects the reopening of a model version that is not sealed, or from which a round was decided.
+func (s *State) planUnseal(name string, d *Deletion) *Refused {
 	line, version, _ := strings.Cut(name, "@")
 	switch v, ok := s.Model(line, version); {
 	case !ok:

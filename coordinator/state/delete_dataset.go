@@ -14,13 +14,12 @@ import (
 // still in use may be removed: a version is in use if an unfinished campaign or a mixture (a dataset that mixes
 // versions of others) depends on it. The checks also fill in d, the record of what will be deleted.
 
-// checkDeleteDataset validates the deletion of one or all versions of a dataset, and lists them in d.
-func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
+// planDeleteDataset validates the deletion of one or all versions of a dataset, and lists them in d.
+func (s *State) planDeleteDataset(c *Delete, d *Deletion) *Refused {
 	var targets []*DatasetVersion
 	for _, v := range s.datasets[c.Name] {
 		if c.Version == 0 || v.Version == c.Version { // 0 selects all versions
 			targets = append(targets, v)
-			d.External = v.Import != nil
 		}
 	}
 
@@ -30,15 +29,16 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	if c.Version != 0 {
 		d.Name = DatasetName{c.Name, c.Version}.String()
 	}
-	if r := s.checkUnused(targets, "" /* except */, d); r != nil {
+	if r := s.planVersions(targets, "" /* except */, d); r != nil {
 		return r
 	}
 
 	// Round n of a campaign publishes version n. If that of its last round were missing, the leader would publish it
 	// again.
 	last := targets[len(targets)-1]
+	d.External = last.Import != nil // imported data may be personal
 	publisher := s.campaigns[last.Campaign]
-	if publisher != nil && isRoundSet(last) && last.Version == len(publisher.rounds) {
+	if publisher != nil && publishedByRound(last) && last.Version == len(publisher.rounds) {
 		return refused(Conflict, "dataset", "%s@%d is the last version of campaign %q, whose samples it holds",
 			last.Name, last.Version, last.Campaign).
 			remedy("delete the campaign with all its samples: hone campaign delete " + last.Campaign)
@@ -51,9 +51,9 @@ func (s *State) checkDeleteDataset(c *Delete, d *Deletion) *Refused {
 	return nil
 }
 
-// isRoundSet reports whether a round of the version's campaign published it: the version belongs to the campaign's
-// training or evaluation set, and not to a subset under another name.
-func isRoundSet(v *DatasetVersion) bool {
+// publishedByRound reports whether a version is of its campaign's training or evaluation set. Unlike [ownDatasetNames],
+// that excludes the revised sets.
+func publishedByRound(v *DatasetVersion) bool {
 	return v.Campaign != "" && (v.Name == v.Campaign || v.Name == loop.EvaluationSet(v.Campaign))
 }
 
@@ -66,8 +66,8 @@ func (c *campaign) finished() bool {
 	return !c.anyComponent(func(k *component) bool { return !k.terminal() })
 }
 
-// checkDeleteCampaign validates the deletion of a campaign, and lists the versions of its datasets in d.
-func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
+// planDeleteCampaign validates the deletion of a campaign, and lists the versions of its datasets in d.
+func (s *State) planDeleteCampaign(name string, d *Deletion) *Refused {
 	c := s.campaigns[name]
 	switch {
 	case c == nil || c.deleted:
@@ -83,15 +83,15 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 	// The campaign's own datasets go with it. Subsets of its samples under other names must be deleted first.
 	var campaignVersions []*DatasetVersion
 	var subsets []string
-	for _, set := range s.Datasets() {
-		versions := s.datasets[set]
+	for _, dataset := range s.Datasets() {
+		versions := s.datasets[dataset]
 		if versions[0].Campaign != name {
 			continue
 		}
-		if slices.Contains(campaignSets(name), set) {
+		if slices.Contains(ownDatasetNames(name), dataset) {
 			campaignVersions = append(campaignVersions, versions...)
 		} else {
-			subsets = append(subsets, set)
+			subsets = append(subsets, dataset)
 		}
 	}
 
@@ -100,17 +100,20 @@ func (s *State) checkDeleteCampaign(name string, d *Deletion) *Refused {
 			name, strings.Join(subsets, ", ")).
 			remedy("delete that first: hone dataset delete " + subsets[0])
 	}
-	return s.checkUnused(campaignVersions, name, d)
+	return s.planVersions(campaignVersions, name, d)
 }
 
-// checkUnused lists the versions in d, and rejects their deletion if one is in use. Uses by the campaign named except
+// planVersions lists the versions in d, and rejects their deletion if one is in use. Uses by the campaign named except
 // do not count.
-func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deletion) *Refused {
+func (s *State) planVersions(versions []*DatasetVersion, except string, d *Deletion) *Refused {
+	for _, v := range versions {
+		d.Datasets = append(d.Datasets, DatasetName{v.Name, v.Version})
+	}
+
 	// Go from the newest version to the oldest, so that the message names each user once, with its newest version.
 	var uses []string
 	listed := map[string]bool{}
 	for _, v := range slices.Backward(versions) {
-		d.Datasets = append(d.Datasets, DatasetName{v.Name, v.Version})
 		for _, user := range s.usersOf(v, except) {
 			if !listed[user] {
 				listed[user] = true
@@ -119,7 +122,6 @@ func (s *State) checkUnused(versions []*DatasetVersion, except string, d *Deleti
 		}
 	}
 
-	slices.Reverse(d.Datasets)
 	if len(uses) > 0 {
 		return refused(Conflict, "dataset", "%s", strings.Join(uses, "; ")).
 			remedy("first close such a campaign, or delete such a mixture")
@@ -136,7 +138,7 @@ func (s *State) usersOf(v *DatasetVersion, except string) (users []string) {
 				users = append(users, fmt.Sprintf("the %s campaign %s (%s)", c.state(), name, how))
 			}
 		}
-		if v.Campaign == name && isRoundSet(v) {
+		if v.Campaign == name && publishedByRound(v) {
 			addUse("it publishes the dataset")
 		}
 
@@ -172,10 +174,10 @@ func (s *State) removeVersions(names []DatasetName) {
 	for _, name := range names {
 		versions := s.datasets[name.Name]
 		i := s.datasetPosition(name)
-		s.unreference(versions[i].Manifest.Key)
-		s.unreference(versions[i].Addresses.Key)
+		s.releaseKey(versions[i].Manifest.Key)
+		s.releaseKey(versions[i].Addresses.Key)
 		for _, key := range versions[i].Packs {
-			s.unreference(key)
+			s.releaseKey(key)
 		}
 
 		s.datasets[name.Name] = slices.Delete(slices.Clone(versions), i, i+1)
@@ -185,21 +187,21 @@ func (s *State) removeVersions(names []DatasetName) {
 	}
 }
 
-// removeCampaign leaves a closed campaign without rounds, which no list shows. It keeps the name taken, makes late
-// deliveries count as closed, and still meters their cost (C14).
+// removeCampaign replaces a campaign by a tombstone, which is closed, has no rounds, and is not listed. The tombstone
+// keeps the name taken, makes late deliveries count as closed, and still meters their cost (C14).
 func (s *State) removeCampaign(name string) {
 	s.dropKept(name, func(string) bool { return true })
 	c := s.mutableCampaign(name)
 	for i := range c.proposals {
 		if key := c.proposals[i].EvidenceKey; key != "" {
-			s.unreference(key)
+			s.releaseKey(key)
 		}
 	}
 
 	s.removeChanges(func(change *loop.Change) bool {
 		ofCampaign := change.Round != nil && change.Round.Round.Campaign == name
 		if ofCampaign && change.Round.EvidenceKey != "" {
-			s.unreference(change.Round.EvidenceKey)
+			s.releaseKey(change.Round.EvidenceKey)
 		}
 		return ofCampaign
 	})
@@ -209,8 +211,8 @@ func (s *State) removeCampaign(name string) {
 	c.review = reviewState{}
 	c.streak = rejectionStreak{}
 	c.deduplication = Deduplication{}
-	// Answers counts the steering commands. Raising it makes a delayed one stale (C10).
-	c.steered = Steered{To: Closed, At: s.logTime, Answers: c.steered.Answers + 1}
+	// Advancing the steering version makes a delayed command stale (C10).
+	c.steered = Steered{To: Closed, At: s.logTime, Advances: c.steered.Advances + 1}
 	c.deleted = true
 }
 
@@ -223,7 +225,7 @@ func (s *State) dropKept(campaign string, drop func(key string) bool) {
 	review := &s.mutableCampaign(campaign).review
 	review.kept = slices.DeleteFunc(slices.Clone(review.kept), func(pack loop.Object) bool {
 		if drop(pack.Key) {
-			s.unreference(pack.Key)
+			s.releaseKey(pack.Key)
 		}
 		return drop(pack.Key)
 	})

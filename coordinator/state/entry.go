@@ -24,7 +24,7 @@ func (e *Entry) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode entry: %w", err)
 	}
-	return append([]byte{byte(e.needs())}, body...), nil
+	return append([]byte{byte(e.requiredVersion())}, body...), nil
 }
 
 // DecodeEntry decodes the output of Encode, in any encoding version that this build supports.
@@ -50,7 +50,7 @@ func DecodeEntryUpTo(b []byte, version int) (Entry, error) {
 			return Entry{}, fmt.Errorf("decode entry: command %d is not one command", i)
 		}
 	}
-	if needs := e.needs(); needs > int(b[0]) {
+	if needs := e.requiredVersion(); needs > int(b[0]) {
 		return Entry{}, fmt.Errorf("decode entry: it is of version %d, but has what only version %d has", b[0], needs)
 	}
 	return e, nil

@@ -15,7 +15,8 @@ import (
 // avoid wasting more work.
 const haltAfterRejections = 64
 
-// rejectionStreak counts the rejections of a campaign whose gates have not accepted any sample yet.
+// rejectionStreak counts the rejections of a campaign whose gates have not accepted any sample yet. After the first
+// acceptance it is reset by every commit, and only tells haltFailingCampaigns that the commit has rejected something.
 type rejectionStreak struct {
 	Rejected uint64 `cbor:"1,keyasint"`
 	// Name, Gate and Reason describe the first rejection; Alike counts the rejections with that gate and reason.
@@ -57,6 +58,7 @@ func (s *State) rejectionVerb() string {
 	return "rejected"
 }
 
+// rejecterName describes who rejected a sample. A rejection without a gate's name is the generator's own.
 func rejecterName(name string) string {
 	if name == "" {
 		return "the generator"
@@ -71,8 +73,9 @@ func (s *State) reject(comp *component, d *Delivered, r *Rejected) {
 	c := s.campaigns[d.Unit.Campaign]
 	name := d.Unit.Name(int(r.Offset))
 
-	// Doubted marks a suspect worker. A refund needs a next attempt, and no sample name has one beyond loop.MaxAttempt.
-	if (c.steered.Halt || d.Doubted) && name.Attempt < loop.MaxAttempt {
+	// A refund needs a next attempt, and no sample name has one beyond loop.MaxAttempt.
+	suspectWorker := d.Doubted
+	if (c.steered.Halt || suspectWorker) && name.Attempt < loop.MaxAttempt {
 		refunded := comp.refunded.get(name.Index) + 1
 		if c.steered.Halt {
 			refunded = name.Attempt + 1 // refund all earlier attempts too
@@ -113,17 +116,8 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 		}
 
 		c = s.mutableCampaign(name)
-		accepted := c.accepted()
-
-		// Halt for the streak, and refund every component, if it is long enough and no other worker's first samples are
-		// awaited. Otherwise halt only if a dataset version would be empty.
-		reason := c.streak.haltReason(s.rejectionVerb())
-		affected := func(int, *component) bool { return true }
-		haltsForStreak := !accepted && c.streak.Rejected >= haltAfterRejections && !slices.Contains(commit.Awaited, name)
-		if !haltsForStreak {
-			reason, affected = c.emptyVersionReason(s.rejectionVerb())
-		}
-		if accepted {
+		reason, affected := c.haltCause(s.rejectionVerb(), slices.Contains(commit.Awaited, name))
+		if c.accepted() {
 			c.streak = rejectionStreak{}
 		}
 		if reason == "" {
@@ -147,15 +141,27 @@ func (s *State) haltFailingCampaigns(commit *Commit) (halted []Halted) {
 	return halted
 }
 
+// componentFilter selects the components whose attempts a halt refunds.
+type componentFilter func(round int, comp *component) bool
+
+// haltCause returns why the campaign must halt, or "" if it need not. A long streak halts it, unless other workers are
+// still generating their first samples. So does a dataset version that would be empty.
+func (c *campaign) haltCause(verb string, awaitsOtherWorkers bool) (reason string, affected componentFilter) {
+	if !c.accepted() && c.streak.Rejected >= haltAfterRejections && !awaitsOtherWorkers {
+		return c.streak.haltReason(verb), func(int, *component) bool { return true }
+	}
+	return c.emptyVersionReason(verb)
+}
+
 // halt pauses a campaign because of its gates' rejections; c must come from mutableCampaign.
 func (s *State) halt(c *campaign, reason string) {
 	c.steered = Steered{
-		To:      Paused,
-		At:      s.logTime,
-		Author:  SystemAuthor,
-		Reason:  reason,
-		Answers: c.steered.Answers + 1, // advances the steering version, so that commands in flight are stale
-		Halt:    true,
+		To:       Paused,
+		At:       s.logTime,
+		Author:   SystemAuthor,
+		Reason:   reason,
+		Advances: c.steered.Advances + 1, // commands in flight become stale
+		Halt:     true,
 	}
 }
 
@@ -167,8 +173,8 @@ func (c *campaign) accepted() bool {
 
 // emptyVersionReason explains why a dataset version of the latest round would be empty, and returns a filter for that
 // version's components. reason is empty if the version has samples or is still being generated.
-func (c *campaign) emptyVersionReason(verb string) (reason string, affected func(round int, comp *component) bool) {
-	// After a revoke, an abandoned index may have been at any attempt, so refundAttempts could not tell its next.
+func (c *campaign) emptyVersionReason(verb string) (reason string, affected componentFilter) {
+	// refundAttempts does not work after a revoke.
 	if c.lastRevoke > 0 {
 		return "", nil
 	}
@@ -221,7 +227,11 @@ func (c *campaign) emptyDomainReason(domain loop.Domain, verb string) (reason st
 }
 
 // refundAttempts reopens the indices that gates abandoned, and stops all attempts so far from counting towards the
-// limit. No sample of the component may ever have been committed.
+// limit.
+//
+// An abandoned index does not store its attempt, so the next one is inferred. With maxAttempts 3 and 2 refunded, it was
+// abandoned after the attempts 0 to 4, and continues at 5. A revoke also advances the attempt, and breaks this
+// inference. So no sample of the component may ever have been committed.
 func (k *component) refundAttempts(maxAttempts int) {
 	// k.reasons groups the abandoned indices by gate and reason. Reopen and drop the groups that gates caused. The group
 	// otherReasons has no gate, but collects the overflow of their reasons.

@@ -10,7 +10,7 @@ import (
 // version as the round, and component 0. A campaign and an imported dataset therefore cannot share a name (I2).
 func (s *State) importDataset(c *Import) Event {
 	versions := s.datasets[c.Name]
-	if rejection := s.checkOwner(c.Name, datasetOwner{imported: true}); rejection != nil {
+	if rejection := s.checkOrigin(c.Name, datasetOrigin{imported: true}); rejection != nil {
 		return *rejection
 	}
 

@@ -357,8 +357,8 @@ type ErasedExamples struct {
 	Positions Indices `cbor:"2,keyasint"`
 }
 
-// checkExamples counts the examples to erase into d.
-func (s *State) checkExamples(all []ErasedExamples, d *Deletion) *Refused {
+// planExamples counts the examples to erase into d.
+func (s *State) planExamples(all []ErasedExamples, d *Deletion) *Refused {
 	for _, x := range all {
 		if x.Positions.set.end() > uint64(len(s.labelling[x.Space].Examples)) {
 			return refused(Invalid, "examples", "space %q has no such examples", x.Space)
@@ -368,7 +368,7 @@ func (s *State) checkExamples(all []ErasedExamples, d *Deletion) *Refused {
 	return nil
 }
 
-// eraseExamples removes the names and labels of examples that checkExamples has accepted (C35).
+// eraseExamples removes the names and labels of examples that planExamples has accepted (C35).
 func (s *State) eraseExamples(all []ErasedExamples) {
 	for _, x := range all {
 		l := s.labelling[x.Space]

@@ -10,7 +10,7 @@ import (
 	"hone/loop"
 )
 
-// Spent is a campaign's total usage over all meter readings (C14).
+// Spent is a campaign's total spending over all meter readings (C14).
 type Spent struct {
 	// Millis is generator time in milliseconds; Micros is cost in millionths of the campaign's currency.
 	Millis uint64
@@ -26,7 +26,7 @@ type Spent struct {
 //
 // To bound the state, the greatest readings are kept in two generations: when current is full, it becomes previous, and
 // the old previous is dropped. So a connection is kept until at least metersPerGeneration newer ones have reported. If
-// it reports again after that, its usage counts twice.
+// it reports again after that, its spending counts twice.
 type meters struct {
 	spent             Spent
 	usage             loop.Usage // replaced, never modified, like Meter.Usage
@@ -74,7 +74,7 @@ func (s *State) account(a *Account) Event {
 	return Accounted{}
 }
 
-// recordReadings adds the increase of each reading to its campaign's usage. Readings for unknown campaigns are ignored.
+// recordReadings adds the increase of each reading to its campaign's spending. It ignores unknown campaigns.
 func (s *State) recordReadings(readings []Meter) {
 	for i := range readings {
 		r := &readings[i]
@@ -88,7 +88,8 @@ func (s *State) recordReadings(readings []Meter) {
 	}
 }
 
-// Exceeds reports whether any value of a reading is greater than that of an earlier one.
+// Exceeds reports whether a reading has more time, cost or usage than an earlier one. Loading and UsageMicros are not
+// compared, because they are parts of Millis and Micros.
 func (m *Meter) Exceeds(last Meter) bool {
 	return m.Millis > last.Millis || m.Micros > last.Micros || len(Increase(last.Usage, m.Usage)) > 0
 }
@@ -125,16 +126,15 @@ func (m *meters) record(reading Meter) {
 		reading.Millis += last.Millis
 	}
 
-	next := Meter{
-		Connection: reading.Connection,
-		Millis:     max(last.Millis, reading.Millis),
-		Micros:     max(last.Micros, reading.Micros),
-		Loading:    max(last.Loading, reading.Loading),
-	}
-
 	increase := Increase(last.Usage, reading.Usage)
-	next.Usage = last.Usage.Plus(increase)
-	next.UsageMicros = max(last.UsageMicros, reading.UsageMicros)
+	next := Meter{
+		Connection:  reading.Connection,
+		Millis:      max(last.Millis, reading.Millis),
+		Micros:      max(last.Micros, reading.Micros),
+		Loading:     max(last.Loading, reading.Loading),
+		Usage:       last.Usage.Plus(increase),
+		UsageMicros: max(last.UsageMicros, reading.UsageMicros),
+	}
 
 	// Charge the campaign with the increase.
 	m.usage = m.usage.Plus(increase)
@@ -166,7 +166,7 @@ func saturatingAdd(a, b uint64) uint64 {
 	return a + b
 }
 
-// Spent returns a campaign's total usage; ok is false if the campaign does not exist.
+// Spent returns a campaign's total spending; ok is false if the campaign does not exist.
 func (s *State) Spent(campaign string) (spent Spent, ok bool) {
 	c := s.campaigns[campaign]
 	if c == nil {
@@ -183,87 +183,19 @@ func (s *State) Reading(campaign, connection string) Meter {
 	return Meter{}
 }
 
-// Price returns the campaign's price with its usage so far folded into the hourly rate, for estimates.
+// Price returns the campaign's price for estimates. Its hourly rate includes the cost of usage per generator hour so
+// far: a rate of 2, after tokens for 30 in 10 hours, becomes 2 + 30/10 = 5.
 func (c *Campaign) Price() loop.Price {
 	return c.Campaign.Price.Including(float64(c.Spent.UsageMicros)/1e6, float64(c.Spent.Millis))
 }
 
-// endAtCostLimit ends a campaign that has reached its cost limit, and abandons all its outstanding indices (C14).
-func (s *State) endAtCostLimit(g *GiveUp) Event {
-	c := s.campaigns[g.Campaign]
-	switch {
-	case g.Version != c.version():
-		return *staleCampaignVersion("version", g.Version, c.version())
-	case len(c.rounds) == 0:
-		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
-	}
-
-	if r := checkAuthorAndReason("", g.Reason); r != nil {
-		return *r
-	}
-
-	c = s.mutableCampaign(g.Campaign)
-	const includeUnreserved = true
-	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, includeUnreserved)}
-	if c.pendingProposal() != nil {
-		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
-	}
-
-	// Reduce the request to what the rounds have decided, so that no further round opens.
-	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
-		c.amend(Amendment{
-			Samples: decided,
-			Rounds:  len(c.rounds),
-			At:      s.logTime,
-			Author:  SystemAuthor,
-			Reason:  g.Reason,
-		})
-	}
-	return event
-}
-
-// SystemAuthor is the author of automatic changes: the rounds that Hone proposes, and the amendments that end a
-// campaign at its cost limit or goal.
-const SystemAuthor = "hone"
-
-// decidedSamples returns the sum of the training quotas of the campaign's rounds.
-func (c *campaign) decidedSamples() (samples uint64) {
-	for _, r := range c.rounds {
-		for _, comp := range r.components {
-			if comp.domain == loop.Train {
-				samples += comp.quota
-			}
-		}
-	}
-	return samples
-}
-
-// abandonOpen abandons the open indices and, if includeUnreserved is set, the rest of each quota too. It returns their
-// number. c must come from mutableCampaign.
-func (c *campaign) abandonOpen(reason string, includeUnreserved bool) (indices uint64) {
-	for n, r := range c.rounds {
-		for i, comp := range r.components {
-			if comp.open.count == 0 && (!includeUnreserved || comp.reserved == comp.quota) {
-				continue
-			}
-			component := c.mutableRound(n + 1).mutableComponent(i)
-			if includeUnreserved {
-				component.reserve(component.quota) // opens the remaining indices
-			}
-			indices += component.open.count
-			component.abandonOpen(reason)
-		}
-	}
-	return indices
-}
-
 // toRecord returns the stored form of the meters. It is nil if there is no usage, as in snapshots that predate meters.
-func (m *meters) toRecord() *spentRecord {
+func (m *meters) toRecord() *metersRecord {
 	if len(m.current) == 0 {
 		return nil
 	}
 
-	return &spentRecord{
+	return &metersRecord{
 		Millis:      m.spent.Millis,
 		Micros:      m.spent.Micros,
 		Loading:     m.spent.Loading,
@@ -290,7 +222,7 @@ func meterRecords(readings []Meter) (records []meterRecord) {
 }
 
 // restore is the inverse of toRecord.
-func (m *meters) restore(r *spentRecord) (err error) {
+func (m *meters) restore(r *metersRecord) (err error) {
 	m.spent = Spent{r.Millis, r.Micros, r.Loading, r.UsageMicros}
 	m.usage = r.Usage
 

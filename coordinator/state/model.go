@@ -19,7 +19,8 @@ type modelLine struct {
 	versions   []ModelVersion
 	// sealed are positions in versions, in the order of sealing.
 	sealed []int
-	// positions maps a version to its position. It is derived, append-only, and shared across generations.
+	// positions maps a version to its position. It is derived, and a snapshot encodes only versions and sealed. So all
+	// generations can share it.
 	positions map[string]int
 }
 
@@ -72,6 +73,7 @@ func (s *State) countRows(m ModelName, space string, scores bool, rows int64) {
 		i = len(v.Posted)
 		v.Posted = append(v.Posted, SpaceRows{Space: space, Scores: scores})
 	}
+	// Rows from before TracingSpaces were never counted here, so removing them would make the count negative.
 	v.Posted[i].Rows = max(0, v.Posted[i].Rows+rows)
 }
 
@@ -124,11 +126,14 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 	v.Posted = slices.DeleteFunc(slices.Clone(v.Posted), hiddenRows)
 	v.TrainedOn = slices.DeleteFunc(slices.Clone(v.TrainedOn), hiddenDataset)
 	v.Partial = slices.DeleteFunc(slices.Clone(v.Partial), func(p PartialSet) bool {
-		name, number, _ := strings.Cut(p.EvalSet, "@")
+		name, number, _ := strings.Cut(p.EvalSet, "@") // a partly evaluated set, as NAME@VERSION
 		version, _ := strconv.Atoi(number)
 		return hiddenDataset(DatasetName{name, version})
 	})
-	return concernsNoSpace || len(v.Posted)+len(v.TrainedOn) > 0 || v.Rows+v.Scores > 0
+
+	concernsVisibleSpace := len(v.Posted)+len(v.TrainedOn) > 0
+	hasRowsLeft := v.Rows+v.Scores > 0 // includes rows from before TracingSpaces, whose space is unknown
+	return concernsNoSpace || concernsVisibleSpace || hasRowsLeft
 }
 
 // sealModel seals a model version if its row count is what the caller expects. The sealing order defines the age of

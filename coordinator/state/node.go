@@ -116,3 +116,66 @@ func (s *State) Node(name string) (Node, bool) {
 	n, ok := s.nodes[name]
 	return n, ok
 }
+
+// Tenure is a period in which one leader writes to the lake. Its random ID distinguishes histories that began as copies
+// of one data directory (C18). The leader keeps a mark in the lake, with its tenure and position. A state that does not
+// include a mark (see [State.Includes]) is of another history than the lake.
+//
+// For example, a directory is copied at position 100 of tenure A, and the original goes on to mark (A, 150). The copy
+// begins tenure B at 100, so its A ends at 100, and it does not include the mark.
+type Tenure struct {
+	ID string `cbor:"1,keyasint"`
+	// Start is the [State.Position] at which it began, and the previous tenure ended.
+	Start uint64 `cbor:"2,keyasint"`
+}
+
+// BeginTenure starts a [Tenure]. Result: TenureBegun.
+type BeginTenure struct {
+	ID string `cbor:"1,keyasint"`
+}
+
+// TenureBegun is the result of BeginTenure.
+type TenureBegun struct{ Tenure }
+
+func (TenureBegun) event() {}
+
+// tenuresKept bounds the tenures in the state. A leader removes the marks of earlier ones from the lake.
+const tenuresKept = 1000
+
+// beginTenure appends a tenure, and drops the oldest beyond tenuresKept. A repeated command returns the same tenure.
+func (s *State) beginTenure(c *BeginTenure) Event {
+	if i := s.tenureIndex(c.ID); i >= 0 {
+		return TenureBegun{s.tenures[i]}
+	}
+
+	tenure := Tenure{ID: c.ID, Start: s.Position()}
+	recent := s.tenures[max(0, len(s.tenures)+1-tenuresKept):]
+	s.tenures = append(slices.Clip(recent), tenure)
+	return TenureBegun{tenure}
+}
+
+func (s *State) tenureIndex(id string) int {
+	return slices.IndexFunc(s.tenures, func(t Tenure) bool { return t.ID == id })
+}
+
+// Position grows with every change of the catalogue and every dataset version.
+func (s *State) Position() uint64 { return s.sequence + uint64(s.PublishedVersions()) }
+
+// TenurePosition returns the last position of a tenure in this history, and whether the history has the tenure.
+func (s *State) TenurePosition(id string) (position uint64, known bool) {
+	// A tenure ends where the next starts, and the latest extends to the present. An unknown one has no valid position.
+	i := s.tenureIndex(id)
+	if i+1 < len(s.tenures) {
+		return s.tenures[i+1].Start, i >= 0
+	}
+	return s.Position(), i >= 0
+}
+
+// Includes reports whether this history has all changes that a tenure made up to a position.
+func (s *State) Includes(tenure string, position uint64) bool {
+	last, known := s.TenurePosition(tenure)
+	return known && position <= last
+}
+
+// HasTenures reports whether any tenure has begun.
+func (s *State) HasTenures() bool { return len(s.tenures) > 0 }

@@ -31,7 +31,7 @@ func (s *State) Epoch() uint64 { return s.epoch }
 // epoch.
 func (s *State) References(key string) bool {
 	_, ok := s.referenced[key]
-	return ok && !s.retention.releases(key)
+	return ok && !s.retention.awaitsRemoval(key)
 }
 
 // Referenced returns the object keys that the state references directly, in no particular order. Most packs are
@@ -39,15 +39,18 @@ func (s *State) References(key string) bool {
 func (s *State) Referenced() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for key := range s.referenced {
-			// Skip the evidence that a deletion has released, and name a rewritten pack by its current key.
-			if !s.retention.evidence[key] && !yield(s.Forwarded(key)) {
+			// Unlike References, this includes a pack that awaits removal: its other samples are still in use. So
+			// it is kept until it is rewritten, and is then named by its new key.
+			if !s.retention.releasedEvidence[key] && !yield(s.Forwarded(key)) {
 				return
 			}
 		}
 	}
 }
 
-// PackLists returns the keys of the objects that reference packs (archives of samples) on the state's behalf:
+// PackLists returns the keys of the objects that reference packs (archives of samples) on the state's behalf. Garbage
+// collection reads them to learn which whole objects to keep. A version's address object says where its samples' bytes
+// are, and may be a delta: the difference from that of a base version. The objects are:
 //
 //   - the catalogue's sample parts;
 //   - the address objects of dataset versions with revoked samples, whose rows in the sample parts are void;
@@ -67,7 +70,8 @@ func (s *State) PackLists() []string {
 	for _, versions := range s.datasets {
 		for i, v := range versions {
 			isBase := func(earlier *DatasetVersion) bool { return earlier.Version == v.Base }
-			if v.Base != 0 && !slices.ContainsFunc(versions[:i], isBase) {
+			baseIsElsewhere := v.Base != 0 && !slices.ContainsFunc(versions[:i], isBase) // deleted, or BaseRevised
+			if baseIsElsewhere {
 				keys = append(keys, v.Manifest.Key, v.Addresses.Key)
 			} else if v.Revoked() > 0 && len(v.Packs) == 0 { // a version with Packs references them directly
 				keys = append(keys, v.Addresses.Key)
@@ -78,7 +82,10 @@ func (s *State) PackLists() []string {
 }
 
 // SampleLists returns the objects that give the address of every sample in use: the catalogue's sample parts, with
-// their void rows, and the address objects of the dataset versions that have samples without a live row.
+// their void rows, and the address objects of the dataset versions that have samples without a live row. A revoked
+// sample's row is void, and a protected version never has rows (C31).
+//
+// Unlike [State.PackLists], it serves to find the unused byte ranges inside packs, which a purge overwrites.
 func (s *State) SampleLists() (lists []loop.Part) {
 	for space := range s.spaces {
 		for _, added := range s.Parts(loop.SampleParts, space) {
@@ -96,8 +103,8 @@ func (s *State) SampleLists() (lists []loop.Part) {
 	return lists
 }
 
-// reference increments the reference count of a key and returns the interned key.
-func (s *State) reference(key string) string {
+// retainKey increments the reference count of a key and returns the interned key.
+func (s *State) retainKey(key string) string {
 	r, ok := s.referenced[key]
 	if !ok {
 		r.key = key
@@ -113,8 +120,8 @@ type refCount struct {
 	count int
 }
 
-// unreference decrements the reference count of a key.
-func (s *State) unreference(key string) {
+// releaseKey decrements the reference count of a key.
+func (s *State) releaseKey(key string) {
 	r := s.referenced[key]
 	invariant(r.count > 0, "%s was not referenced", key)
 	r.count--
@@ -177,63 +184,3 @@ func (s *State) admitObject(field string, o *loop.Object) *Refused {
 	}
 	return nil
 }
-
-// Tenure is a period in which one leader writes to the lake. Its random ID distinguishes histories that began as copies
-// of one data directory (C18). The leader keeps a mark in the lake, with its tenure and position. A state that does not
-// include a mark (see [State.Includes]) is of another history than the lake.
-type Tenure struct {
-	ID string `cbor:"1,keyasint"`
-	// Start is the [State.Position] at which it began, and the previous tenure ended.
-	Start uint64 `cbor:"2,keyasint"`
-}
-
-// BeginTenure starts a [Tenure]. Result: TenureBegun.
-type BeginTenure struct {
-	ID string `cbor:"1,keyasint"`
-}
-
-// TenureBegun is the result of BeginTenure.
-type TenureBegun struct{ Tenure }
-
-func (TenureBegun) event() {}
-
-// tenuresKept bounds the tenures in the state. A leader removes the marks of earlier ones from the lake.
-const tenuresKept = 1000
-
-// beginTenure appends a tenure, and drops the oldest beyond tenuresKept. A repeated command returns the same tenure.
-func (s *State) beginTenure(c *BeginTenure) Event {
-	if i := s.tenureIndex(c.ID); i >= 0 {
-		return TenureBegun{s.tenures[i]}
-	}
-
-	tenure := Tenure{ID: c.ID, Start: s.Position()}
-	recent := s.tenures[max(0, len(s.tenures)+1-tenuresKept):]
-	s.tenures = append(slices.Clip(recent), tenure)
-	return TenureBegun{tenure}
-}
-
-func (s *State) tenureIndex(id string) int {
-	return slices.IndexFunc(s.tenures, func(t Tenure) bool { return t.ID == id })
-}
-
-// Position grows with every change of the catalogue and every dataset version.
-func (s *State) Position() uint64 { return s.sequence + uint64(s.PublishedVersions()) }
-
-// TenurePosition returns the last position of a tenure in this history, and whether the history has the tenure.
-func (s *State) TenurePosition(id string) (position uint64, known bool) {
-	// A tenure ends where the next starts, and the latest extends to the present.
-	i := s.tenureIndex(id)
-	if i+1 < len(s.tenures) {
-		return s.tenures[i+1].Start, i >= 0
-	}
-	return s.Position(), i >= 0
-}
-
-// Includes reports whether this history has all changes that a tenure made up to a position.
-func (s *State) Includes(tenure string, position uint64) bool {
-	last, known := s.TenurePosition(tenure)
-	return known && position <= last
-}
-
-// HasTenures reports whether any tenure has begun.
-func (s *State) HasTenures() bool { return len(s.tenures) > 0 }

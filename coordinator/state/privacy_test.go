@@ -147,7 +147,7 @@ func TestEveryFieldIsFilteredOrSharedC39(t *testing.T) {
 		filtered = "spaces policies classes campaigns models datasets labelling auditLog retention budgeting hidden "
 		public   = "cluster logTime epoch version generators nodes removedInstances workers holds assets sequence "
 		// No response lists these, except to operators or through package access.
-		internal = "changes keys access generation checking lastCompaction referenced void tenures"
+		internal = "changes keys access generation checking lastRemoval referenced void tenures"
 	)
 
 	for field := range reflect.TypeFor[State]().Fields() {

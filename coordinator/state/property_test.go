@@ -133,7 +133,7 @@ func (m *machine) steer(t *rapid.T) {
 	name := rapid.SampledFrom(m.campaigns).Draw(t, "campaign").Name
 	now, _ := m.state.Steered(name)
 	m.enter(t, Entry{Commands: []Command{{SteerCampaign: &SteerCampaign{
-		Campaign: name, To: to, Version: rapid.SampledFrom([]int{0, now.Version(), now.Version(), now.Answers}).Draw(t, "version"),
+		Campaign: name, To: to, Version: rapid.SampledFrom([]int{0, now.Version(), now.Version(), now.Advances}).Draw(t, "version"),
 		Author: fmt.Sprint("author ", rapid.IntRange(0, 9).Draw(t, "author")), Reason: "because"}}}})
 }
 

@@ -133,7 +133,7 @@ func (s *State) proposeRound(cmd *ProposeRound) Event {
 		Open:            opening,
 	}
 	if opening.EvidenceKey != "" {
-		next.EvidenceKey = s.reference(opening.EvidenceKey)
+		next.EvidenceKey = s.retainKey(opening.EvidenceKey)
 	}
 
 	// Resolve the proposal that this one supersedes. For a user's edit, record which shares it changes.
@@ -277,7 +277,7 @@ func (b *builder) addProposal(r *Proposal) error {
 	p := *r
 	p.Serial = len(b.campaign.proposals) + 1
 	if p.EvidenceKey != "" {
-		b.s.reference(p.EvidenceKey)
+		b.s.retainKey(p.EvidenceKey)
 	}
 	b.campaign.proposals = append(b.campaign.proposals, p)
 	return nil

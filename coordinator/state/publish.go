@@ -74,7 +74,8 @@ func (s *State) publish(c *Publish) Event {
 		Base:      c.Base,
 	}
 
-	// A version that did not wait for the replacements of rejected samples must be revised once they arrive (C32).
+	// The proposer sets Checked only if indices are still pending, as when a version does not wait for the replacements
+	// of rejected samples. Such a version must be revised once they arrive (C32).
 	isTrainingSet := c.Name == c.Campaign
 	if c.Checked && isTrainingSet {
 		version.Revise = s.expectedSamples(c.Campaign, c.Version) > version.Samples
@@ -147,11 +148,11 @@ func reuseIndices(selection []Selected, versions []*DatasetVersion) {
 // referenceDataset references a version's manifest, address object and packs, so that they are never garbage-collected
 // (C18, C26). Packs that are not listed here are referenced through PackLists.
 func (s *State) referenceDataset(v *DatasetVersion) {
-	s.reference(v.Manifest.Key)
-	s.reference(v.Addresses.Key)
+	s.retainKey(v.Manifest.Key)
+	s.retainKey(v.Addresses.Key)
 	for i, key := range v.Packs {
 		// A campaign's versions share most packs, so intern the key.
-		v.Packs[i] = s.reference(key)
+		v.Packs[i] = s.retainKey(key)
 	}
 }
 
@@ -197,7 +198,7 @@ func (s *State) checkPublish(c *Publish, latest int) *Refused {
 		lastRevoke = max(lastRevoke, campaign.lastRevoke)
 	}
 
-	if r := s.checkOwner(c.Name, datasetOwner{campaign: c.Campaign}); r != nil {
+	if r := s.checkOrigin(c.Name, datasetOrigin{campaign: c.Campaign}); r != nil {
 		return r
 	}
 
@@ -251,7 +252,7 @@ func (s *State) admitManifest(c *Publish) *Refused {
 
 	base := DatasetName{c.Name, c.Base}
 	if c.Base == BaseRevised {
-		base = revisedBy(c)
+		base = revisionTarget(c)
 	}
 	if _, ok := s.Dataset(base.Name, base.Version); !ok {
 		return refused(Stale, "base", "there is no dataset %s", base)
@@ -268,7 +269,15 @@ const deltaRadix = 32
 // That is usually the previous version. Every 32nd version goes back 32, every 1,024th 1,024, and so on. So for each
 // base-32 digit of the version's number, a reader follows at most 31 deltas, and a row is stored once.
 //
-// A revision uses the revised version, unless the usual base is a later revision of the same rounds.
+// A revision is a delta of the version that it revises. But if that was revised before, and the usual base covers the
+// same rounds, the usual base is used.
+//
+//	version                            base
+//	cars@32                            none
+//	cars@33                            cars@32
+//	cars@64                            cars@32
+//	cars.revised@1, of cars@3          cars@3 (BaseRevised)
+//	cars.revised@2, of cars@3 again    cars.revised@1
 func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	// step is the largest power of deltaRadix that divides the version's number.
 	step := 1
@@ -285,9 +294,10 @@ func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	}
 
 	if c.Revises != 0 && f.state.version >= PublishingUnderReview {
-		name := revisedBy(c)
+		name := revisionTarget(c)
 		v, ok := f.state.Dataset(name.Name, name.Version)
-		if ok && (v.Revised == 0 || lastRound(base.Selection) != lastRound(v.Selection)) {
+		baseRevisesSameRounds := v.Revised != 0 && lastRound(base.Selection) == lastRound(v.Selection)
+		if ok && !baseRevisesSameRounds {
 			return v, BaseRevised
 		}
 	}
@@ -302,16 +312,16 @@ func lastRound(selection []Selected) int {
 	return selection[len(selection)-1].Round
 }
 
-// datasetOwner identifies what a dataset belongs to. campaign is empty for imported and mixed datasets.
-type datasetOwner struct {
+// datasetOrigin says where a dataset's samples come from: a campaign, an import or, if neither is set, a mixture.
+type datasetOrigin struct {
 	campaign string
 	imported bool
 }
 
-// checkOwner rejects a dataset name that belongs to, or is reserved for, another owner.
-func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
+// checkOrigin rejects a dataset name that belongs to, or is reserved for, another origin.
+func (s *State) checkOrigin(name string, wanted datasetOrigin) *Refused {
 	if versions := s.datasets[name]; len(versions) > 0 {
-		current := datasetOwner{campaign: versions[0].Campaign, imported: versions[0].Import != nil}
+		current := datasetOrigin{campaign: versions[0].Campaign, imported: versions[0].Import != nil}
 		switch {
 		case current == wanted:
 		case current.imported:
@@ -324,7 +334,7 @@ func (s *State) checkOwner(name string, wanted datasetOwner) *Refused {
 	}
 
 	includeRevised := s.version >= Claiming // before, the names of revised sets were not reserved
-	if campaign := s.publisher(name, includeRevised); campaign != "" && campaign != wanted.campaign {
+	if campaign := s.reservingCampaign(name, includeRevised); campaign != "" && campaign != wanted.campaign {
 		return refused(Conflict, "name", "the name is kept for the datasets of campaign %q", campaign).
 			remedy(anotherName)
 	}
@@ -451,86 +461,6 @@ func (s *State) checkSelection(field, campaign string, selection []Selected) (sa
 
 func compareSelected(a, b Selected) int {
 	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Component, b.Component))
-}
-
-// source is the origin of samples: a campaign or, if campaign is empty, an imported dataset.
-type source struct {
-	campaign, dataset string
-	provenance        Provenance
-}
-
-// addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
-// does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
-// The versions that get one are added to affected.
-func (s *State) addAdvisories(origin source, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
-	for _, dataset := range lists.SortedKeys(s.datasets) {
-		versions := s.datasets[dataset]
-		for i, v := range versions {
-			updated := v.withAdvisory(origin, names)
-			if updated == nil {
-				continue
-			}
-			if c.Reason != "" && !slices.Contains(updated.Withdrawn, c.Reason) {
-				updated.Withdrawn = append(slices.Clone(updated.Withdrawn), c.Reason)
-			}
-
-			// Each training version holds all earlier rounds, so only the latest is revised.
-			latestTraining := dataset == origin.campaign && i == len(versions)-1
-			revisable := latestTraining || dataset == loop.EvaluationSet(origin.campaign)
-			if c.Revise && origin.campaign != "" && revisable {
-				updated.Revise = true
-			} else if s.version >= PublishingUnderReview {
-				updated.Revised = 0 // an earlier revision lacks this sample's replacement
-			}
-
-			affected[DatasetName{v.Name, v.Version}] = true
-
-			// A snapshot or a reader may share the version and the slice, so replace both.
-			versions = slices.Clone(versions)
-			versions[i] = updated
-			s.datasets[dataset] = versions
-		}
-	}
-}
-
-// withAdvisory returns a copy of v with an advisory for the named samples that it contains, or nil if it contains none.
-func (v *DatasetVersion) withAdvisory(origin source, names []loop.Name) *DatasetVersion {
-	// v is of the origin's campaign, or is the imported dataset itself.
-	if v.Campaign == origin.campaign && (origin.campaign != "" || v.Name == origin.dataset) {
-		contained := selectedNames(v.Selection, names)
-		if len(contained) == 0 {
-			return nil
-		}
-		updated := *v
-		updated.Advisory = withSelected(v.Advisory, contained)
-		updated.keepProvenance(origin, contained, v.Advisory)
-		return &updated
-	}
-
-	// A mixture keeps its advisories with its sources, of which at most one has this origin.
-	for i, source := range v.Sources {
-		if source.Campaign != origin.campaign || (origin.campaign == "" && source.Dataset != origin.dataset) {
-			continue
-		}
-
-		contained := selectedNames(source.Selection, names)
-		if len(contained) == 0 {
-			return nil
-		}
-
-		updated := *v
-		updated.Sources = slices.Clone(v.Sources)
-		updated.Sources[i].Advisory = withSelected(source.Advisory, contained)
-		updated.keepProvenance(origin, contained, source.Advisory)
-		return &updated
-	}
-
-	return nil
-}
-
-// selectedNames returns the names that a selection contains, in a new slice.
-func selectedNames(selection []Selected, names []loop.Name) []loop.Name {
-	return lists.Filter(names, func(name loop.Name) bool { return selectionContains(selection, name) })
 }
 
 func compareDatasets(a, b DatasetName) int {

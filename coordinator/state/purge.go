@@ -23,34 +23,38 @@ import (
 type retention struct {
 	// deletions only grows or is replaced, so snapshots share it.
 	deletions []Deletion
-	// purged is the number of deletions, from the first on, whose data has left the lake, except for packs set aside.
-	purged int
-	// rebuilt is the sequence of the last purge of external data. Views and caches that are older hold copies of it.
-	rebuilt uint64
+	// The data of the deletions 1 to purgedThrough has left the lake, except for packs set aside.
+	purgedThrough int
+	// lastExternalPurge is a sequence. Views and caches that are older hold copies of the purged data.
+	lastExternalPurge uint64
 	// erasing holds, by pack, the samples that must still be overwritten. forwarded maps the key of a rewritten pack to
 	// that of its successor, in which the other samples have the same offsets.
 	erasing   map[string][]loop.Address
 	forwarded map[string]string
-	// evidence is derived: the keys of the evidence objects that deletions have released.
-	evidence map[string]bool
-	// begun lists the requests that have not ended: see TrackDeletion. The slice is replaced, never modified.
-	begun []Deletion
+	// releasedEvidence is derived: the keys of the evidence objects that deletions have released.
+	releasedEvidence map[string]bool
+	// unfinished lists the requests that have not ended: see TrackDeletion. The slice is replaced, never modified.
+	unfinished []Deletion
 }
 
 func newRetention() retention {
-	return retention{erasing: map[string][]loop.Address{}, forwarded: map[string]string{}, evidence: map[string]bool{}}
+	return retention{
+		erasing:          map[string][]loop.Address{},
+		forwarded:        map[string]string{},
+		releasedEvidence: map[string]bool{},
+	}
 }
 
-// snapshot returns a copy to encode. It omits evidence, which is not stored.
+// snapshot returns a copy to encode. It omits releasedEvidence, which is not stored.
 func (r *retention) snapshot() retention {
 	return retention{
-		deletions: r.deletions,
-		purged:    r.purged,
-		rebuilt:   r.rebuilt,
-		erasing:   maps.Clone(r.erasing),
-		forwarded: maps.Clone(r.forwarded),
+		deletions:         r.deletions,
+		purgedThrough:     r.purgedThrough,
+		lastExternalPurge: r.lastExternalPurge,
+		erasing:           maps.Clone(r.erasing),
+		forwarded:         maps.Clone(r.forwarded),
 
-		begun: r.begun,
+		unfinished: r.unfinished,
 	}
 }
 
@@ -58,19 +62,19 @@ func (r *retention) snapshot() retention {
 func (r *retention) record(d Deletion) {
 	r.deletions = append(r.deletions, d)
 	for _, key := range d.Evidence {
-		r.evidence[key] = true
+		r.releasedEvidence[key] = true
 	}
 }
 
-// releases reports whether a deletion has marked an object for removal, although rounds or versions may still name
+// awaitsRemoval reports whether a deletion has marked an object for removal, although rounds or versions may still name
 // its key.
-func (r *retention) releases(key string) bool {
-	return r.evidence[key] || r.forwarded[key] != "" || r.erasing[key] != nil
+func (r *retention) awaitsRemoval(key string) bool {
+	return r.releasedEvidence[key] || r.forwarded[key] != "" || r.erasing[key] != nil
 }
 
 // TrackDeletion records that the leader has begun to search for the data of a deletion or, with Ended, that it has
-// rejected the request. A request that is neither rejected nor applied stays listed as unfinished. Conditions are never
-// stored, so a later request of the same kind, name and reason counts as its repetition. Result: DeletionTracked.
+// rejected the request. A request that is neither rejected nor applied stays listed as unfinished. The user's filter is
+// never stored, so a later request of the same kind, name and reason counts as its repetition. Result: DeletionTracked.
 type TrackDeletion struct {
 	Kind   DeletionKind `cbor:"1,keyasint"`
 	Name   string       `cbor:"2,keyasint,omitempty"`
@@ -79,7 +83,7 @@ type TrackDeletion struct {
 	Ended  bool         `cbor:"5,keyasint,omitempty"`
 }
 
-// trackDeletion removes an earlier entry for the same request from the begun ones and, unless it has ended, adds it.
+// trackDeletion removes an earlier entry for the same request and, unless the request has ended, lists it again.
 func (s *State) trackDeletion(c *TrackDeletion) Event {
 	if refusal := checkAuthorAndReason(c.Author, c.Reason); refusal != nil {
 		return *refusal
@@ -92,9 +96,9 @@ func (s *State) trackDeletion(c *TrackDeletion) Event {
 		Author: c.Author,
 		Reason: c.Reason,
 	}
-	repeated := s.retention.endBegun(&d)
+	repeated := s.retention.finishTracked(&d)
 	if !c.Ended {
-		s.retention.begun = append(s.retention.begun, d)
+		s.retention.unfinished = append(s.retention.unfinished, d)
 	}
 	return DeletionTracked{Repeated: repeated}
 }
@@ -104,26 +108,30 @@ type DeletionTracked struct{ Repeated bool }
 
 func (DeletionTracked) event() {}
 
-// endBegun removes the begun request that d repeats, and reports whether there was one.
-func (r *retention) endBegun(d *Deletion) bool {
-	before := len(r.begun)
-	r.begun = slices.DeleteFunc(slices.Clone(r.begun), func(begun Deletion) bool {
+// finishTracked removes the unfinished request that d repeats, and reports whether there was one.
+func (r *retention) finishTracked(d *Deletion) bool {
+	before := len(r.unfinished)
+	r.unfinished = slices.DeleteFunc(slices.Clone(r.unfinished), func(begun Deletion) bool {
 		return begun.Kind == d.Kind && begun.Name == d.Name && begun.Reason == d.Reason
 	})
-	return len(r.begun) < before
+	return len(r.unfinished) < before
 }
 
-// BegunDeletions returns the requests that are running or were interrupted. Their spaces are unknown, so a view that
-// hides any space has none.
+// BegunDeletions returns the requests that are running or were interrupted. Their spaces are unknown, so a partial
+// state ([State.VisibleTo]) has none.
 func (s *State) BegunDeletions() []Deletion {
 	if s.Partial() {
 		return nil
 	}
-	return s.retention.begun
+	return s.retention.unfinished
 }
 
-// Purge records a step in removing deleted data from the lake (C35). Without Pack, it drops the parts that have no
-// live row. The command is idempotent. Result: Purged.
+// Purge records a step in removing deleted data from the lake (C35). The command is idempotent. Result: Purged.
+//
+//	fields set                       step
+//	Pack, Rewritten, Erased, Unused  forwards one pack to its rewritten copy
+//	none                             drops the parts that have no live row
+//	Through, Since, SetAside         drops those parts too, and marks deletions as purged
 type Purge struct {
 	// Pack was rewritten as Rewritten, with the first Erased of its erased samples overwritten. Rewritten is empty if
 	// the pack no longer exists.
@@ -153,7 +161,8 @@ func (p SetAsidePack) mayHold(d *Deletion) bool {
 	if d.Kind != DeleteSamples && d.Kind != DeleteAssets {
 		return false
 	}
-	return p.Unused || len(d.Packs) == 0 || slices.Contains(d.Packs, p.Key)
+	packsUnknown := len(d.Packs) == 0 // earlier releases did not record them
+	return p.Unused || packsUnknown || slices.Contains(d.Packs, p.Key)
 }
 
 // Purged is the result of Purge.
@@ -161,7 +170,7 @@ type Purged struct{}
 
 func (Purged) event() {}
 
-// purge records that one pack was rewritten, or that the deletions up to c.Through have left the lake.
+// purge applies one of the steps of [Purge].
 func (s *State) purge(c *Purge) Event {
 	r := &s.retention
 	if c.Pack != "" {
@@ -171,28 +180,37 @@ func (s *State) purge(c *Purge) Event {
 		return *refused(Invalid, "through", "there is no deletion %d", c.Through)
 	}
 
-	// Drop the parts whose rows are all void.
-	var empty []uint64
+	s.dropParts(s.emptyParts())
+
+	// External data may be personal, and must leave the files of the nodes' views too.
+	newlyPurged := r.deletions[min(r.purgedThrough, c.Through):c.Through]
+	if slices.ContainsFunc(newlyPurged, func(d Deletion) bool { return d.External }) {
+		// [State.Changes] reports lastExternalPurge with every change, and a view that sees a new value is rebuilt from
+		// the first change. So the old Deleted changes can go. The empty one gives the views a change to read.
+		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
+		r.lastExternalPurge = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
+	}
+
+	r.markPurged(c)
+	return Purged{}
+}
+
+// emptyParts returns the references of the parts whose rows are all void.
+func (s *State) emptyParts() (empty []uint64) {
 	for _, reference := range lists.SortedKeys(s.void) {
 		if change, ok := s.findChange(reference); ok && s.liveRows(change) == 0 {
 			empty = append(empty, reference)
 		}
 	}
-	s.dropParts(empty)
+	return empty
+}
 
-	// External data may be personal, and must leave the files of the nodes' views too.
-	newlyPurged := r.deletions[min(r.purged, c.Through):c.Through]
-	if slices.ContainsFunc(newlyPurged, func(d Deletion) bool { return d.External }) {
-		// Every view is now rebuilt from the first change, and so needs no Deleted changes.
-		s.removeChanges(func(change *loop.Change) bool { return change.Deleted != nil })
-		r.rebuilt = s.addChange(loop.Change{Deleted: &loop.Deleted{}})
-	}
-
-	// Mark each deletion as purged, unless a pack that was set aside may still hold its data.
+// markPurged marks each deletion up to c.Through as purged, unless a pack that was set aside may still hold its data.
+func (r *retention) markPurged(c *Purge) {
 	r.deletions = slices.Clone(r.deletions)
 	for i := range c.Through {
 		d := &r.deletions[i]
-		if d.Purged(r.purged) {
+		if d.Purged(r.purgedThrough) {
 			continue
 		}
 
@@ -207,8 +225,7 @@ func (s *State) purge(c *Purge) Event {
 			d.Packs = nil
 		}
 	}
-	r.purged = max(r.purged, c.Through)
-	return Purged{}
+	r.purgedThrough = max(r.purgedThrough, c.Through)
 }
 
 // forward records that a pack was rewritten without its erased samples. The command is stale if more samples of the
@@ -260,7 +277,7 @@ func (s *State) dropParts(references []uint64) {
 		delete(s.void, reference) // first, so that describePart does not list the void rows
 		part := s.describePart(change)
 		dropped[reference] = true
-		s.unreference(part.Part.Object.Key)
+		s.releaseKey(part.Part.Object.Key)
 		s.addChange(loop.Change{Deleted: &loop.Deleted{
 			Kind:  part.Part.Kind,
 			Space: part.Part.Space,
@@ -279,7 +296,7 @@ func (s *State) dropParts(references []uint64) {
 // Deletions returns all deletions, oldest first, and how many of them are purged from the lake. The slice must not be
 // modified.
 func (s *State) Deletions() (all []Deletion, purged int) {
-	return slices.Clip(s.retention.deletions), s.retention.purged
+	return slices.Clip(s.retention.deletions), s.retention.purgedThrough
 }
 
 // DeletionByID returns the deletion that a request has made.
@@ -304,7 +321,7 @@ func (s *State) Forwarded(key string) string {
 }
 
 // EvidenceDeleted reports whether an evidence object was released because it counted deleted rows.
-func (s *State) EvidenceDeleted(key string) bool { return s.retention.evidence[key] }
+func (s *State) EvidenceDeleted(key string) bool { return s.retention.releasedEvidence[key] }
 
 // deletedVersions calls visit with every deleted dataset version, oldest deletion first.
 func (s *State) deletedVersions(visit func(DatasetName, *Deletion)) {
@@ -400,7 +417,8 @@ type forwardedRecord struct {
 
 // retention writes the deletions and their progress to a snapshot; addDeletion and addRetention read them back.
 func (e *emitter) retention(r *retention) {
-	if len(r.deletions)+len(r.begun) == 0 {
+	// The leader purges only for a deletion, so without one nothing is forwarded either.
+	if len(r.deletions)+len(r.unfinished) == 0 {
 		return
 	}
 
@@ -408,7 +426,7 @@ func (e *emitter) retention(r *retention) {
 		e.put(&record{Deletion: &r.deletions[i]})
 	}
 
-	stored := &retentionRecord{Purged: r.purged, Rebuilt: r.rebuilt, Begun: r.begun}
+	stored := &retentionRecord{Purged: r.purgedThrough, Rebuilt: r.lastExternalPurge, Begun: r.unfinished}
 	for _, pack := range lists.SortedKeys(r.erasing) {
 		stored.Erasing = append(stored.Erasing, r.erasing[pack]...)
 	}
@@ -439,9 +457,9 @@ func (b *builder) addRetention(stored *retentionRecord) error {
 		return errOrder
 	}
 
-	r.purged = stored.Purged
-	r.rebuilt = stored.Rebuilt
-	r.begun = stored.Begun
+	r.purgedThrough = stored.Purged
+	r.lastExternalPurge = stored.Rebuilt
+	r.unfinished = stored.Begun
 	for _, a := range stored.Erasing {
 		r.erasing[a.Key] = append(r.erasing[a.Key], a)
 	}

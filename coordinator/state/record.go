@@ -8,53 +8,55 @@ import "hone/loop"
 // Each type named …Record is the stored form of a type of the state, whose fields are documented there. A type of the
 // state that has CBOR tags is stored as it is, so its tags are part of the format (C25). Only the numbers in the tags
 // are stored, and they must never change. They imply no order, and their gaps mean nothing.
+//
+// The order of the records is:
+//
+//	Header, Space, Policy, Generator, Classes
+//	for each campaign: Campaign, each Round with its Components, Proposal, Review
+//	Model, Changes, Keys, Packs, Dataset, Deletion, Retention
+//	Node, RemovedInstances, Token, Assignment, AuditLog, Budgeting, Worker, Hold, Labelling
 type record struct {
-	Header    *headerRecord    `cbor:"1,keyasint,omitempty"`
-	Space     *SpaceVersion    `cbor:"2,keyasint,omitempty"`
-	Policy    *PolicyVersion   `cbor:"3,keyasint,omitempty"`
-	Generator *loop.Generator  `cbor:"4,keyasint,omitempty"`
-	Campaign  *campaignRecord  `cbor:"5,keyasint,omitempty"`
-	Round     *roundRecord     `cbor:"6,keyasint,omitempty"`
-	Component *componentRecord `cbor:"7,keyasint,omitempty"`
-	Model     *modelRecord     `cbor:"8,keyasint,omitempty"`
-	Changes   []changeRecord   `cbor:"9,keyasint,omitempty"`
-	Keys      *keysRecord      `cbor:"10,keyasint,omitempty"`
-	Packs     []string         `cbor:"11,keyasint,omitempty"`
-	Dataset   *datasetRecord   `cbor:"12,keyasint,omitempty"`
-	// Proposal belongs to the preceding campaign, and follows its rounds.
-	Proposal *Proposal `cbor:"13,keyasint,omitempty"`
-	Node     *Node     `cbor:"14,keyasint,omitempty"`
-	// In a snapshot, records of these three kinds follow the Forgotten record.
-	Token      *Token       `cbor:"50,keyasint,omitempty"`
-	Assignment *Assignment  `cbor:"51,keyasint,omitempty"`
-	AuditLog   []AuditEntry `cbor:"52,keyasint,omitempty"`
-	// Forgotten are the instances of nodes that were removed.
-	Forgotten []string         `cbor:"15,keyasint,omitempty"`
-	Budgeting *budgetingRecord `cbor:"65,keyasint,omitempty"`
-	Worker    *SteeredWorker   `cbor:"16,keyasint,omitempty"`
-	Hold      *Hold            `cbor:"17,keyasint,omitempty"`
-	// Classes holds all classes of one space. These records follow the generators.
-	Classes *RegisterClasses `cbor:"18,keyasint,omitempty"`
-	// Deletion records follow the datasets, and Retention follows them.
+	Header     *headerRecord    `cbor:"1,keyasint,omitempty"`
+	Space      *SpaceVersion    `cbor:"2,keyasint,omitempty"`
+	Policy     *PolicyVersion   `cbor:"3,keyasint,omitempty"`
+	Generator  *loop.Generator  `cbor:"4,keyasint,omitempty"`
+	Campaign   *campaignRecord  `cbor:"5,keyasint,omitempty"`
+	Round      *roundRecord     `cbor:"6,keyasint,omitempty"`
+	Component  *componentRecord `cbor:"7,keyasint,omitempty"`
+	Model      *modelRecord     `cbor:"8,keyasint,omitempty"`
+	Changes    []changeRecord   `cbor:"9,keyasint,omitempty"`
+	Keys       *keysRecord      `cbor:"10,keyasint,omitempty"`
+	Packs      []string         `cbor:"11,keyasint,omitempty"`
+	Dataset    *datasetRecord   `cbor:"12,keyasint,omitempty"`
+	Proposal   *Proposal        `cbor:"13,keyasint,omitempty"`
+	Node       *Node            `cbor:"14,keyasint,omitempty"`
+	Token      *Token           `cbor:"50,keyasint,omitempty"`
+	Assignment *Assignment      `cbor:"51,keyasint,omitempty"`
+	AuditLog   []AuditEntry     `cbor:"52,keyasint,omitempty"`
+	// RemovedInstances are the instances of nodes that were removed.
+	RemovedInstances []string         `cbor:"15,keyasint,omitempty"`
+	Budgeting        *budgetingRecord `cbor:"65,keyasint,omitempty"`
+	Worker           *SteeredWorker   `cbor:"16,keyasint,omitempty"`
+	Hold             *Hold            `cbor:"17,keyasint,omitempty"`
+	// Classes holds all classes of one space.
+	Classes   *RegisterClasses `cbor:"18,keyasint,omitempty"`
 	Deletion  *Deletion        `cbor:"60,keyasint,omitempty"`
 	Retention *retentionRecord `cbor:"61,keyasint,omitempty"`
-	// Review belongs to the preceding campaign, and follows its proposals.
-	Review *reviewRecord `cbor:"24,keyasint,omitempty"`
-	// Labelling records come last.
-	Labelling *Labelling `cbor:"25,keyasint,omitempty"`
+	Review    *reviewRecord    `cbor:"24,keyasint,omitempty"`
+	Labelling *Labelling       `cbor:"25,keyasint,omitempty"`
 }
 
 type headerRecord struct {
 	Cluster string `cbor:"1,keyasint"`
-	// Last is the time of the last log entry.
-	Last  int64  `cbor:"2,keyasint"`
-	Epoch uint64 `cbor:"3,keyasint"`
-	// Remembered is the size of a generation of idempotency keys.
-	Remembered int      `cbor:"4,keyasint"`
-	Tenures    []Tenure `cbor:"5,keyasint,omitempty"`
+	// LogTime is the time of the last log entry.
+	LogTime int64  `cbor:"2,keyasint"`
+	Epoch   uint64 `cbor:"3,keyasint"`
+	// KeysPerGeneration is the size of a generation of idempotency keys.
+	KeysPerGeneration int      `cbor:"4,keyasint"`
+	Tenures           []Tenure `cbor:"5,keyasint,omitempty"`
 }
 
-// campaignRecord is followed by its rounds.
+// campaignRecord is followed by its rounds. Campaign is the definition as created, before any amendment.
 type campaignRecord struct {
 	Campaign      *loop.Campaign `cbor:"1,keyasint"`
 	SpaceVersion  int            `cbor:"2,keyasint"`
@@ -62,17 +64,16 @@ type campaignRecord struct {
 	Document      string         `cbor:"4,keyasint"`
 	At            int64          `cbor:"5,keyasint"`
 	LastRevoke    uint64         `cbor:"6,keyasint"`
-	// Campaign is the definition as created. The following fields are omitted for a campaign that was never steered or
-	// extended, which matches snapshots that predate them. Trial stores campaign.streak.
+	// The following fields are omitted while they are unused, which matches snapshots that predate them.
 	Steered       *Steered         `cbor:"7,keyasint,omitempty"`
 	Amendments    []Amendment      `cbor:"8,keyasint,omitempty"`
-	Spent         *spentRecord     `cbor:"9,keyasint,omitempty"`
-	Trial         *rejectionStreak `cbor:"10,keyasint,omitempty"`
+	Meters        *metersRecord    `cbor:"9,keyasint,omitempty"`
+	Streak        *rejectionStreak `cbor:"10,keyasint,omitempty"`
 	Deduplication *Deduplication   `cbor:"14,keyasint,omitempty"`
 }
 
-// spentRecord is a campaign's total usage and the per-connection readings that are still kept.
-type spentRecord struct {
+// metersRecord is a campaign's total usage and the per-connection readings that are still kept.
+type metersRecord struct {
 	Millis   uint64        `cbor:"1,keyasint"`
 	Micros   uint64        `cbor:"2,keyasint"`
 	Current  []meterRecord `cbor:"3,keyasint,omitempty"`
@@ -106,8 +107,8 @@ type componentRecord struct {
 	Rejected  uint64          `cbor:"5,keyasint"`
 	Attempts  []attemptRecord `cbor:"6,keyasint,omitempty"`
 	Reasons   []reasonRecord  `cbor:"7,keyasint,omitempty"`
-	// Spared stores component.refunded.
-	Spared []attemptRecord `cbor:"8,keyasint,omitempty"`
+	// Refunded stores component.refunded.
+	Refunded []attemptRecord `cbor:"8,keyasint,omitempty"`
 }
 
 type attemptRecord struct {
@@ -131,13 +132,13 @@ type modelRecord struct {
 // changeRecord is one catalogue change. Its sequence is implied by its position, except after a gap. Spaces and rounds
 // are referenced by name, because the snapshot already contains them.
 type changeRecord struct {
-	At      int64       `cbor:"1,keyasint"`
-	Space   string      `cbor:"2,keyasint,omitempty"`
-	Version int         `cbor:"3,keyasint,omitempty"`
-	Round   string      `cbor:"4,keyasint,omitempty"`
-	Number  int         `cbor:"5,keyasint,omitempty"`
-	Part    *partRecord `cbor:"6,keyasint,omitempty"`
-	Void    *voidRecord `cbor:"7,keyasint,omitempty"`
+	At            int64       `cbor:"1,keyasint"`
+	Space         string      `cbor:"2,keyasint,omitempty"`
+	SpaceVersion  int         `cbor:"3,keyasint,omitempty"`
+	RoundCampaign string      `cbor:"4,keyasint,omitempty"`
+	RoundNumber   int         `cbor:"5,keyasint,omitempty"`
+	Part          *partRecord `cbor:"6,keyasint,omitempty"`
+	Void          *voidRecord `cbor:"7,keyasint,omitempty"`
 	// Sequence is set only if it is not the previous change's plus one.
 	Sequence uint64 `cbor:"8,keyasint,omitempty"`
 	// First and Last are set for a part that replaced others.
@@ -169,7 +170,7 @@ type objectRecord struct {
 }
 
 // keysRecord holds the uses of idempotency keys of one generation: the current one or, if Previous is set, the one
-// before. Uses has them in order, each packed into packedKey bytes as key, body, sequence.
+// before. Uses has them in order, each packed into packedKeySize bytes as key, body, sequence.
 type keysRecord struct {
 	Previous bool   `cbor:"1,keyasint,omitempty"`
 	Uses     []byte `cbor:"2,keyasint"`
@@ -207,5 +208,5 @@ type datasetRecord struct {
 const (
 	packsPerRecord = 4096
 	keysPerRecord  = 16 * chunkLength
-	packedKey      = 2*keyBytes + 8
+	packedKeySize  = 2*keyBytes + 8
 )

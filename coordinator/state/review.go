@@ -12,9 +12,6 @@ import (
 // In a review, a person gives a verdict on samples of a campaign (C32). A verdict other than acceptance withdraws a
 // committed sample. The gate scores of accepted samples calibrate the gates. So that people can also review what the
 // gates rejected, a campaign keeps the bytes of a limited number of rejected samples.
-//
-// [State.Classify] says how a delivery of a sample would be judged, so JudgedDuplicate below means that the sample is
-// committed.
 
 // Limits of review (C32).
 const (
@@ -24,8 +21,8 @@ const (
 	// MaxKeptSamples and MaxKeptBytes bound the rejected samples whose bytes a campaign keeps.
 	MaxKeptSamples = 256
 	MaxKeptBytes   = 256 << 20
-	// maxEvidenceBytes bounds the encoded size of a ReviewedSample.
-	maxEvidenceBytes = 8 << 10
+	// maxReviewedSampleBytes bounds the encoded size of a ReviewedSample.
+	maxReviewedSampleBytes = 8 << 10
 )
 
 // RecordReviews records one verdict on several samples of a campaign. Unless the verdict accepts them, it also
@@ -181,7 +178,7 @@ func (s *State) recordReviews(c *RecordReviews) Event {
 	if len(fresh) > 0 {
 		review := &s.mutableCampaign(c.Campaign).review
 		review.verdicts = append(review.verdicts, fresh...)
-		review.calibrate()
+		review.deriveCalibration()
 	}
 	return event
 }
@@ -217,9 +214,9 @@ func (s *State) checkReviews(c *RecordReviews) (fresh []Review, r *Refused) {
 			continue
 		case previous != nil && (previous.Verdict != loop.ReviewAccept || !c.Overrule):
 			return nil, verdictConflict(field, previous)
-		case previous != nil && s.Classify(c.Campaign, sample.Name) != JudgedDuplicate:
-			// The accepted sample is not committed any more, or never was. It must still be removable from the
-			// calibration.
+		case previous != nil && !s.isCommitted(c.Campaign, sample.Name):
+			// A reviewer accepted a sample that a gate had rejected, or that was withdrawn since, and is now overruled.
+			// There is nothing to withdraw, but the new verdict takes the sample's scores out of the calibration.
 			sample = previous.Sample
 		default:
 			if r := s.checkReviewed(field, c.Campaign, &sample); r != nil {
@@ -262,12 +259,12 @@ func verdictConflict(field string, previous *Review) *Refused {
 
 // checkReviewed rejects a sample that is not what the proposer read.
 func (s *State) checkReviewed(field, campaign string, sample *ReviewedSample) *Refused {
-	if encoded, err := encoding.Marshal(sample); err != nil || len(encoded) > maxEvidenceBytes {
+	if encoded, err := encoding.Marshal(sample); err != nil || len(encoded) > maxReviewedSampleBytes {
 		return refused(Invalid, field, "the scores of %s cannot be encoded in %d bytes",
-			sample.Name.Key(), maxEvidenceBytes)
+			sample.Name.Key(), maxReviewedSampleBytes)
 	}
 
-	committed := s.Classify(campaign, sample.Name) == JudgedDuplicate
+	committed := s.isCommitted(campaign, sample.Name)
 	switch {
 	case s.componentOf(campaign, sample.Name) == nil:
 		return refused(NotFound, field, "campaign %q has no sample %s", campaign, sample.Name.Key())
@@ -281,8 +278,8 @@ func (s *State) checkReviewed(field, campaign string, sample *ReviewedSample) *R
 	return nil
 }
 
-// calibrate derives the scores of the accepted samples, in the order of their verdicts.
-func (r *reviewState) calibrate() {
+// deriveCalibration derives the scores of the accepted samples, in the order of their verdicts.
+func (r *reviewState) deriveCalibration() {
 	r.calibration = nil
 	r.digests = nil
 	latest := LatestReviews(r.verdicts)
@@ -326,13 +323,13 @@ func (r *reviewState) keptTotal() (total Kept) {
 	return total
 }
 
-// keepPack references a pack of rejected samples, unless that would exceed the campaign's limits. An unreferenced pack
-// is garbage-collected (C18).
+// keepPack references a pack of rejected samples, unless that would exceed the maximum. The leader enforces the lower
+// limit of [State.KeptRejections]. An unreferenced pack is garbage-collected (C18).
 func (s *State) keepPack(c *campaign, pack loop.Object) bool {
 	fits := pack.Rows > 0 && pack.Bytes <= MaxKeptBytes &&
 		c.review.keptTotal().Add(&pack).Within(Kept{MaxKeptSamples, MaxKeptBytes})
 	if fits {
-		pack.Key = s.reference(pack.Key)
+		pack.Key = s.retainKey(pack.Key)
 		c.review.kept = append(c.review.kept, pack)
 	}
 	return fits
@@ -373,6 +370,6 @@ func (b *builder) addReviewing(r *reviewRecord) error {
 		}
 	}
 	b.campaign.review.verdicts = r.Verdicts
-	b.campaign.review.calibrate()
+	b.campaign.review.deriveCalibration()
 	return nil
 }

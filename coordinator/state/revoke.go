@@ -36,10 +36,10 @@ func (s *State) revoke(c *Revoke) Event {
 	s.beginWrite()
 	event := Revoked{Imported: imported}
 	affected := map[DatasetName]bool{} // the versions that get an advisory
-	var sources []source               // in the order of the command
-	names := map[source][]loop.Name{}
+	var origins []sampleOrigin         // in the order of the command
+	names := map[sampleOrigin][]loop.Name{}
 
-	// Reopen the indices, and group the samples by their source for the advisories.
+	// Reopen the indices, and group the samples by their origin for the advisories.
 	for _, sample := range revocable {
 		comp := s.mutableComponent(sample.Campaign, sample.Name.Round, sample.Name.Domain, sample.Name.Component)
 		comp.reopen(sample.Name.Index, sample.Name.Attempt)
@@ -50,10 +50,10 @@ func (s *State) revoke(c *Revoke) Event {
 			comp.abandon(sample.Name.Index, "revoked after the campaign was closed")
 		}
 
-		origin := source{campaign: sample.Campaign, provenance: sample.Provenance}
+		origin := sampleOrigin{campaign: sample.Campaign, provenance: sample.Provenance}
 		names[origin] = append(names[origin], sample.Name)
 		if len(names[origin]) == 1 {
-			sources = append(sources, origin)
+			origins = append(origins, origin)
 		}
 		event.Reopened = append(event.Reopened, sample)
 	}
@@ -71,7 +71,7 @@ func (s *State) revoke(c *Revoke) Event {
 
 	// Add advisories to the dataset versions that contain the samples: first the generated ones, then the imported
 	// ones.
-	for _, origin := range sources {
+	for _, origin := range origins {
 		s.mutableCampaign(origin.campaign).lastRevoke = event.Sequence
 		s.addAdvisories(origin, names[origin], c, affected)
 	}
@@ -82,7 +82,7 @@ func (s *State) revoke(c *Revoke) Event {
 	}
 
 	for _, name := range lists.SortedKeys(datasets) {
-		s.addAdvisories(source{dataset: name}, datasets[name], c, affected)
+		s.addAdvisories(sampleOrigin{dataset: name}, datasets[name], c, affected)
 	}
 
 	event.Advisories = slices.SortedFunc(maps.Keys(affected), compareDatasets)
@@ -105,9 +105,8 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 			revoked.Name.Attempt = comp.attempt(revoked.Name.Index)
 		}
 
-		// JudgedDuplicate means that the sample is committed at this attempt.
 		id := sample{revoked.Campaign, revoked.Name}
-		if s.Classify(revoked.Campaign, revoked.Name) != JudgedDuplicate || seen[id] {
+		if !s.isCommitted(revoked.Campaign, revoked.Name) || seen[id] {
 			continue
 		}
 		seen[id] = true
@@ -142,6 +141,11 @@ func (s *State) checkRevoke(c *Revoke) (revocable []RevokedSample, rows map[uint
 	return revocable, rows, nil
 }
 
+// isCommitted reports whether a sample is committed at the attempt in its name.
+func (s *State) isCommitted(campaign string, name loop.Name) bool {
+	return s.Classify(campaign, name) == JudgedDuplicate
+}
+
 // checkImported returns the imported samples that are not withdrawn yet.
 func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused) {
 	seen := map[ImportedSample]bool{}
@@ -160,14 +164,100 @@ func (s *State) checkImported(c *Revoke) (revocable []ImportedSample, r *Refused
 	return revocable, nil
 }
 
+// sampleOrigin groups revoked samples: those of one campaign and provenance or, if campaign is empty, those of one
+// imported dataset.
+type sampleOrigin struct {
+	campaign, dataset string
+	provenance        Provenance
+}
+
+// matches reports whether a dataset of a campaign, or of none, has samples of this origin.
+func (o sampleOrigin) matches(campaign, dataset string) bool {
+	return campaign == o.campaign && (campaign != "" || dataset == o.dataset)
+}
+
+// addAdvisories adds an advisory to every dataset version that contains one of the revoked samples. The version's data
+// does not change (I8, C13). A version that contains an earlier attempt got its advisory when that attempt was revoked.
+// The versions that get one are added to affected.
+func (s *State) addAdvisories(origin sampleOrigin, names []loop.Name, c *Revoke, affected map[DatasetName]bool) {
+	for _, dataset := range s.Datasets() {
+		versions := s.datasets[dataset]
+		for i, v := range versions {
+			updated := v.withAdvisory(origin, names)
+			if updated == nil {
+				continue
+			}
+			if c.Reason != "" && !slices.Contains(updated.Withdrawn, c.Reason) {
+				updated.Withdrawn = append(slices.Clone(updated.Withdrawn), c.Reason)
+			}
+
+			// Each training version holds all earlier rounds, so only the latest is revised.
+			latestTraining := dataset == origin.campaign && i == len(versions)-1
+			revisable := latestTraining || dataset == loop.EvaluationSet(origin.campaign)
+			if c.Revise && origin.campaign != "" && revisable {
+				updated.Revise = true
+			} else if s.version >= PublishingUnderReview {
+				updated.Revised = 0 // an earlier revision lacks this sample's replacement
+			}
+
+			name := DatasetName{v.Name, v.Version}
+			affected[name] = true
+			*s.mutableDataset(name) = *updated
+		}
+	}
+}
+
+// withAdvisory returns a copy of v with an advisory for the named samples that it contains, or nil if it contains none.
+func (v *DatasetVersion) withAdvisory(origin sampleOrigin, names []loop.Name) *DatasetVersion {
+	if origin.matches(v.Campaign, v.Name) {
+		contained := selectedNames(v.Selection, names)
+		if len(contained) == 0 {
+			return nil
+		}
+		updated := *v
+		updated.Advisory = withSelected(v.Advisory, contained)
+		updated.keepProvenance(origin, contained, v.Advisory)
+		return &updated
+	}
+
+	// A mixture keeps its advisories with its sources, of which at most one has this origin.
+	for i, source := range v.Sources {
+		if !origin.matches(source.Campaign, source.Dataset) {
+			continue
+		}
+
+		contained := selectedNames(source.Selection, names)
+		if len(contained) == 0 {
+			return nil
+		}
+
+		updated := *v
+		updated.Sources = slices.Clone(v.Sources)
+		updated.Sources[i].Advisory = withSelected(source.Advisory, contained)
+		updated.keepProvenance(origin, contained, source.Advisory)
+		return &updated
+	}
+
+	return nil
+}
+
+// selectedNames returns the names that a selection contains, in a new slice.
+func selectedNames(selection []Selected, names []loop.Name) []loop.Name {
+	return lists.Filter(names, func(name loop.Name) bool { return selectionContains(selection, name) })
+}
+
 const revisedSuffix = ".revised"
 
 // RevisedSet returns the name of the dataset that republishes a campaign's dataset with replacements for withdrawn
 // samples (C13). It needs a separate name, because version N of a campaign's dataset is always round N.
 func RevisedSet(set string) string { return set + revisedSuffix }
 
-// NextToRevise returns a version of a campaign's datasets that must be republished, because a replacement for one of
-// its withdrawn samples, or one that it lacks, is committed. It skips datasets whose revised name is too long or taken.
+// NextToRevise returns a version of a campaign's datasets that must be republished, because a replacement is committed.
+// It skips datasets whose revised name is too long or taken. There are two cases:
+//
+//   - A sample was withdrawn after publishing, and is in the version's advisory.
+//   - A reviewer rejected a sample before publishing, and the training version did not wait for its replacement (C32).
+//     The version then has fewer samples than its rounds.
 func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 	c := s.campaigns[campaign]
 	if c == nil || c.lastRevoke == 0 {
@@ -176,7 +266,7 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 
 	for _, set := range []string{campaign, loop.EvaluationSet(campaign)} {
 		name := RevisedSet(set)
-		if !loop.ValidName(name) || s.checkOwner(name, datasetOwner{campaign: campaign}) != nil {
+		if !loop.ValidName(name) || s.checkOrigin(name, datasetOrigin{campaign: campaign}) != nil {
 			continue
 		}
 
@@ -185,15 +275,13 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 				continue
 			}
 
-			// A training version is due if its rounds now have more samples than it has; any version is if a withdrawn
-			// index is committed again.
-			grown := set == campaign &&
+			lacksSamples := set == campaign &&
 				Count(s.selected(campaign, loop.Train, c.spec.DatasetStart(v.Version), v.Version)) > v.Samples
 			replaced := func(x Selected) bool {
 				comp := s.component(campaign, x.Round, x.Domain, x.Component)
 				return comp != nil && x.Indices.set.intersectionCount(&comp.committed) > 0
 			}
-			if grown || slices.ContainsFunc(v.Advisory, replaced) {
+			if lacksSamples || slices.ContainsFunc(v.Advisory, replaced) {
 				return *v, true
 			}
 		}
@@ -202,14 +290,15 @@ func (s *State) NextToRevise(campaign string) (DatasetVersion, bool) {
 	return DatasetVersion{}, false
 }
 
-// revisedBy returns the version that a command with Revises republishes.
-func revisedBy(c *Publish) DatasetName {
+// revisionTarget returns the version that a command with Revises republishes.
+func revisionTarget(c *Publish) DatasetName {
 	return DatasetName{strings.TrimSuffix(c.Name, revisedSuffix), c.Revises}
 }
 
-// linkRevision records in a revised version that c has republished it. It does nothing if c is no revision.
+// linkRevision records in a revised version that c has republished it. It does nothing if c is no revision:
+// Revises is then 0, and no version has that number.
 func (s *State) linkRevision(c *Publish) {
-	name := revisedBy(c)
+	name := revisionTarget(c)
 	i := s.datasetPosition(name)
 	if i < 0 || name.Name == c.Name || s.datasets[name.Name][i].Campaign != c.Campaign {
 		return
@@ -254,8 +343,8 @@ type KeptProvenance struct {
 }
 
 // keepProvenance records the provenance of revoked samples. It omits those that already had an advisory, because the
-// version contains an earlier attempt of them. advisory is the version's from before this revoke.
-func (v *DatasetVersion) keepProvenance(origin source, names []loop.Name, advisory []Selected) {
+// version contains an earlier attempt of them. advisory is the version's from before this revoke. It overwrites names.
+func (v *DatasetVersion) keepProvenance(origin sampleOrigin, names []loop.Name, advisory []Selected) {
 	names = slices.DeleteFunc(names, func(name loop.Name) bool { return selectionContains(advisory, name) })
 	if len(names) == 0 || origin.provenance == (Provenance{}) {
 		return

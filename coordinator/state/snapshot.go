@@ -132,11 +132,11 @@ func (f *Snapshot) encode(w io.Writer) (loop.Digest, error) {
 func (s *State) records(emit func(*record) error) error {
 	e := emitter{emit: emit}
 	e.put(&record{Header: &headerRecord{
-		Cluster:    s.cluster,
-		Last:       s.logTime,
-		Epoch:      s.epoch,
-		Remembered: s.keys.size,
-		Tenures:    s.tenures,
+		Cluster:           s.cluster,
+		LogTime:           s.logTime,
+		Epoch:             s.epoch,
+		KeysPerGeneration: s.keys.size,
+		Tenures:           s.tenures,
 	}})
 
 	for _, name := range lists.SortedKeys(s.spaces) {
@@ -184,13 +184,13 @@ func (s *State) records(emit func(*record) error) error {
 	}
 
 	if len(s.removedInstances) > 0 {
-		e.put(&record{Forgotten: s.removedInstances})
+		e.put(&record{RemovedInstances: s.removedInstances})
 	}
 
 	e.access(s)
 
 	// Split the audit log into records exactly as older builds do, because all replicas' digests must agree.
-	for generation := range slices.Chunk(s.auditLog.entries, AuditedChanges) {
+	for generation := range slices.Chunk(s.auditLog.entries, MinAuditEntriesPerAuthor) {
 		for chunk := range slices.Chunk(generation, chunkLength) {
 			e.put(&record{AuditLog: chunk})
 		}
@@ -234,14 +234,14 @@ func (e *emitter) campaign(c *campaign) {
 		At:            c.createdAt,
 		LastRevoke:    c.lastRevoke,
 		Amendments:    c.amendments,
-		Spent:         c.meters.toRecord(),
+		Meters:        c.meters.toRecord(),
 	}
 	if c.steered != (Steered{}) {
 		r.Steered = &c.steered
 	}
 
 	if c.streak.Rejected > 0 {
-		r.Trial = &c.streak
+		r.Streak = &c.streak
 	}
 	if c.deduplication != (Deduplication{}) {
 		r.Deduplication = &c.deduplication
@@ -275,7 +275,7 @@ func (e *emitter) component(comp *component) {
 	}
 
 	for _, a := range comp.refunded {
-		r.Spared = append(r.Spared, attemptRecord{a.attempt, Indices{a.indices}})
+		r.Refunded = append(r.Refunded, attemptRecord{a.attempt, Indices{a.indices}})
 	}
 	for _, a := range comp.reasons {
 		r.Reasons = append(r.Reasons, reasonRecord{a.gate, a.reason, Indices{a.indices}})
@@ -297,10 +297,10 @@ func (e *emitter) changes(changes []loop.Change) {
 		switch {
 		case c.Space != nil:
 			r.Space = c.Space.Name
-			r.Version = c.Space.Version
+			r.SpaceVersion = c.Space.Version
 		case c.Round != nil:
-			r.Round = c.Round.Round.Campaign
-			r.Number = c.Round.Round.Number
+			r.RoundCampaign = c.Round.Round.Campaign
+			r.RoundNumber = c.Round.Round.Number
 		case c.Part != nil:
 			r.Part = &partRecord{string(c.Part.Kind), c.Part.Space, objectRecord(c.Part.Object), c.Part.Void}
 		case c.Void != nil:
@@ -335,7 +335,7 @@ func (e *emitter) keys(uses *list[keyUse], previous bool) {
 			packed = append(packed, chunk[i].body[:]...)
 			packed = binary.BigEndian.AppendUint64(packed, chunk[i].sequence)
 		}
-		if len(packed) >= keysPerRecord*packedKey {
+		if len(packed) >= keysPerRecord*packedKeySize {
 			flush()
 		}
 	}

@@ -59,9 +59,9 @@ type State struct {
 
 	// The remaining fields are derived, and not stored in snapshots.
 
-	// sequence is the sequence of the last change, and lastCompaction that of the last compaction or deletion. A view
-	// that missed the compacted changes is complete again from lastCompaction on.
-	sequence, lastCompaction uint64
+	// sequence is the sequence of the last change, and lastRemoval that of the last compaction or deletion. A view
+	// that missed the compacted changes is complete again from lastRemoval on.
+	sequence, lastRemoval uint64
 	// referenced holds the reference counts of object keys (C18).
 	referenced map[string]refCount
 	// void holds the rows that do not count, by part reference (C11, C13).

@@ -7,7 +7,12 @@ import (
 )
 
 // To steer a campaign is to pause, resume or close it. Steering has a version of its own ([Steered.Version]), so that a
-// delayed command cannot undo a newer one. This file also derives a campaign's lifecycle state, and extends campaigns.
+// delayed command cannot undo a newer one. This file also derives a campaign's lifecycle state, and extends and ends
+// campaigns.
+//
+// A command that names the current version advances it, even if it changes nothing else. Suppose that a pause with
+// version 1 is delayed, and the user then resumes with version 1. The campaign is running already, but the version
+// becomes 2, so the pause is stale when it arrives. A command with version 0 is unconditional, and does not advance it.
 
 // Limits on the author and reason that a user supplies, in bytes.
 const (
@@ -44,12 +49,10 @@ func (s *State) steer(c *SteerCampaign) Event {
 		return *refused(Conflict, "campaign", "campaign %q is %s: there is nothing to pause", c.Campaign, lifecycle)
 	}
 
-	// A command that names the current version advances it, by incrementing Answers, even if it changes nothing: see
-	// [Steered.Version]. A command with version 0 is unconditional, and does not advance it.
 	versionMatches := c.Version == campaign.steered.Version()
 	if campaign.alreadyIn(c.To) {
 		if versionMatches {
-			s.mutableCampaign(c.Campaign).steered.Answers++
+			s.mutableCampaign(c.Campaign).steered.Advances++
 		}
 		return CampaignSteered{Name: c.Campaign, To: lifecycle, Duplicate: true}
 	}
@@ -60,18 +63,17 @@ func (s *State) steer(c *SteerCampaign) Event {
 	}
 
 	campaign = s.mutableCampaign(c.Campaign)
-	steered := Steered{
-		To:      c.To,
-		At:      s.logTime,
-		Author:  c.Author,
-		Reason:  c.Reason,
-		Answers: campaign.steered.Answers,
+	campaign.steered = Steered{
+		To:       c.To,
+		At:       s.logTime,
+		Author:   c.Author,
+		Reason:   c.Reason,
+		Advances: campaign.steered.Advances,
 	}
 	if versionMatches {
-		steered.Answers++
+		campaign.steered.Advances++
 	}
 
-	campaign.steered = steered
 	if c.To == Closed {
 		campaign.cutAll()
 		if campaign.pendingProposal() != nil {
@@ -98,8 +100,8 @@ func (s *State) withhold(c *SteerCampaign) Event {
 		At:       s.logTime,
 		Author:   c.Author,
 		Reason:   c.Reason,
-		Answers:  campaign.steered.Answers + 1,
-		Halt:     true,
+		Advances: campaign.steered.Advances + 1,
+		Halt:     true, // as in a halt, rejections of samples in flight use up no attempt: see [State.reject]
 		Withheld: true,
 	}
 	if campaign.steered.To == Closed { // a closed campaign stays closed, and only withholds
@@ -111,9 +113,12 @@ func (s *State) withhold(c *SteerCampaign) Event {
 	return CampaignSteered{Name: c.Campaign, To: steered.To}
 }
 
-// alreadyIn reports whether steering the campaign to a state would be a no-op: it is already in that state, or has
-// finished. A campaign that finished while paused must still be resumed, or it would be paused again after an
-// extension.
+// alreadyIn reports whether steering the campaign to a state would be a no-op.
+//
+//	to       no-op if
+//	Running  it was not left paused; one that finished while paused must be resumed, or an extension would be paused
+//	Closed   it is closed or has finished
+//	Paused   it is paused
 func (c *campaign) alreadyIn(to CampaignState) bool {
 	lifecycle := c.state()
 	switch to {
@@ -187,11 +192,80 @@ func (s *State) giveUp(g *GiveUp) Event {
 
 	switch {
 	case c.steered.To == Closed:
-		return GivenUp{Name: g.Campaign, Indices: s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false)}
-	case g.Reason != "": // only a command for the cost limit has a reason
+		abandoned := s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false /* includeUnreserved */)
+		return GivenUp{Name: g.Campaign, Indices: abandoned}
+	case g.atCostLimit():
 		return s.endAtCostLimit(g)
 	}
 	return *refused(Conflict, "campaign", "campaign %q is not closed", g.Campaign)
+}
+
+// endAtCostLimit ends a campaign that has reached its cost limit, and abandons all its outstanding indices (C14).
+func (s *State) endAtCostLimit(g *GiveUp) Event {
+	c := s.campaigns[g.Campaign]
+	switch {
+	case g.Version != c.version():
+		return *staleCampaignVersion("version", g.Version, c.version())
+	case len(c.rounds) == 0:
+		return *refused(Conflict, "campaign", "campaign %q has decided nothing that could be given up", g.Campaign)
+	}
+
+	if r := checkAuthorAndReason("", g.Reason); r != nil {
+		return *r
+	}
+
+	c = s.mutableCampaign(g.Campaign)
+	event := GivenUp{Name: g.Campaign, Indices: c.abandonOpen(g.Reason, true /* includeUnreserved */)}
+	if c.pendingProposal() != nil {
+		c.resolveProposal(ProposalVoid, s.logTime, SystemAuthor, g.Reason)
+	}
+
+	// Reduce the request to what the rounds have decided, so that no further round opens.
+	if decided := c.decidedSamples(); c.spec.Samples != decided || c.spec.Rounds != len(c.rounds) {
+		c.amend(Amendment{
+			Samples: decided,
+			Rounds:  len(c.rounds),
+			At:      s.logTime,
+			Author:  SystemAuthor,
+			Reason:  g.Reason,
+		})
+	}
+	return event
+}
+
+// SystemAuthor is the author of automatic changes: the rounds that Hone proposes, and the amendments that end a
+// campaign at its cost limit or goal.
+const SystemAuthor = "hone"
+
+// decidedSamples returns the sum of the training quotas of the campaign's rounds.
+func (c *campaign) decidedSamples() (samples uint64) {
+	for _, r := range c.rounds {
+		for _, comp := range r.components {
+			if comp.domain == loop.Train {
+				samples += comp.quota
+			}
+		}
+	}
+	return samples
+}
+
+// abandonOpen abandons the open indices and, if includeUnreserved is set, the rest of each quota too. It returns their
+// number. c must come from mutableCampaign.
+func (c *campaign) abandonOpen(reason string, includeUnreserved bool) (indices uint64) {
+	for n, r := range c.rounds {
+		for i, comp := range r.components {
+			if comp.open.count == 0 && (!includeUnreserved || comp.reserved == comp.quota) {
+				continue
+			}
+			component := c.mutableRound(n + 1).mutableComponent(i)
+			if includeUnreserved {
+				component.reserve(component.quota) // opens the remaining indices
+			}
+			indices += component.open.count
+			component.abandonOpen(reason)
+		}
+	}
+	return indices
 }
 
 // extend changes a campaign's total samples, rounds or cost limit.
@@ -261,7 +335,8 @@ func (c *campaign) checkExtension(e *ExtendCampaign) *Refused {
 		return refused(Conflict, "rounds", "all %d rounds are decided, so none is left to generate %d more samples",
 			opened, e.Samples-decided).
 			remedy("ask for more rounds, too")
-	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened): // each round to come needs a sample
+	case e.Samples > 0 && e.Samples-decided < uint64(e.Rounds-opened):
+		// Each round to come needs a sample, unless the campaign has no training samples at all.
 		return refused(Invalid, "samples", "%d samples cannot be spread over %d rounds to come",
 			e.Samples-decided, e.Rounds-opened).
 			remedy("ask for more samples or fewer rounds")

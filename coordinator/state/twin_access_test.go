@@ -111,17 +111,17 @@ func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
 	note := func(author, role string) {
 		s.Apply(Entry{At: s.Time() + 1, Index: 7, Commands: []Command{{By: &Request{Author: author, Role: role}, Note: &Note{}}}})
 	}
-	for range 2*AuditedChanges + 1 {
+	for range 2*MinAuditEntriesPerAuthor + 1 {
 		note("old", "tuner")
 	}
 
-	if kept := s.AuditLog(); len(kept) != AuditedChanges+1 || kept[0].At != AuditedChanges+1 || kept[0].Index != 0 {
+	if kept := s.AuditLog(); len(kept) != MinAuditEntriesPerAuthor+1 || kept[0].At != MinAuditEntriesPerAuthor+1 || kept[0].Index != 0 {
 		t.Fatalf("before version %d, the log must be that of older builds: %d entries from %+v on", Claiming, len(kept), kept[0])
 	}
 
 	answer[VersionRaised](t, s, raise(Claiming))
 	note("ann", "tuner")
-	for i := range 2*AuditedChanges + 1 {
+	for i := range 2*MinAuditEntriesPerAuthor + 1 {
 		note("tim", "trainer")
 		note(fmt.Sprint("stated", i), "")
 	}
@@ -131,10 +131,10 @@ func TestAnAuthorDisplacesOnlyItsOwnAuditRowsC33(t *testing.T) {
 		counts[e.Request.verifiedAuthor()]++
 	}
 
-	if want := map[string]int{"old": AuditedChanges + 1, "ann": 1, "tim": AuditedChanges + 1, "": AuditedChanges + 1}; !maps.Equal(counts, want) {
+	if want := map[string]int{"old": MinAuditEntriesPerAuthor + 1, "ann": 1, "tim": MinAuditEntriesPerAuthor + 1, "": MinAuditEntriesPerAuthor + 1}; !maps.Equal(counts, want) {
 		t.Errorf("entries by author: %v, want %v", counts, want)
 	}
-	if last := kept[len(kept)-1]; last.Number != 4*AuditedChanges+3 || last.Index != 7 {
+	if last := kept[len(kept)-1]; last.Number != 4*MinAuditEntriesPerAuthor+3 || last.Index != 7 {
 		t.Errorf("the last entry is %+v", last)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // The encoding versions of log entries and snapshots (C25). Each constant names a feature, and is the version that
 // added it, so several have the same value. A cluster starts at FirstVersion, and activates a later version once all
 // its nodes support it. A field or command that older builds do not know requires a new version, which
-// [Command.RequiredVersion] must report.
+// [Command.RequiredVersion] must report. Add a constant for a new feature, and name its fields in the comment.
 const (
 	FirstVersion = 1
 	// metering adds cost accounting and compaction.
@@ -25,14 +25,14 @@ const (
 	// sets.
 	RepeatedOutcomes = 4
 	// Halting adds the automatic pause of a campaign whose gates reject everything, gate changes, worker holds, and
-	// campaign priorities and deadlines.
+	// campaign priorities, deadlines, settings and FollowTarget, and the loading time in meters.
 	Halting = 4
 	// Observing adds observations, and campaigns that follow a changed target.
 	Observing = 4
 	// Mixing adds mixed, owned and retired dataset versions, reasons for withdrawing samples, and the datasets that a
 	// model version was trained on.
 	Mixing = 4
-	// Scoring adds sample scores, tilts, and later revisions of the decision procedure.
+	// Scoring adds sample scores, tilts, later revisions of the decision procedure, and Budget.Hold.
 	Scoring = 5
 	// Deduplicating adds the fingerprints of samples, and the rejection of duplicates.
 	Deduplicating = 5
@@ -81,7 +81,8 @@ const (
 	KeepingProvenance = 6
 	// RewordedHalts says "rejected" in the reason for a halt.
 	RewordedHalts = 6
-	// Accumulating adds the tilt that accumulates over rounds, its shapes, and the key tilt of factors.
+	// Accumulating adds the tilt that accumulates over rounds, its shapes, Budget.WholeBins, and the key tilt of
+	// factors.
 	Accumulating = 7
 	// Searching adds campaigns whose first rounds stay out of the training set.
 	Searching = 7
@@ -138,8 +139,8 @@ func (s *State) Accumulates(campaign string) bool {
 	return first.Decided.Budget != nil && first.Decided.Budget.Accumulate
 }
 
-// Revision is the latest revision of the procedure that decides rounds whose results all nodes can read. 0 is the
-// original procedure, and loop.MainEffects is the number of a later revision.
+// Revision returns the latest revision of the decision procedure that all nodes support: 0 for the original one, or
+// loop.MainEffects. It has nothing to do with the revision of a dataset version.
 func (s *State) Revision() int {
 	if s.version < Scoring {
 		return 0
@@ -147,9 +148,9 @@ func (s *State) Revision() int {
 	return loop.MainEffects
 }
 
-// needs returns the oldest encoding version that supports all commands of the entry, so that older nodes can read it
-// whenever possible.
-func (e *Entry) needs() int {
+// requiredVersion returns the oldest encoding version that supports all commands of the entry, so that older nodes can
+// read it whenever possible.
+func (e *Entry) requiredVersion() int {
 	version := FirstVersion
 	for i := range e.Commands {
 		version = max(version, e.Commands[i].RequiredVersion())

@@ -51,10 +51,16 @@ type Steered struct {
 	At     int64         `cbor:"2,keyasint"`
 	Author string        `cbor:"3,keyasint,omitempty"`
 	Reason string        `cbor:"4,keyasint,omitempty"`
-	// Answers counts the successful commands that named the current Version, including no-ops, and the halts. It is 0
+	// Advances counts the halts, and the successful commands that named the current Version, including no-ops. It is 0
 	// in snapshots that predate the field.
-	Answers int `cbor:"5,keyasint,omitempty"`
-	// Halt is set if the campaign was paused automatically because of gate rejections.
+	Advances int `cbor:"5,keyasint,omitempty"`
+	// Halt is set if the campaign was paused automatically. The combinations are:
+	//
+	//	To      Halt  Withheld  cause
+	//	any     no    no        no steering yet, or a user's
+	//	Paused  yes   no        the gates rejected everything
+	//	Paused  yes   yes       a version failed its audit
+	//	Closed  no    yes       a version of a closed campaign failed its audit
 	Halt bool `cbor:"6,keyasint,omitempty"`
 	// Withheld is set while a version is not published because of its audit (C31).
 	Withheld bool `cbor:"7,keyasint,omitempty"`
@@ -62,7 +68,7 @@ type Steered struct {
 
 // Version returns the version that a SteerCampaign must name in order not to be stale. No-ops increment it too: if a
 // resume finds the campaign running, a pause that is still in flight must not take effect afterwards.
-func (s Steered) Version() int { return 1 + s.Answers }
+func (s Steered) Version() int { return 1 + s.Advances }
 
 // Amendment is a change that creates a new campaign version. It holds the total samples and rounds, any other changed
 // settings, and the time, author and reason.
@@ -115,8 +121,8 @@ type Campaign struct {
 	Steered Steered
 	// Amendments describe the versions after the first.
 	Amendments []Amendment
-	// Wanted is the size that a user last requested. Campaign asks for less if the cost limit or a stop condition ended
-	// it early.
+	// Wanted is the size that a user last requested. The size in the field Campaign is smaller if the cost limit or a
+	// stop condition ended the campaign early.
 	Wanted loop.Extent
 	// Requested is the number of samples requested over all rounds, opened or not, by domain. For a closed campaign it
 	// is the sum of the cut quotas, and GivenUp is the rest.
@@ -240,8 +246,9 @@ type DatasetVersion struct {
 	Campaign string
 	// Split is the domain of all its samples as text, "mixed", or empty without
 	// samples.
-	Split     string
-	Samples   uint64
+	Split   string
+	Samples uint64
+	// Manifest lists the samples, and Addresses where their bytes are.
 	Manifest  loop.Object
 	Addresses loop.Object
 	// Packs holds the sorted keys of the packs with the version's samples, if it was imported or published before
@@ -270,7 +277,7 @@ type DatasetVersion struct {
 	Revised int
 	// Audit is nil unless the version was audited. It is shared and must not be modified.
 	Audit *loop.Audit
-	// Base is the version that Manifest and Addresses are deltas of, or 0: see [Publish].
+	// Base is the version that Manifest and Addresses are deltas of, [BaseRevised], or 0 for none: see [Publish].
 	Base int
 	// Erasures lists the samples whose bytes are gone (C35). The slice is shared and must not be modified.
 	Erasures []Erasure

@@ -4,136 +4,13 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"hone/internal/lists"
 	"hone/loop"
 )
 
-// This file has two topics that depend on the owners of resources.
-//
-// Claims (C33): a command that creates a resource can carry a claim, which assigns the new name to the request's owner
-// in the same step. A campaign also reserves the names of the datasets that it will publish.
-//
 // Privacy (C39): a space can be private to its owner, and so are the resources that depend on it. [State.VisibleTo]
 // returns a partial state, a shallow copy without what a reader may not see, on which the usual getters work.
-
-// applyClaiming applies a command and, if it takes effect, its claim: the assignment of the name that it creates to the
-// request's owner (C33).
-func (s *State) applyClaiming(c *Command) Event {
-	if r := s.checkClaim(c.Claim); r != nil {
-		return *r
-	}
-	event := s.apply(c)
-	if c.Claim != nil && tookEffect(event) {
-		s.assignOwner(c.Claim)
-	}
-	return event
-}
-
-// checkClaim rejects a claim, which may be nil, if the name was taken after the proposer had checked it. So of two
-// owners who create the same name at once, one is rejected.
-func (s *State) checkClaim(c *AssignOwner) *Refused {
-	if c == nil {
-		return nil
-	}
-
-	a := &c.Assignment
-
-	// Unless the name is the claimant's already, it must be as the proposer saw it: with the same owner, and unused if
-	// New.
-	current := s.AssignedOwner(a.Kind, a.Name)
-	if current == a.Owner {
-		return nil
-	}
-	if current != c.Previous || (c.New && s.nameInUse(a.Kind, a.Name)) {
-		return refused(Conflict, "name", "another request has taken %s %s in the meantime", a.Kind, a.Name).
-			remedy(anotherName)
-	}
-	return nil
-}
-
-// nameInUse reports whether a resource exists, or a campaign uses its name.
-func (s *State) nameInUse(kind, name string) bool {
-	switch kind {
-	case SpaceKind:
-		return len(s.spaces[name]) > 0
-	case PolicyKind:
-		return len(s.policies[name]) > 0
-	case ModelKind:
-		return s.models[name] != nil || s.CampaignLearningFrom(name) != ""
-	}
-	return len(s.datasets[name]) > 0 || s.CampaignPublishing(name) != ""
-}
-
-// claimInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless they
-// are in use. Otherwise another owner could create them, and decide the campaign's rounds.
-func (s *State) claimInputs(c *loop.Campaign) {
-	claim := func(kind, name string) {
-		if s.version >= Claiming && loop.ValidName(name) && !s.nameInUse(kind, name) {
-			// The assignment is rejected, without effect, if the name has an owner already.
-			s.assignOwner(&AssignOwner{Assignment: Assignment{Kind: kind, Name: name, Owner: c.Owner}})
-		}
-	}
-
-	for _, from := range c.LearnFrom {
-		claim(ModelKind, from.ModelLine)
-
-		// An evaluation set that a campaign publishes needs no claim: its name is reserved for that campaign.
-		set, _, _ := strings.Cut(from.EvalSet, "@")
-		if loop.EvaluatedCampaign(set) == "" && set != c.Name {
-			claim(DatasetKind, set)
-		}
-	}
-}
-
-// CampaignLearningFrom returns the oldest campaign that learns from a model line, or "".
-func (s *State) CampaignLearningFrom(line string) (first string) {
-	namesLine := func(l loop.LearnFrom) bool { return l.ModelLine == line }
-	for name, c := range s.campaigns {
-		if c.deleted || !slices.ContainsFunc(c.spec.LearnFrom, namesLine) {
-			continue
-		}
-
-		// Ties go by name, so map order does not matter (I6).
-		if first == "" || cmp.Or(cmp.Compare(c.createdAt, s.campaigns[first].createdAt), cmp.Compare(name, first)) < 0 {
-			first = name
-		}
-	}
-	return first
-}
-
-// campaignSets returns the names of the datasets that a campaign publishes: its training and evaluation sets, and the
-// revised set of each, in which replacements stand for withdrawn samples.
-func campaignSets(name string) []string {
-	return []string{name, loop.EvaluationSet(name), RevisedSet(name), RevisedSet(loop.EvaluationSet(name))}
-}
-
-// CampaignPublishing returns the campaign for which a dataset's name is reserved, or "". A deleted campaign keeps its
-// names.
-func (s *State) CampaignPublishing(set string) string { return s.publisher(set, true /* revised */) }
-
-// publisher is CampaignPublishing. Without revised it ignores the names of revised sets, as before encoding version
-// Claiming. A dataset or campaign that took such a name then keeps it.
-func (s *State) publisher(set string, revised bool) string {
-	// The set may be NAME or NAME.eval of a campaign NAME.
-	for _, name := range [...]string{set, loop.EvaluatedCampaign(set)} {
-		if s.campaigns[name] != nil {
-			return name
-		}
-	}
-
-	// Or it may be NAME.revised or NAME.eval.revised, unless another dataset took that name first.
-	base := strings.TrimSuffix(set, revisedSuffix)
-	versions := s.datasets[set]
-	for _, name := range [...]string{base, loop.EvaluatedCampaign(base)} {
-		taken := len(versions) > 0 && versions[0].Campaign != name
-		if revised && s.campaigns[name] != nil && !taken {
-			return name
-		}
-	}
-	return ""
-}
 
 // The kinds of resource that can be private (C39). BudgetKind is an owner's budget, which has the owner's name.
 const (
@@ -173,20 +50,25 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 		}
 	case PolicyKind:
 		if v, ok := versionAt(s.policies[name], 0); ok {
-			// A budget is private exactly if its owner has a private space, so BudgetKind tests for that.
-			owner := s.PrivateTo(BudgetKind, cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
+			owner := s.ifHasPrivateSpace(cmp.Or(v.Policy.Owner, s.AssignedOwner(kind, name)))
 			return s.unlessShared(owner, spacesUsing(resource{kind, name}))
 		}
 	case ModelKind:
 		return s.modelPrivateTo(name, spacesUsing)
 	case BudgetKind:
-		for space := range s.spaces {
-			if s.PrivateTo(SpaceKind, space) == name {
-				return name
-			}
-		}
+		return s.ifHasPrivateSpace(name)
 	}
 
+	return ""
+}
+
+// ifHasPrivateSpace returns owner, or "" if no space is private to that owner.
+func (s *State) ifHasPrivateSpace(owner string) string {
+	for space := range s.spaces {
+		if s.PrivateTo(SpaceKind, space) == owner {
+			return owner
+		}
+	}
 	return ""
 }
 
@@ -194,7 +76,7 @@ func (s *State) privateTo(kind, name string, spacesUsing func(resource) []string
 // is private if all campaigns that use it are private to one owner.
 func (s *State) modelPrivateTo(line string, spacesUsing func(resource) []string) string {
 	owner := s.AssignedOwner(ModelKind, line)
-	if owner != "" && s.PrivateTo(BudgetKind, owner) == "" {
+	if owner != "" && s.ifHasPrivateSpace(owner) == "" {
 		return ""
 	}
 
@@ -293,23 +175,23 @@ func (s *State) VisibleTo(canSee func(owner string) bool) *State {
 		return visible.Hides(CampaignKind, key.Campaign)
 	})
 
-	s.hideDeletions(&visible)
+	s.hideDeletionsAndVersions(&visible)
 	return &visible
 }
 
-// hideDeletions completes visible, the partial state of s: it leaves out the deletions and model versions that would
-// reveal a hidden resource. The order of its three steps matters.
-func (s *State) hideDeletions(visible *State) {
+// hideDeletionsAndVersions completes visible, the partial state of s: it leaves out the deletions and model versions
+// that would reveal a hidden resource. The order of its three steps matters.
+func (s *State) hideDeletionsAndVersions(visible *State) {
 	// First, keep only the deletions of visible spaces. For each dataset that a hidden one removed, note when: the name
 	// stays hidden in the audit log until then, although a public dataset may have taken it since.
 	visible.retention.deletions = nil
-	visible.auditLog.hiddenUntil = map[resource]int64{}
+	visible.auditLog.privateDeletedAt = map[resource]int64{}
 	for _, d := range s.retention.deletions {
 		if !visible.hidesAny(d.Spaces) && !visible.hidesAny(s.spacesOf(&d)) {
 			visible.retention.deletions = append(visible.retention.deletions, d)
-		} else if d.Kind != DeleteSamples {
+		} else if d.Kind != DeleteSamples { // erasing samples leaves their datasets in place
 			for _, deleted := range d.Datasets {
-				visible.auditLog.hiddenUntil[resource{DatasetKind, deleted.Name}] = d.At
+				visible.auditLog.privateDeletedAt[resource{DatasetKind, deleted.Name}] = d.At
 			}
 		}
 	}
@@ -346,7 +228,7 @@ func (s *State) hidesVersion(m ModelName) bool {
 	return s.Hides(ModelKind, m.Line) || s.Hides(ModelKind, m.String())
 }
 
-// Has reports whether a resource of one of the kinds above exists.
+// Has reports whether a space, campaign, dataset, policy or model line exists. It is false for a budget.
 func (s *State) Has(kind, name string) bool {
 	switch kind {
 	case SpaceKind:
@@ -388,7 +270,8 @@ func (s *State) affectedSpaces(c *Delete, d *Deletion) []string {
 		change, _ := s.findChange(c.Rows[i].Reference)
 		spaces = append(spaces, partOf(change).Space)
 	}
-	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 { // samples without a row may be of any space
+	// If an erasure has no name, dataset or row that tells its space, the samples may be of any.
+	if d.Kind == DeleteSamples && d.Name == "" && len(spaces) == 0 {
 		spaces = slices.Collect(maps.Keys(s.spaces))
 	}
 	// Older encoding versions record only the private spaces, and replicas must agree.
