@@ -28,10 +28,12 @@ def make(draft: hone.Draft) -> dict[str, Any]:
     shot = studio(draft.settings["fidelity"]).shoot(belt, draft.rng.getrandbits(31))
 
     things = enumerate((belt.item, *belt.scraps), start=1)
-    boxes = [{"thing": number, "kind": thing.kind, "box": around(shot.things == number)} for number, thing in things]
+    boxes = [
+        {"thing": number, "kind": thing.kind, "box": around(shot.instance_mask == number)} for number, thing in things
+    ]
     return {
         "image.png": shot.image,
-        "mask.png": shot.things,
+        "mask.png": shot.instance_mask,
         "boxes.json": [box for box in boxes if box["box"]],
         "depth.png": (1000 * shot.depth).round().clip(0, 65535).astype("uint16"),
     }

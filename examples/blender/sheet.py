@@ -28,7 +28,7 @@ def rows(shot: Shot) -> list[Image.Image]:
     """Returns the image, the instance mask and the depth map, to be stacked vertically."""
     colours = np.array([(28, 32, 38), (255, 120, 30), *((70 + 16 * n, 100 + 14 * n, 150 + 6 * n) for n in range(8))])
     near = 1 - (shot.depth - shot.depth.min()) / np.ptp(shot.depth)
-    return [Image.fromarray(layer.astype("uint8")) for layer in (shot.image, colours[shot.things], 255 * near)]
+    return [Image.fromarray(layer.astype("uint8")) for layer in (shot.image, colours[shot.instance_mask], 255 * near)]
 
 
 def main() -> None:

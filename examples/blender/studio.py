@@ -16,7 +16,7 @@ from blender import bpy
 from cards import use_card
 from materials import material
 
-ANGLE = 2 * math.atan(0.25)
+FIELD_OF_VIEW = 2 * math.atan(0.25)
 """The field of view is half as wide as the camera's distance."""
 TILT = math.radians(32)
 """The camera's tilt along the belt."""
@@ -48,8 +48,8 @@ class Shot:
 
     image: Any
     """Height x width x 3 bytes."""
-    things: Any
-    """The instance mask: 0 is the belt, 1 the item, and higher numbers are scraps."""
+    instance_mask: Any
+    """0 is the belt, 1 the item, and higher numbers are scraps."""
     depth: Any
     """Each pixel's distance from the camera, in metres."""
 
@@ -65,19 +65,20 @@ class Studio:
         self._add_render_passes()
         self._add_surroundings()
 
-        # A pool of reusable objects of each kind, and the imported 3D models by path.
-        self.things = {kind: [self._thing(kind) for _ in range(MOST_SCRAPS[kind])] for kind in THINGS}
+        # A pool of reusable Blender objects of each kind, and the imported 3D models by path. MOST_SCRAPS also
+        # counts the item: it has one can, bottle and carton.
+        self.pools = {kind: [self._add_object(kind) for _ in range(MOST_SCRAPS[kind])] for kind in THINGS}
         self.models: dict[Path, Any] = {}
 
     def shoot(self, belt: Belt, seed: int) -> Shot:
         """Renders a belt. The same belt and seed give the same image on the same machine."""
         # Hide all objects, and then show those that this belt needs.
-        unused = {kind: list(things) for kind, things in self.things.items()}
-        for things in (*unused.values(), self.models.values()):
-            for thing in things:
-                thing.hide_render = True
+        unused = {kind: list(pool) for kind, pool in self.pools.items()}
+        for pool in (*unused.values(), self.models.values()):
+            for obj in pool:
+                obj.hide_render = True
         for number, thing in enumerate((belt.item, *belt.scraps), start=1):
-            place(self._model(thing.model) if thing.model else unused[thing.kind].pop(), thing, number)
+            show(self._model(thing.model) if thing.model else unused[thing.kind].pop(), thing, number)
 
         # Set the camera, the ring light beside it, and the other lights. Weak daylight is orange.
         self.camera.location = (0, -belt.distance * math.sin(TILT), belt.distance * math.cos(TILT))
@@ -88,6 +89,7 @@ class Studio:
             lamp.hide_render = watts == 0
         self.window.data.color = (1, 0.93, 0.84) if belt.daylight > 0.5 else (1, 0.62, 0.36)
 
+        # Two inputs of the belt's material: the size of its puddles, and which section of the belt is in view.
         nodes = material("rubber").node_tree.nodes
         nodes["wet"].outputs[0].default_value = belt.wet
         nodes["place"].outputs[0].default_value = belt.place
@@ -146,7 +148,7 @@ class Studio:
     def _add_surroundings(self) -> None:
         """Adds what every image has: the camera, the lights, the sky, and the belt with its rails."""
         self.camera = self._add("camera", bpy.data.cameras.new("camera"))
-        self.camera.data.angle = ANGLE
+        self.camera.data.angle = FIELD_OF_VIEW
         self.camera.rotation_euler = (TILT, 0, 0)
         self.scene.camera = self.camera
 
@@ -161,14 +163,18 @@ class Studio:
         background.inputs["Color"].default_value = (0.62, 0.75, 1, 1)
         self.sky = background.inputs["Strength"]
 
-        # The belt runs along x. In metres from its middle, the rails begin at edge, and the rubber ends at half.
-        edge = 0.22
-        half = edge + 0.05
-        floor: meshes.Mesh = ([(-2, -half, 0), (2, -half, 0), (2, half, 0), (-2, half, 0)], [(0, 1, 2, 3)], [0])
+        # The belt runs along x. Distances are in metres from its middle.
+        rail_y = 0.22
+        half_width = rail_y + 0.05
+        floor: meshes.Mesh = (
+            [(-2, -half_width, 0), (2, -half_width, 0), (2, half_width, 0), (-2, half_width, 0)],
+            [(0, 1, 2, 3)],
+            [0],
+        )
         self._add_mesh("belt", floor, "rubber")
         for side in (-1, 1):
-            self._add_mesh("rail", meshes.beam(4, 0.02, 0.035), "steel").location.y = side * (edge + 0.01)
-            self._add_mesh("frame", meshes.beam(4, 0.5, 0.01), "paint").location.y = side * (edge + 0.27)
+            self._add_mesh("rail", meshes.beam(4, 0.02, 0.035), "steel").location.y = side * (rail_y + 0.01)
+            self._add_mesh("frame", meshes.beam(4, 0.5, 0.01), "paint").location.y = side * (rail_y + 0.27)
 
     def _lamp(self, name: str, size: tuple[float, float], where: tuple[float, float, float]) -> Any:
         """Adds an area light that points at the middle of the belt."""
@@ -197,7 +203,7 @@ class Studio:
             self.models[path] = model
         return self.models[path]
 
-    def _thing(self, kind: str) -> Any:
+    def _add_object(self, kind: str) -> Any:
         """Adds an object of one of the kinds in THINGS."""
         shape, made_of = THINGS[kind]
         return self._add_mesh(kind, shape, *made_of)
@@ -215,19 +221,19 @@ class Studio:
         return self._add(name, mesh)
 
     def _add(self, name: str, data: Any) -> Any:
-        thing = bpy.data.objects.new(name, data)
-        self.scene.collection.objects.link(thing)
-        return thing
+        obj = bpy.data.objects.new(name, data)
+        self.scene.collection.objects.link(obj)
+        return obj
 
 
-def place(thing: Any, where: Thing, number: int) -> None:
-    """Shows a Blender object as ``where`` describes. ``number`` is its value in the instance mask."""
-    thing.hide_render = False
-    thing.pass_index = number
-    thing.location = where.at
-    thing.rotation_euler = (where.roll, 0, where.turn)
-    thing.scale = where.size
-    thing.color = (*where.colour, 1)
+def show(obj: Any, thing: Thing, number: int) -> None:
+    """Shows a Blender object as ``thing`` describes. ``number`` is its value in the instance mask."""
+    obj.hide_render = False
+    obj.pass_index = number
+    obj.location = thing.at
+    obj.rotation_euler = (thing.roll, 0, thing.turn)
+    obj.scale = thing.size
+    obj.color = (*thing.colour, 1)
 
 
 def read(path: Path) -> Any:

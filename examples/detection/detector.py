@@ -4,8 +4,8 @@ A cell is one position of a feature map: STRIDE x STRIDE pixels. Cells are numbe
 predicts a logit per class and then four numbers for the box: the offset of its centre (x, y) in quarters of its size,
 and the logarithms of its width and height in cells. The logits learn the heat, a Gaussian around each object's centre.
 
-A cell's training target has six columns: the heat, the label, and the same four numbers for the box. In a tensor named
-``rows``, a row is the number of an image. Rates, thresholds and noise levels are tuned values.
+A cell's training target has six columns: the heat, the label, and the same four numbers for the box. Rates, thresholds
+and noise levels are tuned values.
 """
 
 from __future__ import annotations
@@ -29,19 +29,36 @@ import hone
 from formats import Unreadable
 from images import Boxes, Pixels
 
-Maps = NDArray[np.float16]  # images, 128 channels, height / STRIDE, width / STRIDE
+Maps = NDArray[np.float16]  # images, CHANNELS, height / STRIDE, width / STRIDE
 Examples = tuple[Maps, Sequence[Boxes]]
+HeadInputs = tuple[Any, Any]  # the features and the context maps: see Detector._head_inputs
+
+# The columns of outputs and targets. Both end with the box.
+LOGITS = slice(-4)
+HEAT, LABEL = 0, 1
+BOX = slice(-4, None)
+OFFSET = slice(-4, -2)
+LOG_SIZE = slice(-2, None)
 
 ENCODER = "resnet18.a1_in1k"
 STRIDE = 8
+CHANNELS = 128
 # The head is a perceptron that reads one cell of a feature map, and the cell's context: eight neighbours at each
 # distance, averaged over a window and reduced to their principal components. So it trains on a sample of the cells.
+#
+#   n . . n . . n    The ring at distance 3 around the cell c has the neighbours n. Each is the mean of the 3 x 3
+#   . . . . . . .    cells around it.
+#   . . . . . . .
+#   n . . c . . n
+#   . . . . . . .
+#   . . . . . . .
+#   n . . n . . n
 RINGS = ((1, 1), (3, 3), (7, 5))  # distance and window, in cells
 COMPONENTS = 24  # principal components that are kept of each neighbour
 HIDDEN = 96  # the width of the head's hidden layers
 STEPS = 250  # of training
-IMAGES = 16  # in each step
-CELLS = 24  # of each image in a step
+IMAGES_PER_STEP = 16
+CELLS_PER_IMAGE = 24
 
 
 @cache
@@ -56,7 +73,7 @@ def _encoder() -> Any:
 def encode(images: Pixels) -> Maps:
     """The feature maps of images of one size, after the encoder's second stage."""
     mean, deviation = (255 * torch.tensor(_encoder().pretrained_cfg[key]) for key in ("mean", "std"))
-    maps = np.empty((len(images), 128, images.shape[1] // STRIDE, images.shape[2] // STRIDE), np.float16)
+    maps = np.empty((len(images), CHANNELS, images.shape[1] // STRIDE, images.shape[2] // STRIDE), np.float16)
     with torch.no_grad():
         for at in range(0, len(images), 4):
             batch = (torch.tensor(images[at : at + 4]) - mean) / deviation
@@ -75,7 +92,7 @@ class Detector:
         boxes = [objects for side in sides for objects in side[1]]
         synthetic_count = 0 if synthetic is None else len(synthetic[0])
         batches = hone.mixed_batches(
-            synthetic_count, len(maps) - synthetic_count, IMAGES, steps, real_share=real_share, seed=seed
+            synthetic_count, len(maps) - synthetic_count, IMAGES_PER_STEP, steps, real_share=real_share, seed=seed
         )
 
         torch.manual_seed(seed)
@@ -85,31 +102,32 @@ class Detector:
 
         chances = _cell_chances(targets, self._classes)
 
-        # In step s, the head trains on the cell cells[s, i] of the image rows[s, i], for each i.
-        rows = torch.tensor(list(batches))
-        cells = torch.multinomial(chances[rows.ravel()], CELLS, replacement=True).view(steps, -1)
-        rows = rows.repeat_interleave(CELLS, dim=1)
+        # In step s, the head trains on the cell cells[s, i] of the image image_ids[s, i], for each i.
+        image_ids = torch.tensor(list(batches))
+        cells = torch.multinomial(chances[image_ids.ravel()], CELLS_PER_IMAGE, replacement=True).view(steps, -1)
+        image_ids = image_ids.repeat_interleave(CELLS_PER_IMAGE, dim=1)
 
-        self._fit_features(maps, rows, cells)
-        self._fit_head(self._tables(maps), targets, rows, cells)
+        self._fit_features(maps, image_ids, cells)
+        self._fit_head(self._head_inputs(maps), targets, image_ids, cells)
 
-    def _fit_features(self, maps: Maps, rows: Any, cells: Any) -> None:
+    def _fit_features(self, maps: Maps, image_ids: Any, cells: Any) -> None:
         """Estimates the features' scale and principal components from every eleventh training cell."""
         flat = torch.from_numpy(maps).flatten(2)
-        drawn = flat[rows.ravel()[::11], :, cells.ravel()[::11]].float()
+        drawn = flat[image_ids.ravel()[::11], :, cells.ravel()[::11]].float()
         self._mean = drawn.mean(0)
+        # The added terms keep a nearly constant channel from being magnified.
         self._deviation = drawn.std(0) + 0.1 * drawn.std(0).mean() + 1e-6
         variances, axes = torch.linalg.eigh(((drawn - self._mean) / self._deviation).T.cov())
 
         # eigh lists the largest components last. Each is scaled to variance 1.
         self._axes = axes[:, -COMPONENTS:] / (variances[-COMPONENTS:] + 1e-3).sqrt()
 
-    def _fit_head(self, tables: tuple[Any, Any], targets: Any, rows: Any, cells: Any) -> None:
-        """Creates the head and trains it, with one step for each row of ``rows`` and ``cells``."""
-        steps = len(rows)
-        heat = targets[..., 0]
+    def _fit_head(self, inputs: HeadInputs, targets: Any, image_ids: Any, cells: Any) -> None:
+        """Creates the head and trains it, with one step for each row of ``image_ids`` and ``cells``."""
+        steps = len(image_ids)
+        heat = targets[..., HEAT]
         self._head = torch.nn.Sequential(
-            torch.nn.Linear(128 + 8 * len(RINGS) * COMPONENTS, HIDDEN),
+            torch.nn.Linear(CHANNELS + 8 * len(RINGS) * COMPONENTS, HIDDEN),
             torch.nn.ReLU(),
             torch.nn.Linear(HIDDEN, HIDDEN),
             torch.nn.ReLU(),
@@ -117,15 +135,15 @@ class Detector:
         )
 
         # A fixed bias makes the untrained head predict low scores and the average box.
-        typical = (targets[..., 2:] * heat[..., None]).sum((0, 1)) / heat.sum().clamp(min=1e-6)
+        typical = (targets[..., BOX] * heat[..., None]).sum((0, 1)) / heat.sum().clamp(min=1e-6)
         self._bias = torch.cat([torch.full((self._classes,), -2.0), typical])
 
         # The learning rate rises for about 20 steps, and then falls linearly.
         optimiser = torch.optim.AdamW(self._head.parameters(), weight_decay=1.0, fused=True)
-        for step, (row, cell) in enumerate(zip(rows, cells)):
+        for step, (step_images, step_cells) in enumerate(zip(image_ids, cells)):
             optimiser.param_groups[0]["lr"] = 0.006 * min((step + 1) / 20, 1 - step / steps)
             optimiser.zero_grad()
-            _loss(self._outputs(tables, row, cell), targets[row, cell]).backward()
+            _loss(self._outputs(inputs, step_images, step_cells), targets[step_images, step_cells]).backward()
             optimiser.step()
         self._head.eval()
 
@@ -138,12 +156,12 @@ class Detector:
         predicted = []
         for at in range(len(maps)):
             with torch.no_grad():
-                outputs = self._outputs(self._tables(maps[at : at + 1]), torch.zeros_like(cells), cells)
-            scores, labels = outputs[:, :-4].sigmoid().max(dim=1)
+                outputs = self._outputs(self._head_inputs(maps[at : at + 1]), torch.zeros_like(cells), cells)
+            scores, labels = outputs[:, LOGITS].sigmoid().max(dim=1)
 
             # Decode each cell's box, and clip it to the image.
-            sizes = outputs[:, -2:].clamp(-2, 6).exp()
-            middles = centres + outputs[:, -4:-2] * sizes / 4
+            sizes = outputs[:, LOG_SIZE].clamp(-2, 6).exp()
+            middles = centres + outputs[:, OFFSET] * sizes / 4
             corners = torch.cat([middles - sizes / 2, middles + sizes / 2], dim=1)
             corners = STRIDE * corners.clamp(min=0).minimum(torch.tensor([width, height] * 2))
 
@@ -152,7 +170,7 @@ class Detector:
             predicted.append(_suppress(corners[found], labels[found], scores[found]))
         return predicted
 
-    def _tables(self, maps: Maps) -> tuple[Any, Any]:
+    def _head_inputs(self, maps: Maps) -> HeadInputs:
         """The head's inputs, precomputed: the features and the context maps.
 
         The features have the axes (image, channel, cell). The context maps have (image, ring, y, x, component), and
@@ -170,19 +188,20 @@ class Detector:
                 context[at : at + 8, ring, margin:-margin, margin:-margin] = pooled.permute(0, 2, 3, 1)
         return features.flatten(2), context
 
-    def _outputs(self, tables: tuple[Any, Any], rows: Any, cells: Any) -> Any:
+    def _outputs(self, inputs: HeadInputs, image_ids: Any, cells: Any) -> Any:
         """For each cell of an image: a logit per class, the offset of the object's centre, and its log size."""
-        features, context = tables
-        _, rings, height, width, _ = context.shape
+        features, context = inputs
+        _, rings, padded_height, padded_width, _ = context.shape
         margin = RINGS[-1][0]
 
-        # places has each cell's position in the first ring of the flattened context maps.
+        # Flattened, context[image, ring, y, x] is at ((image * rings + ring) * padded_height + y) * padded_width + x.
+        # places has each cell's position for ring 0, and _offsets adds the ring and the step to each neighbour.
         y = cells // self._shape[1] + margin
         x = cells % self._shape[1] + margin
-        places = (rows * rings * height + y) * width + x
-        neighbours = places[:, None] + _offsets(height, width)
+        places = (image_ids * rings * padded_height + y) * padded_width + x
+        neighbours = places[:, None] + _offsets(padded_height, padded_width)
         around = context.view(-1, COMPONENTS).index_select(0, neighbours.ravel())
-        own = (features[rows, :, cells].float() - self._mean) / self._deviation
+        own = (features[image_ids, :, cells].float() - self._mean) / self._deviation
 
         if self._head.training:  # noise, and dropout of whole neighbours, reduce the variance between seeds
             own += 0.5 * torch.randn_like(own)
@@ -200,10 +219,10 @@ def _offsets(height: int, width: int) -> Any:
 def _cell_chances(targets: Any, classes: int) -> Any:
     """For each image, the probability with which each cell is drawn for training."""
     # Two fifths of the cells are drawn near centres, equally for each class of an image, and the rest anywhere.
-    heat = targets[..., 0]
-    labels = targets[..., 1].long()
+    heat = targets[..., HEAT]
+    labels = targets[..., LABEL].long()
     heat_by_class = torch.zeros(len(heat), classes).scatter_add_(1, labels, heat)
-    near = heat / (heat_by_class.gather(1, labels) + 1)
+    near = heat / (heat_by_class.gather(1, labels) + 1)  # + 1 avoids dividing by 0
     return 0.4 * near / near.sum(1, keepdim=True).clamp(min=1e-6) + 0.6 / heat.shape[1]
 
 
@@ -220,7 +239,7 @@ def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
     # The squared distance from each object's centre to each cell, in standard deviations of the object's Gaussian.
     across = middles[:, :1] - np.arange(width) - 0.5
     down = middles[:, 1:] - np.arange(height) - 0.5
-    spread = (sizes / 7).clip(0.4)
+    spread = (sizes / 7).clip(0.4)  # a box is seven standard deviations wide
     distance = (across / spread[:, :1])[:, None] ** 2 + (down / spread[:, 1:])[..., None] ** 2
     distance = distance.reshape(len(sizes), -1)
     heat = np.exp((distance.min(axis=1, keepdims=True) - distance) / 2)  # exactly 1 at each object's closest cell
@@ -234,11 +253,11 @@ def _targets(objects: Boxes, height: int, width: int) -> NDArray[np.float32]:
 
 def _loss(outputs: Any, targets: Any) -> Any:
     """The cross entropy of the heat, plus the L1 error of the box weighted by the heat, per cell."""
-    heat = targets[:, :1]
-    logits = outputs[:, :-4]
-    wanted = torch.zeros_like(logits).scatter_(1, targets[:, 1:2].long(), heat)
+    heat = targets[:, HEAT, None]
+    logits = outputs[:, LOGITS]
+    wanted = torch.zeros_like(logits).scatter_(1, targets[:, LABEL, None].long(), heat)
     centre_loss = functional.binary_cross_entropy_with_logits(logits, wanted, reduction="sum")
-    box_loss = (heat * (outputs[:, -4:] - targets[:, 2:]).abs()).sum()
+    box_loss = (heat * (outputs[:, BOX] - targets[:, BOX]).abs()).sum()
     return (centre_loss + 0.5 * box_loss) / len(targets)
 
 

@@ -1,7 +1,6 @@
 """Cut and paste: composes labelled images from the objects and backgrounds of a few real ones.
 
-A box is (left, top, right, bottom). Sizes and corners are tuples, so `size * 2` repeats one to match a box's four
-coordinates; it does not double it.
+A box is (left, top, right, bottom).
 """
 
 from __future__ import annotations
@@ -22,17 +21,17 @@ SMOOTH = Image.Resampling.BILINEAR
 VISIBLE = 0.4  # an object of the background keeps its label if this share of it stays in the frame
 
 
-def choose_library(boxes: Sequence[Boxes], seed: int, size: int = 4, most: int = 4) -> list[int]:
-    """Draws the indices of `size` images that have objects, preferring those that add most classes.
+def choose_library(boxes: Sequence[Boxes], seed: int, count: int = 4, max_count: int = 4) -> list[int]:
+    """Draws the indices of `count` images that have objects, preferring those that add most classes.
 
-    While some class is still missing, it continues up to `most` images.
+    While some class is still missing, it continues up to `max_count` images.
     """
     classes = [set(objects["labels"].tolist()) for objects in boxes]
     rows = [int(row) for row in np.random.default_rng(seed).permutation(len(boxes)) if classes[row]]
     missing = set().union(*classes)
 
     chosen: list[int] = []
-    while rows and len(chosen) < (max(size, most) if missing else size):
+    while rows and len(chosen) < (max(count, max_count) if missing else count):
         chosen.append(max(rows, key=lambda row: len(classes[row] & missing)))
         rows.remove(chosen[-1])
         missing -= classes[chosen[-1]]
@@ -73,12 +72,13 @@ def render(scenario: Scenario, seed: int, library: Library) -> tuple[Pixels, Box
         # Stretch and zoom the crop, and shrink it if it would be larger than the frame.
         stretch = scenario["aspect"] ** rng.uniform(-0.5, 0.5)
         wanted = np.array([crop.width * stretch, crop.height / stretch]) * scenario["zoom"] * rng.uniform(0.85, 1.15)
-        width, height = (max(3, round(side)) for side in wanted / max(1, *(wanted / library.size)))
+        shrink = max(1, *(wanted / library.size))
+        width, height = (max(3, round(side)) for side in wanted / shrink)
 
         corner = _place((width, height), library.size, boxes, scenario["overlap"], rng)
         if corner:
             image.paste(crop.resize((width, height), SMOOTH), corner, mask.resize((width, height), SMOOTH))
-            box = np.clip([*corner, corner[0] + width, corner[1] + height], 0, library.size * 2)
+            box = np.clip([*corner, corner[0] + width, corner[1] + height], 0, _xyxy(library.size))
             boxes = np.vstack([boxes, box])
             labels.append(int(library.labels[index]))
 
@@ -94,7 +94,11 @@ def render(scenario: Scenario, seed: int, library: Library) -> tuple[Pixels, Box
 def _background(
     scenario: Scenario, rng: np.random.Generator, library: Library
 ) -> tuple[Image.Image, Floats, list[int]]:
-    """A background, and the boxes and labels of the objects that it already shows."""
+    """A background, and the boxes and labels of the objects that it already shows.
+
+    It is a "photo" of the library, the same with its objects "erased", its mean colour ("plain"), or random colours
+    around that ("clutter").
+    """
     row = rng.integers(len(library.photos))
     kind = scenario["background"]
     size = library.size
@@ -109,7 +113,7 @@ def _background(
     # The tile is a zoomed and turned image. Its boxes are transformed with it.
     width, height = (round(side * scenario["zoom"]) for side in size)
     tile = (library.photos if kind == "photo" else library.erased)[row].resize((width, height), SMOOTH)
-    boxes = library.boxes[row]["boxes"] * ((width / size[0], height / size[1]) * 2)
+    boxes = library.boxes[row]["boxes"] * _xyxy((width / size[0], height / size[1]))
     for turn in _turns(scenario["orientation"], rng):
         if turn == Image.Transpose.TRANSPOSE:
             boxes = boxes[:, [1, 0, 3, 2]]
@@ -119,17 +123,18 @@ def _background(
             boxes[:, [1, 3]] = tile.height - boxes[:, [3, 1]]
         tile = tile.transpose(turn)
 
-    # Repeat the tile from a random offset until it covers the frame. -frame % side is how far a whole number of tiles
-    # overhangs the frame, so the offset never needs another tile.
-    left, top = (-int(rng.integers(-frame % side + 1)) for side, frame in zip(tile.size, size))
+    # Repeat the tile until it covers the frame. A random offset within the overhang never needs another tile: three
+    # tiles of 40 pixels overhang a frame of 100 by 20.
+    overhangs = (-frame % side for side, frame in zip(tile.size, size))
+    left, top = (-int(rng.integers(overhang + 1)) for overhang in overhangs)
     corners = [(x, y) for x in range(left, size[0], tile.width) for y in range(top, size[1], tile.height)]
     image = Image.new("RGB", size)
     for corner in corners:
         image.paste(tile, corner)
 
     # Only the background "photo" still shows its objects. Keep the boxes of those that are visible enough.
-    whole = np.vstack([boxes + corner * 2 for corner in corners])
-    clipped = whole.clip(0, size * 2)
+    whole = np.vstack([boxes + _xyxy(corner) for corner in corners])
+    clipped = whole.clip(0, _xyxy(size))
     visible = _area(clipped) >= VISIBLE * np.minimum(_area(whole), size[0] * size[1])
     kept = visible & (kind == "photo")
     return image, clipped[kept], np.tile(library.boxes[row]["labels"], len(corners))[kept].tolist()
@@ -150,12 +155,17 @@ def _place(size: Size, frame: Size, boxes: Floats, overlap: float, rng: np.rando
     # Try twelve random corners, and take the first that is free.
     margin = np.array(size) // 5
     corners = rng.integers(-margin, np.subtract(frame, size) + margin + 1, (12, 2))
-    tried = np.hstack([corners, corners + size]).clip(0, frame * 2)[:, None]
+    tried = np.hstack([corners, corners + size]).clip(0, _xyxy(frame))[:, None]
 
     # common has the area of the intersection of each tried box with each existing box.
     common = (np.minimum(tried[..., 2:], boxes[:, 2:]) - np.maximum(tried[..., :2], boxes[:, :2])).clip(0).prod(axis=2)
     free = corners[(common <= overlap * np.minimum(_area(tried), _area(boxes))).all(axis=1)]
     return (int(free[0, 0]), int(free[0, 1])) if len(free) else None
+
+
+def _xyxy(pair: tuple[float, float]) -> tuple[float, ...]:
+    """Repeats (x, y) to match a box's four coordinates."""
+    return pair * 2
 
 
 def _area(boxes: Floats) -> Floats:

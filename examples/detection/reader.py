@@ -52,12 +52,14 @@ def read(folder: Path, notes: Notes) -> tuple[str, dict[Path, Annotation]]:
     # Read the labels in every format, and use the format in which most images have objects. If none has any, the
     # format with the most problems explains the failure best.
     found = {name: _Labels(images, name, files) for name in ("VOC", "COCO", "YOLO")}
-    best = max(found.values(), key=lambda labels: (labels.with_objects, len(labels.problems), len(labels.orphans)))
+    best = max(
+        found.values(), key=lambda labels: (labels.images_with_objects, len(labels.problems), len(labels.orphans))
+    )
     for other in found.values():
-        if other is not best and other.with_objects:
+        if other is not best and other.images_with_objects:
             notes.add(f"only the {best.format} labels are read, and other formats are ignored", other.format)
-    notes.unreadable(best.problems, best.files, f"{best.format} files")
-    if not best.with_objects:
+    notes.unreadable(best.problems, best.file_count, f"{best.format} files")
+    if not best.images_with_objects:
         if best.orphans:
             raise Unreadable(f"the images of the {best.format} labels are not in {folder}, such as {best.orphans[0]}")
         raise Unreadable(
@@ -96,7 +98,7 @@ def _files(folder: Path) -> Iterator[Path]:
         yield from (Path(parent, name) for name in names if name[0] != ".")
 
 
-def _key(name: str) -> str:
+def _image_key(name: str) -> str:
     """A file's name without an image's extension, case, or macOS's decomposed accents."""
     stem, extension = os.path.splitext(name)
     return unicodedata.normalize("NFC", stem if extension.lower() in IMAGES else name).casefold()
@@ -114,32 +116,37 @@ class _Images:
         self._depth = len(folder.parts)
         self._named: dict[str, list[Path]] = defaultdict(list)
         for path in paths:
-            self._named[_key(path.name)].append(path)
+            self._named[_image_key(path.name)].append(path)
 
-    def find(self, label: Path, stated: str, shared: bool) -> tuple[list[Path], tuple[int, ...]]:
+    def find(self, label: Path, stated: str, multi_image: bool) -> tuple[list[Path], tuple[int, ...]]:
         """The images of the right name whose paths agree best with the label's, and a rank of that agreement.
 
-        A shared label file, as in COCO, has many images. Any other is named like its image, which is more reliable
-        than the name that it states, because files get renamed. ``stated`` is that name, or "" if there is none.
+        A COCO label file is ``multi_image``. Any other is named like its image, which is more reliable than the name
+        that it states, because files get renamed. ``stated`` is that name, or "" if there is none.
+
+        Given images/train/1.jpg and images/val/1.jpg, both labels/train/1.txt and an entry "1.jpg" in
+        annotations/train.json belong to the first, because they have the word "train" in common.
         """
         name = PurePosixPath(stated.replace("\\", "/"))
-        namesakes = [] if shared else self._named.get(_key(label.stem), [])  # images named like the label file
+        # The images that are named like the label file.
+        namesakes = [] if multi_image else self._named.get(_image_key(label.stem), [])
 
         # The words of the label's path, such as "train", which the folders of its image probably have too.
         words = _words(*label.parts[self._depth : -1])
-        if shared:
+        if multi_image:
             words |= _words(label.stem, *name.parts[:-1])
 
         def rank(image: Path) -> tuple[int, ...]:
             """The signs of agreement, strongest first. A higher rank is better."""
             folders = _words(*image.parts[self._depth : -1])
-            whole_path = shared and len(name.parts) > 1 and image.parts[-len(name.parts) :] == name.parts
+            whole_path = multi_image and len(name.parts) > 1 and image.parts[-len(name.parts) :] == name.parts
             unrelated = folders - words - IMAGE_FOLDERS
             beside = image.parent == label.parent
             exact_name = image.name == name.name
-            return bool(namesakes), whole_path, len(folders & words), exact_name, -len(unrelated), beside
+            named_alike = bool(namesakes)  # equal for all candidates; it decides between label files in _Labels._claim
+            return named_alike, whole_path, len(folders & words), exact_name, -len(unrelated), beside
 
-        ranks = {image: rank(image) for image in namesakes or self._named.get(_key(name.name), [])}
+        ranks = {image: rank(image) for image in namesakes or self._named.get(_image_key(name.name), [])}
         best = max(ranks.values(), default=())
         return [image for image in ranks if ranks[image] == best], best
 
@@ -149,7 +156,7 @@ class _Labels:
 
     def __init__(self, images: _Images, format: str, files: list[Path]) -> None:
         self.format = format
-        self.files = 0  # how many label files of this format there are, readable or not
+        self.file_count = 0  # how many label files of this format there are, readable or not
         self.claims: dict[Path, list[Annotation]] = {}  # the annotations that agree best with each image's path
         self.failed: set[Path] = set()  # images whose labels cannot be used
         self.problems: list[str] = []  # unreadable and conflicting files
@@ -158,38 +165,45 @@ class _Labels:
         self._ranks: dict[Path, tuple[int, ...]] = {}  # the rank of each image's claims: see _Images.find
 
         if format == "YOLO":
-            # Any text file could be a label. One without an image is an orphan only if it is in a folder "labels".
-            texts = [path for path in _with(files, ".txt") if not NAME_FILES.fullmatch(path.name)]
-            matched = dict.fromkeys(path for path in texts if images.find(path, "", shared=False)[0])
-            self.orphans = [str(path) for path in texts if path not in matched and "labels" in path.parts]
-            names = _names(files) if matched else []
-            self._parse(matched, lambda path: formats.yolo(path, _nearest(names, path)))
+            self._read_yolo(files)
         else:
             extension, parse = (".xml", formats.voc) if format == "VOC" else (".json", formats.coco)
-            self._parse(_with(files, extension), parse)
+            self._parse(_with_extension(files, extension), parse)
 
-        # Only COCO files may differ on an image, because _merge can combine them.
+        self._drop_conflicts()
+        self.images_with_objects = sum(any(claim.boxes for claim in claims) for claims in self.claims.values())
+
+    def _read_yolo(self, files: list[Path]) -> None:
+        """Any text file could be a label. One without an image is an orphan only if it is in a folder "labels"."""
+        texts = [path for path in _with_extension(files, ".txt") if not NAME_FILES.fullmatch(path.name)]
+        # A dict serves as an ordered set.
+        matched = dict.fromkeys(path for path in texts if self._images.find(path, "", multi_image=False)[0])
+        self.orphans = [str(path) for path in texts if path not in matched and "labels" in path.parts]
+        names = _class_name_files(files) if matched else []
+        self._parse(matched, lambda path: formats.yolo(path, _nearest(names, path)))
+
+    def _drop_conflicts(self) -> None:
+        """Drops failed images, and those on which label files differ. COCO files may differ: _merge combines them."""
         for image, claims in list(self.claims.items()):
-            if format != "COCO" and any(claim.boxes != claims[0].boxes for claim in claims):
+            if self.format != "COCO" and any(claim.boxes != claims[0].boxes for claim in claims):
                 self.problems.append(f"{claims[0].source} and {claims[1].source} both label {image}: remove one")
                 self.failed.add(image)
             if image in self.failed:
                 del self.claims[image]
-        self.with_objects = sum(any(claim.boxes for claim in claims) for claims in self.claims.values())
 
     def _parse(self, paths: Iterable[Path], parse: Callable[[Path], list[Annotation]]) -> None:
         """Parses label files, and assigns their annotations to images. An unreadable file makes its images fail."""
-        shared = self.format == "COCO"
+        multi_image = self.format == "COCO"
         for path in paths:
             try:
                 annotations = parse(path)
-                self.files += bool(annotations)
+                self.file_count += bool(annotations)
                 for annotation in annotations:
-                    self._claim(annotation, *self._images.find(path, annotation.image, shared))
+                    self._claim(annotation, *self._images.find(path, annotation.image, multi_image))
             except Unreadable as error:
-                self.files += 1
+                self.file_count += 1
                 self.problems.append(f"{path}: {error}")
-                self.failed.update(self._images.find(path, "", shared)[0])
+                self.failed.update(self._images.find(path, "", multi_image)[0])
 
     def _claim(self, annotation: Annotation, images: list[Path], rank: tuple[int, ...]) -> None:
         """Assigns an annotation to its image. The claims of the best rank win, and the others become orphans."""
@@ -210,11 +224,11 @@ class _Labels:
             self.orphans.append(f"{annotation.image} in {annotation.source}")
 
 
-def _with(files: list[Path], extension: str) -> list[Path]:
+def _with_extension(files: list[Path], extension: str) -> list[Path]:
     return [path for path in files if path.suffix.lower() == extension]
 
 
-def _names(files: list[Path]) -> list[Names]:
+def _class_name_files(files: list[Path]) -> list[Names]:
     """The class names of every file that lists some."""
     found = []
     for path in files:
@@ -233,7 +247,7 @@ def _nearest(names: list[Names], label: Path) -> Names | None:
     """The class names that share the longest path with a label file; YAML is preferred to text."""
 
     def rank(candidate: Names) -> tuple[int, bool]:
-        is_yaml = "y" in candidate.source.suffix  # of the suffixes in NAME_FILES, only .yaml and .yml have a y
+        is_yaml = candidate.source.suffix in (".yaml", ".yml")
         return len(set(candidate.source.parents) & set(label.parents)), is_yaml
 
     return max(names, key=rank, default=None)

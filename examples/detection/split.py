@@ -67,7 +67,9 @@ def split(notes: Notes) -> Split:
 
     # LABELS is the number of images that an arm may label. The library takes about half of them at most, and the job
     # chooses the others.
-    library = choose_library(pool.boxes, settings.SPLIT_SEED, size=min(LIBRARY, (labels + 1) // 2), most=labels // 2)
+    library = choose_library(
+        pool.boxes, settings.SPLIT_SEED, count=min(LIBRARY, (labels + 1) // 2), max_count=labels // 2
+    )
     return Split(pool, test, library, format, len(annotations))
 
 
