@@ -185,8 +185,9 @@ class _Labels:
     def _drop_conflicts(self) -> None:
         """Drops failed images, and those on which label files differ. COCO files may differ: _merge combines them."""
         for image, claims in list(self.claims.items()):
-            if self.format != "COCO" and any(claim.boxes != claims[0].boxes for claim in claims):
-                self.problems.append(f"{claims[0].source} and {claims[1].source} both label {image}: remove one")
+            differing = [claim for claim in claims if claim.boxes != claims[0].boxes]
+            if self.format != "COCO" and differing:
+                self.problems.append(f"{claims[0].source} and {differing[0].source} both label {image}: remove one")
                 self.failed.add(image)
             if image in self.failed:
                 del self.claims[image]

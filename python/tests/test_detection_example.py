@@ -265,6 +265,7 @@ def test_what_is_changed_or_left_out_is_reported(load):
         ({"a.txt": "2 0.5 0.5 0.1 0.1", "classes.txt": NAMES}, r"class 2, which classes\.txt lacks"),
         ({"a.txt": yolo(), "data.yaml": "names: [red"}, r"data\.yaml: invalid YAML"),
         ({"old/a.txt": yolo(ONE), "new/a.txt": yolo(OTHER)}, "both label"),
+        ({"1/a.txt": yolo(ONE), "2/a.txt": yolo(ONE), "3/a.txt": yolo(OTHER)}, r"3/a\.txt both label"),
         ({"a.txt": yolo(), "a.png": B}, r"may label .*a\.jpg or .*a\.png"),
         ({"c.json": coco({"a.jpg": ONE})[:-9]}, r"c\.json: invalid JSON"),
         ({"c.json": coco({"a.jpg": ONE}, category_id=7)}, "category_id 7"),
