@@ -524,8 +524,7 @@ func (b *builder) finish() (*State, error) {
 
 func (b *builder) addWorker(w *SteeredWorker) error {
 	_, known := b.s.workers[w.Name]
-	invalidState := w.To < WorkerFree || w.To > WorkerDraining
-	if known || w.Version < 1 || invalidState || len(b.s.workers) >= maxSteeredWorkers {
+	if known || w.Version < 1 || w.To < WorkerFree || w.To > WorkerDraining || len(b.s.workers) >= maxSteeredWorkers {
 		return fmt.Errorf("worker %q is there twice, or as it never was", w.Name)
 	}
 	b.s.workers[w.Name] = *w

@@ -294,8 +294,8 @@ func (f *Snapshot) DeltaBase(c *Publish) (base DatasetVersion, number int) {
 	}
 
 	if c.Revises != 0 && f.state.version >= PublishingUnderReview {
-		name := revisionTarget(c)
-		v, ok := f.state.Dataset(name.Name, name.Version)
+		target := revisionTarget(c)
+		v, ok := f.state.Dataset(target.Name, target.Version)
 		baseRevisesSameRounds := v.Revised != 0 && lastRound(base.Selection) == lastRound(v.Selection)
 		if ok && !baseRevisesSameRounds {
 			return v, BaseRevised

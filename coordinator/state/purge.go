@@ -271,7 +271,7 @@ func (s *State) liveRows(c *loop.Change) uint64 {
 
 // dropParts removes parts from the catalogue, and tells the views that have loaded them.
 func (s *State) dropParts(references []uint64) {
-	dropped := make(map[uint64]bool, len(references))
+	dropped := map[uint64]bool{}
 	for _, reference := range references {
 		change, _ := s.findChange(reference)
 		delete(s.void, reference) // first, so that describePart does not list the void rows

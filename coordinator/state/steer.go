@@ -192,8 +192,10 @@ func (s *State) giveUp(g *GiveUp) Event {
 
 	switch {
 	case c.steered.To == Closed:
-		abandoned := s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false /* includeUnreserved */)
-		return GivenUp{Name: g.Campaign, Indices: abandoned}
+		return GivenUp{
+			Name:    g.Campaign,
+			Indices: s.mutableCampaign(g.Campaign).abandonOpen(closedReason, false /* includeUnreserved */),
+		}
 	case g.atCostLimit():
 		return s.endAtCostLimit(g)
 	}
