@@ -49,16 +49,18 @@ var workerOrders = route.SortKeys[workerKeys]{
 }
 
 // Severities order workers by health; higher is worse. 0 to 10 are rejection rates in steps of 10%, which are coarse so
-// that the order of healthy workers is stable. Doubted means suspect, on trial means on probation, and held cordoned.
+// that the order of healthy workers is stable. A worker with one of the higher severities counts as unhealthy.
 const (
-	severityDraining = 11 + iota
-	severityDoubted
-	severityOnTrial
-	severityGPU
-	severityHeld
+	severityDraining = 11 + iota // it is being taken out of service
+	severityDoubted              // its results are suspect
+	severityOnTrial              // it is on probation
+	severityGPU                  // api.GPUProblem reports a problem with one of its GPUs
+	severityHeld                 // it is cordoned, and gets no work
 )
 
-var severities = map[string]int{
+// severityByStanding is keyed by a worker's standing: leader.Worker.Health, or Standing in the API. That of a worker
+// in good standing is "".
+var severityByStanding = map[string]int{
 	"draining": severityDraining,
 	"doubted":  severityDoubted,
 	"on trial": severityOnTrial,
@@ -71,7 +73,7 @@ func keysOf(w *leader.Worker, now time.Time) workerKeys {
 		rate:     w.Throughput(now),
 		rejected: float64(w.Rejected) / float64(max(1, w.Rejected+w.Committed)),
 	}
-	k.severity = max(int(10*k.rejected), severities[w.Health])
+	k.severity = max(int(10*k.rejected), severityByStanding[w.Health])
 	for i := range w.GPUs {
 		k.maxCelsius = max(k.maxCelsius, w.GPUs[i].Celsius)
 		if api.GPUProblem(&w.GPUs[i]) != "" {
@@ -96,7 +98,7 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 		}
 
 		// The totals cover all workers. The page has only those that match the filter and the search.
-		var utilisation, reporting int
+		var busyPercentSum, reportingGPUs int
 		for w := range l.EachWorker() {
 			keys := keysOf(w, now)
 			totals := &out.Totals
@@ -112,12 +114,18 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			totals.GPUs += len(w.GPUs)
 			for _, gpu := range w.GPUs {
 				if gpu.Busy >= 0 { // a negative value means unknown
-					utilisation += gpu.Busy
-					reporting++
+					busyPercentSum += gpu.Busy
+					reportingGPUs++
 				}
 			}
 
-			passesFilter := (unhealthy || in.Only != api.WorkersUnhealthy) && (idle || in.Only != api.WorkersIdle)
+			passesFilter := true
+			switch in.Only {
+			case api.WorkersUnhealthy:
+				passesFilter = unhealthy
+			case api.WorkersIdle:
+				passesFilter = idle
+			}
 			matchesSearch := page.Matches(w.Name, w.Type, w.Pool.Name) ||
 				slices.ContainsFunc(w.Generators, func(g loop.Generator) bool { return page.Matches(g.Name) })
 			if passesFilter && matchesSearch {
@@ -125,15 +133,15 @@ func (c *routes) listWorkers(ctx context.Context, in *fleetQuery) (api.Fleet, er
 			}
 		}
 
-		if reporting > 0 {
-			out.Totals.Utilisation = new(float64(utilisation) / float64(100*reporting))
+		if reportingGPUs > 0 {
+			out.Totals.Utilisation = new(float64(busyPercentSum) / float64(100*reportingGPUs))
 		}
 
 		out.Total = page.Total
-		reasons := lazyIdleReasons(s, l)
+		idleReasons := lazyIdleReasons(s, l)
 		for _, keys := range page.Entries() {
 			w, _ := l.Worker(keys.name)
-			out.Workers = append(out.Workers, fleetWorker(&w, l, reasons))
+			out.Workers = append(out.Workers, fleetWorker(&w, l, idleReasons))
 		}
 	})
 
@@ -155,9 +163,9 @@ func (c *routes) showWorker(ctx context.Context, in *route.Named) (api.FleetWork
 	return w.FleetWorker, nil
 }
 
-func fleetWorker(w *leader.Worker, l *coordinator.Leadership, reasons func() []idleReason) api.FleetWorker {
+func fleetWorker(w *leader.Worker, l *coordinator.Leadership, idleReasons func() []idleReason) api.FleetWorker {
 	out := api.FleetWorker{
-		Worker:    describeWorker(w, reasons),
+		Worker:    describeWorker(w, idleReasons),
 		Connected: route.ToSecond(w.Since),
 		Recent:    w.Throughput(time.Now()),
 	}

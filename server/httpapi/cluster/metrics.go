@@ -48,50 +48,63 @@ type collector struct {
 }
 
 // Describe implements [prometheus.Collector].
-func (g collector) Describe(out chan<- *prometheus.Desc) {
+func (c collector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range allMetrics {
 		out <- m.desc
 	}
 }
 
 // Collect implements [prometheus.Collector].
-func (g collector) Collect(out chan<- prometheus.Metric) {
-	_, leads := g.Coordinator.LeadsSince()
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	_, leads := c.Coordinator.LeadsSince()
 
-	// What every node reports.
-	nodeInfoMetric.emit(out, 1, g.Node.Name(), g.Version)
+	c.collectNode(out, leads)
+	if leads {
+		c.collectCluster(out)
+		c.collectCampaigns(out)
+		c.collectWorkers(out)
+		c.collectGatePool(out)
+		c.collectBudgets(out)
+		c.collectWebhooks(out)
+	}
+}
+
+// collectNode reports what every node knows about itself.
+func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
+	nodeInfoMetric.emit(out, 1, c.Node.Name(), c.Version)
 	leadingMetric.emit(out, float64(oneIf(leads)))
-	sequenceMetric.emit(out, float64(g.Node.Sequence()))
-	viewSequenceMetric.emit(out, float64(g.Queries.Sequence()))
-	if g.Responses != nil {
-		for status, count := range g.Responses() {
+	sequenceMetric.emit(out, float64(c.Node.Sequence()))
+	viewSequenceMetric.emit(out, float64(c.Queries.Sequence()))
+	if c.Responses != nil {
+		for status, count := range c.Responses() {
 			responsesMetric.emit(out, float64(count), strconv.Itoa(status))
 		}
 	}
-	g.collectDisk(out, leads)
-	for part, problem := range g.Problems() {
+	c.collectDisk(out, leads)
+	for part, problem := range c.Problems() {
 		nodeFailingMetric.emit(out, float64(oneIf(problem != "")), part)
 	}
-	if g.Refusals != nil {
-		for reason, count := range g.Refusals() {
+	if c.Refusals != nil {
+		for reason, count := range c.Refusals() {
 			refusalsMetric.emit(out, float64(count), reason)
 		}
 	}
+}
 
-	// Only the leader reports the rest.
-	if !leads {
-		return
-	}
-
-	for job, failing := range g.Coordinator.FailingJobs() {
+// collectCluster reports the leader's background jobs, and the cluster's membership.
+func (c collector) collectCluster(out chan<- prometheus.Metric) {
+	for job, failing := range c.Coordinator.FailingJobs() {
 		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
 	}
-	if cluster, err := g.Node.Members(); err == nil {
+	if cluster, err := c.Node.Members(); err == nil {
 		nodesMetric.emit(out, float64(len(cluster.Members)))
 		failureToleranceMetric.emit(out, float64(cluster.Tolerate))
 	}
+}
 
-	// Campaigns and their samples. Some labels start at 0, so that their series exist even when nothing has them.
+// collectCampaigns reports the campaigns and their samples.
+func (c collector) collectCampaigns(out chan<- prometheus.Metric) {
+	// Some labels start at 0, so that their series exist even when nothing has them.
 	states := map[string]float64{api.CampaignRunning: 0, api.CampaignPaused: 0}
 	backlog := map[string]float64{}
 	var committed, rejected, halted, stagingFull float64
@@ -99,8 +112,9 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	// These two are keyed by campaign name, so they omit the campaigns that the caller may not see.
 	staged := map[string]float64{}
 	stallKinds := map[string]string{}
-	g.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
-		view := g.Node.Visible(g.ctx, s)
+	c.Coordinator.View(func(s *state.State, l *coordinator.Leadership) {
+		// l is nil if the node has just stopped leading, which its methods allow.
+		callerState := c.Node.Visible(c.ctx, s)
 		delivered = l.Delivered()
 		for _, campaign := range s.Campaigns() {
 			states[coordinator.StateOf(s, &campaign)]++
@@ -111,12 +125,14 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 			}
 
 			obstacles := l.Obstacles(s, campaign.Campaign)
+			// A campaign with a kind is stalled, and one with a cause also counts as halted. One that Hone has
+			// paused, other than for gate rejections, has only a kind.
 			kind, cause := l.ClassifyStall(s, &campaign)
 			if cause != "" {
 				halted++
 			}
 
-			visible := !view.Hides(route.Campaign, campaign.Campaign.Name)
+			visible := !callerState.Hides(route.Campaign, campaign.Campaign.Name)
 			if kind != "" && visible {
 				stallKinds[campaign.Campaign.Name] = kind
 			}
@@ -144,11 +160,13 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	stagingFullMetric.emit(out, stagingFull)
 	deliveredBytesMetric.emit(out, float64(delivered.Direct), "direct")
 	deliveredBytesMetric.emit(out, float64(delivered.ThroughLeader), "leader")
+}
 
-	// Workers, gate machines and budgets.
+// collectWorkers reports the connected workers and their slots.
+func (c collector) collectWorkers(out chan<- prometheus.Metric) {
 	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}
 	var slots, busy float64
-	for _, w := range g.connectedWorkers(g.ctx) {
+	for _, w := range c.connectedWorkers(c.ctx) {
 		byStatus[cmp.Or(w.Standing, healthyLabel)]++
 		slots += float64(w.Slots)
 		busy += float64(w.Busy)
@@ -156,35 +174,35 @@ func (g collector) Collect(out chan<- prometheus.Metric) {
 	workersMetric.emitEach(out, byStatus)
 	slotsMetric.emit(out, slots)
 	slotsBusyMetric.emit(out, busy)
-	g.collectGatePool(out)
-	g.collectBudgets(out)
 }
 
-// collectBudgets reports the budgets, converted from millionths of their currency, and the webhooks.
-func (g collector) collectBudgets(out chan<- prometheus.Metric) {
-	var webhooks []state.Webhook
-	g.View(g.ctx, func(s *state.State) { webhooks = s.Webhooks() })
-	for _, b := range g.Budgets(g.ctx) {
+// collectBudgets reports the budgets, converted from millionths of their currency.
+func (c collector) collectBudgets(out chan<- prometheus.Metric) {
+	for _, b := range c.Budgets(c.ctx) {
 		budgetLimitMetric.emit(out, float64(b.Micros)/1e6, b.Owner, b.Currency)
 		budgetSpentMetric.emit(out, float64(b.Spent)/1e6, b.Owner, b.Currency)
 		budgetReservedMetric.emit(out, float64(b.Reserved)/1e6, b.Owner, b.Currency)
 		budgetForecastMetric.emit(out, float64(b.Forecast)/1e6, b.Owner, b.Currency)
 	}
+}
 
+func (c collector) collectWebhooks(out chan<- prometheus.Metric) {
+	var webhooks []state.Webhook
+	c.View(c.ctx, func(s *state.State) { webhooks = s.Webhooks() })
 	for _, w := range webhooks {
-		status := g.Webhooks.Status(w.Name)
+		status := c.Webhooks.Status(w.Name)
 		webhookFailuresMetric.emit(out, float64(status.Failures), w.Name)
 		webhookPendingMetric.emit(out, float64(status.Pending), w.Name)
 	}
 }
 
 // collectDisk reports the disk usage once it is measured. The lake is shared, so only the leader reports its size.
-func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
-	if g.Disk == nil {
+func (c collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
+	if c.Disk == nil {
 		return
 	}
 
-	disk := g.Disk()
+	disk := c.Disk()
 	if disk == nil {
 		return
 	}
@@ -210,10 +228,10 @@ func (g collector) collectDisk(out chan<- prometheus.Metric, leads bool) {
 }
 
 // collectGatePool reports the gate machines and their load, or zeros if the server has no pool.
-func (g collector) collectGatePool(out chan<- prometheus.Metric) {
+func (c collector) collectGatePool(out chan<- prometheus.Metric) {
 	var pool api.GatePool
-	if gates, ok := g.Gates.(route.GatePool); ok {
-		pool = gates.Describe(g.Coordinator.GateQueues()).Pool
+	if gates, ok := c.Gates.(route.GatePool); ok {
+		pool = gates.Describe(c.Coordinator.GateQueues()).Pool
 	}
 
 	byStatus := map[string]float64{healthyLabel: 0, state.WorkerHeld.String(): 0}

@@ -46,8 +46,11 @@ type stagedBytes struct {
 	Bytes int64 `json:"bytes" doc:"The number of bytes staged"`
 }
 
-// maxStaged is the maximum size of a staged file. The lake enforces the same limit on a body of unknown length.
-const maxStaged = 1 << 30
+// maxStagedBytes is the maximum size of a staged file. The lake enforces the same limit on a body of unknown length.
+const maxStagedBytes = 1 << 30
+
+// noDeclaredOwner tells RequireOwner that the request does not give the resource an owner.
+const noDeclaredOwner = ""
 
 // registerStaging adds the upload route, which is always available to workers (C19). The handler, not huma, reads the
 // body, so that it is streamed.
@@ -58,7 +61,7 @@ func (c *routes) registerStaging(to huma.API) {
 		Required: true,
 		Content:  map[string]*huma.MediaType{"application/octet-stream": {}},
 	}
-	o.MaxBodyBytes = maxStaged
+	o.MaxBodyBytes = maxStagedBytes
 	o.Metadata = map[string]any{route.StreamedBody: true}
 	route.Add(to, c, c.stage, o,
 		"The file may be up to 1 GiB. The unit must belong to an existing round or to an import.")
@@ -93,7 +96,7 @@ func (c *routes) downloadStaged(ctx context.Context, in *stagedFilePath) (*huma.
 }
 
 func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.Staged, err error) {
-	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, noDeclaredOwner); err != nil {
 		return out, err
 	}
 
@@ -115,7 +118,7 @@ func (c *routes) showStaged(ctx context.Context, in *stagedFilePath) (out api.St
 
 // stage stores one file of a unit in the staging area.
 func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, error) {
-	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, ""); err != nil {
+	if err := route.AccessOf(ctx).RequireOwner(ctx, route.Worker, in.Worker, noDeclaredOwner); err != nil {
 		return stagedBytes{}, err
 	}
 
@@ -124,20 +127,20 @@ func (c *routes) stage(ctx context.Context, in *stageRequest) (stagedBytes, erro
 		return stagedBytes{}, err
 	}
 
-	// A worker's unit must belong to a round. An import has none, so the caller must own its dataset instead.
-	isImport := in.Worker == api.ImportWorker
-	known := isImport
-	if !isImport {
-		c.View(ctx, func(s *state.State) { _, known = s.Round(unit.Campaign, unit.Round) })
-	} else if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, ""); err != nil {
-		return stagedBytes{}, err
-	}
-
-	if !known { // 422, since workers retry after 404
-		return stagedBytes{}, &loop.Error{
-			Field: "unit",
-			Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q",
-				in.Unit, unit.Round, unit.Campaign),
+	if in.Worker == api.ImportWorker {
+		// An import has no round. Its unit has the dataset's name in place of a campaign's.
+		if err := route.AccessOf(ctx).RequireOwner(ctx, route.Dataset, unit.Campaign, noDeclaredOwner); err != nil {
+			return stagedBytes{}, err
+		}
+	} else {
+		var roundExists bool
+		c.View(ctx, func(s *state.State) { _, roundExists = s.Round(unit.Campaign, unit.Round) })
+		if !roundExists { // 422, since workers retry after 404
+			return stagedBytes{}, &loop.Error{
+				Field: "unit",
+				Problem: fmt.Sprintf("%s is not a unit of this cluster: there is no round %d of campaign %q",
+					in.Unit, unit.Round, unit.Campaign),
+			}
 		}
 	}
 

@@ -15,7 +15,7 @@ import (
 
 // This file finds the assets, such as 3D models or fonts, in the samples of a dataset version. A space has a list of
 // assets, and a slot is a position in that list. A sample's name (round, split, component, index and attempt)
-// determines its slots, so they are recomputed, not stored. See rows.go for expansion.
+// determines its slots, so they are recomputed, not stored. An [expansion] does that for the rows of a manifest.
 
 // assetID identifies a row of asset_versions.
 type assetID struct {
@@ -52,8 +52,8 @@ func (x *expansion) assetsOf(ctx context.Context, scenario loop.Scenario, name l
 
 // drawsAssets reports whether any sample of the version may contain assets.
 func (x *expansion) drawsAssets() bool {
-	if x.origins != nil { // a mixed version, whose samples come from other versions
-		return slices.ContainsFunc(x.origins.sources, (*expansion).drawsAssets)
+	if x.isMixed() {
+		return slices.ContainsFunc(x.mixed.sources, (*expansion).drawsAssets)
 	}
 	return x.version.Import == nil && x.space.Assets != nil
 }
@@ -78,7 +78,7 @@ func (x *expansion) countAssets(ctx context.Context) (map[assetID]*assetUse, err
 			return nil, err
 		}
 
-		source, sourceRow, err := x.sourceOf(row)
+		source, sourceRow, err := x.nextSourceRow(row)
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +141,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		return out, err
 	}
 
-	// Look the assets up in the catalogue, for their licences. Several assets may have one digest.
+	// Look the assets up in the asset table, for their licences. Several assets may have one digest.
 	var digests []loop.Digest
 	for id := range uses {
 		digests = append(digests, id.digest)
@@ -151,7 +151,8 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		return out, err
 	}
 
-	forbids := map[[2]string]bool{} // by campaign and licence
+	type campaignLicence struct{ campaign, licence string }
+	forbids := map[campaignLicence]bool{} // memoises license.Forbidden
 	for _, a := range found {
 		// Skip an asset that only shares its digest with one that is used.
 		use := uses[assetID{a.Name, a.Digest}]
@@ -171,7 +172,7 @@ func (c *routes) usedAssets(ctx context.Context, in *DatasetPath) (out api.Datas
 		c.View(ctx, func(s *state.State) {
 			used.Withdrawn = s.AssetWithdrawn(a.Digest)
 			for _, name := range use.campaigns {
-				key := [2]string{name, a.License}
+				key := campaignLicence{name, a.License}
 				if _, known := forbids[key]; !known {
 					campaign, ok := s.Campaign(name)
 					forbids[key] = ok && license.Forbidden(a.License, campaign.Campaign.ForbidLicenses)

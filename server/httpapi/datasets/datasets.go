@@ -131,10 +131,11 @@ func datasetResponse(d *state.DatasetVersion) api.Dataset {
 		out.Erased.Erasures = append(out.Erased.Erasures, erasure)
 	}
 
-	// Point to the revised version, in which other samples replace the withdrawn ones. Revised is its number, and
-	// Revise is set while some replacements are still to be published.
-	if d.Revised != 0 && !d.Revise {
-		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), d.Revised)
+	// Point to the revised version, in which other samples replace the withdrawn ones.
+	revisedVersion := d.Revised
+	replacementsPending := d.Revise
+	if revisedVersion != 0 && !replacementsPending {
+		out.Revised = humanize.Versioned(state.RevisedSet(d.Name), revisedVersion)
 		out.Advisory += "; " + out.Revised + " has their replacements"
 	}
 	return out
@@ -150,11 +151,11 @@ func advisory(d *state.DatasetVersion) string {
 		return fmt.Sprintf("%d of its samples were", n)
 	}
 
-	// Revoked includes the erased samples, which are described separately below.
+	// A revoked sample is either withdrawn (its bytes remain) or erased (they do not).
 	if revoked := d.Revoked(); revoked > d.Erased() {
 		all = append(all, samplesWere(revoked-d.Erased())+" withdrawn after it was published")
-		if len(d.Withdrawn) > 0 {
-			all[0] += ": " + strings.Join(d.Withdrawn, "; ")
+		if reasons := d.Withdrawn; len(reasons) > 0 {
+			all[0] += ": " + strings.Join(reasons, "; ")
 		}
 	}
 
@@ -175,7 +176,7 @@ func (c *routes) showDataset(ctx context.Context, in *DatasetPath) (api.Dataset,
 
 type retireRequest struct {
 	DatasetPath
-	Body api.Steer
+	Body api.Steer // the author and the reason
 }
 
 func (c *routes) retireDataset(ctx context.Context, in *retireRequest) (out api.Dataset, err error) {
@@ -201,10 +202,10 @@ func (c *routes) publishDataset(ctx context.Context, in *publishBody) (api.Publi
 	})
 }
 
-// publish publishes a subset of a version's samples under another name. This explicit request is the only way for
+// publishSubset publishes some of a version's samples under another name. This explicit request is the only way for
 // probe or evaluation samples to enter training data (C7). The new version contains the samples that are still
 // committed in the same attempt, that is, those that have not been withdrawn or replaced since.
-func (c *routes) publish(
+func (c *routes) publishSubset(
 	ctx context.Context, request *api.Publish, from *state.DatasetVersion, progress operations.ProgressFunc,
 ) (api.Published, error) {
 	if len(from.Sources) > 0 {

@@ -64,7 +64,7 @@ func (c *routes) difference(ctx context.Context, in *diffRequest) (out api.Datas
 		Factors:    differences(a.levels, b.levels, 0),
 		Slices:     lists.Head(differences(a.slices, b.slices, minDifference), maxDiffSlices),
 		Generators: differences(a.generators, b.generators, 0),
-		Versions:   differences(a.versions, b.versions, 0),
+		Versions:   differences(a.generatorVersions, b.generatorVersions, 0),
 		Settings:   differences(a.settings, b.settings, 0),
 		Gates:      differences(a.gates, b.gates, 0),
 		GateSetups: setups,
@@ -92,8 +92,9 @@ func (c *valueCounts) add(key, attribute string, n int64) {
 
 // addKnown counts n samples under a value of an attribute that every sample has, such as its generator.
 func (c *valueCounts) addKnown(key string, n int64) {
-	c.add(key, "", n)
-	c.known[""] += n
+	const soleAttribute = ""
+	c.add(key, soleAttribute, n)
+	c.known[soleAttribute] += n
 }
 
 func (c *valueCounts) share(key, attribute string) float64 {
@@ -126,10 +127,11 @@ type tally struct {
 	// By level, by pair of levels of different factors, by generator and by policy.
 	levels, slices, generators, policies valueCounts
 	// Among generated samples: by the generator's version, its settings, and the gates' versions.
-	versions, settings, gates valueCounts
-	split                     string
-	// digests has the first 64 bits of each sample's digest, and contents those of its content
-	// digest, or 0; contents is nil if no sample has one. Only imported samples have a content digest.
+	generatorVersions, settings, gates valueCounts
+	split                              string
+	// digests has the first 64 bits of each sample's digest, and contents those of its content digest, a second
+	// fingerprint that only imported samples have. contents ends with the last sample that has one, and has 0 for
+	// the others. For a generated, an imported and a generated sample: digests = [a, b, c], contents = [0, b'].
 	digests, contents []uint64
 }
 
@@ -175,15 +177,15 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 	defer manifest.Close()
 
 	t := &tally{
-		dataset:    humanize.Versioned(d.Name, d.Version),
-		levels:     newCounts(),
-		slices:     newCounts(),
-		generators: newCounts(),
-		policies:   newCounts(),
-		versions:   newCounts(),
-		settings:   newCounts(),
-		gates:      newCounts(),
-		split:      d.Split,
+		dataset:           humanize.Versioned(d.Name, d.Version),
+		levels:            newCounts(),
+		slices:            newCounts(),
+		generators:        newCounts(),
+		policies:          newCounts(),
+		generatorVersions: newCounts(),
+		settings:          newCounts(),
+		gates:             newCounts(),
+		split:             d.Split,
 	}
 
 	made, err := c.madeCounts(ctx, d) // the generated samples, by provenance
@@ -192,7 +194,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 	}
 
 	for _, m := range made {
-		t.versions.addKnown(m.Generator, m.Samples)
+		t.generatorVersions.addKnown(m.Generator, m.Samples)
 		t.settings.addKnown(cmp.Or(m.Settings, "defaults"), m.Samples)
 		t.gates.addKnown(cmp.Or(m.Gates, "none recorded"), m.Samples)
 	}
@@ -206,7 +208,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 			return nil, err
 		}
 
-		source, sourceRow, err := x.sourceOf(row)
+		source, sourceRow, err := x.nextSourceRow(row)
 		if err != nil {
 			return nil, err
 		}
@@ -223,7 +225,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 			counted[source] = &codeCounts{byCodes: map[codePair]int64{}, rounds: map[int]int64{}}
 		}
 
-		counted[source].add(sourceRow.Round, scenario.Codes)
+		counted[source].addSample(sourceRow.Round, scenario.Codes)
 		var content loop.Digest
 		if source.version.Import != nil {
 			if s, err := source.imported(ctx, &sourceRow); err == nil { // it was just read
@@ -236,7 +238,7 @@ func (c *routes) tallyVersion(ctx context.Context, d *state.DatasetVersion) (*ta
 	}
 
 	for source, codes := range counted {
-		t.add(ctx, c, source, codes)
+		t.addSource(ctx, c, source, codes)
 	}
 	return t, nil
 }
@@ -247,8 +249,13 @@ type codeCounts struct {
 	rounds  map[int]int64 // samples by round
 }
 
-// codePair is a pair of levels of two factors or, if otherFactor is noFactor, a single level. With anyLevel in place of
-// the levels, it stands for the samples in which the factors are known: the denominator of the levels' shares.
+// codePair is the key of a count. A share is a count of levels, divided by that of anyLevel for the same factors.
+//
+//	key                                 counts the samples in which
+//	{f, l, noFactor, noFactor}          factor f has level l
+//	{f, anyLevel, noFactor, noFactor}   f is known
+//	{f, l, g, m}                        f has level l, and g has level m
+//	{f, anyLevel, g, anyLevel}          f and g are known
 type codePair struct{ factor, level, otherFactor, otherLevel int }
 
 const (
@@ -256,9 +263,9 @@ const (
 	anyLevel = -2
 )
 
-// add counts one sample under each of its levels and pairs of levels. A factor that is absent (it does not apply to the
-// sample) is known but has no level, so it counts only in the denominators. An unknown factor counts nowhere.
-func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
+// addSample counts a sample under each of its levels and pairs of levels. A factor that is absent (it does not apply to
+// the sample) is known but has no level, so it counts only in the denominators. An unknown factor counts nowhere.
+func (n *codeCounts) addSample(round int, codesByFactor []loop.Code) {
 	n.rounds[round]++
 	for f, code := range codesByFactor {
 		if code == loop.Unknown {
@@ -282,8 +289,8 @@ func (n *codeCounts) add(round int, codesByFactor []loop.Code) {
 	}
 }
 
-// add adds the counts of one source, converting codes to names.
-func (t *tally) add(ctx context.Context, c *routes, source *expansion, counted *codeCounts) {
+// addSource adds the counts of one source, converting codes to names.
+func (t *tally) addSource(ctx context.Context, c *routes, source *expansion, counted *codeCounts) {
 	factor := func(f int) string { return source.space.Factors[f].Name }
 	level := func(f, code int) string { return factor(f) + "=" + source.space.Factors[f].Levels[code].Name }
 	for key, n := range counted.byCodes {

@@ -64,9 +64,9 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 			Sequence: compared.sequence,
 		},
 		EvalSet:   in.EvalSet,
-		Involved:  compared.campaigns,
+		Involved:  compared.campaigns, // their decisions may have shaped the models
 		Slices:    compared.slices,
-		MinGroups: comparison.MinGroups,
+		MinGroups: comparison.MinGroups, // of independent examples that the set needs
 	}
 
 	for side := range compared.models {
@@ -77,8 +77,7 @@ func (c *routes) impact(ctx context.Context, in *impactRequest) (out api.Dataset
 
 	// Prefer a comparison on the same examples. If the models do not allow one, compare them unpaired.
 	result, err := request.Compare(ctx)
-	_, otherErr := comparison.Obstacle(err) // nil if err says that the models cannot be compared
-	if err != nil && otherErr == nil {
+	if obstacle, _ := comparison.Obstacle(err); obstacle != "" {
 		request.Unpaired = true
 		result, err = request.Compare(ctx)
 	}
@@ -148,8 +147,25 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 
 	x.space = space.Space
 
-	// A model represents a side if it has outcomes, and was trained on that version but not on the other. Without a
-	// record its name decides: detector@loop.3 counts as trained on loop@3.
+	x.findModels(s, line)
+	if err := x.narrowModels(); err != nil {
+		return err
+	}
+
+	// Compare on every single level, and on the boosted slices. The limit keeps the end of the list, and so the latter.
+	for f, factor := range x.space.Factors {
+		for level := range factor.Levels {
+			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
+		}
+	}
+	x.addCampaignsAndBoosts(s, both)
+	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
+	return nil
+}
+
+// findModels gives each side the models, of one line or of all, that have outcomes and were trained on its version but
+// not on the other. Without a record the name decides: detector@loop.3 counts as trained on loop@3.
+func (x *modelComparison) findModels(s *state.State, line string) {
 	for _, l := range s.ModelLines() {
 		for _, v := range l.Sealed {
 			var trainedOnSide [2]bool
@@ -166,25 +182,11 @@ func (x *modelComparison) load(s *state.State, both *[2]state.DatasetVersion, li
 			}
 		}
 	}
-
-	if err := x.keepSharedLine(); err != nil {
-		return err
-	}
-
-	// Compare on every single level, and on the boosted slices. The limit keeps the end of the list, and so the latter.
-	for f, factor := range x.space.Factors {
-		for level := range factor.Levels {
-			x.slices = append(x.slices, loop.Slice{{Factor: f, Level: level}})
-		}
-	}
-	x.addBoostedSlices(s, both)
-	x.slices = x.slices[max(0, len(x.slices)-impactSlices):]
-	return nil
 }
 
-// keepSharedLine keeps only the models of the line that was trained on both versions, if there is one, so that the data
-// is the only difference.
-func (x *modelComparison) keepSharedLine() error {
+// narrowModels keeps each side's latest impactModels. If one line was trained on both versions, it keeps only that
+// line's, so that the data is the only difference. It fails if there are several such lines, or a side has no model.
+func (x *modelComparison) narrowModels() error {
 	var lines []string
 	for _, a := range x.models[0] {
 		if !slices.Contains(lines, a.line) &&
@@ -212,9 +214,9 @@ func (x *modelComparison) keepSharedLine() error {
 	return nil
 }
 
-// addBoostedSlices adds the slices that the versions' campaigns boosted (gave extra samples), translated to the latest
-// space version. It also fills in x.campaigns.
-func (x *modelComparison) addBoostedSlices(s *state.State, both *[2]state.DatasetVersion) {
+// addCampaignsAndBoosts adds the versions' campaigns, and the slices that they boosted (gave extra samples), translated
+// to the latest space version.
+func (x *modelComparison) addCampaignsAndBoosts(s *state.State, both *[2]state.DatasetVersion) {
 	known := map[string]bool{}
 	for _, slice := range x.slices {
 		known[x.space.Describe(slice)] = true

@@ -146,9 +146,9 @@ func notCommitted(field string, digest loop.Digest) error {
 }
 
 // describeLineage returns one sample's lineage: the datasets and models that have it and, if it was generated, its
-// scenario and the decision that asked for it. In the api.Made, Shows is the scenario as factor=level terms, Sentence
-// says why the round requested the sample, Rows counts the outcomes that the round was decided from, and Withdrawn is
-// prose for the user. For an imported sample, Campaign and Round hold its dataset's name and version, as in sample.
+// scenario and the decision that asked for it.
+//
+// An imported sample has its dataset's name and version in place of a campaign and a round.
 func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (out api.Made, err error) {
 	out = api.Made{Campaign: sample.Campaign, Round: sample.Name.Round, Sample: sampleName(sample.Campaign, sample.Name)}
 	c.View(ctx, func(s *state.State) {
@@ -169,10 +169,8 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 		return out, nil
 	}
 
-	// Recompute the scenario and the assets from the sample's name. newExpansion takes a dataset version, but
-	// needs only its campaign for this, so a stub is enough.
-	stub := state.DatasetVersion{Name: sample.Campaign, Campaign: sample.Campaign}
-	expanded, err := c.newExpansion(ctx, &stub)
+	// Recompute the scenario and the assets from the sample's name.
+	expanded, err := c.newCampaignExpansion(ctx, sample.Campaign)
 	if err != nil {
 		return out, err
 	}
@@ -201,34 +199,37 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 
 	slices.Sort(out.Assets)
 
-	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
-		round, ok := s.Round(sample.Campaign, sample.Name.Round)
-		if !ok {
-			return
-		}
-
-		campaign, _ := s.Campaign(sample.Campaign)
-		decided := round.Decided
-		out.Generator = campaign.Campaign.Generator
-		out.Settings = decided.SettingsFor.Of(decided.Settings, sample.Name.Domain, scenario.Codes).String()
-		_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
-		out.Gates = sample.Gates
-		out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
-		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
-		out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
-		out.Rows = decided.Round.EvidenceRows
-
-		for _, m := range decided.Models {
-			if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.LearnedFrom, name) {
-				out.LearnedFrom = append(out.LearnedFrom, name)
-			}
-		}
-
-		explainComponent(&out, expanded.space, &decided.Round, sample.Name)
+		addDecision(&out, s, sample, expanded.space, scenario.Codes)
 	})
-
 	return out, nil
+}
+
+// addDecision adds how a sample's round generated it, and why its component was in the mixture.
+func addDecision(out *api.Made, s *state.State, sample *loop.KeptSample, space *loop.Space, codes []loop.Code) {
+	round, ok := s.Round(sample.Campaign, sample.Name.Round)
+	if !ok {
+		return
+	}
+
+	campaign, _ := s.Campaign(sample.Campaign)
+	decided := round.Decided
+	out.Generator = campaign.Campaign.Generator
+	out.Settings = decided.SettingsFor.Of(decided.Settings, sample.Name.Domain, codes).String()
+	_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
+	out.Gates = sample.Gates
+	out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
+	out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
+	out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
+	out.Rows = decided.Round.EvidenceRows
+
+	for _, m := range decided.Models {
+		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.LearnedFrom, name) {
+			out.LearnedFrom = append(out.LearnedFrom, name)
+		}
+	}
+
+	explainComponent(out, space, &decided.Round, sample.Name)
 }
 
 // explainComponent adds why a round had the component of the named sample. A component is one part of a round: the base
@@ -260,8 +261,9 @@ func explainComponent(out *api.Made, space *loop.Space, round *loop.Round, name 
 func versionsContaining(s *state.State, k *loop.KeptSample) (all []string) {
 	for _, name := range s.Datasets() {
 		for _, v := range s.DatasetVersions(name) {
-			// An advisory lists the samples that were revoked after publishing. If it lists the index of a committed,
-			// generated sample, the version holds an earlier attempt instead. An imported sample counts either way.
+			// Selections and advisories list indices, not attempts. Suppose that loop@1 was published with attempt 0
+			// of index 7, which was then withdrawn, and k is attempt 1. loop@1 selects index 7, but its advisory lists
+			// it too, so it does not hold k. An imported sample is never replaced, and counts either way.
 			holds := func(selection, advisory []state.Selected) bool {
 				return contains(selection, k.Name) && (k.Imported || !contains(advisory, k.Name))
 			}

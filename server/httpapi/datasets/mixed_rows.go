@@ -67,10 +67,10 @@ func samplesOf(selection []state.Selected) iter.Seq[loop.Name] {
 	}
 }
 
-// sourceOf returns a row's source and the corresponding row there. A version that is not mixed is its own source.
-// sourceOf must be called for every row, in order.
-func (x *expansion) sourceOf(row api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
-	mixed := x.origins
+// nextSourceRow returns a row's source and the corresponding row there. A version that is not mixed is its own source.
+// nextSourceRow must be called for every row, in order.
+func (x *expansion) nextSourceRow(row api.ManifestRow) (from *expansion, sourceRow api.ManifestRow, err error) {
+	mixed := x.mixed
 	if mixed == nil {
 		return x, row, nil
 	}

@@ -59,7 +59,7 @@ func (c *routes) showOperation(ctx context.Context, in *operationRequest) (api.O
 	for _, o := range all {
 		if o.Status().ID == in.ID {
 			status, err := awaitOperation(ctx, o, in.Wait)
-			if !c.Hidden(ctx, route.Space, o.Space) { // it may have become private during the wait
+			if !c.Hidden(ctx, route.Space, o.Space) { // the space may have been hidden during the wait
 				return status, err
 			}
 		}
@@ -76,8 +76,8 @@ func (c *routes) listOperations(ctx context.Context, in *listOperationsRequest) 
 	all, err := c.visibleOperations(ctx)
 	out := api.OperationList{Operations: []api.Operation{}}
 	for _, o := range all {
-		// Clients of earlier releases would mistake a private operation for a garbage collection.
-		// The list never has the results of deletions and withdrawals.
+		// Deletions and withdrawals are the Private operations. They are listed only on request, because clients of
+		// earlier releases do not know their kinds, and never with their results.
 		if status := o.Status(); in.All || !o.Private {
 			status.Result.Deleted = nil
 			status.Result.Withdrawn = nil
@@ -106,9 +106,10 @@ func (c *routes) visibleOperations(ctx context.Context) ([]*operations.Operation
 	return all, nil
 }
 
-// spaceOf returns the space of an operation's data, or an error if the caller may not see it. It checks every source,
-// because the request may join another caller's operation.
-func (c *routes) spaceOf(ctx context.Context, spec *api.Operate) (space string, err error) {
+// visibleSpaceOf returns the space of an operation's data, or an error if the caller may not see it. It checks every
+// source, because the request may join another caller's operation. It returns the last source's space: a mix of
+// several spaces is refused later.
+func (c *routes) visibleSpaceOf(ctx context.Context, spec *api.Operate) (space string, err error) {
 	c.View(ctx, func(s *state.State) {
 		if spec.Import != nil {
 			// A partial state is one from which private resources are hidden, so a missing name may be a private one.
@@ -147,7 +148,8 @@ func awaitOperation(ctx context.Context, o *operations.Operation, wait string) (
 	return o.Status(), ctx.Err()
 }
 
-// runOperation runs an operation, waits for it for as long as the client does, and returns its result.
+// runOperation runs an operation, waits for it for as long as the client does, and returns the field of its result that
+// resultOf selects.
 func runOperation[T any](
 	ctx context.Context, c *routes, spec api.Operate, resultOf func(*api.OperationResult) *T,
 ) (out T, err error) {
@@ -164,7 +166,7 @@ func runOperation[T any](
 
 // begin starts the requested operation, or joins an identical running one.
 func (c *routes) begin(requestCtx context.Context, spec *api.Operate) (*operations.Operation, error) {
-	space, err := c.spaceOf(requestCtx, spec)
+	space, err := c.visibleSpaceOf(requestCtx, spec)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +234,7 @@ func (c *routes) operationFor(
 		publish.From = humanize.Versioned(from.Name, from.Version)
 		return api.Operation{Kind: "publish", Dataset: publish.Name},
 			func(ctx context.Context, progress operations.ProgressFunc) (api.OperationResult, error) {
-				published, err := c.publish(ctx, publish, &from, progress)
+				published, err := c.publishSubset(ctx, publish, &from, progress)
 				return api.OperationResult{Published: &published}, err
 			}, nil
 	case publish == nil && importInto != nil && collect == nil:

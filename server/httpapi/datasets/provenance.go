@@ -15,12 +15,15 @@ import (
 
 // A sample's provenance says what produced it: the generator's version, its settings, and the gates' versions.
 // Consecutive samples usually share all three, so the view reports ranges of samples, which are called runs.
+// The API calls a provenance MadeBy, and a count of samples that share one MadeCount.
 
 // Provenances is an optional extension of [Samples] that reports how samples were generated and where their content
 // is duplicated.
 type Provenances interface {
 	MadeRuns(ctx context.Context, s loop.Selection) ([]loop.MadeRun, error)
-	SharedSamples(ctx context.Context, s loop.Selection, begin func(), each func(loop.SharedSample)) error
+	// SharedSamples calls each for every sample whose content is also in the other split. It may retry the read, and
+	// calls reset so that the caller discards what it has received so far.
+	SharedSamples(ctx context.Context, s loop.Selection, reset func(), each func(loop.SharedSample)) error
 }
 
 // versionPart is a dataset version's samples from one campaign or imported dataset.
@@ -30,8 +33,8 @@ type versionPart struct {
 	// selected lists the samples in the version. advisory lists those of them that were withdrawn after it was
 	// published; a published version keeps such samples.
 	selected, advisory []state.Selected
-	// withdrawn has the provenance of the whole version's withdrawn samples.
-	withdrawn []state.KeptProvenance
+	// withdrawnProvenance covers the whole version, not only this part.
+	withdrawnProvenance []state.KeptProvenance
 	// campaign is nil if they were imported.
 	campaign *loop.Campaign
 }
@@ -56,9 +59,9 @@ func (c *routes) partsOf(ctx context.Context, d *state.DatasetVersion) (all []ve
 			first := source.Selection[0]
 			last := source.Selection[len(source.Selection)-1]
 			p := versionPart{
-				selected:  source.Selection,
-				advisory:  source.Advisory,
-				withdrawn: d.Provenances,
+				selected:            source.Selection,
+				advisory:            source.Advisory,
+				withdrawnProvenance: d.Provenances,
 				rows: loop.Selection{
 					Campaign:   cmp.Or(source.Campaign, source.Dataset),
 					Domain:     first.Domain,
@@ -94,7 +97,7 @@ type provenanceIndex struct {
 func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *provenanceIndex, err error) {
 	m = &provenanceIndex{versionPart: p, settings: p.campaign.Settings.String()}
 	if len(p.campaign.SettingsFor) > 0 {
-		m.scenarios, err = c.newExpansion(ctx, &state.DatasetVersion{Name: p.campaign.Name, Campaign: p.campaign.Name})
+		m.scenarios, err = c.newCampaignExpansion(ctx, p.campaign.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -110,7 +113,7 @@ func (c *routes) newProvenanceIndex(ctx context.Context, p versionPart) (m *prov
 func (m *provenanceIndex) uniform() bool { return len(m.runs) == 1 && m.runs[0].Round == 0 }
 
 // lookup returns a sample's provenance. The runs do not describe a withdrawn sample: its row is gone, and the attempt
-// that replaced it has its index. Only m.withdrawn may still have its provenance.
+// that replaced it has its index. Only m.withdrawnProvenance may still have its provenance.
 func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeBy, error) {
 	settings := m.settings
 	if m.scenarios != nil {
@@ -121,7 +124,7 @@ func (m *provenanceIndex) lookup(ctx context.Context, name loop.Name) (api.MadeB
 		settings = m.campaign.SettingsFor.Of(m.campaign.Settings, name.Domain, scenario.Codes).String()
 	}
 
-	for _, k := range m.withdrawn {
+	for _, k := range m.withdrawnProvenance {
 		if k.Campaign == m.campaign.Name && contains(k.Samples, name) {
 			return api.MadeBy{Generator: k.Provenance.Generator, Settings: settings, Gates: k.Provenance.Gates}, nil
 		}
@@ -207,9 +210,9 @@ func (c *routes) madeCounts(ctx context.Context, d *state.DatasetVersion) ([]api
 }
 
 // addSetups appends to all the setups (parameters and reference datasets) of a campaign's gates that gates refers to,
-// unless all has them. gates is the comma-separated list of a provenance.
+// unless all has them. gates is the comma-separated list of a provenance: in "blur@1,privacy@2+ab12", blur has no
+// setup, and privacy has the one with the ID ab12.
 func addSetups(all []api.GateSetup, s *state.State, campaign, gates string) []api.GateSetup {
-	// In the list of gates, a gate with a setup ends in +ID.
 	if !strings.Contains(gates, "+") {
 		return all
 	}

@@ -38,14 +38,8 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		return nil, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples)
 	}
 
-	// The selection lists the version's samples component by component, in the order of the manifest. Drop the
-	// components that end before the first requested row, so that neither their rows nor their provenance is read.
-	// d is a copy. A mixed version has no selection, so nothing of it is skipped.
-	var skipped int64
-	for len(d.Selection) > 1 && skipped+int64(d.Selection[0].Indices.Count()) <= in.From {
-		skipped += int64(d.Selection[0].Indices.Count())
-		d.Selection = d.Selection[1:]
-	}
+	// d is a copy. addProvenance reads only the components that remain in its selection.
+	skipped := dropComponentsBefore(&d, in.From)
 
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
@@ -73,13 +67,23 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		}
 
 		if err != nil {
-			// The status has been sent, so abort the connection, as in send.
+			// The status has been sent, so only aborting the connection tells the client of the failure.
 			if ctx.Err() == nil {
 				c.Logger.Error("rows download aborted", "dataset", in.Name, "error", err)
 			}
 			panic(http.ErrAbortHandler)
 		}
 	}}, nil
+}
+
+// dropComponentsBefore removes from d.Selection, which is in the order of the manifest, the components that end before
+// a row. It returns the number of their rows. A mixed version has no selection, so nothing of it is dropped.
+func dropComponentsBefore(d *state.DatasetVersion, row int64) (dropped int64) {
+	for len(d.Selection) > 1 && dropped+int64(d.Selection[0].Indices.Count()) <= row {
+		dropped += int64(d.Selection[0].Indices.Count())
+		d.Selection = d.Selection[1:]
+	}
+	return dropped
 }
 
 // expansion expands the manifest rows of a dataset version into full rows: it recomputes the samples' scenarios, and
@@ -100,8 +104,8 @@ type expansion struct {
 	// page is the current page of an imported version's samples, read from view.
 	view route.Samples
 	page []loop.ImportedSample
-	// origins is set for a mixed version.
-	origins *mixedSources
+	// mixed is nil unless the version is mixed.
+	mixed *mixedSources
 	// provenanceIndex is set by addProvenance, for a version of a campaign.
 	provenanceIndex *provenanceIndex
 	// assets is the space's list of assets by slot, once it has been read from objects.
@@ -109,10 +113,12 @@ type expansion struct {
 	assets  []assetID
 }
 
+func (x *expansion) isMixed() bool { return x.mixed != nil }
+
 // sources returns the sources of a mixed version. Any other version is its own source.
 func (x *expansion) sources() []*expansion {
-	if x.origins != nil {
-		return x.origins.sources
+	if x.isMixed() {
+		return x.mixed.sources
 	}
 	return []*expansion{x}
 }
@@ -148,9 +154,9 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 
 	if len(d.Sources) > 0 {
 		var err error
-		x.origins, err = c.openSources(ctx, d)
+		x.mixed, err = c.openSources(ctx, d)
 		if err == nil {
-			x.space = x.origins.sources[0].space
+			x.space = x.mixed.sources[0].space
 		}
 		return x, err
 	}
@@ -169,6 +175,11 @@ func (c *routes) newExpansion(ctx context.Context, d *state.DatasetVersion) (*ex
 		return nil, fmt.Errorf("dataset %s@%d: there is no campaign %q", d.Name, d.Version, d.Campaign)
 	}
 	return x, nil
+}
+
+// newCampaignExpansion returns an expansion that recomputes the scenarios and assets of any sample of a campaign.
+func (c *routes) newCampaignExpansion(ctx context.Context, campaign string) (*expansion, error) {
+	return c.newExpansion(ctx, &state.DatasetVersion{Name: campaign, Campaign: campaign})
 }
 
 // scenario returns a sample's scenario.
@@ -285,28 +296,30 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 			return err
 		}
 
-		// Skipped rows must also go through sourceOf, which matches rows to sources by position.
-		source, sourceRow, err := x.sourceOf(row)
+		// Skipped rows must also go through nextSourceRow, which matches rows to sources by position.
+		source, sourceRow, err := x.nextSourceRow(row)
 		if err != nil {
 			return err
 		}
 
+		rowNumber := rowsRead
 		rowsRead++
-		if rowsRead <= first {
+		if rowNumber < first {
 			continue
 		}
 
 		// An erased sample keeps its row, so that row numbers stay valid, but has no scenario.
-		if x.version.ErasureOf(uint64(rowsRead-1)) != nil {
+		if x.version.ErasureOf(uint64(rowNumber)) != nil {
 			name, err := nameOf(&row)
-			if err == nil {
-				err = lines.Encode(api.Row{
-					ManifestRow: row,
-					Key:         name.Key(),
-					Erased:      true,
-					Described:   api.Described{Scenario: map[string]any{}},
-				})
+			if err != nil {
+				return err
 			}
+			err = lines.Encode(api.Row{
+				ManifestRow: row,
+				Key:         name.Key(),
+				Erased:      true,
+				Described:   api.Described{Scenario: map[string]any{}},
+			})
 
 			if err != nil {
 				return err
@@ -320,7 +333,7 @@ func (x *expansion) write(ctx context.Context, w io.Writer, manifest io.Reader, 
 		}
 
 		// A row of a mixed version keeps its own name, and says where it is from.
-		if x.origins != nil {
+		if x.isMixed() {
 			name, err := nameOf(&row)
 			if err != nil {
 				return err
@@ -401,8 +414,8 @@ func (x *expansion) scenarioOfRow(ctx context.Context, row *api.ManifestRow) (lo
 }
 
 func (x *expansion) close() {
-	if x.origins != nil {
-		x.origins.close()
+	if x.isMixed() {
+		x.mixed.close()
 	}
 }
 

@@ -38,37 +38,43 @@ func (s *traceSearch) matchingDigests(ctx context.Context) ([]loop.Digest, error
 	}
 
 	// First the samples that have a row: the committed and the rejected ones.
-	attempts := queries.Text("attempts", schema)
+	attemptsSQL := queries.Text("attempts", schema)
 	const strict = false // these rows have all their columns
-	err = s.match(ctx, attempts, strict)
+	if err := s.match(ctx, attemptsSQL, strict); err != nil {
+		return nil, err
+	}
 
 	// Then those that were withdrawn after a version published them, which only its manifest knows.
 	var published []occurrence
 	for _, v := range s.versions() {
 		// Read only campaigns' versions: the samples of a mixture are in its sources too. Erased samples count as
 		// revoked, so the comparison asks for samples that are withdrawn and still have their bytes.
-		if err == nil && v.Campaign != "" && v.Revoked() > v.Erased() {
-			var found []occurrence
-			found, err = s.withdrawnFrom(ctx, &v)
+		if v.Campaign != "" && v.Revoked() > v.Erased() {
+			found, err := s.withdrawnFrom(ctx, &v)
+			if err != nil {
+				return nil, err
+			}
 			published = append(published, slices.DeleteFunc(found, func(o occurrence) bool {
 				return v.ErasureOf(o.row) != nil
 			})...)
 		}
 	}
-	if err == nil {
-		err = s.matchWithdrawn(ctx, attempts, published)
+	if err := s.matchWithdrawn(ctx, attemptsSQL, published); err != nil {
+		return nil, err
 	}
 
 	// Unused samples are those in packs that nothing refers to. The purge after any erasure removes all of them anyway,
 	// so they matter only if nothing else matches.
-	if err == nil && len(s.wanted) == 0 {
-		var unused []occurrence
-		unused, err = s.unusedSamples(ctx)
-		if err == nil {
-			err = s.matchWithdrawn(ctx, attempts, unused)
+	if len(s.wanted) == 0 {
+		unused, err := s.unusedSamples(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.matchWithdrawn(ctx, attemptsSQL, unused); err != nil {
+			return nil, err
 		}
 	}
-	return slices.Collect(maps.Keys(s.wanted)), err
+	return slices.Collect(maps.Keys(s.wanted)), nil
 }
 
 // matchingDigest is a row of the query matchingDigests. Match is nil if the condition is NULL.
@@ -77,8 +83,9 @@ type matchingDigest struct {
 	Match  *bool
 }
 
-// match adds the digests of a subquery's rows that match the condition. If strict is set, a row for which the condition
-// is NULL is an error.
+// match adds the digests of a subquery's rows that match the condition. Only if strict is set does the query also
+// return the rows for which the condition is NULL, and such a row is an error. For example, worker = 'w1' is NULL for a
+// withdrawn sample, whose worker is lost: to skip it might leave a sample that the user meant to erase.
 func (s *traceSearch) match(ctx context.Context, from string, strict bool) error {
 	query := queries.Text("matchingDigests", from, s.request.Where, strict)
 	rows, err := selectRows[matchingDigest](ctx, s.routes, query)
@@ -97,10 +104,14 @@ func (s *traceSearch) match(ctx context.Context, from string, strict bool) error
 }
 
 // matchWithdrawn is like match for samples without a row. It derives their columns from their names (I4).
-func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all []occurrence) error {
+func (s *traceSearch) matchWithdrawn(ctx context.Context, attemptsSQL string, all []occurrence) error {
 	// Build a row for each sample of the space, with the columns that follow from its name.
 	rows := map[string]map[string]any{} // by sample, which may occur in several versions
-	samplers := map[component]*loop.Sampler{}
+	type campaignRound struct {
+		campaign string
+		round    int
+	}
+	samplers := map[campaignRound]*loop.Sampler{}
 	for _, sample := range all {
 		var definition loop.Definition
 		s.Node.View(func(current *state.State) {
@@ -110,8 +121,8 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 			continue
 		}
 
-		// A round's sampler recomputes a scenario from a name. The key names only the campaign and the round.
-		round := component{origin: sample.campaign, name: loop.Name{Round: sample.name.Round}}
+		// A round's sampler recomputes a scenario from a name.
+		round := campaignRound{sample.campaign, sample.name.Round}
 		if samplers[round] == nil {
 			var err error
 			samplers[round], err = loop.NewSampler(&definition.Space, &definition.Round)
@@ -152,16 +163,19 @@ func (s *traceSearch) matchWithdrawn(ctx context.Context, attempts string, all [
 
 	// Pass the rows to the query as JSON, in chunks. They get the tables' own types, which keep the order of ordinal
 	// levels. If the condition names a lost column, the match is strict.
-	types, err := route.Select[string](ctx, s.Queries, queries.Text("columnTypes", attempts), s.Node.Sequence())
+	types, err := route.Select[string](ctx, s.Queries, queries.Text("columnTypes", attemptsSQL), s.Node.Sequence())
+	if err != nil {
+		return err
+	}
 	for chunk := range slices.Chunk(slices.Collect(maps.Values(rows)), maxWithdrawnPerQuery) {
-		var list []byte
-		if err == nil {
-			list, err = json.Marshal(chunk)
+		list, err := json.Marshal(chunk)
+		if err != nil {
+			return err
 		}
-		if err == nil {
-			from := queries.Text("rowsFromJSON", string(list), types[0])
-			err = s.match(ctx, from, lostColumns.MatchString(s.request.Where))
+		from := queries.Text("rowsFromJSON", string(list), types[0])
+		if err := s.match(ctx, from, lostColumns.MatchString(s.request.Where)); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

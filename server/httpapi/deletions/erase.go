@@ -100,7 +100,12 @@ type traceSearch struct {
 	command *state.Delete
 	// digests are the samples to erase, and wanted is the same as a set.
 	digests []loop.Digest
-	// present holds the wanted digests whose bytes exist, and erased those that an earlier deletion has erased.
+	// present and erased say what is known of a wanted digest so far:
+	//
+	//	present  erased  meaning
+	//	yes      either  its bytes exist, and the command erases them
+	//	no       yes     it is known, but its bytes are gone: it was erased earlier, or rejected and is not kept
+	//	no       no      it has no trace; findMissing fails if that remains so
 	wanted, present, erased map[loop.Digest]bool
 	// addresses is command.Addresses as a set.
 	addresses map[loop.Address]bool
@@ -191,10 +196,10 @@ func (s *traceSearch) addAllTraces(ctx context.Context) (err error) {
 func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[component][]uint64 {
 	command := s.command
 	committedIndices := map[component][]uint64{}
-	importedRows := map[uint64][]uint64{} // row numbers by reference: the sequence of the change that added their part
+	importedRows := map[uint64][]uint64{} // row numbers by the sequence of the change that added their part
 	for _, sample := range committed {
 		name := sample.Name
-		key := component{sample.Campaign, loop.Name{Domain: name.Domain, Round: name.Round, Component: name.Component}}
+		key := component{sample.Campaign, name.Domain, name.Round, name.Component}
 		committedIndices[key] = append(committedIndices[key], name.Index)
 		if !sample.Imported {
 			command.Withdraw.Samples = append(command.Withdraw.Samples,
@@ -206,10 +211,10 @@ func (s *traceSearch) withdrawCommitted(committed []loop.KeptSample) map[compone
 		}
 	}
 
-	for _, reference := range lists.SortedKeys(importedRows) {
+	for _, partSequence := range lists.SortedKeys(importedRows) {
 		command.Rows = append(command.Rows, state.DeletedRows{
-			Reference: reference,
-			Rows:      state.IndicesOf(importedRows[reference]...),
+			Reference: partSequence,
+			Rows:      state.IndicesOf(importedRows[partSequence]...),
 		})
 	}
 
@@ -300,7 +305,7 @@ type storedSample struct {
 	loop.Address
 }
 
-// addTableTraces adds the traces in a space's tables.
+// addTableTraces adds the bytes that a space's tables locate, and then the rows that refer to the samples.
 func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 	schema, err := s.schemaOf(ctx, space)
 	if err != nil {
@@ -333,31 +338,40 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 		}
 	}
 
+	return s.addReferringRows(ctx, space, schema)
+}
+
+// addReferringRows adds the rows of a space that name the samples: verdicts, outcomes, scores and label requests.
+func (s *traceSearch) addReferringRows(ctx context.Context, space, schema string) error {
+	command := s.command
+
 	// Delete the verdicts of rejections: a gate's reason may quote the sample, even if its bytes were not kept. The
 	// state may have such reasons too, so command.Quoting names the campaigns.
-	rejected := s.namesSampleCondition(loop.VerdictParts)
+	isRejectionSQL := s.namesSampleCondition(loop.VerdictParts)
 	if space == s.request.Space {
-		rejected += " OR " + queries.Text("isMatchingAttempt", queries.Text("attempts", schema), s.request.Where)
+		isRejectionSQL += " OR " + queries.Text("isMatchingAttempt", queries.Text("attempts", schema), s.request.Where)
 	}
-	quoting, err := selectRows[string](ctx, s.routes, queries.Text("rejectingCampaigns", schema, rejected))
-	command.Quoting = append(command.Quoting, quoting...)
-	if len(quoting) > 0 && err == nil {
-		err = s.addRows(ctx, command, space, loop.VerdictParts, rejected)
+	quotingCampaigns, err := selectRows[string](ctx, s.routes, queries.Text("rejectingCampaigns", schema, isRejectionSQL))
+	if err != nil {
+		return err
+	}
+	command.Quoting = append(command.Quoting, quotingCampaigns...)
+	if len(quotingCampaigns) > 0 {
+		if err := s.addRows(ctx, command, space, loop.VerdictParts, isRejectionSQL); err != nil {
+			return err
+		}
 	}
 
 	// Then the outcomes and scores that name the samples.
 	for _, table := range []loop.PartKind{loop.OutcomeParts, loop.ScoreParts} {
-		if err == nil {
-			err = s.addRows(ctx, command, space, table, s.namesSampleCondition(table))
+		if err := s.addRows(ctx, command, space, table, s.namesSampleCondition(table)); err != nil {
+			return err
 		}
-	}
-	if err != nil {
-		return err
 	}
 
 	// At last, the examples of label requests.
-	namesExample := queries.Text("namedBy", s.namesSampleCondition(loop.SampleParts))
-	return s.addExamples(ctx, command, space, namesExample)
+	namesExampleSQL := queries.Text("namedBy", s.namesSampleCondition(loop.SampleParts))
+	return s.addExamples(ctx, command, space, namesExampleSQL)
 }
 
 // addVersionTraces adds the traces in a dataset version. committedIndices has the indices of the wanted samples that

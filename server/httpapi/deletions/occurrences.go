@@ -15,7 +15,8 @@ import (
 	"hone/loop"
 )
 
-// occurrence is a sample in a dataset version or, without row and address, an unused one in a pack.
+// occurrence is a sample in a dataset version or an unused one in a pack. The row and the address of an
+// unused one are not set, and must not be read.
 type occurrence struct {
 	row      uint64
 	digest   loop.Digest
@@ -26,34 +27,38 @@ type occurrence struct {
 
 // component names a component of a campaign's round, or of an imported version. origin is the campaign or the dataset.
 type component struct {
-	origin string
-	name   loop.Name
+	origin        string
+	domain        loop.Domain
+	round, number int
 }
 
 // rowsAt returns the numbers of the manifest rows that hold the given sample indices, which must ascend. It need not
 // read the manifest: a version has a selection of indices per component, and the manifest lists them in that order.
+//
+// For example, if earlier components have 10 rows and this one selects the indices {0, 2, 5}, index 5 is in row 12,
+// because two selected indices lie in [0, 5). Index 3 is not selected, and has no row.
 func rowsAt(v *state.DatasetVersion, indices map[component][]uint64) (rows []uint64) {
 	sources := v.Sources
-	end := uint64(0)
+	nextComponentRow := uint64(0)
 	if len(sources) == 0 { // a version that is not a mixture is its own only source
 		sources = []state.Mixed{{Source: state.Source{Dataset: v.Name, Campaign: v.Campaign, Selection: v.Selection}}}
 	}
 
 	for _, source := range sources {
 		for _, selected := range source.Selection {
-			// Each selection's rows follow those of the previous one. row advances by the selected indices that lie
-			// between one wanted index and the next.
-			row := end
-			last := uint64(0)
-			end += selected.Indices.Count()
+			row := nextComponentRow
+			previousIndex := uint64(0)
+			nextComponentRow += selected.Indices.Count()
 
 			key := component{
 				origin: cmp.Or(source.Campaign, source.Dataset),
-				name:   loop.Name{Domain: selected.Domain, Round: selected.Round, Component: selected.Component},
+				domain: selected.Domain,
+				round:  selected.Round,
+				number: selected.Component,
 			}
 			for _, index := range indices[key] {
-				row += selected.Indices.Between(last, index)
-				last = index
+				row += selected.Indices.Between(previousIndex, index)
+				previousIndex = index
 				if selected.Indices.Contains(index) {
 					rows = append(rows, row)
 				}

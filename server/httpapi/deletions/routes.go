@@ -28,6 +28,7 @@ type routes struct{ *route.Server }
 func Register(to huma.API, s *route.Server) {
 	c := &routes{Server: s}
 	const tag = "Deletions"
+	// result points to the field of an operation's result that holds the response.
 	result := func(r *api.OperationResult) **api.Deletion { return &r.Deleted }
 
 	route.RegisterLong(to, s, c.deleteDataset, result,
@@ -105,7 +106,7 @@ func (c *routes) delete(
 	// The query awaitView only waits until the view has applied a sequence.
 	affectsView := kind != state.DeleteSeal && kind != state.DeleteRejected
 	if affectsView {
-		// Let the view catch up before compaction pauses.
+		// Let the view catch up first, because Coordinator.Delete pauses compaction while find runs.
 		if _, err := c.Queries.Query(ctx, queries.Text("awaitView"), c.Node.Sequence()); err != nil {
 			return api.Deletion{}, err
 		}
@@ -171,18 +172,25 @@ func (c *routes) delete(
 	return out, nil
 }
 
-// checkRetry handles a request that has the ID of an earlier deletion, and always returns an error. A condition is
-// never stored, so the request counts as a retry if it agrees with the record and finds nothing left to delete: then
-// repeated is the response. failure is why the request would fail without its ID.
+// checkRetry handles a request that has the ID of an earlier deletion. A condition is never stored, so the request
+// counts as a retry if it agrees with the record and finds nothing left to delete. failure is why the request would
+// fail without its ID.
+//
+// abort is never nil, so that Coordinator.Delete proposes nothing. For a retry, the client gets repeated instead.
 func checkRetry(
 	s *state.State, request *state.Delete, earlier, planned *state.Deletion, failure error,
-) (repeated *api.Deletion, _ error) {
+) (repeated *api.Deletion, abort error) {
 	name := request.Name
 	if request.Version != 0 {
 		name = state.DatasetName{Name: name, Version: request.Version}.String()
 	}
 
-	// Each kind of deletion shows differently that nothing is left. An internal failure is returned as it is.
+	// An internal failure is returned as it is. Each kind of deletion shows differently that nothing is left:
+	//
+	//	a seal              any failure
+	//	rejected attempts   a plan without samples
+	//	an erasure          errErased
+	//	any kind            ErrNotFound
 	noSeal := request.Kind == state.DeleteSeal && failure != nil
 	noRejections := request.Kind == state.DeleteRejected && planned.Samples == 0
 	nothingLeft := errors.Is(failure, loop.ErrNotFound) || errors.Is(failure, errErased) || noSeal || noRejections
@@ -194,8 +202,8 @@ func checkRetry(
 	if nothingLeft && earlier.Kind == request.Kind && earlier.Name == name && earlier.Reason == request.Reason {
 		_, purged := s.Deletions()
 		out := Describe(earlier, purged)
-		repeated = &out
 		out.Repeated = true
+		repeated = &out
 	}
 
 	return repeated, &loop.Error{
@@ -207,9 +215,9 @@ func checkRetry(
 	}
 }
 
-// Describe converts a record to its API form. Deletions are numbered in order, and purged is the number up to which
-// garbage collection has purged them. A caller that knows that d is not purged may pass 0.
-func Describe(d *state.Deletion, purged int) api.Deletion {
+// Describe converts a record to its API form. Deletions are numbered in order, and garbage collection has purged them
+// up to the number purgedUpTo. A caller that knows that d is not purged may pass 0.
+func Describe(d *state.Deletion, purgedUpTo int) api.Deletion {
 	out := api.Deletion{
 		Number:   d.Number,
 		Kind:     string(d.Kind),
@@ -221,7 +229,7 @@ func Describe(d *state.Deletion, purged int) api.Deletion {
 		Bytes:    int64(d.Bytes),
 		Rows:     int64(d.Rows),
 		Evidence: len(d.Evidence),
-		Purged:   d.Purged(purged),
+		Purged:   d.Purged(purgedUpTo),
 	}
 	if len(d.SetAside) > 0 {
 		out.Unfinished = "garbage collection cannot rewrite " + humanize.List(d.SetAside) + "; hone lake gc says why"

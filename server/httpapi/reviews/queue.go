@@ -42,7 +42,7 @@ const (
 	spotCheck = 16
 )
 
-// queue holds all of a campaign's samples for review at one moment. Users see them in named queues, one for each
+// reviewSet holds all of a campaign's samples for review at one moment. Users see them in named queues, one for each
 // reason:
 //
 //   - [api.QueueRejected]: a gate rejected the sample, and the campaign kept it
@@ -50,7 +50,7 @@ const (
 //   - [api.QueueUncalibrated]: a gate has no threshold for its stratum yet, and needs accepted samples to calibrate one
 //   - [api.QueueSlice]: it belongs to a newly boosted slice, which a person may have to sign off
 //   - [api.QueueTilt]: its round was tilted, which means shifted towards the scenarios of high-scoring samples
-type queue struct {
+type reviewSet struct {
 	routes   *routes
 	campaign string
 	space    *loop.Space
@@ -88,18 +88,24 @@ func (e *entry) queuedFor() []string {
 	return e.queues
 }
 
-// buildQueue derives a campaign's queue. With onlyNames, it derives only the entries of those samples, which need not
-// be queued.
-func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.Name) (*queue, error) {
-	q := &queue{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
+// placeOf returns a sample's place: its name without the attempt, which the sample shares with its replacements.
+func placeOf(name loop.Name) loop.Name {
+	name.Attempt = 0
+	return name
+}
+
+// buildReviewSet derives a campaign's review set. With onlyNames, it derives only the entries of those samples, which
+// need not be queued.
+func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []loop.Name) (*reviewSet, error) {
+	q := &reviewSet{routes: c, campaign: name, entries: map[loop.Name]*entry{}, samplers: map[int]*loop.Sampler{}}
 	query := loop.ReviewQuery{Campaign: name, Rejected: true}
 	var gates []string
 	var gating *loop.Gating
 	var reviews []state.Review
 	tilted := map[loop.Name]bool{}
 
-	// Collect the places to look up in the view. A place is a sample's name without its attempt. First come the samples
-	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
+	// Collect the places to look up in the view. First come the samples of tilted rounds, then those of new slices
+	// that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space := s.CampaignSpace(&campaign)
@@ -167,8 +173,8 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 	}
 
 	// The remaining samples of tilted rounds form the last queue.
-	for place, e := range q.entries {
-		place.Attempt = 0
+	for sample, e := range q.entries {
+		place := placeOf(sample)
 		// These calibrate no gate, because a gate's scores may have tilted the round.
 		if len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[place] {
 			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
@@ -179,7 +185,7 @@ func (c *routes) buildQueue(ctx context.Context, name string, onlyNames []loop.N
 
 // addRows puts each row into the queue for the first reason that applies. flags are those of the query that returned
 // the rows, gates are the campaign's, and sliceAt has the new slice of each place that awaits sign-off.
-func (q *queue) addRows(
+func (q *reviewSet) addRows(
 	ctx context.Context,
 	rows []loop.ReviewRow,
 	flags []loop.ReviewFlag,
@@ -190,9 +196,8 @@ func (q *queue) addRows(
 	for i := range rows {
 		row := &rows[i]
 		e := q.entry(row.Name)
-		place := row.Name
 		e.row = row
-		place.Attempt = 0
+		place := placeOf(row.Name)
 
 		switch {
 		case row.RejectedBy != "":
@@ -233,7 +238,7 @@ func (c *routes) rows(ctx context.Context, query loop.ReviewQuery) ([]loop.Revie
 }
 
 // entry returns a sample's entry, which it creates if necessary.
-func (q *queue) entry(name loop.Name) *entry {
+func (q *reviewSet) entry(name loop.Name) *entry {
 	if q.entries[name] == nil {
 		q.entries[name] = &entry{name: name}
 	}
@@ -244,7 +249,7 @@ func (q *queue) entry(name loop.Name) *entry {
 type stratum struct{ seen, missing int }
 
 // addUncalibrated queues a sample that a gate could not judge, if its stratum still lacks scores.
-func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, strata map[string]*stratum) error {
+func (q *reviewSet) addUncalibrated(ctx context.Context, e *entry, gate string, strata map[string]*stratum) error {
 	gateStrata, calibrated := q.strata[gate] // whether the gate is of the kind that learns thresholds from reviews
 	levels, err := q.levels(ctx, e.name, gateStrata.By)
 	if err != nil {
@@ -254,8 +259,10 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 	labels := lists.Map(gateStrata.By, func(factor string) string { return factor + "=" + levels[factor] })
 	reason := gate + " asks for a review"
 	if calibrated {
-		// Without stratifying factors, the sentence ends after "threshold".
-		reason = strings.TrimSuffix(gate+" had no threshold for "+strings.Join(labels, ","), " for ")
+		reason = gate + " had no threshold"
+		if len(labels) > 0 {
+			reason += " for " + strings.Join(labels, ",")
+		}
 	}
 
 	// The reason names the gate and the levels, so it identifies the stratum.
@@ -279,7 +286,7 @@ func (q *queue) addUncalibrated(ctx context.Context, e *entry, gate string, stra
 }
 
 // scenario derives a sample's scenario from its name.
-func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, error) {
+func (q *reviewSet) scenario(ctx context.Context, name loop.Name) (loop.Scenario, error) {
 	if q.samplers[name.Round] == nil {
 		var d loop.Definition
 		var ok bool
@@ -299,7 +306,7 @@ func (q *queue) scenario(ctx context.Context, name loop.Name) (loop.Scenario, er
 }
 
 // levels returns a sample's levels of the named factors.
-func (q *queue) levels(ctx context.Context, name loop.Name, factors []string) (map[string]string, error) {
+func (q *reviewSet) levels(ctx context.Context, name loop.Name, factors []string) (map[string]string, error) {
 	scenario, err := q.scenario(ctx, name)
 	if err != nil {
 		return nil, err
@@ -312,17 +319,21 @@ func (q *queue) levels(ctx context.Context, name loop.Name, factors []string) (m
 	return levels, nil
 }
 
-// calibration returns the scores that an acceptance of the sample passes to the gates, or nil (C32). A sample that a
-// gate chose by its score, or that the reviewer chose, has none; a rejected one has those of the gate that rejected it.
-func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, error) {
+// calibration returns the scores that an acceptance of the sample passes to the gates, or nil (C32). Only scores
+// from a gate's current setup count.
+//
+//	why the sample is reviewed            whose scores are passed
+//	a gate rejected it                    that gate's
+//	a gate had no threshold for it        that gate's
+//	it belongs to a new slice             those of each gate that left it unjudged
+//	suspected label, tilt, or no queue    none: the selection may be biased
+func (q *reviewSet) calibration(ctx context.Context, e *entry) (*loop.Reviewed, error) {
 	out := &loop.Reviewed{Gates: e.row.Gates, RejectedBy: e.row.RejectedBy}
 	var factors []string
 	for _, gate := range lists.SortedKeys(q.strata) {
 		unjudged := slices.Contains(e.row.Scores, loop.Score{Name: gate + uncalibratedScore, Value: 1})
 		current := slices.Contains(strings.Split(e.row.Gates, ","), q.strata[gate].Label)
 
-		// The scores must be from the gate's current setup, and the gate must either have rejected the sample, or have
-		// left it unjudged with a selection that is unbiased.
 		eligible := gate == e.row.RejectedBy || (unjudged && slices.Contains(e.unbiased, gate))
 		if !current || !eligible {
 			continue
@@ -345,7 +356,7 @@ func (q *queue) calibration(ctx context.Context, e *entry) (*loop.Reviewed, erro
 }
 
 // item describes an entry for a reviewer.
-func (q *queue) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
+func (q *reviewSet) item(ctx context.Context, e *entry) (api.ReviewItem, error) {
 	scenario, err := q.scenario(ctx, e.name)
 	if err != nil {
 		return api.ReviewItem{}, err
@@ -402,7 +413,7 @@ func Flagged(ctx context.Context, s *route.Server) func(campaign string) (int, e
 }
 
 func (c *routes) countFlagged(ctx context.Context, campaign string) (n int, err error) {
-	q, err := c.buildQueue(ctx, campaign, nil)
+	q, err := c.buildReviewSet(ctx, campaign, nil)
 	if err != nil {
 		return 0, err
 	}

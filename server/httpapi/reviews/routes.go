@@ -65,7 +65,7 @@ func Register(to huma.API, s *route.Server) {
 	for _, mediaType := range append(slices.Collect(maps.Values(memberTypes)), binaryType) {
 		content[mediaType] = content[tarType]
 	}
-	huma.Register(to, files, c.files)
+	huma.Register(to, files, c.download)
 }
 
 type listRequest struct {
@@ -74,7 +74,7 @@ type listRequest struct {
 }
 
 // list returns a page of a campaign's review queue, with totals for the whole queue. An entry's queues are the reasons
-// for which it awaits review, such as a newly boosted slice; see [queue].
+// for which it awaits review, such as a newly boosted slice; see [reviewSet].
 func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue, err error) {
 	var after loop.Name
 	if in.After != "" {
@@ -84,7 +84,7 @@ func (c *routes) list(ctx context.Context, in *listRequest) (out api.ReviewQueue
 		}
 	}
 
-	q, err := c.buildQueue(ctx, in.Name, nil)
+	q, err := c.buildReviewSet(ctx, in.Name, nil)
 	if err != nil {
 		return out, err
 	}
@@ -179,7 +179,7 @@ func (c *routes) show(ctx context.Context, in *SampleOf) (out api.ReviewItem, er
 		return out, err
 	}
 
-	q, err := c.buildQueue(ctx, in.Name, []loop.Name{name})
+	q, err := c.buildReviewSet(ctx, in.Name, []loop.Name{name})
 	if err != nil {
 		return out, err
 	}
@@ -224,8 +224,8 @@ type filesRequest struct {
 	Member string `query:"member" example:"image.png" doc:"Send only this member, for example as the source of an image"`
 }
 
-func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamResponse, error) {
-	body, mediaType, err := c.file(ctx, in)
+func (c *routes) download(ctx context.Context, in *filesRequest) (*huma.StreamResponse, error) {
+	body, mediaType, err := c.readFile(ctx, in)
 	if err != nil {
 		return nil, c.Problem(ctx, err)
 	}
@@ -236,9 +236,9 @@ func (c *routes) files(ctx context.Context, in *filesRequest) (*huma.StreamRespo
 	}}, nil
 }
 
-// file returns the requested bytes and their media type. It does not derive the queue, since a page asks for many
+// readFile returns the requested bytes and their media type. It does not derive the queue, since a page asks for many
 // files.
-func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, mediaType string, err error) {
+func (c *routes) readFile(ctx context.Context, in *filesRequest) (body []byte, mediaType string, err error) {
 	name, err := parseKey("sample", in.Sample)
 	if err != nil {
 		return nil, "", err
@@ -249,8 +249,8 @@ func (c *routes) file(ctx context.Context, in *filesRequest) (body []byte, media
 		if campaign, ok := s.CampaignSpec(in.Name); ok {
 			query.Space = campaign.Space
 			query.AtLeast = s.Sequence()
-			// Search the rejected attempts only if this one is not committed, which Classify calls a duplicate.
-			query.Rejected = s.Classify(in.Name, name) != state.JudgedDuplicate
+			committed := s.Classify(in.Name, name) == state.JudgedDuplicate
+			query.Rejected = !committed // whether to search the rejected attempts too
 		}
 	})
 
@@ -295,7 +295,7 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 	}
 
 	for tries := 0; ; tries++ {
-		command, err := c.command(ctx, in, names)
+		command, err := c.buildCommand(ctx, in, names)
 		if err != nil {
 			return out, err
 		}
@@ -322,9 +322,9 @@ func (c *routes) record(ctx context.Context, in *recordRequest) (out api.Verdict
 	}
 }
 
-// command adds to the verdict what the view knows about each sample.
-func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Name) (*state.RecordReviews, error) {
-	q, err := c.buildQueue(ctx, in.Name, names)
+// buildCommand adds to the verdict what the view knows about each sample.
+func (c *routes) buildCommand(ctx context.Context, in *recordRequest, names []loop.Name) (*state.RecordReviews, error) {
+	q, err := c.buildReviewSet(ctx, in.Name, names)
 	if err != nil {
 		return nil, err
 	}
@@ -357,8 +357,9 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 			if err != nil {
 				return nil, err
 			}
-		case e == nil: // otherwise it is withdrawn and has a verdict, which the state machine compares
-			if err := c.explainMissing(ctx, invalid.Index("samples", i), in.Name, name); err != nil {
+		case e != nil: // it is withdrawn and has a verdict, which the state machine compares
+		default:
+			if err := c.refuseMissing(ctx, invalid.Index("samples", i), in.Name, name); err != nil {
 				return nil, err
 			}
 		}
@@ -368,17 +369,17 @@ func (c *routes) command(ctx context.Context, in *recordRequest, names []loop.Na
 	return command, nil
 }
 
-// explainMissing explains why the view has no row for a sample. It returns nil if a concurrent verdict withdrew the
-// sample.
-func (c *routes) explainMissing(ctx context.Context, field, campaign string, name loop.Name) (err error) {
+// refuseMissing returns the error for a verdict on a sample that the view lacks. It returns nil if a concurrent verdict
+// withdrew the sample, so that the state machine compares the two verdicts.
+func (c *routes) refuseMissing(ctx context.Context, field, campaign string, name loop.Name) (err error) {
 	c.View(ctx, func(s *state.State) {
 		nextAttempt := name
 		nextAttempt.Attempt++
+		nextAwaited := s.Classify(campaign, nextAttempt) == state.JudgedFresh
+		nextCommitted := s.Classify(campaign, nextAttempt) == state.JudgedDuplicate
 		switch {
 		case state.LatestReviews(s.Reviews(campaign))[name] != nil: // a concurrent verdict
-			// The next attempt is awaited (fresh) or committed (duplicate).
-		case s.Classify(campaign, nextAttempt) == state.JudgedFresh ||
-			s.Classify(campaign, nextAttempt) == state.JudgedDuplicate:
+		case nextAwaited || nextCommitted:
 			err = loop.Conflict(field,
 				"%s was withdrawn, or rejected and not kept, and %s replaces it; nothing was recorded",
 				name.Key(), nextAttempt.Key())
