@@ -39,7 +39,7 @@ type RoundAlignment struct {
 	Differs   bool    `json:"differs"`
 }
 
-// Limits on what the comparison downloads. A set is cut at its byte limit, but not below minCompared images.
+// Limits on what is compared. A set is cut at its byte limit, but not below minCompared images.
 const (
 	alignmentRounds   = 8   // the latest rounds
 	comparedPerRound  = 300 // images
@@ -48,7 +48,7 @@ const (
 	comparedBytes     = 32 << 20 // per round; the reference, with twice the images, gets twice as much
 )
 
-// alignment compares the campaign (q.arm) with its reference. It returns nil if the campaign has no gate alignment with
+// alignment compares the campaign (q.arm) with its reference. It returns nil if the campaign has no alignment gate with
 // a reference that may be shown.
 func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 	i := slices.IndexFunc(q.arm.GateSetups, func(s api.GateSetup) bool { return s.Gate == loop.AlignmentGate })
@@ -120,8 +120,8 @@ func (q *querier) referenceRows(
 		return nil, nil, err
 	}
 
-	// The three slices are parallel and sorted by digest. Each row is inserted in order, and they are then cut to
-	// limit.
+	// The three slices are parallel, and sorted by digest. With a limit of 3 and the digests [2, 5, 9], 4 is inserted
+	// and pushes out 9, whereas 11 is skipped.
 	var rows []*api.Row
 	var digests []loop.Digest
 	var positions []int64
@@ -146,7 +146,7 @@ func (q *querier) referenceRows(
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one
-// entry per sample, and weights[0] is always that of the current one.
+// entry per sample. It iterates over samples twice, and the budget applies only to the second pass.
 func weightedImages(
 	samples iter.Seq2[api.Sample, error], weights []float64, budget int,
 ) (images []neighbours.Weighted, err error) {
@@ -161,12 +161,13 @@ func weightedImages(
 		if err != nil {
 			return nil, err
 		}
-		if img := imageOf(sample.Members); img != nil && weights[0] > 0 {
+		weight := weights[0]
+		weights = weights[1:]
+		if img := imageOf(sample.Members); img != nil && weight > 0 {
 			imagefile.Stretch(img, 0, white)
-			images = append(images, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weights[0]})
+			images = append(images, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weight})
 		}
 
-		weights = weights[1:]
 		for _, m := range sample.Members {
 			budget -= len(m.Bytes)
 		}

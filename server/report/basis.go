@@ -65,10 +65,10 @@ func chooseBasis(
 			return b, nil
 		}
 
-		obstacle, err := comparison.Obstacle(err)
+		obstacle, fatal := comparison.Obstacle(err)
 		b.Caveats = []string{obstacle}
-		if err != nil {
-			return b, err
+		if fatal != nil {
+			return b, fatal
 		}
 	}
 
@@ -94,8 +94,10 @@ func chooseBasis(
 			return b, fatal
 		}
 		if err == nil {
+			// The control's own set is not comparable if it was not among those considered, or if another seed drew
+			// other scenarios for it. Its curve is then measured on the campaign's set.
 			if len(models) < len(arms) || campaign.config.Seed != control.config.Seed {
-				control = campaign // the control's own set is not comparable
+				control = campaign
 			}
 			useSet(&set)
 			b.Caveats = append(b.Caveats, set.Caveats()...)
@@ -161,7 +163,8 @@ func (b *Basis) addCurves(ctx context.Context, sql Query, arms []*arm, wanted []
 
 	// A point's Examples is a fingerprint of the examples that it was measured on.
 	overall := campaignCurves[0]
-	needsSameExamples := b.Comparison == nil && b.Exam != "" && b.Exam == b.controlEvalSet
+	onOneSet := b.Exam != "" && b.Exam == b.controlEvalSet
+	needsSameExamples := onOneSet && b.Comparison == nil // no comparison has checked that the examples pair up
 	for i := range wanted {
 		wanted[i].Campaign = campaignCurves[i]
 		wanted[i].Control = slices.DeleteFunc(controlCurves[i], func(p AccuracyPoint) bool {

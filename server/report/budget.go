@@ -14,17 +14,17 @@ import (
 type budgetChart struct {
 	Width, Height int
 	Bottom, Left  float64 // the edges of the plot area, in SVG coordinates: y grows downwards
-	Bars          []budgetBar
+	Bars          []roundLabel
 	Segments      []budgetSegment
 	Legend        []budgetLegend
 	YTicks        []chartTick
 	Label         string
 }
 
-// budgetBar is a round's label on the x axis. X is the bar's centre, and Text is empty if there is no room for it.
-type budgetBar struct {
-	X, Width float64
-	Text     string
+// roundLabel is a round's label on the x axis. X is the bar's centre, and Text is empty if there is no room for it.
+type roundLabel struct {
+	X    float64
+	Text string
 }
 
 // budgetSegment is the rectangle of one slice in one round. Class is a CSS class, and Title the tooltip.
@@ -51,13 +51,11 @@ const (
 	legendRows    = 13
 )
 
-// newBudgetChart stacks each round's base (the samples drawn from the whole space) and its boosted slices (those that
-// got extra samples), and colours the largest boosts.
-func newBudgetChart(rounds []RoundBudget) budgetChart {
-	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216}
+// isBase reports whether the row is that of the base, which has no boost to explain.
+func (l *budgetLegend) isBase() bool { return l.Sentence == "" }
 
-	// Total the samples of each slice over all rounds. Only a boosted slice has a sentence; the base has none.
-	var legend []budgetLegend
+// newLegend totals the samples of each slice over all rounds. It returns the rows, and each slice's CSS class.
+func newLegend(rounds []RoundBudget) (legend []budgetLegend, class map[string]string) {
 	legendIndex := map[string]int{}
 	roundsBySlice := map[string][]int{}
 	var total int64
@@ -77,7 +75,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 
 	// Assign the CSS classes: base, then c0, c1, ... for the largest slices, and more for the rest.
 	sortLegend(legend)
-	class := map[string]string{}
+	class = map[string]string{}
 	coloured := 0
 	for i := range legend {
 		entry := &legend[i]
@@ -85,7 +83,7 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		entry.Rounds = formatRanges(roundsBySlice[entry.Name])
 
 		switch {
-		case entry.Sentence == "":
+		case entry.isBase():
 			entry.Class = "base"
 		case coloured < budgetColours:
 			entry.Class = "c" + strconv.Itoa(coloured)
@@ -106,7 +104,14 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 		legend = append(legend[:legendRows:legendRows], rest)
 	}
 
-	chart.Legend = legend
+	return legend, class
+}
+
+// newBudgetChart stacks each round's base (the samples drawn from the whole space) and its boosted slices (those that
+// got extra samples), and colours the largest boosts.
+func newBudgetChart(rounds []RoundBudget) budgetChart {
+	legend, class := newLegend(rounds)
+	chart := budgetChart{Width: 900, Height: 240, Left: 50, Bottom: 216, Legend: legend}
 	plotHeight := chart.Bottom - 10 // leaves a margin at the top
 	for _, v := range []float64{0, .5, 1} {
 		chart.YTicks = append(chart.YTicks, chartTick{
@@ -116,13 +121,14 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 	}
 
 	// Lay out one bar per round, in pixels. A bar fills most of its step, and at most 16 bars have a label.
-	step := (float64(chart.Width) - chart.Left - 8) / float64(max(1, len(rounds)))
-	width := min(step*.8, 56)
+	const rightMargin, maxBarWidth = 8, 56
+	step := (float64(chart.Width) - chart.Left - rightMargin) / float64(max(1, len(rounds)))
+	width := min(step*.8, maxBarWidth)
 	for i, r := range rounds {
 		x := chart.Left + step*(float64(i)+.5) - width/2
 		y := chart.Bottom
 		labelEvery := 1 + len(rounds)/16
-		bar := budgetBar{X: x + width/2, Width: width}
+		bar := roundLabel{X: x + width/2}
 		if i%labelEvery == 0 {
 			bar.Text = strconv.Itoa(r.Round)
 		}
@@ -160,9 +166,11 @@ func newBudgetChart(rounds []RoundBudget) budgetChart {
 // sortLegend puts the base first, then the slices by descending sample count.
 func sortLegend(legend []budgetLegend) {
 	slices.SortStableFunc(legend, func(a, b budgetLegend) int {
-		if (a.Sentence == "") != (b.Sentence == "") {
-			// The base's empty sentence is the shorter one.
-			return cmp.Compare(len(a.Sentence), len(b.Sentence))
+		if a.isBase() != b.isBase() {
+			if a.isBase() {
+				return -1
+			}
+			return 1
 		}
 		return cmp.Compare(b.Samples, a.Samples)
 	})

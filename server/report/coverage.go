@@ -115,7 +115,7 @@ func (q *querier) countPairs(
 }
 
 // choosePairs picks the factor pairs to show: first those of the charted slices, in order, then pairs of the factors
-// whose base distribution deviates most from the target.
+// whose base distribution deviates most from the target. Here and in [rankLevels], n needs only Accuracy and latest.
 func choosePairs(space *loop.Space, n *Numbers) [][2]int {
 	var pairs [][2]int
 	add := func(a, b int) {
@@ -163,7 +163,8 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 		return shifts
 	}
 
-	// A level's share is that of the base distribution, plus the change that a tilt makes to it.
+	// A level's share is that of the base distribution, plus the change that a tilt makes to it. With a
+	// target of 0.10, a base share of 0.15 and a tilt from 0.15 to 0.18, the shift is 0.08.
 	tilted := map[string]float64{}
 	if d.Tilt != nil {
 		for _, l := range d.Tilt.Levels {
@@ -174,7 +175,7 @@ func levelShifts(space *loop.Space, factor int, d *api.Decision) []float64 {
 	}
 
 	for i, l := range d.Base[factor].Levels {
-		shifts[i] = math.Round(1e6*math.Abs(l.Share+tilted[l.Level]-l.Target)) / 1e6 // shares are quantised
+		shifts[i] = math.Round(1e6*math.Abs(l.Share+tilted[l.Level]-l.Target)) / 1e6 // ignores quantisation noise
 	}
 	return shifts
 }
@@ -188,34 +189,34 @@ type levelPage struct {
 
 // shownLevels returns the levels of a factor that get a row, in the space's order. If there are too many, it returns
 // the query's page of [rankLevels], followed by OtherLevels for the rest.
-func shownLevels(space *loop.Space, factor int, n *Numbers, q *CoverageQuery) levelPage {
+func shownLevels(space *loop.Space, factor int, n *Numbers, query *CoverageQuery) levelPage {
 	f := &space.Factors[factor]
-	order := rankLevels(space, factor, n, q.Missing)
+	levels := rankLevels(space, factor, n, query.Missing)
 	page := levelPage{pages: 1}
-	if len(order) > maxLevels {
+	if len(levels) > maxLevels {
 		// One row is kept for OtherLevels. A search that matches no level is ignored.
 		const size = maxLevels - 1
-		find := strings.ToLower(q.Find)
-		found := lists.Filter(order, func(l int) bool {
+		find := strings.ToLower(query.Find)
+		found := lists.Filter(levels, func(l int) bool {
 			return strings.Contains(strings.ToLower(f.Levels[l].Name), find)
 		})
 		if len(found) > 0 {
-			order = found
+			levels = found
 		}
 
-		page.pages = (len(order) + size - 1) / size
-		order = order[size*min(q.Page, page.pages-1):]
-		order = lists.Head(order, size)
+		page.pages = (len(levels) + size - 1) / size
+		levels = levels[size*min(query.Page, page.pages-1):]
+		levels = lists.Head(levels, size)
 	}
 
-	for _, l := range slices.Sorted(slices.Values(order)) {
+	for _, l := range slices.Sorted(slices.Values(levels)) {
 		page.names = append(page.names, f.Levels[l].Name)
 	}
-	page.others = len(f.Levels) - len(order)
+	page.others = len(f.Levels) - len(levels)
 	if page.others > 0 {
 		page.names = append(page.names, OtherLevels)
 	}
-	if f.When != nil {
+	if f.When != nil { // a conditional factor, which is absent from some samples
 		page.names = append(page.names, loop.AbsentName)
 	}
 	return page

@@ -125,12 +125,11 @@ func (q *querier) gateTilt(ctx context.Context) (*GateTilt, error) {
 				"Images of %s were erased. They are left out here, but may have steered the campaign.", reference))
 		}
 		out.Likeness, err = q.likeness(ctx, reference)
-	}
-
-	// The real images may have been deleted.
-	if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 {
-		out.Notes = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err))
-		err = nil
+		// The real images may have been deleted.
+		if problem, ok := errors.AsType[*api.Problem](err); ok && problem.Status < 500 {
+			out.Notes = append(out.Notes, fmt.Sprintf("The samples are not compared with the real images: %v.", err))
+			err = nil
+		}
 	}
 	return out, err
 }
@@ -147,7 +146,7 @@ func (q *querier) movedLevels(ctx context.Context) ([]MovedLevel, error) {
 
 // imageSet is a list of images in random order. An appearance is an image's feature vector.
 type imageSet struct {
-	names       []imageRequest
+	images      []imageRequest
 	appearances [][]float32
 }
 
@@ -171,8 +170,9 @@ func readSet(
 		m, _ := annotation.MainImage(sample.Members) // only for its size
 		if img := imageOf(sample.Members); img != nil {
 			imagefile.Stretch(img, 0, white)
-			set.names = append(set.names, names[0])
-			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, len(set.names))))
+			set.images = append(set.images, names[0])
+			tileNumber := len(set.images) // consecutive images contribute tiles from different places
+			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, tileNumber)))
 		}
 
 		names = names[1:]
@@ -211,18 +211,18 @@ func (q *querier) chooseSamples(
 
 // framing decides whether samples correspond to whole real images or to tiles, by the rule of the gate likeness.
 func (q *querier) framing(ctx context.Context, r loop.Reference) (neighbours.Framing, error) {
-	_, real, err := q.referenceRows(ctx, r, neighbours.FramingImages)
+	_, realImages, err := q.referenceRows(ctx, r, neighbours.FramingImages)
 	if err != nil {
 		return neighbours.Framing{}, err
 	}
-	first, _, err := q.chooseSamples(ctx, "round = 1", neighbours.FramingImages)
+	firstRound, _, err := q.chooseSamples(ctx, "round = 1", neighbours.FramingImages)
 	if err != nil {
 		return neighbours.Framing{}, err
 	}
 
 	framing := neighbours.ChooseFraming(
-		imagefile.FullRange(imagesOf(q.client.Samples(ctx, first), &err)),
-		imagefile.FullRange(imagesOf(real, &err)),
+		imagefile.FullRange(imagesOf(q.client.Samples(ctx, firstRound), &err)),
+		imagefile.FullRange(imagesOf(realImages, &err)),
 	)
 	return framing, err
 }
@@ -234,45 +234,45 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
 
-	names := make([]imageRequest, len(rows))
+	requests := make([]imageRequest, len(rows))
 	isHeldOut := map[string]bool{}
 	for i := range rows {
-		names[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
-		isHeldOut[names[i].digest] = neighbours.HeldOut(rows[i].Digest)
+		requests[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
+		isHeldOut[requests[i].digest] = neighbours.HeldOut(rows[i].Digest)
 	}
 
 	framing, err := q.framing(ctx, reference)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
-	real, err := readSet(samples, names, framing)
+	realSet, err := readSet(samples, requests, framing)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
 
 	// Read samples of the whole dataset, of the first round, and of the latest round, which is only displayed.
 	inDataset := "true"
-	if search := q.arm.config.SearchRounds; q.arm.Round > search { // the dataset omits the rounds of a search
+	if search := q.arm.config.SearchRounds; q.arm.Round > search { // the dataset omits the first SearchRounds rounds
 		inDataset = fmt.Sprintf("round > %d", search)
 	}
 
-	all, err := q.sampleSet(ctx, inDataset, likenessSamples)
+	datasetSet, err := q.sampleSet(ctx, inDataset, likenessSamples)
 	if err != nil {
 		return nil, err
 	}
-	first, err := q.sampleSet(ctx, "round = 1", likenessSamples/2)
+	firstRound, err := q.sampleSet(ctx, "round = 1", likenessSamples/2)
 	if err != nil {
 		return nil, err
 	}
-	last, err := q.sampleSet(ctx, fmt.Sprintf("round = %d", q.arm.Round), imagesPerSlice)
+	latestRound, err := q.sampleSet(ctx, fmt.Sprintf("round = %d", q.arm.Round), imagesPerSlice)
 	if err != nil {
 		return nil, err
 	}
 
 	// Split the real images into those that steered the tilt, and those that were held out.
 	var steeringImages, heldOut [][]float32
-	for i, a := range real.appearances {
-		if isHeldOut[real.names[i].digest] {
+	for i, a := range realSet.appearances {
+		if isHeldOut[realSet.images[i].digest] {
 			heldOut = append(heldOut, a)
 		} else {
 			steeringImages = append(steeringImages, a)
@@ -281,25 +281,25 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 
 	out := &Likeness{
 		Reference: reference.String(),
-		Real:      len(real.names),
+		Real:      len(realSet.images),
 		HeldOut:   len(heldOut),
-		Samples:   len(all.names),
+		Samples:   len(datasetSet.images),
 		Far:       []string{},
 		framing:   framing,
 	}
-	if len(steeringImages) < 2 || len(first.names) == 0 || len(all.names) == 0 {
+	if len(steeringImages) < 2 || len(firstRound.images) == 0 || len(datasetSet.images) == 0 {
 		return out, nil
 	}
 	if len(heldOut) >= minHeldOut {
 		out.Gap = measureGap(neighbours.NewReal(steeringImages),
-			heldOut, first.appearances, all.appearances, steeringImages)
+			heldOut, firstRound.appearances, datasetSet.appearances, steeringImages)
 	}
 
 	// Find the real images that no sample is near.
 	var far []imageRequest
-	for _, i := range farImages(neighbours.NewReal(real.appearances), real.appearances, all.appearances) {
-		far = append(far, real.names[i])
-		out.Far = append(out.Far, real.names[i].title)
+	for _, i := range farImages(neighbours.NewReal(realSet.appearances), realSet.appearances, datasetSet.appearances) {
+		far = append(far, realSet.images[i])
+		out.Far = append(out.Far, realSet.images[i].title)
 	}
 
 	// Fetch a strip of thumbnails of each set. titles is in the order of the sets.
@@ -311,7 +311,7 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 		"The real images farthest from the samples",
 	}
 
-	for i, shown := range [][]imageRequest{real.names, first.names, last.names, far} {
+	for i, shown := range [][]imageRequest{realSet.images, firstRound.images, latestRound.images, far} {
 		strip := sliceGallery{Name: titles[i], noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, lists.Head(shown, imagesPerSlice), &budget); err != nil {
 			return nil, err
@@ -326,8 +326,8 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
 // cut into parts as large as the smallest, whose distances are averaged. The sets are the first round's samples
 // (untilted), all samples (dataset), and the real images that are not held out. metric measures distances.
-func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]float32) *Gap {
-	size := min(len(untilted), len(dataset), len(real))
+func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, steering [][]float32) *Gap {
+	size := min(len(untilted), len(dataset), len(steering))
 	n := float64(len(heldOut))
 	gap := new(Gap)
 
@@ -345,10 +345,11 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 	}
 	before := distances(untilted, &gap.Untilted)
 	after := distances(dataset, &gap.Dataset)
-	floor := distances(real, &gap.Floor)
+	floor := distances(steering, &gap.Floor)
 
 	// margin returns the half-width of a mean's 95% interval, given each held-out image's deviation from that mean.
-	margin := func(deviation func(i int) float64) (squares float64) {
+	margin := func(deviation func(i int) float64) float64 {
+		var squares float64
 		for i := range heldOut {
 			squares += deviation(i) * deviation(i)
 		}
@@ -372,9 +373,9 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, real [][]fl
 
 // farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by
 // Tukey's rule, among the real images' distances to each other. The farthest comes first.
-func farImages(metric *neighbours.Real, real, samples [][]float32) (far []int) {
+func farImages(metric *neighbours.Real, realImages, samples [][]float32) (far []int) {
 	spacings := slices.Sorted(slices.Values(metric.Spacings()))
-	distances := metric.Distances(real, samples)
+	distances := metric.Distances(realImages, samples)
 	lowerQuartile := spacings[len(spacings)/4]
 	upperQuartile := spacings[len(spacings)*3/4]
 	for i, d := range distances {
@@ -440,7 +441,7 @@ func (t *GateTilt) Sentences() (out []string) {
 			plural(likeness.Real, "real image"),
 			plural(likeness.Samples, "compared sample"),
 			humanize.List(lists.Head(likeness.Far, namedImages))))
-	} else if len(likeness.strips) > 0 {
+	} else if len(likeness.strips) > 0 { // it has strips only if there were enough images to look for far ones
 		out = append(out,
 			fmt.Sprintf("None of the %s is unusually far from the samples in layout, colour and sharpness; finer differences are not compared.",
 				plural(likeness.Real, "real image")))

@@ -52,7 +52,7 @@ type Numbers struct {
 	Damped []api.Memory `json:"damped"`
 	Notes  []string     `json:"notes"` // from the latest round
 	// Tilt, Advice and Twins are those of the latest round's [api.Decision]. A tilt shifts generation towards the
-	// scenarios of high-scoring samples.
+	// scenarios of high-scoring samples. A twin compares a slice that fails on real examples with its synthetic ones.
 	Tilt     *api.Tilt      `json:"tilt,omitempty"`
 	Advice   *api.Advice    `json:"advice,omitempty"`
 	Twins    []api.Twin     `json:"twins,omitempty"`
@@ -66,7 +66,7 @@ type Numbers struct {
 	Gates   []PassRate `json:"gates"`
 	Workers []PassRate `json:"workers"`
 	Slices  []PassRate `json:"slices"`
-	// Alignment is set if the campaign has the gate alignment.
+	// Alignment is set if the campaign has the alignment gate.
 	Alignment *Alignment `json:"alignment,omitempty"`
 	// GateTilt is set if the campaign has tilt_by.
 	GateTilt *GateTilt `json:"gate_tilt,omitempty"`
@@ -201,37 +201,8 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 		n.Control = &control.Campaign
 	}
 
-	// Collect the parts that the API has ready.
-	status, err := client.Status(ctx)
-	if err != nil {
+	if err := n.addAPIParts(ctx, client, campaign); err != nil {
 		return nil, err
-	}
-
-	n.Version = status.Version
-	if err := n.addLatestRound(ctx, client, campaign); err != nil {
-		return nil, err
-	}
-	n.Forecast, err = client.Forecast(ctx, o.Campaign, api.Ahead{})
-	if err != nil {
-		return nil, err
-	}
-
-	n.Gaps, err = client.Gaps(ctx, o.Campaign)
-	if failsReport(err) {
-		return nil, err
-	}
-	n.Drift, err = client.Drift(ctx, campaign.space.Name, api.DriftOptions{Version: campaign.space.Version})
-	if failsReport(err) {
-		return nil, err
-	}
-
-	for _, name := range []string{o.Campaign, loop.EvaluationSet(o.Campaign)} {
-		version, err := client.Dataset(ctx, name, 0)
-		if err == nil {
-			n.Datasets = append(n.Datasets, version)
-		} else if !errors.Is(err, loop.ErrNotFound) {
-			return nil, err
-		}
 	}
 
 	// Compute the other parts by SQL. The basis names the evaluation set, which decides the slices to chart; the
@@ -291,14 +262,50 @@ func Gather(ctx context.Context, client *api.Client, o Options) (*Numbers, error
 
 	n.Total = campaign.Cost
 	if n.Total != nil && o.Price > 0 {
-		spentMillis := 1000 * campaign.Spent
-		n.Total = &api.Cost{GPUSeconds: campaign.Spent, Money: new(price.Of(spentMillis) + n.Cost.UsageMoney)}
+		seconds := campaign.Spent
+		n.Total = &api.Cost{GPUSeconds: seconds, Money: new(price.Of(1000*seconds) + n.Cost.UsageMoney)}
 	}
 	n.Coverage, err = q.coverage(ctx, n)
 	if err != nil {
 		return nil, err
 	}
 	return n, q.thumbnails(ctx, n)
+}
+
+// addAPIParts adds the parts that the API has ready, and that need no SQL.
+func (n *Numbers) addAPIParts(ctx context.Context, client *api.Client, campaign *arm) error {
+	status, err := client.Status(ctx)
+	if err != nil {
+		return err
+	}
+
+	n.Version = status.Version
+	if err := n.addLatestRound(ctx, client, campaign); err != nil {
+		return err
+	}
+	n.Forecast, err = client.Forecast(ctx, campaign.Name, api.Ahead{})
+	if err != nil {
+		return err
+	}
+
+	n.Gaps, err = client.Gaps(ctx, campaign.Name)
+	if failsReport(err) {
+		return err
+	}
+	n.Drift, err = client.Drift(ctx, campaign.space.Name, api.DriftOptions{Version: campaign.space.Version})
+	if failsReport(err) {
+		return err
+	}
+
+	for _, name := range []string{campaign.Name, loop.EvaluationSet(campaign.Name)} {
+		version, err := client.Dataset(ctx, name, 0)
+		if err == nil {
+			n.Datasets = append(n.Datasets, version)
+		} else if !errors.Is(err, loop.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
 }
 
 // failsReport reports whether the error of an optional part fails the whole report. A 4xx does not: an older server
@@ -333,12 +340,12 @@ func (n *Numbers) addLatestRound(ctx context.Context, client *api.Client, a *arm
 	return nil
 }
 
-// chooseSlices picks the slices to chart: those that the evaluation set pins, if another campaign generated it, and the
-// boosted ones, which the forecast lists.
+// chooseSlices picks the slices to chart: the boosted ones, which the forecast lists, and, if another campaign
+// generated the evaluation set, those that its first round sampled specifically.
 func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, evalSet string) (err error) {
-	var first api.Round
+	var evalFirstRound api.Round
 	if evalCampaign := loop.EvaluatedCampaign(evalSet); evalCampaign != "" && evalCampaign != a.Name {
-		first, err = client.Round(ctx, evalCampaign, 1, 0)
+		evalFirstRound, err = client.Round(ctx, evalCampaign, 1, 0)
 		if err != nil && !errors.Is(err, loop.ErrNotFound) {
 			return err
 		}
@@ -350,7 +357,7 @@ func (n *Numbers) chooseSlices(ctx context.Context, client *api.Client, a *arm, 
 			boosted = append(boosted, slice)
 		}
 	}
-	n.Accuracy = chartedSlices(a.space, first.Decision, boosted)
+	n.Accuracy = chartedSlices(a.space, evalFirstRound.Decision, boosted)
 	return nil
 }
 

@@ -47,7 +47,7 @@ var pageLayout = template.Must(template.New("report").Funcs(htmltable.Functions)
 		}
 		return humanize.Percent(*x)
 	},
-	"part": func(n, of float64) float64 { return n / max(n, of) },
+	"part": func(n, of float64) float64 { return n / max(n, of) }, // n as a fraction of a whole, at most 1
 	"rates": func(caption, head string, rows []PassRate) any {
 		return struct {
 			Caption, Head string
@@ -77,16 +77,16 @@ func (n *Numbers) WriteHTML(w io.Writer) error {
 // page is the data for the report template.
 type page struct {
 	*Numbers
-	Style    template.CSS
-	Headline string
-	Tiles    []tile
-	Overall  *lineChart  // the accuracy on the whole space; nil if there is no curve
-	Charts   []lineChart // the accuracy on each other slice
-	Spent    budgetChart
-	Pictures []sliceGallery
-	Failures []sliceGallery
-	Ahead    []forecastRow // the forecast table
-	Latest   *api.Decision
+	Style        template.CSS
+	Headline     string
+	Tiles        []tile
+	Overall      *lineChart  // the accuracy on the whole space; nil if there is no curve
+	Charts       []lineChart // the accuracy on each other slice
+	BudgetChart  budgetChart
+	Pictures     []sliceGallery
+	Failures     []sliceGallery
+	ForecastRows []forecastRow // the forecast table
+	Latest       *api.Decision
 }
 
 // tile is a key figure at the top of the page: a value, its name, and a note.
@@ -94,8 +94,11 @@ type tile struct{ Value, Name, Note string }
 
 // forecastRow is one row of the forecast table.
 type forecastRow struct {
-	Name, Line            string
-	Samples, More         uint64
+	Name, Line string
+	// Samples is what the slice has had, and More the further samples that the forecast assumes.
+	Samples, More uint64
+	// Now is the slice's accuracy, Then that after More samples, and Best its limit, which lies within Interval. Gain
+	// is in percentage points. All are empty if there are too few outcomes.
 	Now, Then, Best, Gain string
 	Interval              string
 	Outlook               loop.Outlook
@@ -103,12 +106,12 @@ type forecastRow struct {
 
 func newPage(n *Numbers) *page {
 	p := &page{
-		Numbers:  n,
-		Style:    template.CSS(pageStyle),
-		Spent:    newBudgetChart(n.Budget),
-		Pictures: n.pictures,
-		Failures: n.failures,
-		Latest:   n.latest,
+		Numbers:     n,
+		Style:       template.CSS(pageStyle),
+		BudgetChart: newBudgetChart(n.Budget),
+		Pictures:    n.pictures,
+		Failures:    n.failures,
+		Latest:      n.latest,
 	}
 
 	control := ""
@@ -129,7 +132,8 @@ func newPage(n *Numbers) *page {
 		p.Charts = append(p.Charts, newLineChart(s, 300, 150, 0, 1, control))
 	}
 
-	p.addTiles(control)
+	p.addAccuracySummary(control)
+	p.addSampleTiles()
 
 	for _, s := range n.Forecast.Slices {
 		row := forecastRow{
@@ -147,7 +151,7 @@ func newPage(n *Numbers) *page {
 			row.Interval = humanize.Percent(s.Best.Lower) + " to " + humanize.Percent(s.Best.Upper)
 			row.Gain = fmt.Sprintf("%.2f (%.2f to %.2f)", 100*s.Gain.Expected, 100*s.Gain.Lower, 100*s.Gain.Upper)
 		}
-		p.Ahead = append(p.Ahead, row)
+		p.ForecastRows = append(p.ForecastRows, row)
 	}
 
 	return p
@@ -155,20 +159,20 @@ func newPage(n *Numbers) *page {
 
 // OnlyBase reports whether every training sample was drawn from the whole space, so that no boost needs explaining.
 func (p *page) OnlyBase() bool {
-	return len(p.Spent.Legend) == 1 && p.Spent.Legend[0].Name == "everything"
+	return len(p.BudgetChart.Legend) == 1 && p.BudgetChart.Legend[0].Name == "everything"
 }
 
 // HasForecast reports whether any slice has enough outcomes for a forecast.
 func (p *page) HasForecast() bool {
-	return slices.ContainsFunc(p.Ahead, func(row forecastRow) bool { return row.Now != "" })
+	return slices.ContainsFunc(p.ForecastRows, func(row forecastRow) bool { return row.Now != "" })
 }
 
-// addTiles fills in the headline and the summary tiles: accuracy, samples and cost. control is the name of the control
-// campaign, or "". In a key figure, Now is the campaign's latest point and Other the control's. trend keeps the points
-// that were measured on the same examples as the latest.
-func (p *page) addTiles(control string) {
+func (p *page) addTile(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
+
+// addAccuracySummary fills in the headline and the tiles of accuracy. control is the control campaign's name, or "".
+// An example of a headline: "Accuracy went from 80% to 90% over 3 model versions."
+func (p *page) addAccuracySummary(control string) {
 	n := p.Numbers
-	add := func(value, name, note string) { p.Tiles = append(p.Tiles, tile{value, name, note}) }
 
 	p.Headline = humanize.Optional("%s. ", n.Verdict)
 
@@ -179,11 +183,11 @@ func (p *page) addTiles(control string) {
 		if versions := len(trend(overall.Campaign)); versions > 1 {
 			clause += " over " + plural(versions, "model version")
 		}
-		if overall.Other != nil {
-			tileNote += ", " + control + " " + humanize.Percent(overall.Other.Accuracy) + ", one run each"
+		if controlPoint := overall.Other; controlPoint != nil {
+			tileNote += ", " + control + " " + humanize.Percent(controlPoint.Accuracy) + ", one run each"
 		}
 		p.Headline += "Accuracy " + clause + "."
-		add(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
+		p.addTile(humanize.Percent(overall.Now.Accuracy), "accuracy now", tileNote)
 	} else if n.Verdict != "" { // the models were compared by a metric instead of accuracy
 		p.Headline = n.Verdict + "."
 	} else if n.GateTilt != nil && n.Exam == "" {
@@ -198,8 +202,11 @@ func (p *page) addTiles(control string) {
 	if key.Worst != nil {
 		p.addWorstSlice(&key, control)
 	}
+}
 
-	// The samples, and their cost or else their generation time.
+// addSampleTiles adds the tiles of the samples, and of their cost or else their generation time.
+func (p *page) addSampleTiles() {
+	n := p.Numbers
 	note := "every quota exact"
 	switch {
 	case n.Campaign.Abandoned > 0:
@@ -207,11 +214,11 @@ func (p *page) addTiles(control string) {
 	case n.Campaign.Committed < n.Campaign.Requested:
 		note = "of " + humanize.Thousands(n.Campaign.Requested) + " requested"
 	}
-	add(humanize.Thousands(n.Campaign.Committed), "training samples", note)
+	p.addTile(humanize.Thousands(n.Campaign.Committed), "training samples", note)
 	if total := n.Total; total != nil && total.Money != nil {
-		add(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")
+		p.addTile(total.Text(), "cost", humanize.Seconds(total.GPUSeconds)+" of generator time")
 	} else if total != nil {
-		add(humanize.Seconds(total.GPUSeconds), "generator time", "loading and rejected attempts included")
+		p.addTile(humanize.Seconds(total.GPUSeconds), "generator time", "loading and rejected attempts included")
 	}
 }
 
@@ -235,11 +242,15 @@ func (p *page) addWorstSlice(key *Figures, control string) {
 		sentence += "; the control's worst slice is at " + controlAccuracy
 	}
 	p.Headline += sentence + "."
-	p.Tiles = append(p.Tiles, tile{humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote})
+	p.addTile(humanize.Percent(worst.Now.Accuracy), "worst slice now", tileNote)
 }
 
 // describeChange describes a curve's last point, as a predicate and as a tile's note. It names an earlier accuracy only
-// if that was measured on the same examples.
+// if that was measured on the same examples:
+//
+//	predicate                   note
+//	"is 90% in 50 outcomes"     "in 50 outcomes"
+//	"went from 80% to 90%"      "from 80%"
 func describeChange(points []AccuracyPoint) (predicate, note string) {
 	sameExamples := trend(points)
 	start := sameExamples[0]

@@ -31,6 +31,7 @@ const (
 	maxComputing   = 32  // concurrent computations of a cache
 )
 
+// errTimeout matches loop.ErrUnavailable, by its status, and so is not cached.
 var errTimeout = api.NewProblem(http.StatusServiceUnavailable,
 	"the result was not computed within a minute, probably because the server is busy: retry the request")
 
@@ -84,91 +85,100 @@ func Get[T any](
 	compute func(context.Context) (T, error),
 ) (out T, _ error) {
 	for {
-		c, err := cache.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) {
+		result, err := cache.choose(ctx, key, revision, atLeast, func(ctx context.Context) (any, error) {
 			return compute(ctx)
 		})
 		if err != nil {
 			return out, err
 		}
-		if !wait.For(ctx, c.done) {
+		if !wait.For(ctx, result.done) {
 			return out, fmt.Errorf("the result is still being computed: %w", loop.ErrUnavailable)
 		}
 
 		// A computation that was already under way may be too old for this caller. The next turn starts a newer one.
-		if c.Sequence >= atLeast || c.err != nil {
-			out, _ = c.value.(T)
-			return out, c.err
+		if result.Sequence >= atLeast || result.err != nil {
+			out, _ = result.value.(T)
+			return out, result.err
 		}
 	}
 }
 
 // choose returns the computation whose result a request gets, and starts a new one if a refresh is due.
-func (r *Cache) choose(
+func (c *Cache) choose(
 	ctx context.Context, key string, revision Revision, atLeast uint64, compute func(context.Context) (any, error),
 ) (*computation, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	s := r.slot(key)
+	s := c.slot(key)
 
-	// Decide whether the cached result may be served, and whether to compute its successor. Both may hold: the caller
-	// then gets the old result without waiting.
-	usable := false
-	refreshDue := true
-	if cached := s.latest; cached != nil && cached.Sequence >= atLeast {
-		age := time.Since(s.finishedAt)
-
-		recheckDue := cached.Sequence != revision.Sequence && age >= recheckAfter
-		changed := cached.Inputs != revision.Inputs || cached.err != nil || recheckDue
-		if !changed {
-			s.validAt = time.Now()
-		}
-
-		interval := min(max(refreshAfter, costFactor*cached.duration), maxInterval)
-		if revision.slowly {
-			interval *= 2
-		}
-
-		// An outdated result stays usable until its successor is due and has had time to be computed, plus a grace.
-		usable = time.Since(s.validAt) < interval+cached.duration+staleGrace
-		refreshDue = changed && age >= interval
-	}
-
-	if refreshDue && s.next == nil && r.computing < maxComputing {
-		r.computing++
+	usable, refreshDue := s.revalidate(revision, atLeast)
+	if refreshDue && s.next == nil && c.computing < maxComputing {
+		c.computing++
 		s.next = &computation{Revision: revision, done: make(chan struct{})}
-		go r.run(context.WithoutCancel(ctx), s, s.next, compute)
+		go c.run(context.WithoutCancel(ctx), s, s.next, compute)
 	}
 
 	switch {
 	case usable:
 		return s.latest, nil
 	case s.next == nil:
-		return nil, fmt.Errorf("%d other results are being computed: %w", r.computing, loop.ErrUnavailable)
+		return nil, fmt.Errorf("%d other results are being computed: %w", c.computing, loop.ErrUnavailable)
 	}
 	return s.next, nil
 }
 
+// revalidate compares the slot's latest result with a revision, and advances validAt if the result is current. If it is
+// both usable and due, the caller gets the old result without waiting.
+//
+//	latest result                           usable        refresh due
+//	none, or from before atLeast            no            yes
+//	same Inputs and Sequence                yes           no
+//	same Inputs, younger than recheckAfter  yes           no: Inputs is trusted for that long
+//	any other, or an error                  for a while   once its age reaches the interval
+//
+// For example, a result that took 2 s has an interval of 20 s. After its inputs change, it is usable until 20 + 2 +
+// 20 s (staleGrace) after validAt. A later request waits for its successor.
+func (s *slot) revalidate(revision Revision, atLeast uint64) (usable, refreshDue bool) {
+	cached := s.latest
+	if cached == nil || cached.Sequence < atLeast {
+		return false, true
+	}
+
+	age := time.Since(s.finishedAt)
+	recheckDue := cached.Sequence != revision.Sequence && age >= recheckAfter
+	changed := cached.Inputs != revision.Inputs || cached.err != nil || recheckDue
+	if !changed {
+		s.validAt = time.Now()
+	}
+
+	interval := min(max(refreshAfter, costFactor*cached.duration), maxInterval)
+	if revision.slowly {
+		interval *= 2
+	}
+	return time.Since(s.validAt) < interval+cached.duration+staleGrace, changed && age >= interval
+}
+
 // slot returns a key's slot. To make room for a new one, it drops the least recently used.
-func (r *Cache) slot(key string) *slot {
-	s := r.slots[key]
+func (c *Cache) slot(key string) *slot {
+	s := c.slots[key]
 	if s == nil {
-		if r.slots == nil {
-			r.slots = map[string]*slot{}
+		if c.slots == nil {
+			c.slots = map[string]*slot{}
 		}
 
-		if len(r.slots) >= maxResults {
+		if len(c.slots) >= maxResults {
 			oldest := ""
-			for candidate, other := range r.slots {
-				if oldest == "" || other.usedAt.Before(r.slots[oldest].usedAt) {
+			for candidate, other := range c.slots {
+				if oldest == "" || other.usedAt.Before(c.slots[oldest].usedAt) {
 					oldest = candidate
 				}
 			}
-			delete(r.slots, oldest)
+			delete(c.slots, oldest)
 		}
 
 		s = &slot{}
-		r.slots[key] = s
+		c.slots[key] = s
 	}
 
 	s.usedAt = time.Now()
@@ -183,38 +193,38 @@ func unauthenticated(err error) bool {
 }
 
 // run performs a computation, and makes it the slot's latest result unless its error is transient or the caller's own.
-func (r *Cache) run(ctx context.Context, s *slot, c *computation, compute func(context.Context) (any, error)) {
+func (c *Cache) run(ctx context.Context, s *slot, result *computation, compute func(context.Context) (any, error)) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
 
 	began := time.Now()
 	defer func() {
 		if cause := recover(); cause != nil { // as net/http would, had the handler panicked
-			c.err = fmt.Errorf("compute a result: panic: %v", cause)
+			result.err = fmt.Errorf("compute a result: panic: %v", cause)
 		}
 
-		r.mu.Lock()
-		defer r.mu.Unlock()
+		c.mu.Lock()
+		defer c.mu.Unlock()
 
-		r.computing--
-		if c.err == nil { // a timeout must not delay the next attempt
-			c.duration = time.Since(began)
+		c.computing--
+		if result.err == nil { // a timeout must not delay the next attempt
+			result.duration = time.Since(began)
 		}
 
 		s.next = nil
-		if !errors.Is(c.err, loop.ErrUnavailable) && !unauthenticated(c.err) {
-			s.latest = c
+		if !errors.Is(result.err, loop.ErrUnavailable) && !unauthenticated(result.err) {
+			s.latest = result
 			s.finishedAt = time.Now()
 			s.validAt = time.Now()
 		}
-		close(c.done)
+		close(result.done)
 	}()
 
-	c.value, c.err = compute(ctx)
-	if c.err != nil && ctx.Err() != nil {
-		c.err = errTimeout
-	} else if errors.Is(c.err, context.Canceled) || errors.Is(c.err, context.DeadlineExceeded) {
+	result.value, result.err = compute(ctx)
+	if result.err != nil && ctx.Err() != nil {
+		result.err = errTimeout
+	} else if errors.Is(result.err, context.Canceled) || errors.Is(result.err, context.DeadlineExceeded) {
 		// The leader changed, or a step reached its own timeout. A retry may succeed.
-		c.err = fmt.Errorf("%w: %w", c.err, loop.ErrUnavailable)
+		result.err = fmt.Errorf("%w: %w", result.err, loop.ErrUnavailable)
 	}
 }

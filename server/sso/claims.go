@@ -14,9 +14,12 @@ import (
 // claims are the statements of a provider about a person.
 type claims map[string]any
 
-// complete takes the name and the groups from the UserInfo endpoint if the ID token's claims lack them (OpenID Connect
-// Core 5.4). It fails if the groups stay unknown: a person without groups would lose all earlier tokens.
-func (c *Config) complete(ctx context.Context, provider *oidc.Provider, tokens *oauth2.Token, id claims) error {
+// addUserInfoClaims takes the name and the groups from the UserInfo endpoint if the ID token's claims lack them
+// (OpenID Connect Core 5.4). It fails if the groups stay unknown: a person without groups would lose all earlier
+// tokens.
+func (c *Config) addUserInfoClaims(
+	ctx context.Context, provider *oidc.Provider, tokens *oauth2.Token, id claims,
+) error {
 	lacksName := id[c.NameClaim] == nil || (c.NameClaim == "email" && id["email_verified"] == nil)
 	lacksGroups := id[c.GroupsClaim] == nil
 

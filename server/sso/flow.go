@@ -74,42 +74,46 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 	nonce := hash("nonce", verifier)
 	exchangeOptions := []oauth2.AuthCodeOption{oauth2.VerifierOption(verifier)}
 
-	switch {
-	case in.Flow == "" && browser:
-		// Begin the browser's flow: send it to the provider.
-		return api.SignOnStep{
-			Flow: verifier,
-			URL:  config.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)),
-		}, nil, nil
-	case !browser && config.Endpoint.DeviceAuthURL == "":
-		return next, nil, unauthorised(
-			"the identity provider does not offer the device flow; ask an operator for a token")
-	case in.Flow == "":
-		// Begin the device flow: get a code for the user to confirm at the provider.
-		device, err := authoriseDevice(ctx, config, verifier)
-		if err != nil {
-			return next, nil, c.providerError(err)
+	firstStep := in.Flow == ""
+	if browser {
+		switch {
+		case firstStep: // send it to the provider
+			return api.SignOnStep{
+				Flow: verifier,
+				URL:  config.AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)),
+			}, nil, nil
+		case in.State != state:
+			return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
+		case in.Error != "":
+			return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
 		}
-		return api.SignOnStep{
-			Flow:     verifier + " " + device.DeviceCode,
-			URL:      cmp.Or(device.VerificationURIComplete, device.VerificationURI),
-			UserCode: device.UserCode,
-			Interval: cmp.Or(device.Interval, 5), // seconds between polls; 5 is the protocol's default
-		}, nil, nil
-	case !browser:
-		// Continue the device flow with a single poll. The library's own loop would tie the flow to this node and
-		// request.
+	} else {
+		if config.Endpoint.DeviceAuthURL == "" {
+			return next, nil, unauthorised(
+				"the identity provider does not offer the device flow; ask an operator for a token")
+		}
+		if firstStep { // get a code for the user to confirm at the provider
+			device, err := authoriseDevice(ctx, config, verifier)
+			if err != nil {
+				return next, nil, c.providerError(err)
+			}
+			return api.SignOnStep{
+				Flow:     verifier + " " + device.DeviceCode,
+				URL:      cmp.Or(device.VerificationURIComplete, device.VerificationURI),
+				UserCode: device.UserCode,
+				Interval: cmp.Or(device.Interval, 5), // seconds between polls; 5 is the protocol's default
+			}, nil, nil
+		}
+
+		// Poll once. The library's own loop would tie the flow to this node and request.
 		exchangeOptions = append(exchangeOptions,
 			oauth2.SetAuthURLParam("grant_type", "urn:ietf:params:oauth:grant-type:device_code"),
 			oauth2.SetAuthURLParam("device_code", deviceCode))
-	case in.State != state:
-		// This case and the next check a browser that has returned from the provider.
-		return next, nil, unauthorised("the provider's response belongs to another sign-in; sign in again")
-	case in.Error != "":
-		return next, nil, unauthorised("the identity provider refused the sign-in: %.100q", in.Error)
+		nonce = "" // the device flow sends none
 	}
 
-	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again.
+	// Redeem the code. In the device flow, the user may not have confirmed yet; the caller then polls again,
+	// with the Flow that it already has.
 	tokens, err := redeem(ctx, provider, config, in.Code, exchangeOptions)
 	rejection, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if ok && (rejection.ErrorCode == "authorization_pending" || rejection.ErrorCode == "slow_down") {
@@ -119,9 +123,6 @@ func (c *Config) Step(ctx context.Context, in api.SignOn) (next api.SignOnStep, 
 		return next, nil, c.providerError(err)
 	}
 
-	if !browser {
-		nonce = "" // the device flow sends none
-	}
 	person, err := c.identify(ctx, provider, config.ClientID, tokens, nonce)
 	return next, person, err
 }
@@ -146,7 +147,7 @@ func (c *Config) identify(
 	if party := idClaims["azp"]; party != nil && party != clientID { // azp is the authorised party
 		return nil, unauthorised("the ID token was issued to another client (azp %.100q); tell an operator", party)
 	}
-	if err := c.complete(ctx, provider, tokens, idClaims); err != nil {
+	if err := c.addUserInfoClaims(ctx, provider, tokens, idClaims); err != nil {
 		return nil, err
 	}
 	return c.person(id.Subject, idClaims)

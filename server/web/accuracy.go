@@ -158,7 +158,8 @@ func (f *campaignFrame) originComparisons(curves *api.Accuracy) (origins []origi
 		}
 	}
 
-	if len(origins) > maxOrigins { // keep the whole space, and then the slices with a clear difference
+	if len(origins) > maxOrigins {
+		// Keep the first, normally the whole space. Prefer "real is harder" (warn) to "synthetic is harder" (info).
 		severity := map[string]int{"warn": 2, "info": 1}
 		slices.SortStableFunc(origins[1:], func(x, y originComparison) int {
 			return severity[y.Verdict.Tone] - severity[x.Verdict.Tone]
@@ -187,7 +188,7 @@ func (a *accuracyCharts) draw(f *campaignFrame, curves []api.SliceCurves) (err e
 		if figure == nil || len(a.Small) == maxSmallCharts {
 			continue
 		}
-		if a.Worst != nil && figure.Now == a.Worst.Now {
+		if a.Worst != nil && figure.Now == a.Worst.Now { // both point into the same curve
 			continue // the worst slice already has a chart
 		}
 

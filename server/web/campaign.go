@@ -108,10 +108,12 @@ func (v *campaignView) addFilters(space *loop.Space) {
 // Finished reports whether the campaign has ended, and has samples.
 func (f *campaignFrame) Finished() bool { return f.Ended() && f.Committed > 0 }
 
-// Limit says what the campaign waits for, or what limits its throughput.
-func (f *campaignFrame) Limit() statusNotice {
+// StatusNotice says what the campaign waits for, or what limits its throughput.
+func (f *campaignFrame) StatusNotice() statusNotice {
 	// The first case that applies is shown: what needs a user, then other waits, the end states, and the bottleneck.
 	steered := f.Steered // who last paused or resumed the campaign, and why
+	pausedByHone := steered != nil && steered.Halt
+	stallCause := f.Halt
 	switch {
 	case f.Proposed() && f.State == api.CampaignRunning:
 		return statusNotice{
@@ -121,7 +123,7 @@ func (f *campaignFrame) Limit() statusNotice {
 			Link: "See the proposal",
 			URL:  f.URL + "/decisions",
 		}
-	case steered != nil && steered.Halt: // Hone paused it, not a user
+	case pausedByHone:
 		return statusNotice{Icon: "alert", Tone: "bad", Text: sentence("Hone paused it: " + steered.Reason)}
 	case f.State == api.CampaignPaused && steered != nil:
 		return statusNotice{
@@ -129,15 +131,15 @@ func (f *campaignFrame) Limit() statusNotice {
 			Tone: "warn",
 			Text: sentence(strings.TrimSuffix("Paused by "+cmp.Or(steered.Author, "a user")+": "+steered.Reason, ": ")),
 		}
-	case f.Halt != "": // why it makes no progress
+	case stallCause != "":
 		return statusNotice{
 			Icon: "alert",
 			Tone: "bad",
-			Text: sentence("Stalled: " + f.Halt),
+			Text: sentence("Stalled: " + stallCause),
 			Link: "See the fleet",
 			URL:  "/fleet",
 		}
-	case strings.Contains(f.Waiting, "sign-off"):
+	case strings.Contains(f.Waiting, "sign-off"): // the API says what it waits for only in prose
 		return statusNotice{
 			Icon: "eye",
 			Tone: "info",
@@ -156,7 +158,7 @@ func (f *campaignFrame) Limit() statusNotice {
 			Text: "Done, with " + plural(float64(f.Abandoned), "sample") + " abandoned. " +
 				sentence(strings.Join(lists.Head(f.Reasons, 2), "; ")),
 		}
-	case f.State == api.CampaignClosed:
+	case f.State == api.CampaignClosed: // closing gives up the samples that were still owed
 		return statusNotice{Icon: "info", Text: "Closed, with " + plural(float64(f.GivenUp), "sample") + " given up."}
 	case f.Completion != nil && f.Completion.Limit != "":
 		return statusNotice{

@@ -45,9 +45,9 @@ type confusionCell struct {
 // confusion loads the confusion matrix of the listing's slice.
 func (v *modelView) confusion(ctx context.Context, listing *comparison.Listing) (confusionView, error) {
 	r := v.r
-	key := []any{v.request.Sides, v.set, r.query("task"), v.request.Space.Version, listing.Slice, listing.Cell}
+	key := []any{v.selection.Sides, v.shownSet, r.query("task"), v.selection.Space.Version, listing.Slice, listing.Cell}
 	matrix, err := cachedCurrent(ctx, r, key, func(ctx context.Context) (comparison.Confusion, error) {
-		return v.request.Confusion(ctx, &v.set, listing.Slice, listing.Cell)
+		return v.selection.Confusion(ctx, &v.shownSet, listing.Slice, listing.Cell)
 	})
 	if err != nil {
 		return confusionView{}, err

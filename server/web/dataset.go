@@ -34,6 +34,7 @@ func datasetURL(dataset string) string {
 }
 
 func loadDataset(r *request) (page, error) {
+	// For "latest", Atoi fails and returns 0, which is how the API is asked for the latest version.
 	version, err := strconv.Atoi(r.PathValue("version"))
 	if r.PathValue("version") != "latest" && (err != nil || version < 1) {
 		return page{}, loop.NotFound("version", "%q is not a version", r.PathValue("version"))
@@ -79,17 +80,17 @@ func (v *datasetView) load(r *request, name string) error {
 		return err
 	}
 
-	// List the samples by SQL if a condition can select them, and otherwise from the manifest, without filters.
 	listing := &comparison.Listing{Sort: r.query("sort"), Offset: r.offset(), Limit: galleryPage}
 	where := v.condition()
+	fromManifest := where == "" // a manifest cannot be filtered or sorted
 	v.Examples, err = r.examples(ctx, tables.Space, listing, []any{name, v.Sequence},
 		func(ctx context.Context) (comparison.Page, error) {
-			if where == "" {
-				return v.rows(ctx, r, &tables, listing)
+			if fromManifest {
+				return v.manifestPage(ctx, r, &tables, listing)
 			}
 			return tables.Samples(ctx, where, listing)
 		})
-	if err == nil && where != "" {
+	if err == nil && !fromManifest {
 		var sort choice
 		sort, err = r.sortChoice(ctx, &tables, where, listing.Sort, "score")
 		v.Examples.Filters = r.levelFilters(tables.Space, sort)
@@ -121,11 +122,11 @@ func (v *datasetView) condition() string {
 	return ""
 }
 
-// rows lists a page of the manifest, the file that has one row for each of the version's samples.
-func (v *datasetView) rows(
+// manifestPage lists a page of the manifest, the file that has one row for each of the version's samples.
+func (v *datasetView) manifestPage(
 	ctx context.Context, r *request, tables *comparison.Source, listing *comparison.Listing,
 ) (comparison.Page, error) {
-	out := comparison.Page{Counts: map[string]int{"": int(v.Samples)}}
+	out := comparison.Page{Counts: map[string]int{anyResult: int(v.Samples)}}
 	if len(listing.Slice) > 0 || listing.Sort != "" {
 		return out, invalid.Errorf("where", "a subset or a mixture cannot be filtered or sorted").
 			WithRemedy("open one of its sources")
@@ -154,7 +155,8 @@ func (v *datasetView) rows(
 		}
 	}
 
-	// A manifest still lists samples that were removed later. Mark those that the table no longer has.
+	// A manifest still lists samples that were removed later. Mark those that the table no longer has: an example
+	// without a digest is shown as its name and its URI.
 	query := queries.Text("stored_digests", tables.Schema, humanize.List(prefixes))
 	stored, err := comparison.Rows[string](ctx, tables, query)
 	for i := range out.Examples {

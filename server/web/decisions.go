@@ -129,23 +129,22 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 	canDecide := f.CanTune && f.Proposed() && preview.Void == "" // Void says why a proposal can no longer be opened
 	parts := f.parts(preview.Decision)
 	for _, change := range lists.Head(preview.Slices, maxParts) {
-		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice), Why: "No longer boosted."}
-		// The reason is that of the slice's part of the proposed mixture. A slice without a part and without a share
-		// has lost its boost.
+		row := shareChange{ShareChange: change, URL: f.SliceURL(change.Slice)}
+		// The reason is that of the slice's part of the proposed mixture.
 		i := slices.IndexFunc(parts, func(part mixturePart) bool {
 			return part.Name == change.Name || (len(part.Slice) > 0 && maps.Equal(part.Slice, change.Slice))
 		})
 		if i >= 0 {
 			row.Why = parts[i].Why
-		} else if change.To > 0 {
-			row.Why = ""
+		} else if change.To <= 0 {
+			row.Why = "No longer boosted."
 		}
 
 		if canDecide && len(change.Slice) > 0 && len(view.Changes) <= maxRowForms {
 			id := strconv.Itoa(len(view.Changes))
 			row.Actions = []form{
-				f.amendmentForm(&preview, id, "Set share", change.Slice),
-				f.amendmentForm(&preview, id, "Ban", change.Slice),
+				onSlice(f.shareForm(&preview, id, "Set share"), change.Slice),
+				onSlice(f.banForm(&preview, id), change.Slice),
 			}
 		}
 		view.Changes = append(view.Changes, row)
@@ -172,7 +171,7 @@ func (f *campaignFrame) proposal(ctx context.Context) (proposal, error) {
 		approve.Tone = "primary"
 		approve.Text = "It opens exactly as shown, with " +
 			plural(float64(preview.Price.Training), "training sample") + "."
-		view.Actions = []form{f.amendmentForm(&preview, "new", "Amend", nil), reject, approve}
+		view.Actions = []form{onSlice(f.shareForm(&preview, "new", "Amend"), nil), reject, approve}
 	}
 	return view, nil
 }
@@ -193,24 +192,26 @@ func (f *campaignFrame) rulingForm(p *api.Preview, verb, label string) form {
 	}
 }
 
-// amendmentForm returns a form that sets the share of a slice in a proposal, or with the label Ban excludes it. Without
-// a slice, the form has a field for one.
-func (f *campaignFrame) amendmentForm(p *api.Preview, id, label string, slice map[string]string) form {
+// shareForm returns a form that sets the share of a slice in a proposal. [onSlice] adds the slice.
+func (f *campaignFrame) shareForm(p *api.Preview, id, label string) form {
 	amendment := f.rulingForm(p, "amend", label)
 	amendment.ID = "amend-" + id
 	amendment.Reason = false
 	amendment.Fields = []field{shareField, requiredReason}
 	amendment.Title = fmt.Sprintf("Set the share of a slice in round %d", p.Round)
 	amendment.Text = "This applies to one round, and makes a new proposal that needs approval."
+	return amendment
+}
 
-	if label == "Ban" {
-		amendment.ID = "exclude-" + id
-		amendment.Title = fmt.Sprintf("Ban a slice from round %d", p.Round)
-		amendment.Fields = []field{requiredReason}
-		amendment.Hidden["ban"] = "true"
-		amendment.Command += " --ban"
-	}
-	return onSlice(amendment, slice)
+// banForm is like shareForm, but excludes the slice from the proposal.
+func (f *campaignFrame) banForm(p *api.Preview, id string) form {
+	amendment := f.shareForm(p, id, "Ban")
+	amendment.ID = "exclude-" + id
+	amendment.Title = fmt.Sprintf("Ban a slice from round %d", p.Round)
+	amendment.Fields = []field{requiredReason}
+	amendment.Hidden["ban"] = "true"
+	amendment.Command += " --ban"
+	return amendment
 }
 
 // The fields that several forms have.

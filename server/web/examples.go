@@ -18,6 +18,9 @@ import (
 	"hone/spec"
 )
 
+// anyResult is the key in [comparison.Page.Counts] of all examples, whether right or wrong.
+const anyResult = ""
+
 // examplesView is a page of a dataset's samples or of a model's examples, for the component "examples".
 type examplesView struct {
 	Gallery gallery
@@ -74,7 +77,8 @@ func (r *request) tables(ctx context.Context, name string) (s comparison.Source,
 	return s, err
 }
 
-// examples loads a page of examples in the request's slice by calling list. key identifies that call in the cache.
+// examples loads a page of examples. It sets listing.Slice to the request's slice, and then calls list, which must read
+// that same listing. key identifies the call in the cache.
 func (r *request) examples(
 	ctx context.Context,
 	space *loop.Space,
@@ -129,6 +133,7 @@ func (v *examplesView) draw(
 
 	// fileTiles has a tile for each example with files, in order. Merge them with text tiles for the others.
 	fileTiles := v.Gallery.Tiles
+	_, hasControl := v.Counts["fixed"] // only a comparison counts fixed examples
 	tiles := make([]tile, len(examples))
 	for i := range examples {
 		example := &examples[i]
@@ -144,7 +149,7 @@ func (v *examplesView) draw(
 
 		t.Sample = fmt.Sprint(example.Name, "-", i)
 		t.Caption = cmp.Or(caption(space, example.Levels), example.Name)
-		t.Result = resultBadge(example, v.Counts)
+		t.Result = resultBadge(example, hasControl)
 		t.Name = example.Name
 		v.addAnswer(t, example.Answer, r.PathValue("model"))
 		if example.Value != nil {
@@ -194,9 +199,8 @@ func caption(space *loop.Space, levels []string) string {
 		strings.Join(lists.Head(bins, captionFactors), " · "))
 }
 
-// resultBadge says how a model did on an example. counts has the key "fixed" only if there is a control.
-func resultBadge(e *comparison.Example, counts map[string]int) badge {
-	_, compared := counts["fixed"]
+// resultBadge says how a model did on an example.
+func resultBadge(e *comparison.Example, hasControl bool) badge {
 	switch {
 	case e.Outcomes == 0:
 		return badge{}
@@ -204,7 +208,7 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 		return badge{"fixed", "good"}
 	case e.Failures == 0:
 		return badge{"right", "quiet"}
-	case compared && e.ControlFailures == 0:
+	case hasControl && e.ControlFailures == 0:
 		return badge{"broken", "bad"}
 	case e.Outcomes > 1:
 		return badge{fmt.Sprintf("%d of %d wrong", e.Failures, e.Outcomes), "bad"}
@@ -214,6 +218,8 @@ func resultBadge(e *comparison.Example, counts map[string]int) badge {
 
 // sortChoice returns the choice of orders: as stored, and both directions of each key and of each gate's score. samples
 // is the SQL condition for the samples whose gates are offered.
+//
+// An order is a key, such as loss, or gate:NAME for a gate's score. A leading "-" puts the highest first.
 func (r *request) sortChoice(
 	ctx context.Context, s *comparison.Source, samples, selected string, keys ...string,
 ) (choice, error) {

@@ -89,13 +89,9 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 			continue
 		}
 
-		// quota_by splits a slice into one component per level (By), each with the level in its name. Name those by
-		// their slice alone, so that they merge. Replay and coverage (Rows) components keep their names, and so does
-		// one that is named after the distribution that it is drawn from (Over).
 		name := c.Name
-		nameHasQuotaLevel := len(c.By) > 0 && !c.Replay && c.Rows == 0 && name != c.Over
-		if nameHasQuotaLevel {
-			name = sliceName(c.Slice)
+		if isNamedByQuotaLevel(c) {
+			name = sliceName(c.Slice) // so that the components of one slice merge
 		}
 
 		if _, listed := indexByName[name]; !listed {
@@ -117,6 +113,14 @@ func (f *campaignFrame) parts(d *api.Decision) (parts []mixturePart) {
 		return cmp.Or(cmp.Compare(min(len(a.Slice), 1), min(len(b.Slice), 1)), cmp.Compare(b.Share, a.Share))
 	})
 	return parts
+}
+
+// isNamedByQuotaLevel reports whether a component's name includes a level of quota_by. That setting gives each level of
+// a factor an exact quota, by splitting a slice into one component per level.
+func isNamedByQuotaLevel(c *api.Component) bool {
+	isCoverage := c.Rows > 0
+	namedAfterDistribution := c.Name == c.Over
+	return len(c.By) > 0 && !c.Replay && !isCoverage && !namedAfterDistribution
 }
 
 // explain returns a sentence that says why a round has a component.
@@ -152,7 +156,8 @@ func sliceName(slice map[string]string) string {
 	return cmp.Or(strings.Join(api.Where(slice), " ∧ "), "everything")
 }
 
-// remarks returns what a decision did not boost, or damped, and why.
+// remarks returns what a decision did not boost, or damped (boosted less), and why. The latter is in d.Memory, which is
+// what the policy remembers of each slice from earlier rounds.
 func remarks(d *api.Decision, hasControl bool) (out []string) {
 	out = report.RoundNotes(d.Notes, d.Tilt != nil, hasControl)
 	for _, m := range d.Memory {
@@ -164,7 +169,7 @@ func remarks(d *api.Decision, hasControl bool) (out []string) {
 	return lists.Head(out, maxNotes)
 }
 
-// flooredLevels lists the levels that the policy's floor raises above their target.
+// flooredLevels lists the levels that the policy's floor (a minimum share) raises above their target.
 func (f *campaignFrame) flooredLevels(d *api.Decision) (shifts []levelShift) {
 	for _, marginal := range d.Base {
 		for _, l := range marginal.Levels {

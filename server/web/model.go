@@ -31,12 +31,12 @@ type modelView struct {
 	Confusion deferred[confusionView]
 
 	r *request
-	// rows has the control, if any, and then the model.
-	rows    []modelRow
-	request comparison.Request // selects the comparison, whereas r is the HTTP request
-	// set is the one of the model's sets that is shown.
-	set  comparison.Set
-	sets []string
+	// compared has the control, if any, and then the model.
+	compared  []modelRow
+	selection comparison.Request
+	// shownSet is one of allSets, the model's evaluation sets.
+	shownSet comparison.Set
+	allSets  []string
 }
 
 // modelSummary is the accuracy over the whole set, and by level.
@@ -68,7 +68,6 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		return nil, err
 	}
 
-	// Look up the control and then the model, so that the model is the one that remains in modelRow.
 	// The control is the version that the model is compared with.
 	view := &modelView{r: r}
 	for _, wanted := range nonEmpty(control, name) {
@@ -76,14 +75,15 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 		if index < 0 {
 			return nil, loop.NotFound("model", "there is no model version %q", wanted)
 		}
-		view.rows = append(view.rows, all[index])
-		view.modelRow = all[index]
+		view.compared = append(view.compared, all[index])
 	}
 
+	view.modelRow = view.compared[len(view.compared)-1]
+
 	if control != "" {
-		view.Control = &view.rows[0]
+		view.Control = &view.compared[0]
 	}
-	evaluated, err := r.evaluated(ctx, view.rows)
+	evaluated, err := r.evaluatedModels(ctx, view.compared)
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	isRequestedSet := func(s string) bool { return strings.HasPrefix(s+"@", setName+"@") } // NAME or NAME@VERSION
 	model := inSpaces[0]
 	for _, e := range inSpaces {
-		view.sets = append(view.sets, e.Sets...)
+		view.allSets = append(view.allSets, e.Sets...)
 		if slices.ContainsFunc(e.Sets, isRequestedSet) {
 			model = e
 		}
@@ -108,28 +108,28 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 	// Build the comparison: Sides[0] is the control, and Sides[1] the model. Every other version with outcomes in the
 	// same space is offered as a control.
 	view.Campaign = model.Campaign
-	view.request = comparison.Request{EvalSet: set, BySeed: control != ""}
+	view.selection = comparison.Request{EvalSet: set, BySeed: control != ""}
 	if task := r.query("task"); task != "" {
-		view.request.Task = &task
+		view.selection.Task = &task
 	}
 
 	var others []string
-	view.request.Sides[1] = []comparison.Model{model.Model}
+	view.selection.Sides[1] = []comparison.Model{model.Model}
 	for _, e := range evaluated {
 		if e.Space == model.Space && e.String() != name {
 			others = append(others, e.String())
 			if e.String() == control {
-				view.request.Sides[0] = []comparison.Model{e.Model}
+				view.selection.Sides[0] = []comparison.Model{e.Model}
 			}
 		}
 	}
 
-	view.request.Source, err = r.tables(ctx, model.Space)
+	view.selection.Source, err = r.tables(ctx, model.Space)
 	if err != nil {
 		return nil, err
 	}
 
-	if control != "" && view.request.Sides[0] == nil {
+	if control != "" && view.selection.Sides[0] == nil {
 		view.Obstacle = "No comparison: " + control +
 			" is not another model version with outcomes in the space " + model.Space + "."
 	} else if err := view.chooseSet(ctx); err != nil {
@@ -142,30 +142,31 @@ func (r *request) openModels(ctx context.Context, name, control, set string) (*m
 
 // chooseSet chooses the evaluation set to show. If there is none, it sets the obstacle, which replaces the examples.
 func (v *modelView) chooseSet(ctx context.Context) (err error) {
-	v.set, err = cachedForModels(ctx, v.r, v.rows, []any{v.request.EvalSet, v.r.query("task")}, v.request.Inspect)
+	v.shownSet, err = cachedForModels(ctx, v.r, v.compared,
+		[]any{v.selection.EvalSet, v.r.query("task")}, v.selection.Inspect)
 	if err != nil {
 		v.Obstacle, err = comparison.Obstacle(err)
 		return err
 	}
-	v.request.EvalSet = v.set.Name
+	v.selection.EvalSet = v.shownSet.Name
 	return nil
 }
 
 // addChoices adds the choices of the set, the task and the control.
 func (v *modelView) addChoices(control string, others []string) {
-	set := v.request.EvalSet
+	set := v.selection.EvalSet
 
 	// If the set has only one version, select it by its full name.
-	versions := lists.Filter(v.sets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") })
+	versions := lists.Filter(v.allSets, func(s string) bool { return strings.HasPrefix(s+"@", set+"@") })
 	if len(versions) == 1 {
 		set = versions[0]
 	}
 
 	choices := []choice{
-		newChoice("set", "On", set, v.sets),
+		newChoice("set", "On", set, v.allSets),
 		newChoice("vs", "Compare with", control, others, option{Text: "no other model"}),
 	}
-	tasks := lists.Map(v.request.Space.Tasks, func(task loop.Task) string { return task.Name })
+	tasks := lists.Map(v.selection.Space.Tasks, func(task loop.Task) string { return task.Name })
 	if len(tasks) > 1 {
 		choices = append(choices,
 			newChoice("task", "Task", v.r.query("task"), tasks, option{Text: "all tasks together"}))
@@ -177,9 +178,9 @@ func (v *modelView) addChoices(control string, others []string) {
 }
 
 func (v *modelView) examples(ctx context.Context, l *comparison.Listing) (examplesView, error) {
-	return v.r.examples(ctx, v.request.Space, l, []any{v.request.Sides, v.set, v.r.query("task")},
+	return v.r.examples(ctx, v.selection.Space, l, []any{v.selection.Sides, v.shownSet, v.r.query("task")},
 		func(ctx context.Context) (comparison.Page, error) {
-			return v.request.Examples(ctx, &v.set, l)
+			return v.selection.Examples(ctx, &v.shownSet, l)
 		})
 }
 
@@ -207,7 +208,7 @@ func loadModel(r *request) (page, error) {
 
 	// Offer the filters by result, with their counts, and those by level. An example is fixed if the control failed on
 	// it and the model does not, and broken in the opposite case. For segments, a link's URL is the parameter's value.
-	for _, result := range []string{"", "fixed", "broken", "wrong", "right"} {
+	for _, result := range []string{anyResult, "fixed", "broken", "wrong", "right"} {
 		if n, ok := v.Examples.Counts[result]; ok {
 			v.Examples.Results = append(v.Examples.Results, link{
 				Text: capitalise(cmp.Or(result, "all")) + " " + count(float64(n)),
@@ -216,18 +217,19 @@ func loadModel(r *request) (page, error) {
 		}
 	}
 
-	sort, err := r.sortChoice(ctx, &v.request.Source, "true", listing.Sort, "loss", "score")
+	sort, err := r.sortChoice(ctx, &v.selection.Source, "true", listing.Sort, "loss", "score")
 	if err != nil {
 		return page{}, err
 	}
 
 	v.Examples.Results = r.segments("result", v.Examples.Results...)
-	v.Examples.Filters = r.levelFilters(v.request.Space, sort)
+	v.Examples.Filters = r.levelFilters(v.selection.Space, sort)
 
 	// The summary and the confusion matrix count the whole set, so the page does not wait long for them.
 	loader := r.deferredLoader()
 	v.Summary.load(loader, func(ctx context.Context) (modelSummary, error) {
-		return cachedForModels(ctx, r, v.rows, []any{v.set, r.query("task"), v.request.Space.Version}, v.summarise)
+		return cachedForModels(ctx, r, v.compared,
+			[]any{v.shownSet, r.query("task"), v.selection.Space.Version}, v.summarise)
 	})
 	v.Confusion.load(loader, func(ctx context.Context) (confusionView, error) { return v.confusion(ctx, listing) })
 	loader.wait()
@@ -236,14 +238,14 @@ func loadModel(r *request) (page, error) {
 
 // summarise measures the model, or compares it with the control, overall and for each level.
 func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error) {
-	request := v.request
-	space := v.request.Space
+	request := v.selection
+	space := v.selection.Space
 	where := map[string]string{} // from a slice's name to its URL parameter
 
-	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels. Omitted starts as the
-	// number of all levels, and those that are shown are subtracted at the end.
+	// Request a slice for each level, but skip a factor whose levels would exceed maxLevels.
+	allLevels := 0
 	for f, factor := range space.Factors {
-		out.Omitted += len(factor.Levels)
+		allLevels += len(factor.Levels)
 		if len(request.Slices)+len(factor.Levels) > maxLevels {
 			continue
 		}
@@ -254,7 +256,7 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		}
 	}
 
-	query := url.Values{"set": {v.set.Name}, "task": {v.r.query("task")}}
+	query := url.Values{"set": {v.shownSet.Name}, "task": {v.r.query("task")}}
 	if v.Control == nil {
 		out.Result, err = request.Measure(ctx)
 		out.Notes = out.Set.Caveats()
@@ -277,13 +279,13 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Notes = append(out.Notes,
 			"The accuracy is the share of correct outcomes. Examples have several, such as one for each object or task, and are wrong if any fails.")
 	}
-	if slices.ContainsFunc(v.rows, func(m modelRow) bool { return !m.Sealed }) {
+	if slices.ContainsFunc(v.compared, func(m modelRow) bool { return !m.Sealed }) {
 		out.Notes = append(out.Notes,
 			"A version that is not sealed may lack outcomes. If an example was posted again, all its rows count until then.")
 	}
 
-	// Show the levels with the highest failure rates. With a control, only significant regressions rank that way. In an
-	// api.ImpactSlice, A is the control's failure rate and B the model's.
+	// Show the levels with the highest failure rates. With a control, only significant regressions rank that way.
+	// A is the control's failure rate and B the model's. Without a control, Measure makes them equal.
 	urgency := func(impact api.ImpactSlice) float64 {
 		if v.Control == nil || (impact.Differs && impact.B > impact.A) {
 			return impact.B
@@ -316,6 +318,6 @@ func (v *modelView) summarise(ctx context.Context) (out modelSummary, err error)
 		out.Slices = append(out.Slices, row)
 	}
 
-	out.Omitted -= len(out.Slices)
+	out.Omitted = allLevels - len(out.Slices)
 	return out, nil
 }

@@ -85,14 +85,15 @@ func cachedForModels[T any](
 		key = append(key, m.Name)
 		revision.Inputs += fmt.Sprint(m.Rows, m.Sealed, m.Sequence, ";")
 		if !r.Live {
+			// The list of models may be newer than r.node.Sequence, which atLeast must not exceed.
 			atLeast = max(atLeast, min(m.Sequence, revision.Sequence))
 		}
 	}
 	return resultcache.Get(ctx, r.results, resultKey[T](r, key), revision, atLeast, fetch)
 }
 
-// evaluated returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
-func (r *request) evaluated(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
+// evaluatedModels returns the spaces, campaigns and evaluation sets of some models, and of the latest others.
+func (r *request) evaluatedModels(ctx context.Context, models []modelRow) ([]comparison.Evaluated, error) {
 	return cachedForModels(ctx, r, models, nil, func(ctx context.Context) ([]comparison.Evaluated, error) {
 		source := comparison.Source{Query: r.API.OwnSQL, Sequence: r.node.Sequence}
 		return source.Models(ctx, modelNames(models), recentModels)
@@ -126,7 +127,7 @@ func loadModels(r *request) (page, error) {
 func (r *request) modelResults(ctx context.Context, models []modelRow) (modelResults, error) {
 	out := modelResults{Accuracies: map[string][]modelAccuracy{}}
 	names := modelNames(models)
-	evaluated, err := r.evaluated(ctx, models)
+	evaluated, err := r.evaluatedModels(ctx, models)
 	if err != nil {
 		return out, err
 	}

@@ -20,8 +20,8 @@ type reviewView struct {
 	Queues []link
 	// Sample is nil if the queue is empty.
 	Sample *shownSample
-	// Coming has the thumbnails of the queue's page.
-	Coming deferred[gallery]
+	// QueueGallery has the thumbnails of the queue's page.
+	QueueGallery deferred[gallery]
 	// Previous and Next are the URLs of its neighbours, and Last that of the sample whose verdict led here.
 	Previous, Next, Last string
 	// Accept is posted without a dialog. Verdicts are the others.
@@ -30,14 +30,16 @@ type reviewView struct {
 }
 
 // queueNames are the queues of a review, in the order in which they are opened. Rejected samples come last: they are
-// not in the dataset, and many are blank or broken. Each URL is only the queue's name in the API.
-var queueNames = []link{
-	{Text: "New slices", URL: api.QueueSlice},
-	{Text: "Tilted rounds", URL: api.QueueTilt},
-	{Text: "Uncalibrated", URL: api.QueueUncalibrated},
-	{Text: "Suspected labels", URL: api.QueueSuspectedLabel},
-	{Text: "Rejected", URL: api.QueueRejected},
+// not in the dataset, and many are blank or broken.
+var queueNames = []queueName{
+	{"New slices", api.QueueSlice},
+	{"Tilted rounds", api.QueueTilt},
+	{"Uncalibrated", api.QueueUncalibrated},
+	{"Suspected labels", api.QueueSuspectedLabel},
+	{"Rejected", api.QueueRejected},
 }
+
+type queueName struct{ title, inAPI string }
 
 // pendingReviews returns the number of samples without a verdict in all queues. q.Pending omits the tilt queue.
 func pendingReviews(q *api.ReviewQueue) int { return q.Pending + q.Queues[api.QueueTilt] }
@@ -51,11 +53,12 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	v.Queue, err = f.queue(filter)
 
 	// If the URL names no queue, open the first that is not empty.
-	index := slices.IndexFunc(queueNames, func(q link) bool { return v.Queue.Queues[q.URL] > 0 })
+	index := slices.IndexFunc(queueNames, func(q queueName) bool { return v.Queue.Queues[q.inAPI] > 0 })
 	if filter.Queue == "" && index >= 0 {
-		filter.Queue = queueNames[index].URL
+		filter.Queue = queueNames[index].inAPI
 		// The unfiltered page mixes all queues, and omits the tilt queue. It can stay if no other queue has samples.
-		if v.Queue.Queues[filter.Queue] < v.Queue.Pending || filter.Queue == api.QueueTilt {
+		othersHaveSamples := v.Queue.Queues[filter.Queue] < v.Queue.Pending
+		if othersHaveSamples || filter.Queue == api.QueueTilt {
 			v.Queue, err = f.queue(filter)
 		}
 	}
@@ -71,11 +74,10 @@ func loadReview(r *request, f *campaignFrame) (_ page, err error) {
 	f.Queued.Value = new(pendingReviews(&v.Queue)) // the frame shows this count
 
 	// Link to the queues that have samples.
-	for _, queue := range queueNames {
-		queue.Count = v.Queue.Queues[queue.URL]
-		queue.Current = queue.URL == filter.Queue
+	for _, name := range queueNames {
+		queue := link{Text: name.title, Count: v.Queue.Queues[name.inAPI], Current: name.inAPI == filter.Queue}
 		if queue.Count > 0 || queue.Current {
-			queue.URL = r.with("queue", queue.URL, "after", "", "sample", "", "last", "")
+			queue.URL = r.with("queue", name.inAPI, "after", "", "sample", "", "last", "")
 			v.Queues = append(v.Queues, queue)
 		}
 	}
@@ -151,7 +153,8 @@ func (v *reviewView) open(after string) error {
 		v.Previous = v.sampleURL("", "") // pages link only forwards, so return to the start of the queue
 	}
 
-	// The next sample is on this page, or else is the first of the page that starts after this sample.
+	// The next sample is on this page, or else is the first of the page that starts after this sample. If this
+	// sample has left the queue, index is -1, and so the next is the page's first.
 	nextAfter := item.Sample
 	nextSample := ""
 	if index+1 < len(items) {
@@ -163,7 +166,9 @@ func (v *reviewView) open(after string) error {
 	}
 
 	loader := v.r.deferredLoader()
-	v.Coming.load(loader, func(ctx context.Context) (gallery, error) { return v.queueGallery(ctx, after, item.Sample) })
+	v.QueueGallery.load(loader, func(ctx context.Context) (gallery, error) {
+		return v.queueGallery(ctx, after, item.Sample)
+	})
 	v.Sample, err = v.prepareSample(&item, loader)
 	if err != nil {
 		return err
@@ -227,13 +232,6 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 		v.Accept = new(verdict("accept", "Accept", "a", ""))
 	}
 
-	const effect = "The sample is withdrawn and generated again. This is final."
-	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
-	for i := range v.Verdicts {
-		v.Verdicts[i].Tone = "danger"
-		v.Verdicts[i].Fields = []field{requiredReason}
-	}
-
 	if item.RejectedBy != "" { // the gate is usually right, so agreeing with it is the main action
 		v.Verdicts = []form{
 			verdict("reject", "Confirm rejection", "r", "This confirms the gate's rejection, and is final."),
@@ -244,6 +242,14 @@ func (v *reviewView) addVerdicts(item *api.ReviewItem, target string) {
 			Label: "Reason",
 			Value: "the gate " + item.RejectedBy + " is right",
 		}}
+		return
+	}
+
+	const effect = "The sample is withdrawn and generated again. This is final."
+	v.Verdicts = []form{verdict("reject", "Reject", "r", effect), verdict("wrong_label", "Wrong label", "l", effect)}
+	for i := range v.Verdicts {
+		v.Verdicts[i].Tone = "danger"
+		v.Verdicts[i].Fields = []field{requiredReason}
 	}
 }
 

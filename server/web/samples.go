@@ -46,7 +46,7 @@ type gallery struct {
 	ID       string
 	Tiles    []tile
 	Matching int64  // the number of samples on all pages
-	Next     string // the value of the parameter "after" for the next page, or ""
+	Next     string // the next page's parameter "after", or ""; for real failures, the URL of all of them
 	// Image describes the first sample's image. It is nil if the samples are shown as text.
 	Image *api.PreviewImage
 	// Labelled says whether the first sample has objects to draw.
@@ -227,7 +227,7 @@ func (r *request) tiles(ctx context.Context, digests []loop.Digest, options api.
 	g.Labelled = len(firstPreview.Objects) > 0
 
 	g.Tiles = make([]tile, len(digests))
-	if firstPreview.Image != nil || firstPreview.Problem != "" {
+	if firstPreview.Image != nil || firstPreview.Problem != "" { // one unreadable image does not make them texts
 		options.Size = thumbnailSize
 		for i, digest := range digests {
 			g.Tiles[i] = tile{Image: thumbnailURL(digest, options), Small: isSmall(firstPreview.Image)}
@@ -330,16 +330,17 @@ func (r *request) thumbnailOptions() (options api.ThumbnailOptions, err error) {
 
 // display is the controls for how images are drawn, for the component "display".
 type display struct {
-	// Labels is the URL that switches labels on or off, if there are any.
-	Labels   string
-	NoLabels bool
-	// Deep is set for 16-bit images. Window is then the width of the range of values that is shown from black to white,
+	// ToggleLabelsURL is empty if there are no labels.
+	ToggleLabelsURL string
+	NoLabels        bool
+	// For a 16-bit image, Window is the width of the range of values that is shown from black to white,
 	// Level is its centre, and Limit is the end of both sliders.
-	Deep                 bool
+	Is16Bit              bool
 	Window, Level, Limit int
-	// Automatic is the URL without a window, if there is one.
-	Automatic string
-	Kept      map[string][]string
+	// AutoWindowURL removes the window from the URL. It is empty if the URL has none.
+	AutoWindowURL string
+	// Kept has the other query parameters, which the sliders' form must send again.
+	Kept map[string][]string
 }
 
 func (r *request) display(image *api.PreviewImage, labelled bool, options api.ThumbnailOptions) display {
@@ -348,13 +349,13 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 	delete(d.Kept, "level")
 
 	if d.NoLabels {
-		d.Labels = r.with("labels", "")
+		d.ToggleLabelsURL = r.with("labels", "")
 	} else if labelled {
-		d.Labels = r.with("labels", "off")
+		d.ToggleLabelsURL = r.with("labels", "off")
 	}
 
-	d.Deep = image != nil && image.Bits == 16
-	if !d.Deep {
+	d.Is16Bit = image != nil && image.Bits == 16
+	if !d.Is16Bit {
 		return d
 	}
 
@@ -363,7 +364,7 @@ func (r *request) display(image *api.PreviewImage, labelled bool, options api.Th
 		d.Window = max(1, image.High-image.Low)
 		d.Level = (image.High + image.Low) / 2
 	} else {
-		d.Automatic = r.with("window", "", "level", "")
+		d.AutoWindowURL = r.with("window", "", "level", "")
 	}
 
 	// Sensors have a whole number of bits, so the sliders end at a power of two.

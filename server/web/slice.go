@@ -17,8 +17,7 @@ import (
 type sliceView struct {
 	*campaignFrame
 	Slice string
-	// Boosts are the parts of the latest round that overlap with it by definition: the slice itself, and those that
-	// contain it or that it contains.
+	// Boosts are the parts of the latest round whose conditions include its own, or are included in them.
 	Boosts []mixturePart
 	// Overrides are the forms that pin or ban the slice in the campaign's policy.
 	Overrides []form
@@ -153,17 +152,16 @@ func (v *sliceView) addRound(loader *deferredLoader, round int) {
 	v.Columns = append(v.Columns, c)
 }
 
-// realFailures loads the real examples of the request's slice on which a model fails: the campaign's newest that has
-// outcomes on real examples. They are from the campaign's evaluation set, or else from the first that has such
-// examples.
+// realFailures loads the real examples of the request's slice on which a model fails. The model is the campaign's
+// newest with outcomes on real examples. It tries the campaign's evaluation set, and then each of the model's sets,
+// until one has real examples of the slice.
 func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 	curves, err := f.r.API.Accuracy(ctx, f.Name, f.r.accuracyOptions())
 	if err != nil || curves.Model == "" {
 		return g, err
 	}
 
-	// sets starts with only the campaign's set, its exam. Opening the model reveals all its sets, which are then tried
-	// in turn. The model is opened without a control.
+	// The model's sets are known only once it has been opened, so the list grows in the first iteration.
 	sets := []string{curves.Exam}
 	for i := 0; i < min(len(sets), maxRealSets); i++ {
 		model, err := f.r.openModels(ctx, curves.Model, "", sets[i])
@@ -171,7 +169,9 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 			return g, err
 		}
 
-		sets = append(sets[:1], model.sets...)
+		if i == 0 {
+			sets = append(sets, model.allSets...)
+		}
 		if model.Obstacle != "" {
 			continue
 		}
@@ -183,10 +183,10 @@ func (f *campaignFrame) realFailures(ctx context.Context) (g gallery, _ error) {
 			Limit:  sliceSamples,
 		})
 		g = found.Gallery
-		if err != nil || found.Counts[""] > 0 { // the key "" counts the examples with any result
+		if err != nil || found.Counts[anyResult] > 0 {
 			g.ID = "-real"
 			g.Next = modelURL(model.Name, url.Values{
-				"set":    {model.set.Name},
+				"set":    {model.shownSet.Name},
 				"where":  f.r.where(),
 				"result": {"wrong"},
 			})

@@ -60,16 +60,14 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 
 	c.collectNode(out, leads)
 	if leads {
-		c.collectCluster(out)
 		c.collectCampaigns(out)
 		c.collectWorkers(out)
 		c.collectGatePool(out)
-		c.collectBudgets(out)
-		c.collectWebhooks(out)
+		c.collectBudgetsAndWebhooks(out)
 	}
 }
 
-// collectNode reports what every node knows about itself.
+// collectNode reports on the node itself and, if it leads, on its background jobs and the cluster's members.
 func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 	nodeInfoMetric.emit(out, 1, c.Node.Name(), c.Version)
 	leadingMetric.emit(out, float64(oneIf(leads)))
@@ -89,10 +87,10 @@ func (c collector) collectNode(out chan<- prometheus.Metric, leads bool) {
 			refusalsMetric.emit(out, float64(count), reason)
 		}
 	}
-}
+	if !leads {
+		return
+	}
 
-// collectCluster reports the leader's background jobs, and the cluster's membership.
-func (c collector) collectCluster(out chan<- prometheus.Metric) {
 	for job, failing := range c.Coordinator.FailingJobs() {
 		jobFailingMetric.emit(out, float64(oneIf(failing)), job)
 	}
@@ -176,17 +174,15 @@ func (c collector) collectWorkers(out chan<- prometheus.Metric) {
 	slotsBusyMetric.emit(out, busy)
 }
 
-// collectBudgets reports the budgets, converted from millionths of their currency.
-func (c collector) collectBudgets(out chan<- prometheus.Metric) {
+// collectBudgetsAndWebhooks reports both. It converts amounts from millionths of their currency.
+func (c collector) collectBudgetsAndWebhooks(out chan<- prometheus.Metric) {
 	for _, b := range c.Budgets(c.ctx) {
 		budgetLimitMetric.emit(out, float64(b.Micros)/1e6, b.Owner, b.Currency)
 		budgetSpentMetric.emit(out, float64(b.Spent)/1e6, b.Owner, b.Currency)
 		budgetReservedMetric.emit(out, float64(b.Reserved)/1e6, b.Owner, b.Currency)
 		budgetForecastMetric.emit(out, float64(b.Forecast)/1e6, b.Owner, b.Currency)
 	}
-}
 
-func (c collector) collectWebhooks(out chan<- prometheus.Metric) {
 	var webhooks []state.Webhook
 	c.View(c.ctx, func(s *state.State) { webhooks = s.Webhooks() })
 	for _, w := range webhooks {

@@ -199,37 +199,34 @@ func (c *routes) describeLineage(ctx context.Context, sample *loop.KeptSample) (
 
 	slices.Sort(out.Assets)
 
+	// Add how the round generated it, and why its component was in the mixture.
 	c.View(ctx, func(s *state.State) {
-		addDecision(&out, s, sample, expanded.space, scenario.Codes)
-	})
-	return out, nil
-}
-
-// addDecision adds how a sample's round generated it, and why its component was in the mixture.
-func addDecision(out *api.Made, s *state.State, sample *loop.KeptSample, space *loop.Space, codes []loop.Code) {
-	round, ok := s.Round(sample.Campaign, sample.Name.Round)
-	if !ok {
-		return
-	}
-
-	campaign, _ := s.Campaign(sample.Campaign)
-	decided := round.Decided
-	out.Generator = campaign.Campaign.Generator
-	out.Settings = decided.SettingsFor.Of(decided.Settings, sample.Name.Domain, codes).String()
-	_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
-	out.Gates = sample.Gates
-	out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
-	out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
-	out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
-	out.Rows = decided.Round.EvidenceRows
-
-	for _, m := range decided.Models {
-		if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.LearnedFrom, name) {
-			out.LearnedFrom = append(out.LearnedFrom, name)
+		round, ok := s.Round(sample.Campaign, sample.Name.Round)
+		if !ok {
+			return
 		}
-	}
 
-	explainComponent(out, space, &decided.Round, sample.Name)
+		campaign, _ := s.Campaign(sample.Campaign)
+		decided := round.Decided
+		out.Generator = campaign.Campaign.Generator
+		out.Settings = decided.SettingsFor.Of(decided.Settings, sample.Name.Domain, scenario.Codes).String()
+		_, out.GeneratorVersion, _ = strings.Cut(sample.Generator, "@")
+		out.Gates = sample.Gates
+		out.GateSetups = addSetups(nil, s, sample.Campaign, sample.Gates)
+		out.Policy = humanize.Versioned(decided.Policy, decided.Round.PolicyVersion)
+		out.AskedFor = fmt.Sprintf("round %d of %s", sample.Name.Round, sample.Campaign)
+		out.Rows = decided.Round.EvidenceRows
+
+		for _, m := range decided.Models {
+			if name := m.ModelLine + "@" + m.Version; !slices.Contains(out.LearnedFrom, name) {
+				out.LearnedFrom = append(out.LearnedFrom, name)
+			}
+		}
+
+		explainComponent(&out, expanded.space, &decided.Round, sample.Name)
+	})
+
+	return out, nil
 }
 
 // explainComponent adds why a round had the component of the named sample. A component is one part of a round: the base

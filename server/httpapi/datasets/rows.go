@@ -38,8 +38,14 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 		return nil, invalid.Errorf("from", "%s@%d has only %d rows", in.Name, in.Version, d.Samples)
 	}
 
-	// d is a copy. addProvenance reads only the components that remain in its selection.
-	skipped := dropComponentsBefore(&d, in.From)
+	// The selection lists the version's components in the order of the manifest. Drop those that end before the first
+	// requested row from d, which is a copy: OpenManifest then skips their rows, and addProvenance, which reads
+	// d.Selection, their provenance. A mixed version has no selection, so nothing of it is skipped.
+	var skipped int64
+	for len(d.Selection) > 1 && skipped+int64(d.Selection[0].Indices.Count()) <= in.From {
+		skipped += int64(d.Selection[0].Indices.Count())
+		d.Selection = d.Selection[1:]
+	}
 
 	x, err := c.newExpansion(ctx, &d)
 	if err != nil {
@@ -74,16 +80,6 @@ func (c *routes) rows(ctx context.Context, in *rowsRequest) (*huma.StreamRespons
 			panic(http.ErrAbortHandler)
 		}
 	}}, nil
-}
-
-// dropComponentsBefore removes from d.Selection, which is in the order of the manifest, the components that end before
-// a row. It returns the number of their rows. A mixed version has no selection, so nothing of it is dropped.
-func dropComponentsBefore(d *state.DatasetVersion, row int64) (dropped int64) {
-	for len(d.Selection) > 1 && dropped+int64(d.Selection[0].Indices.Count()) <= row {
-		dropped += int64(d.Selection[0].Indices.Count())
-		d.Selection = d.Selection[1:]
-	}
-	return dropped
 }
 
 // expansion expands the manifest rows of a dataset version into full rows: it recomputes the samples' scenarios, and

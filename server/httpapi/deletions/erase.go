@@ -338,20 +338,14 @@ func (s *traceSearch) addTableTraces(ctx context.Context, space string) error {
 		}
 	}
 
-	return s.addReferringRows(ctx, space, schema)
-}
-
-// addReferringRows adds the rows of a space that name the samples: verdicts, outcomes, scores and label requests.
-func (s *traceSearch) addReferringRows(ctx context.Context, space, schema string) error {
-	command := s.command
-
 	// Delete the verdicts of rejections: a gate's reason may quote the sample, even if its bytes were not kept. The
 	// state may have such reasons too, so command.Quoting names the campaigns.
 	isRejectionSQL := s.namesSampleCondition(loop.VerdictParts)
 	if space == s.request.Space {
 		isRejectionSQL += " OR " + queries.Text("isMatchingAttempt", queries.Text("attempts", schema), s.request.Where)
 	}
-	quotingCampaigns, err := selectRows[string](ctx, s.routes, queries.Text("rejectingCampaigns", schema, isRejectionSQL))
+	quotingCampaigns, err := selectRows[string](ctx, s.routes,
+		queries.Text("rejectingCampaigns", schema, isRejectionSQL))
 	if err != nil {
 		return err
 	}

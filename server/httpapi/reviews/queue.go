@@ -88,12 +88,6 @@ func (e *entry) queuedFor() []string {
 	return e.queues
 }
 
-// placeOf returns a sample's place: its name without the attempt, which the sample shares with its replacements.
-func placeOf(name loop.Name) loop.Name {
-	name.Attempt = 0
-	return name
-}
-
 // buildReviewSet derives a campaign's review set. With onlyNames, it derives only the entries of those samples, which
 // need not be queued.
 func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []loop.Name) (*reviewSet, error) {
@@ -104,8 +98,8 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 	var reviews []state.Review
 	tilted := map[loop.Name]bool{}
 
-	// Collect the places to look up in the view. First come the samples of tilted rounds, then those of new slices
-	// that await sign-off, and those that have a verdict.
+	// Collect the places to look up in the view. A place is a sample's name without its attempt. First come the samples
+	// of tilted rounds, then those of new slices that await sign-off, and those that have a verdict.
 	c.View(ctx, func(s *state.State) {
 		if campaign, ok := s.Campaign(name); ok {
 			space := s.CampaignSpace(&campaign)
@@ -173,8 +167,8 @@ func (c *routes) buildReviewSet(ctx context.Context, name string, onlyNames []lo
 	}
 
 	// The remaining samples of tilted rounds form the last queue.
-	for sample, e := range q.entries {
-		place := placeOf(sample)
+	for place, e := range q.entries {
+		place.Attempt = 0
 		// These calibrate no gate, because a gate's scores may have tilted the round.
 		if len(e.queues) == 0 && e.row != nil && e.row.RejectedBy == "" && tilted[place] {
 			e.add(api.QueueTilt, "sample scores tilted round %d", place.Round)
@@ -197,7 +191,8 @@ func (q *reviewSet) addRows(
 		row := &rows[i]
 		e := q.entry(row.Name)
 		e.row = row
-		place := placeOf(row.Name)
+		place := row.Name
+		place.Attempt = 0
 
 		switch {
 		case row.RejectedBy != "":
