@@ -302,9 +302,9 @@ func (t *tally) addSource(ctx context.Context, c *routes, source *expansion, cou
 		case g == noFactor:
 			t.levels.add(level(f, key.level), factor(f), n)
 		case key.level == anyLevel: // the denominator of two factors' pairs; the joined names are only a key
-			t.slices.known[factor(f)+factor(g)] += n
+			t.slices.known[factor(f)+" "+factor(g)] += n
 		default:
-			t.slices.add(level(f, key.level)+" ∧ "+level(g, key.otherLevel), factor(f)+factor(g), n)
+			t.slices.add(level(f, key.level)+" ∧ "+level(g, key.otherLevel), factor(f)+" "+factor(g), n)
 		}
 	}
 
