@@ -76,10 +76,10 @@ type checker struct {
 	violations map[Rule]*ProtocolViolation
 	// otherErr is the first error that is not a protocol violation.
 	otherErr error
-	// labelled counts the samples whose annotation files were validated. labelErr is the first file whose content
-	// does not match the format that its name declares.
-	labelled int // at most checkSamples
-	labelErr error
+	// annotatedSamples counts the samples whose annotation files were validated. annotationErr describes the first file
+	// whose content does not match the format that its name declares.
+	annotatedSamples int // at most testUnitSize
+	annotationErr    error
 	// names maps each rule to the name of its check. It starts as a copy of checkOf.
 	names map[Rule]string
 	// space is the name of the space that the scenarios come from.
@@ -184,10 +184,11 @@ func newChecker(ctx context.Context) *checker {
 }
 
 // CheckGenerator runs a program on scenarios of the space and reports how it conforms to docs/generators.md.
-// Checks that are skipped after an earlier failure are not listed. The error is that of ctx.
+// Checks that are skipped after an earlier failure are not listed. A fault of the program is a finding;
+// the error is only that of ctx, or of closing the generator.
 func CheckGenerator(ctx context.Context, o Options, space *loop.Space) ([]Finding, error) {
 	x := newChecker(ctx)
-	o.strict = true
+	o.noSampleErrors = true
 	generator, err := OpenGenerator(ctx, o)
 	if err != nil {
 		return notStarted(err), ctx.Err()
@@ -276,14 +277,14 @@ func (v *ProtocolViolation) gotWithStderr() string {
 
 // Parameters of the test unit.
 const (
-	checkSamples = 8
-	checkFirst   = 100 // the first index; not 0, to catch a program that assumes so
-	checkSeed    = 20260101
-	checkUnits   = 8 // maximum for measuring throughput
+	testUnitSize       = 8
+	testFirstIndex     = 100 // the first index; not 0, to catch a program that assumes so
+	testSeed           = 20260101
+	maxThroughputUnits = 8
 )
 
-// checkDuration is the approximate duration of the throughput measurement.
-const checkDuration = 2 * time.Second
+// throughputDuration is the approximate duration of the throughput measurement.
+const throughputDuration = 2 * time.Second
 
 // digests is the result of a unit: the digest of each sample, by index.
 type digests map[uint64]loop.Digest
@@ -305,9 +306,9 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 		hasAnnotations := slices.ContainsFunc(members, func(m loop.Member) bool {
 			return annotation.KindOf(m.Ext) != ""
 		})
-		if hasAnnotations && x.labelled < checkSamples && x.labelErr == nil {
-			x.labelled++
-			x.labelErr = annotation.CheckAll(members)
+		if hasAnnotations && x.annotatedSamples < testUnitSize && x.annotationErr == nil {
+			x.annotatedSamples++
+			x.annotationErr = annotation.CheckAll(members)
 		}
 		return nil
 	})
@@ -315,21 +316,21 @@ func (x *checker) makeUnit(m Maker, u Unit) (digests, bool) {
 	return out, !x.recordError(err)
 }
 
-// checkLabels reports whether files have the format that their names declare. A mismatch is only a warning: the file
-// is still usable for training if its reader knows the format.
-func (x *checker) checkLabels() {
+// reportAnnotations reports whether files have the format that their names declare. A mismatch is only a warning: the
+// file is still usable for training if its reader knows the format.
+func (x *checker) reportAnnotations() {
 	const check = "files are what their names declare"
 	const expected = "boxes in boxes.json, a mask in mask.png, and so on"
-	if x.labelled == 0 {
+	if x.annotatedSamples == 0 {
 		return
 	}
 
-	if problem, ok := invalid.As(x.labelErr); ok {
+	if problem, ok := invalid.As(x.annotationErr); ok {
 		x.warn(check, expected, problem.Field+": "+problem.Problem,
 			problem.Remedy+"; or give the file another name, and exports with labels do without it")
 		return
 	}
-	x.pass(check, expected, fmt.Sprintf("true of all %d samples", x.labelled))
+	x.pass(check, expected, fmt.Sprintf("true of all %d samples", x.annotatedSamples))
 }
 
 // checkGeneration runs a generator on units drawn from a space, and reports whether it succeeded. openFresh starts a
@@ -338,44 +339,19 @@ func (x *checker) checkGeneration(
 	maker Maker, space *loop.Space, openFresh func() (Maker, func() error, error), rules []Rule,
 ) bool {
 	x.space = space.Name
-	testUnit, hasAbsentFactor, err := checkUnit(space)
+	testUnit, hasAbsentFactor, err := drawTestUnit(space)
 	if err != nil {
 		x.fail(x.names[RuleMade], "scenarios of the space", err.Error(), "")
 		return false
 	}
 
-	// Make the unit five times, up to the first failure: once, again, in reverse order, with other seeds, and in a
-	// fresh process. The results are compared below.
-	start := time.Now()
-	first, ok := x.makeUnit(maker, testUnit)
-	firstElapsed := time.Since(start)
+	runs, ok := x.runTrials(maker, testUnit, openFresh)
 
-	var repeated, backward, reseededRun, freshRun digests
-	if ok {
-		repeated, ok = x.makeUnit(maker, testUnit)
-	}
-	if ok {
-		backward, ok = x.makeUnit(maker, reversed(testUnit))
-	}
-	if ok {
-		reseededRun, ok = x.makeUnit(maker, reseeded(testUnit))
-	}
-	if ok {
-		second, closeFresh, err := openFresh()
-		if err == nil {
-			freshRun, ok = x.makeUnit(second, testUnit)
-			err = closeFresh()
-		}
-		if x.recordError(err) {
-			ok = false
-		}
-	}
-
-	// Measure the throughput. The count of units includes the five above.
-	units := 5
+	// Measure the throughput.
+	units := trialCount
 	samples := 0
-	start = time.Now()
-	for i := 0; ok && i < checkUnits && time.Since(start) < checkDuration; i++ {
+	start := time.Now()
+	for i := 0; ok && i < maxThroughputUnits && time.Since(start) < throughputDuration; i++ {
 		_, ok = x.makeUnit(maker, testUnit)
 		units++
 		samples += len(testUnit.Samples)
@@ -387,20 +363,55 @@ func (x *checker) checkGeneration(
 		return false
 	}
 
-	x.checkLabels()
+	x.reportAnnotations()
 	if hasAbsentFactor {
 		x.pass("takes absent factors", "samples also where a conditional factor is absent", "samples with and without")
 	}
 
-	x.checkDeterminism(maker.Describe().Deterministic, testUnit, first, []rerun{
-		{"in the same process", repeated},
-		{"in another order", backward},
-		{"in a fresh process", freshRun},
+	x.checkDeterminism(maker.Describe().Deterministic, testUnit, runs.first, []rerun{
+		{"in the same process", runs.repeated},
+		{"in another order", runs.reversed},
+		{"in a fresh process", runs.fresh},
 	})
-	x.checkSeeds(testUnit, first, reseededRun)
+	x.checkSeeds(testUnit, runs.first, runs.reseeded)
 	x.pass(checkSpeed, "for information", fmt.Sprintf("%s samples/s in one process; the first unit of %d took %s",
-		perSecond(samples, elapsed), len(testUnit.Samples), firstElapsed.Round(time.Millisecond)))
+		perSecond(samples, elapsed), len(testUnit.Samples), runs.firstElapsed.Round(time.Millisecond)))
 	return true
+}
+
+// trials holds the results of making the test unit in trialCount ways.
+type trials struct {
+	first, repeated, reversed, reseeded, fresh digests
+	firstElapsed                               time.Duration
+}
+
+const trialCount = 5
+
+// runTrials makes the unit in each way, and stops at the first failure.
+func (x *checker) runTrials(maker Maker, u Unit, openFresh func() (Maker, func() error, error)) (runs trials, ok bool) {
+	start := time.Now()
+	runs.first, ok = x.makeUnit(maker, u)
+	runs.firstElapsed = time.Since(start)
+
+	if ok {
+		runs.repeated, ok = x.makeUnit(maker, u)
+	}
+	if ok {
+		runs.reversed, ok = x.makeUnit(maker, reversed(u))
+	}
+	if ok {
+		runs.reseeded, ok = x.makeUnit(maker, reseeded(u))
+	}
+	if !ok {
+		return runs, false
+	}
+
+	second, closeFresh, err := openFresh()
+	if err == nil {
+		runs.fresh, ok = x.makeUnit(second, u)
+		err = closeFresh()
+	}
+	return runs, !x.recordError(err) && ok
 }
 
 // rerun is the result of making the same unit again.
@@ -488,10 +499,10 @@ func (x *checker) checkShutdown(p *pool) {
 	x.add(f)
 }
 
-// checkUnit draws the test unit. absent reports that a conditional factor is absent in one of its scenarios and
+// drawTestUnit draws the test unit. absent reports that a conditional factor is absent in one of its scenarios and
 // present in another. It draws far more scenarios than the unit needs, in order to find such a pair.
-func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
-	drawn, err := space.Draw(nil, 256, checkSeed)
+func drawTestUnit(space *loop.Space) (u Unit, absent bool, err error) {
+	drawn, err := space.Draw(nil, 256, testSeed)
 	if err != nil {
 		return u, false, err
 	}
@@ -517,16 +528,16 @@ func checkUnit(space *loop.Space) (u Unit, absent bool, err error) {
 		Campaign: "check",
 		Domain:   loop.Train,
 		Round:    1,
-		First:    checkFirst,
-		Count:    checkSamples,
+		First:    testFirstIndex,
+		Count:    testUnitSize,
 	}
-	u = Unit{ID: unitID.ID(), Campaign: unitID.Campaign, CampaignSeed: checkSeed, Space: space}
+	u = Unit{ID: unitID.ID(), Campaign: unitID.Campaign, CampaignSeed: testSeed, Space: space}
 	for i := range unitID.Count {
 		name := unitID.Name(i)
 		u.Samples = append(u.Samples, Sample{
 			Index:    name.Index,
 			Scenario: drawn[i],
-			Seed:     loop.SampleSeed(checkSeed, name),
+			Seed:     loop.SampleSeed(testSeed, name),
 		})
 	}
 
@@ -543,7 +554,7 @@ func reversed(u Unit) Unit {
 func reseeded(u Unit) Unit {
 	u.Samples = slices.Clone(u.Samples)
 	for i := range u.Samples {
-		u.Samples[i].Seed = loop.SampleSeed(checkSeed, loop.Name{Round: 1, Index: u.Samples[i].Index, Attempt: 1})
+		u.Samples[i].Seed = loop.SampleSeed(testSeed, loop.Name{Round: 1, Index: u.Samples[i].Index, Attempt: 1})
 	}
 	return u
 }

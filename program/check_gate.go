@@ -183,7 +183,7 @@ func (x *checker) checkRepeatable(
 
 // Specimens generates test samples for checking gates.
 func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, error) {
-	u, _, err := checkUnit(space)
+	u, _, err := drawTestUnit(space)
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,8 @@ const extensions = "concurrency,inline,usage,waiting"
 //
 // A line from the process reaches its exchange in one of two ways. An ordinary program responds in request order, so
 // the exchange whose turn it is reads [process.lines]. A concurrent program interleaves its responses and puts the
-// request's "id" in each; the process's reader passes those to the right exchange through an [exchangeRouter]. Notices
-// are always routed by ID.
+// request's "id" in each; the process's reader passes those to the right exchange through an [exchangeRouter]. A
+// [notice], which reports usage or a rate limit, is always routed by ID.
 type exchange struct {
 	request *request
 	process *process
@@ -28,13 +28,14 @@ type exchange struct {
 	responses chan []byte
 	// loadTime is the startup time of the process, if this is its first request.
 	loadTime time.Duration
-	// For a concurrent program, unanswered counts the samples without a response, and onAnswer is called for each that
-	// gets one.
-	unanswered int
-	onAnswer   func()
+	// unanswered and returnCredit apply to a concurrent program. Each sample that is sent costs the process one credit
+	// (see [turn]), which returnCredit gives back when the sample is answered.
+	unanswered   int
+	returnCredit func()
 	// finished reports that the final response has been read.
 	finished bool
 
+	// mu guards only resetTimeout. unanswered and finished belong to the goroutine that calls next.
 	mu sync.Mutex
 	// resetTimeout restarts the request's timeout; nil before the request has begun.
 	resetTimeout func()
@@ -71,7 +72,7 @@ func (r *exchangeRouter) route(line []byte) bool {
 	x := r.find(*head.ID)
 	if head.Type == "usage" || head.Type == "waiting" {
 		var n notice
-		if _, err := n.parse(line); err != nil {
+		if err := n.parse(line); err != nil {
 			return false
 		}
 		if x != nil { // a notice may trail its request
@@ -80,14 +81,14 @@ func (r *exchangeRouter) route(line []byte) bool {
 		return true
 	}
 
-	if x == nil {
+	if x == nil || !x.isConcurrent() {
 		return false
 	}
 
 	select {
 	case x.responses <- line:
 		return true
-	default: // the program is not concurrent, or has sent more responses than there are samples
+	default: // the program has sent more responses than there are samples
 		return false
 	}
 }
@@ -95,33 +96,40 @@ func (r *exchangeRouter) route(line []byte) bool {
 // notice is a "usage" or a "waiting" message: a report of what a request has consumed, or that the program is rate
 // limited. A program may send one at any time. Only the field for the message's type is filled in.
 type notice struct {
+	kind    string // "usage" or "waiting"
 	usage   usage
 	waiting waiting
 }
 
-// parse decodes and validates a notice, and returns its type.
-func (n *notice) parse(line []byte) (kind string, err error) {
-	kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting})
+// parse decodes and validates a notice.
+func (n *notice) parse(line []byte) (err error) {
+	n.kind, err = parse(line, map[string]any{"usage": &n.usage, "waiting": &n.waiting})
 	if err != nil {
-		return kind, err
+		return err
 	}
+	if err := validateUsage(n.usage.Amounts); err != nil { // a "waiting" message has no amounts, and passes
+		return RuleMessages.violated("usage as whole numbers by name", err.Error())
+	}
+	return nil
+}
 
-	err = n.usage.Amounts.Validate()
-	for name := range n.usage.Amounts {
-		// This is stricter than Validate, to leave room for the prefix that a gate's usage gets.
-		if err == nil && !loop.ValidName(name) {
-			err = fmt.Errorf("%s is too long for a name", quoted(name))
+// validateUsage is [loop.Usage.Validate] with a lower limit on the length of names, which leaves room for the prefix
+// that a gate's usage gets when it is recorded.
+func validateUsage(amounts loop.Usage) error {
+	if err := amounts.Validate(); err != nil {
+		return err
+	}
+	for name := range amounts {
+		if !loop.ValidName(name) {
+			return fmt.Errorf("%s is too long for a name", quoted(name))
 		}
 	}
-	if err != nil {
-		return kind, RuleMessages.violated("usage as whole numbers by name", err.Error())
-	}
-	return kind, nil
+	return nil
 }
 
 // notify passes a notice to the request's callbacks. A "waiting" message also restarts the request's timeout.
 func (x *exchange) notify(n *notice) {
-	if n.waiting.Type == "" { // it is a "usage" message
+	if n.kind == "usage" {
 		if x.request.onUsage != nil {
 			x.request.onUsage(n.usage.Amounts)
 		}
@@ -172,9 +180,8 @@ func (x *exchange) next(ctx context.Context, awaited map[string]any) (kind strin
 	case kind == "done" || kind == "failed":
 		x.finished = true
 	case err == nil && x.isConcurrent() && x.unanswered > 0:
-		// A concurrent program has answered one sample, which makes room for another.
 		x.unanswered--
-		x.onAnswer()
+		x.returnCredit()
 	}
 	return kind, err
 }
@@ -214,7 +221,7 @@ func misplacedNotice(line []byte) error {
 	if json.Unmarshal(line, &head) != nil || (head.Type != "usage" && head.Type != "waiting") {
 		return nil //nolint:nilerr // a line that is not JSON is no notice
 	}
-	if _, err := new(notice).parse(line); err != nil {
+	if err := new(notice).parse(line); err != nil {
 		return err
 	}
 	return RuleMessages.violated(fmt.Sprintf(`%q with the "id" of its request`, head.Type), quoted(line))

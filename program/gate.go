@@ -19,11 +19,12 @@ type Gate struct {
 	lastID *atomic.Int64 // of a request; shared with the gates that With returns
 	// verifyFiles makes the gate verify that the program did not modify a sample's files.
 	verifyFiles bool
-	// setup, which every "judge" message carries, and warmUp (see [request]) are set by With. references maps datasets
-	// to their *referenceDir.
-	setup      *gateSetup
-	warmUp     string
-	references *sync.Map
+	// extras holds the campaign's parameters, as With has set them.
+	extras *judgeExtras
+	// warmUpKey identifies the setup and its references, so that a process has longer for its first request with them.
+	warmUpKey string
+	// referenceDirs holds a *referenceDir for each dataset that With has written, and is shared like lastID.
+	referenceDirs *sync.Map
 }
 
 // gateFailureGrace is how long a gate process that keeps answering "failed" is kept. A service that it depends
@@ -31,13 +32,14 @@ type Gate struct {
 // itself is presumed broken.
 const gateFailureGrace = 15 * time.Minute
 
-// TestSample is a sample submitted to a gate.
+// TestSample is a sample to be judged ("tested") by a gate, in production as well as in checks.
 type TestSample struct {
 	Space    *loop.Space
 	Index    uint64
 	Scenario loop.Scenario
 	Members  []loop.Member
-	// Used, if set, is called from any goroutine with each report of usage. A batch reports to its first sample.
+	// Used, if set, is a callback for each report of usage: tokens or other billed amounts. It is called from any
+	// goroutine. A batch reports to its first sample.
 	Used func(loop.Usage)
 }
 
@@ -51,7 +53,7 @@ func OpenGate(ctx context.Context, o Options) (*Gate, error) {
 		return nil, fmt.Errorf("gate %s: %w", o.Name, err)
 	}
 	p.failureGrace = gateFailureGrace
-	return &Gate{pool: p, setup: new(gateSetup), lastID: new(atomic.Int64), references: new(sync.Map)}, nil
+	return &Gate{pool: p, extras: new(judgeExtras), lastID: new(atomic.Int64), referenceDirs: new(sync.Map)}, nil
 }
 
 // Close stops all processes and waits until they are gone.
@@ -100,12 +102,12 @@ func (g *Gate) JudgeBatch(ctx context.Context, samples []TestSample) (verdicts [
 
 	id := fmt.Sprint(g.lastID.Add(1))
 	err = g.pool.do(ctx, request{
-		id:      id,
-		onUsage: samples[0].Used,
-		samples: len(samples),
-		isGate:  true,
-		warmUp:  g.warmUp,
-		encode:  func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
+		id:        id,
+		onUsage:   samples[0].Used,
+		samples:   len(samples),
+		isGate:    true,
+		warmUpKey: g.warmUpKey,
+		encode:    func(dir string) ([]byte, error) { return g.encode(id, dir, samples) },
 		receive: func(ctx context.Context, x *exchange, dir string) (err error) {
 			verdicts, err = receiveVerdicts(ctx, x, positions)
 			for i := 0; err == nil && g.verifyFiles && i < len(samples); i++ {
@@ -131,7 +133,7 @@ func fileOf(s *TestSample, m loop.Member) string {
 
 // encode writes the samples' files and returns the "judge" message.
 func (g *Gate) encode(id, dir string, samples []TestSample) ([]byte, error) {
-	message := judge{Type: "judge", ID: id, Dir: dir, gateSetup: *g.setup}
+	message := judge{Type: "judge", ID: id, Dir: dir, judgeExtras: *g.extras}
 	for i := range samples {
 		s := &samples[i]
 		c, err := conditionsOf(s.Space, s.Scenario)

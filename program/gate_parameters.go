@@ -26,8 +26,8 @@ const maxParameters = 64
 // ReferenceIndex is the file in a reference's directory that lists its samples, one per line.
 const ReferenceIndex = "samples.ndjson"
 
-// gateSetup is what a campaign adds to every "judge" message.
-type gateSetup struct {
+// judgeExtras is what a campaign adds to every "judge" message.
+type judgeExtras struct {
 	Parameters json.RawMessage      `json:"parameters,omitempty"`
 	References map[string]reference `json:"references,omitempty"`
 }
@@ -45,40 +45,41 @@ func (g *Gate) Parameters() []loop.GateParameter { return g.pool.description.Par
 // With returns a gate that shares g's processes, and sends a campaign's parameters with every sample; samples of
 // different setups must therefore not share a message. It first writes each reference to a directory, which lasts
 // until g is closed or forgets it. samples streams the dataset of a parameter, with scenarios in space.
+// If the gate is calibrated on that dataset, the caller must stream only the fit share: the part that is not kept back
+// for calibration. With itself selects nothing.
 func (g *Gate) With(
 	space *loop.Space, setup loop.GateSetup, samples func(parameter string) iter.Seq2[TestSample, error],
 ) (*Gate, error) {
 	configured := &Gate{
-		pool:        g.pool,
-		verifyFiles: g.verifyFiles,
-		lastID:      g.lastID,
-		references:  g.references,
-		setup:       &gateSetup{Parameters: setup.Parameters, References: map[string]reference{}},
+		pool:          g.pool,
+		verifyFiles:   g.verifyFiles,
+		lastID:        g.lastID,
+		referenceDirs: g.referenceDirs,
+		extras:        &judgeExtras{Parameters: setup.Parameters, References: map[string]reference{}},
 	}
 
 	for _, parameter := range lists.SortedKeys(setup.References) {
 		r := setup.References[parameter]
 
 		// Setups share a directory if they would write the same content: the same dataset version, in the same version
-		// of a space, and either all of it or only the fit share, the part that is not kept back for calibration.
+		// of a space, and either all of it or only the fit share. r prints as NAME@VERSION, without its manifest.
 		key := fmt.Sprint(r, r.Manifest, space.Name, space.Version, g.getsFitShare(parameter))
-		entry, _ := g.references.LoadOrStore(key, &referenceDir{dataset: r.String()})
+		entry, _ := g.referenceDirs.LoadOrStore(key, &referenceDir{dataset: r.String()})
 		dir, err := entry.(*referenceDir).get(g.pool.scratch, samples(parameter))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", parameter, err)
 		}
-		configured.setup.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
+		configured.extras.References[parameter] = reference{Dataset: r.String(), Manifest: r.Manifest.String(), Dir: dir}
 
-		// A process may be slow the first time that it sees this setup and directory, while it loads the reference.
-		// warmUp is only compared, to recognise that first time.
-		configured.warmUp += setup.Key() + dir
+		configured.warmUpKey += setup.Key() + dir
 	}
 	return configured, nil
 }
 
 // Forget removes the directories of a dataset version, NAME@VERSION. A later call of [Gate.With] writes new ones.
+// Gates that With returned earlier for that version still name the removed directories, and must not be used again.
 func (g *Gate) Forget(dataset string) (err error) {
-	for _, entry := range g.references.Range {
+	for _, entry := range g.referenceDirs.Range {
 		if r := entry.(*referenceDir); r.dataset == dataset {
 			r.mu.Lock()
 			err = errors.Join(err, removeAll(r.path))

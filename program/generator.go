@@ -29,6 +29,9 @@ type Unit struct {
 	Settings loop.Settings
 	Space    *loop.Space
 	Samples  []Sample
+
+	// The remaining fields are optional callbacks.
+
 	// Taken, if set, is called when the unit has been assigned to a process.
 	Taken func()
 	// Begun, if set, is called when a process begins the unit; earlier time is not charged to the unit. loading is
@@ -68,7 +71,7 @@ type AssetSource interface {
 // A command with the placeholder {dir} or {scenarios} is called for each sample or unit instead, as
 // docs/generators.md describes.
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
-	o.eager = true // a generator may ask for its next unit before it finishes the current one
+	o.isGenerator = true
 	g := &Generator{}
 	g.script, o.Command = parseScript(o.Command)
 
@@ -110,22 +113,11 @@ func (g *Generator) Concurrency() int { return g.pool.description.Concurrency }
 func (g *Generator) Settings() loop.Choices { return g.pool.description.Settings }
 
 // DownUntil returns the end of the restart backoff if all processes have failed, and the zero time otherwise.
-func (g *Generator) DownUntil() time.Time {
-	p := g.pool
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	for _, process := range slices.Concat(p.slots...) {
-		if !process.broken && !process.isGone() {
-			return time.Time{}
-		}
-	}
-	return p.nextStart
-}
+func (g *Generator) DownUntil() time.Time { return g.pool.downUntil() }
 
 // Make has a process make the unit, and emits each sample once, in response order, from the calling goroutine.
-// It may be called concurrently, and blocks while all processes are busy. An error from emit is final; a
-// *ProtocolViolation describes the program's protocol violation.
+// It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
+// emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
@@ -189,6 +181,9 @@ func (u *Unit) pending() map[uint64]bool {
 
 // receive reads a process's responses for a unit and emits the samples. The process sends one "sample" message for each
 // and then "done", or "failed" at any point. dir is the directory in which it writes the unit's files.
+//
+// An error is returned at once, except that of a failed sample. That one is kept in unitErr until "done", so that the
+// process has no responses left and can take another unit. [pool.do] lists what each error means for the process.
 func (g *Generator) receive(
 	ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
@@ -203,7 +198,7 @@ func (g *Generator) receive(
 		u.Begun(x.loadTime)
 	}
 
-	var unitErr error // why the unit fails; the process is kept, so its responses are read to the end
+	var unitErr error
 	for {
 		var (
 			response sample
@@ -238,16 +233,7 @@ func (g *Generator) receive(
 			continue
 		}
 
-		// The sample has files. Check that they include every declared output, and emit them.
-		for _, name := range g.pool.description.Outputs {
-			if _, ok := response.Files[name]; !ok {
-				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
-					fmt.Sprintf("sample %d without it", *response.Index)).
-					withRemedy("name every member in files, or leave it out of outputs")
-			}
-		}
-
-		members, err := files.members(response.Files)
+		members, err := g.readMembers(files, &response)
 		if err != nil {
 			return err
 		}
@@ -255,6 +241,19 @@ func (g *Generator) receive(
 			return err
 		}
 	}
+}
+
+// readMembers reads the files of a sample, which must include every declared output.
+func (g *Generator) readMembers(files *collector, response *sample) ([]loop.Member, error) {
+	for _, name := range g.pool.description.Outputs {
+		if _, ok := response.Files[name]; !ok {
+			return nil, RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
+				fmt.Sprintf("sample %d without it", *response.Index)).
+				withRemedy("name every member in files, or leave it out of outputs")
+		}
+	}
+
+	return files.members(response.Files)
 }
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.

@@ -58,7 +58,7 @@ type (
 		Type string `json:"type"`
 		ID   string `json:"id"`
 		Dir  string `json:"dir"`
-		gateSetup
+		judgeExtras
 		Samples []gateSample `json:"samples"`
 	}
 

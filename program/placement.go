@@ -72,16 +72,23 @@ type grant struct {
 	err     error
 }
 
-// decision is a placement decision. With a ticket, it assigns an idle resident to that unit; without one, it loads
-// the resident after evicting the victims.
+// decision either grants an idle resident to a ticket, or loads a new resident after evicting the victims.
 type decision struct {
-	ticket   *ticket
+	ticket   *ticket // nil for a load
 	resident *resident
 	victims  []*resident
 }
 
+func (d decision) isGrant() bool { return d.ticket != nil }
+
+// needUnknown reports whether the program's memory has been neither declared nor measured.
+func (t *tenant) needUnknown() bool { return t.memory == 0 }
+
+// hasWorked reports whether the process has made any unit.
+func (r *resident) hasWorked() bool { return !r.lastUsed.IsZero() }
+
 // maxWait is how long a program's units wait while the loaded programs still have work. It is ten load times,
-// so that switching costs about a tenth of the time, and is shorter than a lease.
+// so that switching costs about a tenth of the time. The upper bound keeps the wait shorter than a unit's lease.
 func (t *tenant) maxWait() time.Duration {
 	return min(max(10*t.loadTime, 30*time.Second), 4*time.Minute)
 }
@@ -93,23 +100,25 @@ func (p *placement) decide(now time.Time) (decisions []decision) {
 	// gpus, loading and spare are kept up to date, so that each unit sees the decisions for the older ones.
 	gpus, loading, spare := p.utilisation()
 
-	// A ticket leaves the queue (true) only when its unit gets a process. After a load it stays until the process is
-	// idle.
-	p.queue = slices.DeleteFunc(p.queue, func(t *ticket) bool {
+	var waiting []*ticket
+	for _, t := range p.queue {
 		if res := p.bestIdle(t.tenant, gpus); res != nil {
 			res.state = stateBusy
 			gpus[p.gpuOf(res.slot)].busy++
 			decisions = append(decisions, decision{ticket: t, resident: res})
-			return true
+			continue
 		}
+
+		// The ticket stays queued even if a process is loaded for it, until that process is idle.
+		waiting = append(waiting, t)
 
 		// Each loading process is set aside for one waiting unit.
 		if loading[t.tenant] > 0 {
 			loading[t.tenant]--
-			return false
+			continue
 		}
 		if now.Before(t.tenant.backoffUntil) {
-			return false
+			continue
 		}
 
 		// The wait counts from the last eviction too, which gives the program that was loaded then time to work.
@@ -120,16 +129,16 @@ func (p *placement) decide(now time.Time) (decisions []decision) {
 			if overdue {
 				p.reserveGPU(t.tenant, gpus)
 			}
-			return false
+			continue
 		}
 
 		if len(target.victims) > 0 {
 			p.lastEviction = now
 		}
 		decisions = append(decisions, p.planLoad(t.tenant, target, gpus, spare))
-		return false
-	})
+	}
 
+	p.queue = waiting
 	return decisions
 }
 
@@ -144,7 +153,7 @@ func (p *placement) planLoad(t *tenant, target vacancy, gpus []gpuUsage, spare m
 	}
 
 	gpu.usedMemory += p.need(t, res.slot)
-	gpu.unknownNeed = gpu.unknownNeed || t.memory == 0
+	gpu.unknownNeed = gpu.unknownNeed || t.needUnknown()
 
 	isVictim := func(other *resident) bool { return slices.Contains(target.victims, other) }
 	p.residents = append(slices.DeleteFunc(p.residents, isVictim), res)
@@ -176,7 +185,7 @@ func (p *placement) utilisation() (gpus []gpuUsage, loading, spare map[*tenant]i
 		switch res.state {
 		case stateLoading:
 			loading[res.tenant]++
-			gpu.unknownNeed = gpu.unknownNeed || res.tenant.memory == 0
+			gpu.unknownNeed = gpu.unknownNeed || res.tenant.needUnknown()
 		case stateIdle:
 			spare[res.tenant]++
 		case stateBusy:
@@ -208,6 +217,9 @@ func (p *placement) need(t *tenant, slot int) int64 {
 
 // maxConcurrent returns how many units of a program may run concurrently on a GPU: the number of its slots there. With
 // n GPUs, these are gpuIndex, gpuIndex+n and so on, so the count is (slots-gpuIndex)/n, rounded up.
+//
+// The limit applies to the busy processes of all programs together: with one slot per GPU, a GPU makes one unit at a
+// time, whichever program that is for.
 func (p *placement) maxConcurrent(t *tenant, gpuIndex int) int {
 	return (t.slots - gpuIndex + len(p.sizes) - 1) / len(p.sizes)
 }
@@ -265,7 +277,7 @@ func (p *placement) findVacancy(
 		// On a full GPU, a new process could not run any sooner than the idle one that the program already has.
 		pointless := full && hasIdle
 		// Two processes of unknown size that load at the same time might not fit together.
-		mayNotFit := gpu.unknownNeed && t.memory == 0 && p.sizes[gpuIndex] > 0
+		mayNotFit := gpu.unknownNeed && t.needUnknown() && p.sizes[gpuIndex] > 0
 		if unavailable || pointless || mayNotFit {
 			continue
 		}
@@ -314,9 +326,10 @@ func (p *placement) victims(
 
 	evicted := make(map[*tenant]int)
 	for _, res := range idle {
-		// A process that its own program needs is evicted only for an overdue unit, and never before it has made one.
+		// A program with 3 idle processes and 2 queued units has 1 spare: its first victim is free to go, and the others
+		// are needed. A needed process is evicted only for an overdue unit, and never before it has made any unit.
 		needed := evicted[res.tenant] >= spare[res.tenant]
-		if needed && (!overdue || res.lastUsed.IsZero()) {
+		if needed && (!overdue || !res.hasWorked()) {
 			continue
 		}
 		evicted[res.tenant]++
@@ -329,8 +342,8 @@ func (p *placement) victims(
 	return nil, false
 }
 
-// reserveGPU reserves the GPU that will have free memory first. It skips lost GPUs, which are always idle but never
-// usable.
+// reserveGPU keeps further work off the GPU with the fewest busy processes, for the rest of this call of decide, so
+// that they become idle and can be evicted. It skips lost GPUs, which are always idle but never usable.
 func (p *placement) reserveGPU(t *tenant, gpus []gpuUsage) {
 	best := -1
 	for slot := range t.slots {

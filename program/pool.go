@@ -56,11 +56,10 @@ type Options struct {
 	linger time.Duration
 	// maxBackoff caps the restart backoff. Default 30 s.
 	maxBackoff time.Duration
-	// eager enables pipelining: a generator may request its next unit before it finishes the current one. It is set for
-	// all generators, and for no gate.
-	eager bool
-	// strict does not offer per-sample errors to a generator, so that a check sees every error.
-	strict bool
+	// isGenerator enables pipelining: a generator may request its next unit before it finishes the current one.
+	isGenerator bool
+	// noSampleErrors makes a failed sample fail its unit, so that a check sees every error.
+	noSampleErrors bool
 }
 
 // Bounds of the exponential backoff before a failed program is restarted.
@@ -98,16 +97,14 @@ type pool struct {
 	tenant    *tenant // nil without a Room
 	// failureGrace is how long a repeatedly failing process is kept: it may be waiting for an external service.
 	failureGrace time.Duration
-	// eager allows a busy process to request more samples.
-	eager bool
 	// ctx ends when the pool is closed.
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	wg     sync.WaitGroup
-	// deadline returns when StopWithin expires, counted from the first call. unwatch cancels the callback that
-	// makes that call when the context is done.
-	deadline func() time.Time
-	unwatch  func() bool
+	// startStopClock starts StopWithin on its first call, and always returns the resulting deadline. The end of the
+	// opening context calls it, unless detachStopClock has been called.
+	startStopClock  func() time.Time
+	detachStopClock func() bool
 
 	mu sync.Mutex
 	// slots holds the running processes by slot number, including any that could not be killed.
@@ -169,14 +166,13 @@ func openPool(ctx context.Context, o Options) (*pool, error) {
 		slots:       make([][]*process, o.Processes),
 		lostSlots:   make(map[int]bool),
 		creditAdded: make(chan struct{}),
-		eager:       o.eager,
 	}
 	p.tenant = o.Room.admit(p)
 	p.ctx, p.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 
-	// StopWithin counts from the end of ctx or from close, whichever calls deadline first.
-	p.deadline = sync.OnceValue(func() time.Time { return time.Now().Add(o.StopWithin) })
-	p.unwatch = context.AfterFunc(ctx, func() { p.deadline() })
+	// StopWithin counts from the end of ctx or from close, whichever is first.
+	p.startStopClock = sync.OnceValue(func() time.Time { return time.Now().Add(o.StopWithin) })
+	p.detachStopClock = context.AfterFunc(ctx, func() { p.startStopClock() })
 
 	if err := p.load(ctx); err != nil {
 		return nil, errors.Join(err, p.close())
@@ -224,10 +220,11 @@ func (p *pool) close() error {
 	p.mu.Unlock()
 
 	p.cancel(errClosed)
-	p.unwatch()
+	p.detachStopClock()
 
-	// Stopping a process takes up to two grace periods. If StopWithin leaves less, send the signals earlier.
-	if remaining := time.Until(p.deadline()); p.o.StopWithin > 0 && remaining < 2*p.o.grace {
+	// Stopping a process takes up to two grace periods. If StopWithin leaves less, send the signals earlier. The timers
+	// start here, and are stopped when close returns.
+	if remaining := time.Until(p.startStopClock()); p.o.StopWithin > 0 && remaining < 2*p.o.grace {
 		defer time.AfterFunc(remaining/2, func() { p.signal(syscall.SIGTERM) }).Stop()
 		defer time.AfterFunc(remaining, func() { p.signal(syscall.SIGKILL) }).Stop()
 	}
@@ -261,6 +258,8 @@ func (p *pool) removeDir(dir string) {
 }
 
 // acquire takes an idle process or, after any restart backoff, starts one. It skips idle processes that have failed.
+// The caller holds a token of the semaphore, which bounds the number of processes. Only load needs none, since it runs
+// before any request.
 func (p *pool) acquire(ctx context.Context) (*process, error) {
 	if p.o.Room != nil {
 		return p.o.Room.acquire(ctx, p)
@@ -294,7 +293,7 @@ func claim(process *process) bool {
 	select {
 	case process.claimed <- struct{}{}:
 		return true
-	case <-process.lost:
+	case <-process.failedWhileIdle:
 		return false
 	}
 }
@@ -358,7 +357,7 @@ func (p *pool) addIdle(process *process) {
 		return
 	}
 	p.idle = append(p.idle, process)
-	process.lost = make(chan struct{})
+	process.failedWhileIdle = make(chan struct{})
 	p.wg.Go(func() { p.watch(process) })
 }
 
@@ -399,7 +398,7 @@ func (p *pool) watch(process *process) {
 	}
 
 	p.removeIdle(process)
-	close(process.lost)
+	close(process.failedWhileIdle)
 	p.discard(process, violation)
 
 	p.mu.Lock()
@@ -447,7 +446,8 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	// Forget the processes that are gone, and find the usable slot with the fewest left.
+	// Forget the processes that are gone, and find the usable slot with the fewest left. There is one, because
+	// retireSlot never retires the last.
 	fewest := -1
 	for i := range p.slots {
 		p.slots[i] = slices.DeleteFunc(p.slots[i], (*process).isGone)
@@ -461,7 +461,7 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	}
 
 	environment := []string{fmt.Sprint("HONE_SLOT=", slot), "HONE_EXTENSIONS=" + extensions}
-	if p.eager && !p.o.strict { // a generator that is not being checked may fail single samples
+	if p.o.isGenerator && !p.o.noSampleErrors {
 		environment = append(environment, "HONE_SAMPLE_ERRORS=1")
 	}
 	if p.o.Places != nil {
@@ -473,7 +473,8 @@ func (p *pool) startInSlot(slot int) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.eager {
+	if p.o.isGenerator {
+		// The readers have started, but only process.next uses onMore.
 		process.onMore = func(samples int) { p.addCredit(process, samples) }
 	}
 
@@ -552,5 +553,18 @@ func (p *pool) noteFailure() {
 func (p *pool) backoffUntil() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.nextStart
+}
+
+// downUntil is like backoffUntil, but returns the zero time while any process works.
+func (p *pool) downUntil() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for _, process := range slices.Concat(p.slots...) {
+		if !process.broken && !process.isGone() {
+			return time.Time{}
+		}
+	}
 	return p.nextStart
 }

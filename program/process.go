@@ -23,6 +23,13 @@ const drainTimeout = 500 * time.Millisecond
 
 // process is one run of a program: a process group of its own, and three pipes. This file starts, reads and stops it.
 // Many of its fields are the bookkeeping of its pool (pool.go) and of the requests sent to it (request.go).
+//
+// These channels are closed as it ends:
+//
+//	failedWhileIdle  it has exited, or sent a message, while it had no request
+//	stopping         stop or kill has been called, so lines has no receiver; stays open if neither is
+//	exited           the process itself has exited
+//	gone             after exited: the rest of its group has been killed, and its pipes are closed
 type process struct {
 	cmd *exec.Cmd
 	// grace is the delay between closing standard input and SIGTERM, and between SIGTERM and SIGKILL.
@@ -34,46 +41,39 @@ type process struct {
 	readErr   *ProtocolViolation
 	outputLog *outputLog
 
-	// stopping is closed when lines no longer has a receiver.
-	stopping chan struct{}
-	once     sync.Once // closes stopping
-	// exited is closed when the process has exited; gone, when the rest of its group has been killed and its pipes
-	// are closed too.
-	exited, gone chan struct{}
-	// claimed and lost apply to an idle process: a send on claimed takes it for a request, and lost is closed if it
-	// exits or sends an unsolicited message.
-	claimed, lost chan struct{}
+	stopping, exited, gone chan struct{}
+	closeStopping          sync.Once
+	// survivors reports that other processes of its group outlived it.
+	survivors bool
 
+	// While the process is idle, a send on claimed takes it from [pool.watch], unless failedWhileIdle is closed.
+	claimed, failedWhileIdle chan struct{}
+	// resident is the process's entry in its Room, which shares GPU memory among programs; nil without one.
+	resident *resident
 	// exchanges are its outstanding requests.
 	exchanges exchangeRouter
-	// loadTime is the startup time. It is reset once it has been reported with a unit. Once the process has a request,
-	// the pool's mu guards this field and the next three.
+	// onMore handles a "more" message, by which a busy generator asks for further samples (pipelining). It is nil if
+	// the process may not send one.
+	onMore func(samples int)
+	// written is closed when all sent lines have been written.
+	written chan struct{}
+
+	// Once the process has a request, the pool's mu guards all fields below.
+
+	hasHadRequest bool
+	// loadTime is the startup time. It is reset once it has been reported with a unit.
 	loadTime time.Duration
-	// warmedUp lists the warmUp keys of the requests that it has had. A key identifies data that the process loads for
-	// its first such request, which may therefore take longer.
+	// warmedUp lists each [request.warmUpKey] whose data the process has loaded.
 	warmedUp []string
 	// failures counts consecutive "failed" responses, and firstFailure is the time of the first.
 	failures     int
 	firstFailure time.Time
 
-	// survivors reports that other processes of its group outlived it.
-	survivors bool
-	// resident is the process's entry in its Room, which shares GPU memory among programs; nil without one. used
-	// reports that it has been given a unit.
-	resident *resident
-	used     bool
-
-	// onMore handles a "more" message, by which a busy generator asks for further samples (pipelining). It is nil if
-	// the process may not send one.
-	onMore func(samples int)
-	// outstanding counts the unfinished requests, and lastDone is closed when the newest finishes. credit is how many
-	// more samples the process has requested, noPipelining is set while it must get no second request, and broken
-	// means that it is being terminated. The pool's mu guards these fields.
-	outstanding, credit  int
-	lastDone             chan struct{}
-	noPipelining, broken bool
-	// written is closed when all sent lines have been written.
-	written chan struct{}
+	outstanding  int           // unfinished requests
+	lastDone     chan struct{} // closed when the newest request finishes
+	credit       int           // how many more samples it can take; see [turn]
+	noPipelining bool          // it must get no second request for now
+	broken       bool          // it is being terminated
 }
 
 // closedChan is a channel that is already closed.
@@ -114,7 +114,7 @@ func startProcess(
 
 	// The shell first registers its process group with the reaper, a helper process that kills the group if this
 	// process dies.
-	cmd := child.Command(context.Background(), "/bin/sh", "-c", registration+shellCommand(commandLine))
+	cmd := child.Command(context.Background(), "/bin/sh", "-c", reaperRegistration+shellCommand(commandLine))
 	cmd.Env = environment
 	cmd.ExtraFiles = []*os.File{groupReaper.input} // file descriptor 3, for the registration
 	cmd.Stdin = childEnds[0]
@@ -130,45 +130,47 @@ func startProcess(
 	}
 
 	p := &process{
-		cmd:       cmd,
-		grace:     grace,
-		stdin:     parentEnds[0],
-		lines:     make(chan []byte),
-		outputLog: &outputLog{log: log.With("pid", cmd.Process.Pid)},
-		stopping:  make(chan struct{}),
-		exited:    make(chan struct{}),
-		gone:      make(chan struct{}),
-		claimed:   make(chan struct{}),
-		lost:      make(chan struct{}),
-		lastDone:  closedChan,
-		written:   closedChan,
+		cmd:             cmd,
+		grace:           grace,
+		stdin:           parentEnds[0],
+		lines:           make(chan []byte),
+		outputLog:       &outputLog{log: log.With("pid", cmd.Process.Pid)},
+		stopping:        make(chan struct{}),
+		exited:          make(chan struct{}),
+		gone:            make(chan struct{}),
+		claimed:         make(chan struct{}),
+		failedWhileIdle: make(chan struct{}),
+		lastDone:        closedChan,
+		written:         closedChan,
 	}
 
-	var readers sync.WaitGroup
-	readers.Go(func() { p.read(parentEnds[1]) })
-	readers.Go(func() { p.outputLog.consume(parentEnds[2]) })
-
-	// When the process exits, kill what is left of its group, let the readers drain the pipes, and close them.
-	go func() {
-		_ = cmd.Wait() // ProcessState has the result
-		close(p.exited)
-		p.survivors = p.hasSurvivors()
-		if p.survivors {
-			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // a negative ID names the group
-		}
-
-		groupReaper.unregister(cmd.Process.Pid)
-		_ = p.stdin.Close()
-		deadline := time.Now().Add(drainTimeout)
-		_ = parentEnds[1].SetReadDeadline(deadline) // pipes have deadlines
-		_ = parentEnds[2].SetReadDeadline(deadline)
-		readers.Wait()
-		_ = parentEnds[1].Close()
-		_ = parentEnds[2].Close()
-		close(p.gone)
-	}()
-
+	go p.supervise(parentEnds[1], parentEnds[2], groupReaper)
 	return p, nil
+}
+
+// supervise reads the output until the process exits. It then kills what is left of the group, lets the readers drain
+// the pipes, and closes them.
+func (p *process) supervise(stdout, stderr *os.File, groupReaper *reaper) {
+	var readers sync.WaitGroup
+	readers.Go(func() { p.read(stdout) })
+	readers.Go(func() { p.outputLog.consume(stderr) })
+
+	_ = p.cmd.Wait() // ProcessState has the result
+	close(p.exited)
+	p.survivors = p.hasSurvivors()
+	if p.survivors {
+		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) // a negative ID names the group
+	}
+
+	groupReaper.unregister(p.cmd.Process.Pid)
+	_ = p.stdin.Close()
+	deadline := time.Now().Add(drainTimeout)
+	_ = stdout.SetReadDeadline(deadline) // pipes have deadlines
+	_ = stderr.SetReadDeadline(deadline)
+	readers.Wait()
+	_ = stdout.Close()
+	_ = stderr.Close()
+	close(p.gone)
 }
 
 // read forwards the messages on standard output and logs everything else. It keeps reading after the receiver
@@ -179,11 +181,12 @@ func (p *process) read(stdout *os.File) {
 	in := bufio.NewReaderSize(stdout, 64<<10)
 	for {
 		line, err := readLine(in, maxLine)
-		message, rest := splitMessage(line)
-		if len(rest) > 0 {
-			p.outputLog.logStdout(rest)
+		message, plainText := splitMessage(line)
+		if len(plainText) > 0 {
+			p.outputLog.logStdout(plainText)
 		}
 
+		// An overlong line is a violation only if it holds a message. Plain text has just been logged.
 		if errors.Is(err, errLongLine) && message != nil {
 			p.readErr = RuleMessages.violated(fmt.Sprintf("lines of at most %d bytes", maxLine),
 				"a longer one, which begins "+quoted(line)).
@@ -241,7 +244,7 @@ func (p *process) send(line []byte) {
 
 // next reads the next message, and handles any "more" messages before it. awaited maps each acceptable message type to
 // the value to decode it into, and kind is the type that arrived. The error is a *ProtocolViolation, or the cause of
-// ctx.
+// ctx. If the process may send "more", next adds that type to awaited.
 func (p *process) next(ctx context.Context, awaited map[string]any) (kind string, err error) {
 	var request more
 	if p.onMore != nil {
@@ -323,7 +326,7 @@ func (p *process) awaitGone() {
 // stop shuts the process down gracefully, as docs/generators.md specifies, and waits until it is gone.
 func (p *process) stop() (result stopResult) {
 	startedAt := time.Now()
-	p.once.Do(func() { close(p.stopping) })
+	p.closeStopping.Do(func() { close(p.stopping) })
 	_ = p.stdin.Close()
 
 	if !wait.Within(p.grace, p.exited) {
@@ -340,8 +343,8 @@ func (p *process) stop() (result stopResult) {
 	return result
 }
 
-// awaitEnd waits until the process is gone, or has been stopped and failed to exit in time.
-func (p *process) awaitEnd() {
+// awaitGoneOrAbandoned waits until the process is gone, or has been stopped and failed to exit in time.
+func (p *process) awaitGoneOrAbandoned() {
 	select {
 	case <-p.gone:
 	case <-p.stopping:
@@ -351,7 +354,7 @@ func (p *process) awaitEnd() {
 
 // kill ends the process at once, and returns when it is gone.
 func (p *process) kill() {
-	p.once.Do(func() { close(p.stopping) })
+	p.closeStopping.Do(func() { close(p.stopping) })
 	p.signal(syscall.SIGKILL)
 	p.awaitGone()
 }

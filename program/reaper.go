@@ -49,10 +49,10 @@ func startReaper() (*reaper, error) {
 	return r, nil
 }
 
-// registration is the first command of a program's shell: it registers the process group with the reaper
+// reaperRegistration is the first command of a program's shell: it registers the process group with the reaper
 // through file descriptor 3. Registering from this process would leave a window in which the group is
 // untracked. The write runs in a subshell, because it raises SIGPIPE if the reaper has been killed.
-const registration = `(echo "start $$" >&3); exec 3>&-; `
+const reaperRegistration = `(echo "start $$" >&3); exec 3>&-; `
 
 // unregister unregisters a process group. The write fails if the reaper was killed, which is harmless while this
 // process lives.

@@ -33,9 +33,9 @@ type request struct {
 	onWaiting func(reason string)
 	// noPipelining disables pipelining: the process gets no other request meanwhile.
 	noPipelining bool
-	// warmUp, if set, identifies data that a process loads for its first such request, which may therefore take
+	// warmUpKey, if set, identifies data that a process loads for its first such request, which may therefore take
 	// StartTimeout longer.
-	warmUp string
+	warmUpKey string
 }
 
 // turn is a request's position in the pipeline of a process. Responses arrive in request order, unless the program is
@@ -44,6 +44,11 @@ type request struct {
 // Pipelining uses credit-based flow control: a busy process gets a further request only while it has credit, which a
 // generator grants with a "more" message. Without such a process, a request takes a token of the pool's semaphore
 // and an idle or new process; the token is returned when that process is idle again, or terminated.
+//
+// Credit counts samples, in one of two ways:
+//
+//	ordinary:       0, "more" for 6 → 6, a unit of 4 is sent → 2, another → 0 (never below)
+//	concurrency 6:  6, a unit of 4 is sent → 2, another → -2, three samples are answered → 1
 type turn struct {
 	*exchange
 	// previousDone is closed when the previous request is finished, done when this one is. Every turn must close done,
@@ -52,11 +57,15 @@ type turn struct {
 	done         chan struct{}
 }
 
-// do runs a request in a directory of its own. A protocol violation kills the process; RuleMade does so only
-// after maxFailed consecutive failures that span the pool's failureGrace. Other requests pipelined to that
-// process are retried one at a time, because any of them may have caused the failure. After any other error, or
-// when ctx is done, do returns at once, and the process is kept if it finishes the request within the linger
-// timeout. The other requests of a concurrent program fail with its process, since they have all begun.
+// do runs a request in a directory of its own. What becomes of the process depends on the result:
+//
+//	success                   kept
+//	"failed" (RuleMade)       kept, unless keepsProcessAfter says otherwise
+//	any other violation       killed
+//	other error, or ctx done  do returns at once; kept if it finishes the request in time (see drain)
+//
+// When a process is killed, the other requests pipelined to it are retried one at a time, because any of them may have
+// caused the failure. Those of a concurrent program fail instead, since they have all begun.
 func (p *pool) do(ctx context.Context, req request) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -84,7 +93,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	p.wg.Add(1)
 	p.mu.Unlock()
 
-	dir, err := p.scratch.newDir()
+	dir, dirErr := p.scratch.newDir()
 	cleanUp := func() {
 		p.removeDir(dir)
 		p.wg.Done()
@@ -96,8 +105,8 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		}
 	}()
 
-	if err != nil {
-		return false, fmt.Errorf("a unit's directory: %w", err)
+	if dirErr != nil {
+		return false, fmt.Errorf("a unit's directory: %w", dirErr)
 	}
 	payload, err := req.encode(dir)
 	if err != nil {
@@ -113,7 +122,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 		req.onSent()
 	}
 
-	drain := func() {
+	drainInBackground := func() {
 		draining = true
 		go func() {
 			defer cleanUp()
@@ -124,7 +133,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	select {
 	case <-t.previousDone:
 	case <-ctx.Done():
-		drain()
+		drainInBackground()
 		return false, context.Cause(ctx)
 	}
 
@@ -136,15 +145,7 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	}
 
 	// Read the responses, within the timeout.
-	timeoutErr := RuleTime.violated(fmt.Sprintf("the unit within %v", timeout), "no end of it").
-		withRemedy("ask for smaller units, or allow more by --unit-timeout")
-	if req.isGate {
-		timeoutErr.Expected = fmt.Sprintf(`all verdicts and "done" within %v`, timeout)
-		timeoutErr.Got = "a timeout"
-		timeoutErr.Remedy = "raise --gate-timeout, or declare a smaller batch"
-	}
-
-	timeoutCtx, stopTimer := t.withTimeout(ctx, timeout, timeoutErr)
+	timeoutCtx, stopTimer := t.withTimeout(ctx, timeout, req.timeoutViolation(timeout))
 	err = req.receive(timeoutCtx, t.exchange, dir)
 	stopTimer()
 	violation, isViolation := errors.AsType[*ProtocolViolation](err)
@@ -154,19 +155,31 @@ func (p *pool) attempt(ctx context.Context, req *request) (retry bool, err error
 	case err == nil:
 		p.succeeded(t)
 		p.finish(t)
-	case isViolation && p.tolerate(process, violation):
+	case isViolation && p.keepsProcessAfter(process, violation):
 		p.finish(t)
 	case isViolation:
 		p.abort(t, func() { p.discard(process, violation) })
 		// discard has added the tail of standard error to the violation, which may show that GPU memory ran out.
-		p.o.Room.noteOutOfMemory(process.resident, violation)
+		p.o.Room.makeExclusiveIfOutOfMemory(process.resident, violation)
 	case t.finished: // the error is not the program's fault
 		p.finish(t)
 	default: // likewise, but responses are still to come
-		drain()
+		drainInBackground()
 	}
 
 	return false, err
+}
+
+// timeoutViolation is the error of a request that has not finished within the timeout.
+func (r *request) timeoutViolation(timeout time.Duration) *ProtocolViolation {
+	timeoutErr := RuleTime.violated(fmt.Sprintf("the unit within %v", timeout), "no end of it").
+		withRemedy("ask for smaller units, or allow more by --unit-timeout")
+	if r.isGate {
+		timeoutErr.Expected = fmt.Sprintf(`all verdicts and "done" within %v`, timeout)
+		timeoutErr.Got = "a timeout"
+		timeoutErr.Remedy = "raise --gate-timeout, or declare a smaller batch"
+	}
+	return timeoutErr
 }
 
 // begin starts a request whose turn has come, and returns its timeout. ok is false if the process died before.
@@ -175,15 +188,15 @@ func (p *pool) begin(t *turn) (timeout time.Duration, ok bool) {
 	defer p.mu.Unlock()
 
 	process := t.process
-	warmUp := t.request.warmUp
-	if process.broken && !t.isConcurrent() {
+	warmUp := t.request.warmUpKey
+	if process.broken && !t.isConcurrent() { // a concurrent request has begun already, and is not retried
 		return 0, false
 	}
 
 	// The startup time is reported with the process's first request only.
 	t.loadTime = process.loadTime
 	process.loadTime = 0
-	process.used = true
+	process.hasHadRequest = true
 	if warmUp == "" || slices.Contains(process.warmedUp, warmUp) {
 		return p.o.UnitTimeout, true
 	}
@@ -199,15 +212,16 @@ func (p *pool) succeeded(t *turn) {
 	defer p.mu.Unlock()
 	p.backoff = 0
 	t.process.failures = 0
-	if warmUp := t.request.warmUp; warmUp != "" && !slices.Contains(t.process.warmedUp, warmUp) {
+	if warmUp := t.request.warmUpKey; warmUp != "" && !slices.Contains(t.process.warmedUp, warmUp) {
 		t.process.warmedUp = append(t.process.warmedUp, warmUp)
 	}
 }
 
-// tolerate records a violation, and reports whether the process is kept. Only a "failed" response is tolerated, and
-// only if the process has not failed too often, and has not run out of memory on a shared GPU.
-func (p *pool) tolerate(process *process, violation *ProtocolViolation) bool {
-	if violation.Rule != RuleMade || p.o.Room.noteOutOfMemory(process.resident, violation) {
+// keepsProcessAfter records a violation, and reports whether the process is kept. Only a "failed" response is
+// tolerated. Even that is not if the process ran out of memory on a shared GPU, or after maxFailed consecutive failures
+// that span failureGrace.
+func (p *pool) keepsProcessAfter(process *process, violation *ProtocolViolation) bool {
+	if violation.Rule != RuleMade || p.o.Room.makeExclusiveIfOutOfMemory(process.resident, violation) {
 		return false
 	}
 
@@ -222,9 +236,11 @@ func (p *pool) tolerate(process *process, violation *ProtocolViolation) bool {
 
 // canPipeline reports whether a busy process can take a request.
 func (p *pool) canPipeline(req *request) bool {
-	// eager allows a generator to request more samples; a concurrent program takes several requests anyway.
-	return (p.eager || p.description.Concurrency > 0) && !req.noPipelining
+	return (p.o.isGenerator || p.description.Concurrency > 0) && !req.noPipelining
 }
+
+// returnToken returns the token that dispatch took for a process, which is now idle, terminated or was not acquired.
+func (p *pool) returnToken() { <-p.semaphore }
 
 // errMore cancels the wait for an idle process.
 var errMore = errors.New("a busy process requested more samples")
@@ -256,7 +272,7 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 			defer p.mu.Unlock()
 			return p.send(process, req, payload), nil
 		}
-		<-p.semaphore
+		p.returnToken()
 		if !errors.Is(err, errMore) {
 			return nil, err
 		}
@@ -335,7 +351,7 @@ func (p *pool) send(process *process, req *request, payload []byte) *turn {
 		process.credit -= req.samples
 		t.responses = make(chan []byte, req.samples+1)
 		t.unanswered = req.samples
-		t.onAnswer = func() { p.addCredit(process, 1) }
+		t.returnCredit = func() { p.addCredit(process, 1) }
 	} else {
 		process.lastDone = t.done
 		process.credit = max(0, process.credit-req.samples)
@@ -379,7 +395,7 @@ func (p *pool) finish(t *turn) {
 
 	if idle {
 		p.release(t.process)
-		<-p.semaphore
+		p.returnToken()
 	}
 	close(t.done)
 }
@@ -393,7 +409,7 @@ func (p *pool) abort(t *turn, terminate func()) {
 	close(t.done)
 	if first {
 		terminate()
-		<-p.semaphore
+		p.returnToken()
 	}
 }
 
@@ -401,15 +417,18 @@ func (p *pool) abort(t *turn, terminate func()) {
 func (p *pool) drain(t *turn) {
 	<-t.previousDone
 	process := t.process
+	// mu is not needed: only an earlier turn can have set broken, and it did so before previousDone was closed.
 	if !t.isConcurrent() && process.broken {
 		close(t.done)
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(p.ctx, p.o.linger)
+	var ctx context.Context
+	var cancel func()
 	if t.isConcurrent() { // the request delays no other, and ending the process would fail them all
-		cancel()
 		ctx, cancel = t.withTimeout(p.ctx, p.o.UnitTimeout, context.DeadlineExceeded)
+	} else {
+		ctx, cancel = context.WithTimeout(p.ctx, p.o.linger)
 	}
 	defer cancel()
 

@@ -32,8 +32,11 @@ type Taken struct {
 // needs its memory: least recently used first, and only once its own queue is empty or the other program has
 // waited too long. Programs that fit together run concurrently.
 //
-// The Room does the I/O: it loads, evicts and measures processes. The decisions, and the terms tenant, resident and
-// ticket, are in placement.go.
+// The Room does the I/O: it loads, evicts and measures processes. The decisions are in placement.go, where a program is
+// a tenant, its processes are residents, and each waiting unit is a ticket.
+//
+// A tenant that runs out of memory next to others, while it loads or in a unit, becomes exclusive: it is loaded again
+// with a GPU to itself. The next measurement of its memory ends that, since its need is then known.
 type Room struct {
 	memory Memory
 
@@ -125,14 +128,14 @@ func (r *Room) schedule() {
 	r.mu.Lock()
 	decisions := r.decide(time.Now())
 	for _, d := range decisions {
-		if d.ticket != nil { // send under the lock, or cancelTicket could miss the process, which would then stay busy
+		if d.isGrant() { // send under the lock, or cancelTicket could miss the process, which would then stay busy
 			d.ticket.result <- grant{process: d.resident.process}
 		}
 	}
 	r.mu.Unlock()
 
 	for _, d := range decisions {
-		if d.ticket != nil {
+		if d.isGrant() {
 			continue
 		}
 		spawned := d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) })
@@ -171,15 +174,15 @@ func (r *Room) evictAndLoad(d decision) {
 	t.memory = max(t.memory, p.description.need().Memory)
 
 	// If the program has not declared its memory, or has needed a GPU to itself, measure it before it gets a unit.
-	known := t.memory > 0 && !t.exclusive
+	mustMeasure := t.memory <= 0 || t.exclusive
 	r.mu.Unlock()
 
-	if !known {
+	if mustMeasure {
 		r.measure(p.ctx, nil)
 	}
 
 	p.spawn(func() {
-		process.awaitEnd()
+		process.awaitGoneOrAbandoned()
 		r.remove(d.resident)
 	})
 	p.release(process) // it is idle now, so the waiting ticket can get it
@@ -213,9 +216,9 @@ func (r *Room) failLoad(res *resident, err error) {
 	r.remove(res)
 }
 
-// noteOutOfMemory reports whether a process ran out of memory during a unit while sharing its GPU. If so, it
-// marks the program to be loaded with the GPU to itself.
-func (r *Room) noteOutOfMemory(res *resident, violation *ProtocolViolation) bool {
+// makeExclusiveIfOutOfMemory makes a program exclusive if its process ran out of memory during a unit while sharing
+// its GPU. It reports whether it did.
+func (r *Room) makeExclusiveIfOutOfMemory(res *resident, violation *ProtocolViolation) bool {
 	if r == nil || !LacksMemory(violation) {
 		return false
 	}
@@ -238,7 +241,7 @@ func (r *Room) sharesGPU(res *resident) bool {
 // markIdle marks a process as idle.
 func (r *Room) markIdle(res *resident) {
 	r.mu.Lock()
-	if res.process.used {
+	if res.process.hasHadRequest {
 		res.lastUsed = time.Now()
 	}
 
@@ -246,7 +249,7 @@ func (r *Room) markIdle(res *resident) {
 
 	// Measure after a program's first unit, and periodically from then on, if the GPU's capacity is known.
 	due := !res.tenant.measured || time.Since(r.lastMeasured) > measureEvery
-	measure := due && !res.lastUsed.IsZero() && r.sizes[r.gpuOf(res.slot)] > 0
+	measure := due && res.hasWorked() && r.sizes[r.gpuOf(res.slot)] > 0
 	r.mu.Unlock()
 
 	if measure {
@@ -256,9 +259,9 @@ func (r *Room) markIdle(res *resident) {
 	r.schedule()
 }
 
-// measure samples the memory use of the processes, other than except, which has not begun to load. It keeps each
-// program's peak, since the program may need that much again.
-func (r *Room) measure(ctx context.Context, except *resident) {
+// measure samples the GPUs' memory use and records it. notYetLoading, if not nil, is a resident that uses no memory
+// yet, so that its GPU may still count as empty.
+func (r *Room) measure(ctx context.Context, notYetLoading *resident) {
 	r.mu.Lock()
 	r.lastMeasured = time.Now()
 	r.mu.Unlock()
@@ -282,16 +285,21 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 	defer r.mu.Unlock()
 
 	r.sizes = sizes
+	r.recordUse(taken.Cards, useByGroup, notYetLoading)
+}
 
+// recordUse updates the baselines, and each program's peak, since the program may need that much again. The caller
+// holds mu.
+func (r *Room) recordUse(useByGPU []int64, useByGroup map[int]int64, notYetLoading *resident) {
 	// The use of a GPU without any of the Room's processes is its baseline.
-	residentCount := make([]int, len(sizes))
+	residentCount := make([]int, len(r.sizes))
 	for _, res := range r.residents {
-		if res != except {
+		if res != notYetLoading {
 			residentCount[r.gpuOf(res.slot)]++
 		}
 	}
 
-	for gpuIndex, mib := range taken.Cards {
+	for gpuIndex, mib := range useByGPU {
 		if residentCount[gpuIndex] == 0 {
 			r.baseline[gpuIndex] = mib
 		}
@@ -303,13 +311,13 @@ func (r *Room) measure(ctx context.Context, except *resident) {
 			continue
 		}
 
-		res.tenant.measured = res.tenant.measured || !res.lastUsed.IsZero()
+		res.tenant.measured = res.tenant.measured || res.hasWorked()
 		mib := useByGroup[res.process.cmd.Process.Pid]
 
 		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
 		gpuIndex := r.gpuOf(res.slot)
 		if mib == 0 && residentCount[gpuIndex] == 1 && r.baseline[gpuIndex] >= 0 {
-			mib = taken.Cards[gpuIndex] - r.baseline[gpuIndex]
+			mib = useByGPU[gpuIndex] - r.baseline[gpuIndex]
 		}
 
 		if mib > 0 {

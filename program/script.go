@@ -18,7 +18,9 @@ import (
 	"hone/internal/placeholder"
 )
 
-// script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files.
+// script is a generator that knows nothing of the protocol: a command with placeholders, which leaves files. With
+// {scenarios}, {scenarios.csv} or {scenarios.json} it runs once per unit, and with only {dir} once per sample. {seed}
+// and the names of factors are placeholders too.
 //
 // The pool's process is a shell that speaks the protocol for it. For each unit, the shell reads the path of a file of
 // shell commands and runs them, so a script has the GPU, the timeouts and the cleanup of any other program.
@@ -113,11 +115,23 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 		calls = []map[string]string{values}
 	}
 
-	// Each call logs to a file, and leaves its exit status in $status. Each sample is then reported with the status of
-	// the latest call.
+	return s.writeCommands(dir, u, calls)
+}
+
+// writeCommands writes the file that the adapter sources, and returns its path as a line. calls has the placeholders'
+// values for each call. For the samples 7 and 8, the file is:
+//
+//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
+//	status=$?
+//	cat DIR/0.log >&2
+//	report 7
+//	(the first three lines again, with 1.log, unless the script runs once per unit)
+//	report 8
+//	echo '{"type":"done","samples":2}'
+func (s *script) writeCommands(dir string, u *Unit, calls []map[string]string) ([]byte, error) {
 	var commands bytes.Buffer
 	for i := range u.Samples {
-		if i < len(calls) {
+		if i == 0 || !s.perUnit {
 			call, err := s.command.Fill(calls[i])
 			if err != nil {
 				return nil, err
@@ -153,7 +167,7 @@ func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
 		values[name] = label
 	}
 	for name, asset := range sample.Assets {
-		values[name] = asset.Path
+		values[name] = asset.Path // in place of the factor's level
 	}
 	return values, nil
 }
