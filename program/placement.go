@@ -287,16 +287,16 @@ func (p *placement) findVacancy(
 			continue
 		}
 
-		// Prefer a GPU that can run another unit now; then one that needs no eviction, or whose victims were least
-		// recently used; then the least busy; then the one with the least memory in use. Ranks are compared element by
-		// element in that order, and the lowest wins.
-		rank := []int64{0, 0, int64(gpu.busy), gpu.usedMemory}
+		// Ranks are compared element by element, and the lowest wins.
+		var isFull, evicts, victimLastUsed int64
 		if full {
-			rank[0] = 1
+			isFull = 1
 		}
-		if len(victims) > 0 {
-			rank[1] = victims[len(victims)-1].lastUsed.UnixNano()
+		if n := len(victims); n > 0 {
+			evicts = 1
+			victimLastUsed = victims[n-1].lastUsed.UnixMicro() // unlike UnixNano, defined for the zero time
 		}
+		rank := []int64{isFull, evicts, victimLastUsed, int64(gpu.busy), gpu.usedMemory}
 
 		if !ok || slices.Compare(rank, bestRank) < 0 {
 			best = vacancy{slot, victims}

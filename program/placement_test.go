@@ -217,3 +217,17 @@ func TestLostGPUIsNotClaimed(t *testing.T) {
 		t.Errorf("%+v", cards)
 	}
 }
+
+// A process that has never made a unit is not evicted while another GPU is empty.
+func TestEmptyGPUBeatsEvictingAnUnusedProcess(t *testing.T) {
+	a, b := &tenant{slots: 2, memory: 50_000}, &tenant{slots: 2, memory: 50_000}
+	p := placement{
+		sizes:     []int64{80_000, 80_000},
+		tenants:   []*tenant{a, b},
+		residents: []*resident{{tenant: a, state: stateIdle}},
+	}
+	gpus, _, spare := p.utilisation()
+	if got, ok := p.findVacancy(b, gpus, spare, false); !ok || got.slot != 1 || len(got.victims) > 0 {
+		t.Errorf("slot %d with %d victims, want slot 1 with none", got.slot, len(got.victims))
+	}
+}
