@@ -113,7 +113,18 @@ func (g *Generator) Concurrency() int { return g.pool.description.Concurrency }
 func (g *Generator) Settings() loop.Choices { return g.pool.description.Settings }
 
 // DownUntil returns the end of the restart backoff if all processes have failed, and the zero time otherwise.
-func (g *Generator) DownUntil() time.Time { return g.pool.downUntil() }
+func (g *Generator) DownUntil() time.Time {
+	p := g.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for _, process := range slices.Concat(p.slots...) {
+		if !process.broken && !process.isGone() {
+			return time.Time{}
+		}
+	}
+	return p.nextStart
+}
 
 // Make has a process make the unit, and emits each sample once, in response order, from the calling goroutine.
 // It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
@@ -233,7 +244,16 @@ func (g *Generator) receive(
 			continue
 		}
 
-		members, err := g.readMembers(files, &response)
+		// The sample has files. Check that they include every declared output, and emit them.
+		for _, name := range g.pool.description.Outputs {
+			if _, ok := response.Files[name]; !ok {
+				return RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
+					fmt.Sprintf("sample %d without it", *response.Index)).
+					withRemedy("name every member in files, or leave it out of outputs")
+			}
+		}
+
+		members, err := files.members(response.Files)
 		if err != nil {
 			return err
 		}
@@ -241,19 +261,6 @@ func (g *Generator) receive(
 			return err
 		}
 	}
-}
-
-// readMembers reads the files of a sample, which must include every declared output.
-func (g *Generator) readMembers(files *collector, response *sample) ([]loop.Member, error) {
-	for _, name := range g.pool.description.Outputs {
-		if _, ok := response.Files[name]; !ok {
-			return nil, RuleOutputs.violated(fmt.Sprintf("%s in every sample, as the description says", name),
-				fmt.Sprintf("sample %d without it", *response.Index)).
-				withRemedy("name every member in files, or leave it out of outputs")
-		}
-	}
-
-	return files.members(response.Files)
 }
 
 // sampleFailed reports a failed sample, and returns an error if the whole unit fails with it.

@@ -79,10 +79,8 @@ type decision struct {
 	victims  []*resident
 }
 
-func (d decision) isGrant() bool { return d.ticket != nil }
-
-// needUnknown reports whether the program's memory has been neither declared nor measured.
-func (t *tenant) needUnknown() bool { return t.memory == 0 }
+// unknownMemory is the memory of a tenant that has neither declared it nor been measured.
+const unknownMemory = 0
 
 // hasWorked reports whether the process has made any unit.
 func (r *resident) hasWorked() bool { return !r.lastUsed.IsZero() }
@@ -153,7 +151,7 @@ func (p *placement) planLoad(t *tenant, target vacancy, gpus []gpuUsage, spare m
 	}
 
 	gpu.usedMemory += p.need(t, res.slot)
-	gpu.unknownNeed = gpu.unknownNeed || t.needUnknown()
+	gpu.unknownNeed = gpu.unknownNeed || t.memory == unknownMemory
 
 	isVictim := func(other *resident) bool { return slices.Contains(target.victims, other) }
 	p.residents = append(slices.DeleteFunc(p.residents, isVictim), res)
@@ -185,7 +183,7 @@ func (p *placement) utilisation() (gpus []gpuUsage, loading, spare map[*tenant]i
 		switch res.state {
 		case stateLoading:
 			loading[res.tenant]++
-			gpu.unknownNeed = gpu.unknownNeed || res.tenant.needUnknown()
+			gpu.unknownNeed = gpu.unknownNeed || res.tenant.memory == unknownMemory
 		case stateIdle:
 			spare[res.tenant]++
 		case stateBusy:
@@ -277,7 +275,7 @@ func (p *placement) findVacancy(
 		// On a full GPU, a new process could not run any sooner than the idle one that the program already has.
 		pointless := full && hasIdle
 		// Two processes of unknown size that load at the same time might not fit together.
-		mayNotFit := gpu.unknownNeed && t.needUnknown() && p.sizes[gpuIndex] > 0
+		mayNotFit := gpu.unknownNeed && t.memory == unknownMemory && p.sizes[gpuIndex] > 0
 		if unavailable || pointless || mayNotFit {
 			continue
 		}

@@ -555,16 +555,3 @@ func (p *pool) backoffUntil() time.Time {
 	defer p.mu.Unlock()
 	return p.nextStart
 }
-
-// downUntil is like backoffUntil, but returns the zero time while any process works.
-func (p *pool) downUntil() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-
-	for _, process := range slices.Concat(p.slots...) {
-		if !process.broken && !process.isGone() {
-			return time.Time{}
-		}
-	}
-	return p.nextStart
-}

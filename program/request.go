@@ -239,9 +239,6 @@ func (p *pool) canPipeline(req *request) bool {
 	return (p.o.isGenerator || p.description.Concurrency > 0) && !req.noPipelining
 }
 
-// returnToken returns the token that dispatch took for a process, which is now idle, terminated or was not acquired.
-func (p *pool) returnToken() { <-p.semaphore }
-
 // errMore cancels the wait for an idle process.
 var errMore = errors.New("a busy process requested more samples")
 
@@ -272,7 +269,7 @@ func (p *pool) dispatch(ctx context.Context, req *request, payload []byte) (*tur
 			defer p.mu.Unlock()
 			return p.send(process, req, payload), nil
 		}
-		p.returnToken()
+		<-p.semaphore // return the token
 		if !errors.Is(err, errMore) {
 			return nil, err
 		}
@@ -395,7 +392,7 @@ func (p *pool) finish(t *turn) {
 
 	if idle {
 		p.release(t.process)
-		p.returnToken()
+		<-p.semaphore // return the token
 	}
 	close(t.done)
 }
@@ -409,7 +406,7 @@ func (p *pool) abort(t *turn, terminate func()) {
 	close(t.done)
 	if first {
 		terminate()
-		p.returnToken()
+		<-p.semaphore // return the token
 	}
 }
 

@@ -128,14 +128,15 @@ func (r *Room) schedule() {
 	r.mu.Lock()
 	decisions := r.decide(time.Now())
 	for _, d := range decisions {
-		if d.isGrant() { // send under the lock, or cancelTicket could miss the process, which would then stay busy
+		// Send each grant under the lock, or cancelTicket could miss the process, which would then stay busy.
+		if d.ticket != nil {
 			d.ticket.result <- grant{process: d.resident.process}
 		}
 	}
 	r.mu.Unlock()
 
 	for _, d := range decisions {
-		if d.isGrant() {
+		if d.ticket != nil { // a grant, sent above; the others are loads
 			continue
 		}
 		spawned := d.resident.tenant.pool.spawn(func() { r.evictAndLoad(d) })
@@ -259,8 +260,8 @@ func (r *Room) markIdle(res *resident) {
 	r.schedule()
 }
 
-// measure samples the GPUs' memory use and records it. notYetLoading, if not nil, is a resident that uses no memory
-// yet, so that its GPU may still count as empty.
+// measure samples the GPUs' memory use, and updates the baselines and each program's peak, which it may need again.
+// notYetLoading, if not nil, is a resident that uses no memory yet, so that its GPU may still count as empty.
 func (r *Room) measure(ctx context.Context, notYetLoading *resident) {
 	r.mu.Lock()
 	r.lastMeasured = time.Now()
@@ -285,21 +286,16 @@ func (r *Room) measure(ctx context.Context, notYetLoading *resident) {
 	defer r.mu.Unlock()
 
 	r.sizes = sizes
-	r.recordUse(taken.Cards, useByGroup, notYetLoading)
-}
 
-// recordUse updates the baselines, and each program's peak, since the program may need that much again. The caller
-// holds mu.
-func (r *Room) recordUse(useByGPU []int64, useByGroup map[int]int64, notYetLoading *resident) {
 	// The use of a GPU without any of the Room's processes is its baseline.
-	residentCount := make([]int, len(r.sizes))
+	residentCount := make([]int, len(sizes))
 	for _, res := range r.residents {
 		if res != notYetLoading {
 			residentCount[r.gpuOf(res.slot)]++
 		}
 	}
 
-	for gpuIndex, mib := range useByGPU {
+	for gpuIndex, mib := range taken.Cards {
 		if residentCount[gpuIndex] == 0 {
 			r.baseline[gpuIndex] = mib
 		}
@@ -317,7 +313,7 @@ func (r *Room) recordUse(useByGPU []int64, useByGroup map[int]int64, notYetLoadi
 		// If the driver does not list the process, but it is alone on its GPU, all use above the baseline is its own.
 		gpuIndex := r.gpuOf(res.slot)
 		if mib == 0 && residentCount[gpuIndex] == 1 && r.baseline[gpuIndex] >= 0 {
-			mib = useByGPU[gpuIndex] - r.baseline[gpuIndex]
+			mib = taken.Cards[gpuIndex] - r.baseline[gpuIndex]
 		}
 
 		if mib > 0 {

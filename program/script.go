@@ -115,20 +115,15 @@ func (s *script) encode(dir string, u *Unit) ([]byte, error) {
 		calls = []map[string]string{values}
 	}
 
-	return s.writeCommands(dir, u, calls)
-}
-
-// writeCommands writes the file that the adapter sources, and returns its path as a line. calls has the placeholders'
-// values for each call. For the samples 7 and 8, the file is:
-//
-//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
-//	status=$?
-//	cat DIR/0.log >&2
-//	report 7
-//	(the first three lines again, with 1.log, unless the script runs once per unit)
-//	report 8
-//	echo '{"type":"done","samples":2}'
-func (s *script) writeCommands(dir string, u *Unit, calls []map[string]string) ([]byte, error) {
+	// For the samples 7 and 8, the commands are:
+	//
+	//	/bin/sh -ec 'COMMAND' </dev/null >DIR/0.log 2>&1
+	//	status=$?
+	//	cat DIR/0.log >&2
+	//	report 7
+	//	(the first three lines again, with 1.log, unless the script runs once per unit)
+	//	report 8
+	//	echo '{"type":"done","samples":2}'
 	var commands bytes.Buffer
 	for i := range u.Samples {
 		if i == 0 || !s.perUnit {
