@@ -75,7 +75,7 @@ def scenario(data: hone.Dataset, at: int) -> Any:
 
 def test_a_sample_takes_less_than_50_bytes_of_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     """Opening with an erased row, shuffling, reading a scenario and posting scores, all together."""
-    monkeypatch.setattr("hone._outcomes.run.SCORES", 2_000)
+    monkeypatch.setattr("hone._outcomes.run.SCORES_PER_POST", 2_000)
 
     def peak(n: int) -> int:
         client, scores = Canned(n, erased=(3,)), array("d", range(n - 1))
@@ -185,7 +185,7 @@ def test_pickles_of_the_released_package_load(server: Server, tmp_path: Path) ->
 def test_scores_keep_their_positions_across_chunks_and_posts(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
     import pandas as pd  # here, because spawned workers import this module
 
-    monkeypatch.setattr("hone._outcomes.run.SCORES", 1_000)
+    monkeypatch.setattr("hone._outcomes.run.SCORES_PER_POST", 1_000)
     monkeypatch.setattr("hone._utils.spool.SMALL", 100)
     data = hone.dataset("made@1", server=server.url)
     samples: list[Any] = list(data.rows)
@@ -249,7 +249,7 @@ def test_outcomes_wait_behind_acknowledged_scores_and_are_not_dropped() -> None:
 
 
 def test_an_interrupted_job_does_not_wait_for_the_whole_queue(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hone._outcomes.run.AT_EXIT", 100)
+    monkeypatch.setattr("hone._outcomes.run.FLUSH_TIMEOUT", 100)
     run = backlog(answers=10).run
     with pytest.raises(KeyboardInterrupt), run:
         raise KeyboardInterrupt

@@ -377,13 +377,11 @@ class Client(Transport):
 
         path = f"/v1/campaigns/{quote(campaign, safe='')}/rounds/{number}"
         deadline = None if timeout is None else time.monotonic() + timeout
-        wait = 0.0  # the first poll returns at once, in case the campaign has ended
-        ended = False
 
-        # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
-        while True:
+        def poll_round(wait: float) -> Round | None:
+            """The round, if it is published within ``wait`` seconds."""
             try:
-                response = self._poll(path, {"wait": f"{int(wait * 1000)}ms"}, deadline)
+                response = self._get_through_outages(path, {"wait": f"{int(wait * 1000)}ms"}, deadline)
                 if response["state"] == "published":
                     round = Round(campaign, number, response.get("dataset", ""), response.get("eval_dataset", ""))
                     object.__setattr__(round, "_client", self)  # not a field: equality and asdict() ignore it
@@ -391,19 +389,19 @@ class Client(Transport):
             except HoneError as error:
                 if error.status != 404:  # a 404 may only mean that the round has not begun
                     raise
+            return None
 
-            if ended:
-                return None
+        wait = 0.0  # the first poll returns at once, in case the campaign has ended
 
+        # Long-poll for the round. While it is not published, check whether the campaign can still publish it.
+        while (published := poll_round(wait)) is None:
             # A 404 here means that there is no such campaign, and propagates to the caller.
-            state = self._poll(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
+            state = self._get_through_outages(f"/v1/campaigns/{quote(campaign, safe='')}", None, deadline)
 
-            ended = _ends_before(state, number)
-            if ended:
+            if _ends_before(state, number):
                 # The round may have been published just before the end, so poll once more. A closed campaign may
                 # still be publishing its last round, so that poll waits.
-                wait = LONG_POLL / 2 if state["state"] == "closed" else 0.0
-                continue
+                return poll_round(LONG_POLL / 2 if state["state"] == "closed" else 0.0)
 
             if deadline is not None and time.monotonic() >= deadline:
                 waiting = f"; it waits for {state['waiting']}" if state.get("waiting") else ""
@@ -416,6 +414,8 @@ class Client(Transport):
             if deadline is not None:
                 wait = min(wait, max(0.0, deadline - time.monotonic()))
 
+        return published
+
     def _state(self, campaign: str) -> str:
         state = self.campaign(campaign)
         return f"it is {state['state']} in round {state['round']} of {state['rounds']}"
@@ -423,7 +423,8 @@ class Client(Transport):
 
 def _ends_before(campaign: dict[str, Any], number: int) -> bool:
     """Whether a campaign has no more work to do for the round of that number."""
-    if number > campaign["rounds"] > 0:
+    has_round_limit = campaign["rounds"] > 0
+    if has_round_limit and number > campaign["rounds"]:
         return True
 
     is_earlier = campaign["round"] < number

@@ -48,9 +48,9 @@ def ask(client: Client, round: Round, name: str, examples: Iterable[Any], *, cla
     while request["open"]:
         time.sleep(next(delays))
         # Poll the list, because the request itself may have megabytes of masks.
-        waiting = client._poll("/v1/label-requests", {"space": space, "open": "true"})["requests"]
+        waiting = client._get_through_outages("/v1/label-requests", {"space": space, "open": "true"})["requests"]
         if all(other["name"] != name for other in waiting):
-            request = client._poll(f"{path}/{name}/examples")
+            request = client._get_through_outages(f"{path}/{name}/examples")
 
     return {item["example"]: _label(item, class_by_name) for item in request.get("examples", [])}
 

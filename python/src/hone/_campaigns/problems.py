@@ -20,7 +20,7 @@ from typing import Any
 
 from .._data.dataset import Dataset, Sample
 from .._data.manifest import Row, Rows
-from .._outcomes.run import FRAME, Run
+from .._outcomes.run import TABLE_ROWS_PER_POST, Run
 from .._utils.ranks import process
 from ..errors import HoneError, log
 from .client import Client
@@ -80,10 +80,17 @@ class Problems:
         self._space = details["space"].partition("@")[0]
         self._ahead = ahead
         self._shard = shard
-        self._ranks = (rank, ranks)
-        self._pid = os.getpid()  # 0 once the stream is closed
+        self._rank_arguments = (rank, ranks)
+        self._pid = os.getpid()
+        self._closed = False
 
-        # The position in the campaign.
+        # The position in the campaign. Version N is sealed early, so that round N + 1 is made while the rest of round N
+        # is taken. With rounds of 100 problems and ahead=0.5:
+        #
+        #   problems taken   _round   _version
+        #   1 to 50          1        1
+        #   51 to 100        1        2          version 1 is being sealed, and round 2 fetched
+        #   101 to 150       2        2
         self._round = 1
         self._taken = 0  # problems of the round, by all ranks together
         self._version = 1  # receives the rewards: the round's number, and the next once that version is being sealed
@@ -157,7 +164,7 @@ class Problems:
 
         >>> problems.close()                                                    # doctest: +SKIP
         """
-        self._pid = 0
+        self._closed = True
         if self._posting:
             self._posting.result()
         if self._rewards:
@@ -171,15 +178,15 @@ class Problems:
             self.close()
 
     def _require_open(self) -> None:
-        if self._pid != os.getpid():
+        if self._closed or self._pid != os.getpid():
             raise HoneError("the stream is closed, or in another process: use it in its block, with num_workers=0")
 
     def _stream(self) -> Iterator[Sample]:
         """Yields this rank's problems from the current position, and seals one version in each round."""
         client = self._client
         campaign = self._campaign
-        ranks = process(*self._ranks)  # only now: a trainer may have initialized torch.distributed
-        shards = ranks.of if self._shard else 1  # this process is rank ranks.number of ranks.of
+        own_rank = process(*self._rank_arguments)  # only now: a trainer may have initialized torch.distributed
+        shards = own_rank.of if self._shard else 1  # ``of`` is the number of ranks
 
         def fetch(number: int, taken: int, sealing: Task | None) -> object:
             """Waits for a round. Returns its size and this rank's problems, or None if the campaign has ended."""
@@ -191,13 +198,13 @@ class Problems:
 
             previous = Dataset(client, f"{campaign}@{number - 1}") if number > 1 else None
             data = _new_problems(Dataset(client, published.dataset), previous, number)
-            own_shard = data[taken:].shard(ranks.number % shards, shards, even=True)
+            own_shard = data[taken:].shard(own_rank.number % shards, shards, even=True)
 
             samples = iter(own_shard)
             first = list(islice(samples, 1))  # starts the download
             return len(data), chain(first, samples)
 
-        def seal() -> Task:
+        def seal_and_prefetch() -> Task:
             """Starts to seal the round's version, and then to fetch the next round."""
             self._posting = self._post(seal=True)
             self._version += 1
@@ -216,17 +223,17 @@ class Problems:
             threshold = size * (1 - self._ahead)  # the version is sealed once this many problems are taken
             upcoming = None  # the task that fetches the next round
 
-            # A job may resume after the point at which it sealed the version. seal() then only moves on to the next.
+            # A job may resume after the point at which it sealed the version. This then only moves on to the next.
             if self._taken > threshold and client.sealed(self._model_prefix + str(self._round)):
-                upcoming = seal()
+                upcoming = seal_and_prefetch()
 
             for sample in samples:
                 if not upcoming and self._rewards and self._taken >= threshold:
-                    upcoming = seal()
+                    upcoming = seal_and_prefetch()
                 self._taken += shards  # each shard takes one problem
                 yield sample
 
-            fetched = receive(upcoming or seal())
+            fetched = receive(upcoming or seal_and_prefetch())
             if fetched:
                 self._round += 1
                 self._taken = 0
@@ -238,15 +245,15 @@ class Problems:
             self._rewards = {}
 
         data = f"{self._campaign}@{self._round}"
-        ranks = process(*self._ranks)
+        ranks = process(*self._rank_arguments)
         run = _RewardRun(
             client=self._client,
             space=self._space,
             model=self._model_prefix + str(self._version),
             eval_set=data,
             trained_on=data,
-            batch=FRAME,
-            queue=FRAME + len(rewards),  # room for every outcome, beyond one batch of FRAME rows
+            batch=TABLE_ROWS_PER_POST,
+            queue=TABLE_ROWS_PER_POST + len(rewards),  # room for every outcome, beyond one batch
             rank=ranks.number,
             ranks=ranks.of,
         )
@@ -254,7 +261,7 @@ class Problems:
 
 
 class _RewardRun(Run):
-    """A run that seals whichever rows the server has. Rewards are a sample, so none of them is indispensable."""
+    """A run that seals whichever rows the server has. Rewards are a statistical sample, so any may be lost."""
 
     _client: Client
 

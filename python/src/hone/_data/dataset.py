@@ -328,7 +328,10 @@ class Dataset:
 
 
 class _ChunkReader(io.RawIOBase):
-    """Reads a response as its chunks arrive. Buffering it halves the cost, and keeps data received before a failure."""
+    """Reads a response as its chunks arrive.
+
+    Unlike a read of the response itself, a buffered read of this does not lose the data received before a failure.
+    """
 
     def __init__(self, response: Any) -> None:
         self._response = response
@@ -353,8 +356,11 @@ def _size(sample: Sample) -> int:
 class _ScenarioCache:
     """The scenarios of a version's samples, all fetched on first use.
 
-    The spool holds a segment for each download: a SEGMENT, which is zero until the segment is complete, then a SPAN for
-    each row, then a JSON object for each row. It may be shared with other versions and processes.
+    The spool, which may be shared with other versions and processes, holds a segment for each download:
+
+        SEGMENT    the first row and the position of the next segment; zeros until this one is complete
+        SPAN ...   for each row, the start and end of its JSON object
+        JSON ...   an object for each row
     """
 
     def __init__(self, client: Transport, path: str, digest: str, imported: bool) -> None:
@@ -388,7 +394,7 @@ class _ScenarioCache:
     def by(self, row: Row, number: int | None = None) -> dict[str, Any]:
         """The description of one sample, given its manifest row and, if it is known, the row's number."""
         if number is None:
-            number = self._numbers[row]
+            number = self._row_numbers[row]
         self.load(number)
 
         segment = bisect_right(self._segments, number, key=operator.itemgetter(0)) - 1
@@ -400,8 +406,8 @@ class _ScenarioCache:
         return description
 
     @functools.cached_property
-    def _numbers(self) -> dict[Row, int]:
-        """For samples that an earlier release pickled, without their row numbers."""
+    def _row_numbers(self) -> dict[Row, int]:
+        """The number of each manifest row, for samples that an earlier release pickled without theirs."""
         rows = _manifest(self._client, self._path.removesuffix("rows") + "manifest", self._digest)
         return {row: number for number, row in enumerate(rows)}
 
@@ -423,7 +429,9 @@ class _ScenarioCache:
             end = spans + expected * SPAN.size  # where the next JSON object goes
 
             while chunk := list(islice(source, min(CHUNK, expected - count))):
-                if not self.imported:  # drop the manifest's fields and the provenance, which precede the scenario
+                if not self.imported:
+                    # The server writes the manifest's fields and the provenance before the scenario. Cut them off:
+                    #   {"round":1,...,"scenario":{...},...}  becomes  {"scenario":{...},...}
                     # For a line without a scenario, find returns -1, and the line stays whole.
                     chunk = [b"{" + line[max(1, line.find(b'"scenario":{')) :] for line in chunk]
 
@@ -453,7 +461,7 @@ def _open(client: Transport, path: str, info: dict[str, Any]) -> _Version:
     key = (client.made_of(), path)
     number = info["version"]
     digest = info["manifest_sha256"]
-    latest = _latest.pop(key, None)
+    latest = _latest.pop(key, None)  # while it is removed, no other thread can append to its spool
 
     rows = _manifest(client, f"{path}/{number}/manifest", digest, latest)
     scenarios = Spool()

@@ -23,7 +23,7 @@ from .._utils.spool import Spool
 from ..errors import HoneError
 from .bundle import Torn
 
-DIGEST = "sha256:"
+DIGEST_PREFIX = "sha256:"
 RECORD = struct.Struct("<IIQI32sdB")  # the fields of a Row, with the digest's bytes and the split's number
 CHUNK = 1000  # rows that are decoded, read or written together
 PASSES = 8  # passes of a comparison by digest; each holds that share of the digests in memory
@@ -61,8 +61,12 @@ class Rows(Sequence[Row]):
     def __init__(self) -> None:
         self._spool = Spool()
         self._splits: dict[str, int] = {}  # the number that stands for each split in a record
-        self._order: Sequence[int] = range(0)  # the selected records, as positions in the spool
-        # The manifest's row number of each record. It is the record's position, unless a subset has been pickled.
+        # Row i is the record at position _order[i] of the spool, and row _numbers[_order[i]] of the manifest. Pickling
+        # a subset copies only its records. Pickles contain these attributes' names.
+        #
+        #   rows.picked([7, 2])   _order = [7, 2]   _numbers = [0, 1, 2, ...]
+        #   after pickling        _order = [0, 1]   _numbers = [7, 2]
+        self._order: Sequence[int] = range(0)
         self._numbers: Sequence[int] = range(0)
 
     def append(self, row: Row) -> None:
@@ -72,8 +76,8 @@ class Rows(Sequence[Row]):
     def _extend(self, rows: list[dict[str, Any]]) -> None:
         records = []
         for row in rows:
-            digest = bytes.fromhex(row["digest"][len(DIGEST) :])
-            if len(digest) != 32 or not row["digest"].startswith(DIGEST):
+            digest = bytes.fromhex(row["digest"][len(DIGEST_PREFIX) :])
+            if len(digest) != 32 or not row["digest"].startswith(DIGEST_PREFIX):
                 raise ValueError(f"{row['digest']!r} is not a digest")
             split = self._splits.setdefault(row["split"], len(self._splits))
             records.append(RECORD.pack(*_sample_identity(row), digest, row["importance_weight"], split))
@@ -97,7 +101,7 @@ class Rows(Sequence[Row]):
     def __iter__(self) -> Iterator[Row]:
         splits = list(self._splits)
         for round, component, index, attempt, digest, weight, split in self._records():
-            yield Row(round, component, index, attempt, DIGEST + digest.hex(), weight, splits[split])
+            yield Row(round, component, index, attempt, DIGEST_PREFIX + digest.hex(), weight, splits[split])
 
     def __len__(self) -> int:
         return len(self._order)
@@ -199,32 +203,34 @@ def lines(body: IO[bytes]) -> Iterator[bytes]:
 def read_manifest(body: IO[bytes], base: Rows | None = None) -> tuple[str, Rows]:
     """The digest of a manifest's bytes, and its rows. Raises Torn if it is truncated.
 
-    The rows follow those of ``base``, and share its spool, in which it must be the last version.
+    The rows follow those of ``base``, and share its spool. No other version may have been appended to ``base`` there.
     """
     rows = base[:] if base else Rows()  # a copy, so that base keeps its length
     hasher = hashlib.sha256()
     source = lines(body)
-    expected = -1  # the number of rows, once the header in the first line has been read
+    has_header = False
+    expected = 0  # rows, including those of base
 
-    while chunk := list(islice(source, 1 if expected < 0 else CHUNK)):
+    while chunk := list(islice(source, CHUNK if has_header else 1)):
         hasher.update(b"".join(chunk))
         try:
             documents = json.loads(b"[%s]" % b",".join(chunk))  # one call is three times faster than one per line
             if len(documents) != len(chunk):
                 raise ValueError("a line must have one JSON object")
 
-            if expected >= 0:
+            if has_header:
                 rows._extend(documents)
             elif documents[0]["hone"] != "manifest/1":
                 raise ValueError(f"{documents[0]['hone']!r} is not a format that this package reads")
             else:
                 expected = len(rows) + int(documents[0]["rows"])
+                has_header = expected >= 0
                 rows._spool.expect(expected)
         except (ValueError, TypeError, KeyError, RecursionError, struct.error) as error:
             # Lines count from 1 and the first is the header, so the line after n rows is n + 2.
-            where = "line 1" if expected < 0 else f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}"
+            where = f"one of lines {len(rows) + 2} to {len(rows) + 1 + len(chunk)}" if has_header else "line 1"
             raise HoneError(f"{where} is not a valid manifest line: {error}") from error
 
-    if len(rows) < expected or expected < 0:
+    if len(rows) < expected or not has_header:
         raise Torn(f"the response was truncated after {len(rows)} of {max(expected, 0)} rows")
-    return "sha256:" + hasher.hexdigest(), rows
+    return DIGEST_PREFIX + hasher.hexdigest(), rows

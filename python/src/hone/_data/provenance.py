@@ -46,30 +46,37 @@ class Lessons:
     A run posts the results of one model version, LINE@VERSION. Elsewhere in this class, a version is a dataset version,
     NAME@VERSION, which is either synthetic or imported real data.
 
-    Data read between two runs belongs to the second run's model. A process may also train models that have no run,
-    such as a control, so this holds only for one synthetic dataset version, with any imported real data beside it.
-    Among several, those whose samples the run scored count; without scores, nothing is recorded.
+    Data read between two runs belongs to the second run's model. But a process may also train models that have no run,
+    such as a control, so an ambiguous case records only what is certain, and warns:
+
+        since the last run                            recorded
+        read one synthetic version, and real data     all of them
+        read synthetic A and B, scored samples of A   A, and any real data that was read
+        read synthetic A and B, scored nothing        nothing
+        read two versions of one real dataset         only what was scored
+        only opened real data and another version     only what was scored
+        (a further run of the same model version)     also what its last run recorded
 
     Reads in DataLoader workers are not visible here, so a version counts as read once a worker may have received it.
     If nothing was read, the candidates are the versions that were opened since the last run, or are still open.
     """
 
     def __init__(self) -> None:
-        # _read and _opened are ordered sets of the versions that were read, or opened, since the last run.
-        self._read: dict[str, None] = {}
-        self._opened: dict[str, None] = {}
-        # _open maps each live object that holds a version to that version. _real has the versions of real data.
-        self._open: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
+        # These two are ordered sets of versions.
+        self._read_since_run: dict[str, None] = {}
+        self._opened_since_run: dict[str, None] = {}
+        # _live maps each live object that holds a version to that version. _real has the versions of real data.
+        self._live: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
         self._real: set[str] = set()
         # The versions last read, if their model was not assigned all of them. They stay candidates for a later model.
-        self._disputed: list[str] = []
+        self._unattributed: list[str] = []
         # The model of the last run, and the versions that were attributed to it.
         self._last: tuple[str, list[str]] = ("", [])
 
     def opened(self, name: str, held: object, *, real: bool = False) -> None:
         """Records that a version was opened. It counts as open while ``held`` is alive."""
-        self._opened[name] = None
-        self._open[held] = name
+        self._opened_since_run[name] = None
+        self._live[held] = name
         if real:
             self._real.add(name)
         else:
@@ -77,19 +84,19 @@ class Lessons:
 
     def read(self, name: str) -> None:
         """Records that samples of a version were read."""
-        self._read[name] = None
+        self._read_since_run[name] = None
 
     def forked(self) -> None:
         """Records that a child process can read the versions that were opened since the last run."""
-        open_names = set(self._open.values())
-        self._read.update(dict.fromkeys(name for name in list(self._opened) if name in open_names))
+        open_names = set(self._live.values())
+        self._read_since_run.update(dict.fromkeys(name for name in list(self._opened_since_run) if name in open_names))
 
     def held_by(self, holders: Iterable[object]) -> list[str]:
         """The open versions that these objects hold."""
-        return [self._open[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._open]
+        return [self._live[holder] for holder in dict.fromkeys(holders) if holder is not None and holder in self._live]
 
     def of(self, model: str, judged_on: str, scored: Iterable[str] = (), said: list[str] | None = None) -> list[str]:
-        """Returns a model version's training data. Later reads are attributed to the next model.
+        """Returns a model version's training data, and resets the tracker: later reads belong to the next model.
 
         ``said`` is the user's ``trained_on``; without it, the result is inferred. ``judged_on`` is the evaluation set,
         which is never training data, and ``scored`` the versions whose samples the run scored.
@@ -99,7 +106,7 @@ class Lessons:
             """The distinct names, without the evaluation set, which may be named with or without its version."""
             return [name for name in dict.fromkeys(names) if judged_on not in (name, name.partition("@")[0])]
 
-        recent = trainable(self._read or self._opened)
+        recent = trainable(self._read_since_run or self._opened_since_run)
         last_model, last_data = self._last
         is_repeat = last_model == model  # a further run of one model version keeps the data that was recorded
 
@@ -110,11 +117,11 @@ class Lessons:
             candidates = recent
             if is_repeat:
                 candidates = trainable([*last_data, *recent])
-            elif not (self._read or self._opened):
-                candidates = trainable(sorted({*self._open.values(), *self._disputed}))
+            elif not (self._read_since_run or self._opened_since_run):
+                candidates = trainable(sorted({*self._live.values(), *self._unattributed}))
 
             recorded = last_data if is_repeat else []
-            certain = bool(self._read) or is_repeat
+            certain = bool(self._read_since_run) or is_repeat
             attributed = self._choose(model, candidates, trainable(_latest(scored)), recorded, certain=certain)
 
             is_same_line = last_model.partition("@")[0] == model.partition("@")[0]
@@ -122,10 +129,10 @@ class Lessons:
                 self._warn_of_omission(model, attributed, last_data)
 
         if recent:
-            self._disputed = [] if set(recent) <= set(attributed) else recent
+            self._unattributed = [] if set(recent) <= set(attributed) else recent
 
-        self._read = {}
-        self._opened = {}
+        self._read_since_run = {}
+        self._opened_since_run = {}
         self._last = (model, attributed)
         return attributed
 
@@ -163,8 +170,8 @@ class Lessons:
 
     def _warn_of_omission(self, model: str, attributed: list[str], before: list[str]) -> None:
         """Warns if only the previous version had real data, or synthetic data: the job may have kept it in memory."""
-        kinds = {name in self._real for name in attributed}  # has True if any is real, and False if any is synthetic
-        omitted = [name for name in before if (name in self._real) not in kinds]
+        recorded_is_real = {name in self._real for name in attributed}  # {True}, {False} or both
+        omitted = [name for name in before if (name in self._real) not in recorded_is_real]
         if omitted:
             log.warning(
                 "%s is recorded without %s, which was not read again: if it was trained on that too, pass "

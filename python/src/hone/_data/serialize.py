@@ -53,13 +53,22 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
     """Returns a function that produces the file's bytes, and may be called later from any thread.
 
     The value may change meanwhile, since a generator may reuse one array for all its images. It is therefore copied
-    here, and the slow encoding is left to the returned function.
+    here, and the slow encoding is left to the returned function. The first row that matches applies:
+
+        value                    extension         content
+        bytes, BytesIO           any               as given
+        array, tensor            an image's, npy   encoded pixels, or the array
+        PIL image                an image's        encoded in that format
+        array, tensor, mapping   npz               an archive
+        anything else            in BINARY         TypeError
+        str                      any other         UTF-8
+        array, tensor            any but json      TypeError
+        anything else            any other         JSON
     """
-    # partial(bytes, content) is a function that returns content that is encoded already.
     if isinstance(value, (bytes, bytearray, memoryview)):
-        return functools.partial(bytes, bytes(value))
+        return _ready(bytes(value))
     if isinstance(value, io.BytesIO):
-        return functools.partial(bytes, value.getvalue())
+        return _ready(value.getvalue())
 
     extension = name.rpartition(".")[2]
     if extension in IMAGE_FORMATS or extension == "npy":
@@ -77,11 +86,11 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
 
     array = _to_array(value)
     if extension == "npz" and (array is not None or isinstance(value, Mapping)):
-        return functools.partial(bytes, _encode_npz(value, array))
+        return _ready(_encode_npz(value, array))
     if extension in BINARY:
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as bytes")
     if isinstance(value, str):
-        return functools.partial(bytes, value.encode())
+        return _ready(value.encode())
     if array is not None and extension != "json":
         raise TypeError(f"{name} is {kind(value)}; pass the file's content as a string")
 
@@ -92,7 +101,12 @@ def writer(name: str, value: object) -> Callable[[], bytes]:
     except TypeError as error:
         raise TypeError(f"{name} is {kind(value)}, which is neither bytes nor text nor JSON: {error}") from error
 
-    return functools.partial(bytes, text.encode())
+    return _ready(text.encode())
+
+
+def _ready(content: bytes) -> Callable[[], bytes]:
+    """A writer of content that is encoded already."""
+    return lambda: content
 
 
 def rows(name: str, column: Any, count: int) -> list[Any]:
@@ -251,14 +265,14 @@ def _normalise_pixels(name: str, array: Any, planes_first: bool) -> Any:
         return (array * 255 + 0.5).astype("uint8")
 
     # Wider integers that fit in 8 bits become 8-bit pixels. Only uint16 asks for a 16-bit image.
+    if array.dtype in ("uint8", "uint16"):
+        return array
     is_wide_integer = array.dtype.itemsize > 1 and array.dtype.kind in "iu"
     if is_wide_integer and array.min() >= 0 and array.max() <= 255:
-        return array.astype("uint8") if array.dtype != "uint16" else array
-    if array.dtype not in ("uint8", "uint16"):
-        raise TypeError(
-            f"{name} has pixels of type {array.dtype}, from {array.min()} to {array.max()}: give uint8, or uint16"
-        )
-    return array
+        return array.astype("uint8")
+    raise TypeError(
+        f"{name} has pixels of type {array.dtype}, from {array.min()} to {array.max()}: give uint8, or uint16"
+    )
 
 
 def _mask_pixels(array: Any) -> Any:

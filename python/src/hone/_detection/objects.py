@@ -118,7 +118,7 @@ def read_boxes(images: Images, numbers: dict[Any, int]) -> tuple[list[Objects] |
 
     detections, objects = _read_both(images, images.predicted, images.true, read)
     for name, side in (("true", objects), ("predicted", detections or [])):
-        _check_pixels(name, [found.boxes for found in side if found], images.sizes)
+        _reject_normalised(name, [found.boxes for found in side if found], images.sizes)
     return detections, objects
 
 
@@ -154,68 +154,75 @@ def read_keypoints(
         _check_one_class(true)
         _check_one_class(predicted or [])
 
-    placeholders: list[int] = []  # their number in each image
+    placeholder_counts: list[int] = []
 
     def read(fields: Fields, size: Floats, is_true: bool) -> Objects | None:
         """The objects of one entry, or None if it is a single object without a labelled keypoint."""
-        # A keypoint's optional third number is its visibility if it is true, and may be its score if it is predicted.
+        # A keypoint's third number is optional, so visibility_or_score may be empty.
         points = _points(fields["keypoints"], names)
         xy = points[..., :2].copy()
-        third = points[..., 2:]
+        visibility_or_score = points[..., 2:]
         if np.isinf(points).any() or (not is_true and np.isnan(xy).any()):
             raise ValueError("a keypoint is NaN, infinite or missing: only true keypoints may be NaN, for unlabelled")
 
-        # Set unlabelled keypoints to NaN. The axes of xy are object, keypoint and coordinate; third may be empty.
+        # Set unlabelled keypoints to NaN. The axes of xy are object, keypoint and coordinate.
         if is_true:
-            xy[np.isnan(xy).any(axis=2) | (third <= 0).any(axis=2)] = np.nan
-            is_placeholder = _find_placeholders(xy, fields, has_visibility=third.size > 0)
+            xy[np.isnan(xy).any(axis=2) | (visibility_or_score <= 0).any(axis=2)] = np.nan
+            is_placeholder = _find_placeholders(xy, fields, has_visibility=visibility_or_score.size > 0)
             xy[is_placeholder] = np.nan
-            placeholders.append(is_placeholder.sum())
+            placeholder_counts.append(is_placeholder.sum())
 
         unlabelled = np.isnan(xy).all(axis=(1, 2))
         if fields.get("single") and unlabelled.all():
             return None
 
-        # An object without a box gets the box around its keypoints.
-        low = np.fmin.reduce(xy, axis=1)
-        high = np.fmax.reduce(xy, axis=1)
-        boxes = _boxes(fields["boxes"]) if "boxes" in fields else np.hstack([low, high])
-        if len(boxes) != len(xy):
-            raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
-
-        found = _build_objects(fields, boxes, xy, numbers, is_true)
+        found = _keypoint_objects(fields, xy, size, numbers, is_true)
         found.ignored |= unlabelled
-
-        # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
-        # diagonal of the keypoints' box, or the image's area if they are one point.
-        if is_true and "area" in fields:
-            found.areas = _column(fields, "area", len(xy))
-        elif "boxes" not in fields:
-            found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
-
         empty = (found.areas <= 0) & ~found.ignored
         if is_true and empty.any():
             raise ValueError(f"object {empty.argmax()} has no area: correct its area or box, or omit them")
 
         if fields.get("single") and not is_true:
             found.single = True
-            if not np.isin(third, (0, 1, 2)).all():  # these would be visibility flags
-                found.scores = _checked_scores(third.ravel())
+            if not np.isin(visibility_or_score, (0, 1, 2)).all():  # these would be visibility flags
+                found.scores = _checked_scores(visibility_or_score.ravel())
         return found
 
     detections, objects = _read_both(images, predicted, true, read)
-    if any(placeholders):
+    if any(placeholder_counts):
         log.warning(
             "%d true keypoints are placeholders such as (0, 0) or (-1, -1), and count as unlabelled: pass NaN for "
             "those, or each keypoint's visibility",
-            sum(placeholders),
+            sum(placeholder_counts),
         )
 
     for name, side in (("true", objects), ("predicted", detections or [])):
-        _check_pixels(name, [found.points for found in side if found], images.sizes)
+        _reject_normalised(name, [found.points for found in side if found], images.sizes)
 
     _check_inside(objects, images.sizes)
     return detections, objects, names
+
+
+def _keypoint_objects(
+    fields: Fields, xy: Floats, size: Floats, numbers: dict[Any, int] | None, is_true: bool
+) -> Objects:
+    """Objects with these keypoints, and with the boxes and areas that ``fields`` gives or that follow from them."""
+    # An object without a box gets the box around its keypoints.
+    low = np.fmin.reduce(xy, axis=1)
+    high = np.fmax.reduce(xy, axis=1)
+    boxes = _boxes(fields["boxes"]) if "boxes" in fields else np.hstack([low, high])
+    if len(boxes) != len(xy):
+        raise ValueError(f"it has {len(boxes)} boxes for {len(xy)} objects")
+
+    found = _build_objects(fields, boxes, xy, numbers, is_true)
+
+    # The area scales the OKS. It is the given one, or that of the given box. Without either, it is half the squared
+    # diagonal of the keypoints' box, or the image's area if they are one point.
+    if is_true and "area" in fields:
+        found.areas = _column(fields, "area", len(xy))
+    elif "boxes" not in fields:
+        found.areas = np.where((high > low).any(axis=1), ((high - low) ** 2).sum(axis=1) / 2, size.prod())
+    return found
 
 
 def _check_one_class(entries: list[Any]) -> None:
@@ -284,19 +291,20 @@ def _read_both(
 
     detections: list[Objects] = _read_each("predicted", predicted, lambda i, entry: read(entry, images.sizes[i], False))
 
-    # Detections must have scores in all images or in none. ``scored`` maps True to an image with scores, and False to
-    # one without. A single object is exempt: its scores count as missing if they look like visibility flags.
-    scored = {found.scores is not None: i for i, found in enumerate(detections) if len(found.labels)}
-    if len(scored) > 1 and not detections[scored[False]].single:
-        raise ValueError(f"predicted[{scored[False]}] has no scores, but predicted[{scored[True]}] has")
+    # Detections must have scores in all images or in none. A single object is exempt: its scores count as missing if
+    # they look like visibility flags.
+    last_with = {
+        "no scores" if found.scores is None else "scores": i for i, found in enumerate(detections) if len(found.labels)
+    }
+    if len(last_with) > 1 and not detections[last_with["no scores"]].single:
+        raise ValueError(f"predicted[{last_with['no scores']}] has no scores, but predicted[{last_with['scores']}] has")
     return detections, objects
 
 
-def _as_fields(entry: Any, plural: str, singular: str) -> Fields:
+def _as_fields(entry: Any, array_key: str, object_key: str) -> Fields:
     """An image's entry in torchvision's form.
 
-    ``plural`` is the coordinates' key in that form ("boxes" or "keypoints"), and ``singular`` their key in an object
-    of a list ("box" or "points").
+    The keys of the coordinates are "boxes" and "box", or "keypoints" and "points".
     """
     if entry is None:
         raise ValueError("it is None: pass [] for an image without detections")
@@ -304,29 +312,29 @@ def _as_fields(entry: Any, plural: str, singular: str) -> Fields:
         entry = json.loads(entry)
 
     if isinstance(entry, Mapping):
-        if entry and entry.get(plural) is None:
-            raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{plural}", or a list of objects')
-        return {plural: [], **{key: value for key, value in entry.items() if value is not None}}
+        if entry and entry.get(array_key) is None:
+            raise ValueError(f'it has the keys {list(entry)}: pass a dict with "{array_key}", or a list of objects')
+        return {array_key: [], **{key: value for key, value in entry.items() if value is not None}}
 
     # The form of boxes.json and keypoints.json: a list with a dict per object.
     if isinstance(entry, (list, tuple)) and all(isinstance(obj, Mapping) for obj in entry):
-        return _list_as_fields(entry, plural, singular)
+        return _list_as_fields(entry, array_key, object_key)
 
     # A bare array of keypoints. With two dimensions, it is a single object.
-    values = _floats(f"the {plural}", entry)
-    if plural == "keypoints" and values.ndim == 2 and values.size:
-        return {plural: values[None], "single": True}
-    if plural == "boxes" and values.size:
+    values = _floats(f"the {array_key}", entry)
+    if array_key == "keypoints" and values.ndim == 2 and values.size:
+        return {array_key: values[None], "single": True}
+    if array_key == "boxes" and values.size:
         raise ValueError('it is an array: pass {"boxes": x1 y1 x2 y2, "labels": ...}, or the list of boxes.json')
-    return {plural: values}
+    return {array_key: values}
 
 
-def _list_as_fields(entry: Any, plural: str, singular: str) -> Fields:
+def _list_as_fields(entry: Any, array_key: str, object_key: str) -> Fields:
     """Converts a list with a dict per object to a dict with a list per field."""
-    if not all(singular in obj for obj in entry):
-        raise ValueError(f'an object has no "{singular}"')
+    if not all(object_key in obj for obj in entry):
+        raise ValueError(f'an object has no "{object_key}"')
 
-    fields: Fields = {plural: [obj[singular] for obj in entry]}
+    fields: Fields = {array_key: [obj[object_key] for obj in entry]}
     for key, name in TORCHVISION_KEYS.items():
         if any(key in obj for obj in entry):
             default = 0 if key in ("iscrowd", "ignore") else None
@@ -475,7 +483,7 @@ def _points(objects: Any, names: list[str]) -> Floats:
     return points
 
 
-def _check_pixels(name: str, coordinates: list[Floats], sizes: Floats) -> None:
+def _reject_normalised(name: str, coordinates: list[Floats], sizes: Floats) -> None:
     """Rejects coordinates that are evidently fractions of the image's size."""
     largest = max((np.fmax.reduce(np.abs(values), axis=None, initial=0) for values in coordinates), default=0)
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from .._scores.arrays import Floats
 from ..errors import log
-from .masks import Mask, MaskReader, Pixels
+from .masks import BoolPlane, Mask, MaskReader
 from .matches import MaskMatches
 from .objects import Images
 
@@ -79,7 +79,7 @@ def _errors_name(entry: str) -> Iterator[None]:
         raise ValueError(f"{entry}: {error}") from None
 
 
-def _class_targets(pixels: Pixels) -> Floats:
+def _class_targets(pixels: BoolPlane) -> Floats:
     """The TARGETS of one class. Twice the area over the perimeter is the width of a line, and the radius of a disc."""
     area = np.count_nonzero(pixels)
     if not area:

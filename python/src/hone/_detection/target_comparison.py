@@ -75,22 +75,21 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
     from .._scores.arrays import label_array
     from .._scores.columns import aligned, are_default, column_names, without_empty_columns
 
-    # ``order`` has the data frames' own column names, by which the two sides are aligned; it is empty for arrays.
-    # ``given`` has the names to show. If they are the same names, the columns follow their order.
-    order = column_names(targets) or column_names(real_targets)
+    # Align the sides by the columns of their data frames; arrays have none.
+    frame_columns = column_names(targets) or column_names(real_targets)
     if names is None:
-        names = [] if are_default(order) else order
+        names = [] if are_default(frame_columns) else frame_columns
 
-    given = [str(name) for name in names]
-    if sorted(map(str, order)) == sorted(given):  # otherwise ``names`` renames the columns
-        order.sort(key=lambda name: given.index(str(name)))
+    display_names = [str(name) for name in names]
+    if sorted(map(str, frame_columns)) == sorted(display_names):  # otherwise ``names`` renames the columns
+        frame_columns.sort(key=lambda name: display_names.index(str(name)))
 
-    targets = aligned("targets", targets, order)
-    real_targets = aligned("real_targets", real_targets, order)
-    # Wide sparse matrices lose the columns that are 0 on both sides. For other input, ``kept`` is None.
-    targets, real_targets, kept = without_empty_columns(targets, real_targets)
-    if kept is not None:
-        given = [given[number] if given else f"column {number}" for number in kept]
+    targets = aligned("targets", targets, frame_columns)
+    real_targets = aligned("real_targets", real_targets, frame_columns)
+    # Wide sparse matrices lose the columns that are 0 on both sides. For other input, ``kept_columns`` is None.
+    targets, real_targets, kept_columns = without_empty_columns(targets, real_targets)
+    if kept_columns is not None:
+        display_names = [display_names[number] if display_names else f"column {number}" for number in kept_columns]
 
     # Two vectors without fractions are class labels. Anything else is compared as numeric columns.
     sides = [label_array(targets), label_array(real_targets)]
@@ -98,10 +97,10 @@ def compare_targets(targets: Any, real_targets: Any, names: Iterable[Any] | None
         labels = [list(map(plain, side.tolist())) for side in sides]
         has_fractions = any(isinstance(label, float) and not label.is_integer() for side in labels for label in side)
         if not has_fractions:
-            return _sorted_comparison(_compare_classes(labels, given or None))
+            return _sorted_comparison(_compare_classes(labels, display_names or None))
 
     matrices = [side[:, None] if side.ndim == 1 else side for side in sides]
-    return _sorted_comparison(_compare_columns(matrices, given))
+    return _sorted_comparison(_compare_columns(matrices, display_names))
 
 
 def _sorted_comparison(rows: list[ComparedRow]) -> TargetComparison:
@@ -111,7 +110,7 @@ def _sorted_comparison(rows: list[ComparedRow]) -> TargetComparison:
         return not uncovered, 0 if math.isnan(difference) else -abs(difference)
 
     rows.sort(key=order)
-    return TargetComparison([row for _, row in rows], [row["name"] for uncovered, row in rows if uncovered])
+    return TargetComparison([entry for _, entry in rows], [entry["name"] for uncovered, entry in rows if uncovered])
 
 
 def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[ComparedRow]:
@@ -140,14 +139,14 @@ def _compare_classes(sides: list[list[Any]], names: list[str] | None) -> list[Co
         generated_share = generated[label] / generated.total()
         real_share = real[label] / real.total()
         variances = (share - share * share for share in (generated_share, real_share))
-        row = {
+        entry = {
             "name": label,
             "generated": generated_share,
             "real": real_share,
             "difference": _standardised(generated_share - real_share, *variances),
             "outside": 0.0 if generated_share else real_share,
         }
-        rows.append((not generated_share, row))
+        rows.append((not generated_share, entry))
 
     return rows
 
@@ -202,14 +201,14 @@ def _compare_columns(sides: list[Any], names: list[str]) -> list[ComparedRow]:
             or (share >= MIN_OUTSIDE and _p_value_outside(outside, len(real), len(generated)) < ALPHA / width)
         )
 
-        row = {
+        entry = {
             "name": name,
             "generated": (low, median, high),
             "real": quantiles(real),
             "difference": difference,
             "outside": share,
         }
-        rows.append((uncovered, row))
+        rows.append((uncovered, entry))
 
     return rows
 
@@ -228,16 +227,19 @@ def _standardised(difference: float, variance: float, other: float) -> float:
     return math.copysign(math.inf, difference) if difference else 0.0
 
 
-def _p_value_outside(outside: int, real: int, made: int) -> float:
+def _p_value_outside(outside: int, real: int, generated: int) -> float:
     """The chance that this many real values or more are outside the generated range, if the distributions are equal.
 
     All orders of the values are then equally likely, so the count has a beta-binomial distribution. ``real`` and
-    ``made`` are the numbers of real and generated values. For k real values outside, there are k + 1 ways to divide
-    them between the two ends, times the orders of the other real values among the made - 2 inner generated ones.
+    ``generated`` are the numbers of values. For k real values outside, there are k + 1 ways to divide
+    them between the two ends, times the orders of the other real values among the generated - 2 inner ones.
     """
 
     def log_choose(n: int, k: int) -> float:
         return math.lgamma(n + 1) - math.lgamma(k + 1) - math.lgamma(n - k + 1)
 
-    orders = log_choose(real + made, real)
-    return sum((k + 1) * math.exp(log_choose(real - k + made - 2, made - 2) - orders) for k in range(outside, real + 1))
+    orders = log_choose(real + generated, real)
+    return sum(
+        (k + 1) * math.exp(log_choose(real - k + generated - 2, generated - 2) - orders)
+        for k in range(outside, real + 1)
+    )

@@ -24,6 +24,7 @@ OTHER_NODE_TIMEOUT = 2.5  # seconds to wait when asking another node who leads
 SELF_TIMEOUT = 0.4  # seconds within which a server responds unless it is paused
 STATUS = "/v1/status"
 LONG_POLL = 60.0  # seconds; the server's longest long poll
+RESPONSE_TIMEOUT = 2 * LONG_POLL
 LEADER_PROBE = Request("HEAD", STATUS, None, {})  # a follower redirects to the leader
 
 
@@ -127,22 +128,25 @@ class Transport:
 
     def _try_servers(self, request: Request) -> Reached:
         """Tries each server at most once, following redirects, until one responds."""
-        failures: dict[str, Unavailable] = {}
+        failures: dict[str, Unavailable] = {}  # of every server that has been tried
         for first in self._servers.turn():
             server = first
             hops = 0
-            while server and server not in failures:
+            while server not in failures:
                 try:
                     credentials = self._servers.credentials(server)
                     trust = self._servers.trust(server)
                     # While the server is silent, send calls _other_leader to learn whether the leader has changed.
-                    reply = send(server, request, credentials, self._other_leader, timeout=2 * LONG_POLL, trust=trust)
+                    reply = send(
+                        server, request, credentials, self._other_leader, timeout=RESPONSE_TIMEOUT, trust=trust
+                    )
                 except Unavailable as error:
                     failures[server] = error
                     self._servers.failed(server)
 
-                    # Follow a redirect to the leader, or else go on to the next server.
-                    server = error.server if isinstance(error, Elsewhere) and hops < MAX_HOPS else ""
+                    if not (isinstance(error, Elsewhere) and error.server and hops < MAX_HOPS):
+                        break  # go on to the next server
+                    server = error.server  # follow the redirect to the leader
                     hops += 1
                 except HoneError:  # the server works, but rejects the request
                     self._servers.answered(server)
@@ -161,7 +165,8 @@ class Transport:
             return ""
 
         leader = self._query_leader(jitter.choice(others), OTHER_NODE_TIMEOUT)
-        # The leader may be this server under another name; if it is merely busy, it responds quickly.
+        # The other node may know this server by another address. So ask this server too: if it answers as the leader,
+        # keep waiting.
         if leader in ("", server) or self._query_leader(server, SELF_TIMEOUT) == server:
             return ""
         return leader
@@ -179,13 +184,19 @@ class Transport:
 
         return server
 
-    def _poll(self, path: str, query: dict[str, str] | None = None, deadline: float | None = None) -> Any:
-        """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely."""
+    def _get_through_outages(
+        self, path: str, query: dict[str, str] | None = None, deadline: float | None = None
+    ) -> Any:
+        """Like :meth:`get`, but a server that has responded before may be down until the deadline, or indefinitely.
+
+        If the user has set a patience, that applies instead.
+        """
         while True:
             remaining = RESTART_PATIENCE if deadline is None else max(0.0, deadline - time.monotonic())
             try:
                 return self._json("GET", path, query, None, min(self.patience, remaining))
             except Unavailable:
+                # Retries may stop up to one pause before the deadline.
                 expired = deadline is not None and time.monotonic() + MAX_PAUSE >= deadline
                 user_set_budget = self._patience is not None
                 if user_set_budget or not self._has_responded or expired:

@@ -12,7 +12,6 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from types import TracebackType
-from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
@@ -35,12 +34,13 @@ if TYPE_CHECKING:
 __all__ = ["Run"]
 
 
-AT_EXIT = 10.0  # timeout for flushing a run that was never closed, in seconds
+FLUSH_TIMEOUT = 10.0  # seconds to flush a run that was never closed, and the least patience when sealing
 MAX_OPEN_BATCHES = 16  # batches filled at once, one per task and evaluation set
-FRAME = 10_000  # rows of a table that are posted together
-SCORES = 50_000  # scores that are posted together: the server looks their samples up in one scan
+TABLE_ROWS_PER_POST = 10_000
+SCORES_PER_POST = 50_000  # many, because the server looks their samples up in one scan
 
 
+# Posting (uploader.py) owns the queue, its lock _changed, _closed, and the state of errors and rejections.
 class Run(Posting):
     """The outcomes and sample scores of one model version, posted in the background.
 
@@ -222,7 +222,9 @@ class Run(Posting):
         key = self._batch_key(task, eval_set)
         self._detect_process_group()
         try:
-            for rows in lines(frame, example, scenario, metrics, FRAME, label=label, prediction=prediction):
+            for rows in lines(
+                frame, example, scenario, metrics, TABLE_ROWS_PER_POST, label=label, prediction=prediction
+            ):
                 with self._changed:
                     if not self._ensure_started(len(rows)):
                         continue
@@ -290,24 +292,27 @@ class Run(Posting):
         missing = array("Q")
         distinct = set[object]()
         spool = self._spool
-        count = 0
+        chunk_start = 0
 
         for rows, values in score_chunks(samples, scores):
-            missing.extend(index for index, value in enumerate(values, count) if value is None)
+            missing.extend(index for index, value in enumerate(values, chunk_start) if value is None)
             if len(distinct) < 2:
                 distinct |= set(values) - {None}
 
-            positions = [index for index, value in enumerate(values, count) if value is not None]
+            positions = [index for index, value in enumerate(values, chunk_start) if value is not None]
             if positions:
-                if not batches or len(batches[-1].places) + len(positions) > SCORES:
+                if not batches or len(batches[-1].places) + len(positions) > SCORES_PER_POST:
                     batches.append(Batch(places=array("Q"), rows=[], task="", eval_set="", scores=True))
 
-                text = b"".join(score_line(rows[index - count], values[index - count]) + b"\n" for index in positions)
-                spool.expect(self.scores + count)
+                text = b"".join(
+                    score_line(rows[index - chunk_start], values[index - chunk_start]) + b"\n" for index in positions
+                )
+                spool.expect(self.scores + chunk_start)
                 batches[-1].places.extend(positions)
+                # append returns the offset and length that read takes.
                 batches[-1].spooled.append(partial(spool.read, *spool.append(text)))
 
-            count += len(rows)
+            chunk_start += len(rows)
 
         return batches, missing, len(distinct) == 1
 
@@ -351,7 +356,7 @@ class Run(Posting):
             if self._siblings:
                 self._siblings.leave()
 
-        self._record_training_data(AT_EXIT)
+        self._record_training_data(FLUSH_TIMEOUT)
         self._raise_if_incomplete()
 
     def seal(self, rows: int | None = None, *, timeout: float = 60.0) -> None:
@@ -367,7 +372,7 @@ class Run(Posting):
         if os.getpid() != self._pid or self._sealed:
             return
 
-        patience = max(AT_EXIT, timeout)
+        patience = max(FLUSH_TIMEOUT, timeout)
         self._detect_process_group()
         siblings = self._siblings
         self._siblings = None
@@ -387,8 +392,12 @@ class Run(Posting):
 
         self._record_training_data(patience)
 
-        # Report this run's row count. Among siblings, which are processes without ranks, only the last to finish
-        # reports: it sends every sibling's count, as if each were a rank. The others have no shares to send.
+        # Each share is one report of a row count. Siblings are processes of one job that have no ranks.
+        #
+        #   rows is given       one report of that total
+        #   no siblings         one report of this run's rows, with its rank if there are several
+        #   the last sibling    a report for each sibling, as if it were a rank
+        #   any other sibling   none
         shares = [self.rows if rows is None else rows]
         ranks = self._ranks
         if siblings and rows is None:
@@ -436,7 +445,8 @@ class Run(Posting):
         try:
             response: dict[str, Any] = self._client.post(path, body | times, patience=patience)
         except HoneError as error:
-            if not any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes):
+            rejects_times = any(mistake.field.endswith(tuple(times)) for mistake in error.mistakes)
+            if not rejects_times:
                 raise
             response = self._client.post(path, body, patience=patience)  # older servers reject the time fields
 
@@ -477,7 +487,7 @@ class Run(Posting):
         if kind is not None:
             self._failed = True  # an interrupted job must not wait for a long queue
             try:
-                self.close(AT_EXIT)
+                self.close(FLUSH_TIMEOUT)
             except HoneError as close_error:
                 log.warning("%s", close_error)
         elif not self._closed:
@@ -635,7 +645,7 @@ class Run(Posting):
             return
         log.warning("the run of %s was neither sealed nor closed; its last rows are posted now", self.model)
         try:
-            self.close(AT_EXIT)
+            self.close(FLUSH_TIMEOUT)
         except HoneError as error:
             log.warning("%s", error)
 

@@ -22,6 +22,7 @@ from ..errors import HoneError, Mistake, Unavailable, log
 
 LOGGED_REJECTIONS = 3  # rejections that are logged
 TOO_LARGE = 413  # from the server, or a proxy in front of it
+_CLOSED = HoneError("the run was closed")  # returned by _post in place of a rejection
 
 
 @dataclass
@@ -46,7 +47,7 @@ class Batch:
         return text.getvalue()
 
     def cut(self, start: int, end: int | None) -> Batch:
-        """A slice of the batch."""
+        """A slice of a batch whose rows are in memory, and not spooled."""
         return replace(self, places=self.places[start:end], rows=self.rows[start:end])
 
 
@@ -96,37 +97,45 @@ class Posting:
                     return
                 batch = self._queue[0]
 
-            # Post the batch in parts until none is left. A part that is too large is halved, and one with invalid rows
-            # is posted again without them. Both need the rows in memory, so a rejected part is first read from its
-            # spool.
-            pending = [batch]
-            while pending:
-                part = pending.pop()
-                rejection = self._post(part)
-                if rejection is _CLOSED:
-                    return
-                if rejection and part.spooled:
-                    part = replace(part, rows=part.body().splitlines(), spooled=[])
+            if not self._post_in_parts(batch):
+                return
 
-                with self._changed:
-                    if rejection is None and part.scores:
-                        self.posted_scores += len(part.places)
-                    elif rejection is None:
-                        self.posted += len(part.places)
-                    elif rejection.status == TOO_LARGE and len(part.rows) > 1:
-                        half = len(part.rows) // 2
-                        pending += [part.cut(half, None), part.cut(0, half)]
-                    else:
-                        remainder = self._drop_invalid_rows(part, rejection)
-                        if remainder.rows:
-                            pending.append(remainder)
+    def _post_in_parts(self, batch: Batch) -> bool:
+        """Posts the first batch of the queue, and removes it. Returns False if the run is closed meanwhile.
 
-                    if not pending:
-                        self._queue.popleft()
-                        self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+        A part that is too large is halved, and one with invalid rows is posted again without them. Both need the rows
+        in memory, so a rejected part is first read from its spool.
+        """
+        pending = [batch]
+        while pending:
+            part = pending.pop()
+            rejection = self._post(part)
+            if rejection is _CLOSED:
+                return False
+            if rejection and part.spooled:
+                part = replace(part, rows=part.body().splitlines(), spooled=[])
 
-                    self._replies += 1
-                    self._changed.notify_all()
+            with self._changed:
+                if rejection is None and part.scores:
+                    self.posted_scores += len(part.places)
+                elif rejection is None:
+                    self.posted += len(part.places)
+                elif rejection.status == TOO_LARGE and len(part.rows) > 1:
+                    half = len(part.rows) // 2
+                    pending += [part.cut(half, None), part.cut(0, half)]
+                else:
+                    remainder = self._drop_invalid_rows(part, rejection)
+                    if remainder.rows:
+                        pending.append(remainder)
+
+                if not pending:
+                    self._queue.popleft()
+                    self._queued_rows -= 0 if batch.scores else len(batch.rows)  # scores do not count
+
+                self._replies += 1
+                self._changed.notify_all()
+
+        return True
 
     def _wait(self, done: Callable[[], bool], timeout: float, *, extend: bool = True) -> bool:
         """Waits for ``done``, with the lock held. If ``extend``, each response of the server restarts the timeout."""
@@ -187,7 +196,7 @@ class Posting:
 
         self._sealed_before = self._sealed_before or bool(posted.get("sealed"))
         for line in str(posted.get("warning", "")).splitlines():
-            kind = re.sub(r"^[\d of]+", "", line)
+            kind = re.sub(r"^[\d of]+", "", line)  # drops leading counts, such as "3 of 500 "
             if kind not in self._warned:  # log each kind once, ignoring its counts
                 self._warned.add(kind)
                 log.warning("%s of %s: %s", row_kind, self.model, line)
@@ -198,7 +207,7 @@ class Posting:
         A new evaluation must count even if its rows equal those of an earlier process, because another process may have
         posted different ones in between. Naming a run declares that all its processes log the same rows.
         """
-        content = ""
+        content = ""  # in an unnamed run, the count below is thus a sequence number
         if self.name:
             content = hashlib.sha256(f"{batch.task}\n{batch.eval_set}\n".encode() + body).hexdigest()[:32]
 
@@ -217,9 +226,6 @@ class Posting:
 
         if self._rejections == LOGGED_REJECTIONS:
             log.warning("further rejected outcomes of %s are counted but not logged", self.model)
-
-
-_CLOSED = HoneError("the run was closed")
 
 
 def _with_run_positions(error: HoneError, batch: Batch) -> HoneError:

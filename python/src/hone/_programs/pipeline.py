@@ -45,20 +45,25 @@ MAX_INITIAL_FAILURES = 8
 OUT_OF_MEMORY = re.compile("out ?of ?memory|MemoryError", re.IGNORECASE)
 
 Members = Mapping[str, Callable[[], bytes]]
-Samples = list[tuple[int, Members | Exception]]
+SampleResults = list[tuple[int, Members | Exception]]
 """For each sample, its index and either the writers of its files or its error."""
 
 
 @dataclass(eq=False)
 class Unit:
-    """A unit in progress."""
+    """A unit in progress.
+
+    A sample leaves ``drafts`` when its batch starts, and ``unfinished`` when that batch has been made. At 0, or after
+    ``fail``, the unit's final response is queued. The main thread writes every field but ``answered``, which the
+    responding thread sets; a failed write can set it while drafts remain, and those are then dropped.
+    """
 
     directory: Path
     samples: int
     drafts: deque[Any]
     """The samples not yet started."""
     unfinished: int
-    """How many samples are unfinished."""
+    """How many samples are not yet started, or in the current batch."""
     worked: float = 0
     """The working time spent on it, in seconds."""
     has_success: bool = False
@@ -105,8 +110,8 @@ def write(
 ) -> dict[str, Any]:
     """Writes a sample's files, and returns the response with their names.
 
-    With ``partial``, a failed sample gives an error response; otherwise its error is raised. ``fn`` is the user's
-    function, and serves only to locate an error in the user's source.
+    With ``partial``, a failed sample gives an error response; otherwise its error is raised. ``fn`` is the
+    user's function, and serves only to locate an error in the user's source.
     """
     try:
         if isinstance(members, Exception):
@@ -134,8 +139,8 @@ class Units:
 
     ``make`` gets a list of up to ``batch`` drafts with equal settings, from several units if one does not fill it, and
     returns a sample or an exception for each. Responses are sent in unit order. With ``eager``, more units are
-    requested before the current ones finish. With ``partial`` a sample fails alone; otherwise its unit fails.
-    ``fn`` is the user's function, by which errors are located, and ``say`` sends a message to the worker.
+    requested before the current ones finish. Without ``partial``, a sample's error fails its unit. ``fn`` is
+    the user's function, by which errors are located, and ``say`` sends a message to the worker.
     """
 
     def __init__(
@@ -152,8 +157,8 @@ class Units:
         self._make = make
         self._batch = max(1, batch)
         self._send = say
-        self._eager = eager
-        self._partial = partial
+        self._prefetch = eager
+        self._per_sample_errors = partial
         self._units = deque[Unit]()
         self._requested = 0  # samples requested but not yet received
         self._latency = 0.0  # seconds per sample, measured on the last batch
@@ -198,13 +203,13 @@ class Units:
             self._finish_units()
             return
 
-        if self._eager:
+        if self._prefetch:
             self._request_more()
         with self._written:  # backpressure: write one batch while making the next; more would only use memory
             self._written.wait_for(lambda: self._unwritten <= self._batch + 2 * WRITERS)
 
         started = time.monotonic()
-        results: dict[Unit, Samples] = {}
+        results: dict[Unit, SampleResults] = {}
         self._call(batch, results)
         self._latency = (time.monotonic() - started) / len(batch)
 
@@ -242,8 +247,14 @@ class Units:
             self._requested += more
             self._send({"type": "more", "samples": more})
 
-    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples]) -> None:
-        """Makes a batch, and adds the results to ``results``."""
+    def _call(self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults]) -> None:
+        """Makes a batch, and adds the results to ``results``. If the function raises:
+
+        a lasting rate limit                              every unit of the batch fails
+        out of memory in a batch, or a misshapen result   each unit is retried alone; a single one fails
+        any other error in a batch                        likewise, or each sample alone with ``partial``
+        any other error for one sample                    it is that sample's result
+        """
         try:
             samples = self._make([draft for _, draft in batch])
         except StillLimited as error:  # a lasting rate limit, for which no sample is to blame
@@ -264,7 +275,7 @@ class Units:
             if isinstance(members, Exception):
                 if not unit.has_success:
                     unit.failures.append(members)
-                if not self._partial:
+                if not self._per_sample_errors:
                     unit.fail(members)
                     continue
             else:
@@ -277,11 +288,13 @@ class Units:
             if not unit.has_success and MAX_INITIAL_FAILURES <= len(unit.failures) < unit.samples:
                 unit.fail(unit.failures[-1])
 
-    def _retry_in_parts(self, batch: list[tuple[Unit, Any]], results: dict[Unit, Samples], error: Exception) -> None:
+    def _retry_in_parts(
+        self, batch: list[tuple[Unit, Any]], results: dict[Unit, SampleResults], error: Exception
+    ) -> None:
         """Isolates the cause of a batch's exception by retrying each sample, or else each unit, separately."""
         # Do not retry per sample after running out of memory: every batch would silently degrade to single samples.
         is_fault_of_batch = isinstance(error, Misshapen) or OUT_OF_MEMORY.search(str(error))
-        if self._partial and not is_fault_of_batch:
+        if self._per_sample_errors and not is_fault_of_batch:
             print(
                 f"{error}; trying each alone. Return a sample's exception in its place to avoid that", file=sys.stderr
             )
@@ -299,17 +312,17 @@ class Units:
             if not unit.error:
                 self._call(part, results)
 
-    def _submit_writes(self, unit: Unit, samples: Samples) -> list[Future[dict[str, Any]]]:
+    def _submit_writes(self, unit: Unit, samples: SampleResults) -> list[Future[dict[str, Any]]]:
         """Submits the samples to the writer pool. Runs in that pool, so that the function need not wait for it."""
         submit = self._writers.submit
-        return [submit(write, self._fn, unit.directory, *sample, partial=self._partial) for sample in samples]
+        return [submit(write, self._fn, unit.directory, *sample, partial=self._per_sample_errors) for sample in samples]
 
     def _finish_units(self) -> None:
         """Queues the final response of each finished unit."""
         while self._units and not self._units[0].unfinished:
             unit = self._units.popleft()
             done: dict[str, Any] = {"type": "done", "samples": unit.samples}
-            if self._eager:
+            if self._prefetch:
                 done["millis"] = round(1000 * unit.worked)
             self._responses.put(_Response(unit, unit.error or done))
 

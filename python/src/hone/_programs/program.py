@@ -39,8 +39,8 @@ __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Ver
 #
 # A unit is the samples of one request, and Questions is the reader of request lines. blaming() wraps an exception of
 # the user's function in Blamed, which names the sample, and explained() turns an exception into a "failed" message.
-# The Waiter awaits what an async function returns, and passes other values on. requested_delay() is None unless an
-# error is a rate limit. Hone announces optional features in environment variables, such as HONE_SAMPLE_ERRORS.
+# The Waiter awaits what an async function returns, and passes other values on. requested_delay() is None unless a
+# result is a rate limit. Hone announces optional features in environment variables, such as HONE_SAMPLE_ERRORS.
 
 PROTOCOL = 1
 MAX_CONCURRENCY = 4096
@@ -164,7 +164,7 @@ class Check:
 class _Program:
     """A user function with its protocol description."""
 
-    asked: str  # the message type of its work requests
+    request_type: str  # the message type of its work requests
 
     def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
         self._fn = fn
@@ -197,7 +197,7 @@ class _Program:
             request: dict[str, Any] = {}
             try:
                 request = _parse_request(line)
-                if request.get("type") == self.asked:
+                if request.get("type") == self.request_type:
                     return self._concurrent_request(request)
                 self._describe(request, send)
             except Exception as error:
@@ -231,7 +231,7 @@ class _Program:
 class Generator(_Program):
     """A function that makes samples; see :func:`generator`. It can still be called directly."""
 
-    asked = "unit"
+    request_type = "unit"
     """The message type of its work requests."""
 
     def __init__(
@@ -254,7 +254,7 @@ class Generator(_Program):
         self._defaults = {name: values if isinstance(values, str) else values[0] for name, values in settings.items()}
 
     def _description_response(self) -> dict[str, Any]:
-        if not _pipelined():
+        if not _hone_supports_needs_and_prefetch():
             return self.description
         optional = {"batch": self._batch, "memory": self._memory, "settings": self._choices}
         return {**self.description, **{name: value for name, value in optional.items() if value}}
@@ -263,32 +263,38 @@ class Generator(_Program):
         return self._fn(draft)
 
     def _handle_requests(self, requests: Questions, send: Send) -> None:
-        partial = "HONE_SAMPLE_ERRORS" in os.environ
-        # Units queues the drafts, and go_on() makes the next batch. It is false while there is nothing to make. With
-        # partial, a sample fails alone and not with its unit. With eager, further units are requested ahead of time.
-        units = Units(self._fn, self._generate, self._batch, send, eager=_pipelined(), partial=partial)
+        per_sample_errors = "HONE_SAMPLE_ERRORS" in os.environ
+        # The pipeline is true while it has drafts to make, and go_on() makes the next batch of them.
+        pipeline = Units(
+            self._fn,
+            self._generate,
+            self._batch,
+            send,
+            eager=_hone_supports_needs_and_prefetch(),
+            partial=per_sample_errors,
+        )
         try:
             while True:
                 # Read requests until there is something to make, and then those that have already arrived.
-                while not units or requests.ready():
+                while not pipeline or requests.ready():
                     line = requests.line()
                     if line is None:
                         break
 
                     try:
                         request = _parse_request(line)
-                        if request.get("type") == self.asked:
-                            units.add(request["dir"], self._drafts(request))
+                        if request.get("type") == self.request_type:
+                            pipeline.add(request["dir"], self._drafts(request))
                         else:
                             self._describe(request, send)
                     except Exception as error:
-                        units.refuse(error)
+                        pipeline.refuse(error)
 
-                if not units:
+                if not pipeline:  # the input has ended
                     return
-                units.go_on()
+                pipeline.go_on()
         finally:
-            units.close()
+            pipeline.close()
 
     def _drafts(self, unit: dict[str, Any]) -> list[Draft]:
         settings = {**self._defaults, **(unit.get("settings") or {})}
@@ -296,11 +302,11 @@ class Generator(_Program):
 
     def _concurrent_request(self, request: dict[str, Any]) -> Request:
         directory = Path(request["dir"])
-        partial = "HONE_SAMPLE_ERRORS" in os.environ
+        per_sample_errors = "HONE_SAMPLE_ERRORS" in os.environ
 
         def respond(draft: Draft, result: Any) -> dict[str, Any]:
-            members = members_of(self._fn, draft.index, self._checked(draft, result))
-            return write(self._fn, directory, draft.index, members, partial=partial)
+            members = members_of(self._fn, draft.index, self._result_or_error(draft, result))
+            return write(self._fn, directory, draft.index, members, partial=per_sample_errors)
 
         return Request(request["id"], self._drafts(request), respond, timed=True)
 
@@ -311,8 +317,8 @@ class Generator(_Program):
         remaining = list(range(len(drafts)))
         while True:
             try:
-                # A retry gets copies of the drafts, which have a fresh rng.
-                batch = [replace(drafts[i]) for i in remaining] if samples else drafts
+                is_retry = bool(samples)  # a retry gets copies of the drafts, which have a fresh rng
+                batch = [replace(drafts[i]) for i in remaining] if is_retry else drafts
                 samples.update(zip(remaining, self._attempt(list(batch))))
             except Blamed as error:
                 # If the call failed for all drafts, and not for a rate limit, the caller isolates the cause. Otherwise
@@ -341,9 +347,9 @@ class Generator(_Program):
 
         with blaming(subject, self._fn, Misshapen):
             results = self._waiter.each(each(returned, [draft.index for draft in drafts], outputs))
-        return [self._checked(draft, result) for draft, result in zip(drafts, results)]
+        return [self._result_or_error(draft, result) for draft, result in zip(drafts, results)]
 
-    def _checked(self, draft: Draft, result: Any) -> Mapping[str, Any] | Blamed:
+    def _result_or_error(self, draft: Draft, result: Any) -> Mapping[str, Any] | Blamed:
         """The result if it has exactly the declared outputs, and otherwise the error, which is returned, not raised."""
         try:
             with blaming(f"sample {draft.index}", self._fn):
@@ -355,7 +361,7 @@ class Generator(_Program):
 class Gate(_Program):
     """A function that judges samples; see :func:`gate`. It can still be called directly."""
 
-    asked = "judge"
+    request_type = "judge"
     """The message type of its work requests."""
 
     def __init__(
@@ -371,7 +377,7 @@ class Gate(_Program):
         self._batch = batch
 
     def _description_response(self) -> dict[str, Any]:
-        if self._batch and _pipelined():
+        if self._batch and _hone_supports_needs_and_prefetch():
             return {**self.description, "batch": self._batch}
         return self.description
 
@@ -390,7 +396,7 @@ class Gate(_Program):
         while (line := requests.line()) is not None:
             try:
                 request = _parse_request(line)
-                if request.get("type") == self.asked:
+                if request.get("type") == self.request_type:
                     self._judge_unit(request, send)
                 else:
                     self._describe(request, send)
@@ -715,7 +721,7 @@ def serve(program: Generator | Gate) -> None:
         pass  # Hone has exited, so responses have no reader
 
 
-def _pipelined() -> bool:
+def _hone_supports_needs_and_prefetch() -> bool:
     """Whether Hone sets HONE_SLOT. Such versions also accept declared needs and pipelining; older ones do not."""
     return "HONE_SLOT" in os.environ
 

@@ -23,7 +23,7 @@ Indices = NDArray[np.intp]
 Pool = Callable[[Floats, tuple[int, ...]], Any]  # reduces these axes, as numpy.mean does
 
 CHUNK = 1 << 23  # values that are converted and multiplied at a time
-WIDE = 8192  # more columns are reduced before use: even their projection would take over 64 MiB
+HASH_ABOVE_COLUMNS = 8192  # examples.py hashes wider embeddings: their projection matrix would take over 64 MiB
 DENSE_LIMIT = 1 << 28  # values of a sparse matrix that may be made dense at once
 
 
@@ -66,7 +66,8 @@ class Matrix:
     def __init__(self, name: str, value: Any, rows: int | None = None, *, pool: Pool | None = None) -> None:
         """``name`` is the argument's name for errors, and ``rows`` the expected number of rows.
 
-        With ``pool``, an example may be a feature map, which ``pool`` reduces, or tokens, which are averaged.
+        Without ``pool``, the value must have two dimensions. With it, an example may also be a feature map, which
+        ``pool`` reduces, or tokens, which are averaged.
         """
         self.name = name
         self._pool = pool or np.mean
@@ -114,7 +115,10 @@ class Matrix:
         return rows
 
     def entries(self, at: Indices) -> Iterator[tuple[Indices, Indices, Floats]]:
-        """The values of some rows that are not 0, in chunks: their positions in ``at``, columns and values."""
+        """The values of some rows that are not 0, in chunks: their positions in ``at``, columns and values.
+
+        A chunk of a single row has one position, which broadcasts against its columns.
+        """
         if hasattr(self._value, "tocsr"):  # its cost must not depend on the width
             chunk = self._value[at].tocoo()
             if np.isfinite(chunk.data).all():  # otherwise, the loop below reports the row
@@ -132,10 +136,10 @@ class Matrix:
         return self._value[at]
 
 
-def _seems_channels_last(height: int, width: int, last: int) -> bool:
-    """Whether a feature map's last axis is much longer than the other two, or longer than two equal ones."""
+def _seems_channels_last(height: int, width: int, channels: int) -> bool:
+    """Whether the axes of a feature map are plausible in this order, as in (7, 7, 512) but not in (512, 7, 7)."""
     side = max(height, width)
-    return last > side and (height == width or last >= 2 * side)
+    return channels > side and (height == width or channels >= 2 * side)
 
 
 def _indexable(value: Any) -> Any:

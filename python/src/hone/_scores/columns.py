@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from ..errors import log
-from .arrays import WIDE, array
+from .arrays import HASH_ABOVE_COLUMNS, array
 
 
 def column_names(table: Any) -> list[Any]:
@@ -46,7 +46,9 @@ def without_empty_columns(first: Any, second: Any) -> tuple[Any, Any, Any]:
 
     Other tables are unchanged, and the numbers are None.
     """
-    if not all(hasattr(side, "tocsr") and side.shape[-1] == first.shape[-1] > WIDE for side in (first, second)):
+    if not all(
+        hasattr(side, "tocsr") and side.shape[-1] == first.shape[-1] > HASH_ABOVE_COLUMNS for side in (first, second)
+    ):
         return first, second, None
 
     kept = np.union1d(first.nonzero()[1], second.nonzero()[1])

@@ -8,10 +8,12 @@ from typing import Any
 import numpy as np
 
 from ..errors import log
-from .arrays import CHUNK, WIDE, Floats, Indices, Matrix, Pool, array, classes, unit
+from .arrays import CHUNK, HASH_ABOVE_COLUMNS, Floats, Indices, Matrix, Pool, array, classes, unit
 from .columns import aligned, column_names
 
 WIDEST = 2048  # wider embeddings are projected at random, which bounds the d x d matrix of influence
+SOFTMAX_TOLERANCE = 0.05  # how far the sum of a row of probabilities may be from 1
+MIN_ROWS_TO_WARN = 10  # that they all have the same predicted class
 HASHES = 4  # the sums to which each hashed column is added, so that two columns hardly ever share all
 
 
@@ -42,9 +44,8 @@ class Examples:
         self.rows = matrix.rows
         self.width = matrix.width
 
-        # Reduce the embeddings to at most WIDEST columns by a dense projection. Beyond WIDE columns, a larger number,
-        # its matrix would take too much memory, so they are hashed instead.
-        self._embeddings = Hashed(matrix) if self.width > WIDE else matrix
+        # Embeddings keep up to WIDEST columns. Wider ones are projected to that, by a matrix or by hashing.
+        self._embeddings = Hashed(matrix) if self.width > HASH_ABOVE_COLUMNS else matrix
         self.projection: Floats | None = None
         if self._embeddings.width > WIDEST:
             self.projection = np.random.default_rng(0).standard_normal((self.width, WIDEST), np.float32) / WIDEST**0.5
@@ -96,7 +97,7 @@ class Examples:
         """The probabilities of some rows. Raises if they are not those of a softmax."""
         assert self.probabilities is not None
         probabilities = self.probabilities[rows]
-        if probabilities.min() < 0 or np.abs(probabilities.sum(axis=1) - 1).max() > 0.05:
+        if probabilities.min() < 0 or np.abs(probabilities.sum(axis=1) - 1).max() > SOFTMAX_TOLERANCE:
             raise ValueError(
                 f"the rows of {self.probabilities.name} do not sum to 1 or have negative values: apply softmax to "
                 "logits; for regression, detection and multi-label tasks, pass None instead, with targets= for "
@@ -105,14 +106,18 @@ class Examples:
 
         return probabilities
 
-    def warn_of_one_class(self, predicted: Indices) -> None:
+    def warn_of_one_class(self, predicted_classes: Indices) -> None:
         """Warns if the model gives many examples all the same class."""
-        if self.probabilities and len(predicted) >= 10 and (predicted == predicted[0]).all():
+        if (
+            self.probabilities
+            and len(predicted_classes) >= MIN_ROWS_TO_WARN
+            and (predicted_classes == predicted_classes[0]).all()
+        ):
             log.warning(
                 "the model predicts the one class %d for all %d rows of %s, so they say little: unless the other "
                 "classes are that rare, check the model and its inputs, or pass None instead",
-                predicted[0],
-                len(predicted),
+                predicted_classes[0],
+                len(predicted_classes),
                 self.probabilities.name,
             )
 
@@ -130,7 +135,6 @@ def _has_one_column(value: Any) -> bool:
     return tuple(shape[1:]) in ((), (1,))
 
 
-# In these functions, ``made`` is the synthetic training samples, and ``real`` the real examples.
 def read_pair(embeddings: Any, probabilities: Any, real_embeddings: Any, real_probabilities: Any) -> list[Examples]:
     """The samples and the real examples, with their columns in the same order."""
     return [
@@ -143,19 +147,19 @@ def read_pair(embeddings: Any, probabilities: Any, real_embeddings: Any, real_pr
     ]
 
 
-def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
-    """Checks that both sets fit together, numbers their classes, and returns the names of the classes."""
-    if made.width != real.width:
+def number_classes(synthetic: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
+    """Validates both sets, sets their ``labels`` to class numbers, and returns the names of the classes."""
+    if synthetic.width != real.width:
         raise ValueError(
-            f"embeddings have {made.width} columns and real_embeddings {real.width}: "
+            f"embeddings have {synthetic.width} columns and real_embeddings {real.width}: "
             "compute both with the same layer of the same model"
         )
 
-    widths = {side.probabilities.width for side in (made, real) if side.probabilities}
+    widths = {side.probabilities.width for side in (synthetic, real) if side.probabilities}
     if len(widths) > 1:
         raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
 
-    for side in (made, real):
+    for side in (synthetic, real):
         side.centre()  # raises for identical embeddings
         if side.probabilities:  # raises for logits and regression outputs
             predicted = [side.predicted(rows).argmax(axis=1) for rows in side.chunks(np.arange(side.rows))]
@@ -164,67 +168,70 @@ def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any
     if labels is None:
         if real_labels is not None:
             raise ValueError("real_labels need labels of the training samples, too")
-        if made.probabilities or real.probabilities:
+        if synthetic.probabilities or real.probabilities:
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
 
         # Without labels, all examples form one class.
-        made.labels[:] = 0
+        synthetic.labels[:] = 0
         real.labels[:] = 0
-        made.probabilities = None
+        synthetic.probabilities = None  # turns influence off, which needs those of both sides
         return ["all"]
 
-    return _number_labels(made, real, labels, real_labels, max(widths, default=0))
+    return _number_labels(synthetic, real, labels, real_labels, max(widths, default=0))
 
 
-def _number_labels(made: Examples, real: Examples, labels: Any, real_labels: Any, columns: int) -> list[Any]:
+def _number_labels(synthetic: Examples, real: Examples, labels: Any, real_labels: Any, columns: int) -> list[Any]:
     """Sets both sides' class numbers, and returns the classes. ``columns`` is the width of the probabilities, or 0."""
     # With probabilities, the classes are their columns: by name if all labels are column names, and else by number.
     # Without them, the classes are numbered as they occur.
-    names = made.class_names or real.class_names
+    names = synthetic.class_names or real.class_names
     real_labels = aligned("real_labels", real_labels, names or column_names(labels))  # these may be one-hot
     labels = aligned("labels", labels, names)
     one_hot = any(len(getattr(side, "shape", ())) == 2 and side.shape[1] > 1 for side in (labels, real_labels))
 
-    # Try the names first, and then the numbers. classes() adds each label that it does not find to known.
+    # Number the labels by the names and, if one is not among them, start again with the numbers. classes() adds
+    # each label that it does not find to known:
+    #
+    #   column names  columns  labels    known
+    #   cat, dog      2        dog, cat  cat: 0, dog: 1
+    #   cat, dog      2        1, 0      0: 0, 1: 1
+    #   none          0        dog, cat  dog: 0, cat: 1
     for keys in ([] if one_hot else names, range(columns)):
         known = {key: number for number, key in enumerate(keys)}
-        made.labels = classes("labels", labels, made.rows, known)
+        synthetic.labels = classes("labels", labels, synthetic.rows, known)
         if real_labels is not None:
             real.labels = classes("real_labels", real_labels, real.rows, known)
         if len(known) == len(keys):  # every label was among the keys
             break
 
-    if made.labels.min() < 0:
-        raise ValueError(f"labels[{made.labels.argmin()}] is missing: every training sample needs its class")
+    if synthetic.labels.min() < 0:
+        raise ValueError(f"labels[{synthetic.labels.argmin()}] is missing: every training sample needs its class")
     if columns and len(known) > columns:
         raise ValueError(
             f"the label {list(known)[columns]!r} is not a column of the probabilities: use 0 to {columns - 1}"
         )
-    if real.labels.max() >= 0 and not np.isin(real.labels, made.labels).any():
+    if real.labels.max() >= 0 and not np.isin(real.labels, synthetic.labels).any():
         raise ValueError("labels and real_labels have no class in common: use the same class names")
     return list(known)
 
 
-def guess_classes(made: Examples, real: Examples, count: int) -> None:
-    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid.
-
-    Here and below, ``count`` is the number of classes.
-    """
+def guess_classes(synthetic: Examples, real: Examples, class_count: int) -> None:
+    """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
     missing = np.flatnonzero(real.labels < 0)
     if len(missing):
-        affinity = class_affinity(made, real, count)
-        for rows in real.chunks(missing, count):
+        affinity = class_affinity(synthetic, real, class_count)
+        for rows in real.chunks(missing, class_count):
             real.labels[rows] = affinity(rows).argmax(axis=1)
 
 
-def class_affinity(made: Examples, real: Examples, count: int) -> Callable[[Indices], Floats]:
+def class_affinity(synthetic: Examples, real: Examples, class_count: int) -> Callable[[Indices], Floats]:
     """A function from real rows to their probabilities or, without those, their cosines to the classes' centroids."""
     if real.probabilities:
         return real.predicted
 
-    centroids: Floats = np.zeros((count, min(made.width, WIDEST)), np.float32)
-    for rows in made.chunks(np.arange(made.rows)):
-        np.add.at(centroids, made.labels[rows], made.directions(rows))
+    centroids: Floats = np.zeros((class_count, min(synthetic.width, WIDEST)), np.float32)
+    for rows in synthetic.chunks(np.arange(synthetic.rows)):
+        np.add.at(centroids, synthetic.labels[rows], synthetic.directions(rows))
 
     directions = unit(centroids)
     return lambda rows: real.directions(rows) @ directions.T

@@ -4,8 +4,11 @@ The objective is weighted facility location: the sum, over examples, of the unce
 the nearest labelled example. It is submodular, so an example's gain only falls as others are chosen.
 
 The pool is all real examples, and a row is one of them. ``known`` lists the rows that a person has answered, and
-``outside`` those of them that were declared out of scope. Each row has a weight, the value of covering it, and a scale,
-which multiplies the gain of choosing it. _merge_duplicates, _sample and _choose change these arrays in place.
+``outside`` those of them that were declared out of scope, or is None if the caller uses no scope.
+
+    gain(row) = own_value[row] * sum over rows r of weights[r] * max(0, kernel(row, r) - covered[r])
+
+_merge_duplicates, _sample and _choose change ``weights`` in place, and _choose also ``own_value``.
 """
 
 from __future__ import annotations
@@ -22,12 +25,12 @@ from .arrays import Floats, Indices, array, unit
 from .examples import WIDEST, Examples
 
 BLOCK = 5000  # candidates whose kernel matrix is in memory at once
-CANDIDATES = 16  # for each example that is chosen, if that makes more than one block
-BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance; halved where embeddings are half of a vector
+CANDIDATES_PER_CHOICE = 16  # but at least one block of them
+BANDWIDTH = 0.5  # of the kernel, relative to the mean cosine distance
 FLOOR = 1e-3  # added to every weight, relative to their mean: certain examples are still covered, last
-SKETCH = 24  # dimensions of the random projection by which candidates are split into blocks
-REFRESHED = 32  # gains that are recomputed at a time
-NARROW = 16  # embeddings with fewer dimensions are compared by their length too
+SKETCH_DIMENSIONS = 24  # dimensions of the random projection by which candidates are split into blocks
+GAINS_PER_REFRESH = 32  # gains that are recomputed at a time
+FEW_DIMENSIONS = 16  # embeddings with fewer dimensions are compared by their length too
 UNCERTAIN_SHARE = 0.5  # the least confident share of the pool, whose prior probability of being in scope is below 1
 MAX_ANSWERS = 2000  # labelled rows to which the scope is fitted; their kernel matrix is inverted
 RIDGE = 0.1  # the regularisation of that fit
@@ -56,13 +59,13 @@ def select(
 
     # In detection, the value of a label is proportional to the uncertain objects in the labelled image itself.
     # Callers pass that as ``uncertainty``.
-    scale = np.ones(pool.rows) if uncertainty is None else weights.copy()
+    own_value = np.ones(pool.rows) if uncertainty is None else weights.copy()
 
     distinct = _merge_duplicates(pool, known, weights)
     count = min(n, len(distinct))
     chosen = []
     if count:
-        chosen = _choose(pool, centre, distinct, known, count, weights=weights, scale=scale, outside=outside)
+        chosen = _choose(pool, centre, distinct, known, count, weights=weights, own_value=own_value, outside=outside)
 
     if count < n:
         log.warning(
@@ -76,27 +79,12 @@ def select(
     return chosen
 
 
-def _choose(
-    pool: Examples,
-    centre: Floats,
-    rows: Indices,
-    known: Indices,
-    n: int,
-    *,
-    weights: Floats,
-    scale: Floats,
-    outside: Any,
-) -> list[int]:
-    """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
-    # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
-    random = np.random.default_rng(len(known))
-    candidates = _sample(rows, weights, max(BLOCK, CANDIDATES * n), random)
-    probe = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
-
+def _direction_function(pool: Examples, centre: Floats, probe: Indices) -> Callable[[Indices], Floats]:
+    """A function from rows to the vectors that the kernel compares. ``probe`` is a random subset of the rows."""
     # In few dimensions the angle alone carries too little information. An extra constant coordinate makes the angle
     # depend on the length too.
     lift = 0.0
-    if pool.width < NARROW:
+    if pool.width < FEW_DIMENSIONS:
         lift = float(np.sqrt(np.square(pool.embeddings(probe) - centre).sum(axis=1).mean()))
 
     def directions(rows: Indices) -> Floats:
@@ -109,16 +97,39 @@ def _choose(
             vectors = unit(np.hstack([vectors, np.sqrt(pool.predicted(rows))]))
         return vectors
 
+    return directions
+
+
+def _choose(
+    pool: Examples,
+    centre: Floats,
+    rows: Indices,
+    known: Indices,
+    n: int,
+    *,
+    weights: Floats,
+    own_value: Floats,
+    outside: Any,
+) -> list[int]:
+    """The ``n`` rows with the highest marginal gains, by greedy selection within each block of candidates."""
+    # Draw the candidates, and up to 1,000 rows from which to estimate the spread of the embeddings.
+    random = np.random.default_rng(len(known))
+    candidates = _sample(rows, weights, max(BLOCK, CANDIDATES_PER_CHOICE * n), random)
+    probe = np.sort(random.choice(pool.rows, min(pool.rows, 1000), replace=False))
+
+    directions = _direction_function(pool, centre, probe)
+
     # The mean cosine between pairs of unit vectors is the squared length of their mean.
     mean_direction = directions(probe).mean(axis=0)
     mean_distance = max(1 - float(mean_direction @ mean_direction), 1e-3)
+    # With probabilities, the embedding is only half of each direction, so the bandwidth is halved.
     bandwidth = BANDWIDTH / (2 if pool.probabilities else 1) * mean_distance
 
     if outside is not None:
         answered = random.permutation(known)[:MAX_ANSWERS]
         in_scope = _in_scope(pool, directions, candidates, answered, outside=outside, bandwidth=bandwidth)
         weights[candidates] *= in_scope
-        scale[candidates] *= in_scope
+        own_value[candidates] *= in_scope
 
     # A min-heap of the n highest gains so far, as (gain, -rank in its block, row): of equal gains, the earlier wins.
     best: list[tuple[float, int, int]] = []
@@ -133,7 +144,7 @@ def _choose(
 
         kernel = _kernel(vectors @ vectors.T, bandwidth)
         covered = _kernel(nearest, bandwidth)
-        gains = _greedy(kernel, covered, weights[block].astype(np.float32), scale[block])
+        gains = _greedy(kernel, covered, weights[block].astype(np.float32), own_value[block])
         for rank, (gain, index) in enumerate(gains):
             entry = (gain, -rank, int(block[index]))
             if len(best) < n:
@@ -277,7 +288,7 @@ def _blocks(
         return
 
     rows = np.concatenate([candidates, known])
-    projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH), np.float32)
+    projection = random.standard_normal((directions(rows[:1]).shape[1], SKETCH_DIMENSIONS), np.float32)
     sketch = np.concatenate([directions(part) @ projection for part in pool.chunks(rows)])
 
     # A region has ascending positions in ``rows``, so its ``count`` candidates precede its labelled rows.
@@ -307,14 +318,14 @@ def _kernel(cosines: Floats, bandwidth: float) -> Floats:
     return cosines
 
 
-def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> Iterator[tuple[float, int]]:
-    """Yields the gain and position of each candidate, by lazy greedy selection. ``scale`` multiplies the gains.
+def _greedy(kernel: Floats, covered: Floats, weights: Floats, own_value: Floats) -> Iterator[tuple[float, int]]:
+    """Yields the gain and position of each candidate, by lazy greedy selection. ``own_value`` multiplies the gains.
 
     ``kernel`` has the similarities among the candidates, and ``covered`` each one's to its nearest labelled example.
     """
 
     def gains(index: Indices) -> Floats:
-        found: Floats = np.maximum(kernel[index] - covered, 0) @ weights * scale[index]
+        found: Floats = np.maximum(kernel[index] - covered, 0) @ weights * own_value[index]
         return found
 
     np.fill_diagonal(kernel, 1)  # also for an example at the centre, which has no direction
@@ -322,12 +333,12 @@ def _greedy(kernel: Floats, covered: Floats, weights: Floats, scale: Floats) -> 
 
     # ``bounds`` holds each candidate's last computed gain. Gains only fall, so it is an upper bound, and only the
     # highest stale ones need recomputing. ``fresh`` marks those that are exact; a chosen candidate has the bound -1.
-    bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // REFRESHED)])
+    bounds = np.concatenate([gains(index) for index in np.array_split(all_rows, 1 + len(kernel) // GAINS_PER_REFRESH)])
     fresh = np.ones(len(kernel), bool)
 
     for _ in all_rows:
         while not fresh[best := int(bounds.argmax())]:
-            stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:REFRESHED]
+            stale = np.argsort(np.where(fresh, 1, -bounds), kind="stable")[:GAINS_PER_REFRESH]
             stale = stale[~fresh[stale]]
             bounds[stale] = gains(stale)
             fresh[stale] = True

@@ -29,39 +29,44 @@ RIDGE = 1 / 2000  # the regression's L2 penalty, for each sample
 SHARPNESS = 8  # turns the regression's outputs into logits
 
 Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
-"""From weights and two sets of real examples: each sample's value for the first set, and the loss on the second."""
+"""``values, loss = evaluate(weights, fitted, held_out)``, where the last two are positions of real examples.
+
+``values`` has each sample's value for the fitted examples, and ``loss`` is that on the held-out ones.
+"""
 
 
-def weigh(made: Examples, real: Examples, count: int) -> Floats:
-    """See :func:`hone.sample_weights`. ``made`` is the synthetic samples, and ``count`` the number of classes."""
+def weigh(synthetic: Examples, real: Examples, class_count: int) -> Floats:
+    """See :func:`hone.sample_weights`."""
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
 
     # Note which real examples have true labels, before guess_classes fills in the others.
     labelled = real.labels >= 0
-    guess_classes(made, real, count)
+    guess_classes(synthetic, real, class_count)
     random = np.random.default_rng(0)
-    weights = np.ones(made.rows)
+    weights = np.ones(synthetic.rows)
 
     # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
-    blocks = max(1, made.rows // max(BLOCK, PER_CLASS * count))
-    for block in np.array_split(random.permutation(made.rows), blocks):
-        rows = random.permutation(real.rows)
-        rows = rows[np.argsort(~labelled[rows], kind="stable")[:MAX_REAL]]  # the labelled ones first
+    blocks = max(1, synthetic.rows // max(BLOCK, PER_CLASS * class_count))
+    for block in np.array_split(random.permutation(synthetic.rows), blocks):
+        real_rows = random.permutation(real.rows)
+        real_rows = real_rows[np.argsort(~labelled[real_rows], kind="stable")[:MAX_REAL]]  # the labelled ones first
 
-        embeddings = made.embeddings(block)
-        labels = made.labels[block]
-        real_embeddings = real.embeddings(rows)
-        real_labels = real.labels[rows]
-        groups = [group for group in by_class(labels, count) if len(group)]
+        embeddings = synthetic.embeddings(block)
+        labels = synthetic.labels[block]
+        real_embeddings = real.embeddings(real_rows)
+        real_labels = real.labels[real_rows]
+        groups = [group for group in by_class(labels, class_count) if len(group)]
 
-        matching = _matching(embeddings, labels, real_embeddings, real_labels, count)
+        matching = _matching(embeddings, labels, real_embeddings, real_labels, class_count)
         weights[block] = _fit(matching, weights[block], groups, real_labels, MATCHING)
 
-        known = int(labelled[rows].sum())
-        if known >= 2:
-            influence = _influence(embeddings, labels, real_embeddings[:known], real_labels[:known], count)
-            weights[block] = _fit(influence, weights[block], groups, real_labels[:known], INFLUENCE)
+        labelled_count = int(labelled[real_rows].sum())
+        if labelled_count >= 2:
+            influence = _influence(
+                embeddings, labels, real_embeddings[:labelled_count], real_labels[:labelled_count], class_count
+            )
+            weights[block] = _fit(influence, weights[block], groups, real_labels[:labelled_count], INFLUENCE)
 
     if np.allclose(weights, 1):
         log.warning("no weights bring the samples closer to held-out real examples, so all weights are 1")
@@ -69,20 +74,20 @@ def weigh(made: Examples, real: Examples, count: int) -> Floats:
 
 
 def _fit(
-    evaluate: Evaluate, start: Floats, groups: list[Indices], labels: Indices, schedule: tuple[int, float]
+    evaluate: Evaluate, start: Floats, groups: list[Indices], real_labels: Indices, schedule: tuple[int, float]
 ) -> Floats:
     """Fits weights by exponentiated updates, with two-fold early stopping.
 
     Each half of the real examples fits weights, which the other half evaluates. Returns the mean of the two sets of
     weights at the step with the lowest total held-out loss. ``groups`` has the samples of each class, whose weights
-    keep the mean 1, and ``labels`` the classes of the real examples.
+    keep the mean 1.
     """
-    steps, rate = schedule
+    max_steps, rate = schedule
 
     def path(fitted: Indices, held_out: Indices) -> Iterator[tuple[float, Floats]]:
         """Yields the held-out loss and the weights at each step."""
         weights = start
-        for _ in range(steps + 1):
+        for _ in range(max_steps + 1):
             values, loss = evaluate(weights, fitted, held_out)
             yield loss, weights
 
@@ -91,17 +96,17 @@ def _fit(
                 weights[rows] *= np.exp(rate * (percentiles(values[rows]) - 0.5))
                 weights[rows] /= weights[rows].mean()
 
-    order = np.argsort(labels, kind="stable")  # so that both halves have each class
+    order = np.argsort(real_labels, kind="stable")  # so that both halves have each class
     even = order[::2]
     odd = order[1::2]
 
-    # Each step is a pair with the (loss, weights) of both folds.
-    paired_steps = zip(path(even, odd), path(odd, even))
-    (_, first), (_, second) = min(paired_steps, key=lambda step: step[0][0] + step[1][0])
-    return (first + second) / 2
+    # A step is ((even_loss, even_weights), (odd_loss, odd_weights)). Take the one with the lowest sum of losses.
+    steps = zip(path(even, odd), path(odd, even))
+    (_, even_weights), (_, odd_weights) = min(steps, key=lambda step: step[0][0] + step[1][0])
+    return (even_weights + odd_weights) / 2
 
 
-def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, class_count: int) -> Evaluate:
     """The loss is the squared maximum mean discrepancy within classes, and a sample's value its witness function.
 
     That is the sample's mean kernel to the real examples minus that to the other samples: it is high where samples
@@ -109,7 +114,7 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
     """
     # Each class's kernel has a row per sample, and a column per sample and then per real example.
     classes = []
-    for sample_rows, real_rows in zip(by_class(labels, count), by_class(real_labels, count)):
+    for sample_rows, real_rows in zip(by_class(labels, class_count), by_class(real_labels, class_count)):
         if len(sample_rows) > 1 and len(real_rows) > 1:
             samples = synthetic[sample_rows]
             classes.append((sample_rows, real_rows, Kernel(samples, real[real_rows])(samples)))
@@ -133,7 +138,7 @@ def _matching(synthetic: Floats, labels: Indices, real: Floats, real_labels: Ind
     return evaluate
 
 
-def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, count: int) -> Evaluate:
+def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: Indices, class_count: int) -> Evaluate:
     """The loss is the log loss of a weighted ridge regression, and a sample's value its influence on that loss."""
     # Approximate a Gaussian kernel with random Fourier features, and regress the one-hot labels on them.
     random = np.random.default_rng(0)
@@ -144,7 +149,7 @@ def _influence(synthetic: Floats, labels: Indices, real: Floats, real_labels: In
 
     # x has the features and y the one-hot labels, with a row per sample; real_x and real_y a row per real example.
     x, real_x = (np.cos((side - centre) @ frequencies + phases) * (2 / FEATURES) ** 0.5 for side in (synthetic, real))
-    y, real_y = (np.equal.outer(side, np.arange(count)).astype(np.float32) for side in (labels, real_labels))
+    y, real_y = (np.equal.outer(side, np.arange(class_count)).astype(np.float32) for side in (labels, real_labels))
 
     def evaluate(weights: Floats, fitted: Indices, held_out: Indices) -> tuple[Floats, float]:
         # Solve the weighted ridge regression.

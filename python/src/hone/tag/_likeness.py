@@ -26,7 +26,9 @@ from .views import Array
 
 T = TypeVar("T")
 
-RECENT_ROUNDS = 3  # older samples would keep the scores from vanishing once the recent ones match
+# Only recent samples are scored. Once they are distributed like the real images, all score 0.5 and steering stops;
+# older samples would keep showing a gap.
+RECENT_ROUNDS = 3
 MAX_PER_ROUND = 1000  # the most samples of one round that are scored
 MAX_REAL = 1500  # the most real images, or crops of them, that are embedded
 BATCH = 32  # images per call of the encoder
@@ -36,6 +38,7 @@ DECODED_SIDE = 1024
 ZOOMS = (1, 2, 4, 8, 16)  # at zoom z, a sample corresponds to a crop with 1/z of a real image's width and height
 PROBE = 64  # the samples, and the real images, from which the zoom is chosen
 CLEARLY_NEARER = 0.8  # crops replace whole images if their distance to the samples is below this share
+# The members that may hold a sample's image, by preference: "image.png", others such as "image.jpg", then bare "jpg".
 IMAGE_NAMES = ["image.png", *(prefix + kind[1:] for prefix in ("image.", "") for kind in sorted(EXTENSIONS))]
 
 
@@ -81,7 +84,8 @@ class Scorer:
             print(f"The encoder compares the samples with crops of 1/{zoom} of the real images' size.", file=sys.stderr)
 
         photographs = (image for _, image in _images(real, real_digests))
-        crops = _crops(photographs, self._size, zoom, each=min(zoom**2, MAX_REAL // len(real_digests)))
+        # An image has room for about zoom² crops.
+        crops = _crops(photographs, self._size, zoom, crops_per_image=min(zoom**2, MAX_REAL // len(real_digests)))
         self._real = _embed(encoder, crops, self._size)
 
     def score(self, data: Dataset, last_round: int) -> tuple[list[str], Array]:
@@ -113,7 +117,7 @@ def choose_zoom(encoder: Encoder, real: list[Image.Image], samples: list[Image.I
     generated = unit(_embed(encoder, samples, size))
     distances = []
     for zoom in zooms:
-        crops = unit(_embed(encoder, _crops(real, size, zoom, each=1), size))
+        crops = unit(_embed(encoder, _crops(real, size, zoom, crops_per_image=1), size))
         # Crops need only lie among the samples: the first round's ranges may be much too wide.
         distances.append(1 - (crops @ generated.T).max(axis=1).mean())
 
@@ -121,7 +125,9 @@ def choose_zoom(encoder: Encoder, real: list[Image.Image], samples: list[Image.I
     return zooms[np.argmin(distances)] if crops_are_nearer else 1
 
 
-def _crops(images: Iterable[Image.Image], size: tuple[int, int], zoom: int, *, each: int) -> Iterator[Image.Image]:
+def _crops(
+    images: Iterable[Image.Image], size: tuple[int, int], zoom: int, *, crops_per_image: int
+) -> Iterator[Image.Image]:
     """Random crops with the aspect ratio of ``size``; whole images at a zoom of 1."""
     if zoom == 1:
         yield from images
@@ -131,14 +137,14 @@ def _crops(images: Iterable[Image.Image], size: tuple[int, int], zoom: int, *, e
     for image in images:
         scale = min(image.width / size[0], image.height / size[1]) / zoom
         width, height = (max(1, round(side * scale)) for side in size)
-        for _ in range(each):
+        for _ in range(crops_per_image):
             left = int(random.integers(image.width - width + 1))
             top = int(random.integers(image.height - height + 1))
             yield image.crop((left, top, left + width, top + height))
 
 
 def _embed(encoder: Encoder, images: Iterable[Image.Image], size: tuple[int, int]) -> Array:
-    # At the samples' size, real images have no finer detail, which noisy samples would resemble most.
+    # Shrink real images too: otherwise their fine detail makes noisy samples look the most real.
     resized = (image.resize(size, Image.Resampling.BICUBIC) for image in images)
     return np.concatenate([encoder.look(batch) for batch in _batches(resized)])
 

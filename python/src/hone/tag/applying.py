@@ -45,54 +45,55 @@ def apply(
     folder has grown, :func:`check` asks for a few more.
     """
     folder = Folder(tagger)
-    learnt = folder.read()
+    trained = folder.read()
     table = find(pictures, column)
     distinct = table.distinct
     answers = folder.answers()
-    count = checked(distinct, answers)
+    checked_count = checked(distinct, answers)
 
-    if count < LEAST:
+    if checked_count < LEAST:
         raise HoneError(
-            f"{count} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: taggers can be "
-            f"confidently wrong on real images. To label some by hand: hone tag check {shlex.quote(pictures)}"
+            f"{checked_count} of these {len(distinct)} images are checked, but shares need {LEAST}, ideally 50: "
+            "taggers can be confidently wrong on real images. To label some by hand: "
+            f"hone tag check {shlex.quote(pictures)}"
         )
 
     # The images are in a fixed random order, with the checked ones first, so any prefix is a random sample.
     total = len(distinct)
     if not tags:
-        distinct = distinct[: max(MAX_FOR_SHARES, count)]
+        distinct = distinct[: max(MAX_FOR_SHARES, checked_count)]
     with Progress("pictures seen", len(distinct)) as progress:
-        features = folder.seen(views(learnt.encoders), distinct, progress.at)
+        features = folder.seen(views(trained.encoders), distinct, progress.at)
 
     # Estimate each factor that has enough answers other than "cannot tell". The fixed seed makes the result repeatable.
     judged: dict[str, Judged] = {}
     reports = []
     skipped = []
-    for name, factor in learnt.factors.items():
-        labels = [answers[picture.digest].get(name) or UNCLEAR for picture in distinct[:count]]
-        clear = count - labels.count(UNCLEAR)
-        if clear < LEAST:
-            skipped.append({"factor": name, "checked": clear, "unclear": count - clear})
+    for name, factor in trained.factors.items():
+        labels = [answers[picture.digest].get(name) or UNCLEAR for picture in distinct[:checked_count]]
+        clear_answers = checked_count - labels.count(UNCLEAR)
+        if clear_answers < LEAST:
+            skipped.append({"factor": name, "checked": clear_answers, "unclear": checked_count - clear_answers})
             continue
 
-        estimate = judge(factor, features, np.arange(count), labels, np.random.default_rng(0))
+        estimate = judge(factor, features, np.arange(checked_count), labels, np.random.default_rng(0))
         judged[name] = estimate
-        reports.append(_factor_report(name, estimate, clear, len(distinct)))
+        reports.append(_factor_report(name, estimate, clear_answers, len(distinct)))
 
     if tags:
-        _write_tags(tags, table, distinct, judged, _excluded(learnt.factors))
+        _write_tags(tags, table, distinct, judged, _excluded(trained.factors))
     if observations:
         _write_counts(observations, judged, min(things or total, total))
 
     return {
         "pictures": total,
         "seen": len(distinct),
-        "checked": count,
+        "checked": checked_count,
         "factors": reports,
         "unclear": skipped,
         "tags": tags,
         "observations": observations,
-        "space": learnt.space,
+        "space": trained.space,
     }
 
 
@@ -101,7 +102,7 @@ def checked(distinct: Sequence[Picture], answers: Answers) -> int:
     return next((index for index, picture in enumerate(distinct) if picture.digest not in answers), len(distinct))
 
 
-def _factor_report(name: str, estimate: Judged, checked: int, pictures: int) -> dict[str, Any]:
+def _factor_report(name: str, estimate: Judged, clear_answers: int, pictures: int) -> dict[str, Any]:
     """One factor's entry in the result of :func:`apply`."""
     shares = estimate.shares
     levels = [
@@ -112,11 +113,11 @@ def _factor_report(name: str, estimate: Judged, checked: int, pictures: int) -> 
     return {
         "factor": name,
         "levels": levels,
-        "checked": checked,
+        "checked": clear_answers,
         "right": estimate.right,
         "view": estimate.view,
         # Checked images are tagged by their answers, so the tagger has added nothing unless there are more tags.
-        "tagged": round(tagged / pictures, 4) if tagged > checked else 0.0,
+        "tagged": round(tagged / pictures, 4) if tagged > clear_answers else 0.0,
     }
 
 

@@ -141,7 +141,8 @@ class Folder:
         """Appends an answer and syncs it to disk."""
         line = json.dumps({"picture": picture.digest, "name": picture.name, "levels": levels}, ensure_ascii=False)
         with (self.place / "checks.ndjson").open("ab+") as file:
-            # End a last line that was truncated, so that it does not corrupt this one.
+            # End a last line that was truncated, so that it does not corrupt this one. It is then no longer the last,
+            # so answers() asks the user to fix or delete it.
             if file.tell():
                 file.seek(-1, os.SEEK_END)
                 if file.read(1) != b"\n":

@@ -1,8 +1,7 @@
 """Evaluates one factor on real images: selects a tagger, estimates the shares, and assigns confident tags.
 
 A tagger is a classifier of the factor's levels, trained on generated samples. There is one for each view, a feature
-extractor. A checked image is a real image that a person has labelled. ``Levels`` is an array of integers: level indices
-or, for ``checked``, positions among the images.
+extractor. A checked image is a real image that a person has labelled.
 """
 
 from __future__ import annotations
@@ -18,6 +17,9 @@ from .shares import Shares, by_strata, moved
 from .views import Array
 
 __all__ = ["LEAST", "NONE", "Factor", "Judged", "doubted", "judge"]
+
+Positions = Levels
+"""An array of integers that are positions among the images, and not level indices."""
 
 NONE = "none of these"
 """The answer for an image that shows none of the space's levels."""
@@ -73,17 +75,21 @@ class Judged:
 
 
 def judge(
-    factor: Factor, seen: Mapping[str, Array], checked: Levels, answers: Sequence[str], random: np.random.Generator
+    factor: Factor,
+    seen: Mapping[str, Array],
+    checked: Positions,
+    answers: Sequence[str],
+    random: np.random.Generator,
 ) -> Judged:
     """Estimates shares and tags, given the human ``answers`` for the images at the positions ``checked``.
 
     ``seen`` has the features by view, with a row per image.
     """
     levels = [*factor.levels, *(other for other in (NONE, UNCLEAR) if other in answers)]
-    truth = np.array([levels.index(answer) for answer in answers])
+    answered_levels = np.array([levels.index(answer) for answer in answers])
     clear = np.array([answer != UNCLEAR for answer in answers])
     clear_rows = checked[clear]
-    clear_labels = truth[clear]
+    clear_labels = answered_levels[clear]
 
     # Choose the view, or feature extractor, whose tagger does best on the answers other than UNCLEAR.
     by_view = {view: tagger.chances(seen[view]) for view, tagger in factor.taggers.items()}
@@ -97,13 +103,13 @@ def judge(
 
     # If few images can be tagged, try a tagger that is retrained with the checked images. It replaces the first one for
     # the tags if it tags more, and for the shares if it is clearly more accurate.
-    confident, tags = _confident_tags(probabilities, clear_rows, clear_labels)
+    confident, predicted_levels = _confident_tags(probabilities, clear_rows, clear_labels)
     if confident.mean() < RETRAIN_BELOW:
         retrained = _retrain_with_checked(factor, view, seen[view], clear_rows, clear_labels)
-        confident_after, tags_after = _confident_tags(retrained, clear_rows, clear_labels)
+        confident_after, levels_after = _confident_tags(retrained, clear_rows, clear_labels)
         if confident_after.mean() > confident.mean():
             confident = confident_after
-            tags = tags_after
+            predicted_levels = levels_after
         if (retrained.argmax(axis=1)[clear_rows] == clear_labels).sum() > right + CLEARLY_BETTER:
             strata = retrained.argmax(axis=1)
             adjusted = retrained
@@ -111,64 +117,66 @@ def judge(
     # NONE and UNCLEAR get the probability 0.
     padded = np.zeros((len(probabilities), len(levels)))
     padded[:, : probabilities.shape[1]] = adjusted
-    shares = by_strata(strata, padded, checked, truth, random)
+    shares = by_strata(strata, padded, checked, answered_levels, random)
 
     # A person's answer overrides the tag of a checked image.
-    labels = [levels[level] if is_confident else "" for level, is_confident in zip(tags, confident)]
+    tag_names = [levels[level] if is_confident else "" for level, is_confident in zip(predicted_levels, confident)]
     for index, answer in zip(checked, answers):
-        labels[index] = "" if answer == UNCLEAR else answer
-    return Judged(view, right, levels, shares, labels)
+        tag_names[index] = "" if answer == UNCLEAR else answer
+    return Judged(view, right, levels, shares, tag_names)
 
 
-def _best_view(by_view: Mapping[str, Array], checked: Levels, truth: Levels) -> str:
+def _best_view(by_view: Mapping[str, Array], checked_rows: Positions, answered_levels: Levels) -> str:
     """The view whose tagger is most accurate, with ties broken by log-likelihood."""
 
     def score(view: str) -> tuple[int, float]:
-        probabilities = by_view[view][checked]
-        known = truth < probabilities.shape[1]  # leaves out NONE, for which a tagger has no column
-        log_likelihood = np.log(probabilities[known, truth[known]] + 1e-3).sum()
-        return int((probabilities.argmax(axis=1) == truth).sum()), float(log_likelihood)
+        probabilities = by_view[view][checked_rows]
+        known = answered_levels < probabilities.shape[1]  # leaves out NONE, for which a tagger has no column
+        log_likelihood = np.log(probabilities[known, answered_levels[known]] + 1e-3).sum()
+        return int((probabilities.argmax(axis=1) == answered_levels).sum()), float(log_likelihood)
 
     return max(by_view, key=score)
 
 
-def _confident_tags(probabilities: Array, checked: Levels, truth: Levels) -> tuple[Array, Levels]:
-    """A mask of the images that are confident enough to tag, and the predicted levels."""
+def _confident_tags(probabilities: Array, checked_rows: Positions, answered_levels: Levels) -> tuple[Array, Levels]:
+    """For each image, 1.0 if it is confident enough to tag and else 0.0; and the predicted levels."""
     confidence = probabilities.max(axis=1)
-    tags = probabilities.argmax(axis=1)
-    cutoff = threshold(confidence, confidence[checked], tags[checked] == truth)
-    return (confidence >= cutoff).astype(np.float64), tags
+    predicted_levels = probabilities.argmax(axis=1)
+    cutoff = threshold(confidence, confidence[checked_rows], predicted_levels[checked_rows] == answered_levels)
+    return (confidence >= cutoff).astype(np.float64), predicted_levels
 
 
-def _retrain_with_checked(factor: Factor, view: str, features: Array, checked: Levels, truth: Levels) -> Array:
+def _retrain_with_checked(factor: Factor, view: str, features: Array, checked_rows: Positions, truth: Levels) -> Array:
     """Probabilities after retraining with the checked images, whose own predictions are cross-validated."""
     # Only the factor's own levels can be trained on, in checked images as in samples.
     known = truth < len(factor.levels)
-    checked = checked[known]
+    checked_rows = checked_rows[known]
     truth = truth[known]
     usable = factor.truth >= 0
     samples = factor.samples[view][usable]
 
-    def retrain(included: Levels) -> Classifier:
+    def retrain(included: Positions) -> Classifier:
         counts = np.concatenate([np.ones(len(samples)), np.full(len(included), CHECKED_WEIGHT)])
-        rows = np.concatenate([samples, features[checked[included]]])
+        rows = np.concatenate([samples, features[checked_rows[included]]])
         labels = np.concatenate([factor.truth[usable], truth[included]])
         return fit(rows, labels, len(factor.levels), penalty=0.5, counts=counts)
 
-    all_rows = np.arange(len(checked))
+    all_rows = np.arange(len(checked_rows))
     probabilities = retrain(all_rows).chances(features)
     for fold in range(FOLDS):
         held_out = all_rows % FOLDS == fold
         if held_out.any():
-            probabilities[checked[held_out]] = retrain(all_rows[~held_out]).chances(features[checked[held_out]])
+            probabilities[checked_rows[held_out]] = retrain(all_rows[~held_out]).chances(
+                features[checked_rows[held_out]]
+            )
     return probabilities
 
 
 def doubted(factor: Factor, seen: Mapping[str, Array], answers: Sequence[str], most: int) -> list[int]:
     """The answers to ask again: those that the best tagger finds least likely.
 
-    ``seen`` has a row per answer. People get a few percent of their answers wrong, which is enough to bias the
-    intervals.
+    ``seen`` has a row per answer, and no answer may be UNCLEAR. People get a few percent of their answers wrong,
+    which is enough to bias the intervals.
     """
     levels = [*factor.levels, NONE]
     truth = np.array([levels.index(answer) for answer in answers])
