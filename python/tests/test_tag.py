@@ -24,10 +24,10 @@ Image = pytest.importorskip("PIL.Image")
 
 from hone import HoneError  # noqa: E402
 from hone.tag import apply, check, terminal  # noqa: E402
-from hone.tag.applying import _write_tags  # noqa: E402
+from hone.tag.applying import _excluded, _write_tags  # noqa: E402
 from hone.tag.folder import Folder, Learnt, views  # noqa: E402
-from hone.tag.judging import NONE  # noqa: E402
-from hone.tag.learning import learn_from  # noqa: E402
+from hone.tag.judging import NONE, Factor  # noqa: E402
+from hone.tag.learning import ABSENT, learn_from  # noqa: E402
 from hone.tag.page import _png  # noqa: E402
 from hone.tag.pictures import brightest, decoded, find, read  # noqa: E402
 from hone.tag.questions import Questions  # noqa: E402
@@ -252,6 +252,14 @@ def test_intervals_hold_though_taggers_do_not() -> None:
 def test_the_thinnest_images_have_features() -> None:
     features = Statistics().look([Image.new("RGB", size) for size in [(1, 1), (1, 9), (9, 1), (2, 2), (9, 9)]])
     assert np.isfinite(features).all()
+
+
+def test_a_level_without_samples_excludes_no_factor() -> None:
+    factors = {
+        "hand": Factor(["no", "yes", "unseen"], np.array([0, 1]), {}, {}),
+        "side": Factor([ABSENT, "left"], np.array([0, 1]), {}, {}),
+    }
+    assert _excluded(factors) == {("hand", "no"): ["side"]}
 
 
 def test_answers_survive_a_torn_line(field: Field) -> None:

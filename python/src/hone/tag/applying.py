@@ -131,7 +131,8 @@ def _excluded(factors: Mapping[str, Factor]) -> dict[tuple[str, str], list[str]]
         absent = factor.truth == factor.levels.index(ABSENT)
         for other, parent in factors.items():
             for number, level in enumerate(parent.levels):
-                if other != name and absent[parent.truth == number].all():
+                absent_with_level = absent[parent.truth == number]  # empty if no sample has the level
+                if other != name and absent_with_level.size and absent_with_level.all():
                     found.setdefault((other, level), []).append(name)
 
     return found
