@@ -29,6 +29,9 @@ type Unit struct {
 	Settings loop.Settings
 	Space    *loop.Space
 	Samples  []Sample
+
+	// The remaining fields are optional callbacks.
+
 	// Taken, if set, is called when the unit has been assigned to a process.
 	Taken func()
 	// Begun, if set, is called when a process begins the unit; earlier time is not charged to the unit. loading is
@@ -68,7 +71,7 @@ type AssetSource interface {
 // A command with the placeholder {dir} or {scenarios} is called for each sample or unit instead, as
 // docs/generators.md describes.
 func OpenGenerator(ctx context.Context, o Options) (*Generator, error) {
-	o.eager = true // a generator may ask for its next unit before it finishes the current one
+	o.isGenerator = true
 	g := &Generator{}
 	g.script, o.Command = parseScript(o.Command)
 
@@ -124,8 +127,8 @@ func (g *Generator) DownUntil() time.Time {
 }
 
 // Make has a process make the unit, and emits each sample once, in response order, from the calling goroutine.
-// It may be called concurrently, and blocks while all processes are busy. An error from emit is final; a
-// *ProtocolViolation describes the program's protocol violation.
+// It may be called concurrently, and blocks while all processes are busy. If emit fails, Make returns that error and
+// emits no more. A *ProtocolViolation means that the program is at fault.
 func (g *Generator) Make(ctx context.Context, u Unit, emit func(index uint64, members []loop.Member) error) error {
 	if source := g.pool.o.Assets; source != nil {
 		u.Samples = slices.Clone(u.Samples)
@@ -189,6 +192,9 @@ func (u *Unit) pending() map[uint64]bool {
 
 // receive reads a process's responses for a unit and emits the samples. The process sends one "sample" message for each
 // and then "done", or "failed" at any point. dir is the directory in which it writes the unit's files.
+//
+// An error is returned at once, except that of a failed sample. That one is kept in unitErr until "done", so that the
+// process has no responses left and can take another unit. [pool.do] lists what each error means for the process.
 func (g *Generator) receive(
 	ctx context.Context, x *exchange, dir string, u *Unit, emit func(index uint64, members []loop.Member) error,
 ) error {
@@ -203,7 +209,7 @@ func (g *Generator) receive(
 		u.Begun(x.loadTime)
 	}
 
-	var unitErr error // why the unit fails; the process is kept, so its responses are read to the end
+	var unitErr error
 	for {
 		var (
 			response sample
