@@ -74,6 +74,10 @@ func (c *routes) mix(
 // mixSources returns the current state of the source versions, and its sequence. It rejects sources that cannot be
 // mixed.
 func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mixSource, sequence uint64, err error) {
+	// The sequence is read first. If a sample is revoked while the sources are read, the sequence is then older than the
+	// revoke, and the state machine rejects the selection as stale.
+	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
+
 	for i, text := range request.Sources {
 		name, version, err := route.SplitVersion(invalid.Index("sources", i), text)
 		if err != nil {
@@ -122,7 +126,6 @@ func (c *routes) mixSources(ctx context.Context, request *api.Publish) (all []mi
 		all = append(all, source)
 	}
 
-	c.View(ctx, func(s *state.State) { sequence = s.Sequence() })
 	return all, sequence, nil
 }
 
