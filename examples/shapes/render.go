@@ -18,16 +18,14 @@ import (
 // it, and measured in its radius. world.go has the named constants; the other numbers only tune the appearance.
 
 // A world plants slices in which a classifier fails, for the loop to find. In most of them the part has the outline of
-// a wrong class, the decoy, and only a faint cue shows the true class. kappa is the cue's strength relative to the
-// decoy. In the slice saturated, nothing shows the class.
+// a wrong class, the decoy, and only a faint cue shows the true class. In the slice saturated, nothing shows the class.
 
 // Renderer draws the images of one space in one world. It is immutable and safe for concurrent use.
 type Renderer struct {
 	world World
-	// position has each factor's index in the space, or -1 if it is missing. level maps the space's codes to the
-	// renderer's levels.
-	position [factors]int
-	level    [factors][]int
+	// Both are indexed by the renderer's factors. indexInSpace is -1 for a factor that the space lacks.
+	indexInSpace [numFactors]int
+	levelOfCode  [numFactors][]int
 }
 
 // NewRenderer binds the renderer to a space by the names of its factors and levels. Their order does not matter, and
@@ -37,9 +35,9 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 	r := &Renderer{world: world}
 	for f, name := range factorNames {
 		position := space.Factor(name)
-		r.position[f] = position
+		r.indexInSpace[f] = position
 		if position < 0 {
-			if f == side {
+			if f == factorSide {
 				continue
 			}
 			return nil, invalid.Errorf("factors", "space %q has no factor %q, which the shapes generator draws",
@@ -47,12 +45,12 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 		}
 
 		factor := &space.Factors[position]
-		if factor.When != nil && f != side {
+		if factor.When != nil && f != factorSide {
 			return nil, invalid.Errorf(fmt.Sprintf("factors[%d].when", position),
 				"factor %q is conditional, but the shapes generator needs it in every scenario", name)
 		}
 
-		r.level[f] = make([]int, len(factor.Levels))
+		r.levelOfCode[f] = make([]int, len(factor.Levels))
 		for l := range factor.Levels {
 			found := slices.Index(levelNames[f], factor.Levels[l].Name)
 			if found < 0 {
@@ -60,7 +58,7 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 					"the shapes generator cannot draw %s=%s", name, factor.Levels[l].Name).
 					WithRemedy("one of %v", levelNames[f])
 			}
-			r.level[f][l] = found
+			r.levelOfCode[f][l] = found
 		}
 	}
 
@@ -70,9 +68,9 @@ func NewRenderer(space *loop.Space, world World) (*Renderer, error) {
 // Render draws the image of a scenario. All randomness comes from seed. class is the index in Classes of the true
 // shape. It returns an error if codes is not a scenario of the renderer's space.
 func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, class int, err error) {
-	var levels [factors]int
-	for f, position := range r.position {
-		// f is one of the renderer's factors, such as shape or side. Only side may stay without a level.
+	var levels [numFactors]int
+	for f, position := range r.indexInSpace {
+		// Only factorSide may stay without a level.
 		levels[f] = -1
 		if position < 0 {
 			continue
@@ -82,13 +80,13 @@ func (r *Renderer) Render(codes []loop.Code, seed uint64) (picture Picture, clas
 		}
 
 		code := codes[position]
-		if f == side && !code.IsLevel() {
+		if f == factorSide && !code.IsLevel() {
 			continue
 		}
-		if int(code) >= len(r.level[f]) {
+		if int(code) >= len(r.levelOfCode[f]) {
 			return picture, 0, fmt.Errorf("render: %s has no level %d", factorNames[f], code)
 		}
-		levels[f] = r.level[f][code]
+		levels[f] = r.levelOfCode[f][code]
 	}
 
 	r.draw(&picture, &levels, seed)
@@ -109,7 +107,7 @@ type scene struct {
 }
 
 // draw renders an image. levels has the renderer's level of each factor, or -1 for a missing occluder side.
-func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
+func (r *Renderer) draw(picture *Picture, levels *[numFactors]int, seed uint64) {
 	random := rand.New(rand.NewPCG(seed, seedStream))
 
 	// A few images are corrupt on purpose, so that gates have something to reject.
@@ -131,8 +129,8 @@ func (r *Renderer) draw(picture *Picture, levels *[factors]int, seed uint64) {
 	s.bloomX = jitter(1)
 	s.bloomY = jitter(1)
 	s.texture = random.Uint64()
-	if levels[side] >= 0 {
-		s.occluder = float64(levels[side])*math.Pi/2 + sideJitter*(2*occluderVariate-1)
+	if levels[factorSide] >= 0 {
+		s.occluder = float64(levels[factorSide])*math.Pi/2 + sideJitter*(2*occluderVariate-1)
 	} else {
 		s.occluder = 2 * math.Pi * occluderVariate
 	}
@@ -164,11 +162,11 @@ func (s *scene) saturate(out *[Pixels]float64) {
 }
 
 // expose renders background, part, occluder and light.
-func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, slice planted) {
-	size := radius[levels[scale]]
+func (s *scene) expose(out *[Pixels]float64, levels *[numFactors]int, slice planted) {
+	size := radiusByScale[levels[factorScale]]
 	sin, cos := math.Sincos(s.theta)
-	edge := 1.6 / (Side * size) // width of an edge, in radii
-	strength := gain * amplitude[levels[contrast]]
+	edge := edgeWidth / (Side * size) // in radii
+	strength := partGain * amplitudeByContrast[levels[contrast]]
 
 	// In a planted slice, the part shows a decoy class. The decoy and the cue are shifted in opposite directions.
 	class := levels[shape]
@@ -182,7 +180,7 @@ func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, slice planted
 
 	// The occluder is a half-plane, with this normal and distance from the image's centre.
 	normalY, normalX := math.Sincos(s.occluder)
-	occluderDistance := 1.6 * size * occluderEdge[levels[occlusion]]
+	occluderDistance := occluderUnit * size * occluderEdge[levels[occlusion]]
 
 	for i := range out {
 		u, v := pixelCentre(i)
@@ -193,28 +191,29 @@ func (s *scene) expose(out *[Pixels]float64, levels *[factors]int, slice planted
 		intensity := s.backdrop(i, u, v, levels)
 		intensity += strength * cover(distance(shownClass, x-shiftX, y-shiftY), edge) * (1 + shading*x)
 
-		// Add the weak cue of the true class. The constants of type planted describe each one.
+		// Add the weak cue of the true class. The leading numbers only tune each cue's visibility.
 		switch slice {
-		case mirrored:
-			intensity -= kappa * strength * cover(distance(class, x+shiftX, y+shiftY), edge)
-		case tipped:
-			intensity += 1.7 * kappa * strength * cover(math.Abs(distance(class, x+shiftX, y+shiftY))-.10, edge)
-		case strobed:
-			intensity -= .9 * kappa * strength * cover(distance(class, x-sin*ghostShift, y-cos*ghostShift), edge)
-		case heated:
-			intensity -= 1.3 * kappa * strength * cover(distance(class, engraving*x, engraving*y), engraving*edge)
+		case mirrored: // a dark silhouette
+			intensity -= cueStrength * strength * cover(distance(class, x+shiftX, y+shiftY), edge)
+		case tipped: // a bright rim, .10 radii to either side of the outline
+			intensity += 1.7 * cueStrength * strength * cover(math.Abs(distance(class, x+shiftX, y+shiftY))-.10, edge)
+		case strobed: // a dark ghost, lower in the image
+			intensity -= .9 * cueStrength * strength * cover(distance(class, x-sin*ghostShift, y-cos*ghostShift), edge)
+		case heated: // a small, dark engraving
+			intensity -= 1.3 * cueStrength * strength *
+				cover(distance(class, engravingScale*x, engravingScale*y), engravingScale*edge)
 		default: // ordinary images have no cue, and saturated ones are not drawn here
 		}
 
 		if u*normalX+v*normalY > occluderDistance {
-			intensity = .32 + .05*hash(s.texture, 3, i)
+			intensity = .32 + .05*hash(s.texture, occluderTexture, i)
 		}
-		out[i] = illuminate(levels[light], intensity, u, v)
+		out[i] = illuminate(levels[factorLight], intensity, u, v)
 	}
 }
 
 // backdrop returns the background's intensity at pixel i, whose centre is (u, v).
-func (s *scene) backdrop(i int, u, v float64, levels *[factors]int) float64 {
+func (s *scene) backdrop(i int, u, v float64, levels *[numFactors]int) float64 {
 	intensity := .18
 	switch levels[background] {
 	case bgGradient:
@@ -225,9 +224,10 @@ func (s *scene) backdrop(i int, u, v float64, levels *[factors]int) float64 {
 		intensity = .14 + .14*math.Abs(wave(1.8*u+s.phase)-wave(1.8*v+s.phase))
 	case bgMetal:
 		band := u + v - s.phase + .5
-		intensity = .17 + .12*hash(s.texture, 1, i/Side) + .14*math.Exp(-6*band*band) // brushed rows, and a highlight
+		// Brushed rows, and a highlight.
+		intensity = .17 + .12*hash(s.texture, metalTexture, i/Side) + .14*math.Exp(-6*band*band)
 	case bgFoliage:
-		intensity = .10 + .20*hash(s.texture, 2, i/Side/2*Side+i%Side/2) // random patches of 2 x 2 pixels
+		intensity = .10 + .20*hash(s.texture, foliageTexture, i/Side/2*Side+i%Side/2) // random patches of 2 x 2 pixels
 	}
 
 	if levels[contrast] == contrastInfrared {
@@ -322,10 +322,17 @@ func pixelCentre(i int) (u, v float64) {
 	return (float64(i%Side)+.5)*2/Side - 1, (float64(i/Side)+.5)*2/Side - 1
 }
 
-// hash maps (key, which, i) to a pseudo-random number in [0,1), with the finaliser of SplitMix64. which separates the
-// textures of one image: 1 is metal, 2 foliage and 3 the occluder. i selects a pixel, a row or a patch.
-func hash(key uint64, which, i int) float64 {
-	z := key + uint64(which)<<32 + uint64(i)
+// The random textures of an image.
+const (
+	metalTexture = iota + 1
+	foliageTexture
+	occluderTexture
+)
+
+// hash maps (key, texture, i) to a pseudo-random number in [0,1), with the finaliser of SplitMix64. i selects a pixel,
+// a row or a patch.
+func hash(key uint64, texture, i int) float64 {
+	z := key + uint64(texture)<<32 + uint64(i)
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	z ^= z >> 31

@@ -58,10 +58,10 @@ func drawCodes(space *loop.Space, r *Renderer, random *rand.Rand, want planted, 
 }
 
 func sliceOf(r *Renderer, codes []loop.Code) planted {
-	var levels [factors]int
-	for f, at := range r.position {
+	var levels [numFactors]int
+	for f, at := range r.indexInSpace {
 		if codes[at].IsLevel() {
-			levels[f] = r.level[f][codes[at]]
+			levels[f] = r.levelOfCode[f][codes[at]]
 		}
 	}
 	return World{}.slice(&levels)

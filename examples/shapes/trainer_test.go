@@ -397,7 +397,7 @@ func TestTrainerKnowsNothing(t *testing.T) {
 	}
 
 	delete(secret, "_")
-	if secret["kappa"] == "" || secret["Renderer"] == "" {
+	if secret["cueStrength"] == "" || secret["Renderer"] == "" {
 		t.Fatal("the world has moved: name its files here")
 	}
 

@@ -16,27 +16,27 @@ type World struct {
 
 // The levels that the renderer can draw, by factor. The tables below are parallel to these names.
 var levelNames = [...][]string{
-	rotation:   {"r0", "r45", "r90", "r135", "r180", "r225", "r270", "r315"},
-	background: {"plain", "gradient", "stripes", "checker", "metal", "foliage"},
-	shape:      Classes,
-	light:      {"low", "dusk", "overcast", "day", "glare"},
-	scale:      {"small", "modest", "medium", "large", "near"},
-	occlusion:  {"none", "light", "medium", "strong"},
-	side:       {"right", "bottom", "left", "top"},
-	blur:       {"none", "soft", "strong", "motion"},
-	contrast:   {"full", "mid", "low", "infrared"},
+	rotation:    {"r0", "r45", "r90", "r135", "r180", "r225", "r270", "r315"},
+	background:  {"plain", "gradient", "stripes", "checker", "metal", "foliage"},
+	shape:       Classes,
+	factorLight: {"low", "dusk", "overcast", "day", "glare"},
+	factorScale: {"small", "modest", "medium", "large", "near"},
+	occlusion:   {"none", "light", "medium", "strong"},
+	factorSide:  {"right", "bottom", "left", "top"},
+	blur:        {"none", "soft", "strong", "motion"},
+	contrast:    {"full", "mid", "low", "infrared"},
 }
 
 var factorNames = [...]string{
-	rotation:   "rotation",
-	background: "background",
-	shape:      "shape",
-	light:      "light",
-	scale:      "scale",
-	occlusion:  "occlusion",
-	side:       "occluder_side",
-	blur:       "blur",
-	contrast:   "contrast",
+	rotation:    "rotation",
+	background:  "background",
+	shape:       "shape",
+	factorLight: "light",
+	factorScale: "scale",
+	occlusion:   "occlusion",
+	factorSide:  "occluder_side",
+	blur:        "blur",
+	contrast:    "contrast",
 }
 
 // The factors of the world, in the renderer's own order.
@@ -44,13 +44,13 @@ const (
 	rotation = iota
 	background
 	shape
-	light
-	scale
+	factorLight
+	factorScale
 	occlusion
-	side
+	factorSide
 	blur
 	contrast
-	factors // their number
+	numFactors
 )
 
 // Levels that the formulas refer to, as positions in levelNames.
@@ -82,20 +82,24 @@ const (
 )
 
 const (
-	// gain is the amplitude of a part at full contrast.
-	gain = .55
+	// edgeWidth is the width of an anti-aliased edge, in half pixels.
+	edgeWidth = 1.6
+	// occluderUnit is the unit of occluderEdge, in radii.
+	occluderUnit = 1.6
+	// partGain is the amplitude of a part at full contrast.
+	partGain = .55
 	// shading along the part's own axis makes the rotation of discs and rings visible too.
 	shading = .3
-	// kappa is the strength of the true cue relative to the decoy.
-	kappa = .3
+	// cueStrength is the strength of the true cue relative to the decoy.
+	cueStrength = .3
 	// noise is the standard deviation of the sensor's noise.
 	noise = .02
 	// decoyShift displaces decoy and cue, in radii, along the rotation.
 	decoyShift = .12
 	// ghostShift is the downward offset of the stroboscopic ghost, in radii.
 	ghostShift = .35
-	// engraving is the factor by which the engraved shape is smaller.
-	engraving = 1.6
+	// engravingScale is the factor by which the engraved shape is smaller.
+	engravingScale = 1.6
 	// rotationJitter (radians) and centreJitter are half widths.
 	rotationJitter = .125
 	centreJitter   = .08
@@ -108,12 +112,12 @@ const (
 
 // These tables are indexed by the levels of scale, occlusion, contrast and blur.
 var (
-	// radius is the part's radius, as a fraction of half the image's side.
-	radius = [...]float64{.50, .56, .62, .68, .76}
-	// occluderEdge is the distance of the occluder's edge, in 1.6 radii.
+	// radiusByScale is the part's radius, as a fraction of half the image's side.
+	radiusByScale = [...]float64{.50, .56, .62, .68, .76}
+	// occluderEdge is the distance of the occluder's edge, in multiples of occluderUnit.
 	occluderEdge = [...]float64{math.Inf(1), .52, .43, .34}
-	// amplitude is the part's relative strength at each level of contrast.
-	amplitude = [...]float64{1, .86, .72, .9}
+	// amplitudeByContrast is the part's relative strength at each level of contrast.
+	amplitudeByContrast = [...]float64{1, .86, .72, .9}
 	// boxBlur is the blend weight of a 3x3 box blur.
 	boxBlur = [...]float64{0, .5, .8, 0}
 )
@@ -139,11 +143,11 @@ const (
 
 // conjunctions are the planted slices, as factors and the renderer's levels.
 var conjunctions = [...][]struct{ factor, level int }{
-	saturated: {{light, lightGlare}, {scale, scaleNear}},
-	mirrored:  {{background, bgMetal}, {light, lightLow}},
+	saturated: {{factorLight, lightGlare}, {factorScale, scaleNear}},
+	mirrored:  {{background, bgMetal}, {factorLight, lightLow}},
 	tipped:    {{rotation, rotation225}, {occlusion, occlusionStrong}},
-	strobed:   {{background, bgStripes}, {light, lightDay}, {blur, blurMotion}},
-	heated:    {{background, bgChecker}, {light, lightGlare}, {contrast, contrastInfrared}},
+	strobed:   {{background, bgStripes}, {factorLight, lightDay}, {blur, blurMotion}},
+	heated:    {{background, bgChecker}, {factorLight, lightGlare}, {contrast, contrastInfrared}},
 }
 
 // decoyOf gives each slice's decoy class as an offset: the decoy is (true class + offset) modulo the number of classes.
@@ -151,7 +155,7 @@ var decoyOf = [...]int{mirrored: 1, tipped: 2, strobed: 4, heated: 5}
 
 // slice returns the planted slice that contains the renderer's levels, or ordinary. If several match, the first
 // listed wins.
-func (w World) slice(levels *[factors]int) planted {
+func (w World) slice(levels *[numFactors]int) planted {
 	if w.Null {
 		return ordinary
 	}
