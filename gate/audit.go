@@ -50,8 +50,8 @@ type targets struct {
 	spacings []float64
 }
 
-// load chooses the targets on first use. Gate machines, which never audit, thus do not pay for them.
-func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
+// chooseTargets chooses the targets on first use. Gate machines, which never audit, thus do not pay for them.
+func (a *auditor) chooseTargets(ctx context.Context, s *Stage) (*targets, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
@@ -65,11 +65,13 @@ func (a *auditor) load(ctx context.Context, s *Stage) (*targets, error) {
 		attacked.Add(a.protected.At(i * a.protected.Len() / attacked.members))
 	}
 
-	// Take about maxAttacked holdout records. Four bytes of a digest, from offset 8, serve as a uniform number in
-	// [0, 1), so each record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same.
+	// Take about maxAttacked holdout records. Four bytes of a digest serve as a uniform number in [0, 1), so each
+	// record is chosen with probability maxAttacked/holdout.Samples, and every audit chooses the same. Bytes 0 to 7
+	// select the samples for fitting and calibration, so the next four make this choice independent of those.
+	const auditDigestOffset = 8
 	holdout := a.data.Setup.References["holdout"]
 	inSubset := func(d loop.Digest) bool {
-		return uniformOf(d, 8)*float64(holdout.Samples) < maxAttacked
+		return uniformOf(d, auditDigestOffset)*float64(holdout.Samples) < maxAttacked
 	}
 	for sample, err := range a.data.samples(ctx, "holdout", inSubset) {
 		if err != nil {
@@ -122,7 +124,8 @@ func (s *Stage) NewAudit(
 		return nil, nil //nolint:nilnil // there is nothing to audit
 	}
 
-	// Gates that only gate machines have do not matter, except for their share of the budget of false rejections.
+	// Gates that only gate machines have cannot be configured here, so their share of the budget of false rejections
+	// is ignored. That can only raise the share of the gate privacy, and with it rejectBelowRatio.
 	names = s.ownGates(names)
 	all, err := s.configure(space, names, gating)
 	if err != nil {
@@ -131,7 +134,7 @@ func (s *Stage) NewAudit(
 
 	// Load and calibrate the gate privacy, because the attacks need to know its threshold.
 	privacy := &all[slices.Index(names, privacyGate)]
-	const startIfMissing, noTimeout = true, 0
+	const noTimeout = 0
 	loaded := s.findLoad(space, privacy, startIfMissing)
 	if err := loaded.wait(ctx, noTimeout); err != nil {
 		return nil, err
@@ -141,7 +144,7 @@ func (s *Stage) NewAudit(
 	if err != nil {
 		return nil, err
 	}
-	attacked, err := loaded.auditor.load(ctx, s)
+	attacked, err := loaded.auditor.chooseTargets(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -150,21 +153,21 @@ func (s *Stage) NewAudit(
 	// ratio. Each target's ratio starts at infinity, because no sample is near it yet.
 	threshold := calibrated.(*Calibrated).Thresholds("")[0].Value
 	return &audit{
-		auditor:  loaded.auditor,
-		stage:    s,
-		attacked: attacked,
-		evidence: slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
-		radius:   max(certainCopy, 1-threshold),
+		auditor: loaded.auditor,
+		stage:   s,
+
+		evidence:         slices.Repeat([]membership.Record{{Ratio: math.Inf(1)}}, attacked.Len()),
+		rejectBelowRatio: max(certainCopyRatio, 1-threshold),
 	}, nil
 }
 
 // audit implements loop.Auditing. It retains two numbers per target, however many samples it reads.
 type audit struct {
+	// auditor has chosen its targets, which never change afterwards, and so are read without its lock.
 	*auditor
-	stage    *Stage
-	attacked *targets
-	// radius is the copy ratio below which the gate rejects.
-	radius float64
+	stage *Stage
+	// rejectBelowRatio is the copy ratio below which the gate rejects: the calibrated one, or else certainCopyRatio.
+	rejectBelowRatio float64
 
 	// evidence has, for each target, what the samples so far reveal about it.
 	evidence []membership.Record
@@ -187,7 +190,7 @@ func (a *audit) Limit() uint64 {
 func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error {
 	var mu sync.Mutex
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(max(1, cap(a.stage.workerSlots)/2)) // the other half is left to the gates
+	group.SetLimit(max(1, cap(a.stage.cpuSlots)/2)) // the other half is left to the gates
 
 	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
@@ -201,10 +204,10 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 			if record == nil {
 				return err
 			}
-			matches := a.attacked.Search(record)
+			matches := a.targets.Search(record)
 			mu.Lock()
 			defer mu.Unlock()
-			a.recordMatches(matches)
+			a.updateEvidence(matches)
 			return nil
 		})
 	}
@@ -212,13 +215,13 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// recordMatches updates the evidence on the targets near one sample, which are given nearest first. There are always
+// updateEvidence updates the evidence on the targets near one sample, which are given nearest first. There are always
 // several. Each target keeps its lowest copy ratio. The nearest also keeps its highest margin: how much nearer the
 // sample is to it than to the second nearest, as a difference of squared distances in units of its spacing.
-func (a *audit) recordMatches(matches []neighbours.Match) {
+func (a *audit) updateEvidence(matches []neighbours.Match) {
 	for i, m := range matches {
 		evidence := &a.evidence[m.Position]
-		spacing := a.attacked.spacings[m.Position]
+		spacing := a.targets.spacings[m.Position]
 		evidence.Ratio = min(evidence.Ratio, m.Distance/spacing)
 		if i == 0 {
 			next := matches[1].Distance
@@ -229,8 +232,8 @@ func (a *audit) recordMatches(matches []neighbours.Match) {
 
 // Result runs the attacks on the evidence so far, and reports the strongest.
 func (a *audit) Result() loop.Audit {
-	attacked := a.attacked
-	result := membership.Audit(a.evidence[:attacked.members], a.evidence[attacked.members:], a.radius)
+	attacked := a.targets
+	result := membership.Audit(a.evidence[:attacked.members], a.evidence[attacked.members:], a.rejectBelowRatio)
 	references := a.data.Setup.References
 	out := loop.Audit{
 		Protected:  references["protected"].String(),

@@ -35,15 +35,22 @@ func batchSize(g Gate) int {
 // maxSuspects bounds the remembered samples on which a gate has failed.
 const maxSuspects = 4096
 
-// batchable is a waiting sample that may share a call.
+// batchable is a waiting sample that may share a call. Its wait for a slot ends in one of three ways:
+//
+//	taken  verdict  outcome
+//	false  nil      granted: it has a slot, and runs a batch itself
+//	true   set      judged in another sample's batch
+//	true   nil      that batch failed or was cancelled, so it queues again
+//
+// The goroutine that runs the batch sets taken under slots.mu. It sets alone and verdict without a lock, before it
+// closes the waiter's ready channel; the sample's own goroutine reads them only after that.
 type batchable struct {
 	judge  *deliveryJudge
 	gate   Batched
 	sample *Sample
 	// alone excludes the sample from batches.
 	alone bool
-	// taken reports that another waiter has put the sample into its batch. That waiter sets verdict, or leaves it nil
-	// if the sample must queue again, and then closes the sample's ready channel.
+	// taken reports that another waiter has put the sample into its batch.
 	taken   bool
 	verdict *loop.Verdict
 }
@@ -56,14 +63,12 @@ func (dj *deliveryJudge) callBatched(
 ) (ok bool, reason string, scores []loop.Score, err error) {
 	self := &batchable{judge: dj, gate: g, sample: s, alone: slots.isSuspect(s.Digest)}
 	for {
-		// wait returns when this sample is granted a slot, or another one has taken it into a batch and finished that.
-		// If the sample then has no verdict, it queues again.
 		self.taken = false
 		if err := slots.wait(ctx, &waiter{rank: dj.rank, batchable: self}); err != nil {
 			return false, "", nil, err
 		}
 
-		if !self.taken {
+		if !self.taken { // granted
 			if err := dj.runBatch(ctx, slots, self); err != nil {
 				return false, "", nil, err
 			}
@@ -86,15 +91,15 @@ func (dj *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batch
 	samples := []*Sample{self.sample}
 	for _, w := range companions {
 		members = append(members, w.batchable)
-		samples = append(samples, w.sample)
+		samples = append(samples, w.batchable.sample)
 	}
 
 	start := time.Now()
 	verdicts, err := safeJudgeBatch(ctx, self.gate, samples)
 	perSample := time.Since(start) / time.Duration(len(samples))
 
-	// After a failure, the companions wake without a verdict, and queue again to be judged alone. Cancellation is not
-	// the gate's failure, so the samples may then join another batch.
+	// After a failure, self and its companions have no verdict, and queue again to be judged alone. Cancellation is
+	// not the gate's failure, so the samples may then join another batch.
 	failed := err != nil && ctx.Err() == nil
 	for i, m := range members {
 		m.alone = m.alone || failed
@@ -109,7 +114,7 @@ func (dj *deliveryJudge) runBatch(ctx context.Context, slots *slots, self *batch
 		close(w.ready)
 	}
 	if len(companions) > 0 {
-		return nil
+		return nil // any member may have caused err
 	}
 	return err
 }
@@ -136,19 +141,22 @@ func (s *slots) dequeueBatch(self *batchable) (companions []*waiter) {
 	size := min(s.batch, evenShare)
 	if !self.alone && size > 1 {
 		indices := map[uint64]bool{self.sample.Name.Index: true}
+
+		// Move each waiter that can join from the queue to companions.
 		s.waiting = slices.DeleteFunc(s.waiting, func(w *waiter) bool {
-			if len(indices) == size || w.batchable == nil || w.alone {
+			other := w.batchable
+			if 1+len(companions) == size || other == nil || other.alone {
 				return false
 			}
 
 			// JudgeBatch requires samples of one campaign, with distinct indices.
-			if indices[w.sample.Name.Index] || !self.sameCall(w.batchable) {
+			if indices[other.sample.Name.Index] || !self.sameCall(other) {
 				return false
 			}
 
-			indices[w.sample.Name.Index] = true
+			indices[other.sample.Name.Index] = true
 			companions = append(companions, w)
-			w.taken = true
+			other.taken = true
 			return true
 		})
 	}

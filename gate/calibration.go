@@ -96,7 +96,7 @@ func (s *Stage) scoreEach(
 	group, ctx := errgroup.WithContext(ctx)
 
 	// A gate with slots of its own, such as a gate program, is limited by those; any other by the stage's.
-	group.SetLimit(cap(s.workerSlots))
+	group.SetLimit(cap(s.cpuSlots))
 	slots := s.slots[c.gate.Name()]
 	if slots != nil {
 		group.SetLimit(slots.size)

@@ -33,10 +33,10 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 	if err := d.Validate(); err != nil {
 		return nil, err
 	}
-	if !wait.Send(ctx, s.workerSlots, struct{}{}) {
+	if !wait.Send(ctx, s.cpuSlots, struct{}{}) {
 		return nil, ctx.Err()
 	}
-	defer func() { <-s.workerSlots }()
+	defer func() { <-s.cpuSlots }()
 
 	bundle, size, err := s.lake.OpenStaged(ctx, d.Worker, d.Unit.ID(), loop.Bundle)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -63,7 +63,7 @@ func (s *Stage) unpack(ctx context.Context, j *loop.Judged) ([][]byte, error) {
 			return nil, fmt.Errorf("read the bundle: %w", err)
 		}
 
-		members, digest, err := judge.read(i, samples[i])
+		members, digest, err := judge.parseAndVerify(i, samples[i])
 		if err != nil {
 			return nil, err
 		}

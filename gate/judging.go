@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,10 +23,8 @@ import (
 )
 
 // deliveryJudge judges one delivery: a unit of samples that a worker has staged as one archive, the bundle. For each
-// sample it derives the scenario from the name (expand), verifies the bytes (read), and runs the gates (runGates).
-//
-// There are two kinds of slot. A worker slot is one of the stage's CPU workers in this process, and has nothing to do
-// with the worker that delivered. A slotted gate runs outside the process, and has slots of its own.
+// sample it derives the row from the name, verifies the bytes, and runs the gates. A gate in this process takes one of
+// the stage's CPU slots. A slotted gate runs outside the process, and has slots of its own.
 type deliveryJudge struct {
 	stage      *Stage
 	delivery   *loop.Delivery
@@ -34,9 +33,9 @@ type deliveryJudge struct {
 	gates      []Gate
 	// versions is the list of gate versions that is recorded in rows.
 	versions string
-	// slots is the total slot count of its slotted gates, and rank is its position in their queues.
-	slots int
-	rank  rank
+	// slottedCapacity is how many samples its slotted gates judge at a time, and rank its position in their queues.
+	slottedCapacity int
+	rank            rank
 	// deliveryCtx is the delivery's context, which does not end when one of its samples fails.
 	deliveryCtx context.Context
 
@@ -86,17 +85,17 @@ func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	// nextIndex is a token that lets one goroutine at a time wait for a worker slot and read its sample. So the bundle
+	// nextIndex is a token that lets one goroutine at a time wait for a CPU slot and read its sample. So the bundle
 	// is read in order, and a delivery has one place in the queue for slots.
 	nextIndex := make(chan int, 1)
 	nextIndex <- 0
 	offset := int64(0) // guarded by the token
 	results := make([]result, len(d.Samples))
 
-	// step judges the next sample, and reports whether there was one.
-	step := func() bool {
+	// judgeNext judges the next sample, and reports whether there was one.
+	judgeNext := func() bool {
 		i := <-nextIndex
-		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, dj.stage.workerSlots, struct{}{}) {
+		if i == len(results) || ctx.Err() != nil || !wait.Send(ctx, dj.stage.cpuSlots, struct{}{}) {
 			nextIndex <- i
 			return false
 		}
@@ -121,14 +120,14 @@ func (dj *deliveryJudge) run(ctx context.Context) ([]result, error) {
 	// Goroutines are reused, because growing a new one's stack costs more than a cheap gate. A sample that waits for a
 	// slotted gate keeps its goroutine, so each then needs its own.
 	goroutines := len(results)
-	if dj.slots == 0 {
-		goroutines = min(goroutines, cap(dj.stage.workerSlots))
+	if dj.slottedCapacity == 0 {
+		goroutines = min(goroutines, cap(dj.stage.cpuSlots))
 	}
 
 	var running sync.WaitGroup
 	for range goroutines {
 		running.Go(func() {
-			for step() {
+			for judgeNext() {
 			}
 		})
 	}
@@ -170,7 +169,7 @@ func (dj *deliveryJudge) classifyReadError(err error) error {
 
 // judgeSample verifies sample i, whose staged bytes are b, and runs the gates on it.
 func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int, b []byte) result {
-	r, err := dj.expand(i)
+	r, err := dj.deriveRow(i)
 	if err != nil {
 		return result{err: err}
 	}
@@ -179,7 +178,7 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 		return r
 	}
 
-	members, digest, err := dj.read(i, b)
+	members, digest, err := dj.parseAndVerify(i, b)
 	if err != nil {
 		return result{err: dj.classifyReadError(err)}
 	}
@@ -202,14 +201,14 @@ func (dj *deliveryJudge) judgeSample(ctx context.Context, res *resources, i int,
 	r.row.Scores = r.verdict.Scores
 	r.row.Fingerprint = s.fingerprint
 	if r.verdict.Accepted || dj.reviewable(r.verdict.Gate) {
-		r.bytes = b
+		r.bytes = b // a rejected sample may be kept, so that a person can review the rejection
 	}
 	return r
 }
 
-// expand derives from the name of sample i all fields that the worker must not influence. It formats the sampler's
+// deriveRow derives from the name of sample i all fields that the worker must not influence. It formats the sampler's
 // error as text, because a wrapped *loop.Error would blame the worker.
-func (dj *deliveryJudge) expand(i int) (result, error) {
+func (dj *deliveryJudge) deriveRow(i int) (result, error) {
 	d := dj.delivery
 	name := d.Unit.Name(i)
 	scenario, err := dj.sampler.Scenario(name.Domain, name.Component, name.Index)
@@ -234,9 +233,9 @@ func (dj *deliveryJudge) expand(i int) (result, error) {
 	}}, nil
 }
 
-// read parses the sample's bytes and verifies the name and digest that the worker claimed. A mismatch rejects the
-// whole delivery (C16).
-func (dj *deliveryJudge) read(i int, b []byte) ([]loop.Member, loop.Digest, error) {
+// parseAndVerify parses the sample's bytes and verifies the name and digest that the worker claimed. A mismatch rejects
+// the whole delivery (C16).
+func (dj *deliveryJudge) parseAndVerify(i int, b []byte) ([]loop.Member, loop.Digest, error) {
 	field := invalid.Index("samples", i)
 	key, members, digest, err := loop.ReadSample(b, loop.MaxSampleBytes)
 	if problem, ok := invalid.As(err); ok {
@@ -294,7 +293,7 @@ func (dj *deliveryJudge) runGates(ctx context.Context, res *resources, s *Sample
 	return verdict, nil
 }
 
-// resources is what a sample holds in this process: a worker slot, and memory for decoded images.
+// resources is what a sample holds in this process: a CPU slot, and memory for decoded images.
 type resources struct {
 	stage   *Stage
 	hasSlot bool
@@ -303,9 +302,9 @@ type resources struct {
 	parked int64
 }
 
-// acquire waits for a worker slot and for the memory to decode the sample's images, unless the sample holds them.
+// acquire waits for a CPU slot and for the memory to decode the sample's images, unless the sample holds them.
 func (r *resources) acquire(ctx context.Context, s *Sample) error {
-	if !r.hasSlot && !wait.Send(ctx, r.stage.workerSlots, struct{}{}) {
+	if !r.hasSlot && !wait.Send(ctx, r.stage.cpuSlots, struct{}{}) {
 		return ctx.Err()
 	}
 
@@ -329,11 +328,42 @@ func (r *resources) release() {
 		r.stage.imageMemory.Release(r.memory)
 	}
 	if r.hasSlot {
-		<-r.stage.workerSlots
+		<-r.stage.cpuSlots
 	}
 	r.hasSlot = false
 	r.memory = 0
 	r.unpark()
+}
+
+// maxParkedBytes bounds the decoded images that samples keep while they wait for a slotted gate. It is separate from
+// maxImageBytes, so that a slow gate program never blocks the gates of other campaigns.
+const maxParkedBytes = 256 << 20
+
+// park releases a sample's resources before it waits for a slotted gate, one with its own concurrency. If keep is true
+// and there is room, the sample keeps its decoded images; otherwise a later gate decodes them again.
+func (r *resources) park(s *Sample, keep bool) {
+	size := r.memory + r.parked // it may still be parked from the previous gate
+	r.release()
+	if keep && len(s.decoded) > 0 && r.stage.parkedMemory.TryAcquire(size) {
+		r.parked = size
+	} else {
+		s.decoded = nil
+	}
+}
+
+// unpark returns the memory that park reserved.
+func (r *resources) unpark() {
+	if r.parked > 0 {
+		r.stage.parkedMemory.Release(r.parked)
+		r.parked = 0
+	}
+}
+
+// decodesAfter reports whether a gate that runs in this process, which is one without slots, follows g. Such a gate may
+// need the decoded images.
+func (dj *deliveryJudge) decodesAfter(g Gate) bool {
+	at := slices.IndexFunc(dj.gates, func(other Gate) bool { return other.Name() == g.Name() })
+	return slices.ContainsFunc(dj.gates[at+1:], func(later Gate) bool { return dj.stage.slots[later.Name()] == nil })
 }
 
 // callGate acquires capacity and runs a gate. A sample releases its resources while it waits for a slotted gate.
@@ -350,9 +380,9 @@ func (dj *deliveryJudge) callGate(
 		}
 		defer slots.release()
 
-		// A gate that declares a concurrency is taken to call an outside service.
-		if g, ok := g.(interface{ Concurrency() int }); ok && g.Concurrency() > 0 {
-			ctx = dj.deliveryCtx // a call to a paid service is not abandoned before it has reported its usage
+		// A gate that declares a concurrency is taken to call a paid service.
+		if paidService, ok := g.(interface{ Concurrency() int }); ok && paidService.Concurrency() > 0 {
+			ctx = dj.deliveryCtx // another sample's failure must not abandon the call before it has reported its usage
 		}
 	} else if err := res.acquire(ctx, s); err != nil {
 		return false, "", nil, err

@@ -195,7 +195,7 @@ func mapSamples[T any](
 
 	var results []*T // pointers, because the slice grows while the goroutines write their results
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(max(1, cap(s.workerSlots)/2)) // the other half is left to the gates
+	group.SetLimit(max(1, cap(s.cpuSlots)/2)) // the other half is left to the gates
 	for sample, err := range parsedSamples(samples) {
 		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err }) // reports a read error through Wait

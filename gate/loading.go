@@ -30,11 +30,11 @@ type loadCache struct {
 	active sync.WaitGroup
 
 	mu    sync.Mutex
-	byKey map[string]*load
+	byKey map[string]*gateLoad
 }
 
-// load is the loading of one gate with one setup: a campaign's parameters and the dataset versions that they name.
-type load struct {
+// gateLoad is the loading of one gate with one setup: a campaign's parameters and the dataset versions that they name.
+type gateLoad struct {
 	done      chan struct{}
 	startedAt time.Time
 	setup     loop.GateSetup
@@ -66,11 +66,19 @@ const (
 	loadRetry = 30 * time.Second
 )
 
-func (l *load) finished() bool { return wait.Closed(l.done) }
+func (l *gateLoad) finished() bool { return wait.Closed(l.done) }
 
-// findLoad returns the load of a configured gate. If there is none, it starts one if start is set, and otherwise
-// returns nil.
-func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load {
+// The modes of findLoad.
+const (
+	peekOnly       = false
+	startIfMissing = true
+)
+
+// findLoad returns the load of a configured gate. With peekOnly, it returns nil if none has started. With
+// startIfMissing, it starts one if there is none, or the last failed more than loadRetry ago.
+func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *gateLoad {
+	// A load depends on the gate, the space, the setup, and the reviewed samples that it must score again because
+	// another version of the gate scored them (rescoring.go).
 	key := fmt.Sprintf("%s\n%s@%d\n%s\n%x", c.label(), space.Name, space.Version, c.setup.Key(), c.outdatedKey())
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
@@ -80,7 +88,6 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 		return existing
 	}
 
-	// An existing load is reused, unless it failed more than loadRetry ago.
 	now := time.Now()
 	var previousErr error
 	if existing != nil {
@@ -89,14 +96,14 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 			existing.lastUsed = now
 			return existing
 		}
-		previousErr = errors.New(existing.err.Error()) // as plain text: see load.result
+		previousErr = errors.New(existing.err.Error()) // as plain text: see gateLoad.result
 	}
 
-	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
+	maps.DeleteFunc(s.loads.byKey, func(_ string, l *gateLoad) bool {
 		return l.finished() && now.Sub(l.lastUsed) > loadIdle
 	})
 
-	l := &load{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
+	l := &gateLoad{done: make(chan struct{}), startedAt: now, setup: c.setup, lastUsed: now}
 	l.previousErr = previousErr
 	s.loads.byKey[key] = l
 	s.loads.active.Go(func() {
@@ -116,6 +123,7 @@ func (s *Stage) findLoad(space *loop.Space, c *configuredGate, start bool) *load
 			}
 		}
 
+		// A plan with Load has no scorer, but no reviewed samples to score again either.
 		if l.err == nil {
 			l.rescored, l.err = s.rescore(ctx, c, space, l.scorer)
 		}
@@ -140,7 +148,7 @@ func (s *Stage) Forget(dataset string) (err error) {
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
 
-	maps.DeleteFunc(s.loads.byKey, func(_ string, l *load) bool {
+	maps.DeleteFunc(s.loads.byKey, func(_ string, l *gateLoad) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Values(l.setup.References)), func(r loop.Reference) bool {
 			return r.String() == dataset
 		})
@@ -165,12 +173,12 @@ type Loaded struct {
 // Load configures the named gates, and waits until their references are loaded. Gating may be nil. Invalid parameters
 // give a *loop.Error. If ctx ends first, loading continues in the background.
 func (s *Stage) Load(ctx context.Context, space *loop.Space, names []string, gating *loop.Gating) (*Loaded, error) {
-	return s.load(ctx, space, names, gating, 0)
+	return s.loadWithin(ctx, space, names, gating, 0)
 }
 
-// load is like Load, but if timeout is not 0, it returns loop.ErrGateLoading for a gate that has been loading for
-// longer.
-func (s *Stage) load(
+// loadWithin is like Load, but if timeout is not 0, it returns loop.ErrGateLoading for a gate that has been loading
+// for longer.
+func (s *Stage) loadWithin(
 	ctx context.Context, space *loop.Space, names []string, gating *loop.Gating, timeout time.Duration,
 ) (*Loaded, error) {
 	all, err := s.configure(space, names, gating)
@@ -179,12 +187,11 @@ func (s *Stage) load(
 	}
 
 	// Start all loads before waiting for any, so that they run concurrently. A gate without a plan needs no load.
-	started := make([]*load, len(all))
+	started := make([]*gateLoad, len(all))
 	labels := make([]string, len(all))
 	for i := range all {
 		labels[i] = all[i].label()
 		if all[i].plan != nil {
-			const startIfMissing = true
 			started[i] = s.findLoad(space, &all[i], startIfMissing)
 		}
 	}
@@ -210,7 +217,7 @@ func (s *Stage) load(
 }
 
 // wait waits until the load has finished. A timeout other than 0 counts from the start of the load.
-func (l *load) wait(ctx context.Context, timeout time.Duration) error {
+func (l *gateLoad) wait(ctx context.Context, timeout time.Duration) error {
 	if l.finished() {
 		return nil
 	}
@@ -233,7 +240,7 @@ func (l *load) wait(ctx context.Context, timeout time.Duration) error {
 // result returns the gate of a finished load. Its error is plain text, so that it is not mistaken for an invalid
 // delivery, unless it is about the campaign's field tilt_by: that error pauses the campaign. alpha is each check's
 // share of the campaign's budget of false rejections.
-func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating, alpha float64) (Gate, error) {
+func (l *gateLoad) result(space *loop.Space, c *configuredGate, gating *loop.Gating, alpha float64) (Gate, error) {
 	if fieldErr, ok := invalid.As(l.err); ok && fieldErr.Field == "tilt_by" {
 		return nil, fieldErr
 	} else if l.err != nil {
@@ -247,7 +254,8 @@ func (l *load) result(space *loop.Space, c *configuredGate, gating *loop.Gating,
 		return g, nil
 	}
 
-	// Calibrate anew, from the reference and from the samples that people have reviewed.
+	// Calibrate anew, from the reference and from the samples that people have reviewed. The gate must not lose a
+	// threshold that an earlier version of it had.
 	g := &Calibrated{
 		configuredGate: c,
 		scorer:         l.scorer,

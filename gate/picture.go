@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"image"
-	"slices"
 
 	"hone/internal/annotation"
 	"hone/internal/imagefile"
@@ -114,35 +113,4 @@ func (s *Sample) decodedSize() int64 {
 	}
 
 	return cached + other
-}
-
-// maxParkedBytes bounds the decoded images that samples keep while they wait for a slotted gate. It is separate from
-// maxImageBytes, so that a slow gate program never blocks the gates of other campaigns.
-const maxParkedBytes = 256 << 20
-
-// park releases a sample's resources before it waits for a slotted gate, one with its own concurrency. If keep is true
-// and there is room, the sample keeps its decoded images; otherwise a later gate decodes them again.
-func (r *resources) park(s *Sample, keep bool) {
-	size := r.memory + r.parked // it may still be parked from the previous gate
-	r.release()
-	if keep && len(s.decoded) > 0 && r.stage.parkedMemory.TryAcquire(size) {
-		r.parked = size
-	} else {
-		s.decoded = nil
-	}
-}
-
-// unpark returns the memory that park reserved.
-func (r *resources) unpark() {
-	if r.parked > 0 {
-		r.stage.parkedMemory.Release(r.parked)
-		r.parked = 0
-	}
-}
-
-// decodesAfter reports whether a gate that runs in this process, which is one without slots, follows g. Such a gate may
-// need the decoded images.
-func (dj *deliveryJudge) decodesAfter(g Gate) bool {
-	at := slices.IndexFunc(dj.gates, func(other Gate) bool { return other.Name() == g.Name() })
-	return slices.ContainsFunc(dj.gates[at+1:], func(later Gate) bool { return dj.stage.slots[later.Name()] == nil })
 }

@@ -25,10 +25,10 @@ const (
 	// maxProtected bounds the memory of the protected records, and the time per sample. A subset would not do: copies
 	// of the other records would pass.
 	maxProtected = 250_000
-	// certainCopy is a copy ratio that is rejected whatever the calibration. Holdout images below it are left out of
-	// the calibration: one image that is in both datasets could otherwise set a threshold that exact copies pass.
-	certainCopy = 0.1
-	copyReason  = "the image is too similar to a protected record"
+	// certainCopyRatio is a copy ratio that is rejected whatever the calibration. Holdout images below it are left
+	// out of the calibration: one image in both datasets could otherwise set a threshold that exact copies pass.
+	certainCopyRatio = 0.1
+	copyReason       = "the image is too similar to a protected record"
 )
 
 // privacyParameters are the parameters of the gate besides its datasets.
@@ -199,7 +199,7 @@ func (p privacyParameters) fit(ctx context.Context, data *Data) (Scorer, error) 
 			return Scored{Values: []float64{math.NaN()}}
 		}
 		ratio := records.CopyRatio(r)
-		if ratio < certainCopy {
+		if ratio < certainCopyRatio {
 			return Scored{Reject: copyReason}
 		}
 		return Scored{Values: []float64{1 - ratio}}

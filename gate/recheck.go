@@ -12,7 +12,7 @@ import (
 	"hone/loop"
 )
 
-// Excerpt selects samples of a delivery by their offsets in its unit, in ascending order.
+// Excerpt selects samples of a delivery. Offsets are indices into Delivery.Samples, in ascending order.
 type Excerpt struct {
 	Delivery loop.Delivery
 	Offsets  []int
@@ -67,30 +67,31 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 	}
 	defer bundle.Close()
 
-	singles := make([]loop.Delivery, len(e.Offsets))
-	position := int64(0) // in the bundle, the archive of the unit's samples
-	for i, offset := range e.Offsets {
-		outOfOrder := i > 0 && offset <= e.Offsets[i-1]
-		if offset < 0 || offset >= len(e.Delivery.Samples) || outOfOrder {
-			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", offset)
+	sampleIndices := e.Offsets
+	singles := make([]loop.Delivery, len(sampleIndices))
+	bytePosition := int64(0) // in the bundle, the archive of the unit's samples
+	for i, sampleIndex := range sampleIndices {
+		outOfOrder := i > 0 && sampleIndex <= sampleIndices[i-1]
+		if sampleIndex < 0 || sampleIndex >= len(e.Delivery.Samples) || outOfOrder {
+			return nil, fmt.Errorf("offset %d is out of order or beyond the unit", sampleIndex)
 		}
 
-		staged := e.Delivery.Samples[offset]
+		staged := e.Delivery.Samples[sampleIndex]
 		seeker, canSeek := bundle.(io.Seeker)
-		if canSeek && staged.Length > 0 && staged.Offset-position > seekAbove {
-			position, err = seeker.Seek(staged.Offset, io.SeekStart)
+		if canSeek && staged.Length > 0 && staged.Offset-bytePosition > seekAbove {
+			bytePosition, err = seeker.Seek(staged.Offset, io.SeekStart)
 			if err != nil {
 				return nil, err
 			}
 		}
 
 		single := e.Delivery
-		single.Bytes, err = readStaged(bundle, position, staged)
+		single.Bytes, err = readStaged(bundle, bytePosition, staged)
 		if err != nil {
 			return nil, err
 		}
 
-		position = staged.Offset + staged.Length
+		bytePosition = staged.Offset + staged.Length
 
 		// The new delivery's bundle holds only this sample.
 		staged.Offset = 0
@@ -105,7 +106,8 @@ func (s *Stage) excerpt(ctx context.Context, e *Excerpt) ([]loop.Delivery, error
 
 // Verify checks a result that another process's stage reported for j.Delivery: it must have a verdict and a row for
 // exactly the delivered samples, with the digests, seeds and scenarios that this stage would derive, and addresses
-// within its packs. Verify reads no bytes and runs no gate. With a nil definition it skips what depends on the round.
+// within its packs. Verify reads no bytes and runs no gate. The definition is nil for a result that was only repacked,
+// since such a job has no rounds; Verify then skips what depends on the round.
 func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judged) error {
 	d := &j.Delivery
 	if len(j.Verdicts) != len(d.Samples) || len(j.Samples)+len(j.Rejected) != len(d.Samples) {
@@ -132,16 +134,14 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 
 		// Only a sample whose generator failed is rejected without a gate.
 		generated := staged.Error == ""
-		needsGate := definition != nil && generated
-
-		// A verdict needs a row of its kind, and only a generated sample can be accepted.
-		contradicted := (v.Accepted && (len(accepted) == 0 || !generated)) || (!v.Accepted && len(rejected) == 0)
+		mustNameGate := definition != nil && generated
+		lacksRow := (v.Accepted && len(accepted) == 0) || (!v.Accepted && len(rejected) == 0)
 
 		var err error
 		switch {
 		case v.Index != name.Index:
 			err = fmt.Errorf("the verdict is for index %d", v.Index)
-		case contradicted:
+		case lacksRow, v.Accepted && !generated:
 			err = errors.New("the verdict contradicts the rows or the delivery")
 		case v.Accepted:
 			err = judge.verifyRow(i, &accepted[0])
@@ -150,7 +150,7 @@ func (s *Stage) Verify(definition *loop.Definition, gates []string, j *loop.Judg
 					s.verifyFingerprint(gates, &accepted[0]))
 			}
 			accepted = accepted[1:]
-		case len(v.Reason) > maxReason, rejected[0].Gate != v.Gate, needsGate && !slices.Contains(gates, v.Gate):
+		case len(v.Reason) > maxReason, rejected[0].Gate != v.Gate, mustNameGate && !slices.Contains(gates, v.Gate):
 			err = fmt.Errorf("it was rejected by %q, which is not a gate of the campaign, or with an invalid reason",
 				v.Gate)
 		default: // a valid rejection
@@ -191,7 +191,7 @@ func (dj *deliveryJudge) verifyIdentity(i int, row *loop.SampleRow, accepted boo
 		return nil
 	}
 
-	want, err := dj.expand(i) // derives the scenario, seed and weight from the round's definition
+	want, err := dj.deriveRow(i)
 	if err != nil {
 		return err
 	}

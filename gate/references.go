@@ -363,3 +363,71 @@ func (s *Stage) probe(
 	}
 	return nil
 }
+
+// reviewPage is the largest page of a review queue.
+const reviewPage = 512
+
+// reviewedSamples implements reviewedSource through the server's API.
+func (s ServerReferences) reviewedSamples(
+	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest,
+) iter.Seq2[*Sample, error] {
+	return func(yield func(*Sample, error) bool) {
+		if err := s.streamReviewed(ctx, campaign, space, wanted, yield); err != nil {
+			yield(nil, fmt.Errorf("read the reviewed samples: %w", err))
+		}
+	}
+}
+
+// streamReviewed lists the campaign's reviewed samples, and then fetches and yields the wanted ones.
+func (s ServerReferences) streamReviewed(
+	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest, yield func(*Sample, error) bool,
+) error {
+	items := map[loop.Digest]*api.ReviewItem{}
+	filter := api.ReviewFilter{Status: api.ReviewReviewed, Limit: reviewPage}
+	for {
+		page, err := s.Client.ReviewQueue(ctx, campaign, filter)
+		if err != nil {
+			return err
+		}
+		for i := range page.Items {
+			if item := &page.Items[i]; !item.Withdrawn {
+				items[item.Digest] = item
+			}
+		}
+		if page.Next == "" {
+			break
+		}
+		filter.After = page.Next
+	}
+
+	decode := decoderBetween(space, space)
+	emit := func(item *api.ReviewItem, members []loop.Member) bool {
+		name, err := loop.ParseKey(item.Sample)
+		return yield(&Sample{
+			Space:    space,
+			Name:     name,
+			Scenario: decode(item.Scenario),
+			Members:  members,
+			Digest:   item.Digest,
+		}, err)
+	}
+
+	// Only committed samples can be read in batches. A campaign keeps few rejected ones.
+	var committed []loop.Digest
+	for _, digest := range lists.Filter(wanted, func(d loop.Digest) bool { return items[d] != nil }) {
+		if items[digest].RejectedBy == "" {
+			committed = append(committed, digest)
+			continue
+		}
+		members, err := s.Client.ReviewFiles(ctx, campaign, items[digest])
+		if err != nil || !emit(items[digest], members) {
+			return err
+		}
+	}
+	for sample, err := range s.Client.Samples(ctx, committed) {
+		if err != nil || !emit(items[sample.Digest], sample.Members) {
+			return err
+		}
+	}
+	return nil
+}

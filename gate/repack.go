@@ -52,7 +52,7 @@ func (dj *deliveryJudge) reread(ctx context.Context, verdicts []loop.Verdict) (a
 
 		b, err := readStaged(in, position, staged)
 		if err == nil {
-			_, _, err = dj.read(i, b)
+			_, _, err = dj.parseAndVerify(i, b)
 		}
 		if err != nil {
 			return nil, dj.classifyReadError(err)

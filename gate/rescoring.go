@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"hone/api"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -53,7 +52,8 @@ func (c *configuredGate) originOf(gates string) scoreOrigin {
 	}
 
 	// Look for the same gate and setup with another version. If the gate has no setup, what looks like a setup ID is
-	// part of its version, and need not match.
+	// part of its version, and need not match: "blur@2+0a1b2c3d" may be version "2+0a1b2c3d" without parameters, and
+	// then "blur@1" is an earlier version of it.
 	suffix := setupSuffix.FindString(current)
 	versionEndsLikeID := suffix != "" && c.setup.ID() == ""
 	for _, label := range labels {
@@ -69,7 +69,8 @@ func (c *configuredGate) originOf(gates string) scoreOrigin {
 // reviewedSample is an accepted sample that calibrates a gate.
 type reviewedSample struct {
 	*loop.Reviewed
-	// outdated means that another version scored it. Only then is digest set, to find its new scores.
+	// outdated means that another version scored it. Only then is digest set, to find its new scores. It stays zero if
+	// the Gating has no Digests, and the sample then counts as one that cannot be scored again.
 	digest   loop.Digest
 	outdated bool
 }
@@ -138,13 +139,16 @@ func (s *Stage) rescore(
 // checkRecalibrated returns an error if a stratum lacks a threshold that reviewers had set for another version. The
 // gate would accept all samples of that stratum. It compares c's thresholds with those of a reconstruction of the
 // former version.
+//
+// A threshold is set once a check has enough scores for its share of the budget. A new version can lose one in two
+// ways: some reviewed samples cannot be scored again, or added checks make each share smaller. For example, with a
+// budget of 0.03 and 3 checks, of which 1 is new, the share was 0.015 and is now 0.01, which needs more scores.
 func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Digest][]float64) error {
 	former, addedChecks := c.formerScores(space, rescored)
 
-	// With fewer checks, each had a larger share of the budget, and needed fewer scores. Without gates,
-	// shareOfBudget returns the whole budget, so budget/c.alpha is the number of checks that share it now.
-	budget := shareOfBudget(nil, c.gating)
-	formerChecks := max(1, budget/c.alpha-float64(addedChecks))
+	budget := shareOfBudget(nil, c.gating) // without gates to share it, this is the whole budget
+	currentChecks := budget / c.alpha
+	formerChecks := max(1, currentChecks-float64(addedChecks))
 	before := &Calibrated{
 		configuredGate: c.configuredGate,
 		reference:      c.reference,
@@ -155,10 +159,14 @@ func (c *Calibrated) checkRecalibrated(space *loop.Space, rescored map[loop.Dige
 	for _, stratum := range lists.SortedKeys(former) {
 		for i, t := range c.Thresholds(stratum) {
 			if !t.Set && before.Thresholds(stratum)[i].Set {
+				check := c.plan.Checks[i].Name
+				if stratum != "" {
+					check += " for " + stratum
+				}
 				return fmt.Errorf(
 					"its version changed, and %s needs %d valid samples, but only %d can be scored again: "+
 						"use hone campaign gates to raise --false-rejections, or to set a reference or thresholds",
-					strings.TrimSuffix(c.plan.Checks[i].Name+" for "+stratum, " for "), t.Needed, t.References)
+					check, t.Needed, t.References)
 			}
 		}
 	}
@@ -195,72 +203,4 @@ func (c *Calibrated) formerScores(
 	}
 
 	return former, addedChecks
-}
-
-// reviewPage is the largest page of a review queue.
-const reviewPage = 512
-
-// reviewedSamples implements reviewedSource through the server's API.
-func (s ServerReferences) reviewedSamples(
-	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest,
-) iter.Seq2[*Sample, error] {
-	return func(yield func(*Sample, error) bool) {
-		if err := s.streamReviewed(ctx, campaign, space, wanted, yield); err != nil {
-			yield(nil, fmt.Errorf("read the reviewed samples: %w", err))
-		}
-	}
-}
-
-// streamReviewed lists the campaign's reviewed samples, and then fetches and yields the wanted ones.
-func (s ServerReferences) streamReviewed(
-	ctx context.Context, campaign string, space *loop.Space, wanted []loop.Digest, yield func(*Sample, error) bool,
-) error {
-	items := map[loop.Digest]*api.ReviewItem{}
-	filter := api.ReviewFilter{Status: api.ReviewReviewed, Limit: reviewPage}
-	for {
-		page, err := s.Client.ReviewQueue(ctx, campaign, filter)
-		if err != nil {
-			return err
-		}
-		for i := range page.Items {
-			if item := &page.Items[i]; !item.Withdrawn {
-				items[item.Digest] = item
-			}
-		}
-		if page.Next == "" {
-			break
-		}
-		filter.After = page.Next
-	}
-
-	decode := decoderBetween(space, space)
-	emit := func(item *api.ReviewItem, members []loop.Member) bool {
-		name, err := loop.ParseKey(item.Sample)
-		return yield(&Sample{
-			Space:    space,
-			Name:     name,
-			Scenario: decode(item.Scenario),
-			Members:  members,
-			Digest:   item.Digest,
-		}, err)
-	}
-
-	// Only committed samples can be read in batches. A campaign keeps few rejected ones.
-	var committed []loop.Digest
-	for _, digest := range lists.Filter(wanted, func(d loop.Digest) bool { return items[d] != nil }) {
-		if items[digest].RejectedBy == "" {
-			committed = append(committed, digest)
-			continue
-		}
-		members, err := s.Client.ReviewFiles(ctx, campaign, items[digest])
-		if err != nil || !emit(items[digest], members) {
-			return err
-		}
-	}
-	for sample, err := range s.Client.Samples(ctx, committed) {
-		if err != nil || !emit(items[sample.Digest], sample.Members) {
-			return err
-		}
-	}
-	return nil
 }

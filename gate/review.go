@@ -104,7 +104,7 @@ func (s *Stage) Strata(space *loop.Space, names []string, gating *loop.Gating) m
 		// Add the scores that exist: those of the references, if they are loaded, and those of the samples that
 		// reviewers have accepted. rescored replaces the scores that another version of the gate gave the latter.
 		var rescored map[loop.Digest][]float64
-		if l := s.findLoad(space, c, false /* start */); l != nil && l.finished() {
+		if l := s.findLoad(space, c, peekOnly); l != nil && l.finished() {
 			g.reference = l.reference
 			rescored = l.rescored
 		}

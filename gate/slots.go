@@ -45,7 +45,7 @@ type waiter struct {
 	// ready is closed when the waiter is granted a slot, or when the batch that took it has ended.
 	ready chan struct{}
 	// batchable is nil unless the gate is [Batched].
-	*batchable
+	batchable *batchable
 }
 
 // acquire waits for a slot, for a sample that shares its call with no other.
@@ -83,7 +83,7 @@ func (s *slots) wait(ctx context.Context, w *waiter) error {
 	// The context has ended, but the waiter may have got a slot or been taken into a batch meanwhile.
 	switch {
 	case at >= 0: // it was still queued, and holds nothing
-	case w.batchable != nil && w.taken:
+	case w.batchable != nil && w.batchable.taken:
 		<-w.ready // the gate is still reading the sample
 	default: // the slot was granted concurrently
 		s.release()
@@ -167,5 +167,5 @@ func (s *Stage) concurrency(gate string) int {
 	if slots := s.slots[gate]; slots != nil {
 		return slots.size
 	}
-	return cap(s.workerSlots)
+	return cap(s.cpuSlots)
 }

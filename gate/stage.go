@@ -24,7 +24,8 @@ import (
 type Lake interface {
 	// OpenStaged opens a staged file and returns its size; the error is fs.ErrNotExist if it is missing.
 	OpenStaged(ctx context.Context, worker, unitID, name string) (io.ReadCloser, int64, error)
-	// PutPack durably stores the output of write as an object under a key of the epoch.
+	// PutPack durably stores the output of write as an object under a key of the epoch: the numbered period of the
+	// lake in which the object is written.
 	PutPack(ctx context.Context, epoch uint64, samples int64, write func(io.Writer) error) (loop.Object, error)
 }
 
@@ -63,7 +64,7 @@ const maxImageBytes = 1 << 30
 type Stage struct {
 	lake         Lake
 	gates        map[string]Gate
-	workerSlots  chan struct{}       // a semaphore of Options.Workers
+	cpuSlots     chan struct{}       // a semaphore of Options.Workers
 	imageMemory  *semaphore.Weighted // bytes of decoded images
 	parkedMemory *semaphore.Weighted // the same, of samples that wait for a slotted gate
 	packBytes    int64
@@ -87,7 +88,7 @@ func New(o Options) *Stage {
 	s := &Stage{
 		lake:         o.Lake,
 		gates:        map[string]Gate{},
-		workerSlots:  make(chan struct{}, o.Workers),
+		cpuSlots:     make(chan struct{}, o.Workers),
 		imageMemory:  semaphore.NewWeighted(maxImageBytes),
 		parkedMemory: semaphore.NewWeighted(maxParkedBytes),
 		packBytes:    o.PackBytes,
@@ -96,7 +97,7 @@ func New(o Options) *Stage {
 		loadWait:     o.LoadWait,
 	}
 	s.latencies.byGate = map[latencyKey]*latency{}
-	s.loads.byKey = map[string]*load{}
+	s.loads.byKey = map[string]*gateLoad{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())
 
 	for _, g := range o.Gates {
@@ -161,48 +162,49 @@ func (s *Stage) Judge(
 	packer := s.newPacker(epoch, judged)
 
 	// Judge just enough deliveries concurrently to fill their gates' slots, and pack them in order. finishers has a
-	// function for each started delivery, which waits for it and packs it. finishOldest calls them until fewer than
-	// limit samples are in flight.
+	// function for each started delivery, which waits for it and packs it. finishUntilBelow calls them until fewer
+	// than limit samples are in flight.
 	var finishers []func()
-	inFlight := 0
-	finishOldest := func(limit int) {
-		for ; len(finishers) > 0 && inFlight >= limit; finishers = finishers[1:] {
+	samplesInFlight := 0
+	finishUntilBelow := func(limit int) {
+		for ; len(finishers) > 0 && samplesInFlight >= limit; finishers = finishers[1:] {
 			finishers[0]()
 		}
 	}
 
 	for i := 0; i < len(deliveries) && ctx.Err() == nil; i++ {
-		j := &judged[i]
-		j.Delivery = deliveries[i]
-		judge, err := s.prepare(ctx, lookup, &j.Delivery)
+		outcome := &judged[i]
+		outcome.Delivery = deliveries[i]
+		dj, err := s.prepare(ctx, lookup, &outcome.Delivery)
 		if err != nil {
-			fail(j, err)
+			fail(outcome, err)
 			continue
 		}
 
 		// Only a delivery with slotted gates runs in the background: the others keep all workers busy on their own.
 		var results []result
 		var done sync.WaitGroup
-		run := func() { results, err = judge.run(ctx) }
-		if judge.slots == 0 {
+		run := func() { results, err = dj.run(ctx) }
+		if dj.slottedCapacity == 0 {
 			run()
 		} else {
 			done.Go(run)
 		}
 
-		inFlight += deliveries[i].Unit.Count
+		samplesInFlight += deliveries[i].Unit.Count
 		finishers = append(finishers, func() {
 			done.Wait()
-			j.Usage = judge.totalUsage()
-			inFlight -= deliveries[i].Unit.Count
+			outcome.Usage = dj.totalUsage()
+			samplesInFlight -= deliveries[i].Unit.Count
 			if err != nil {
-				fail(j, err)
+				fail(outcome, err)
 				return
 			}
 
-			accepted := recordResults(j, results)
-			if err := judge.keepRejected(ctx, epoch, j, results); err != nil {
-				fail(j, err)
+			// A few rejected samples are stored too, for review.
+			accepted := recordResults(outcome, results)
+			if err := dj.keepRejected(ctx, epoch, outcome, results); err != nil {
+				fail(outcome, err)
 				return
 			}
 			packer.add(ctx, i, accepted)
@@ -210,10 +212,10 @@ func (s *Stage) Judge(
 
 		// Keep twice as many samples in flight as the slots take, so that the next ones are already queued. Without
 		// slotted gates the limit is 0, so each delivery is packed before the next starts.
-		finishOldest(2 * judge.slots)
+		finishUntilBelow(2 * dj.slottedCapacity)
 	}
 
-	finishOldest(0)
+	finishUntilBelow(0)
 	packer.flush(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("gate: judge: %w", err)
@@ -246,7 +248,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 			d.Generator.Name, definition.Generator)
 	}
 
-	loaded, err := s.load(ctx, &definition.Space, names, definition.Gating, s.loadWait)
+	loaded, err := s.loadWithin(ctx, &definition.Space, names, definition.Gating, s.loadWait)
 	if errors.Is(err, loop.ErrGateLoading) {
 		return nil, err
 	} else if err != nil {
@@ -275,7 +277,7 @@ func (s *Stage) prepare(ctx context.Context, lookup Lookup, d *loop.Delivery) (*
 
 	for _, name := range names {
 		if slots := s.slots[name]; slots != nil {
-			judge.slots += slots.size * slots.batch
+			judge.slottedCapacity += slots.size * slots.batch
 		}
 	}
 	return judge, nil

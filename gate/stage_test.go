@@ -584,8 +584,8 @@ func TestJudgeEnds(t *testing.T) {
 	if len(s.packs) != 0 {
 		t.Error("a pack was put")
 	}
-	if len(st.workerSlots) != 0 {
-		t.Errorf("%d turns are taken for ever", len(st.workerSlots))
+	if len(st.cpuSlots) != 0 {
+		t.Errorf("%d turns are taken for ever", len(st.cpuSlots))
 	}
 }
 

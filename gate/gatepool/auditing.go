@@ -40,7 +40,7 @@ type batchAudit struct {
 	pool *Pool
 	ctx  context.Context
 	job  *job
-	// judges has the machines by name. The server has no entry, so its session is nil.
+	// judges has the batch's machine, its peers and the server, by name.
 	judges map[string]*session
 	// positions locates each sample of the batch in the job.
 	positions []samplePosition
@@ -54,7 +54,7 @@ type samplePosition struct{ delivery, offset int }
 // audit has other judges check the result of machine s, and holds the machines that are wrong. An error means that the
 // result must be discarded.
 func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judged) error {
-	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s}}
+	a := &batchAudit{pool: p, ctx: ctx, job: j, judges: map[string]*session{s.Name: s, audit.Server: serverJudge}}
 	serverHasGates := len(p.missingOnServer(j.gates)) == 0
 	batch := &audit.Batch{Machine: s.Name, Server: serverHasGates}
 
@@ -71,34 +71,13 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 		return nil
 	}
 
-	// Choose the second judges: other healthy machines with the same gate versions or, without any, the server, which
-	// runs one routine audit at a time and only within its allowance.
-	p.mu.Lock()
-	p.allowance = min(p.allowance+allowanceShare*float64(stagedBytes), maxAllowance)
-	for _, peer := range p.eligibleFor(j) {
-		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool {
-			return peer.Gates[name].Version != s.Gates[name].Version
-		})
-		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
-			batch.Peers = append(batch.Peers, peer.Name)
-			a.judges[peer.Name] = peer
-		}
-	}
-
-	onServer := len(batch.Peers) == 0 && batch.Server && !p.auditing
-	if onServer {
-		p.auditing = true
-		batch.ServerLimit = p.serverLimit(j, float64(stagedBytes)/float64(len(batch.Verdicts)))
-	}
-	p.mu.Unlock()
-	slices.Sort(batch.Peers)
-
+	onServer := a.chooseSecondJudges(s, batch, stagedBytes)
 	outcome := p.auditor.Audit(batch, a.recheckAll, time.Now())
 
-	// Charge the allowance and update the statistics.
+	// Free the server if the audit reserved it, charge its allowance, and update the statistics.
 	p.mu.Lock()
 	if onServer {
-		p.auditing = false
+		p.serverAuditRunning = false
 	}
 	p.allowance = max(0, p.allowance-float64(a.serverBytes))
 	p.checked += uint64(outcome.Checked)
@@ -132,8 +111,34 @@ func (p *Pool) audit(ctx context.Context, s *session, j *job, judged []loop.Judg
 	return nil
 }
 
-// statusHeld is the status of a held (cordoned) machine, whose results do not count.
-const statusHeld = "held"
+// chooseSecondJudges fills in the batch's peers: the other healthy machines with the gate versions of s. Without any,
+// it reserves the server, which runs one routine audit at a time and only within its allowance. If the server is not
+// reserved, batch.ServerLimit stays 0, and a batch without peers is not checked.
+func (a *batchAudit) chooseSecondJudges(s *session, batch *audit.Batch, stagedBytes int64) (onServer bool) {
+	p, j := a.pool, a.job
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.allowance = min(p.allowance+allowanceShare*float64(stagedBytes), maxAllowance)
+	for _, peer := range p.eligibleFor(j) {
+		sameVersions := !slices.ContainsFunc(j.gates, func(name string) bool {
+			return peer.Gates[name].Version != s.Gates[name].Version
+		})
+		if peer.Name != s.Name && sameVersions && !time.Now().Before(peer.avoidUntil) {
+			batch.Peers = append(batch.Peers, peer.Name)
+			a.judges[peer.Name] = peer
+		}
+	}
+
+	slices.Sort(batch.Peers)
+
+	onServer = len(batch.Peers) == 0 && batch.Server && !p.serverAuditRunning
+	if onServer {
+		p.serverAuditRunning = true
+		batch.ServerLimit = p.serverLimit(j, float64(stagedBytes)/float64(len(batch.Verdicts)))
+	}
+	return onServer
+}
 
 // serverLimit returns how many samples of the given mean staged size the server may check. The caller holds the lock.
 func (p *Pool) serverLimit(j *job, size float64) int {
@@ -194,15 +199,15 @@ func (a *batchAudit) recheckAll(requests []audit.Request) [][]loop.Verdict {
 	return verdictLists
 }
 
-// recheck returns the verdicts of a machine, or of the server if s is nil.
+// recheck returns a judge's verdicts on the samples that j selects.
 func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict, error) {
-	if s == nil {
+	if s == serverJudge {
 		out, err := j.runOn(ctx, p.Stage)
 		return out.verdicts, err
 	}
 
 	p.mu.Lock()
-	timeout := p.assign(s, j)
+	timeout := p.assign(s, j) // call removes this load again
 
 	// Another batch waits for this second opinion, which skips the machine's queue, so use a shorter timeout. Keep the
 	// long one for a machine that may still have to load the gates, unless it has failed before.
@@ -234,38 +239,4 @@ func (p *Pool) recheck(ctx context.Context, s *session, j *job) ([]loop.Verdict,
 		return nil, errors.New("invalid response: the verdicts are for other samples")
 	}
 	return r.Verdicts, nil
-}
-
-// hold stops using a machine at once, and returns when the hold is durable or the term has ended.
-func (p *Pool) hold(s *session, f audit.Finding) {
-	p.mu.Lock()
-	newlyHeld := s.status != statusHeld
-	s.status = statusHeld
-	s.reason = f.Reason
-	p.pendingHolds[s.Name]++
-	p.mu.Unlock()
-
-	p.auditor.Forget(s.Name)
-	p.o.Leader.GatesChanged()
-	err := p.o.Leader.HoldGateMachine(s.Name, f.Gate, f.Reason, f.Since)
-
-	// Pool.refresh copies the machines' statuses from the leader's state. The two counters keep it from undoing the
-	// hold with a status that it read before the hold was durable.
-	p.mu.Lock()
-	p.pendingHolds[s.Name]--
-	if p.pendingHolds[s.Name] == 0 {
-		delete(p.pendingHolds, s.Name)
-	}
-	p.finishedHolds++
-	p.mu.Unlock()
-
-	if err != nil {
-		p.o.Logger.Error("cannot record the hold of a gate machine; the next leader audits it as a new one",
-			"machine", s.Name, "why", f.Reason, "error", err)
-	} else if newlyHeld {
-		p.o.Logger.Warn("gate machine held: the samples that it passed are withdrawn",
-			"machine", s.Name, "why", f.Reason,
-			"since", f.Since.UTC().Format(time.RFC3339), "remedy", "repair it, then: hone worker release "+s.Name)
-		s.notifyStatus(statusHeld, f.Reason)
-	}
 }

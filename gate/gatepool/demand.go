@@ -132,10 +132,11 @@ func (p *Pool) slotTime(q loop.GateQueue) (sum time.Duration) {
 	}
 
 	for _, name := range q.Gates {
-		// Interval is latency divided by concurrency, so multiply it back. Slots counts samples, of which Batch share a
-		// slot. A gate without slots of its own uses the stage's workers, one per CPU.
-		ownSlots := p.Slots()[name] / max(1, p.serverGates[name].Batch)
-		sum += p.Interval(name, q.Generator) * time.Duration(cmp.Or(ownSlots, runtime.GOMAXPROCS(0)))
+		// A gate's latency is its interval times its concurrent calls. For example, a gate that judges 32 samples at a
+		// time in batches of 8 has 4 calls, so an interval of 5 ms means 20 ms. One without slots has a call per CPU.
+		samplesAtOnce := p.Slots()[name]
+		concurrentCalls := cmp.Or(samplesAtOnce/max(1, p.serverGates[name].Batch), runtime.GOMAXPROCS(0))
+		sum += p.Interval(name, q.Generator) * time.Duration(concurrentCalls)
 	}
 	return sum
 }
@@ -165,13 +166,14 @@ func (p *Pool) wantedSlots(queues []loop.GateQueue, now time.Time) (total float6
 		}
 
 		// Add the slots that drain this queue. A queue without machines wants them only if the server lacks one of its
-		// gates or has a long backlog, and then at least one slot.
-		onServer := p.serverInterval(q.Gates, q.Generator)
+		// gates or has a long backlog, and then at least one slot. Either estimate of its time per sample is 0 until it
+		// is measured, so the larger counts.
+		serverInterval := p.serverInterval(q.Gates, q.Generator)
 		switch {
 		case len(p.eligible(q.Gates)) > 0:
 			add(q.Gates, float64(q.Samples)*perSample.Seconds()/drainTime.Seconds())
-		case len(p.missingOnServer(q.Gates)) > 0, time.Duration(q.Samples)*onServer >= serverBacklog:
-			add(q.Gates, max(1, float64(q.Samples)*max(perSample, onServer).Seconds()/drainTime.Seconds()))
+		case len(p.missingOnServer(q.Gates)) > 0, time.Duration(q.Samples)*serverInterval >= serverBacklog:
+			add(q.Gates, max(1, float64(q.Samples)*max(perSample, serverInterval).Seconds()/drainTime.Seconds()))
 		}
 	}
 
@@ -224,46 +226,51 @@ func (p *Pool) Describe(queues []loop.GateQueue) api.GateList {
 		out.Gates = append(out.Gates, g)
 	}
 
-	// List each machine with its status (Standing) and the reason for it.
 	for _, name := range lists.SortedKeys(p.sessions) {
 		s := p.sessions[name]
-		m := api.GateMachine{
-			Name:     name,
-			Build:    s.Build,
-			Since:    s.connectedAt.UTC().Format(time.RFC3339),
-			Slots:    s.Slots,
-			Busy:     min(s.Slots, s.load.samples),
-			Gates:    map[string]string{},
-			Judged:   s.judged,
-			Rejected: s.rejected,
-			Standing: s.status,
-			Why:      s.reason,
-		}
-
-		for name, g := range s.Gates {
-			m.Gates[name] = g.Version
-		}
-
-		switch {
-		case s.status != "": // the leader's status takes precedence
-		case s.draining:
-			m.Standing = "draining"
-		case now.Before(s.avoidUntil):
-			m.Standing = "failing"
-			m.Why = s.lastError
-		default:
-			m.Why = p.mismatch(s)
-		}
+		m := p.describeMachine(s, now)
+		out.Pool.Machines = append(out.Pool.Machines, m)
 
 		// A machine with another version of some gate adds to the pool's slots only if a queue can use it anyway.
+		hasServerVersions := p.mismatch(s) == ""
 		servesQueue := slices.ContainsFunc(queues, func(q loop.GateQueue) bool { return p.serves(s, q.Gates) })
-		isUsable := servesQueue || p.mismatch(s) == ""
-		if s.status == "" && !s.draining && isUsable {
+		if s.isActive() && (hasServerVersions || servesQueue) {
 			out.Pool.Slots += m.Slots
 			out.Pool.Busy += m.Busy
 		}
-		out.Pool.Machines = append(out.Pool.Machines, m)
 	}
 
 	return out
+}
+
+// describeMachine describes a machine, with its status (Standing) and the reason for it. The caller holds the lock.
+func (p *Pool) describeMachine(s *session, now time.Time) api.GateMachine {
+	m := api.GateMachine{
+		Name:     s.Name,
+		Build:    s.Build,
+		Since:    s.connectedAt.UTC().Format(time.RFC3339),
+		Slots:    s.Slots,
+		Busy:     min(s.Slots, s.load.samples),
+		Gates:    map[string]string{},
+		Judged:   s.judged,
+		Rejected: s.rejected,
+		Standing: s.status,
+		Why:      s.reason,
+	}
+
+	for name, g := range s.Gates {
+		m.Gates[name] = g.Version
+	}
+
+	switch {
+	case s.status != statusActive: // the leader's status takes precedence
+	case s.stopping:
+		m.Standing = "draining"
+	case now.Before(s.avoidUntil):
+		m.Standing = "failing"
+		m.Why = s.lastError
+	default:
+		m.Why = p.mismatch(s)
+	}
+	return m
 }

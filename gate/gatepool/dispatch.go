@@ -15,11 +15,14 @@ import (
 )
 
 // This file routes work to judges. A judge is a gate machine, represented by its session, or the server's own stage,
-// represented by a nil session. A job, or batch, goes through three layers:
+// represented by serverJudge. A job, or batch, goes through three layers:
 //
 //   - run gives the deliveries that failed on one judge a second chance on another;
 //   - race finds a judge that returns a result, with retries and hedged requests;
-//   - attempt runs the job on one judge, and verifies and audits the result.
+//   - runOnJudge runs the job on one judge, and verifies and audits the result.
+
+// serverJudge stands for the server where a judge is expected. It is nil, since the server has no session.
+var serverJudge *session
 
 const (
 	// maxJudgeFailures is how many judges may fail a whole batch. The batch itself may be what crashes them.
@@ -55,7 +58,7 @@ func (p *Pool) Judge(
 			jobs[d.Unit.Campaign] = j
 		}
 
-		if err != nil || j == nil { // the stage reports the error
+		if hasMachines := j != nil; err != nil || !hasMachines { // the stage repeats a failed lookup, and reports it
 			local = append(local, i)
 			continue
 		}
@@ -127,16 +130,16 @@ func (p *Pool) Repack(ctx context.Context, epoch uint64, before []loop.Judged) (
 	return slices.Concat(parts...), nil
 }
 
-// attempts tracks which judges have had a job. A nil session is the server.
-type attempts struct {
+// jobHistory tracks which judges have had a job, and how many failed it.
+type jobHistory struct {
 	tried    []*session
 	failures int
 }
 
 // run returns one result per delivery of a job. Deliveries with an error go to a second judge, whose result is final.
 func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
-	var a attempts
-	first := p.race(ctx, j, &a, false /* secondOpinion */)
+	var history jobHistory
+	first := p.race(ctx, j, &history, false /* secondOpinion */)
 	if first.err != nil {
 		return lists.Map(j.deliveries, func(d wireDelivery) loop.Judged {
 			return loop.Judged{Delivery: d.delivery(), Err: first.err}
@@ -150,16 +153,16 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 		}
 	}
 
-	if len(failed) == 0 || first.judge == nil { // the server's errors are final
+	if len(failed) == 0 || first.judge == serverJudge { // the server's errors are final
 		return first.judged
 	}
 
 	// A gate that is still loading is no reason to pass the bytes through the server, so mark the server as tried.
 	if errors.Is(first.judged[failed[0]].Err, loop.ErrGateLoading) {
-		a.tried = append(a.tried, nil)
+		history.tried = append(history.tried, serverJudge)
 	}
 
-	second := p.race(ctx, j.subset(failed), &a, true /* secondOpinion */)
+	second := p.race(ctx, j.subset(failed), &history, true /* secondOpinion */)
 	if second.err != nil {
 		return first.judged
 	}
@@ -178,8 +181,8 @@ func (p *Pool) run(ctx context.Context, j *job) []loop.Judged {
 	return first.judged
 }
 
-// attempt is the result of a job on one judge: a machine, or the server if judge is nil.
-type attempt struct {
+// judgeResult is the result of a job on one judge.
+type judgeResult struct {
 	judge  *session
 	judged []loop.Judged
 	err    error
@@ -205,70 +208,71 @@ func (p *Pool) eligibleFor(j *job) []*session {
 // race returns the first valid result of a job. It starts another judge when one fails or takes too long. The server
 // is the last resort, and only while the campaign has machines: otherwise the caller's queue for the server applies
 // its own limits. secondOpinion, which is set for deliveries that failed on a first judge, waives that condition.
-func (p *Pool) race(ctx context.Context, j *job, a *attempts, secondOpinion bool) attempt {
+func (p *Pool) race(ctx context.Context, j *job, history *jobHistory, secondOpinion bool) judgeResult {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	results := make(chan attempt)
+	results := make(chan judgeResult)
 	var running []*session
 	lastErr := errNoJudge
 	for {
 		// The number of machines does not depend on the generator, so none is named.
 		needsMachines := !secondOpinion && !j.repack
 		if len(running) == 0 && needsMachines && p.Capacity(j.gates, "").Machines == 0 {
-			return attempt{err: loop.ErrRerouted}
+			return judgeResult{err: loop.ErrRerouted}
 		}
 
 		// Start one more judge, if any is left. Without one, wait for those that are running.
-		s, timeout, ok := p.choose(j, a)
+		s, timeout, ok := p.choose(j, history)
 		if ok {
 			running = append(running, s)
 			// A cancelled attempt may outlive the race, but only until its judge notices.
 			go func() {
-				judged, err := p.attempt(ctx, s, j)
-				wait.Send(ctx, results, attempt{s, judged, err})
+				judged, err := p.runOnJudge(ctx, s, j)
+				wait.Send(ctx, results, judgeResult{s, judged, err})
 			}()
 		} else if len(running) == 0 {
-			if len(a.tried) == 0 && p.Capacity(j.gates, "").WholeBins { // some machine runs an older release
-				return attempt{err: errOutdated}
+			if len(history.tried) == 0 && p.Capacity(j.gates, "").WholeBins { // some machine runs an older release
+				return judgeResult{err: errOutdated}
 			}
-			return attempt{err: lastErr}
+			return judgeResult{err: lastErr}
 		}
 
 		select {
 		case r := <-results:
-			// running is in starting order, so the judges before at were slower, and those after it are backups.
 			at := slices.Index(running, r.judge)
 			if r.err == nil {
+				slower, backups := running[:at], running[at+1:] // running is in starting order
 				p.recordSuccess(r)
-				for _, slow := range running[:at] {
+				for _, slow := range slower {
 					p.avoid(slow, errors.New("another judge finished its batch first"))
 				}
 
 				// Backups that are cancelled now have given no opinion, so they remain available for a second one.
-				a.tried = slices.DeleteFunc(a.tried, func(s *session) bool {
-					return slices.Contains(running[at+1:], s)
+				history.tried = slices.DeleteFunc(history.tried, func(s *session) bool {
+					return slices.Contains(backups, s)
 				})
 				return r
 			}
 
-			if errors.Is(r.err, errUndecided) { // the audit found that judges disagree, and none is known to be at fault
+			// The audit has already asked the other judges. They disagree, and none is known to be at fault.
+			if errors.Is(r.err, errUndecided) {
 				return r
 			}
 			running = slices.Delete(running, at, at+1)
 			lastErr = r.err
-			a.failures++
+			history.failures++
 			p.avoid(r.judge, r.err)
 		case <-time.After(timeout): // hedge with another judge
 		case <-ctx.Done():
-			return attempt{err: ctx.Err()}
+			return judgeResult{err: ctx.Err()}
 		}
 	}
 }
 
 // recordSuccess stops avoiding a machine that has judged every delivery of a job without an error.
-func (p *Pool) recordSuccess(r attempt) {
-	if r.judge == nil || slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
+func (p *Pool) recordSuccess(r judgeResult) {
+	if r.judge == serverJudge || slices.ContainsFunc(r.judged, func(j loop.Judged) bool { return j.Err != nil }) {
 		return
 	}
 
@@ -278,11 +282,11 @@ func (p *Pool) recordSuccess(r attempt) {
 	r.judge.avoidUntil = time.Time{}
 }
 
-// choose picks the next judge for a job and adds the job to its load. It also returns how long to wait for it. It picks
-// the least loaded machine that has not had the job, avoided ones last, or else the server (best is nil). ok is false
-// if no judge is left.
-func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration, ok bool) {
-	if a.failures >= maxJudgeFailures {
+// choose picks the next judge for a job, and returns how long to wait for it. It picks the least loaded machine that
+// has not had the job, avoided ones last, or else the server. ok is false if no judge is left. The job is added to a
+// machine's batches and load, so the caller must pass it to runOnJudge, which removes it from both.
+func (p *Pool) choose(j *job, history *jobHistory) (best *session, timeout time.Duration, ok bool) {
+	if history.failures >= maxJudgeFailures {
 		return nil, p.o.HedgeDelay, false
 	}
 
@@ -302,7 +306,7 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 	}
 
 	for _, s := range p.eligibleFor(j) {
-		if slices.Contains(a.tried, s) {
+		if slices.Contains(history.tried, s) {
 			continue
 		}
 		// Among equal ranks, prefer the machine that has judged fewer samples.
@@ -311,17 +315,18 @@ func (p *Pool) choose(j *job, a *attempts) (best *session, timeout time.Duration
 		}
 	}
 
-	// Without a machine, only the server is left, unless it has had the job or lacks a gate.
-	if best == nil && (slices.Contains(a.tried, nil) || len(p.missingOnServer(j.gates)) > 0) {
-		return nil, p.o.HedgeDelay, false
+	if best != nil {
+		history.tried = append(history.tried, best)
+		best.batches++
+		return best, p.assign(best, j), true
 	}
 
-	a.tried = append(a.tried, best)
-	if best == nil {
-		return nil, p.o.HedgeDelay, true
+	// Only the server is left, unless it has had the job or lacks a gate.
+	if slices.Contains(history.tried, serverJudge) || len(p.missingOnServer(j.gates)) > 0 {
+		return nil, p.o.HedgeDelay, false
 	}
-	best.batches++
-	return best, p.assign(best, j), true
+	history.tried = append(history.tried, serverJudge)
+	return serverJudge, p.o.HedgeDelay, true
 }
 
 // assign adds a job to a machine's load, and returns how long to wait for its response. The caller holds the lock.
@@ -339,7 +344,7 @@ func (p *Pool) assign(s *session, j *job) time.Duration {
 // avoid makes choose prefer other machines to one that failed, for a period that grows with its failures. A gate that
 // is still loading starts such a period too, but does not count as a failure.
 func (p *Pool) avoid(s *session, cause error) {
-	if s == nil {
+	if s == serverJudge {
 		return
 	}
 
@@ -361,9 +366,9 @@ func (p *Pool) avoid(s *session, cause error) {
 	}
 }
 
-// attempt runs a job on one judge, and verifies and audits a machine's result.
-func (p *Pool) attempt(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
-	if s == nil { // the server
+// runOnJudge runs a job on one judge, and verifies and audits a machine's result.
+func (p *Pool) runOnJudge(ctx context.Context, s *session, j *job) ([]loop.Judged, error) {
+	if s == serverJudge {
 		if !wait.Send(ctx, p.serverJobs, struct{}{}) { // a semaphore
 			return nil, ctx.Err()
 		}

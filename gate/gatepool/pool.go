@@ -75,9 +75,9 @@ type Pool struct {
 	finishedHolds int
 	// costs has the measured time per sample, by gates and generator.
 	costs map[costKey]*cost
-	// allowance is how many staged bytes the server may read for routine audits, and auditing says that it is doing so.
-	allowance float64
-	auditing  bool
+	// allowance is how many staged bytes the server may read for routine audits.
+	allowance          float64
+	serverAuditRunning bool
 	// checked and disputes are the totals of all audits.
 	checked, disputes uint64
 	// lastWarning is when a gate was last logged as not deterministic.
@@ -147,10 +147,10 @@ func (p *Pool) missingOnServer(gates []string) []string {
 }
 
 // eligible returns the machines that may get batches with the gates, in no particular order. The caller holds the
-// lock. A machine's status is empty unless the leader holds or drains it.
+// lock.
 func (p *Pool) eligible(gates []string) (all []*session) {
 	for _, s := range p.sessions {
-		if s.status == "" && !s.draining && p.serves(s, gates) {
+		if s.isActive() && p.serves(s, gates) {
 			all = append(all, s)
 		}
 	}

@@ -22,10 +22,10 @@ type session struct {
 	closed      chan struct{}
 	connectedAt time.Time
 
-	// status is empty if the machine may get batches, and reason explains it otherwise.
+	// status is the one that the leader gives the machine (status.go), and reason explains any but statusActive.
 	status, reason string
-	// draining means that the machine is stopping: it gets no more batches, and is disconnected after its last.
-	draining bool
+	// stopping means that its process wants to exit: it gets no more batches, and is disconnected after its last.
+	stopping bool
 	// avoidUntil is the time until which other machines are preferred, and lastError the cause. failures counts such
 	// periods since its last result.
 	avoidUntil time.Time
@@ -42,6 +42,9 @@ type session struct {
 	// judged and rejected count samples.
 	judged, rejected uint64
 }
+
+// isActive reports whether the machine may get batches. The caller holds the pool's lock.
+func (s *session) isActive() bool { return s.status == statusActive && !s.stopping }
 
 // errDisconnected means that a machine's connection ended before it responded.
 var errDisconnected = errors.New("it disconnected")
@@ -143,7 +146,7 @@ func (p *Pool) join(request context.Context, s *session, h *hello) error {
 		s.notify("this machine judges no campaign with these gates: " + mismatch)
 	}
 
-	if status != "" {
+	if status != statusActive {
 		s.notifyStatus(status, reason)
 	}
 	p.o.Leader.GatesChanged()
@@ -186,7 +189,7 @@ func (p *Pool) listen(s *session) error {
 			delete(s.pending, f.Response.ID)
 		}
 
-		s.draining = s.draining || f.Drain
+		s.stopping = s.stopping || f.Drain
 		s.closeIfDrained()
 		p.mu.Unlock()
 
@@ -196,46 +199,15 @@ func (p *Pool) listen(s *session) error {
 	}
 }
 
-// closeIfDrained lets a stopping machine exit. The caller holds the pool's lock.
+// closeIfDrained lets a stopping machine exit. Both counts matter: a batch under audit has no samples in flight, and a
+// recheck is no batch. The caller holds the pool's lock.
 func (s *session) closeIfDrained() {
-	if s.draining && s.batches == 0 && s.load.samples == 0 {
+	if s.stopping && s.batches == 0 && s.load.samples == 0 {
 		s.socket.close()
 	}
 }
 
-// refresh rereads a machine's status, which operators and other leaders may have changed.
-func (p *Pool) refresh(s *session) {
-	p.mu.Lock()
-	name := s.Name
-	process := s.Process
-	holdsBefore := p.finishedHolds
-	p.mu.Unlock()
-
-	if name == "" { // before its hello
-		return
-	}
-
-	status, reason := p.o.Leader.GateMachineStatus(name, process)
-
-	// The status just read may predate a hold, by which this pool stops using a faulty machine, and must not undo it.
-	// pendingHolds counts the holds that are being recorded, and finishedHolds grows when one has been.
-	p.mu.Lock()
-	changed := status != s.status && holdsBefore == p.finishedHolds && p.pendingHolds[name] == 0
-	if changed {
-		s.status = status
-		s.reason = reason
-	}
-	p.mu.Unlock()
-
-	if changed {
-		if status != "" {
-			s.notifyStatus(status, reason)
-		}
-		p.o.Leader.GatesChanged()
-	}
-}
-
-// call sends a job to a machine, and waits for the response. The caller has already added the job's samples to s.load.
+// call runs a job on a machine, and then removes the load that [Pool.assign] added when the machine was chosen.
 // slotTime is how long each sample occupied a slot, if all samples in flight share the slots equally. A deferred
 // function sets it, so the return statements give 0.
 func (p *Pool) call(ctx context.Context, s *session, j *job) (resp *response, slotTime time.Duration, err error) {

@@ -14,7 +14,7 @@ import (
 
 // A gate machine that is broken may accept bad samples or reject good ones. This file chooses which verdicts of a batch
 // a second judge (another machine, or the server) repeats, and compares the two; dispute.go settles disagreements. A
-// known fault is a sample that one machine rejected: other machines prove that their gate works by rejecting it too. To
+// canary is a sample that one machine rejected: other machines prove that their gate works by rejecting it too. To
 // hold a machine is to stop using it. See the package comment for the policy.
 
 // Server is the name of the server as a judge.
@@ -27,11 +27,10 @@ const (
 	// accepted samples, but at least minChecked.
 	probationBatches = 64
 	minChecked       = 8
-	// canaryInterval is how many samples a machine may judge without a rejection by a gate before it is shown a known
-	// fault.
+	// canaryInterval is how many samples a machine may judge without a rejection by a gate before it is sent a canary.
 	canaryInterval = 1000
-	// maxShown bounds the machines that are shown one known fault.
-	maxShown = 16
+	// maxCanaryJudges bounds the machines that are sent one canary.
+	maxCanaryJudges = 16
 	// rejectionsForProof is how many consecutive agreed rejections show that a gate worked at the time of the first.
 	// One is not enough, because only some of a machine's processes may be broken.
 	rejectionsForProof = 8
@@ -45,9 +44,9 @@ type Batch struct {
 	Verdicts []loop.Verdict
 	// Peers are the other machines that have the same versions of the campaign's gates.
 	Peers []string
-	// Server says that the server has those gates too. ServerLimit is how many samples it checks at most if there are
-	// no peers; settling a dispute may take more.
-	Server      bool
+	// Server says that the server has those gates too.
+	Server bool
+	// ServerLimit is how many samples the server checks at most if there are no peers; a dispute may take more.
 	ServerLimit int
 }
 
@@ -101,10 +100,8 @@ type machineRecord struct {
 
 // gateRecord holds a machine's rejections by one gate that another judge agreed with.
 type gateRecord struct {
-	// samples is the machine's sample count at its last such rejection, and times are those of the last few, oldest
-	// first.
-	samples int
-	times   []time.Time
+	samplesAtLastRejection int         // a value of machineRecord.samples
+	times                  []time.Time // of the last rejectionsForProof rejections, oldest first
 }
 
 // New returns an auditor that draws batches from the seed.
@@ -169,7 +166,7 @@ func (o *Outcome) blames(machine string) bool {
 }
 
 // plan chooses the second opinions on a batch. The first request has the rejections and a random sample of the accepted
-// samples. Any further requests show known faults to other machines.
+// samples. Any further requests send canaries to other machines.
 func (a *Auditor) plan(b *Batch) []Request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -179,13 +176,13 @@ func (a *Auditor) plan(b *Batch) []Request {
 	record.samples += len(b.Verdicts)
 
 	var rejected, accepted []int
-	faultOfGate := map[string]int{} // a rejected sample of each gate
+	canaryOfGate := map[string]int{} // a rejected sample of each gate
 	for i, v := range b.Verdicts {
 		if v.Accepted {
 			accepted = append(accepted, i)
 		} else if v.Gate != "" { // otherwise the generator failed, and there are no bytes
 			rejected = append(rejected, i)
-			faultOfGate[v.Gate] = i
+			canaryOfGate[v.Gate] = i
 		}
 	}
 
@@ -204,7 +201,8 @@ func (a *Auditor) plan(b *Batch) []Request {
 	}
 
 	if len(b.Peers) == 0 {
-		// The server checks at most ServerLimit samples. Up to half of them are reserved for the accepted ones.
+		// The server checks at most ServerLimit samples. Up to half of them are reserved for the accepted ones: with a
+		// limit of 10 and 20 rejections, it checks 5 + 5 if 8 accepted samples are wanted, and 8 + 2 if 2 are.
 		rejected = lists.Head(rejected, b.ServerLimit-min(sampleSize, b.ServerLimit/2))
 		sampleSize = min(sampleSize, b.ServerLimit-len(rejected))
 	}
@@ -218,14 +216,15 @@ func (a *Auditor) plan(b *Batch) []Request {
 		return []Request{{Server, samples}}
 	}
 
-	// The peer that was asked longest ago checks the samples. The others are shown the known faults that they are due.
+	// The peer that was asked longest ago checks the samples. The others are sent the canaries that they are due.
 	peers := slices.Clone(b.Peers)
 	lists.SortBy(peers, func(s string) int { return a.machineRecord(s).lastAsked })
 
 	requests := []Request{{peers[0], samples}}
 	for _, peer := range peers[1:] {
-		if shown := a.machineRecord(peer).overdueFaults(faultOfGate); len(shown) > 0 && len(requests) < maxShown {
-			requests = append(requests, Request{peer, shown})
+		canaries := a.machineRecord(peer).overdueCanaries(canaryOfGate)
+		if len(canaries) > 0 && len(requests) < maxCanaryJudges {
+			requests = append(requests, Request{peer, canaries})
 		}
 	}
 
@@ -236,11 +235,11 @@ func (a *Auditor) plan(b *Batch) []Request {
 	return requests
 }
 
-// overdueFaults returns the known faults of the gates with which the machine has not rejected a sample recently.
-func (r *machineRecord) overdueFaults(faults map[string]int) (samples []int) {
-	for _, gate := range lists.SortedKeys(faults) {
-		if g := r.gates[gate]; g == nil || r.samples-g.samples >= canaryInterval {
-			samples = append(samples, faults[gate])
+// overdueCanaries returns the canaries of the gates with which the machine has not rejected a sample recently.
+func (r *machineRecord) overdueCanaries(canaryOfGate map[string]int) (samples []int) {
+	for _, gate := range lists.SortedKeys(canaryOfGate) {
+		if g := r.gates[gate]; g == nil || r.samples-g.samplesAtLastRejection >= canaryInterval {
+			samples = append(samples, canaryOfGate[gate])
 		}
 	}
 	slices.Sort(samples)
@@ -272,13 +271,13 @@ func (a *Auditor) compare(b *Batch, request Request, second []loop.Verdict, now 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	// Both judges have shown that these gates work. Each record keeps the times of the last rejectionsForProof
-	// rejections.
+	// Both judges have shown that these gates work, so one that was party to an undecided dispute is no longer checked
+	// in full.
 	for gate := range agreed {
 		for _, judge := range [...]string{b.Machine, request.Judge} {
 			r := a.machineRecord(judge)
 			g := cmp.Or(r.gates[gate], new(gateRecord))
-			g.samples = r.samples
+			g.samplesAtLastRejection = r.samples
 			g.times = append(g.times, now)
 			if len(g.times) > rejectionsForProof {
 				g.times = g.times[1:]

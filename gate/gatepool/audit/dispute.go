@@ -35,11 +35,14 @@ type dispute struct {
 }
 
 // isRoundingError reports whether two different verdicts are explained by floating-point error at a threshold: the
-// scores of the rejecting gate are close, but not identical.
-func isRoundingError(rejection, acceptance *loop.Verdict) (differ bool) {
-	if rejection.Accepted { // the caller may pass the verdicts in either order
-		rejection, acceptance = acceptance, rejection
+// scores of the rejecting gate are close, but not identical. Identical scores would have given the same verdict.
+func isRoundingError(a, b *loop.Verdict) bool {
+	rejection, acceptance := a, b
+	if a.Accepted {
+		rejection, acceptance = b, a
 	}
+
+	anyScoreDiffers := false
 
 	for _, score := range rejection.Scores {
 		if !strings.HasPrefix(score.Name, rejection.Gate+".") {
@@ -49,9 +52,9 @@ func isRoundingError(rejection, acceptance *loop.Verdict) (differ bool) {
 		if i < 0 || math.Abs(score.Value-acceptance.Scores[i].Value) > tolerance*math.Abs(score.Value) {
 			return false
 		}
-		differ = differ || score.Value != acceptance.Scores[i].Value
+		anyScoreDiffers = anyScoreDiffers || score.Value != acceptance.Scores[i].Value
 	}
-	return differ
+	return anyScoreDiffers
 }
 
 // settle decides a dispute and adds the result to the outcome.
@@ -79,27 +82,26 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 			rejection = second
 		}
 
-		if judge, ok := contradicts(requests[:firstJuror], responses, i, first.Accepted); ok {
+		firstAccepted := map[string]bool{b.Machine: first.Accepted, d.other: second.Accepted}
+		if judge, ok := contradicts(requests[:firstJuror], responses, i, firstAccepted); ok {
 			o.Unstable = fmt.Sprintf("gate %s gave different verdicts on the sample with index %d on %s",
 				rejection.Gate, first.Index, displayName(judge))
 			continue
 		}
 
-		// Count the votes. A positive margin supports the batch's machine. If the server is a party, it always wins.
-		margin := 0
+		// Count the votes. If the server is a party, it always wins.
+		machineLead := 0
 		if d.other == Server {
-			margin = -serverVotes
+			machineLead = -serverVotes
 		}
-
 		for q := firstJuror; q < len(requests); q++ {
-			margin += vote(requests[q].Judge, responses[q], i, first.Accepted)
+			machineLead += vote(requests[q].Judge, responses[q], i, first.Accepted)
+		}
+		if machineLead == 0 {
+			machineLead = d.breakTie(first.Accepted)
 		}
 
-		if margin == 0 {
-			margin = d.breakTie(first.Accepted)
-		}
-
-		if margin == 0 {
+		if machineLead == 0 {
 			o.Undecided = fmt.Sprintf(
 				"gate machines %s and %s disagree on gate %s, and no third judge decides (start a third machine with the gate, or hold the faulty one)",
 				b.Machine, d.other, rejection.Gate)
@@ -114,7 +116,7 @@ func (a *Auditor) settle(d *dispute, ask JudgeFunc, now time.Time, o *Outcome) {
 		wrong := b.Machine
 		right := d.other
 		wronglyAccepted := first.Accepted
-		if margin > 0 {
+		if machineLead > 0 {
 			wrong, right = right, wrong
 			wronglyAccepted = !wronglyAccepted
 		}
@@ -153,15 +155,13 @@ func (d *dispute) jury(o *Outcome) []string {
 	return jury
 }
 
-// contradicts returns a party whose repeated verdict on a sample differs from its first. The requests alternate
-// between the batch's machine, whose first verdict is given, and the other judge.
-func contradicts(requests []Request, responses [][]loop.Verdict, sample int, accepted bool) (judge string, ok bool) {
-	for q := range requests {
-		// The parties disagreed, so the other judge's first verdict is the opposite.
-		isBatchMachine := q%2 == 0
-		firstVerdict := accepted == isBatchMachine
-		if responses[q] != nil && responses[q][sample].Accepted != firstVerdict {
-			return requests[q].Judge, true
+// contradicts returns a party whose repeated verdict on a sample differs from its first.
+func contradicts(
+	requests []Request, responses [][]loop.Verdict, sample int, firstAccepted map[string]bool,
+) (judge string, ok bool) {
+	for q, request := range requests {
+		if responses[q] != nil && responses[q][sample].Accepted != firstAccepted[request.Judge] {
+			return request.Judge, true
 		}
 	}
 	return "", false
@@ -185,8 +185,9 @@ func vote(judge string, response []loop.Verdict, sample int, accepted bool) int 
 	}
 }
 
-// breakTie returns a margin in favour of the party that rejected the sample, since that keeps bad data out. It returns
-// 0 if that party accepted no sample of the batch, because its gate may then reject everything.
+// breakTie gives one vote to the party that rejected the sample, since that keeps bad data out: 1 to the batch's
+// machine, or -1 to the other. It returns 0 if that party accepted no sample of the batch, because its gate may then
+// reject everything.
 func (d *dispute) breakTie(firstAccepted bool) int {
 	switch {
 	case firstAccepted && d.otherAccepts:

@@ -5,7 +5,7 @@
 // # What is judged twice
 //
 //   - Every rejected sample, by one other machine. So no sample loses an attempt on one machine's verdict alone.
-//   - Known faults: a sample that one machine rejected is also shown to the machines that have not rejected anything
+//   - Canaries: a sample that one machine rejected is also shown to the machines that have not rejected anything
 //     with that gate recently. A machine that passes everything is therefore caught at the first fault that another
 //     machine finds, however rare faults are.
 //   - A quarter of a machine's batches number 1, 2, 4 and so on up to 64, and 1 % of all batches in full.
