@@ -104,14 +104,7 @@ type Agent struct {
 	customStage bool
 	// breaker suspends direct uploads into the lake after they have failed.
 	breaker uploadBreaker
-	// wg tracks all goroutines that Run starts.
-	wg sync.WaitGroup
-	// stopCtx is done when the agent is asked to stop, and runCtx when Run abandons its remaining work. fail cancels
-	// runCtx with an error that Run returns.
-	stopCtx, runCtx context.Context
-	fail            context.CancelCauseFunc
-	// graceCtx is done when Grace has expired.
-	graceCtx context.Context
+	lifecycle
 
 	mu sync.Mutex
 	// link is the current connection, once its hello is sent; otherwise nil.
@@ -122,7 +115,7 @@ type Agent struct {
 	// cooldowns holds the failure backoff of each generator, by name.
 	cooldowns map[string]*cooldown
 	// paces holds the recent throughput of each generator, and lastUnitTime the duration of the last unit.
-	// prefetchTimer requests the next unit shortly before a running one ends.
+	// prefetchTimer requests the next unit shortly before a running one ends (job.go).
 	paces         loop.Paces
 	lastUnitTime  time.Duration
 	prefetchTimer *time.Timer
@@ -142,6 +135,24 @@ type Agent struct {
 	changes chan struct{}
 }
 
+// lifecycle holds the contexts of a running agent, which end in stages:
+//
+//	context   ends when                               and then
+//	stopCtx   Run's ctx or runCtx ends                retries are no longer delayed for long
+//	graceCtx  Grace has passed since Run's ctx ended  the connection is closed without a handshake
+//	runCtx    endRun is called                        all remaining work is abandoned
+type lifecycle struct {
+	stopCtx, graceCtx, runCtx context.Context
+	// endRun takes errDone after draining, or else a fatal error, which Run returns. The first cause wins.
+	endRun context.CancelCauseFunc
+	// wg tracks all goroutines that Run starts.
+	wg sync.WaitGroup
+}
+
+// maxHeldLimit bounds AgentOptions.MaxHeld. A hello announces the spooled units and the busy ones, so half of its room
+// is left for the latter.
+const maxHeldLimit = wire.MaxAnnounced / 2
+
 // maxUploads is how many bundles a worker stages concurrently. More would share the same bandwidth, and all
 // finish too late.
 const maxUploads = 4
@@ -156,7 +167,7 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 	o.Type = cmp.Or(o.Type, "cpu")
 	o.UnitTimeout = cmp.Or(o.UnitTimeout, 10*time.Minute)
 	o.Grace = cmp.Or(o.Grace, 10*time.Second)
-	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, wire.MaxAnnounced/2))
+	o.MaxHeld = cmp.Or(o.MaxHeld, min(64+4*o.Slots, maxHeldLimit))
 	o.MinBackoff = cmp.Or(o.MinBackoff, 100*time.Millisecond)
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, 10*time.Second)
 	o.CardsEvery = cmp.Or(o.CardsEvery, 10*time.Second)
@@ -169,8 +180,8 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		return nil, client.Err()
 	case o.Dir == "":
 		return nil, invalid.Errorf("dir", "a worker needs a directory of its own")
-	case o.MaxHeld < 1 || o.MaxHeld > wire.MaxAnnounced/2:
-		return nil, invalid.Errorf("max_held", "%d units; 1 to %d are allowed", o.MaxHeld, wire.MaxAnnounced/2)
+	case o.MaxHeld < 1 || o.MaxHeld > maxHeldLimit:
+		return nil, invalid.Errorf("max_held", "%d units; 1 to %d are allowed", o.MaxHeld, maxHeldLimit)
 	case o.MinBackoff < 0 || o.MaxBackoff < o.MinBackoff || o.UnitTimeout < 0 || o.Grace < 0 || o.Silence < 0:
 		return nil, invalid.Errorf("backoff", "a duration is negative, or the maximum backoff is less than the minimum")
 	}
@@ -189,13 +200,14 @@ func NewAgent(o AgentOptions) (*Agent, error) {
 		o.Stage = stageOverHTTP(client, o.Name)
 	}
 
+	maxBusy := 2*o.Slots + 64 // more than the hub's limit of unused credits, 2*Slots + 16 (session.handleCredit)
 	a := &Agent{
 		o:           o,
 		client:      client,
 		customStage: customStage,
 		generators:  make(map[string]Generator),
 		process:     rand.Text(),
-		tasks:       make(chan task, 2*o.Slots+64),
+		tasks:       make(chan task, maxBusy),
 		uploads:     make(chan struct{}, maxUploads),
 		busy:        make(map[loop.Unit]*job),
 		spooled:     make(map[loop.Unit]*spooledUnit),
@@ -313,13 +325,13 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.paces = spool.loadPaces(a.o.Logger)
 	defer func() { spool.savePaces(a.paces, a.o.Logger) }()
 
-	// The three contexts end in stages: stopCtx with ctx, graceCtx Grace later, and runCtx once draining is over. A
-	// fatal error ends runCtx at once, and stopCtx with it.
-	a.runCtx, a.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+	// See [lifecycle] for what ends each context.
+	a.runCtx, a.endRun = context.WithCancelCause(context.WithoutCancel(ctx))
 
 	stopCtx, cancelStop := context.WithCancel(ctx)
 	defer cancelStop()
-	defer context.AfterFunc(a.runCtx, cancelStop)()
+	unregister := context.AfterFunc(a.runCtx, cancelStop)
+	defer unregister()
 	a.stopCtx = stopCtx
 
 	graceCtx, endGrace := context.WithCancel(context.WithoutCancel(ctx))
@@ -344,12 +356,13 @@ func (a *Agent) Run(ctx context.Context) error {
 
 	select {
 	case <-ctx.Done():
-		defer time.AfterFunc(a.o.Grace, endGrace).Stop()
+		graceTimer := time.AfterFunc(a.o.Grace, endGrace)
+		defer graceTimer.Stop()
 		a.drain()
 	case <-a.runCtx.Done():
 	}
 
-	a.fail(errDone) // no effect if runCtx already has a cause
+	a.endRun(errDone) // no effect if runCtx already has a cause
 	a.wg.Wait()
 	if cause := context.Cause(a.runCtx); !errors.Is(cause, errDone) {
 		return fmt.Errorf("gpuworker: %w", cause)
@@ -374,7 +387,7 @@ func (a *Agent) post(f wire.Frame) {
 // and link.credit counts those that it has not used. The caller holds the lock.
 func (a *Agent) sendCredits() { a.sendCreditsWith((*socket).post) }
 
-// sendCreditsWith is like sendCredits, but queues the frame with post.
+// sendCreditsWith is like sendCredits, but queues the frame with post, which decides how soon it is written.
 func (a *Agent) sendCreditsWith(post func(*socket, wire.Frame)) {
 	l := a.link
 	if l == nil || !l.welcomed || a.draining {

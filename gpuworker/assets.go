@@ -34,10 +34,11 @@ type assetProvider struct {
 	mu    sync.Mutex
 	cache *assetcache.Cache // opened at the first use
 	lists []assetList       // most recently fetched last
-	// withdrawn holds the withdrawn assets known so far. withdrawals counts the withdrawals fetched from cluster.
-	withdrawn   map[loop.Digest]bool
-	withdrawals int
-	cluster     string
+	// withdrawn holds the withdrawn assets known so far. withdrawalCursor is the position in cluster's list of
+	// withdrawals up to which they were fetched.
+	withdrawn        map[loop.Digest]bool
+	withdrawalCursor int
+	cluster          string
 }
 
 type assetList struct {
@@ -51,7 +52,8 @@ type drawnSamples struct {
 	assets  [][]loop.ListedAsset
 }
 
-// drawAssets determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset.
+// drawAssets determines the assets of a unit's samples. It calls skip for each sample with a withdrawn asset. First it
+// opens the cache and fetches the space's list and new withdrawals, under the provider's lock, so other units wait.
 func (a *Agent) drawAssets(
 	ctx context.Context, t task, work *Work, skip func(index uint64, cause error) error,
 ) (out drawnSamples, err error) {
@@ -116,14 +118,14 @@ func (s *assetProvider) list(ctx context.Context, space *loop.Space) (assetcache
 func (s *assetProvider) refresh(ctx context.Context, cluster string) error {
 	if s.withdrawn == nil || s.cluster != cluster {
 		s.withdrawn = map[loop.Digest]bool{}
-		s.withdrawals = 0
+		s.withdrawalCursor = 0
 		s.cluster = cluster
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, withdrawalsTimeout)
 	defer cancel()
 
-	update, err := s.client.AssetWithdrawals(ctx, s.withdrawals)
+	update, err := s.client.AssetWithdrawals(ctx, s.withdrawalCursor)
 	if err != nil {
 		return err
 	}
@@ -134,15 +136,15 @@ func (s *assetProvider) refresh(ctx context.Context, cluster string) error {
 		}
 	}
 
-	s.withdrawals += len(update.Withdrawals)
-	if s.withdrawals == 0 {
+	s.withdrawalCursor += len(update.Withdrawals)
+	if s.withdrawalCursor == 0 {
 		return nil
 	}
 	return s.cache.Drop(s.withdrawn) // each time, because another unit may have been using them
 }
 
-// makeWithAssets has the generator make the parts of a unit whose samples contain assets. It splits the parts further,
-// so that the assets of each fit in the cache.
+// makeWithAssets has the generator make a unit whose samples contain assets. Each of parts has the unit's samples with
+// equal settings. It splits them further, so that the assets of each fit in the cache.
 func (a *Agent) makeWithAssets(
 	ctx context.Context,
 	t task,
@@ -152,12 +154,9 @@ func (a *Agent) makeWithAssets(
 	emit func(index uint64, members []loop.Member) error,
 ) error {
 	var fitting []Work
-	var assets [][][]loop.ListedAsset // by part and sample
+	var drawn []drawnSamples // drawn[i].samples is the same slice as fitting[i].Samples
 	for _, part := range parts {
-		const generatorWorks = true // a withdrawn asset is not the generator's fault
-		rest, err := a.drawAssets(ctx, t, &part, func(index uint64, cause error) error {
-			return d.fail(index, cause, generatorWorks)
-		})
+		rest, err := a.drawAssets(ctx, t, &part, d.skip)
 		if err != nil {
 			return err
 		}
@@ -169,7 +168,7 @@ func (a *Agent) makeWithAssets(
 			}
 			part.Samples = rest.samples[:n:n]
 			fitting = append(fitting, part)
-			assets = append(assets, rest.assets[:n])
+			drawn = append(drawn, drawnSamples{part.Samples, rest.assets[:n]})
 			rest = drawnSamples{rest.samples[n:], rest.assets[n:]}
 		}
 	}
@@ -177,9 +176,9 @@ func (a *Agent) makeWithAssets(
 	// acquire puts the assets of part i into the cache, and gives its samples their local files. They stay there until
 	// release is called.
 	acquire := func(i int) (func(), error) {
-		local, release, err := a.assets.cache.Acquire(ctx, assets[i])
+		local, release, err := a.assets.cache.Acquire(ctx, drawn[i].assets)
 		for k := range local {
-			fitting[i].Samples[k].Assets = local[k]
+			drawn[i].samples[k].Assets = local[k]
 		}
 		return release, err
 	}

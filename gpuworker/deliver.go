@@ -42,18 +42,29 @@ type spooledUnit struct {
 	dir      string
 	size     int64
 	replies  chan reply
-	// queued reports that the bundle is being staged or queued for staging. The agent's lock guards it.
-	queued bool
+	// countedAsUploading reports that Agent.uploading includes the bundle. spoolAndDeliver or upload sets it, and
+	// setUploading clears it. The agent's lock guards it.
+	countedAsUploading bool
 	// nextLease is a new lease of the same unit, kept in case this delivery is lost. The agent's lock guards it.
 	nextLease *task
-	// uploadStart is when the direct upload of the bundle began; zero if it is staged otherwise. lost reports that the
-	// gates did not find the staged bundle, which from then on goes through the leader.
-	uploadStart time.Time
-	lost        bool
+	// directSince is when the bundle's direct upload began; tryDirect sets it if that succeeds.
+	directSince time.Time
+	// mustUseLeader reports that the gates did not find the staged bundle, so it is not uploaded directly again.
+	mustUseLeader bool
 }
+
+// isInLake reports whether the bundle was staged by a direct upload.
+func (s *spooledUnit) isInLake() bool { return !s.directSince.IsZero() }
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
 // staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
+//
+// What a new connection and the response "again" (the bytes were lost) lead to depends on how the bundle was staged:
+//
+//	staged                                     on a new connection        after "again"
+//	directly into the lake                     kept, if it allows direct  staged through the leader
+//	inline or by the leader, in this pass      staged again               dropped
+//	inline or by the leader, in an earlier one staged again               staged again
 func (a *Agent) deliver(spooled *spooledUnit) {
 	u := spooled.delivery.Unit
 	log := a.o.Logger.With("unit", u.ID())
@@ -85,28 +96,15 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			return
 		}
 
-		// Stage the bundle once per connection. A direct upload (uploadStart is set) is in the lake and not on a
-		// leader's disk, so it still serves a new connection that allows direct uploads.
-		needsStaging := l != stagedOver && (spooled.uploadStart.IsZero() || !l.direct)
-		if needsStaging {
-			spooled.uploadStart = time.Time{}
+		isStaged := l == stagedOver || (spooled.isInLake() && l.direct)
+		if !isStaged {
+			spooled.directSince = time.Time{}
 			finished.Bundle, err = a.upload(l, spooled)
-			finished.Direct = !spooled.uploadStart.IsZero()
+			finished.Direct = spooled.isInLake()
 		}
 
 		if err != nil {
-			switch {
-			case a.runCtx.Err() != nil:
-				return
-			case l.socket.ctx.Err() != nil:
-				continue // stage it with the next leader
-			case isRefusal(err):
-				a.dropFailed(spooled, fmt.Errorf("stage: %w", err))
-				return
-			}
-
-			log.Warn("staging failed; retrying", "error", err)
-			if !a.backOff(&backoff) {
+			if !a.shouldRetryStaging(l, spooled, err, &backoff) {
 				return
 			}
 			continue
@@ -135,22 +133,20 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			// A sample is fresh if its index was still open. The gates have then read the bundle, which shows that a
 			// direct upload worked, so the circuit breaker for such uploads is reset.
 			if response.counts != nil && response.counts.Fresh > 0 {
-				a.breaker.reset(spooled.uploadStart)
+				a.breaker.reset(spooled.directSince)
 			}
 			a.finishDelivery(spooled, false /* reopened */)
 			return
 		case replyAgain:
 			if finished.Direct {
-				a.directFailed(spooled.uploadStart,
+				a.directFailed(spooled.directSince,
 					errors.New("the gates could not read an uploaded bundle; the server's log has the cause"))
 			}
 
-			// If the bytes were uploaded directly, or staged before this attempt, staging through the leader may still
-			// help.
-			if !needsStaging || finished.Direct {
+			if stagedInEarlierPass := isStaged; stagedInEarlierPass || finished.Direct {
 				stagedOver = nil
-				spooled.uploadStart = time.Time{}
-				spooled.lost = true
+				spooled.directSince = time.Time{}
+				spooled.mustUseLeader = true
 				continue
 			}
 
@@ -168,6 +164,23 @@ func (a *Agent) deliver(spooled *spooledUnit) {
 			}
 		}
 	}
+}
+
+// shouldRetryStaging handles a failure to stage a bundle, and backs off if the same connection will be tried again. It
+// reports false if the agent has stopped, or the bundle was refused, in which case it drops the unit.
+func (a *Agent) shouldRetryStaging(l *link, spooled *spooledUnit, err error, backoff *wait.Backoff) bool {
+	switch {
+	case a.runCtx.Err() != nil:
+		return false
+	case l.socket.ctx.Err() != nil:
+		return true // stage it with the next leader
+	case isRefusal(err):
+		a.dropFailed(spooled, fmt.Errorf("stage: %w", err))
+		return false
+	}
+
+	a.o.Logger.Warn("staging failed; retrying", "unit", spooled.delivery.Unit.ID(), "error", err)
+	return a.backOff(backoff)
 }
 
 // checkDeliverable returns an error if the hub cannot take a unit: the unit was made for another cluster, or has failed
@@ -273,16 +286,16 @@ func (a *Agent) upload(l *link, spooled *spooledUnit) (bundle []byte, err error)
 }
 
 // setUploading adds a bundle to the count of pending uploads, or removes it.
-func (a *Agent) setUploading(spooled *spooledUnit, queued bool) {
+func (a *Agent) setUploading(spooled *spooledUnit, uploading bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	if spooled.queued == queued {
+	if spooled.countedAsUploading == uploading {
 		return
 	}
 
-	spooled.queued = queued
-	if queued {
+	spooled.countedAsUploading = uploading
+	if uploading {
 		a.uploading++
 	} else {
 		a.uploading--

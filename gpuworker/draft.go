@@ -85,6 +85,11 @@ func (d *draft) fail(index uint64, cause error, generatorWorks bool) error {
 	return d.err
 }
 
+// skip adds a sample that is not made, for a cause that is not the generator's fault.
+func (d *draft) skip(index uint64, cause error) error {
+	return d.fail(index, cause, true /* generatorWorks */)
+}
+
 // add writes or buffers a sample: its members or, if it could not be made, the failure. The caller holds the lock.
 func (d *draft) add(index uint64, members []loop.Member, failure string) (err error) {
 	if d.closed {

@@ -57,27 +57,27 @@ type Work struct {
 	Samples []Sample
 
 	// The agent's callbacks behind Begin, Take, Took, Fail, Use and Wait. Each may be nil.
-	onBegin func(loading time.Duration)
-	onTake  func()
-	onTook  func(time.Duration)
-	onFail  func(index uint64, cause error) error
-	onUse   func(loop.Usage)
-	onWait  func(reason string)
+	onBegin       func(loading time.Duration)
+	onAccepted    func()
+	onWorkTime    func(time.Duration)
+	onFail        func(index uint64, cause error) error
+	onUsage       func(loop.Usage)
+	onRateLimited func(reason string)
 }
 
 // Use adds to the unit's usage of an outside service, such as tokens. It counts even if the unit fails. The usage must
 // be valid.
 func (w *Work) Use(used loop.Usage) {
-	if w.onUse != nil {
-		w.onUse(used)
+	if w.onUsage != nil {
+		w.onUsage(used)
 	}
 }
 
 // Wait reports that the generator waits for an outside service that limits its rate. That restarts the unit's timeout
 // and renews its lease. A generator repeats the call every ten seconds or sooner while it waits.
 func (w *Work) Wait(reason string) {
-	if w.onWait != nil {
-		w.onWait(reason)
+	if w.onRateLimited != nil {
+		w.onRateLimited(reason)
 	}
 }
 
@@ -100,16 +100,16 @@ const noReason = "no reason given"
 // Took reports the working time for the unit, if that differs from the time since it began: an engine may batch
 // samples of several units together.
 func (w *Work) Took(worked time.Duration) {
-	if w.onTook != nil {
-		w.onTook(worked)
+	if w.onWorkTime != nil {
+		w.onWorkTime(worked)
 	}
 }
 
 // Take reports that the unit is no longer queued, so the worker may request another. An [Ahead] generator calls
 // it once.
 func (w *Work) Take() {
-	if w.onTake != nil {
-		w.onTake()
+	if w.onAccepted != nil {
+		w.onAccepted()
 	}
 }
 

@@ -58,6 +58,9 @@ type Names interface {
 // ErrStopping is why connections end when the hub stops.
 var ErrStopping = errors.New("the server is stopping")
 
+// revokeCredits, passed to [Dispatcher.Ask] as the number of credits, revokes all that a worker has.
+const revokeCredits = 0
+
 // errReplaced ends the connection of a worker that has connected again.
 var errReplaced = errors.New("the worker has connected again")
 
@@ -77,9 +80,9 @@ type Hub struct {
 	definitions map[roundKey][][]byte
 	// terms is the set of active leadership terms in which a session was admitted.
 	terms map[context.Context]bool
-	// idle is closed when the hub is stopping and nothing is being judged, and
-	// empty when no connection is left either.
-	idle, empty chan struct{}
+	// signalIfDrained closes these once the hub is stopping: judgingDone when no delivery is being judged, and
+	// allClosed when no connection is left.
+	judgingDone, allClosed chan struct{}
 }
 
 // NewHub returns a hub; it starts nothing.
@@ -116,36 +119,30 @@ func (h *Hub) Run(ctx context.Context) error {
 	defer close(h.goroutinePool.done)
 	h.mu.Lock()
 	h.leasing = leasing
-	h.idle = make(chan struct{})
-	h.empty = make(chan struct{})
+	h.judgingDone = make(chan struct{})
+	h.allClosed = make(chan struct{})
 	h.mu.Unlock()
 
 	<-ctx.Done()
 	stopLeasing(ErrStopping)
 
-	// Signal what is already true: no later event would close these channels.
 	h.mu.Lock()
-	if h.judging == 0 {
-		closeOnce(h.idle)
-	}
-	if len(h.open) == 0 {
-		closeOnce(h.empty)
-	}
+	h.signalIfDrained()
 
 	// Say goodbye to all workers, and revoke the credits of those that the dispatcher has admitted.
 	var joined []string
 	for s := range h.open {
-		if s.term != nil {
+		if admitted := s.term != nil; admitted {
 			joined = append(joined, s.id)
 		}
 		s.socket.post(wire.Frame{Bye: new(struct{})})
 	}
 	h.mu.Unlock()
 	for _, id := range joined {
-		_ = h.o.Dispatcher.Ask(id, 0) // fails only if the session has ended
+		_ = h.o.Dispatcher.Ask(id, revokeCredits) // fails only if the session has ended
 	}
 
-	if !wait.Within(h.o.Grace, h.idle) {
+	if !wait.Within(h.o.Grace, h.judgingDone) {
 		h.o.Logger.Warn("deliveries are still being judged; their workers will deliver again", "after", h.o.Grace)
 	}
 
@@ -154,7 +151,7 @@ func (h *Hub) Run(ctx context.Context) error {
 		s.socket.end(ErrStopping)
 	}
 	h.mu.Unlock()
-	<-h.empty
+	<-h.allClosed
 	return nil
 }
 
@@ -180,9 +177,7 @@ func (h *Hub) unregister(s *session) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.open, s)
-	if len(h.open) == 0 && h.stopping() {
-		closeOnce(h.empty)
-	}
+	h.signalIfDrained()
 }
 
 // bindToTerm arranges for a session, and all others admitted in the same leadership term, to close when the term
@@ -210,18 +205,18 @@ func (h *Hub) bindToTerm(s *session, term context.Context) {
 	})
 }
 
-// maxInlineBytes limits the total size of inline bundles held in memory while they are judged.
-const maxInlineBytes = 256 << 20
+// maxTotalInlineBytes limits the total size of inline bundles held in memory while they are judged.
+const maxTotalInlineBytes = 256 << 20
 
 // stopping reports whether the hub has stopped leasing.
 func (h *Hub) stopping() bool { return h.leasing.Err() != nil }
 
 // beginDelivery is admission control for deliveries: it counts one as in flight, or reports false if the hub is
-// stopping or maxInlineBytes would be exceeded.
+// stopping or maxTotalInlineBytes would be exceeded.
 func (h *Hub) beginDelivery(inlineBytes int) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.stopping() || h.inlineBytes+inlineBytes > maxInlineBytes {
+	if h.stopping() || h.inlineBytes+inlineBytes > maxTotalInlineBytes {
 		return false
 	}
 	h.judging++
@@ -235,13 +230,20 @@ func (h *Hub) endDelivery(inlineBytes int) {
 	defer h.mu.Unlock()
 	h.inlineBytes -= inlineBytes
 	h.judging--
+	h.signalIfDrained()
+}
+
+// signalIfDrained tells Run how far a stopping hub has drained. The caller holds the lock.
+func (h *Hub) signalIfDrained() {
 	if h.judging == 0 && h.stopping() {
-		closeOnce(h.idle)
+		closeOnce(h.judgingDone)
+	}
+	if len(h.open) == 0 && h.stopping() {
+		closeOnce(h.allClosed)
 	}
 }
 
-// closeOnce closes a channel unless it is closed already, since Run may close it too. The caller holds the
-// hub's lock.
+// closeOnce closes a channel unless it is closed already. The caller holds the hub's lock.
 func closeOnce(c chan struct{}) {
 	if !wait.Closed(c) {
 		close(c)
@@ -249,33 +251,34 @@ func closeOnce(c chan struct{}) {
 }
 
 // claimName makes s the only session of its worker. An existing session of the same instance (with the same spool
-// directory) is a dead connection that has not been noticed yet: claimName closes it, and s inherits its dispatcher
-// state. A different instance with the same name is rejected.
-func (h *Hub) claimName(ctx context.Context, s *session) error {
+// directory) is a dead connection that has not been noticed yet, and claimName closes it. replacedID is then its ID if
+// the dispatcher still has it, and the caller must end it, by a Join or else a Leave. A different instance with the
+// same name is rejected.
+func (h *Hub) claimName(ctx context.Context, s *session) (replacedID string, _ error) {
 	for {
 		h.mu.Lock()
 		old := h.sessions[s.worker.Name]
 		if old == nil {
 			h.sessions[s.worker.Name] = s
 			h.mu.Unlock()
-			return nil
+			return replacedID, nil
 		}
 		h.mu.Unlock()
 
 		if old.instance != s.instance {
-			return errors.New(
+			return "", errors.New(
 				"another worker of that name is connected; give each worker a name and a directory of its own")
 		}
 
 		old.socket.end(errReplaced)
 		if !wait.For(ctx, old.done) {
-			return context.Cause(ctx)
+			return "", context.Cause(ctx)
 		}
 
 		// If the old session ended for another reason first, it has already left the dispatcher.
-		s.inheritedID = ""
+		replacedID = ""
 		if errors.Is(context.Cause(old.socket.ctx), errReplaced) {
-			s.inheritedID = old.id
+			replacedID = old.id
 		}
 	}
 }

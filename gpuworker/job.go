@@ -46,9 +46,9 @@ func (a *Agent) start(t task) {
 	}
 }
 
-// acquireSlot assigns a slot to a unit. It reports false if the unit is postponed, or returned because the worker is
-// draining.
-func (a *Agent) acquireSlot(t task) bool {
+// beginOrDefer marks a unit that a slot has dequeued as being made. It reports false if the unit is postponed, or
+// returned because the worker is draining.
+func (a *Agent) beginOrDefer(t task) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
@@ -75,8 +75,8 @@ func (a *Agent) markTaken(u loop.Unit) {
 	}
 }
 
-// trackAttempt records that the generator has the unit, and how to cancel it.
-func (a *Agent) trackAttempt(t task, d *draft, timer *unitTimer, cancel context.CancelCauseFunc) {
+// attachToJob records that the generator has the unit, and how to cancel it.
+func (a *Agent) attachToJob(t task, d *draft, timer *unitTimer, cancel context.CancelCauseFunc) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	j := a.busy[t.unit]

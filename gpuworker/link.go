@@ -107,13 +107,13 @@ func (a *Agent) stayConnected() {
 		start := time.Now()
 		err := a.connect()
 		if f, ok := errors.AsType[*wire.Fault](err); ok && f.Final {
-			a.fail(fmt.Errorf("%s refuses this worker: %w", a.client.Servers,
+			a.endRun(fmt.Errorf("%s refuses this worker: %w", a.client.Servers,
 				&loop.Error{Field: f.Field, Problem: f.Problem, Remedy: f.Remedy}))
 			return
 		}
 
 		if errors.Is(err, leadersocket.ErrRejected) {
-			a.fail(err) // ends runCtx
+			a.endRun(err) // ends runCtx
 		}
 		if a.runCtx.Err() != nil {
 			return

@@ -40,7 +40,7 @@ func (a *Agent) runSlot() {
 		case <-a.runCtx.Done():
 			return
 		case t := <-a.tasks:
-			if a.acquireSlot(t) {
+			if a.beginOrDefer(t) {
 				a.serve(t)
 			}
 		}
@@ -71,7 +71,7 @@ func (a *Agent) serve(t task) {
 		t.unit.Count, elapsed.Milliseconds(), loading.Milliseconds())
 	a.cooldowns[generator.Name].backoff.Reset()
 	used := a.usageOf(t.unit)
-	reading := a.addToMeter(t)
+	meterTotal := a.addToMeter(t)
 	a.mu.Unlock()
 
 	delivery := loop.Delivery{
@@ -82,7 +82,7 @@ func (a *Agent) serve(t task) {
 		Millis:    elapsed.Milliseconds(),
 		Loading:   loading.Milliseconds(),
 		Usage:     used,
-		Meter:     reading,
+		Meter:     meterTotal,
 	}
 	a.wg.Go(func() { a.spoolAndDeliver(d, delivery) })
 }
@@ -121,7 +121,7 @@ func (a *Agent) spoolAndDeliver(d *draft, delivery loop.Delivery) {
 	case spooled.size <= int64(a.link.maxInline):
 		a.sendCreditsWith((*socket).postLazily) // the delivery follows at once
 	default:
-		spooled.queued = true
+		spooled.countedAsUploading = true // until setUploading undoes both, after the upload
 		a.uploading++
 		a.sendCredits()
 	}
@@ -142,7 +142,7 @@ func (a *Agent) generate(t task, d *draft, timer *unitTimer) error {
 		timer.suspend()
 	}
 
-	a.trackAttempt(t, d, timer, cancel)
+	a.attachToJob(t, d, timer, cancel)
 
 	// The generator runs on its own goroutine, so that a call that hangs can be abandoned.
 	done := make(chan error, 1)
@@ -176,7 +176,7 @@ func (a *Agent) abandon(done chan error) {
 
 	a.abandoned++
 	if a.abandoned > a.o.Slots+maxAbandoned {
-		a.fail(fmt.Errorf("%d calls of generators hang: restart the worker", a.abandoned))
+		a.endRun(fmt.Errorf("%d calls of generators hang: restart the worker", a.abandoned))
 	}
 
 	go func() {
@@ -187,19 +187,27 @@ func (a *Agent) abandon(done chan error) {
 	}()
 }
 
-// unitTimer measures a unit's working time and load time, and enforces its timeout. In elapsed and reported, 0 means
-// "not yet", so a real value is at least 1 ns.
+// unitTimer measures a unit's working time and load time, and enforces its timeout. Its methods are called in this
+// order:
+//
+//	setTimeout  before the generator gets the unit
+//	suspend     for an [Ahead] generator, which gets the unit before it can start on it
+//	begin       if the generator says that it starts now
+//	renew       whenever the generator is rate limited
+//	report      if the generator measures its own working time
+//	end         when the generator has returned or was abandoned; further calls give the same times
 type unitTimer struct {
 	mu       sync.Mutex // an abandoned generator may still call in
 	began    time.Time
-	elapsed  time.Duration // the final working time, set when the unit ends
-	reported time.Duration // the working time according to the generator, which overrides the measured one
+	ended    bool
+	elapsed  time.Duration // the final working time, once ended; never 0
+	reported time.Duration // the working time according to the generator, if any; overrides the measured one
 	loading  time.Duration
 	timeout  time.Duration
 	timer    *time.Timer
 }
 
-// report records the working time that the generator reports. Zero is a valid report too.
+// report records the working time that the generator reports. Zero is stored as 1 ns, to differ from no report.
 func (s *unitTimer) report(worked time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -221,7 +229,7 @@ func (s *unitTimer) begin(loading time.Duration) {
 	defer s.mu.Unlock()
 	s.began = time.Now()
 	s.loading += max(0, loading)
-	if s.elapsed == 0 {
+	if !s.ended {
 		s.timer.Reset(s.timeout)
 	}
 }
@@ -230,7 +238,7 @@ func (s *unitTimer) begin(loading time.Duration) {
 func (s *unitTimer) renew() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.elapsed == 0 {
+	if !s.ended {
 		s.timer.Reset(s.timeout)
 	}
 }
@@ -246,7 +254,8 @@ func (s *unitTimer) startTime() time.Time {
 func (s *unitTimer) end() (elapsed, loading time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.elapsed == 0 {
+	if !s.ended {
+		s.ended = true
 		s.elapsed = max(1, time.Since(s.began))
 		if s.reported > 0 {
 			s.elapsed = s.reported
@@ -270,10 +279,10 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	}
 
 	work.onBegin = timer.begin
-	work.onTook = timer.report
-	work.onTake = func() { a.markTaken(t.unit) }
-	work.onUse = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
-	work.onWait = func(reason string) {
+	work.onWorkTime = timer.report
+	work.onAccepted = func() { a.markTaken(t.unit) }
+	work.onUsage = func(used loop.Usage) { a.addUsage(t.unit, timer, used) }
+	work.onRateLimited = func(reason string) {
 		timer.renew()
 		a.reportRateLimited(t.unit, reason)
 	}

@@ -36,7 +36,7 @@ func TestWorkersKeepMetersC14(t *testing.T) {
 	var calls atomic.Int64
 	generator := echo{before: func(_ context.Context, w Work, _ func(uint64, []loop.Member) error) error {
 		w.Use(loop.Usage{"tokens": 100})
-		w.onTook(time.Second)
+		w.onWorkTime(time.Second)
 		if calls.Add(1) == 3 {
 			return errors.New("it crashed")
 		}

@@ -19,6 +19,12 @@ import (
 const maxJudging = 2 * wire.MaxSlots
 
 // session is one worker's connection as the hub sees it.
+//
+// A worker that connects again replaces its old session, in this order:
+//
+//  1. The new session's [Hub.claimName] ends the old socket with errReplaced, and waits for its done.
+//  2. The old session releases the name and closes done, but does not leave the dispatcher.
+//  3. The new session's Join ends the old one in the dispatcher. If Join fails, handshake calls Leave for it.
 type session struct {
 	hub      *Hub
 	socket   *socket
@@ -27,10 +33,7 @@ type session struct {
 	worker   loop.Worker
 	id       string          // assigned by the dispatcher
 	term     context.Context // the term of admission; guarded by the hub's lock
-	// done is closed when the connection has ended and the dispatcher has been told, or will learn it from the next
-	// Join. inheritedID is the ID of the replaced dispatcher session, which has yet to end.
-	done        chan struct{}
-	inheritedID string
+	done     chan struct{}   // closed when the connection has ended, and its name is released
 
 	// leaseMu serialises the sending of leases; sentRounds holds the rounds whose definitions were sent.
 	leaseMu    sync.Mutex
@@ -122,16 +125,16 @@ func (s *session) handshake(request context.Context) error {
 
 	// Become the worker's only session, which replaces a dead connection of the same worker.
 	s.instance = f.Hello.Instance
-	if err := s.hub.claimName(s.hub.leasing, s); err != nil {
+	replacedID, err := s.hub.claimName(s.hub.leasing, s)
+	if err != nil {
 		return err
 	}
 
 	var term context.Context
 	s.id, term, err = s.hub.o.Dispatcher.Join(s.hub.leasing, s.worker, s.sendLeases)
 	if err != nil {
-		// A successful Join would have ended the replaced session.
-		if s.inheritedID != "" {
-			s.hub.o.Dispatcher.Leave(s.inheritedID, errReplaced)
+		if replacedID != "" {
+			s.hub.o.Dispatcher.Leave(replacedID, errReplaced)
 		}
 		s.hub.releaseName(s)
 		return fmt.Errorf("join: %w", err)
@@ -151,8 +154,8 @@ func (s *session) handshake(request context.Context) error {
 		MaxInline: s.hub.o.Small,
 		Cluster:   s.hub.o.Cluster,
 		GPUs:      wantsGPUs,
-		Errors:    true,
-		Waiting:   true,
+		Errors:    true, // it accepts deliveries with failed samples
+		Waiting:   true, // it wants reports of rate limits
 		Metered:   metered,
 		Direct:    s.hub.o.Uploads != nil,
 	}})
@@ -197,7 +200,7 @@ func (s *session) handleNext() error {
 	isWriter := s.socket.claimWriter()
 	err = s.handle(&f)
 	if isWriter {
-		s.socket.write()
+		s.socket.runWriter()
 	}
 	return err
 }
@@ -219,7 +222,7 @@ func (s *session) handle(f *wire.Frame) error {
 	case f.GPUs != nil:
 		return s.handleGPUs(f.GPUs)
 	case f.Drain != nil:
-		return s.forwardCredits(0)
+		return s.forwardCredits(revokeCredits)
 	}
 
 	return &loop.Error{Problem: "a frame that a worker does not send, or not now"}
@@ -256,7 +259,7 @@ func (s *session) handleCredit(n int) error {
 	return s.forwardCredits(n)
 }
 
-// forwardCredits forwards credits to the dispatcher; 0 means that the worker accepts no more units.
+// forwardCredits forwards n credits, or revokeCredits, to the dispatcher.
 func (s *session) forwardCredits(n int) error {
 	if s.hub.stopping() {
 		return nil // Run has already revoked all credits
@@ -296,18 +299,7 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 			"unit", deliveries[0].Unit.ID(), "generator", deliveries[0].Generator)
 	}
 
-	// Admission control, for this worker and then for the whole hub. Over either limit, the worker must deliver later.
-	s.mu.Lock()
-	full := s.judging+len(deliveries) > maxJudging
-	if !full {
-		s.judging += len(deliveries)
-	}
-	s.mu.Unlock()
-
-	if full || !s.hub.beginDelivery(inlineBytes) {
-		if !full { // only the hub is full, so undo the worker's count
-			s.endJudging(len(deliveries))
-		}
+	if !s.admit(len(deliveries), inlineBytes) {
 		later := lists.Map(delivery.Units, func(m wire.FinishedUnit) wire.UnitStatus {
 			return wire.UnitStatus{Unit: m.Unit, Problem: "not now"}
 		})
@@ -322,6 +314,24 @@ func (s *session) handleDelivery(delivery *wire.Delivery) error {
 		s.hub.endDelivery(inlineBytes)
 	})
 	return nil
+}
+
+// admit counts n deliveries as being judged, for this worker and then for the whole hub. Over either limit it counts
+// nothing and reports false, and the worker must deliver later.
+func (s *session) admit(n, inlineBytes int) bool {
+	s.mu.Lock()
+	if s.judging+n > maxJudging {
+		s.mu.Unlock()
+		return false
+	}
+	s.judging += n
+	s.mu.Unlock()
+
+	admitted := s.hub.beginDelivery(inlineBytes)
+	if !admitted {
+		s.endJudging(n)
+	}
+	return admitted
 }
 
 // endJudging counts n deliveries as no longer being judged.
@@ -414,7 +424,8 @@ func (s *session) handleRateLimited(status *wire.UnitStatus) error {
 	return err
 }
 
-// handleFailed handles a returned unit. A worker may return only its own units.
+// handleFailed handles a unit that a worker gives up: it has failed or, without a problem, is merely returned. A worker
+// may give up only its own units.
 func (s *session) handleFailed(status *wire.UnitStatus) error {
 	u, err := loop.ParseUnit(status.Unit)
 	if err != nil {
@@ -430,7 +441,8 @@ func (s *session) handleFailed(status *wire.UnitStatus) error {
 	}
 
 	problem := wire.Clip(status.Problem)
-	if problem != "" {
+	failed := problem != ""
+	if failed {
 		s.log().Warn("a worker failed a unit", "unit", u.ID(), "problem", problem)
 	}
 
@@ -443,9 +455,8 @@ func (s *session) handleFailed(status *wire.UnitStatus) error {
 	}
 
 	// A unit that was begun, and is returned without a problem, was interrupted because the worker is stopping.
-	keeper, ok := s.hub.o.Receiver.(Timekeeper)
-	if ok && status.Begun && problem == "" {
-		keeper.Unfinished(s.id, u)
+	if timekeeper, ok := s.hub.o.Receiver.(Timekeeper); ok && status.Begun && !failed {
+		timekeeper.Unfinished(s.id, u)
 	}
 
 	if err := s.hub.o.Receiver.Fail(s.hub.leasing, s.id, u, problem); err != nil {

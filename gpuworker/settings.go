@@ -54,11 +54,11 @@ func makeParts(
 			began.Store(new(time.Now()))
 			timer.begin(loading)
 		}
-		part.onTook = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
+		part.onWorkTime = func(elapsed time.Duration) { reported.Store(int64(max(1, elapsed))) }
 
 		// Only the first part reports that the unit has been taken.
 		if pipelined && i > 0 {
-			part.onTake = nil
+			part.onAccepted = nil
 			timer.suspend() // it may wait behind the next unit
 		}
 

@@ -44,8 +44,10 @@ var errSlow = errors.New("the peer reads too slowly")
 // to write. ctx is done when the socket ends, and its cause says why.
 //
 // There is no permanent writer goroutine, because a hub has thousands of mostly idle sockets. The goroutine that sets
-// the flag writing becomes responsible for a call of write, which clears the flag when nothing is pending. Frames are
-// queued in three ways: send waits while the queue is full, post disconnects a peer whose queue is full, and
+// the flag writing becomes responsible for a call of runWriter, which clears the flag when nothing is pending. After it
+// has closed the connection the flag stays set, so that no other writer starts.
+//
+// Frames are queued in three ways: send waits while the queue is full, post disconnects a peer whose queue is full, and
 // postLazily is like post but lets the frame wait for a later write.
 type socket struct {
 	conn   *websocket.Conn
@@ -63,16 +65,20 @@ type socket struct {
 	mu          sync.Mutex
 	queue       [][]byte // pending frames; usually empty, so not preallocated
 	queuedBytes int      // total size of queue
-	// urgent means that queued frames are written now. Otherwise they wait to be batched with later ones.
-	urgent bool
+	// flushQueue means that frames are written until the queue is empty. Otherwise they wait for later ones.
+	flushQueue bool
 	// dequeued receives a token when a frame is dequeued.
 	dequeued chan struct{}
 	writing  bool // a writer goroutine is running
-	// Pending control frames: a ping, a heartbeat, and a pong with its payload.
+	control  controlFrames
+	timer    *time.Timer
+	ticks    int // how often timer has fired; see tick
+}
+
+// controlFrames says which control frames are due.
+type controlFrames struct {
 	ping, heartbeat, pong bool
 	pongPayload           []byte
-	timer                 *time.Timer
-	ticks                 int // how often timer has fired; see tick
 }
 
 func newSocket(conn *websocket.Conn, intervals timing, spawn func(func())) *socket {
@@ -95,8 +101,8 @@ func newSocket(conn *websocket.Conn, intervals timing, spawn func(func())) *sock
 	conn.SetPongHandler(func(string) error { return s.extendDeadline() })
 	conn.SetPingHandler(func(text string) error {
 		s.mu.Lock()
-		s.pong = true
-		s.pongPayload = []byte(text)
+		s.control.pong = true
+		s.control.pongPayload = []byte(text)
 		s.wake()
 		s.mu.Unlock()
 		return s.extendDeadline()
@@ -143,17 +149,20 @@ func (s *socket) endWithFault(cause error, final bool) {
 
 // wake starts a writer unless one is running. The caller holds the lock.
 func (s *socket) wake() {
-	if !s.writing {
-		s.writing = true
-		s.spawn(s.write)
+	if s.claimWriterLocked() {
+		s.spawn(s.runWriter)
 	}
 }
 
-// claimWriter makes the caller the writer, which must then call write soon. It reports false if another goroutine is
-// writing.
+// claimWriter makes the caller the writer, which must then call runWriter soon. It reports false if another goroutine
+// is writing.
 func (s *socket) claimWriter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.claimWriterLocked()
+}
+
+func (s *socket) claimWriterLocked() bool {
 	isWriter := !s.writing
 	s.writing = true
 	return isWriter
@@ -169,18 +178,17 @@ func (s *socket) tick() {
 
 	s.ticks++
 	ticksPerPing := max(1, int(s.timing.pingEvery/s.tickInterval()))
-	s.ping = s.ping || s.ticks%ticksPerPing == 0
-	s.heartbeat = s.timing.heartbeat > 0
-	s.urgent = true // lazily posted frames leave with the ping or heartbeat
+	s.control.ping = s.control.ping || s.ticks%ticksPerPing == 0
+	s.control.heartbeat = s.timing.heartbeat > 0
+	s.flushQueue = true // lazily posted frames leave with the ping or heartbeat
 	s.timer.Reset(s.tickInterval())
 
 	// The timer's goroutine writes by itself, unless a writer is running.
-	isWriter := (s.ping || s.heartbeat) && !s.writing
-	s.writing = s.writing || isWriter
+	isWriter := (s.control.ping || s.control.heartbeat) && s.claimWriterLocked()
 	s.mu.Unlock()
 
 	if isWriter {
-		s.write()
+		s.runWriter()
 	}
 }
 
@@ -189,8 +197,8 @@ func (s *socket) tick() {
 // The first byte has the FIN bit and the opcode, and the second the payload's length.
 var heartbeatFrame = []byte{0x80 | websocket.PongMessage, 0}
 
-// write writes all pending frames. If the socket has ended, it then closes the connection.
-func (s *socket) write() {
+// runWriter writes all pending frames. If the socket has ended, it then closes the connection.
+func (s *socket) runWriter() {
 	for {
 		s.mu.Lock()
 		if s.ctx.Err() != nil {
@@ -204,49 +212,47 @@ func (s *socket) write() {
 
 		// Each pass writes the pending control frames if there are any, else one urgent frame, else flushes the stream.
 		// With none of these to do, the writer exits.
-		ping := s.ping
-		heartbeat := s.heartbeat
-		pong := s.pong
-		pongPayload := s.pongPayload
-		s.ping = false
-		s.heartbeat = false
-		s.pong = false
-		s.pongPayload = nil
+		control := s.control
+		s.control = controlFrames{}
+		hasControl := control.ping || control.heartbeat || control.pong
 
 		var frame []byte
-		hasControl := ping || heartbeat || pong
-		if !hasControl {
-			if s.urgent {
-				frame = s.dequeue()
-			}
-			if frame == nil && !s.stream.hasBuffered() {
-				s.writing = false
-				s.mu.Unlock()
-				return
-			}
+		if !hasControl && s.flushQueue {
+			frame = s.dequeue()
+		}
+		if !hasControl && frame == nil && !s.stream.hasBuffered() {
+			s.writing = false
+			s.mu.Unlock()
+			return
 		}
 		s.mu.Unlock()
 
 		var err error
 		switch {
+		case hasControl:
+			err = s.writeControl(control)
 		case frame != nil:
 			err = s.writeFrame(frame)
-		case !hasControl: // only buffered bytes are pending
+		default:
 			err = s.stream.flush()
-		case heartbeat:
-			err = s.writeHeartbeat()
-		}
-
-		if err == nil && pong {
-			err = s.conn.WriteControl(websocket.PongMessage, pongPayload, time.Now().Add(s.timing.writeWithin))
-		}
-		if err == nil && ping {
-			err = s.conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(s.timing.writeWithin))
 		}
 		if err != nil {
 			s.cancel(fmt.Errorf("write: %w", err))
 		}
 	}
+}
+
+func (s *socket) writeControl(due controlFrames) (err error) {
+	if due.heartbeat {
+		err = s.writeHeartbeat()
+	}
+	if err == nil && due.pong {
+		err = s.conn.WriteControl(websocket.PongMessage, due.pongPayload, time.Now().Add(s.timing.writeWithin))
+	}
+	if err == nil && due.ping {
+		err = s.conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(s.timing.writeWithin))
+	}
+	return err
 }
 
 // writeHeartbeat bypasses the library, which would allocate for each heartbeat. The caller is the only writer.
@@ -262,7 +268,7 @@ func (s *socket) writeHeartbeat() error {
 // dequeue removes and returns the next frame, or returns nil. The caller holds the lock.
 func (s *socket) dequeue() []byte {
 	if len(s.queue) == 0 {
-		s.urgent = false
+		s.flushQueue = false
 		return nil
 	}
 
@@ -294,7 +300,7 @@ func (s *socket) enqueue(b []byte, urgent bool) bool {
 	s.queue = append(s.queue, b)
 	s.queuedBytes += len(b)
 	if urgent || len(s.queue) >= maxQueued/4 {
-		s.urgent = true
+		s.flushQueue = true
 		s.wake()
 	}
 	return true
@@ -388,7 +394,8 @@ func (s *socket) postLazily(f wire.Frame) {
 	}
 }
 
-// await waits until there is something to read, other than a pong.
+// await waits until there is something to read, other than a pong. It only saves memory: an idle goroutine needs a
+// smaller stack here than in read. Without a stream it returns at once, and read does the waiting.
 func (s *socket) await() error {
 	for {
 		err := s.stream.await()
@@ -416,7 +423,7 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 
 	b := readBuffers.Get().(*bytes.Buffer)
 	defer func() {
-		if b.Cap() <= len(buffer{}) { // a buffer that a large frame has grown is not pooled
+		if b.Cap() <= maxPooledReadBuffer {
 			b.Reset()
 			readBuffers.Put(b)
 		}
@@ -433,6 +440,9 @@ func (s *socket) read(limit int64) (wire.Frame, error) {
 	}
 	return wire.Decode(b.Bytes())
 }
+
+// maxPooledReadBuffer keeps a buffer that a large frame has grown out of readBuffers.
+const maxPooledReadBuffer = 32 << 10
 
 // readBuffers pools the buffers that frames are read into; decoding copies what it keeps.
 var readBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}

@@ -89,11 +89,10 @@ func (b *uploadBreaker) reset(began time.Time) {
 }
 
 // tryDirect uploads a bundle into the lake, if the hub offers that and it has not failed lately. If it reports false,
-// the caller stages through the leader (C19). A lost bundle, one that was staged but that the gates did not find, is
-// never uploaded directly.
+// the caller stages through the leader (C19).
 func (a *Agent) tryDirect(ctx context.Context, l *link, spooled *spooledUnit, bundle io.ReaderAt) bool {
 	began := time.Now()
-	if !l.direct || spooled.lost || !a.breaker.allows(began) {
+	if !l.direct || spooled.mustUseLeader || !a.breaker.allows(began) {
 		return false
 	}
 
@@ -103,7 +102,7 @@ func (a *Agent) tryDirect(ctx context.Context, l *link, spooled *spooledUnit, bu
 		}
 		return false
 	}
-	spooled.uploadStart = began
+	spooled.directSince = began
 	return true
 }
 

@@ -117,21 +117,23 @@ func newNVIDIA(index int, uuid, name, bus string) Device {
 	}
 }
 
+// migInstance is a partition of a GPU. profile is its size, such as "3g.71gb", and ordinal its number on that GPU.
+type migInstance struct {
+	uuid, profile string
+	ordinal       int
+}
+
 // parseList reads nvidia-smi -L: the GPUs, the MIG instances of each, and a line for each lost GPU.
-func parseList(out string) (gpus []Device, instances map[string][]Device, lost []string) {
-	instances = make(map[string][]Device)
+func parseList(out string) (gpus []Device, instances map[string][]migInstance, lost []string) {
+	instances = make(map[string][]migInstance)
 	for line := range strings.Lines(out) {
 		if m := gpuLine.FindStringSubmatch(line); m != nil {
 			// The groups are the index, the name and the UUID.
 			gpus = append(gpus, newNVIDIA(parseNumber[int](m[1]), m[3], m[2], ""))
 		} else if m := instanceLine.FindStringSubmatch(line); m != nil && len(gpus) > 0 {
-			// The groups are the profile, the number and the UUID. findNVIDIA fills in the rest from the parent GPU.
 			parentID := gpus[len(gpus)-1].ID
-			instances[parentID] = append(instances[parentID], Device{
-				ID:      m[3],
-				Name:    " MIG " + m[1],
-				ordinal: parseNumber[int](m[2]),
-			})
+			instance := migInstance{profile: m[1], ordinal: parseNumber[int](m[2]), uuid: m[3]}
+			instances[parentID] = append(instances[parentID], instance)
 		} else if unusable.MatchString(line) && busAddress(line) != "" {
 			lost = append(lost, oneLine(line))
 		}
@@ -140,8 +142,10 @@ func parseList(out string) (gpus []Device, instances map[string][]Device, lost [
 	return gpus, instances, lost
 }
 
-// listNVIDIA lists the physical GPUs, including those that do not answer, and their MIG instances.
-func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
+// listNVIDIA lists the physical GPUs, including those that do not answer, and their MIG instances. It fails only after
+// a timeout, or if the query fails and no GPU is found at all. One lost GPU makes both commands fail, so otherwise the
+// error of -L is ignored, and that of the query becomes the fault of the GPUs that it omitted.
+func listNVIDIA(ctx context.Context) ([]Device, map[string][]migInstance, error) {
 	out, err := runTool(ctx, "nvidia-smi", "-L")
 	if isTimeout(err) {
 		return nil, nil, err
@@ -153,12 +157,11 @@ func listNVIDIA(ctx context.Context) ([]Device, map[string][]Device, error) {
 		return nil, nil, err
 	}
 
-	// Each row has the queried fields, in that order.
 	var gpus []Device
 	for _, row := range rows {
-		d := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5])
-		d.Memory = parseNumber[int64](row[3])
-		d.Driver = row[4]
+		d := newNVIDIA(parseNumber[int](row[0]), row[1], row[2], row[5]) // index, uuid, name, pci.bus_id
+		d.Memory = parseNumber[int64](row[3])                            // memory.total
+		d.Driver = row[4]                                                // driver_version
 		d.Fault = unusable.FindString(strings.Join(row, "\n"))
 		gpus = append(gpus, d)
 	}
@@ -205,8 +208,8 @@ func findNVIDIA(ctx context.Context) ([]Device, error) {
 		detail := details[d.ID]
 		for _, instance := range instances[d.ID] {
 			part := d
-			part.ID = instance.ID
-			part.Name = d.Name + instance.Name
+			part.ID = instance.uuid
+			part.Name = d.Name + " MIG " + instance.profile
 			part.ordinal = instance.ordinal
 			part.Memory, _ = detail.instanceMemory(part.ordinal)
 			devices = append(devices, part)
@@ -243,7 +246,20 @@ var throttleReasons = []struct {
 // recoveryActions are the values of gpu_recovery_action with which a GPU must get no new process.
 var recoveryActions = []string{"Reset", "Reboot", "Drain P2P", "Drain and Reset"}
 
-// readNVIDIA reads the physical GPUs of devices. Fault is set for those that are unusable now.
+// throttleReason returns the problem that the driver's hexadecimal mask shows, or "".
+func throttleReason(mask string) string {
+	bits, err := strconv.ParseUint(strings.TrimPrefix(mask, "0x"), 16, 64)
+	for _, s := range throttleReasons {
+		if err == nil && bits&s.bits != 0 {
+			return s.reason
+		}
+	}
+	return ""
+}
+
+// readNVIDIA reads the physical GPUs of devices. Fault is set for those that are unusable now. A GPU that is silent
+// without a known message gets no reading: nothing shows that it, and not the tool, is at fault. After a timeout there
+// are no readings; any other error of the query is returned with the readings that there are.
 func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 	if len(devices) == 0 {
 		return nil, nil
@@ -272,9 +288,7 @@ func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 	var out []Reading
 	for _, d := range physicalGPUs(devices) {
 		row := rowOf(rows, &d)
-
-		// The GPU did not answer. Ask for it alone, to see whether nvidia-smi says why.
-		if row == nil {
+		if row == nil { // the GPU did not answer: ask for it alone, to see whether nvidia-smi says why
 			r := emptyReading(d.PhysicalID)
 			output, runErr := runTool(ctx, "nvidia-smi", selector(&d), "--query-gpu=uuid", "--format=csv,noheader")
 			if exit, ok := errors.AsType[*toolError](runErr); ok {
@@ -295,20 +309,13 @@ func readNVIDIA(ctx context.Context, devices []Device) ([]Reading, error) {
 			Celsius:     parseNumber[int](row[3]),
 			Watts:       parseNumber[int](row[4]),
 			Errors:      parseNumber[int64](row[5]),
+			Throttled:   throttleReason(row[6]),
 			Fault:       unusable.FindString(strings.Join(row, "\n")),
 		}
 
 		action := rowOf(actions, &d)
 		if r.Fault == "" && action != nil && slices.Contains(recoveryActions, action[1]) {
 			r.Fault = fmt.Sprintf("the driver asks for the recovery action %q", action[1])
-		}
-
-		if bits, err := strconv.ParseUint(strings.TrimPrefix(row[6], "0x"), 16, 64); err == nil {
-			for _, s := range throttleReasons {
-				if bits&s.bits != 0 && r.Throttled == "" {
-					r.Throttled = s.reason
-				}
-			}
 		}
 		out = append(out, r)
 	}
