@@ -321,7 +321,7 @@ func (a *Agent) finishDelivery(spooled *spooledUnit, reopened bool) {
 
 	if reopened && leaseValid {
 		if err := a.accept(*nextLease); err != nil {
-			a.reportFailed(spooled.delivery.Unit, err)
+			a.reportFailed(nextLease.unit, err)
 		}
 	}
 }
