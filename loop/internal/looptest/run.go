@@ -17,15 +17,13 @@ func Effort(short, long int) int {
 	return short
 }
 
-// Main is the TestMain of packages with property tests. Unless -rapid.checks is given, it checks each property
-// on 50 cases, or on 1,000 in the long form.
+// Main is the TestMain of packages with property tests. It checks each property on 50 cases from a fixed seed, because
+// some tests also require that their cases reached every branch. The long form checks 1,000 cases from a random seed.
+// The flags -rapid.checks and -rapid.seed override both.
 func Main(m *testing.M) {
+	_ = flag.Set("rapid.checks", strconv.Itoa(Effort(50, 1000)))
+	_ = flag.Set("rapid.seed", strconv.Itoa(Effort(1, 0))) // 0 asks for a random seed
 	flag.Parse()
-	explicit := false
-	flag.Visit(func(f *flag.Flag) { explicit = explicit || f.Name == "rapid.checks" })
-	if !explicit {
-		_ = flag.Set("rapid.checks", strconv.Itoa(Effort(50, 1000)))
-	}
 	os.Exit(m.Run())
 }
 
