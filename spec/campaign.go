@@ -82,17 +82,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 
 	price.positive("gpu_hour", "what an hour of a generator's work costs", &c.Price.GPUHour)
 	price.text("currency", &c.Price.Currency)
-
-	if root.get("money") != nil {
-		root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
-		// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
-		// what a sample costs.
-		c.ByMoney = root.get("samples") == nil && makeList == nil
-		if c.ByMoney {
-			// Each round is planned with first_samples or PilotSamples, whichever is more.
-			c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
-		}
-	}
+	readMoney(root, &c)
 
 	for path, n := range root.items("forbid_licenses", 256) {
 		var id string
@@ -160,6 +150,21 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 		return loop.Campaign{}, err
 	}
 	return c, nil
+}
+
+// readMoney reads the key money. It needs c's rounds and first samples.
+func readMoney(root object, c *loop.Campaign) {
+	if root.get("money") == nil {
+		return
+	}
+	root.positive("money", "an amount above 0; leave it out for no bound", &c.Money)
+
+	// With only money as its limit, the campaign's number of samples is a first plan, which it revises as it learns
+	// what a sample costs. Each round is planned with first_samples or PilotSamples, whichever is more.
+	c.ByMoney = root.get("samples") == nil && root.get("make") == nil
+	if c.ByMoney {
+		c.Samples = uint64(c.Rounds) * max(loop.PilotSamples, min(c.FirstSamples, loop.MaxQuota))
+	}
 }
 
 // readLearnFrom reads an entry of learn_from.

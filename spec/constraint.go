@@ -52,7 +52,7 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 	sets := make([]loop.LevelSet, 0, len(n.keys))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
-		f := d.factor(s, key, subfield)
+		f := d.resolveFactor(s, key, subfield)
 		if f < 0 {
 			continue
 		}
@@ -68,7 +68,7 @@ func (d *document) readSets(s *loop.Space, n *node, field string) []loop.LevelSe
 		set := loop.LevelSet{Factor: f}
 		seen := make(map[int]bool, len(levelNodes))
 		for _, item := range levelNodes {
-			l := d.level(s, f, item, subfield)
+			l := d.resolveLevel(s, f, item, subfield)
 			if l < 0 {
 				continue
 			}

@@ -65,8 +65,9 @@ type FleetChange struct {
 
 const (
 	maxGPUs      = 100_000
-	maxPools     = 100
 	maxCampaigns = 10_000
+	// maxFleetEntries bounds the pools, the generators and the entries of what_if.
+	maxFleetEntries = 100
 	// maxFleetSamples is how many samples one campaign of a fleet may request.
 	maxFleetSamples = 1_000_000_000
 )

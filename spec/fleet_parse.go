@@ -26,8 +26,7 @@ func ParseFleet(doc []byte) (Fleet, error) {
 
 	f := Fleet{Pools: d.readPools(root)}
 
-	// maxPools also bounds the generators and the entries of what_if.
-	for path, n := range root.required().items("generators", maxPools) {
+	for path, n := range root.required().items("generators", maxFleetEntries) {
 		f.Generators = append(f.Generators, d.readFleetGenerator(&f, n, path))
 	}
 
@@ -39,14 +38,14 @@ func ParseFleet(doc []byte) (Fleet, error) {
 	gates.numberIn("seconds", 0, 3600, &f.Gates.Seconds)
 	gates.numberIn("rejects", 0, .9, &f.Gates.Rejects)
 	gates.smallCount("cores", &f.Gates.Cores)
-	for path, n := range root.items("what_if", maxPools) {
+	for path, n := range root.items("what_if", maxFleetEntries) {
 		f.WhatIf = append(f.WhatIf, d.readChange(&f, n, path))
 	}
 
-	d.rejectDuplicateNames("pools", f.poolNames())
-	d.rejectDuplicateNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
-	d.rejectDuplicateNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
-	d.rejectDuplicateNames("what_if", lists.Map(f.WhatIf, func(c FleetChange) string { return c.Name }))
+	d.checkListedNames("pools", f.poolNames())
+	d.checkListedNames("generators", lists.Map(f.Generators, func(g FleetGenerator) string { return g.Name }))
+	d.checkListedNames("campaigns", lists.Map(f.Campaigns, func(c FleetCampaign) string { return c.Name }))
+	d.checkListedNames("what_if", lists.Map(f.WhatIf, func(c FleetChange) string { return c.Name }))
 	if err := d.err(); err != nil {
 		return Fleet{}, err
 	}
@@ -54,14 +53,14 @@ func ParseFleet(doc []byte) (Fleet, error) {
 }
 
 func (d *document) readPools(root object) (pools []FleetPool) {
-	for path, n := range root.required().items("pools", maxPools) {
+	for path, n := range root.required().items("pools", maxFleetEntries) {
 		pools = append(pools, d.readPool(n, path))
 	}
 	return pools
 }
 
-// rejectDuplicateNames rejects duplicate names in a list, and an empty list other than what_if.
-func (d *document) rejectDuplicateNames(list string, names []string) {
+// checkListedNames rejects duplicate names in a list, and an empty list other than what_if.
+func (d *document) checkListedNames(list string, names []string) {
 	n := d.nodeByPath[list]
 	if n != nil && n.kind == sequence && len(names) == 0 && list != "what_if" {
 		d.reject(n, list, "", "there are none")

@@ -18,10 +18,9 @@ import (
 // All three become a [loop.Given]: the distinct rows of shares over a factor's levels, and for each level of its parent
 // the index of a row. For a mixture or a joint table, the parent is the space's hidden class.
 //
-// The readers record errors in the document (d.reject) and continue. d.factor and d.level look a name up, and return -1
-// after recording an error. d.nodeByPath maps a field of the resulting space to the node that it came from, so that an
-// error of the later validation gets a line and column. Checks of completeness run only while d.errs is empty, because
-// an earlier error may be their cause.
+// The readers record errors in the document and continue; a name that does not resolve gives -1. d.nodeByPath maps a
+// field of the resulting space to the node that it came from, so that an error of the later validation gets a line and
+// column. Checks of completeness are skipped once d.failed(), because an earlier error may be their cause.
 
 // readGiven reads the conditional target distribution of factor i, the last one read: an earlier factor, and a row of
 // shares for each of its levels.
@@ -44,7 +43,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 		return
 	}
 
-	g := &loop.Given{Factor: d.factor(s, n.keys[0], field)}
+	g := &loop.Given{Factor: d.resolveFactor(s, n.keys[0], field)}
 	if g.Factor < 0 {
 		return
 	}
@@ -70,7 +69,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	g.Of = slices.Repeat([]int{loop.None}, len(parent.Levels))
 	for r, key := range table.keys {
 		subfield := field + "." + key.text
-		l := d.level(s, g.Factor, key, subfield)
+		l := d.resolveLevel(s, g.Factor, key, subfield)
 		if l < 0 {
 			continue
 		}
@@ -87,7 +86,7 @@ func (d *document) readGiven(s *loop.Space, i int, n *node) {
 	// Every level of the parent needs a row, unless the factor is absent there. After any other error this is not
 	// reported, because that error may be why the row is missing.
 	for l, r := range g.Of {
-		if r != loop.None || len(d.errs) > 0 || isAbsentAt(f, g.Factor, l) {
+		if r != loop.None || d.failed() || isAbsentAt(f, g.Factor, l) {
 			continue
 		}
 		d.reject(table, field, "every level needs its shares", "no shares are given for factor %q where %s is %s",
@@ -123,7 +122,7 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 	switch n.kind {
 	case mapping:
 		for j, key := range n.keys {
-			if l := d.level(s, i, key, field); l >= 0 {
+			if l := d.resolveLevel(s, i, key, field); l >= 0 {
 				d.readShare(n.items[j], field+"."+key.text, &row[l])
 			}
 		}
@@ -151,10 +150,10 @@ func (d *document) readRow(s *loop.Space, i int, n *node, field string) []float6
 // checkSum checks that shares sum to 1, unless an error has already been recorded. It reports whether the whole
 // document is still free of errors.
 func (d *document) checkSum(n *node, field string, shares []float64) bool {
-	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && len(d.errs) == 0 {
+	if sum := lists.Sum(shares); math.Abs(sum-1) > 1e-6 && !d.failed() {
 		d.reject(n, field, "they must sum to 1", "the shares sum to %.8g", sum)
 	}
-	return len(d.errs) == 0
+	return !d.failed()
 }
 
 // rowSet deduplicates rows of shares.
@@ -236,7 +235,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 
 		for j, key := range levels.keys {
 			subfield := o.path("levels") + "." + key.text
-			f := d.factor(s, key, subfield)
+			f := d.resolveFactor(s, key, subfield)
 			if f < 0 {
 				continue
 			}
@@ -245,7 +244,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 			}
 
 			if rows[f] == nil {
-				if len(d.errs) == 0 {
+				if !d.failed() {
 					d.reject(key, subfield, "list the same factors in every class",
 						"the first class does not list factor %q", key.text)
 				}
@@ -261,7 +260,7 @@ func (d *document) readMixture(s *loop.Space, classes []*node) {
 		// Each of those factors must now have a row for this class.
 		for f := range s.Factors {
 			r := rows[f]
-			if r != nil && len(r.given.Of) <= class && len(d.errs) == 0 {
+			if r != nil && len(r.given.Of) <= class && !d.failed() {
 				d.reject(levels, o.path("levels"), "list the same factors in every class",
 					"factor %q is missing here, but other classes list it", s.Factors[f].Name)
 			}
@@ -294,11 +293,11 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 	o.getRequired("factors")
 	o.getRequired("rows")
 
-	// Every factor of the table depends on the class. rows is parallel to factors.
+	// Every factor of the table depends on the class. rowSets is parallel to factors.
 	var factors []int
-	var rows []*rowSet
+	var rowSets []*rowSet
 	for path, key := range o.items("factors", loop.MaxFactors) {
-		f := d.factor(s, key, path)
+		f := d.resolveFactor(s, key, path)
 		if f < 0 {
 			return
 		}
@@ -307,7 +306,7 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 			return
 		}
 		factors = append(factors, f)
-		rows = append(rows, r)
+		rowSets = append(rowSets, r)
 	}
 
 	list := o.get("factors")
@@ -329,20 +328,20 @@ func (d *document) readJoint(s *loop.Space, n *node) {
 		// cell encodes the row's levels, to detect a repeated combination.
 		cell := make([]byte, 0, 2*len(factors))
 		for j, f := range factors {
-			l := d.level(s, f, n.items[j], indexPath(field, j))
+			l := d.resolveLevel(s, f, n.items[j], indexPath(field, j))
 			if l < 0 {
 				continue
 			}
 			row := make([]float64, len(s.Factors[f].Levels))
 			row[l] = 1
-			rows[j].given.Of = append(rows[j].given.Of, rows[j].add(row))
+			rowSets[j].given.Of = append(rowSets[j].given.Of, rowSets[j].add(row))
 			cell = binary.BigEndian.AppendUint16(cell, uint16(l))
 		}
 
 		share := 0.0
 		d.readShare(n.items[len(factors)], indexPath(field, len(factors)), &share)
 		s.Classes = append(s.Classes, share)
-		if seen[string(cell)] && len(d.errs) == 0 {
+		if seen[string(cell)] && !d.failed() {
 			d.reject(n, field, "give each once", "this combination has a row already")
 		}
 		seen[string(cell)] = true

@@ -11,7 +11,6 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
-	"hone/loop"
 )
 
 // This file has the accessors with which the parsers read a tree of nodes. An accessor stores a value through a
@@ -37,6 +36,9 @@ type document struct {
 	levels map[int]map[string]int
 }
 
+// failed reports whether an error has been recorded.
+func (d *document) failed() bool { return len(d.errs) > 0 }
+
 // openDocument parses a document whose root is a mapping with the known keys.
 func openDocument(doc []byte, known ...string) (*document, object, error) {
 	n, err := parse(doc)
@@ -54,10 +56,9 @@ func openDocument(doc []byte, known ...string) (*document, object, error) {
 // object is a mapping whose keys are known.
 type object struct {
 	*document
-	node  *node
-	field string // "" at the root
-	// mandatory makes a missing key an error.
-	mandatory bool
+	node           *node
+	field          string // "" at the root
+	missingIsError bool
 }
 
 // object checks that n is a mapping with only known keys. If n is not a mapping, that is the only error: the object
@@ -95,7 +96,7 @@ func (o object) present() bool { return o.node.kind == mapping }
 
 // required returns a copy of the object whose accessors record an error if their key is missing.
 func (o object) required() object {
-	o.mandatory = true
+	o.missingIsError = true
 	return o
 }
 
@@ -115,7 +116,7 @@ func (o object) get(key string) *node {
 	n := child(o.node, key)
 	if n != nil {
 		o.nodeByPath[o.path(key)] = n
-	} else if o.mandatory && o.present() {
+	} else if o.missingIsError && o.present() {
 		o.reject(o.node, o.path(key), "", "%q is missing", key)
 	}
 	return n
@@ -350,61 +351,4 @@ func (d *document) validated(validate func() error) error {
 		return err
 	}
 	return withPosition(validate(), d.nodeByPath, d.root)
-}
-
-// factor returns the index of the factor that a key names, or records an error and returns -1.
-func (d *document) factor(space *loop.Space, key *node, field string) int {
-	f := space.Factor(key.text)
-	if f < 0 && !d.full() {
-		d.reject(key, field, Suggest(key.text, factorNames(space)), "there is no factor %q", key.text)
-	}
-	return f
-}
-
-// level returns the index of the factor's level that a scalar names, or -1 after an error. A document may name
-// thousands of levels of a factor that has thousands, so they are indexed.
-func (d *document) level(space *loop.Space, factor int, n *node, field string) int {
-	f := &space.Factors[factor]
-	if d.levels[factor] == nil {
-		if d.levels == nil {
-			d.levels = make(map[int]map[string]int)
-		}
-		index := make(map[string]int, len(f.Levels))
-		for l := range f.Levels {
-			index[f.Levels[l].Name] = l
-		}
-		d.levels[factor] = index
-	}
-
-	return d.findLevel(f, n, field, func(name string) int {
-		if l, ok := d.levels[factor][name]; ok {
-			return l
-		}
-		return -1
-	})
-}
-
-// levelOf is like level, for a factor that is still being read, and so is not in the space yet. It uses no index.
-func (d *document) levelOf(f *loop.Factor, n *node, field string) int {
-	return d.findLevel(f, n, field, f.Level)
-}
-
-// findLevel implements level and levelOf. lookup returns the index of a level's name, or -1.
-func (d *document) findLevel(f *loop.Factor, n *node, field string, lookup func(name string) int) int {
-	if !d.expectLevelName(n, field) {
-		return -1
-	}
-	l := lookup(n.text)
-	if l < 0 && len(f.Levels) > 0 && !d.full() { // a factor without levels already has an error
-		d.reject(n, field, Suggest(n.text, levelNames(f)), "factor %q has no level %q", f.Name, n.text)
-	}
-	return l
-}
-
-func factorNames(space *loop.Space) []string {
-	return lists.Map(space.Factors, func(f loop.Factor) string { return f.Name })
-}
-
-func levelNames(f *loop.Factor) []string {
-	return lists.Map(f.Levels, func(l loop.Level) string { return l.Name })
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -32,29 +31,47 @@ const (
 	Bans = "bans"
 )
 
+// listOp is what an edit does to a list of overrides.
+type listOp int
+
+const (
+	appendEntry listOp = iota
+	replaceEntry
+	removeEntry
+)
+
+// listEdit is a change to one entry of a list.
+type listEdit struct {
+	op listOp
+	// index is the entry to replace or remove, or the one to append after: the last.
+	index int
+	// override is the new entry, unless op is removeEntry.
+	override *loop.Override
+}
+
 // SetOverride writes a pin or a ban into a policy document and preserves every other byte, including comments, order
 // and style. It replaces an existing entry for the same slice. An invalid result is a *loop.Error.
 func SetOverride(doc []byte, list string, o loop.Override) ([]byte, error) {
-	return editOverrides(doc, list, &o, func(overrides *[]loop.Override) (int, error) {
-		index := indexOfOverride(*overrides, o.Slice)
-		if index < 0 {
-			*overrides = append(*overrides, o)
-		} else {
+	return editOverrides(doc, list, func(overrides *[]loop.Override) (listEdit, error) {
+		if index := indexOfOverride(*overrides, o.Slice); index >= 0 {
 			(*overrides)[index] = o
+			return listEdit{replaceEntry, index, &o}, nil
 		}
-		return index, nil
+		last := len(*overrides) - 1
+		*overrides = append(*overrides, o)
+		return listEdit{appendEntry, last, &o}, nil
 	})
 }
 
 // RemoveOverride takes a pin or a ban out of a policy document.
 func RemoveOverride(doc []byte, list string, slice map[string]string) ([]byte, error) {
-	return editOverrides(doc, list, nil, func(overrides *[]loop.Override) (int, error) {
+	return editOverrides(doc, list, func(overrides *[]loop.Override) (listEdit, error) {
 		index := indexOfOverride(*overrides, slice)
 		if index < 0 {
-			return 0, overrideNotFound(list, slice, *overrides)
+			return listEdit{}, overrideNotFound(list, slice, *overrides)
 		}
 		*overrides = slices.Delete(*overrides, index, index+1)
-		return index, nil
+		return listEdit{op: removeEntry, index: index}, nil
 	})
 }
 
@@ -80,13 +97,9 @@ func overrideNotFound(list string, slice map[string]string, overrides []loop.Ove
 	return loop.NotFound(list, "%s is not %s (%s)", wanted.Words(), verb, remedy)
 }
 
-// editOverrides edits one of a policy's lists, Pins or Bans, in two ways. change edits the parsed list, which gives the
-// intended policy, and returns the index of the entry that it changed. Then that entry is replaced with override in the
-// text, or removed if override is nil; a negative index appends it. The text is parsed again to verify that it is the
-// intended policy.
-func editOverrides(
-	doc []byte, list string, override *loop.Override, change func(*[]loop.Override) (int, error),
-) ([]byte, error) {
+// editOverrides edits one of a policy's lists, Pins or Bans. editParsed changes the parsed list, which gives the
+// intended policy, and returns what it did. The same is then done to the text, which must parse to that policy.
+func editOverrides(doc []byte, list string, editParsed func(*[]loop.Override) (listEdit, error)) ([]byte, error) {
 	want, err := ParsePolicy(doc)
 	if err != nil {
 		return nil, err
@@ -98,7 +111,7 @@ func editOverrides(
 	}
 
 	*overrides = slices.Clone(*overrides)
-	index, err := change(overrides)
+	change, err := editParsed(overrides)
 	if err != nil {
 		return nil, err
 	}
@@ -111,7 +124,7 @@ func editOverrides(
 		return nil, err
 	}
 
-	edited, ok := e.edit(list, index, override)
+	edited, ok := e.editList(list, change)
 	got, err := ParsePolicy(edited)
 	if !ok || err != nil || !reflect.DeepEqual(normalised(got), normalised(want)) {
 		return nil, invalid.Errorf(list, "the document's layout cannot be edited automatically").
@@ -131,88 +144,13 @@ func normalised(p loop.Policy) loop.Policy {
 	return p
 }
 
-// editor edits a document's text in place, using the positions in its tree.
-type editor struct {
-	text []byte
-	root *node
-	// lines are the offsets at which lines begin.
-	lines []int
-}
-
-var byteOrderMark = []byte("\xEF\xBB\xBF")
-
-func newEditor(doc []byte) (*editor, error) {
-	root, err := parse(doc)
-	if err != nil {
-		return nil, err
-	}
-
-	e := &editor{text: doc, root: root, lines: []int{0}}
-	for i, c := range doc {
-		if c == '\n' {
-			e.lines = append(e.lines, i+1)
-		}
-	}
-	if bytes.HasPrefix(doc, byteOrderMark) {
-		e.lines[0] = len(byteOrderMark)
-	}
-	return e, nil
-}
-
-// offset returns the byte at which a node begins. A node's line and column count from 1, the column in characters.
-func (e *editor) offset(n *node) int {
-	pos := e.lines[min(n.line, len(e.lines))-1]
-	for range n.column - 1 {
-		_, size := utf8.DecodeRune(e.text[pos:])
-		pos += size
-	}
-	return min(pos, len(e.text))
-}
-
-// line returns the zero-based line number of an offset.
-func (e *editor) line(offset int) int {
-	line, found := slices.BinarySearch(e.lines, offset)
-	if found {
-		return line
-	}
-	return line - 1
-}
-
-// lineEnd is where a line ends, its line break included.
-func (e *editor) lineEnd(line int) int {
-	if line+1 < len(e.lines) {
-		return e.lines[line+1]
-	}
-	return len(e.text)
-}
-
-// replace returns a copy of the text with the bytes between two offsets replaced.
-func (e *editor) replace(from, to int, replacement string) []byte {
-	return slices.Concat(e.text[:from], []byte(replacement), e.text[to:])
-}
-
-// newline returns the line break that the document uses.
-func (e *editor) newline() string {
-	if bytes.Contains(e.text, []byte("\r\n")) {
-		return "\r\n"
-	}
-	return "\n"
-}
-
-// startsWithBracket reports whether a node is written in flow style, in brackets.
-func (e *editor) startsWithBracket(n *node) bool {
-	pos := e.offset(n)
-	return pos < len(e.text) && (e.text[pos] == '{' || e.text[pos] == '[')
-}
-
-// edit applies the change; ok is false if the document's layout is not supported. Here and in the methods below, a
-// negative index appends the entry, and an empty entry removes the one at index.
-func (e *editor) edit(list string, index int, override *loop.Override) (out []byte, ok bool) {
+// editList returns the text with the change applied. Here and below, ok is false if the layout is not supported.
+func (e *editor) editList(list string, change listEdit) (out []byte, ok bool) {
 	flow := e.startsWithBracket(e.root) // JSON is all flow
 	value := child(e.root, list)
 	entry := ""
-	if override != nil {
-		entry = formatOverride(override, list, flow)
+	if change.op != removeEntry {
+		entry = formatOverride(change.override, list, flow)
 	}
 
 	switch {
@@ -224,9 +162,9 @@ func (e *editor) edit(list string, index int, override *loop.Override) (out []by
 	case len(value.items) == 0:
 		return e.fillEmptyList(value, entry, flow)
 	case e.startsWithBracket(value):
-		return e.editFlow(value, index, entry)
+		return e.editFlow(value, change, entry)
 	}
-	return e.editBlock(value, index, entry)
+	return e.editBlock(value, change, entry)
 }
 
 // addKey adds a key with a one-entry list to a flow-style root mapping.
@@ -269,8 +207,8 @@ func (e *editor) fillEmptyList(value *node, entry string, flow bool) ([]byte, bo
 }
 
 // editFlow edits a list that is written in brackets. Its entries must be in brackets too.
-func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
-	item := itemOrLast(value, index)
+func (e *editor) editFlow(value *node, change listEdit, entry string) ([]byte, bool) {
+	item := value.items[change.index]
 	from := e.offset(item)
 	if !e.startsWithBracket(item) {
 		return nil, false
@@ -281,14 +219,14 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	switch {
 	case !ok:
 		return nil, false
-	case index < 0:
+	case change.op == appendEntry:
 		// Append after the last entry: on a new line with the same indentation, if that entry starts its line.
 		separator := ", "
 		if before := e.text[e.lines[e.line(from)]:from]; len(bytes.TrimSpace(before)) == 0 {
 			separator = "," + e.newline() + string(before)
 		}
 		return e.replace(to, to, separator+entry), true
-	case entry != "": // replace the entry
+	case change.op == replaceEntry:
 		return e.replace(from, to, entry), true
 	}
 
@@ -302,14 +240,9 @@ func (e *editor) editFlow(value *node, index int, entry string) ([]byte, bool) {
 	return e.replace(from, to, ""), true
 }
 
-// skipSpace returns the offset at which the white space from pos on ends.
-func skipSpace(text []byte, pos int) int {
-	return len(text) - len(bytes.TrimLeft(text[pos:], whiteSpace))
-}
-
 // editBlock edits a list whose entries each start a line with a dash.
-func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) {
-	item := itemOrLast(value, index)
+func (e *editor) editBlock(value *node, change listEdit, entry string) ([]byte, bool) {
+	item := value.items[change.index]
 
 	// Find the entry's dash, which only spaces may precede on its line.
 	dash := e.skipSpaceBack(e.offset(item)) - 1
@@ -324,34 +257,21 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	}
 
 	// To replace an entry in brackets, replace only those, so that a comment after them stays.
-	if index >= 0 && entry != "" && e.startsWithBracket(item) {
+	if change.op == replaceEntry && e.startsWithBracket(item) {
 		last, ok := e.closingBracket(e.offset(item))
 		return e.replace(e.offset(item), last+1, entry), ok
 	}
 
-	// An entry ends before the next line that is not indented by more than its dash.
-	last := first
-	for next := first + 1; next < len(e.lines); next++ {
-		text := strings.TrimRight(string(e.text[e.lines[next]:e.lineEnd(next)]), " \r\n")
-		if text == "" {
-			continue
-		}
-		if len(text)-len(strings.TrimLeft(text, " ")) <= len(indent) {
-			break
-		}
-		last = next
-	}
-
 	from := e.lines[first]
-	to := e.lineEnd(last)
+	to := e.lineEnd(e.lastLineOfEntry(first, indent))
 	line := indent + "- " + entry + e.newline()
 	switch {
-	case index < 0: // append, after a line break if the document ends without one
-		if to > 0 && e.text[to-1] != '\n' {
+	case change.op == appendEntry:
+		if to > 0 && e.text[to-1] != '\n' { // the document ends without a line break
 			line = e.newline() + line
 		}
 		return e.replace(to, to, line), true
-	case entry != "": // replace
+	case change.op == replaceEntry:
 		return e.replace(from, to, line), true
 	case len(value.items) > 1: // remove one of several
 		return e.replace(from, to, ""), true
@@ -367,38 +287,21 @@ func (e *editor) editBlock(value *node, index int, entry string) ([]byte, bool) 
 	return slices.Concat(e.text[:colon+1], []byte(" []"), e.text[colon+1:from], e.text[to:]), true
 }
 
-// closingBracket is the offset of the bracket that closes the one at an offset. It skips quoted strings and comments,
-// which start only where the preceding character allows it.
-func (e *editor) closingBracket(open int) (int, bool) {
-	depth := 0
-	before := byte(' ')
-	for pos := open; pos < len(e.text); pos++ {
-		c := e.text[pos]
-		startsString := (c == '"' || c == '\'') && strings.IndexByte("{[,:"+whiteSpace, before) >= 0
-		startsComment := c == '#' && strings.IndexByte(whiteSpace, before) >= 0
-		switch {
-		case c == '{' || c == '[':
-			depth++
-		case c == '}' || c == ']':
-			depth--
-			if depth == 0 {
-				return pos, true
-			}
-		case startsString: // skip to the closing quote; only double quotes have escapes
-			for pos++; pos < len(e.text) && e.text[pos] != c; pos++ {
-				if c == '"' && e.text[pos] == '\\' {
-					pos++
-				}
-			}
-		case startsComment: // skip to the end of the line
-			for pos+1 < len(e.text) && e.text[pos+1] != '\n' {
-				pos++
-			}
+// lastLineOfEntry returns the last line of the block entry that starts on the line first, with indent before its dash.
+// The entry ends before the next line that is not indented further. Empty lines at its end are not part of it.
+func (e *editor) lastLineOfEntry(first int, indent string) int {
+	last := first
+	for next := first + 1; next < len(e.lines); next++ {
+		text := strings.TrimRight(string(e.text[e.lines[next]:e.lineEnd(next)]), " \r\n")
+		if text == "" {
+			continue
 		}
-		before = c
+		if len(text)-len(strings.TrimLeft(text, " ")) <= len(indent) {
+			break
+		}
+		last = next
 	}
-
-	return 0, false
+	return last
 }
 
 // formatOverride formats an override as a list entry. If quoted is set, all keys and strings are in quotes, as JSON
@@ -432,14 +335,3 @@ func formatOverride(o *loop.Override, list string, quoted bool) string {
 
 // plainScalar matches strings that need no quotes in flow or block style.
 var plainScalar = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_ ./()%-]*[A-Za-z0-9_./)%])?$`)
-
-// itemOrLast returns the list's item at index, or its last item if index is negative.
-func itemOrLast(list *node, index int) *node {
-	if index < 0 {
-		index = len(list.items) - 1
-	}
-	return list.items[index]
-}
-
-// skipSpaceBack returns the offset at which the white space before pos begins.
-func (e *editor) skipSpaceBack(pos int) int { return len(bytes.TrimRight(e.text[:pos], whiteSpace)) }

@@ -13,7 +13,7 @@ func ParsePools(doc []byte) ([]FleetPool, error) {
 		return nil, err
 	}
 	f := Fleet{Pools: d.readPools(root)}
-	d.rejectDuplicateNames("pools", f.poolNames())
+	d.checkListedNames("pools", f.poolNames())
 	if err := d.err(); err != nil {
 		return nil, err
 	}

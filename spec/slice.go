@@ -113,7 +113,7 @@ func (d *document) readPredicates(space *loop.Space, n *node, field string) loop
 	slice := make(loop.Slice, 0, len(n.keys))
 	for i, key := range n.keys {
 		subfield := field + "." + key.text
-		f := d.factor(space, key, subfield)
+		f := d.resolveFactor(space, key, subfield)
 		if f < 0 {
 			continue
 		}
@@ -136,6 +136,6 @@ func (d *document) predicate(space *loop.Space, f int, n *node, field string) (l
 		}
 		return p, !isInvalid
 	}
-	l := d.level(space, f, n, field)
+	l := d.resolveLevel(space, f, n, field)
 	return loop.Predicate{Factor: f, Level: l}, l >= 0
 }

@@ -96,10 +96,7 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	o.text("was", &f.Was)
 
 	// Edges or a range make the factor numeric by default.
-	levels := o.get("levels")
-	edges := o.get("edges")
-	bounds := o.get("range")
-	if edges != nil || bounds != nil {
+	if o.get("edges") != nil || o.get("range") != nil {
 		f.Kind = loop.Numeric
 	}
 	choose(o, "kind", "a kind", &f.Kind, loop.Categorical, loop.Ordinal, loop.Numeric)
@@ -111,7 +108,36 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 		o.bool("tilt", f.Tilt)
 	}
 
-	// The levels come from exactly one of the keys range, edges and levels. An asset factor may have none of them.
+	d.readFactorLevels(o, &f)
+	if assets := o.get("assets"); assets != nil {
+		f.Assets = d.readAssets(s, assets, o.path("assets"))
+	}
+	if pin := o.get("pin"); pin != nil {
+		if l := d.resolveLevelOf(&f, pin, o.path("pin")); l >= 0 {
+			f.Pin = &l
+		}
+	}
+
+	// when makes the factor exist only at some levels of one earlier factor. readSets returns a set for each valid key,
+	// and reports the other errors itself.
+	if when := o.get("when"); when != nil {
+		sets := d.readSets(s, when, o.path("when"))
+		if len(sets) == 1 {
+			f.When = &sets[0]
+		} else if when.kind == mapping && len(when.keys) != 1 {
+			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d",
+				len(when.keys))
+		}
+	}
+	return f
+}
+
+// readFactorLevels sets f.Levels from exactly one of the keys range, edges and levels. An asset factor may have none of
+// them. It needs f's kind and scale.
+func (d *document) readFactorLevels(o object, f *loop.Factor) {
+	levels := o.get("levels")
+	edges := o.get("edges")
+	bounds := o.get("range")
 	switch {
 	case bounds != nil && (levels != nil || edges != nil):
 		d.reject(bounds, o.path("range"), "give only one of levels, edges and range", "the factor has levels already")
@@ -133,36 +159,14 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	case o.get("assets") != nil:
 		f.Levels = []loop.Level{{Name: loop.AnyAsset, Target: 1}}
 	default:
-		d.reject(n, o.path("levels"), "name levels, or give edges or a range", "the factor has no levels")
+		d.reject(o.node, o.path("levels"), "name levels, or give edges or a range", "the factor has no levels")
 	}
-
-	if assets := o.get("assets"); assets != nil {
-		f.Assets = d.readAssets(s, assets, o.path("assets"))
-	}
-	if pin := o.get("pin"); pin != nil {
-		if l := d.levelOf(&f, pin, o.path("pin")); l >= 0 {
-			f.Pin = &l
-		}
-	}
-
-	// when makes the factor exist only at some levels of one earlier factor. readSets returns a set for each valid key,
-	// and reports the other errors itself.
-	if when := o.get("when"); when != nil {
-		sets := d.readSets(s, when, o.path("when"))
-		if len(sets) == 1 {
-			f.When = &sets[0]
-		} else if when.kind == mapping && len(when.keys) != 1 {
-			d.reject(when, o.path("when"), "name one factor and its levels", "a condition is on one factor, not %d",
-				len(when.keys))
-		}
-	}
-	return f
 }
 
-// readRetired adds a constraint that forbids a factor's retired levels, which are kept only for historical data.
+// readRetired adds a constraint that forbids factor i's retired levels, which are kept only for historical data.
 func (d *document) readRetired(s *loop.Space, i int, n *node) {
 	retired := child(n, "retired")
-	if retired == nil || i >= len(s.Factors) {
+	if retired == nil {
 		return
 	}
 
@@ -174,7 +178,7 @@ func (d *document) readRetired(s *loop.Space, i int, n *node) {
 
 	set := loop.LevelSet{Factor: i}
 	for l, item := range retired.items {
-		level := d.levelOf(&s.Factors[i], item, indexPath(field, l))
+		level := d.resolveLevelOf(&s.Factors[i], item, indexPath(field, l))
 		if level >= 0 && !slices.Contains(set.Levels, level) {
 			set.Levels = append(set.Levels, level)
 		}

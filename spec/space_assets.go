@@ -36,11 +36,11 @@ func (d *document) readAssets(s *loop.Space, n *node, field string) *loop.AssetQ
 	for i, item := range match.items {
 		var m loop.AssetMatch
 		if match.kind == mapping {
-			m.Factor = d.factor(s, match.keys[i], o.path("match"))
+			m.Factor = d.resolveFactor(s, match.keys[i], o.path("match"))
 			d.readText(item, o.path("match"), &m.Level)
 		} else {
 			// A factor's name needs no escaping.
-			m.Factor = d.factor(s, item, o.path("match"))
+			m.Factor = d.resolveFactor(s, item, o.path("match"))
 			m.Level = "attributes['" + item.text + "']"
 		}
 

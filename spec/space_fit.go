@@ -61,6 +61,12 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 	return withComments(doc, fitHeader(&original, round), comments)
 }
 
+// The forms in which setShares writes a factor's shares.
+const (
+	perStratum = true
+	averaged   = false
+)
+
 // fitting writes a tilt into a space's document.
 type fitting struct {
 	original *loop.Space
@@ -78,16 +84,15 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	}
 	notes = rangeNotes(f, rebinned)
 
-	// Try the most faithful form first: shares for each stratum (setShares with stratified set), then shares for all
-	// together, then no change, which also discards the new bins.
+	// Try the most faithful form first: shares per stratum, then averaged, then no change, which discards the new bins.
 	if f.Stratified() {
 		by := x.original.Factors[*x.tilt.By].Name
-		if edited, ok := x.setShares(binned, f, positions, true); ok {
+		if edited, ok := x.setShares(binned, f, positions, perStratum); ok {
 			return edited, append(notes, fmt.Sprintf("has the tilt's shares for each level of %s.", by))
 		}
 		notes = append(notes, fmt.Sprintf("differs by %s, but cannot depend on it here: this is the average.", by))
 	}
-	if edited, ok := x.setShares(binned, f, positions, false); ok {
+	if edited, ok := x.setShares(binned, f, positions, averaged); ok {
 		return edited, append(notes, "has the tilt's shares"+formerShares(f.Factor)+".")
 	}
 	return doc, append(rangeNotes(f, false), "is unchanged: this document cannot express its tilt.")
@@ -96,7 +101,7 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 // rebin replaces the bins of a numeric factor by the fitted ones, without shares, if nothing depends on them.
 func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 	e, err := newEditor(doc)
-	if err != nil || f.Given != nil || namesLevels(x.original, f.Index) {
+	if err != nil || f.Given != nil || refersToLevels(x.original, f.Index) {
 		return doc, false
 	}
 	factor := items(e.root, "factors")[f.Index]
@@ -106,16 +111,12 @@ func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 	}
 
 	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return humanize.Edge(e.Value) })
-	change := textEdit{
-		from: e.offset(factor.keys[i]),
-		to:   e.endOffset(factor.items[i]),
-		text: e.quote("edges") + ": " + flowList(edges),
-	}
+	change := e.rewriteEntry(factor, factor.keys[i].text, "edges", flowList(edges))
 	return applyEdits(doc, append(e.removeEntry(factor, "target"), change)), true
 }
 
-// namesLevels reports whether any other part of a space refers to the levels of a factor.
-func namesLevels(s *loop.Space, factor int) bool {
+// refersToLevels reports whether any other part of a space refers to the levels of a factor.
+func refersToLevels(s *loop.Space, factor int) bool {
 	named := ranges.Constrained(s, factor)
 	isOnFactor := func(set loop.LevelSet) bool { return set.Factor == factor }
 	for _, other := range s.Factors {
@@ -164,7 +165,7 @@ func (x *fitting) setShares(doc []byte, f *ranges.Factor, positions []float64, s
 			return nil, false
 		}
 	default:
-		for l, share := range x.shares(f.Tilted, positions) {
+		for l, share := range x.flooredShares(f.Tilted, positions) {
 			factor.Levels[l].Target = share
 		}
 	}
@@ -173,9 +174,9 @@ func (x *fitting) setShares(doc []byte, f *ranges.Factor, positions []float64, s
 	return edited, err == nil && x.keepsStrata(&next)
 }
 
-// shares returns the shares of the levels between the positions. They include the tilt's floor, so that every
+// flooredShares returns the shares of the levels between the positions. They include the tilt's floor, so that every
 // combination stays possible.
-func (x *fitting) shares(h ranges.Histogram, positions []float64) []float64 {
+func (x *fitting) flooredShares(h ranges.Histogram, positions []float64) []float64 {
 	levels := len(positions) - 1
 	return roundedShares(lists.Tabulate(levels, func(l int) float64 {
 		return x.tilt.Floor/float64(levels) + (1-x.tilt.Floor)*h.Mass(positions[l], positions[l+1])
@@ -189,7 +190,7 @@ func (x *fitting) sharesByStratum(f *ranges.Factor, positions []float64) *loop.G
 	for stratum := range x.original.Factors[given.Factor].Levels {
 		row := loop.None
 		if !isAbsentAt(f.Factor, given.Factor, stratum) {
-			row = rows.add(x.shares(f.In(stratum), positions))
+			row = rows.add(x.flooredShares(f.In(stratum), positions))
 		}
 		given.Of = append(given.Of, row)
 	}

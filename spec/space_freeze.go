@@ -147,12 +147,9 @@ func runAssetQuery(q *loop.AssetQuery, run func(query string) ([]byte, error)) (
 	return rows, nil
 }
 
-// listAssets divides the assets of factor f into cells, appends them to the list cell by cell, and records where each
-// cell starts. It returns an error if a cell that a round could draw is empty.
-func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
-	s := &frozen.Space
+// assignCells sets the cell of each asset of factor f.
+func assignCells(s *loop.Space, f int, rows []assetRow) {
 	factor := &s.Factors[f]
-	numQueried := len(rows)
 
 	// Index the levels of f and of its matched factors by name.
 	codesByName := make(map[int]map[string]loop.Code)
@@ -175,7 +172,7 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 
 	// Find each asset's cell. Its level of f is the one with its own name or, failing that, the catch-all level that
 	// the factor has: any if it names no assets, or other if it names some. An asset that lacks a level of f or of a
-	// matched factor is in no cell, and is dropped.
+	// matched factor is in no cell.
 	codes := make([]loop.Code, len(s.Factors))
 	for i := range rows {
 		row := &rows[i]
@@ -188,7 +185,16 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		}
 		row.cell = s.AssetCell(f, codes)
 	}
+}
 
+// listAssets divides the assets of factor f into cells, appends them to the list cell by cell, and records where each
+// cell starts. It returns an error if a cell that a round could draw is empty.
+func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
+	s := &frozen.Space
+	factor := &s.Factors[f]
+	numQueried := len(rows)
+
+	assignCells(s, f, rows)
 	rows = slices.DeleteFunc(rows, func(row assetRow) bool { return row.cell < 0 })
 	if s.Assets.Rows+int64(len(rows)) > loop.MaxListed {
 		return invalid.Errorf("", "the space would have more than %d assets", loop.MaxListed).
@@ -201,8 +207,8 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 		return cmp.Or(a.cell-b.cell, bytes.Compare(a.Digest[:], b.Digest[:]), strings.Compare(a.Name, b.Name))
 	})
 
-	// Write the list, counting each cell's assets in the entry after its own. Summing these counts, from this factor's
-	// first slot, then gives the first slot of each cell, followed by the end of the last.
+	// Write the list, counting each cell's assets in the entry after its own, and then accumulate the counts. For cells
+	// of 3 and 2 assets from slot 10, [10 3 2] becomes [10 13 15]: the start of each cell, and the end of the last.
 	cellStarts := make([]uint32, s.AssetCells(f)+1)
 	cellStarts[0] = uint32(s.Assets.Rows)
 	for i := range rows {
@@ -234,18 +240,22 @@ func (frozen *FrozenSpace) listAssets(f int, rows []assetRow) error {
 			WithRemedy("import one, remove the level, or forbid the combination under constraints")
 	}
 
-	// Tell the user how many assets the factor draws from, and how many were dropped.
-	frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, len(rows))
-	if len(rows) > 1 {
+	frozen.addNote(factor, len(rows), numQueried)
+	return nil
+}
+
+// addNote tells the user how many of the queried assets the factor draws from.
+func (frozen *FrozenSpace) addNote(factor *loop.Factor, numListed, numQueried int) {
+	frozen.Note += fmt.Sprintf("factor %s draws from %d asset", factor.Name, numListed)
+	if numListed > 1 {
 		frozen.Note += "s"
 	}
-	if len(rows) > 1 && len(rows) == len(factor.Levels) {
+	if numListed > 1 && numListed == len(factor.Levels) {
 		frozen.Note += ", each a level of its own"
 	}
-	if unused := numQueried - len(rows); unused > 0 {
+	if unused := numQueried - numListed; unused > 0 {
 		frozen.Note += fmt.Sprintf("; %d more match the query, but none of the levels", unused)
 	}
 
 	frozen.Note += "\n"
-	return nil
 }

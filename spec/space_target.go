@@ -3,7 +3,6 @@ package spec
 import (
 	"reflect"
 	"slices"
-	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/invalid"
@@ -12,10 +11,6 @@ import (
 
 // SetTarget writes next's target shares into the document of another version of the space, and preserves every other
 // byte. The two versions may differ only in level shares and in which factors depend on another (given).
-//
-// Shares are written in three places: with a factor's levels; in its rows, one for each level of the parent factor that
-// it depends on; and under the key target, which lists hidden classes. Each edit method below returns the text edits
-// for one of these, and false if the document's layout does not allow them.
 func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	current, err := ParseSpace(doc)
 	if err != nil {
@@ -40,27 +35,7 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 		return nil, err
 	}
 
-	// Then collect the edits of the numbers: levels, conditional rows, and classes. ok turns false if the layout does
-	// not allow one of them, and add is then not called again. e.root is the document's tree.
-	var changes []textEdit
-	add := func(more []textEdit, editable bool) {
-		changes = append(changes, more...)
-		ok = editable
-	}
-	for f, factor := range items(e.root, "factors") {
-		oldFactor := &current.Factors[f]
-		newFactor := &next.Factors[f]
-		if ok && !sameShares(oldFactor.Levels, newFactor.Levels) {
-			add(e.editShares(factor, newFactor.Levels))
-		}
-		if ok && hasParentFactor(oldFactor) && !reflect.DeepEqual(oldFactor.Given, newFactor.Given) {
-			add(e.editRows(factor, next, f))
-		}
-	}
-
-	if ok && len(next.Classes) > 0 && len(next.Classes) == len(current.Classes) {
-		add(e.editClasses(child(e.root, "target"), next))
-	}
+	changes, ok := e.editAllShares(&current, next)
 	if !ok {
 		return nil, uneditable
 	}
@@ -76,38 +51,43 @@ func SetTarget(doc []byte, next *loop.Space) ([]byte, error) {
 	return edited, nil
 }
 
+// editAllShares returns the changes that turn the shares of current, the editor's document, into those of next. Shares
+// are written in three places:
+//
+//	editShares   with a factor's levels       levels: {low: 0.2, day: 0.8}
+//	editRows     for each level of a parent   given: {weather: {rain: [0.6, 0.4], clear: [0.1, 0.9]}}
+//	editClasses  for the hidden classes       target: {mixture: [...]} or target: {joint: {...}}
+//
+// Here and below, ok is false if the document's layout does not allow the changes.
+func (e *editor) editAllShares(current, next *loop.Space) (changes []textEdit, ok bool) {
+	for f, factor := range items(e.root, "factors") {
+		oldFactor := &current.Factors[f]
+		newFactor := &next.Factors[f]
+		if !sameShares(oldFactor.Levels, newFactor.Levels) {
+			more, ok := e.editShares(factor, newFactor.Levels)
+			if !ok {
+				return nil, false
+			}
+			changes = append(changes, more...)
+		}
+		if hasParentFactor(oldFactor) && !reflect.DeepEqual(oldFactor.Given, newFactor.Given) {
+			more, ok := e.editRows(factor, next, f)
+			if !ok {
+				return nil, false
+			}
+			changes = append(changes, more...)
+		}
+	}
+
+	if len(next.Classes) == 0 || len(next.Classes) != len(current.Classes) {
+		return changes, true
+	}
+	more, ok := e.editClasses(child(e.root, "target"), next)
+	return append(changes, more...), ok
+}
+
 func sameShares(a, b []loop.Level) bool {
 	return slices.EqualFunc(a, b, func(a, b loop.Level) bool { return a.Target == b.Target })
-}
-
-// textEdit replaces the bytes between two offsets with text.
-type textEdit struct {
-	from, to int
-	text     string
-}
-
-// applyEdits returns the document with non-overlapping changes applied. It starts with the last, so that the offsets of
-// the others stay valid.
-func applyEdits(doc []byte, changes []textEdit) []byte {
-	slices.SortFunc(changes, func(a, b textEdit) int { return b.from - a.from })
-	edited := slices.Clone(doc)
-	for _, c := range changes {
-		edited = slices.Concat(edited[:c.from], []byte(c.text), edited[c.to:])
-	}
-	return edited
-}
-
-// child returns the value of a mapping's key, or nil.
-func child(n *node, key string) *node {
-	if i := n.keyIndex(key); i >= 0 {
-		return n.items[i]
-	}
-	return nil
-}
-
-// keyIndex returns the position of a key in a mapping, or -1.
-func (n *node) keyIndex(key string) int {
-	return slices.IndexFunc(n.keys, func(k *node) bool { return k.text == key })
 }
 
 // editShares returns the changes that set a factor's level shares, in any of the forms {low: 0.2}, a list of shares
@@ -133,14 +113,13 @@ func (e *editor) editShares(factor *node, levels []loop.Level) (changes []textEd
 			share = "{name: " + e.sourceText(item) + ", target: " + share + "}"
 		case item.isScalar(): // the item itself is replaced below
 		case child(item, "target") == nil:
-			changes = append(changes, e.addEntry(item, e.quote("target")+": "+share)...)
+			changes = append(changes, e.addEntry(item, e.quoteIfNeeded("target")+": "+share)...)
 			continue
 		default:
 			item = child(item, "target")
 		}
 
-		from := e.offset(item)
-		changes = append(changes, textEdit{from, from + len(e.sourceText(item)), share})
+		changes = append(changes, textEdit{e.offset(item), e.endOffset(item), share})
 	}
 
 	return changes, true
@@ -189,30 +168,16 @@ func (e *editor) editRow(written *node, factor *loop.Factor, shares []float64) (
 
 // editNumber returns the change that replaces a scalar with a share.
 func (e *editor) editNumber(item *node, share float64) textEdit {
-	from := e.offset(item)
-	return textEdit{from, from + len(e.sourceText(item)), humanize.Decimal(share)}
+	return textEdit{e.offset(item), e.endOffset(item), humanize.Decimal(share)}
 }
 
-// editClasses returns the changes that set the shares of a mixture's classes or a joint table's rows.
+// editClasses returns the changes that set the shares of a joint table's rows or a mixture's classes.
 func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit, ok bool) {
 	if target == nil {
 		return nil, false
 	}
-
-	// Each row of a joint table is a class, and ends with its share.
 	if joint := child(target, "joint"); joint != nil {
-		rows := items(joint, "rows")
-		if len(rows) != len(next.Classes) {
-			return nil, false
-		}
-
-		for k, row := range rows {
-			if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
-				return nil, false
-			}
-			changes = append(changes, e.editNumber(row.items[len(row.items)-1], next.Classes[k]))
-		}
-		return changes, true
+		return e.editJoint(items(joint, "rows"), next)
 	}
 
 	// Each class of a mixture has a share, and a row of level shares for each factor that depends on the class.
@@ -246,20 +211,17 @@ func (e *editor) editClasses(target *node, next *loop.Space) (changes []textEdit
 	return changes, true
 }
 
-// sourceText returns a scalar as it is written in the document.
-func (e *editor) sourceText(n *node) string {
-	from := e.offset(n)
-	rest := string(e.text[from:])
+// editJoint is editClasses for a joint table. Each row is a class, and ends with its share.
+func (e *editor) editJoint(rows []*node, next *loop.Space) (changes []textEdit, ok bool) {
+	if len(rows) != len(next.Classes) {
+		return nil, false
+	}
 
-	// A quoted scalar ends at its closing quote, and a plain one at the next delimiter.
-	if rest != "" && (rest[0] == '"' || rest[0] == '\'') {
-		if end := strings.IndexByte(rest[1:], rest[0]); end >= 0 {
-			return rest[:end+2]
+	for k, row := range rows {
+		if len(row.items) == 0 || !row.items[len(row.items)-1].isScalar() {
+			return nil, false
 		}
+		changes = append(changes, e.editNumber(row.items[len(row.items)-1], next.Classes[k]))
 	}
-
-	if end := strings.IndexAny(rest, ",]}#\r\n"); end >= 0 {
-		rest = rest[:end]
-	}
-	return strings.TrimRight(rest, " \t")
+	return changes, true
 }

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"slices"
-	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -54,29 +53,7 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		return edits, edited
 	}
 
-	// Rewrite everything that lists the factor's levels: the factor itself, conditional shares, conditions,
-	// constraints, the rules of derived labels, and the target's classes.
-	for i, n := range items(e.root, "factors") {
-		if i == f {
-			w.rewriteBins(n)
-		}
-		other := &s.Factors[i]
-		if hasParentFactor(other) && (i == f || other.Given.Factor == f) {
-			w.rewriteGiven(n, other)
-		}
-		w.rewriteSets(n, "when")
-	}
-	for _, constraint := range items(e.root, "constraints") {
-		w.rewriteSets(constraint, "forbid", "require", "when")
-	}
-	for _, label := range items(e.root, "derived") {
-		for _, rule := range items(label, "rules") {
-			w.rewriteSets(rule, "when")
-		}
-	}
-	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
-		w.rewriteClasses(child(e.root, "target"))
-	}
+	w.rewriteAll(f)
 
 	// List the changes by line, for the user.
 	lists.SortBy(w.changes, func(c textEdit) int { return c.from })
@@ -88,14 +65,6 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 		edits = append(edits, loop.SpaceEdit{Line: e.line(c.from) + 1, Text: c.text})
 	}
 	return edits, applyEdits(doc, w.changes)
-}
-
-// items returns the items of the list under a key, which may be missing.
-func items(mapping *node, key string) []*node {
-	if n := child(mapping, key); n != nil {
-		return n.items
-	}
-	return nil
 }
 
 // widening collects the changes that add levels to a numeric factor.
@@ -136,7 +105,7 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 	}
 
 	bounds := []string{humanize.Edge(w.levels[0].Low), humanize.Edge(w.levels[len(w.levels)-1].High)}
-	change := w.replacement(factor, "range", "range", flowList(bounds))
+	change := w.rewriteEntry(factor, "range", "range", flowList(bounds))
 	edited := applyEdits(w.text, []textEdit{change})
 	if _, err := ParseSpace(edited); err != nil { // for example, the document names a bin that no longer exists
 		return nil, nil
@@ -144,15 +113,35 @@ func (w *widening) extendRange(factor *node) ([]loop.SpaceEdit, []byte) {
 	return []loop.SpaceEdit{{Line: w.line(change.from) + 1, Text: change.text}}, edited
 }
 
-// replaceValue replaces the value of a mapping's key.
-func (w *widening) replaceValue(mapping *node, key, value string) {
-	w.changes = append(w.changes, w.replacement(mapping, key, key, value))
+// rewriteAll rewrites everything that lists the levels of the widened factor, whose index is f: the factor itself,
+// conditional shares, conditions, constraints, the rules of derived labels, and the target's classes.
+func (w *widening) rewriteAll(f int) {
+	for i, n := range items(w.root, "factors") {
+		if i == f {
+			w.rewriteBins(n)
+		}
+		other := &w.space.Factors[i]
+		if hasParentFactor(other) && (i == f || other.Given.Factor == f) {
+			w.rewriteGiven(n, other)
+		}
+		w.rewriteSets(n, "when")
+	}
+	for _, constraint := range items(w.root, "constraints") {
+		w.rewriteSets(constraint, "forbid", "require", "when")
+	}
+	for _, label := range items(w.root, "derived") {
+		for _, rule := range items(label, "rules") {
+			w.rewriteSets(rule, "when")
+		}
+	}
+	if g := w.factor.Given; g != nil && g.Factor == loop.Hidden {
+		w.rewriteClasses(child(w.root, "target"))
+	}
 }
 
-// replacement returns the change that replaces a mapping's entry with newKey and value.
-func (w *widening) replacement(mapping *node, key, newKey, value string) textEdit {
-	i := mapping.keyIndex(key)
-	return textEdit{w.offset(mapping.keys[i]), w.endOffset(mapping.items[i]), w.quote(newKey) + ": " + value}
+// replaceValue replaces the value of a mapping's key.
+func (w *widening) replaceValue(mapping *node, key, value string) {
+	w.changes = append(w.changes, w.rewriteEntry(mapping, key, key, value))
 }
 
 // successors returns the quoted names of an existing level and of the levels that extend it. For example, if the range
@@ -160,14 +149,14 @@ func (w *widening) replacement(mapping *node, key, newKey, value string) textEdi
 func (w *widening) successors(name string) (names []string) {
 	for l, origin := range w.origin {
 		if w.factor.Levels[origin].Name == name {
-			names = append(names, w.quote(w.levels[l].Name))
+			names = append(names, w.quoteIfNeeded(w.levels[l].Name))
 		}
 	}
 	return names
 }
 
-// split divides the share of each existing level equally among its successors.
-func (w *widening) split(shares []float64) []float64 {
+// splitShares divides the share of each existing level equally among its successors.
+func (w *widening) splitShares(shares []float64) []float64 {
 	counts := make([]float64, len(shares))
 	out := make([]float64, len(w.origin))
 	for _, origin := range w.origin {
@@ -181,7 +170,7 @@ func (w *widening) split(shares []float64) []float64 {
 
 // rewriteBins rewrites the factor's edges and target, or its list of levels.
 func (w *widening) rewriteBins(factor *node) {
-	shares := w.split(targetShares(w.factor.Levels))
+	shares := w.splitShares(targetShares(w.factor.Levels))
 	key := "edges"
 	if child(factor, "range") != nil {
 		key = "range"
@@ -192,7 +181,7 @@ func (w *widening) rewriteBins(factor *node) {
 		for _, l := range w.levels {
 			edges = append(edges, humanize.Edge(l.High))
 		}
-		w.changes = append(w.changes, w.replacement(factor, key, "edges", flowList(edges)))
+		w.changes = append(w.changes, w.rewriteEntry(factor, key, "edges", flowList(edges)))
 		if child(factor, "target") != nil {
 			w.replaceValue(factor, "target", shareList(shares))
 		}
@@ -203,15 +192,15 @@ func (w *widening) rewriteBins(factor *node) {
 	var levels []string
 	for i, l := range w.levels {
 		entries := []string{
-			w.quote("name") + ": " + w.quote(l.Name),
-			w.quote("low") + ": " + humanize.Edge(l.Low),
-			w.quote("high") + ": " + humanize.Edge(l.High),
+			w.quoteIfNeeded("name") + ": " + w.quoteIfNeeded(l.Name),
+			w.quoteIfNeeded("low") + ": " + humanize.Edge(l.Low),
+			w.quoteIfNeeded("high") + ": " + humanize.Edge(l.High),
 		}
 		if child(items(factor, "levels")[0], "target") != nil {
-			entries = append(entries, w.quote("target")+": "+humanize.Decimal(shares[i]))
+			entries = append(entries, w.quoteIfNeeded("target")+": "+humanize.Decimal(shares[i]))
 		}
 		if l.Was != "" {
-			entries = append(entries, w.quote("was")+": "+w.quote(l.Was))
+			entries = append(entries, w.quoteIfNeeded("was")+": "+w.quoteIfNeeded(l.Was))
 		}
 		levels = append(levels, flowMapping(entries...))
 	}
@@ -229,14 +218,14 @@ func (w *widening) rewriteGiven(n *node, f *loop.Factor) {
 		switch {
 		case r == loop.None: // f is absent at this level
 		case f == w.factor: // each row gets entries for the new levels
-			rows = append(rows, w.quote(name)+": "+shareList(w.split(f.Given.Rows[r])))
+			rows = append(rows, w.quoteIfNeeded(name)+": "+shareList(w.splitShares(f.Given.Rows[r])))
 		default: // each new level of the parent gets a copy of its neighbour's row
 			for _, successor := range w.successors(name) {
 				rows = append(rows, successor+": "+shareList(f.Given.Rows[r]))
 			}
 		}
 	}
-	w.replaceValue(n, "given", flowMapping(w.quote(parent.Name)+": "+flowMapping(rows...)))
+	w.replaceValue(n, "given", flowMapping(w.quoteIfNeeded(parent.Name)+": "+flowMapping(rows...)))
 }
 
 // rewriteSets adds the new levels to the level sets under the given keys that name an end level. The value of each key
@@ -267,7 +256,7 @@ func (w *widening) rewriteSets(mapping *node, keys ...string) {
 func (w *widening) rewriteClasses(target *node) {
 	g := w.factor.Given
 	for k, class := range items(target, "mixture") {
-		w.replaceValue(child(class, "levels"), w.factor.Name, shareList(w.split(g.Rows[g.Of[k]])))
+		w.replaceValue(child(class, "levels"), w.factor.Name, shareList(w.splitShares(g.Rows[g.Of[k]])))
 	}
 
 	joint := child(target, "joint")
@@ -279,7 +268,7 @@ func (w *widening) rewriteClasses(target *node) {
 	column := slices.IndexFunc(items(joint, "factors"), func(n *node) bool { return n.text == w.factor.Name })
 	var rows []string
 	for k, row := range items(joint, "rows") {
-		cells := lists.Map(row.items, func(cell *node) string { return w.quote(cell.text) })
+		cells := lists.Map(row.items, func(cell *node) string { return w.quoteIfNeeded(cell.text) })
 		names := w.successors(row.items[column].text)
 		cells[len(cells)-1] = humanize.Decimal(w.space.Classes[k] / float64(len(names)))
 		for _, name := range names {
@@ -289,8 +278,3 @@ func (w *widening) rewriteClasses(target *node) {
 	}
 	w.replaceValue(joint, "rows", flowList(rows))
 }
-
-// flowList and flowMapping format YAML's one-line (flow) style.
-func flowList(items []string) string { return "[" + strings.Join(items, ", ") + "]" }
-
-func flowMapping(entries ...string) string { return "{" + strings.Join(entries, ", ") + "}" }

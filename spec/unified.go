@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -24,7 +25,7 @@ func Unified(nameA, nameB, a, b string) string {
 	fmt.Fprintf(&out, "--- %s\n+++ %s\n", nameA, nameB)
 
 	for firstChange := 0; firstChange < len(script); {
-		if script[firstChange].sign == ' ' {
+		if script[firstChange].sign == kept {
 			firstChange++
 			continue
 		}
@@ -32,7 +33,7 @@ func Unified(nameA, nameB, a, b string) string {
 		// A hunk ends at a run of equal lines as long as the context of two hunks.
 		lastChange := firstChange
 		for i := firstChange; i < len(script) && i <= lastChange+2*unifiedContext; i++ {
-			if script[i].sign != ' ' {
+			if script[i].sign != kept {
 				lastChange = i
 			}
 		}
@@ -40,29 +41,33 @@ func Unified(nameA, nameB, a, b string) string {
 		first := max(0, firstChange-unifiedContext)
 		end := min(len(script), lastChange+1+unifiedContext)
 
-		// The hunk's lengths in a and in b.
-		var linesA, linesB int
-		for _, l := range script[first:end] {
-			if l.sign != '+' {
-				linesA++
-			}
-			if l.sign != '-' {
-				linesB++
-			}
-		}
-
-		fmt.Fprintf(&out, "@@ -%s +%s @@\n", hunkRange(script[first].a, linesA), hunkRange(script[first].b, linesB))
-		for _, l := range script[first:end] {
-			out.WriteByte(l.sign)
-			out.WriteString(l.text)
-			if !strings.HasSuffix(l.text, "\n") {
-				out.WriteString("\n\\ No newline at end of file\n")
-			}
-		}
+		writeHunk(&out, script[first:end])
 		firstChange = end
 	}
 
 	return out.String()
+}
+
+// writeHunk writes a part of an edit script, under a header with its ranges in a and in b.
+func writeHunk(out *strings.Builder, hunk []diffLine) {
+	var linesA, linesB int
+	for _, l := range hunk {
+		if l.sign != inserted {
+			linesA++
+		}
+		if l.sign != deleted {
+			linesB++
+		}
+	}
+
+	fmt.Fprintf(out, "@@ -%s +%s @@\n", hunkRange(hunk[0].a, linesA), hunkRange(hunk[0].b, linesB))
+	for _, l := range hunk {
+		out.WriteByte(l.sign)
+		out.WriteString(l.text)
+		if !strings.HasSuffix(l.text, "\n") {
+			out.WriteString("\n\\ No newline at end of file\n")
+		}
+	}
 }
 
 // hunkRange formats a hunk's range: its one-based first line and its length. An empty range names the preceding line.
@@ -81,8 +86,14 @@ func splitLines(text string) []string {
 	return lines
 }
 
-// diffLine is one line of an edit script: ' ' kept, '-' only in a, '+' only in b. a and b count the preceding lines of
-// each text.
+// The signs of the lines of an edit script, which turns a into b.
+const (
+	kept     = ' '
+	deleted  = '-'
+	inserted = '+'
+)
+
+// diffLine is one line of an edit script. a and b count the preceding lines of each text.
 type diffLine struct {
 	sign byte
 	text string
@@ -98,10 +109,10 @@ func compareLines(a, b []string) []diffLine {
 	j := 0
 	add := func(sign byte, text string) {
 		script = append(script, diffLine{sign, text, i, j})
-		if sign != '+' {
+		if sign != inserted {
 			i++
 		}
-		if sign != '-' {
+		if sign != deleted {
 			j++
 		}
 	}
@@ -115,50 +126,55 @@ func compareLines(a, b []string) []diffLine {
 	}
 
 	for i < endA && j < endB && a[i] == b[j] {
-		add(' ', a[i])
-	}
-
-	// lcs is a row-major table over the region: the length of the longest common subsequence of a[x:] and b[y:].
-	startA := i
-	startB := j
-	width := endB - startB + 1
-	var lcs []int32
-	if (endA-startA)*(endB-startB) <= unifiedLimit {
-		lcs = make([]int32, (endA-startA+1)*width)
-		for x := endA - 1; x >= startA; x-- {
-			for y := endB - 1; y >= startB; y-- {
-				cell := (x-startA)*width + y - startB
-				if a[x] == b[y] {
-					lcs[cell] = lcs[cell+width+1] + 1
-				} else {
-					lcs[cell] = max(lcs[cell+width], lcs[cell+1])
-				}
-			}
-		}
+		add(kept, a[i])
 	}
 
 	// Follow the table through the region. Without a table, lines of a are deleted until one matches.
+	startA := i
+	startB := j
+	var lcs [][]int32
+	hasTable := (endA-startA)*(endB-startB) <= unifiedLimit
+	if hasTable {
+		lcs = commonLengths(a[startA:endA], b[startB:endB])
+	}
 	for i < endA && j < endB {
-		cell := (i-startA)*width + j - startB
+		x := i - startA
+		y := j - startB
 		switch {
 		case a[i] == b[j]:
-			add(' ', a[i])
-		case lcs == nil || lcs[cell+width] >= lcs[cell+1]:
-			add('-', a[i])
+			add(kept, a[i])
+		case !hasTable || lcs[x+1][y] >= lcs[x][y+1]:
+			add(deleted, a[i])
 		default:
-			add('+', b[j])
+			add(inserted, b[j])
 		}
 	}
 
 	// What remains of the region in either text, and then the common suffix.
 	for i < endA {
-		add('-', a[i])
+		add(deleted, a[i])
 	}
 	for j < endB {
-		add('+', b[j])
+		add(inserted, b[j])
 	}
 	for i < len(a) {
-		add(' ', a[i])
+		add(kept, a[i])
 	}
 	return script
+}
+
+// commonLengths returns a table in which [x][y] is the length of the longest common subsequence of a[x:] and b[y:].
+func commonLengths(a, b []string) [][]int32 {
+	width := len(b) + 1
+	lcs := slices.Collect(slices.Chunk(make([]int32, (len(a)+1)*width), width))
+	for x := len(a) - 1; x >= 0; x-- {
+		for y := len(b) - 1; y >= 0; y-- {
+			if a[x] == b[y] {
+				lcs[x][y] = lcs[x+1][y+1] + 1
+			} else {
+				lcs[x][y] = max(lcs[x+1][y], lcs[x][y+1])
+			}
+		}
+	}
+	return lcs
 }

@@ -3,6 +3,7 @@ package spec
 import (
 	"errors"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/scanner"
@@ -75,36 +76,35 @@ const maxRescan = 64 << 20
 
 // excessiveRescan returns the offset in doc at which maxRescan may be exceeded, and why; or -1.
 func excessiveRescan(doc string) (at int, cause string) {
-	// lines and angles are the lengths of the current runs of line breaks and of "<", each of which may cost a scan of
-	// the whole document. tabs counts those in the current line, and afterTabs the characters read again because of
-	// them.
-	var lines, angles, tabs, afterTabs int64
+	// Each character of a run of line breaks or of "<" may cost a scan of the whole document. Each tab makes the
+	// scanner read the rest of its line again.
+	var lineBreakRun, lessThanRun, tabsInLine, rescannedForTabs int64
 	for i := range len(doc) {
 		switch doc[i] {
 		case '\n', '\r':
-			lines++
-			angles = 0
-			tabs = 0
+			lineBreakRun++
+			lessThanRun = 0
+			tabsInLine = 0
 		case '<':
-			lines = 0
-			angles++
+			lineBreakRun = 0
+			lessThanRun++
 		case '\t':
-			angles = 0
-			tabs++
+			lessThanRun = 0
+			tabsInLine++
 		case ' ':
-			angles = 0
+			lessThanRun = 0
 		default:
-			lines = 0
-			angles = 0
+			lineBreakRun = 0
+			lessThanRun = 0
 		}
 
-		afterTabs += tabs
+		rescannedForTabs += tabsInLine
 		switch {
-		case lines*int64(len(doc)) > maxRescan:
+		case lineBreakRun*int64(len(doc)) > maxRescan:
 			return i, "empty lines in a row"
-		case angles*int64(len(doc)) > maxRescan:
+		case lessThanRun*int64(len(doc)) > maxRescan:
 			return i, `"<" in a row`
-		case afterTabs > maxRescan:
+		case rescannedForTabs > maxRescan:
 			return i, "tabs in long lines"
 		}
 	}
@@ -119,10 +119,7 @@ const maxPathBytes = 16 << 20
 // checkTokens protects the parser: it bounds the nesting depth, the keys per block mapping and the total length of key
 // paths, and rejects unsupported constructs.
 func checkTokens(tokens token.Tokens) error {
-	// The open blocks, by column. A token that starts a line, or a dash anywhere (as in "- - a"), closes the blocks to
-	// its right.
-	type block struct{ column, entries int }
-	var blocks []block
+	var blocks openBlocks
 
 	// longest is the length of the longest key so far at each depth.
 	var longest [maxDepth + 1]int
@@ -131,24 +128,14 @@ func checkTokens(tokens token.Tokens) error {
 	// and the length of the last token.
 	var flowDepth, dashes, line, previousLen, pathBytes int
 	for _, t := range tokens {
-		// Reject unsupported constructs, and track the brackets.
+		if err := checkSupported(t); err != nil {
+			return err
+		}
+
+		// Track the brackets.
 		switch t.Type {
 		case token.CommentType:
 			continue
-		case token.AnchorType, token.AliasType, token.MergeKeyType:
-			return errorAt(tokenPosition(t), "write the value out in full",
-				"anchors, aliases and merge keys are not supported")
-		case token.TagType:
-			return errorAt(tokenPosition(t), "remove it", "tags are not supported")
-		case token.DirectiveType:
-			return errorAt(tokenPosition(t), "remove it", "directives are not supported")
-		case token.MappingKeyType:
-			return errorAt(tokenPosition(t), "write key: value", "keys after ? are not supported")
-		case token.InvalidType:
-			if strings.Contains(t.Error, "'\t'") {
-				return errorAt(tokenPosition(t), "put spaces there", "a tab; YAML is indented by spaces")
-			}
-			return errorAt(tokenPosition(t), "", "this is not YAML: %s", t.Error)
 		case token.SequenceStartType, token.MappingStartType:
 			flowDepth++
 		case token.SequenceEndType, token.MappingEndType:
@@ -163,22 +150,14 @@ func checkTokens(tokens token.Tokens) error {
 		default:
 		}
 
-		// Track the open blocks, and count the keys of the innermost.
+		// A token that starts a line, or a dash anywhere (as in "- - a"), begins an entry of a block. Count its keys.
 		startsLine := t.Position.Line != line
 		if flowDepth == 0 && (startsLine || t.Type == token.SequenceEntryType) {
-			for len(blocks) > 0 && blocks[len(blocks)-1].column > t.Position.Column {
-				blocks = blocks[:len(blocks)-1]
-			}
-
-			if len(blocks) == 0 || blocks[len(blocks)-1].column < t.Position.Column {
-				blocks = append(blocks, block{column: t.Position.Column})
-			}
-
-			last := &blocks[len(blocks)-1]
+			innermost := blocks.enter(t.Position.Column)
 			if t.Type != token.SequenceEntryType {
-				last.entries++
+				innermost.keys++
 			}
-			if last.entries > maxKeys {
+			if innermost.keys > maxKeys {
 				return errorAt(tokenPosition(t), "", "a mapping has more than %d keys", maxKeys)
 			}
 		}
@@ -206,6 +185,44 @@ func checkTokens(tokens token.Tokens) error {
 		return errorAt(documentStart, "leave them out, or write null", "the document has too many empty values")
 	}
 	return nil
+}
+
+// checkSupported rejects a token that is invalid, or outside the supported subset of YAML.
+func checkSupported(t *token.Token) error {
+	switch t.Type {
+	case token.AnchorType, token.AliasType, token.MergeKeyType:
+		return errorAt(tokenPosition(t), "write the value out in full",
+			"anchors, aliases and merge keys are not supported")
+	case token.TagType:
+		return errorAt(tokenPosition(t), "remove it", "tags are not supported")
+	case token.DirectiveType:
+		return errorAt(tokenPosition(t), "remove it", "directives are not supported")
+	case token.MappingKeyType:
+		return errorAt(tokenPosition(t), "write key: value", "keys after ? are not supported")
+	case token.InvalidType:
+		if strings.Contains(t.Error, "'\t'") {
+			return errorAt(tokenPosition(t), "put spaces there", "a tab; YAML is indented by spaces")
+		}
+		return errorAt(tokenPosition(t), "", "this is not YAML: %s", t.Error)
+	default:
+		return nil
+	}
+}
+
+// openBlock is a block collection that has not ended yet, with the number of its keys so far.
+type openBlock struct{ column, keys int }
+
+// openBlocks is the stack of blocks around a token, the outermost first.
+type openBlocks []openBlock
+
+// enter closes the blocks to the right of a column, and returns the block at that column, which it opens if needed.
+func (b *openBlocks) enter(column int) *openBlock {
+	open := slices.DeleteFunc(*b, func(block openBlock) bool { return block.column > column })
+	if len(open) == 0 || open[len(open)-1].column < column {
+		open = append(open, openBlock{column: column})
+	}
+	*b = open
+	return &open[len(open)-1]
 }
 
 // maxTokenMoves bounds the empty values times the tokens: the parser inserts a token for each, and
