@@ -2,11 +2,8 @@ package importer
 
 import (
 	"archive/tar"
-	"bufio"
 	"cmp"
-	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash"
@@ -14,14 +11,11 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"strconv"
 	"strings"
 
-	"hone/api"
 	"hone/cli/asset/inspect"
 	"hone/cli/asset/source"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/internal/quality/fingerprint"
 	"hone/loop"
 )
@@ -45,6 +39,9 @@ type candidate struct {
 	// replaces is set if the catalogue has an asset of the same name. note is the inspection's Report.Note.
 	replaces bool
 	note     string
+	// extent is the longest side of a model, in metres. It is valid only if hasExtent.
+	extent    float64
+	hasExtent bool
 	// gate and reason are set if the candidate is rejected.
 	gate, reason string
 }
@@ -60,56 +57,39 @@ func (c *candidate) reject(gate string, err error) *candidate {
 	return c
 }
 
-// read opens, measures and hashes the item, and completes c.asset. It returns the extent of a 3D model in metres, which
-// the caller checks for plausibility, and -1 for anything else.
-func (c *candidate) read() (extent float64, err error) {
+// rejected reports whether a gate has rejected the candidate.
+func (c *candidate) rejected() bool { return c.gate != "" }
+
+// read opens, measures and hashes the item, and completes c.asset.
+func (c *candidate) read() error {
 	root, err := os.OpenRoot(c.item.Root)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer root.Close()
-
-	asset := &c.asset
-	extent = -1.0
-	c.base = path.Dir(c.item.Path)
 
 	info, err := root.Stat(c.item.Path)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
+		err = fmt.Errorf("it is no file within %s: %w", c.item.Root, errors.Unwrap(err))
 	case info.IsDir():
-		if err := c.readDirectory(root.FS()); err != nil {
-			return 0, err
-		}
-	case !info.Mode().IsRegular():
-		return 0, errors.New("it is not a plain file")
+		err = c.readDirectory(root.FS())
+	case info.Mode().IsRegular():
+		err = c.readFile(root)
 	default:
-		report, err := inspect.Open(root.FS(), c.item.Path)
-		if report != nil { // the textures of a rejected model are not imported as assets either
-			c.references = report.References
-		}
-		if err != nil {
-			return 0, err
-		}
-
-		c.applyReport(report)
-		if report.Kind == "model" {
-			extent = report.Extent
-		}
-
-		// Compare the file with the checksum that its source declares, if any.
-		if file, err := root.Open(c.item.Path); err == nil {
-			if err := errors.Join(source.Verify(file, c.item.Declared.Digest), file.Close()); err != nil {
-				return 0, err
-			}
-		}
+		err = errors.New("it is not a plain file")
+	}
+	if err != nil {
+		return err
 	}
 
+	asset := &c.asset
 	if asset.Kind == "" {
-		return 0, errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
+		return errors.New("its format is unknown: --kind, or a column kind, imports it unopened")
 	}
 
 	// Move base up until it contains every file: a model may refer to files outside its own directory.
+	c.base = path.Dir(c.item.Path)
 	for _, name := range c.files {
 		for c.base != "." && !strings.HasPrefix(name, c.base+"/") {
 			c.base = path.Dir(c.base)
@@ -119,9 +99,26 @@ func (c *candidate) read() (extent float64, err error) {
 	asset.File = strings.TrimPrefix(c.item.Path, c.base+"/")
 	asset.Files = len(c.files)
 	if err := c.computeDigest(); err != nil {
-		return 0, err
+		return err
 	}
-	return extent, asset.Validate()
+	return asset.Validate()
+}
+
+// readFile inspects the item's file, and compares it with the checksum that its source declares, if any.
+func (c *candidate) readFile(root *os.Root) error {
+	report, err := inspect.Open(root.FS(), c.item.Path)
+	if report != nil { // the textures of a rejected model are not imported as assets either
+		c.references = report.References
+	}
+	if err != nil {
+		return err
+	}
+
+	c.applyReport(report)
+	if file, err := root.Open(c.item.Path); err == nil {
+		return errors.Join(source.Verify(file, c.item.Declared.Digest), file.Close())
+	}
+	return nil
 }
 
 // applyReport records the inspection of the item's file. A declared kind or attribute takes precedence over the
@@ -132,6 +129,8 @@ func (c *candidate) applyReport(report *inspect.Report) {
 	c.thumbnail = report.Thumbnail
 	c.fingerprint = report.Fingerprint
 	c.note = report.Note
+	c.extent = report.Extent
+	c.hasExtent = report.Kind == "model" && report.Extent >= 0
 
 	asset := &c.asset
 	asset.Kind = cmp.Or(asset.Kind, report.Kind)
@@ -235,24 +234,14 @@ func (c *candidate) writeContent(w io.Writer) error {
 			return err
 		}
 
-		// Apply the edits while copying: pieces alternates between the file's unchanged ranges and the replacements.
-		var pieces []io.Reader
-		size := info.Size()
-		offset := int64(0)
-		for _, edit := range c.edits[name] {
-			pieces = append(pieces, io.NewSectionReader(file, offset, edit.From-offset), strings.NewReader(edit.Text))
-			size += int64(len(edit.Text)) - (edit.To - edit.From)
-			offset = edit.To
-		}
-		pieces = append(pieces, io.NewSectionReader(file, offset, info.Size()-offset))
-
+		content, size := withEdits(file, info.Size(), c.edits[name])
 		dst := w
 		if len(c.files) > 1 {
 			dst = archive
 			err = archive.WriteHeader(&tar.Header{Name: strings.TrimPrefix(name, c.base+"/"), Size: size, Mode: 0o644})
 		}
 		if err == nil {
-			_, err = io.Copy(dst, io.MultiReader(pieces...))
+			_, err = io.Copy(dst, content)
 		}
 		return err
 	}
@@ -268,82 +257,22 @@ func (c *candidate) writeContent(w io.Writer) error {
 	return archive.Close()
 }
 
-// batchBytes is the size at which a batch is uploaded. A larger asset has a batch of its own.
-const batchBytes = 64 << 20
-
-// batch holds the candidates of one upload.
-type batch struct {
-	candidates []*candidate
-	bytes      int64
+// withEdits returns a reader of the file with the edits applied, and the resulting size. The edits are in order.
+func withEdits(file io.ReaderAt, fileSize int64, edits []inspect.Edit) (content io.Reader, size int64) {
+	var pieces []io.Reader // unchanged ranges and replacements, in turn
+	size = fileSize
+	offset := int64(0)
+	for _, edit := range edits {
+		pieces = append(pieces, io.NewSectionReader(file, offset, edit.From-offset), strings.NewReader(edit.Text))
+		size += int64(len(edit.Text)) - (edit.To - edit.From)
+		offset = edit.To
+	}
+	return io.MultiReader(append(pieces, io.NewSectionReader(file, offset, fileSize-offset))...), size
 }
 
-func (b *batch) fits(c *candidate) bool {
-	return len(b.candidates) < api.MaxAssetBatch && b.bytes+c.asset.Bytes <= batchBytes
-}
-
-func (b *batch) add(c *candidate) {
-	b.candidates = append(b.candidates, c)
-	b.bytes += c.asset.Bytes
-}
-
-// upload writes the batch to a temporary file, so that the client can retry the request, and posts it.
-func (b *batch) upload(ctx context.Context, client *api.Client) error {
-	file, err := os.CreateTemp("", "hone-assets-")
-	if err != nil {
-		return err
+// discard removes the candidate's download, if it has one. A failure only wastes space.
+func (c *candidate) discard() {
+	if c.item.URL != "" && c.item.Root != "" {
+		_ = os.RemoveAll(c.item.Root)
 	}
-	defer file.Close()
-
-	if err := os.Remove(file.Name()); err != nil { // so that not even a kill leaves it behind
-		return err
-	}
-
-	buffered := bufio.NewWriterSize(file, 1<<16)
-	if err := cmp.Or(b.write(buffered), buffered.Flush()); err != nil {
-		return err
-	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-
-	_, err = client.ImportAssets(ctx, file)
-	return err
-}
-
-// write writes the body of an upload: a tar archive with the JSON list of the assets, followed by each asset's content
-// and thumbnail, which are named by the asset's index in that list.
-func (b *batch) write(w io.Writer) error {
-	out := tar.NewWriter(w)
-	writeEntry := func(name string, content []byte) error {
-		err := out.WriteHeader(&tar.Header{Name: name, Size: int64(len(content))})
-		if err == nil {
-			_, err = out.Write(content)
-		}
-		return err
-	}
-
-	list, err := json.Marshal(lists.Map(b.candidates, func(c *candidate) *loop.Asset { return &c.asset }))
-	if err == nil {
-		err = writeEntry(api.AssetBatchList, list)
-	}
-	if err != nil {
-		return err
-	}
-
-	for i, c := range b.candidates {
-		if err := out.WriteHeader(&tar.Header{Name: strconv.Itoa(i), Size: c.asset.Bytes}); err != nil {
-			return err
-		}
-		// The header has the size from the first reading. If it has changed since, the write or the flush fails.
-		if err := cmp.Or(c.writeContent(out), out.Flush()); err != nil {
-			return fmt.Errorf("read asset %q again, which may have changed meanwhile: %w", c.asset.Name, err)
-		}
-
-		if c.thumbnail != nil {
-			if err := writeEntry(strconv.Itoa(i)+api.ThumbnailSuffix, c.thumbnail); err != nil {
-				return err
-			}
-		}
-	}
-	return out.Close()
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"runtime"
 	"slices"
 
@@ -72,8 +71,8 @@ type Result struct {
 
 // importer holds the state of one call to Import.
 type importer struct {
-	o      *Options
-	result Result
+	options *Options
+	result  Result
 	// catalogue holds the assets by name, and nameByDigest their names by content. Both include this import's assets.
 	catalogue    map[string]loop.Asset
 	nameByDigest map[loop.Digest]string
@@ -81,9 +80,9 @@ type importer struct {
 	// similar indexes the fingerprints, for finding near duplicates. Its IDs are indices into similarNames.
 	similar      fingerprint.Index
 	similarNames []string
-	// admitted holds the names that earlier items of this import have taken.
-	admitted map[string]bool
-	batch    batch
+	// takenNames holds the names of the earlier items of this import.
+	takenNames map[string]bool
+	batch      batch
 }
 
 // chunkSize items are opened concurrently and then checked for duplicates in order. maxDownloads limits the concurrent
@@ -96,12 +95,12 @@ const (
 // Import imports items. After an error, the result counts what was imported before it.
 func Import(ctx context.Context, items []source.Item, o *Options) (Result, error) {
 	x := &importer{
-		o:            o,
+		options:      o,
 		result:       Result{Rejected: []Rejection{}, Parts: map[string]bool{}},
 		catalogue:    map[string]loop.Asset{},
 		nameByDigest: map[loop.Digest]string{},
 		withdrawn:    map[loop.Digest]bool{},
-		admitted:     map[string]bool{},
+		takenNames:   map[string]bool{},
 	}
 	if err := x.loadCatalogue(ctx); err != nil {
 		return x.result, err
@@ -129,12 +128,12 @@ func Import(ctx context.Context, items []source.Item, o *Options) (Result, error
 
 // loadCatalogue reads the server's assets and the digests of withdrawn content.
 func (x *importer) loadCatalogue(ctx context.Context) error {
-	status, err := x.o.Client.Status(ctx)
+	status, err := x.options.Client.Status(ctx)
 	if err != nil {
 		return err
 	}
 
-	withdrawals, err := x.o.Client.AssetWithdrawals(ctx, 0)
+	withdrawals, err := x.options.Client.AssetWithdrawals(ctx, 0)
 	if err != nil {
 		return err
 	}
@@ -145,7 +144,7 @@ func (x *importer) loadCatalogue(ctx context.Context) error {
 		}
 	}
 
-	for a, err := range x.o.Client.Assets(ctx, "NOT withdrawn", 0, status.Sequence) {
+	for a, err := range x.options.Client.Assets(ctx, "NOT withdrawn", 0, status.Sequence) {
 		if err != nil {
 			return fmt.Errorf("read the catalogue: %w", err)
 		}
@@ -219,7 +218,7 @@ func (x *importer) importChunk(ctx context.Context, items []source.Item) error {
 // applyDefaults returns the item's declared metadata, completed from Options.Defaults.
 func (x *importer) applyDefaults(item *source.Item) loop.Asset {
 	declared := &item.Declared
-	defaults := &x.o.Defaults
+	defaults := &x.options.Defaults
 	a := loop.Asset{
 		Name:        defaults.Name + declared.Name,
 		Kind:        cmp.Or(declared.Kind, defaults.Kind),
@@ -248,48 +247,55 @@ func (x *importer) open(ctx context.Context, item source.Item) *candidate {
 	if err != nil {
 		return c.reject(GateLicense, err)
 	}
-	if len(x.o.Allowed) > 0 && !license.Allowed(asset.License, x.o.Allowed) {
+	if len(x.options.Allowed) > 0 && !license.Allowed(asset.License, x.options.Allowed) {
 		return c.reject(GateLicense, fmt.Errorf("its licence %s is not among --allow-license", asset.License))
 	}
 
 	if item.URL != "" {
-		// Skip the download if the catalogue already has the file. Without a checksum, the same URL is taken to mean
-		// the same file. A URL with a query never matches: the query may select the file, but is not stored.
-		old, ok := x.catalogue[asset.Name]
-		checksum := item.Declared.Digest
-		sameFile := old.Digest == checksum || (checksum.IsZero() && old.Source == item.URL)
-		if ok && sameFile && metadataMatches(asset, &old) {
+		if old, ok := x.alreadyDownloaded(&item, asset); ok {
 			c.asset = old
 			return c
 		}
-		if err := x.o.Downloader.Fetch(ctx, &c.item); err != nil {
+		if err := x.options.Downloader.Fetch(ctx, &c.item); err != nil {
 			return c.reject(GateOpens, err)
 		}
 	}
 
-	extent, err := c.read()
-	if err != nil {
+	if err := c.read(); err != nil {
 		return c.reject(GateOpens, err)
 	}
 
-	// Edits rewrite a model's references to other files as plain relative paths. Earlier releases stored models without
-	// edits, and so under another digest. If the server knows that digest, drop the edits, so that the model stays the
-	// same asset. Above all, a withdrawn model must stay withdrawn.
-	if len(c.edits) > 0 {
-		unedited := *c
-		unedited.edits = nil
-		if unedited.computeDigest() == nil &&
-			(x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
-			c = &unedited
-		}
-	}
-
-	// extent is -1 for anything but a model of known size.
-	if extent >= 0 && (extent < x.o.MinExtent || extent > x.o.MaxExtent) {
+	x.keepUneditedIfKnown(c)
+	if c.hasExtent && (c.extent < x.options.MinExtent || c.extent > x.options.MaxExtent) {
 		return c.reject(GateScale, fmt.Errorf("it measures %.4g m, not %g to %g (--extent): is its unit the metre?",
-			extent, x.o.MinExtent, x.o.MaxExtent))
+			c.extent, x.options.MinExtent, x.options.MaxExtent))
 	}
 	return c
+}
+
+// alreadyDownloaded returns the catalogue's asset of the declared name, and whether it has the item's file and the
+// declared metadata. Without a checksum, the same URL is taken to mean the same file. A URL with a query never matches:
+// the query may select the file, but is not stored.
+func (x *importer) alreadyDownloaded(item *source.Item, declared *loop.Asset) (loop.Asset, bool) {
+	old, ok := x.catalogue[declared.Name]
+	checksum := item.Declared.Digest
+	sameFile := old.Digest == checksum || (checksum.IsZero() && old.Source == item.URL)
+	return old, ok && sameFile && metadataMatches(declared, &old)
+}
+
+// keepUneditedIfKnown drops a model's edits if the server knows its unedited content. Edits rewrite references to other
+// files as plain relative paths. Earlier releases stored models without them, and so under another digest. Such a model
+// must stay the same asset and, above all, a withdrawn one must stay withdrawn.
+func (x *importer) keepUneditedIfKnown(c *candidate) {
+	if len(c.edits) == 0 {
+		return
+	}
+	unedited := *c
+	unedited.edits = nil
+	if unedited.computeDigest() == nil &&
+		(x.withdrawn[unedited.asset.Digest] || x.nameByDigest[unedited.asset.Digest] != "") {
+		*c = unedited
+	}
 }
 
 // metadataMatches reports whether the asset a has all the metadata of declared.
@@ -308,28 +314,28 @@ func (x *importer) admit(c *candidate) bool {
 	asset := &c.asset
 	old, exists := x.catalogue[asset.Name]
 	switch {
-	case c.gate != "": // open has already rejected it
-	case x.admitted[asset.Name]:
+	case c.rejected(): // by open
+	case x.takenNames[asset.Name]:
 		c.reject(GateOpens, errors.New("an earlier item has its name: give each its own in a column name"))
 	case x.withdrawn[asset.Digest]:
 		c.reject(GateDuplicate, errors.New("its content has been withdrawn"))
 	case exists && old.Digest == asset.Digest:
 		// The catalogue has this content under this name. It is uploaded again only if its metadata changed.
 		if metadataMatches(asset, &old) && len(asset.Attributes) == len(old.Attributes) && asset.File == old.File {
-			x.admitted[asset.Name] = true
+			x.takenNames[asset.Name] = true
 			x.result.Unchanged++
 			return false
 		}
 	case x.nameByDigest[asset.Digest] != "":
 		c.reject(GateDuplicate, fmt.Errorf("it is a copy of %s", x.nameByDigest[asset.Digest]))
-	case c.fingerprint != nil && !x.o.KeepSimilar:
+	case c.fingerprint != nil && !x.options.KeepSimilar:
 		if match := x.similar.Search(c.fingerprint); match.Found && x.similarNames[match.ID] != asset.Name {
 			c.reject(GateDuplicate,
 				fmt.Errorf("it is a near duplicate of %s (--keep-similar accepts it)", x.similarNames[match.ID]))
 		}
 	}
 
-	if c.gate != "" {
+	if c.rejected() {
 		x.result.Rejected = append(x.result.Rejected, Rejection{asset.Name, c.gate, c.reason})
 		return false
 	}
@@ -338,7 +344,7 @@ func (x *importer) admit(c *candidate) bool {
 	}
 
 	c.replaces = exists
-	x.admitted[asset.Name] = true
+	x.takenNames[asset.Name] = true
 	x.addToCatalogue(asset)
 	return true
 }
@@ -346,8 +352,8 @@ func (x *importer) admit(c *candidate) bool {
 // flush uploads the batch, counts it in the result, and starts a new one. A dry run only counts, and keeps the
 // downloads, which a later import finds again.
 func (x *importer) flush(ctx context.Context) error {
-	if len(x.batch.candidates) > 0 && !x.o.DryRun {
-		if err := x.batch.upload(ctx, x.o.Client); err != nil {
+	if len(x.batch.candidates) > 0 && !x.options.DryRun {
+		if err := x.batch.upload(ctx, x.options.Client); err != nil {
 			return err
 		}
 	}
@@ -357,7 +363,7 @@ func (x *importer) flush(ctx context.Context) error {
 		if candidate.replaces {
 			x.result.Replaced++
 		}
-		if !x.o.DryRun {
+		if !x.options.DryRun {
 			candidate.discard()
 		}
 	}
@@ -365,11 +371,4 @@ func (x *importer) flush(ctx context.Context) error {
 	x.result.Bytes += x.batch.bytes
 	x.batch = batch{}
 	return nil
-}
-
-// discard removes the candidate's download, if it has one. A failure only wastes space.
-func (c *candidate) discard() {
-	if c.item.URL != "" && c.item.Root != "" {
-		_ = os.RemoveAll(c.item.Root)
-	}
 }

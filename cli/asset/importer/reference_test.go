@@ -37,7 +37,11 @@ func writeFolder(t *testing.T, files map[string]string) string {
 }
 
 func newImporter() *importer {
-	return &importer{o: &Options{Defaults: loop.Asset{License: "MIT"}, MaxExtent: 10}, nameByDigest: map[loop.Digest]string{}, withdrawn: map[loop.Digest]bool{}}
+	return &importer{
+		options:      &Options{Defaults: loop.Asset{License: "MIT"}, MaxExtent: 10},
+		nameByDigest: map[loop.Digest]string{},
+		withdrawn:    map[loop.Digest]bool{},
+	}
 }
 
 func (x *importer) openPath(t *testing.T, dir, name string) *candidate {

@@ -76,7 +76,7 @@ func openOBJ(f *file) error {
 	var vertices []vector
 	err := scanStatements(f.in, func(keyword string) bool {
 		return keyword == "v" || keyword == "f" || keyword == "mtllib"
-	}, func(s *statement) (err error) {
+	}, func(s *statement) error {
 		arguments, _, _ := strings.Cut(" "+s.rest, " #") // without a comment
 		words := strings.Fields(arguments)
 		switch {
@@ -85,15 +85,9 @@ func openOBJ(f *file) error {
 		case s.keyword == "f":
 			return m.addFace(vertices, words)
 		case len(words) > 0: // a vertex
-			var p vector
-			for axis := range p {
-				// min keeps the index in range for a short line, which the next check rejects.
-				p[axis], err = strconv.ParseFloat(words[min(axis, len(words)-1)], 64)
-				if err != nil || len(words) < 3 {
-					return errors.New("a vertex needs three numbers")
-				}
-			}
-			vertices = append(vertices, p)
+			vertex, err := parseVertex(words)
+			vertices = append(vertices, vertex)
+			return err
 		}
 
 		return nil
@@ -107,6 +101,19 @@ func openOBJ(f *file) error {
 		m.include(vertices[i])
 	}
 	return m.report(f)
+}
+
+// parseVertex reads X, Y and Z from the arguments of a v statement, and ignores any others.
+func parseVertex(words []string) (p vector, err error) {
+	for axis := range p {
+		if axis < len(words) {
+			p[axis], err = strconv.ParseFloat(words[axis], 64)
+		}
+		if axis >= len(words) || err != nil {
+			return p, errors.New("a vertex needs three numbers")
+		}
+	}
+	return p, nil
 }
 
 // addFace adds a polygon of an OBJ file, as a fan of triangles: from the third on, each corner forms one with the first
@@ -155,12 +162,13 @@ var (
 )
 
 // splitName splits text into a file's name and the options after it, without a comment. A name may itself contain
-// spaces, # and -, so it is the longest that exists, or else the shortest. from is the file that contains the text.
-func (f *file) splitName(from, text string) (name, options string) {
+// spaces, # and -, so it is the longest that exists, or else the shortest. For example, "a #1.png # old" gives
+// "a #1.png" if that file exists, and otherwise "a". referrer is the file that contains the text.
+func (f *file) splitName(referrer, text string) (name, options string) {
 	for _, end := range slices.Backward(nameEnd.FindAllStringIndex(text, 16)) {
 		name = text[:end[0]]
 		options, _, _ = strings.Cut(text[end[0]:], "#")
-		if f.locate(from, name) != "" {
+		if f.locate(referrer, name) != "" {
 			break
 		}
 	}

@@ -77,17 +77,30 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		return err
 	}
 
+	if err := d.downloadWithRetries(ctx, item, partial); err != nil {
+		return err
+	}
+	if err := verifyFile(partial, item.Declared.Digest); err != nil {
+		return errors.Join(err, os.RemoveAll(root))
+	}
+	item.Root = root
+	return os.Rename(partial, complete)
+}
+
+// downloadWithRetries completes the file partial, and retries temporary errors with exponential backoff. An attempt
+// that gets further than any before resets the count of failures. After a permanent error it removes partial's
+// directory; after any other it keeps it, for a later run to continue.
+func (d *Downloader) downloadWithRetries(ctx context.Context, item *Item, partial string) error {
 	limited, cancel := context.WithTimeoutCause(ctx, d.Timeout,
 		fmt.Errorf("the download takes more than %v (--timeout); the same command continues it", d.Timeout))
 	defer cancel()
 
-	// Retry temporary errors with exponential backoff. An attempt that gets further than any before resets the count.
 	failures := 0
 	var furthest int64
 	for {
 		size, err := d.attempt(limited, item, partial)
 		if err == nil {
-			break
+			return nil
 		}
 
 		temporary, isTemporary := errors.AsType[temporaryError](err)
@@ -101,22 +114,16 @@ func (d *Downloader) Fetch(ctx context.Context, item *Item) error {
 		case limited.Err() != nil:
 			return context.Cause(limited)
 		case !isTemporary:
-			return errors.Join(err, os.RemoveAll(root))
+			return errors.Join(err, os.RemoveAll(filepath.Dir(partial)))
 		case failures == maxAttempts:
 			return err
 		}
 		wait.Sleep(limited, max(temporary.retryAfter, d.Backoff<<(failures-1)))
 	}
-
-	if err := verify(partial, item.Declared.Digest); err != nil {
-		return errors.Join(err, os.RemoveAll(root))
-	}
-	item.Root = root
-	return os.Rename(partial, complete)
 }
 
-// verify is [Verify] for the named file.
-func verify(name string, want loop.Digest) error {
+// verifyFile is [Verify] for the named file.
+func verifyFile(name string, want loop.Digest) error {
 	file, err := os.Open(name)
 	if err != nil {
 		return err
@@ -171,27 +178,19 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 	}
 	defer response.Body.Close()
 
-	// The server either sends the whole file, which replaces the partial one, or continues where that ends.
-	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
-	switch status := response.StatusCode; {
-	case status == http.StatusOK:
-		size = 0
-		flags |= os.O_TRUNC
-	case status == http.StatusPartialContent &&
-		strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", size)):
-		// The response continues the partial file.
-	case status == http.StatusRequestedRangeNotSatisfiable && size > 0:
+	if response.StatusCode == http.StatusRequestedRangeNotSatisfiable && size > 0 {
 		return 0, temporaryError{
 			error: errors.Join(errors.New("the file has changed on the server"), os.Remove(partial)),
 		}
-	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
-		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 for a date
-		return size, temporaryError{
-			fmt.Errorf("the server answers %s", response.Status),
-			time.Duration(seconds) * time.Second,
-		}
-	default:
-		return size, fmt.Errorf("the server answers %s", response.Status)
+	}
+	if err := checkStatus(response, size); err != nil {
+		return size, err
+	}
+
+	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
+	if response.StatusCode == http.StatusOK { // the whole file, which replaces the partial one
+		size = 0
+		flags |= os.O_TRUNC
 	}
 
 	tooLarge := fmt.Errorf("the download has more than %s (--max-size), or never ends", humanize.Size(d.MaxBytes))
@@ -238,6 +237,23 @@ func (d *Downloader) attempt(ctx context.Context, item *Item, partial string) (s
 			return size, retryable(readErr)
 		}
 	}
+}
+
+// checkStatus returns an error unless the response has the whole file, or its bytes from offset on.
+func checkStatus(response *http.Response, offset int64) error {
+	status := response.StatusCode
+	continues := status == http.StatusPartialContent &&
+		strings.HasPrefix(response.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", offset))
+	if status == http.StatusOK || continues {
+		return nil
+	}
+
+	err := fmt.Errorf("the server answers %s", response.Status)
+	if status == http.StatusTooManyRequests || status >= http.StatusInternalServerError {
+		seconds, _ := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16) // 0 for a date
+		return temporaryError{err, time.Duration(seconds) * time.Second}
+	}
+	return err
 }
 
 // requestRemainder limits a request to the bytes that the file partial lacks, and returns the number of bytes that it
