@@ -67,7 +67,8 @@ func (p *Price) Amount(money float64) string {
 	return text
 }
 
-// Spend sets Millis and Money from the campaign's generation statistics.
+// Spend sets Millis and Money to the generator time in made, and its cost. It does not price usage (PerMillion): the
+// leader afterwards raises both to the campaign's meters, in SetSpending.
 func (p *Progress) Spend(c *Campaign, made []Made) {
 	p.Millis = Spent(made)
 	p.Money = c.Price.Of(p.Millis)
@@ -106,12 +107,11 @@ func (c *Campaign) validateMoney() error {
 // and rounds, assuming that the rounds up to progress.Round are complete and that the cost per sample stays the
 // same. reason explains the change, and is empty if there is none.
 //
-// Each remaining round also pays for its evaluation samples. The result never exceeds wanted, unless ByMoney
-// is set, and is never below the samples already decided. The number of rounds is reduced if most of the
-// money would otherwise go to evaluation. wanted is the user's request: the plan may shrink after an
-// expensive round and grow back after cheap ones. c.Samples and c.Rounds are the current plan.
+// wanted is the user's request, and c.Samples and c.Rounds are the current plan, which may shrink after an expensive
+// round and grow back after cheap ones. The result is never below the samples already decided. It never exceeds
+// wanted, unless only money limits the samples (ByMoney).
 func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, rounds int, reason string) {
-	// ByMoney means that the user set no number of samples, so that only the money limits them.
+	// With ByMoney, wanted.Samples is no limit. It only sets minPerRound, which then follows a plan that has grown.
 	if c.ByMoney {
 		wanted.Samples = max(wanted.Samples, c.Samples)
 	}
@@ -130,44 +130,52 @@ func (c *Campaign) Afford(progress *Progress, wanted Extent) (samples uint64, ro
 		return c.Samples, c.Rounds, ""
 	}
 
-	// affordable is how many more samples, of training and evaluation together, the remaining money buys. minPerRound
-	// is the fewest training samples that make a round worthwhile: as many as its evaluation samples, unless the user
-	// requested smaller rounds.
-	affordable := max(0, (c.Money-progress.Money)/sampleCost)
+	// A round is worthwhile with as many training samples as evaluation samples, unless the user requested fewer.
 	minPerRound := max(1, min(float64(c.Evaluation.Samples()), requested/float64(roundsLeft)))
+	affordable := max(0, (c.Money-progress.Money)/sampleCost)
+	trainingSamples, roundsLeft := c.divideAmongRounds(affordable, roundsLeft, minPerRound)
 	spent := c.Price.Amount(progress.Money) + " of " + c.Price.Amount(c.Money) + " are spent"
+	if roundsLeft == 0 {
+		return decided, progress.Round, "money: " + spent +
+			", and the rest does not pay for another round, at " + c.Price.Amount(sampleCost) + " a sample"
+	}
 
-	// Drop rounds until the money that remains after evaluation buys minPerRound training samples for each round. If a
-	// single round is left, one training sample is enough.
-	for ; roundsLeft > 0; roundsLeft-- {
-		trainingSamples := math.Floor(affordable - float64(roundsLeft)*float64(c.Evaluation.Samples()))
-		roundsAreTooSmall := roundsLeft > 1 && trainingSamples < float64(roundsLeft)*minPerRound
+	if !c.ByMoney {
+		trainingSamples = min(trainingSamples, requested)
+	}
+	roomBelowMaxQuota := MaxQuota - 1 - min(decided, MaxQuota-1)
+	samples = decided + uint64(min(trainingSamples, float64(roomBelowMaxQuota)))
+	rounds = progress.Round + roundsLeft
+
+	// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
+	// last round.
+	change := math.Abs(float64(samples) - float64(c.Samples))
+	isNegligible := roundsLeft > 1 && change <= .01*float64(samples-decided)
+	if rounds == c.Rounds && (change == 0 || isNegligible) {
+		return c.Samples, c.Rounds, ""
+	}
+
+	return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) +
+		": the rest pays for " +
+		strconv.FormatUint(samples-decided, 10) + " training samples more, with what is made to evaluate them"
+}
+
+// divideAmongRounds divides the affordable samples among as many rounds as possible, up to maxRounds. Each round needs
+// its evaluation samples and minPerRound training samples; a single round needs only one training sample. It returns
+// the training samples of all these rounds, or zeros if no round is affordable.
+//
+// For example, take 700 affordable samples, 100 evaluation samples per round, and a minPerRound of 100. Four rounds
+// would leave 300 training samples, which is too few. Three rounds leave 400, so the result is 400 and 3.
+func (c *Campaign) divideAmongRounds(affordable float64, maxRounds int, minPerRound float64) (float64, int) {
+	for rounds := maxRounds; rounds > 0; rounds-- {
+		trainingSamples := math.Floor(affordable - float64(rounds)*float64(c.Evaluation.Samples()))
+		roundsAreTooSmall := rounds > 1 && trainingSamples < float64(rounds)*minPerRound
 		if trainingSamples < 1 || roundsAreTooSmall {
 			continue
 		}
-		if !c.ByMoney {
-			trainingSamples = min(trainingSamples, requested)
-		}
-
-		// The total must stay below MaxQuota.
-		samples = decided + uint64(min(trainingSamples, float64(MaxQuota-1-min(decided, MaxQuota-1))))
-		rounds = progress.Round + roundsLeft
-
-		// Costs vary from round to round. A change of less than 1% of the remaining samples is ignored, except for the
-		// last round.
-		change := math.Abs(float64(samples) - float64(c.Samples))
-		isNegligible := roundsLeft > 1 && change <= .01*float64(samples-decided)
-		if rounds == c.Rounds && (change == 0 || isNegligible) {
-			return c.Samples, c.Rounds, ""
-		}
-
-		return samples, rounds, "money: " + spent + ", and a sample costs " + c.Price.Amount(sampleCost) +
-			": the rest pays for " +
-			strconv.FormatUint(samples-decided, 10) + " training samples more, with what is made to evaluate them"
+		return trainingSamples, rounds
 	}
-
-	return decided, progress.Round, "money: " + spent +
-		", and the rest does not pay for another round, at " + c.Price.Amount(sampleCost) + " a sample"
+	return 0, 0
 }
 
 // Extent is the size of a campaign: its total training samples and its number of rounds.

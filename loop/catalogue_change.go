@@ -2,12 +2,14 @@ package loop
 
 // The catalogue is a replicated log of changes to the rows in the lake (the object store). Most changes add
 // a part, which is an immutable Parquet file. A change's position in the log is its sequence. Each node applies the
-// changes in order to its view, a set of local SQL tables. This file defines the changes, and the query that reads a
-// decision's evidence from a view. Numbers such as C20 refer to docs/rules.md.
+// changes in order to its view, a set of local SQL tables. Numbers such as C20 refer to docs/rules.md.
 //
-// The log is not append-only. Compaction merges small parts into one, and removes the changes that added them; a
-// deletion removes changes too. A model line is a series of versions of one model. A version is sealed once all its
-// outcomes have been posted.
+// The log is not append-only. Three operations remove changes from it:
+//
+//   - A compaction merges small parts into one. It removes the changes that added them, and appends a Replace.
+//   - A deletion removes the changes that added the deleted data, and appends a Deleted.
+//   - A purge of external data, which may be personal, makes every view start again from the first change, because a
+//     view's files can keep deleted rows. It removes all Deleted changes, and appends an empty one.
 
 // PartKind is the type of the rows in a part, which is a Parquet file in the lake.
 type PartKind string
@@ -29,8 +31,11 @@ type Change struct {
 	// Sequence numbers the changes from 1, with gaps only where a Replace or Deleted removed changes. A part is
 	// identified by the sequence of the change that added it, never by its digest (C20).
 	Sequence uint64 `json:"sequence"`
-	// Whole is 0 unless changes immediately before this one were removed. It is then the sequence of the last
-	// compaction: a view that missed the removed changes is incomplete until it has applied that change.
+	// Whole is the sequence at which a view is complete again after a gap. It is filled in on reading, and is 0 unless
+	// changes immediately before this one were removed, for whatever reason. It then names the last compaction.
+	//
+	// For example, change 9 compacts the parts of changes 3 to 5. A view at 2 next reads change 6, whose Whole is 9:
+	// the view lacks the rows of those parts until it has applied change 9.
 	Whole uint64 `json:"whole,omitempty"`
 	// At is the time of the change, in microseconds since 1970 UTC. It never decreases from one change to the
 	// next.
@@ -50,21 +55,22 @@ type Change struct {
 	Assets *AssetChange `json:"assets,omitempty"`
 	// Deleted follows the removal of earlier changes by a deletion.
 	Deleted *Deleted `json:"deleted,omitempty"`
-	// Purged is the sequence of the catalogue's last purge, or 0, as of the time when the change is read. A view that
-	// was begun under another value may hold deleted rows in unused blocks, and must start again (C35).
+	// Purged is filled in on reading, and describes the catalogue, not this change: it is the sequence of the last
+	// purge, or 0. A view remembers the value, and starts again when it reads a different one (C35).
 	Purged uint64 `json:"purged,omitempty"`
 }
 
-// Deleted tells a view what to remove (C35). Any of its fields may be unset.
+// Deleted tells a view what to remove (C35). It holds up to three independent instructions, each of which applies if
+// its fields are set. An empty Deleted marks a purge.
 type Deleted struct {
-	// Campaign is a campaign whose rounds are gone.
+	// Campaign tells the view to remove that campaign's rounds.
 	Campaign string `json:"campaign,omitempty"`
-	// Kind and Space name the table that loses all rows added by the changes First to Last.
+	// Kind and Space name a table, from which the view removes all rows added by the changes First to Last.
 	Kind  PartKind `json:"kind,omitempty"`
 	Space string   `json:"space,omitempty"`
 	First uint64   `json:"first,omitempty"`
 	Last  uint64   `json:"last,omitempty"`
-	// Outcomes means that a model version may have lost its last outcome on an evaluation set.
+	// Outcomes tells the view to remove its records of evaluations that no longer have any outcome.
 	Outcomes bool `json:"outcomes,omitempty"`
 }
 
@@ -154,74 +160,4 @@ func (d *DecidedRound) BudgetOf(c *Campaign) Budget {
 		QuotaBy:    c.QuotaBy,
 		Make:       c.Make,
 	}
-}
-
-// EvidenceQuery asks a view for evidence.
-type EvidenceQuery struct {
-	Space string
-	// SpaceVersion selects the factors, levels and metrics; 0 means the newest version.
-	SpaceVersion int
-	// AtLeast is the sequence that the view must have reached (C15).
-	AtLeast uint64
-	// Learn lists the objectives that Models refer to. It is empty if there is a single objective without
-	// metadata.
-	Learn  []LearnFrom
-	Models []EvidenceModel
-	// Campaign, FirstRound and LastRound select the generated samples that Evidence.Made summarises. An empty Campaign
-	// selects none.
-	Campaign              string
-	FirstRound, LastRound int
-	// Sliced are the components of those rounds that fix a slice.
-	Sliced []Sliced
-	// Timed also requests Made.Millis. Timings depend on the workers and their load, so a rerun of the
-	// campaign may decide differently.
-	Timed bool
-	// Scores asks for Evidence.Scores too.
-	Scores bool
-	// TiltBy is Campaign.TiltBy, once the campaign has a round. If Scores is set, a view adds that gate's scores to
-	// Evidence.Scores, except for LikenessGate, which stores none.
-	TiltBy string
-	// Objective is the policy's objective. If it is set, Evidence.Scores ends with the rewards or losses of Learn[0].
-	Objective string
-	// Accumulate is Budget.Accumulate of the round that the evidence is for.
-	Accumulate bool
-}
-
-// Sliced says which slice the samples of a round's component belong to.
-type Sliced struct {
-	Round     int
-	Domain    Domain
-	Component int
-	Slice     Slice
-}
-
-// EvidenceModel is a sealed model version whose outcomes are included in the evidence.
-type EvidenceModel struct {
-	ModelLine string `json:"model_line"`
-	Version   string `json:"version"`
-	// Age counts the versions of the line that were sealed since: 0 is the newest.
-	Age uint8 `json:"age"`
-	// EvalSet and Task restrict the outcomes, if set. EvalSet is a name without a
-	// version, or NoEvalSet.
-	EvalSet string `json:"eval_set,omitempty"`
-	Task    string `json:"task,omitempty"`
-	// From is the objective that the outcomes count for, as a position in EvidenceQuery.Learn. Metric is its metric.
-	From   uint8  `json:"from,omitempty"`
-	Metric string `json:"metric,omitempty"`
-}
-
-// NoEvalSet is the evaluation set name that selects outcomes posted without an evaluation set. No real set
-// has this name.
-const NoEvalSet = "-"
-
-// JudgedModel is a model version by which a campaign is evaluated. A version belongs to the campaign on whose
-// evaluation set (EvaluationSet) it was evaluated, or else to the campaign that it is named after
-// (parts-first.3). If neither applies, it belongs to every campaign that learns from its line. A campaign
-// that names another campaign's evaluation set learns from every version evaluated on that set.
-type JudgedModel struct {
-	ModelLine string
-	Version   string
-	// EvalSets lists the evaluation sets, without versions, to use if learn_from names none: all sets except
-	// those generated by other campaigns. It is nil if the version was evaluated on no other set.
-	EvalSets []string
 }

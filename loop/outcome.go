@@ -6,7 +6,12 @@ import (
 	"hone/loop/space"
 )
 
-// Outcome is a model's result on one example.
+// Outcome is one posted row. The type serves three kinds of row:
+//
+//	Kind         Marked by        Content
+//	outcome      neither mark     a model's result on one example: Correct, Loss, Metrics, Reward and so on
+//	score        Scored           the Score of the training sample Sample
+//	observation  Observed != nil  a Scenario that was seen in deployment
 type Outcome struct {
 	// Example identifies the example within its evaluation set. Group is the clip, image or patient that it
 	// belongs to; rows of a group are not independent.
@@ -22,7 +27,8 @@ type Outcome struct {
 	Scenario []Code
 	Values   []float64
 	Correct  bool
-	// Unjudged marks an outcome that has only a metric or a loss. Its column correct is NULL.
+	// Unjudged marks an outcome that has only a metric or a loss. Its column correct is NULL. No column sets it: package
+	// ingest does, when it finds nothing in the row that decides Correct.
 	Unjudged bool
 	// Unseen marks a training sample that was evaluated before the model was trained on it.
 	Unseen bool
@@ -316,7 +322,8 @@ var OutcomeColumns = []OutcomeColumn{
 }
 
 // Yields reports whether the column gives up its name to a space's factor, metric or derived label of the same name. In
-// such a space, rows cannot set the column, and tables expose it under another name.
+// such a space, rows cannot set the column, and tables expose it under another name. For example, a space may have a
+// factor named label, so parts store the built-in column label as _label. A reserved name cannot be shadowed like this.
 func (c *OutcomeColumn) Yields() bool { return !space.ReservedColumns[c.Name] }
 
 // PartName returns the column's name in parts, which cannot collide with any name in a space.
@@ -338,4 +345,6 @@ func getModelLine(p *Post, _ *Outcome) OutcomeValue { return textValue(p.ModelLi
 func getVersion(p *Post, _ *Outcome) OutcomeValue   { return textValue(p.Version) }
 func getGroup(_ *Post, o *Outcome) OutcomeValue     { return textValue(o.Group) }
 func setGroup(o *Outcome, v OutcomeValue)           { o.Group = v.Text }
-func setSample(o *Outcome, v OutcomeValue)          { o.Sample, _ = ParseDigest(v.Text) }
+
+// setSample leaves Sample zero if the text is not a digest. Package ingest reports that to the client.
+func setSample(o *Outcome, v OutcomeValue) { o.Sample, _ = ParseDigest(v.Text) }

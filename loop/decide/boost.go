@@ -68,7 +68,7 @@ func (d *decision) valueSlice(cell evidence.Cell, objective *learningObjective) 
 		reason.Damping = remembered.Damping
 		quarantined = remembered.Quarantined
 		reason.Since = remembered.Round
-		reason.Progress = statistics.Ratio(remembered.AnchorFailures, remembered.AnchorRows) - current.rate()
+		reason.Progress = statistics.Ratio(remembered.AnchorFailures, remembered.AnchorRows) - current.newest.rate()
 	}
 
 	// The lift is relative to the rate in deployment, or to the rate over all rows if the former is 0.
@@ -102,11 +102,11 @@ func fillReason(reason *space.Reason, counts *sliceEvidence, objective *learning
 	reason.Rows = counts.rows
 	reason.Groups = counts.groups
 	reason.Failures = counts.failures
-	reason.Effective = counts.effective
-	reason.Measured = counts.rate()
-	reason.Lower, reason.Upper = statistics.AlwaysValid(counts.failed, counts.effective)
+	reason.Effective = counts.newest.rows
+	reason.Measured = counts.newest.rate()
+	reason.Lower, reason.Upper = statistics.AlwaysValid(counts.newest.failures, counts.newest.rows)
 
-	learned := &objective.learned
+	learned := &objective.definition
 	if learned.Graded() {
 		reason.Graded = &space.Grade{Unit: learned.Unit, Best: learned.Best, Cap: learned.Cap}
 	}
@@ -114,8 +114,8 @@ func fillReason(reason *space.Reason, counts *sliceEvidence, objective *learning
 		reason.Loss = &space.Loss{
 			Metric:     learned.Metric,
 			Unit:       learned.Unit,
-			Slice:      counts.loss,
-			Deployment: objective.loss,
+			Slice:      counts.meanMetric,
+			Deployment: objective.meanMetric,
 		}
 	}
 }

@@ -26,10 +26,10 @@ type Coverage struct {
 
 // A row is a slice that covers several combinations at once; one sample is made of each row (see covering_rows.go).
 // maxCoverRows limits the rows of a round's coverage, because every sample's density is a sum over them.
-// maxCoverSamples limits how many of the previous round's samples are redrawn to count what they cover.
+// maxRedrawnSamples limits how many of the previous round's samples are redrawn to count what they cover.
 const (
-	maxCoverRows    = 2048
-	maxCoverSamples = 1 << 20
+	maxCoverRows      = 2048
+	maxRedrawnSamples = 1 << 20
 )
 
 func (c *Coverage) validate() error {
@@ -65,30 +65,31 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 		return mixture, nil
 	}
 
-	// Count what earlier rounds have covered, and build as many rows for the rest as the share allows.
-	// protectedDeficit is the most that protected slices may need in addition to the pins' share.
-	pinned, protectedDeficit := d.protected.reservedShares()
-	unreserved := max(0, 1-pinned-protectedDeficit)
-	limit := min(maxCoverRows, int(settings.Share*unreserved*float64(d.budget.Train)))
 	counts, err := newCombinationCounts(d.space, settings.Order, settings.Factors)
 	if err != nil {
 		return nil, err
 	}
 
-	// After a search the training set starts anew, so earlier samples cover nothing.
+	// After the campaign's search rounds the training set starts anew, so their samples cover nothing.
 	if !d.budget.AfterSearch {
 		if err := counts.loadPrevious(d.previous, d.space); err != nil {
 			return nil, err
 		}
 	}
 
-	d.round.Memory.Covered = counts.pack() // even if the round is too small for a coverage part
+	// Store the counts now, because ban and coveringArray modify them. The next round adds this round's samples itself,
+	// by drawing them again.
+	d.round.Memory.Covered = counts.pack()
 
 	if numBanned := counts.ban(d.protected.bans, settings.Samples); numBanned > 0 {
 		d.note("%d combinations of %d levels lie inside what is banned: they are not completed.",
 			numBanned, settings.Order)
 	}
 
+	// Build as many rows as the share allows. coveringArray adds each row to counts.
+	pinned, protectedDeficit := d.protected.reservedShares()
+	unreserved := max(0, 1-pinned-protectedDeficit)
+	limit := min(maxCoverRows, int(settings.Share*unreserved*float64(d.budget.Train)))
 	uncoveredBefore := counts.numUncovered(settings.Samples)
 	quotaFactor := d.space.Factor(d.budget.QuotaBy)
 	rows, err := counts.coveringArray(d.feasibility, d.round.Base, settings.Samples, limit, quotaFactor)
@@ -96,7 +97,6 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 		return mixture, err
 	}
 
-	// Add the rows as a part, and shrink the other parts to make room.
 	uncoveredAfter := counts.numUncovered(settings.Samples)
 	share := float64(len(rows)) / float64(d.budget.Train)
 	sentence := fmt.Sprintf(
@@ -104,11 +104,11 @@ func (d *decision) addCoverage(mixture []mixturePart) ([]mixturePart, error) {
 		len(rows), settings.Order, uncoveredBefore, len(counts.count), settings.Samples, uncoveredAfter)
 	part := mixturePart{over: space.OverBase, rows: rows, share: share, reason: untestedReason(sentence)}
 
-	// The base (part 0) and the other unpinned parts hold 1-pinned together, and give up share of it. Protected slices
-	// first get a part each, so that enforceInPlace can top them up.
+	// The base and the other unpinned parts hold 1-pinned together, and give up share of it. Protected slices first get
+	// a part each, so that enforceInPlace can top them up.
 	out := d.protected.addMissingParts(d, slices.Clone(mixture))
 	for i := range out {
-		if i == 0 || !d.protected.hasFixedShare(&out[i]) {
+		if i == 0 || !d.protected.hasFixedShare(&out[i]) { // part 0 is the base
 			out[i].share *= 1 - share/(1-pinned)
 		}
 	}
@@ -121,23 +121,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 		return nil
 	}
 
-	// Unpack the stored counts if they are of the same combinations. A byte holds two, the first in its high four bits.
-	stored := previous.Memory.Covered
-	if stored != nil && stored.Order == c.order && slices.Equal(stored.Factors, c.factors) &&
-		len(stored.Counts) == (len(c.count)+1)/2 {
-		for i := range c.count {
-			c.count[i] = stored.Counts[i/2] >> 4
-			if i%2 == 1 {
-				c.count[i] = stored.Counts[i/2] & 15
-			}
-
-			// This count marks a combination that could not be drawn. Try it again, since the base may have changed.
-			if c.count[i] == uncoverable {
-				c.count[i] = 0
-			}
-		}
-	}
-
+	c.unpack(previous.Memory.Covered)
 	sampler, err := space.NewSampler(s, previous)
 	if err != nil {
 		return err
@@ -148,7 +132,7 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 	components := slices.Clone(previous.Components)
 	lists.SortByDescending(components, func(component space.Component) int { return min(1, len(component.Cover)) })
 
-	remaining := uint64(maxCoverSamples)
+	remaining := uint64(maxRedrawnSamples)
 	for _, component := range components {
 		if component.Domain != sample.Train {
 			continue
@@ -167,7 +151,28 @@ func (c *combinationCounts) loadPrevious(previous *space.Round, s *space.Space) 
 	return nil
 }
 
-// pack packs the counts for the round's memory, four bits each.
+// unpack loads what pack stored, unless that is nil or counts other combinations.
+func (c *combinationCounts) unpack(stored *space.Covered) {
+	if stored == nil || stored.Order != c.order || !slices.Equal(stored.Factors, c.factors) ||
+		len(stored.Counts) != (len(c.count)+1)/2 {
+		return
+	}
+
+	for i := range c.count {
+		c.count[i] = stored.Counts[i/2] >> 4
+		if i%2 == 1 {
+			c.count[i] = stored.Counts[i/2] & 15
+		}
+
+		// addCoverage packs the counts before any is marked uncoverable. Should a stored round have that mark, try the
+		// combination again, since the base may have changed.
+		if c.count[i] == uncoverable {
+			c.count[i] = 0
+		}
+	}
+}
+
+// pack packs the counts for the round's memory. A byte holds two, the first in its high four bits.
 func (c *combinationCounts) pack() *space.Covered {
 	out := &space.Covered{Order: c.order, Factors: slices.Clone(c.factors), Counts: make([]byte, (len(c.count)+1)/2)}
 	for i, n := range c.count {

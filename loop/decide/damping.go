@@ -16,9 +16,24 @@ import (
 // with its anchor: its failure rate when it was first boosted. A slice that does not improve on its anchor has its
 // share halved at each check, and is finally quarantined: the slice search then ignores its rows.
 //
-// Real rows are outcomes on real examples, and synthetic rows outcomes on generated samples. objective.count returns a
-// slice's effective rows and failures twice: effective and failed are those of the newest model version, and n and k
-// those of all versions, with older ones discounted. Anchors store n and k, and checks compare the newest with them.
+// The life of an entry, in the order of the steps of a decision:
+//
+//	Event                                  Effect                                   Function
+//	its quarantine expires                 it is searched again, still damped       checkProgress
+//	it has had samples, and improved       its damping factor doubles, up to 1      damp
+//	it has had samples, without progress   the factor halves; at last, quarantine   damp
+//	it had improved, and fails again       it gets a new anchor                     resetIfForgotten
+//	it gets its first samples              the entry is created                     recordSamples
+//	it has long had no samples             the entry is evicted                     finishMemory
+//
+// An entry's Judged is its number of Samples at the last check. Until is the round in which its quarantine ends, and Of
+// the name of the objective that its anchor was measured on.
+//
+// Real rows are outcomes on real examples, and synthetic rows outcomes on generated samples. An anchor stores the
+// counts of all model versions, and a check compares those of the newest version with it.
+
+// inTemporaryQuarantine reports whether a slice is in a quarantine that will end.
+func inTemporaryQuarantine(entry *space.Remembered) bool { return entry.Quarantined && entry.Until > 0 }
 
 // findMemoryEntry returns the memory's entry for a slice, or nil.
 func findMemoryEntry(m *space.Memory, slice space.Slice) *space.Remembered {
@@ -29,20 +44,16 @@ func findMemoryEntry(m *space.Memory, slice space.Slice) *space.Remembered {
 // failure rate on the newest model version with its anchor: the baseline evidence on which it was first
 // boosted.
 //
-// The anchor is fixed, because a slow learner would never show progress against a moving baseline. Samples of
-// narrower slices do not count towards a slice; otherwise their failure to help would be blamed on the wider
-// slice. If there are enough real rows, only those are compared.
+// The anchor is fixed, because a slow learner would never show progress against a moving baseline.
 func (d *decision) checkProgress(objectives []*learningObjective) {
 	settings := d.policy.Damping
 	for i := range d.round.Memory.Slices {
 		entry := &d.round.Memory.Slices[i]
 
-		// End a quarantine that has expired; Until is 0 if it never does. Judged is the slice's number of samples at
-		// its last check, so setting it postpones the next check until there are new samples.
-		if entry.Quarantined && entry.Until > 0 && d.budget.Number >= entry.Until {
+		if inTemporaryQuarantine(entry) && d.budget.Number >= entry.Until {
 			entry.Quarantined = false
 			entry.Until = 0
-			entry.Judged = entry.Samples
+			entry.Judged = entry.Samples // the next check waits for new samples
 			entry.Sentence = fmt.Sprintf(
 				"%s is out of quarantine, damped to %s: what is made of it now shows whether it has become learnable.",
 				d.space.Describe(entry.Slice), display.Percent(entry.Damping))
@@ -60,7 +71,7 @@ func (d *decision) checkProgress(objectives []*learningObjective) {
 		}
 
 		now := objective.count(entry.Slice, nil)
-		if now.effective < settings.Rows {
+		if now.newest.rows < settings.Rows {
 			continue
 		}
 		d.damp(entry, objective, d.compareWithAnchor(entry, objective, &now))
@@ -94,53 +105,55 @@ type progressVerdict struct {
 	transfers bool
 }
 
-// compareWithAnchor compares a slice with its anchor, using only real rows if there are enough both now and in the
-// anchor. When real rows first become sufficient, it stores them in the anchor for later comparisons.
+// compareWithAnchor compares a slice with its anchor. What it compares depends on where there are enough real rows:
+//
+//	Now       In the anchor   Compared
+//	too few   (any)           all rows
+//	enough    too few         all rows; the present real rows become the real anchor of later checks
+//	enough    enough          real rows; without progress also synthetic rows, to see whether the samples transfer
 func (d *decision) compareWithAnchor(
 	entry *space.Remembered, objective *learningObjective, now *sliceEvidence,
 ) progressVerdict {
-	settings := d.policy.Damping
-
-	// compare tests whether the rate fell from k/n, the anchor's, to failed/effectiveRows: by settings.Errors standard
-	// errors, and by settings.Progress in absolute terms.
-	compare := func(n, k, effectiveRows, failed float64) progressVerdict {
-		before := k / n
-		now := failed / effectiveRows
-		standardError := math.Sqrt(before*(1-before)/n + now*(1-now)/effectiveRows)
-		minDrop := min(settings.Progress, before/2) // caps the requirement for slices that rarely fail
-		drop := before - now
-		return progressVerdict{
-			before:    before,
-			now:       now,
-			progress:  drop > settings.Errors*standardError && drop > minDrop,
-			transfers: true,
-		}
-	}
-
-	overall := compare(entry.AnchorRows, entry.AnchorFailures, now.effective, now.failed)
+	minRows := d.policy.Damping.Rows
+	overall := d.testProgress(effectiveCounts{entry.AnchorRows, entry.AnchorFailures}, now.newest)
 	real := objective.count(entry.Slice, objective.isReal)
-	if real.effective < settings.Rows {
+	if real.newest.rows < minRows {
 		return overall
 	}
 
-	if entry.RealRows < settings.Rows {
-		entry.RealRows = real.n
-		entry.RealFailures = real.k
+	if entry.RealRows < minRows {
+		entry.RealRows = real.allVersions.rows
+		entry.RealFailures = real.allVersions.failures
 		return overall
 	}
 
-	// If the real rows show no progress, look at the synthetic ones, whose anchor is the total minus the real rows.
-	// Progress on those alone means that the samples do not transfer.
-	onReal := compare(entry.RealRows, entry.RealFailures, real.effective, real.failed)
+	// The synthetic anchor is the total minus the real rows. That is only approximate if the real anchor was stored
+	// later than the total, so the failures are clamped.
+	onReal := d.testProgress(effectiveCounts{entry.RealRows, entry.RealFailures}, real.newest)
 	anchorRows := entry.AnchorRows - entry.RealRows
-	if !onReal.progress && anchorRows >= settings.Rows {
+	if !onReal.progress && anchorRows >= minRows {
 		synthetic := objective.count(entry.Slice, objective.isSynthetic)
-		if synthetic.effective >= settings.Rows {
+		if synthetic.newest.rows >= minRows {
 			anchorFailures := min(anchorRows, max(0, entry.AnchorFailures-entry.RealFailures))
-			onReal.transfers = !compare(anchorRows, anchorFailures, synthetic.effective, synthetic.failed).progress
+			onReal.transfers = !d.testProgress(effectiveCounts{anchorRows, anchorFailures}, synthetic.newest).progress
 		}
 	}
 	return onReal
+}
+
+// testProgress tests whether the failure rate has fallen, both significantly and by enough in absolute terms.
+func (d *decision) testProgress(anchor, current effectiveCounts) progressVerdict {
+	before := anchor.failures / anchor.rows
+	now := current.failures / current.rows
+	standardError := math.Sqrt(before*(1-before)/anchor.rows + now*(1-now)/current.rows)
+	minDrop := min(d.policy.Damping.Progress, before/2) // caps the requirement for slices that rarely fail
+	drop := before - now
+	return progressVerdict{
+		before:    before,
+		now:       now,
+		progress:  drop > d.policy.Damping.Errors*standardError && drop > minDrop,
+		transfers: true,
+	}
 }
 
 // damp doubles the damping factor of a slice with progress, up to 1. It halves the factor of a slice without progress,
@@ -156,6 +169,9 @@ func (d *decision) damp(entry *space.Remembered, objective *learningObjective, v
 	}
 
 	entry.Damping = max(settings.Least, entry.Damping/2)
+
+	// For example: "weather=fog failed 30% when first boosted in round 2 and 29% in round 4, after 500 samples of its
+	// own". Both formats take the same arguments.
 	format := "%s %s when first boosted in round %d and %s in round %d, after %d samples of its own"
 	if !verdict.transfers {
 		format = "%s is fixed in synthetic and unchanged in real rows, which %s in round %d and %s in round %d, after %d samples of its own: what is made does not transfer"
@@ -203,7 +219,8 @@ func (d *decision) resetIfForgotten(entry *space.Remembered, cell *evidence.Cell
 	d.note("%s had been fixed and fails again: it is boosted as if it were new.", d.space.Describe(cell.Slice))
 }
 
-// recordSamples records that a slice got samples in this round.
+// recordSamples records that a slice got samples in this round. Samples of narrower slices do not count towards it;
+// otherwise their failure to help would be blamed on the wider slice.
 func (d *decision) recordSamples(part *mixturePart, samples uint64) {
 	memory := &d.round.Memory
 	if entry := findMemoryEntry(memory, part.cell.Slice); entry != nil {
@@ -276,8 +293,8 @@ func newMemoryEntry(cell *evidence.Cell, objective *learningObjective, round int
 	}
 
 	real := objective.count(cell.Slice, objective.isReal)
-	entry.RealRows = real.n
-	entry.RealFailures = real.k
+	entry.RealRows = real.allVersions.rows
+	entry.RealFailures = real.allVersions.failures
 	return entry
 }
 

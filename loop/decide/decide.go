@@ -192,13 +192,12 @@ func (d *decision) decideMixture() error {
 			WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 	}
 
-	// The base starts without a tilt. newProtection replaces it if the sample scores call for one.
+	// The base starts without a tilt. setConstraintsAndTilt replaces it if the sample scores call for one.
 	d.base, err = d.feasibility.Distribution(d.round.Base, nil)
 	if err != nil {
 		return err
 	}
-	d.protected, err = d.newProtection()
-	if err != nil {
+	if err := d.setConstraintsAndTilt(); err != nil {
 		return err
 	}
 

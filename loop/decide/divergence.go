@@ -14,7 +14,8 @@ import (
 //
 //	KL(m || from) = Σ mass(x) · m(x) · log(m(x)/from(x))
 //
-// The sum is over the points x. mass(x) is the probability of x in the base, and m(x) and from(x) are the mixtures'
+// The sum is over the points x. A point is a class of scenarios, within which each part's density relative to the base
+// is constant. mass(x) is the probability of x in the base, and m(x) and from(x) are the mixtures'
 // densities divided by the base's. A mixture's density is the sum of its parts' densities, weighted by their shares, so
 // each point stores the density of each part. The exception is the curriculum, a part that draws from a reweighted
 // base: its weights differ from one m to the next, so its density is computed for each.
@@ -35,37 +36,46 @@ const pointsPerPart = 4096
 type mixtureDivergence struct {
 	decision *decision
 	parts    []mixturePart
-	points   []samplePoint
-	codes    [][]space.Code // for each point, the first scenario that fell into it
-	// indexOf maps a key (see point) to the index of its point. key is a scratch buffer for building keys.
+
+	// sliceSamplers has a sampler for each part other than the curriculum, in order. The first is the base's, whose
+	// slice is empty. curriculumSamplers has that of from's curriculum and then that of to's, where they have one.
+	sliceSamplers, curriculumSamplers []space.ComponentSampler
+
+	points []samplePoint
+	codes  [][]space.Code // for each point, the first scenario that fell into it
+	// indexOf maps a key (see findOrAddPoint) to the index of its point. key is a scratch buffer for building keys.
 	indexOf map[string]int
 	key     []byte
 }
 
+// partDensity is the density of a part at a point, relative to the base.
+type partDensity struct {
+	part     int
+	relative float64
+}
+
 // samplePoint represents all scenarios at which each part has the same density relative to the base.
 type samplePoint struct {
-	// proposalDensity is the combined density of all draws, relative to the base. mass is the base probability that the
-	// point represents.
-	proposalDensity, mass float64
+	// mass is the base probability that the point represents.
+	mass float64
+	// draws counts the draws that fell into the point, and proposalDensity is the combined density of all samplers,
+	// relative to the base. Together they estimate mass, unless the scenarios are enumerated.
+	draws, proposalDensity float64
 	// base is the base's own density at the point's first scenario.
 	base space.Density
-	// within lists the parts that contain the point, and relative their densities relative to the base. The
-	// curriculum part is excluded, because its marginals are blended.
-	within   []int
-	relative []float64
-	// from is the density of the reference mixture, relative to the base.
-	from float64
+	// parts lists the parts that contain the point. The curriculum part is excluded, because its marginals are blended.
+	parts []partDensity
+	// referenceDensity is the density of the mixture from, relative to the base.
+	referenceDensity float64
 }
 
 // newDivergence chooses the points at which mixtures of the parts are compared. It draws points from every part,
 // including the curricula of both mixtures, and weights each by the inverse of the combined density of all
 // parts, so that no single part's draws dominate (multiple importance sampling with the balance heuristic:
 // Veach 1997).
-func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtureDivergence, error) {
+func (d *decision) newDivergence(parts []mixturePart, from, to mixtureWeights) (*mixtureDivergence, error) {
 	estimator := &mixtureDivergence{decision: d, parts: parts, indexOf: make(map[string]int)}
 
-	// List a sampler for each part other than the curriculum, and then one for the curriculum of each mixture. The
-	// first numSlices samplers are thus those of slices, starting with the base, which is the empty slice.
 	var samplers []space.ComponentSampler
 	add := func(over space.Over, slice space.Slice, curriculum []space.Marginal) error {
 		sampler, err := d.newPointSampler(len(samplers), over, slice, curriculum)
@@ -83,82 +93,74 @@ func (d *decision) newDivergence(parts []mixturePart, from, to mixture) (*mixtur
 	}
 
 	numSlices := len(samplers)
-	for _, m := range []mixture{from, to} {
+	for _, m := range []mixtureWeights{from, to} {
 		if m.curriculum != nil {
 			if err := add(space.OverCurriculum, nil, m.curriculum); err != nil {
 				return nil, err
 			}
 		}
 	}
+	estimator.sliceSamplers = samplers[:numSlices]
+	estimator.curriculumSamplers = samplers[numSlices:]
 
-	// Enumerated points have their exact masses. Drawn points are counted, and then weighted by importance.
-	if estimator.enumerate(samplers, numSlices) {
-		estimator.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
-		return estimator, nil
-	}
-	if err := estimator.draw(samplers, numSlices); err != nil {
-		return nil, err
-	}
-
-	estimator.computeDensities(samplers[:numSlices], samplers[numSlices:], from)
-	for i := range estimator.points {
-		estimator.points[i].mass /= estimator.points[i].proposalDensity * pointsPerPart
-	}
-	return estimator, nil
-}
-
-// enumerate adds every scenario of the base, whose support includes that of all parts, to its point. It does so only if
-// constraints reject draws and the scenarios do not outnumber the draws, and reports whether it did.
-func (estimator *mixtureDivergence) enumerate(samplers []space.ComponentSampler, numSlices int) bool {
+	// If constraints reject draws, enumerate the scenarios of the base, whose support includes that of all parts.
+	// Enumerate returns nil if they outnumber the draws.
+	var scenarios [][]space.Code
 	rejectsDraws := func(p space.ComponentSampler) bool { return p.Acceptance < 1-acceptanceTolerance }
-	if !slices.ContainsFunc(samplers, rejectsDraws) {
-		return false
+	if slices.ContainsFunc(samplers, rejectsDraws) {
+		scenarios = estimator.sliceSamplers[0].Enumerate(len(samplers) * pointsPerPart)
+	}
+	if scenarios == nil {
+		return estimator, estimator.addDrawnPoints(samplers, from)
 	}
 
-	// Enumerate returns nil if there are more scenarios than its limit. Scaled is 0 exactly where a density is 0.
-	scenarios := samplers[0].Enumerate(len(samplers) * pointsPerPart)
-	for x, base := range samplers[0].Densities(scenarios) {
-		if base.Scaled > 0 {
-			estimator.point(samplers, numSlices, scenarios[x]).mass += base.Float64()
+	// Enumerated scenarios give the points their exact masses.
+	for x, base := range estimator.sliceSamplers[0].Densities(scenarios) {
+		if base.Scaled > 0 { // Scaled is 0 exactly where a density is 0
+			estimator.findOrAddPoint(scenarios[x]).mass += base.Float64()
 		}
 	}
-	return scenarios != nil
+	estimator.computeDensities(from)
+	return estimator, nil
 }
 
 // acceptanceTolerance is the rounding error allowed in an acceptance rate of 1.
 const acceptanceTolerance = 1e-9
 
-// draw samples points from each part. The caller must still divide their masses by the combined density.
-func (estimator *mixtureDivergence) draw(samplers []space.ComponentSampler, numSlices int) error {
+// addDrawnPoints makes the points from draws of each sampler, and estimates their masses by importance weighting.
+func (estimator *mixtureDivergence) addDrawnPoints(samplers []space.ComponentSampler, from mixtureWeights) error {
 	for i := range samplers {
 		for x := range uint32(pointsPerPart) {
 			scenario, err := space.DrawScenario(estimator.decision.space, &samplers[i], x)
 			if err != nil {
 				return err
 			}
-			estimator.point(samplers, numSlices, scenario.Codes).mass++
+			estimator.findOrAddPoint(scenario.Codes).draws++
 		}
+	}
+
+	estimator.computeDensities(from)
+	for x := range estimator.points {
+		p := &estimator.points[x]
+		p.mass = p.draws / (p.proposalDensity * pointsPerPart)
 	}
 	return nil
 }
 
-// point returns the point that a scenario belongs to. The first numSlices samplers are those of slices, whose density
-// relative to the base is constant where it is positive. The remaining ones are those of curricula, whose relative
-// density differs for every scenario.
-func (estimator *mixtureDivergence) point(
-	samplers []space.ComponentSampler, numSlices int, codes []space.Code,
-) *samplePoint {
-	// The key says which slices contain the scenario. With a curriculum, it also holds the scenario itself.
+// findOrAddPoint returns the point that a scenario belongs to. The pointer is valid until the next call.
+func (estimator *mixtureDivergence) findOrAddPoint(codes []space.Code) *samplePoint {
+	// The key says which slices contain the scenario, since a slice's relative density is constant inside it. That of
+	// a curriculum differs for every scenario, so with a curriculum the key also holds the scenario itself.
 	estimator.key = estimator.key[:0]
-	for j := range samplers[:numSlices] {
+	for j := range estimator.sliceSamplers {
 		match := byte(0)
-		if samplers[j].Fixed.Matches(codes) {
+		if estimator.sliceSamplers[j].Fixed.Matches(codes) {
 			match = 1
 		}
 		estimator.key = append(estimator.key, match)
 	}
 
-	if len(samplers) > numSlices {
+	if len(estimator.curriculumSamplers) > 0 {
 		for _, code := range codes {
 			estimator.key = append(estimator.key, byte(code), byte(code>>8))
 		}
@@ -199,17 +201,14 @@ func (d *decision) newPointSampler(
 	return sampler, err
 }
 
-// computeDensities computes the densities of the parts at the points. The first of the curricula
-// belongs to the mixture from, if that has one.
-//
-// sliceSamplers has one sampler per part other than the curriculum, in order. The loop consumes them, so
-// sliceSamplers[0] is the base's at first, and then always that of the current part.
-func (estimator *mixtureDivergence) computeDensities(sliceSamplers, curricula []space.ComponentSampler, from mixture) {
-	for x, base := range sliceSamplers[0].Densities(estimator.codes) {
+// computeDensities fills in the densities of each point: base, parts, referenceDensity and proposalDensity.
+func (estimator *mixtureDivergence) computeDensities(from mixtureWeights) {
+	for x, base := range estimator.sliceSamplers[0].Densities(estimator.codes) {
 		estimator.points[x].base = base
 	}
 
-	curriculumDensities := lists.Map(curricula, func(c space.ComponentSampler) []space.Density {
+	nextSampler := 0 // of sliceSamplers, which skips the curriculum part
+	curriculumDensities := lists.Map(estimator.curriculumSamplers, func(c space.ComponentSampler) []space.Density {
 		return c.Densities(estimator.codes)
 	})
 	for i := range estimator.parts {
@@ -218,24 +217,23 @@ func (estimator *mixtureDivergence) computeDensities(sliceSamplers, curricula []
 			if from.curriculum != nil {
 				for x := range estimator.points {
 					p := &estimator.points[x]
-					p.from += curriculumDensities[0][x].Scale(from.shares[i]).Div(p.base)
+					p.referenceDensity += curriculumDensities[0][x].Scale(from.shares[i]).Div(p.base)
 				}
 			}
 			continue
 		}
 
-		for x, density := range sliceSamplers[0].Densities(estimator.codes) {
+		for x, density := range estimator.sliceSamplers[nextSampler].Densities(estimator.codes) {
 			if density.Scaled == 0 {
 				continue
 			}
 			p := &estimator.points[x]
 			relative := density.Div(p.base)
-			p.within = append(p.within, i)
-			p.relative = append(p.relative, relative)
+			p.parts = append(p.parts, partDensity{i, relative})
 			p.proposalDensity += relative
-			p.from += from.shares[i] * relative
+			p.referenceDensity += from.shares[i] * relative
 		}
-		sliceSamplers = sliceSamplers[1:]
+		nextSampler++
 	}
 
 	// Points were drawn from the curricula too.
@@ -247,7 +245,7 @@ func (estimator *mixtureDivergence) computeDensities(sliceSamplers, curricula []
 }
 
 // divergence returns KL(m || from) in nats, or +Inf if m has a curriculum that cannot be drawn.
-func (estimator *mixtureDivergence) divergence(m mixture) (float64, error) {
+func (estimator *mixtureDivergence) divergence(m mixtureWeights) (float64, error) {
 	// Prepare m's curriculum, if it has one.
 	var curriculum space.ComponentSampler
 	curriculumShare := 0.0
@@ -280,19 +278,19 @@ func (estimator *mixtureDivergence) divergence(m mixture) (float64, error) {
 	for x := range estimator.points {
 		p := &estimator.points[x]
 		density := 0.0
-		for j, i := range p.within {
-			density += m.shares[i] * p.relative[j]
+		for _, within := range p.parts {
+			density += m.shares[within.part] * within.relative
 		}
 
 		if curriculumShare > 0 {
 			density += curriculumDensities[x].Scale(curriculumShare).Div(p.base)
 		}
 
-		// Both mixtures have mass 1, so adding p.from - density leaves the total unchanged. It makes every term
-		// non-negative, and small where the mixtures are similar.
-		term := p.from - density
+		// Both mixtures have mass 1, so adding the difference of their densities leaves the total unchanged.
+		// It makes every term non-negative, and small where the mixtures are similar.
+		term := p.referenceDensity - density
 		if density > 0 {
-			term += density * math.Log(density/p.from)
+			term += density * math.Log(density/p.referenceDensity)
 		}
 		kl += p.mass * max(0, term)
 	}

@@ -28,7 +28,7 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 	slice := space.Slice{{Factor: 1, Level: 0}}
 
 	parts := []mixturePart{{over: space.OverBase}, {over: space.OverBase, cell: evidence.Cell{Slice: slice}}, {over: space.OverCurriculum}}
-	for name, to := range map[string]mixture{
+	for name, to := range map[string]mixtureWeights{
 		"a curriculum": {shares: []float64{.38, 0, .62}, curriculum: even},
 		"a slice":      {shares: []float64{.7, .3, 0}},
 		"both":         {shares: []float64{.5, .2, .3}, curriculum: even},
@@ -36,7 +36,7 @@ func TestDivergenceUnderConstraintsIsExact(t *testing.T) {
 		for seed := range uint64(20) {
 			r := &space.Round{Number: 1, Seed: seed, Base: base, Target: space.TargetMarginals(s)}
 			d := decision{space: s, round: r, feasibility: space.NewFeasibility(s)}
-			from := mixture{shares: []float64{1, 0, 0}}
+			from := mixtureWeights{shares: []float64{1, 0, 0}}
 			parts, to, from := parts, to, from
 			if to.curriculum == nil {
 				parts, to.shares, from.shares = parts[:2], to.shares[:2], from.shares[:2]

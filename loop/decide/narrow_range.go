@@ -15,6 +15,9 @@ import (
 // This file advises users to widen the range of a numeric factor. A round's tilt holds odds that multiply the share
 // of each level (bin), and that grow with the sample scores at that level: see tilt.go. If the odds peak at the lowest
 // or the highest level, the most useful values may lie beyond the range.
+//
+// There are two kinds of tilt. One is fitted afresh in each round by a regression: see regressionRanges. The other
+// accumulates, adding a step to the previous round's odds (tilt_accumulation.go): see piledRanges.
 
 // NarrowRange is the advice to extend a numeric factor, because the sample scores rise towards an end of its range.
 type NarrowRange struct {
@@ -43,14 +46,18 @@ const (
 // tilt that accumulates, the tilted values must pile up at an end instead.
 //
 // It reads only the round's tilt and affects no decision. Edits are left empty, since they need the space's document.
-func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
+func NarrowRanges(s *space.Space, r *space.Round) []NarrowRange {
 	if r.Tilt == nil {
 		return nil
 	}
 	if r.Tilt.Steps > 0 { // only a tilt that accumulates counts its steps
 		return piledRanges(s, r)
 	}
+	return regressionRanges(s, r)
+}
 
+// regressionRanges is NarrowRanges for a tilt whose odds are the effects of one regression.
+func regressionRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	// The base with and without the odds gives an estimate of how many scores each level had. The second keeps the
 	// tilt's strata, so that the two are comparable. An invalid round gets no advice.
 	feasibility := space.NewFeasibility(s)
@@ -96,7 +103,12 @@ func NarrowRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	return out
 }
 
-// piledRanges is NarrowRanges for a tilt that accumulates, whose odds are not the effects of one regression.
+// maxEdgeRatio limits the factor by which advice moves a positive edge towards 0 and, in piledRanges, any edge on a
+// log scale.
+const maxEdgeRatio = 4
+
+// piledRanges is NarrowRanges for a tilt that accumulates. It advises on one end of a factor only, the lower if both
+// qualify.
 func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	const sentence = "The range of %s may be too narrow: the tilted values pile up at its %s end, %g. " +
 		"Extend it to %g, if the generator supports such values."
@@ -111,8 +123,8 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 
 		low, high := widerRange(f.Factor)
 		if f.Scale == space.Log { // a wide range would otherwise grow by orders of magnitude
-			low = max(low, advice.Low/4)
-			high = min(high, advice.High*4)
+			low = max(low, advice.Low/maxEdgeRatio)
+			high = min(high, advice.High*maxEdgeRatio)
 		}
 		switch {
 		case atLow && low < advice.Low:
@@ -131,7 +143,8 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 }
 
 // maybeCapped reports whether a ban may have lowered one of the odds: capBannedOdds limits a banned level's odds to the
-// mean odds. Such odds do not show the effects of the levels.
+// mean odds. Such odds do not show the effects of the levels. The test sees only the odds, not the bans, so it also
+// holds if an unbanned level happens to lie at the mean; that stratum then contributes no advice.
 func maybeCapped(odds, shares []float64) bool {
 	mean := dot(shares, odds)
 	const tolerance = 2e-4 // odds are stored with four decimals
@@ -216,7 +229,7 @@ func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64
 	exceeds := func(a, b int, minZ float64) bool {
 		// Counting scores under the constraints is costly, so look at the odds first.
 		return slices.ContainsFunc(strata, func(s int) bool { return e.odds(s)[a] > e.odds(s)[b] }) &&
-			e.difference(a, b, strata) > minZ
+			e.zScore(a, b, strata) > minZ
 	}
 
 	last := len(e.Odds[0]) - 1
@@ -233,9 +246,9 @@ func (e *levelEffects) peaksAtEnd(end, neighbour int, strata []int, minZ float64
 	return true
 }
 
-// difference returns the effect of level a minus that of level b, in standard errors. It is the inverse-variance
+// zScore returns the effect of level a minus that of level b, in standard errors. It is the inverse-variance
 // weighted mean over the strata in which the constraints allow both levels, and 0 if there are none.
-func (e *levelEffects) difference(a, b int, strata []int) float64 {
+func (e *levelEffects) zScore(a, b int, strata []int) float64 {
 	var sum, weights float64
 	for _, s := range strata {
 		scoredA := e.scoredSamples(a)[s]
@@ -251,16 +264,23 @@ func (e *levelEffects) difference(a, b int, strata []int) float64 {
 		return 0
 	}
 
-	// Log odds are effects times tiltScale, so dividing recovers the effects. The round does not store the variance
-	// that set that scale; the explained variance stands in for it. The ranks have variance 1, so 1-explained is the
-	// residual variance, and the z-score is (sum/weights) / sqrt(residual/weights).
+	// Log odds are effects times tiltScale. The round does not store the variance that set that scale, so the explained
+	// variance stands in for it.
 	explained := e.round.Tilt.Explained
-	return sum / tiltScale(explained) / math.Sqrt(weights*max(.01, 1-explained))
+	weightedEffects := sum / tiltScale(explained)
+
+	// The ranks have variance 1. The lower bound keeps a perfect fit from giving a standard error of 0.
+	residualVariance := max(.01, 1-explained)
+	standardError := math.Sqrt(weights * residualVariance) // of weightedEffects
+	return weightedEffects / standardError
 }
 
 // scoredSamples estimates the number of independently scored samples of a level in each stratum, and errs on the low
-// side. Of the earlier rounds, the first was not tilted; the others are assumed to have had the lower of the level's
-// untilted and tilted share. Several models score the same samples, and a sticky factor is drawn once for many samples.
+// side. It is the number of independent scores, times the level's mean share in the earlier rounds. It assumes that:
+//
+//   - all models scored the same samples, and samples that share a draw of a sticky factor count as one;
+//   - the earlier rounds were of equal size, and the first of them was not tilted;
+//   - in the others, the level had the lower of its untilted and its present tilted share.
 func (e *levelEffects) scoredSamples(level int) []float64 {
 	if counts, ok := e.counts[level]; ok {
 		return counts
@@ -277,14 +297,15 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 		return out
 	}
 
-	// total is the number of independent scores. The earlier rounds are taken to be of equal size.
 	t := e.round.Tilt
-	total := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
-	firstRoundShare := 1 / float64(max(1, e.round.Number-1))
-	counts := shares(e.untilted) // converted to counts in place
+	independentScores := float64(t.Scores) / float64(max(1, len(t.Models))*space.Stickiness(e.space, e.Factor))
+	earlierRounds := max(1, e.round.Number-1)
+	firstRoundShare := 1 / float64(earlierRounds)
+	untilted := shares(e.untilted)
 	tilted := shares(e.tilted)
-	for s, share := range counts {
-		counts[s] = total * (firstRoundShare*share + (1-firstRoundShare)*min(share, tilted[s]))
+	counts := make([]float64, len(untilted))
+	for s, share := range untilted {
+		counts[s] = independentScores * (firstRoundShare*share + (1-firstRoundShare)*min(share, tilted[s]))
 	}
 
 	e.counts[level] = counts
@@ -292,8 +313,15 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 }
 
 // widerRange returns the range of a numeric factor with one more level at each end, as wide on the factor's scale as
-// the present range. It keeps natural bounds: an edge at 0 stays, a positive range stays positive, a range within
-// [0, 1] stays within it, and integer edges stay integers.
+// the present range. It keeps natural bounds:
+//
+//	Present         Wider          Rule
+//	[-1, 2]         [-4, 5]        the general case
+//	[10, 100] log   [1, 1000]      the same on a log scale
+//	[0, 5]          [0, 10]        an edge at 0 stays, at either end
+//	[2.4, 6]        [0.6, 9.6]     a positive range stays positive
+//	[0.4, 0.8]      [0.1, 1]       a range within [0, 1] stays within it
+//	[2, 6]          [1, 10]        if all edges are integers, so are the new ones
 func widerRange(f *space.Factor) (low, high float64) {
 	from := f.Levels[0].Low
 	to := f.Levels[len(f.Levels)-1].High
@@ -306,8 +334,8 @@ func widerRange(f *space.Factor) (low, high float64) {
 	case f.Scale == space.Log:
 		low = roundSignificant(from * from / to)
 		high = roundSignificant(to * to / from)
-	case from >= 0: // stop at a quarter of the present edge, short of 0
-		low = max(low, roundSignificant(from/4))
+	case from >= 0: // stop short of 0
+		low = max(low, roundSignificant(from/maxEdgeRatio))
 	case to == 0:
 		high = 0
 	}

@@ -14,8 +14,8 @@ import (
 // learningObjective is one thing that a campaign learns from, such as a model line's errors on a task,
 // together with its lines of evidence and the rates computed from them.
 type learningObjective struct {
-	// learned names the objective (task, metric, model line, evaluation set) and gives its importance.
-	learned space.Learned
+	// definition names the objective (task, metric, model line, evaluation set) and gives its importance.
+	definition space.Learned
 	// ambiguousName is set if another objective has the same task, metric and model line.
 	ambiguousName bool
 	// evidence holds the rows drawn from the target and from mixtures. probes holds the rows drawn from
@@ -30,8 +30,8 @@ type learningObjective struct {
 	// correlation is the intraclass correlation of errors within groups.
 	correlation float64
 	// overallRate is the failure rate over all versions, with older ones discounted. targetRate is the same rate over
-	// the rows drawn from the target only. loss is the newest version's mean metric value.
-	overallRate, targetRate, loss float64
+	// the rows drawn from the target only. meanMetric is the newest version's mean metric value.
+	overallRate, targetRate, meanMetric float64
 }
 
 // objectives splits the evidence by learning objective. The result is cached.
@@ -45,9 +45,9 @@ func (d *decision) objectives() []*learningObjective {
 	// Evidence that lists no objectives has a single, unnamed one.
 	objectives := make([]*learningObjective, max(1, len(e.Learned)))
 	for index := range objectives {
-		objective := &learningObjective{learned: space.Learned{Importance: 1}}
+		objective := &learningObjective{definition: space.Learned{Importance: 1}}
 		if index < len(e.Learned) {
-			objective.learned = e.Learned[index]
+			objective.definition = e.Learned[index]
 		}
 
 		// Select the objective's lines. e.From holds the index of each line's objective.
@@ -68,17 +68,14 @@ func (d *decision) objectives() []*learningObjective {
 		// Compute the overall rates. Without rows from the target, the rate over all rows stands in for deployment.
 		objective.correlation = evidence.IntraclassCorrelation(objective.evidence)
 		all := objective.count(nil, nil)
-		if all.n > 0 {
-			objective.overallRate = all.k / all.n
-		}
-
+		objective.overallRate = all.allVersions.rate()
 		objective.targetRate = objective.overallRate
 		target := objective.count(nil, func(i int) bool { return objective.evidence.Source[i] == space.SourceTarget })
-		if target.n > 0 {
-			objective.targetRate = target.k / target.n
+		if target.allVersions.rows > 0 {
+			objective.targetRate = target.allVersions.rate()
 		}
 
-		objective.loss = all.loss
+		objective.meanMetric = all.meanMetric
 
 		for _, other := range objectives[:index] {
 			if other.plainName() == objective.plainName() {
@@ -106,15 +103,20 @@ func (objective *learningObjective) isSynthetic(line int) bool {
 type sliceEvidence struct {
 	// rows, groups and failures are the newest version's raw counts.
 	rows, groups, failures int64
-	// effective is the newest version's effective sample size when its rows are weighted to match deployment. failed
-	// is the failures among that size, and loss the mean metric value.
-	effective, failed, loss float64
-	// n and k are the effective rows and failures over all versions, with older ones discounted.
-	n, k float64
+	// newest counts the newest version's rows, weighted to match deployment. allVersions counts those of all versions
+	// likewise, with older ones discounted.
+	newest, allVersions effectiveCounts
+	// meanMetric is the newest version's mean metric value.
+	meanMetric float64
 }
 
-// rate is the newest version's failure rate in deployment.
-func (c *sliceEvidence) rate() float64 { return statistics.Ratio(c.failed, c.effective) }
+// effectiveCounts is an effective sample size, and the failures among that many rows.
+type effectiveCounts struct {
+	rows, failures float64
+}
+
+// rate is the failure rate, or 0 without rows.
+func (c effectiveCounts) rate() float64 { return statistics.Ratio(c.failures, c.rows) }
 
 // count sums the evidence of the lines in a slice for which include returns true; a nil include means all.
 func (objective *learningObjective) count(slice space.Slice, include func(line int) bool) sliceEvidence {
@@ -122,14 +124,10 @@ func (objective *learningObjective) count(slice space.Slice, include func(line i
 	var out sliceEvidence
 
 	// Sum by stratum: the failures of all versions, those of the newest version, and the newest version's losses.
-	// A Stratum sums weights, weighted failures and squared weights. In losses, its field Fails holds weighted losses.
 	allVersions := make([]evidence.Stratum, len(objective.discount))
 	newest := make([]evidence.Stratum, len(objective.discount))
 	losses := make([]evidence.Stratum, len(objective.discount))
-	var groupSizes *evidence.GroupValues[float64]
-
-	// The sum of the squared group sizes, divided by the rows, is the mean size of a row's group.
-	sumSquaredSizes := 0.0
+	var groups groupSizes
 	for i := range e.Len() {
 		stratum := objective.strata[i]
 		tooOld := objective.discount[stratum] == 0 && e.Age[i] > 0
@@ -148,57 +146,78 @@ func (objective *learningObjective) count(slice space.Slice, include func(line i
 		newest[stratum].Add(weight, fails, squares)
 		losses[stratum].Add(weight, weightedLoss, squares)
 
-		rows := float64(e.Rows[i])
 		out.rows += e.Rows[i]
 		out.failures += e.Failures[i]
-
-		// A group is a set of correlated rows. Group 0 means none: each row is then a group of its own.
-		if group := e.Group[i]; group == 0 {
-			out.groups += e.Rows[i]
-			sumSquaredSizes += rows
-		} else {
-			if groupSizes == nil {
-				groupSizes = evidence.NewGroupValues[float64](e.Group)
-			}
-			size := groupSizes.At(group)
-			previous := *size
-			if previous == 0 {
-				out.groups++
-			}
-			*size = previous + rows
-
-			// Replace the square of the group's previous size by that of its new size.
-			sumSquaredSizes += (previous+rows)*(previous+rows) - previous*previous
-		}
+		groups.add(e, i)
 	}
 
-	// Pool the strata. Then divide by the design effect, because correlated rows of one group count for less.
-	out.n, out.k = evidence.PoolStrata(allVersions, objective.discount)
+	out.groups = groups.count
+	out.allVersions.rows, out.allVersions.failures = evidence.PoolStrata(allVersions, objective.discount)
 	undiscounted := space.Ones(len(objective.discount))
-	out.effective, out.failed = evidence.PoolStrata(newest, undiscounted)
-	if out.effective > 0 {
-		// A mean loss may be negative, so it cannot use PoolStrata, which assumes failure counts. Each stratum's mean,
-		// Fails/Weight, counts by the stratum's effective size, Weight²/Squares.
-		for i := range losses {
-			if s := &losses[i]; s.Squares > 0 {
-				out.loss += s.Weight / s.Squares * s.Fails / out.effective
+	out.newest.rows, out.newest.failures = evidence.PoolStrata(newest, undiscounted)
+	if out.newest.rows > 0 {
+		// In losses, the field Fails holds weighted losses. They may be negative, so PoolStrata does not apply. Each
+		// stratum's mean counts by its effective size: (Fails/Weight)·(Weight²/Squares) = Weight/Squares·Fails.
+		for _, s := range losses {
+			if s.Squares > 0 {
+				out.meanMetric += s.Weight / s.Squares * s.Fails / out.newest.rows
 			}
 		}
-		designEffect := evidence.DesignEffect(sumSquaredSizes/float64(out.rows), objective.correlation)
-		out.effective /= designEffect
-		out.failed /= designEffect
-		out.n /= designEffect
-		out.k /= designEffect
+
+		// Correlated rows of one group count for less. Only the newest version's groups are measured, so their mean size
+		// stands in for that of all versions, and nothing is corrected if that version has no rows.
+		designEffect := evidence.DesignEffect(groups.sumOfSquares/float64(out.rows), objective.correlation)
+		out.newest.rows /= designEffect
+		out.newest.failures /= designEffect
+		out.allVersions.rows /= designEffect
+		out.allVersions.failures /= designEffect
 	}
 
 	return out
 }
 
+// groupSizes accumulates the sizes of groups, which are sets of correlated rows.
+type groupSizes struct {
+	count int64
+	// sumOfSquares is the sum of the squared sizes. Divided by the rows, it is the mean size of a row's group.
+	sumOfSquares float64
+	sizes        *evidence.GroupValues[float64]
+}
+
+// add adds the rows of a line to their group.
+func (g *groupSizes) add(e *evidence.Evidence, line int) {
+	rows := float64(e.Rows[line])
+	if e.Group[line] == 0 { // no group: each row is a group of its own
+		g.count += e.Rows[line]
+		g.sumOfSquares += rows
+		return
+	}
+
+	if g.sizes == nil {
+		g.sizes = evidence.NewGroupValues[float64](e.Group)
+	}
+	size := g.sizes.At(e.Group[line])
+	previous := *size
+	if previous == 0 {
+		g.count++
+	}
+	*size = previous + rows
+	g.sumOfSquares += (previous+rows)*(previous+rows) - previous*previous
+}
+
+// ofProbes returns an objective whose count sums this one's probes, over the newest window model versions, each
+// discounted by the factor memory against the next. It supports nothing but count.
+func (objective *learningObjective) ofProbes(memory float64, window int) *learningObjective {
+	probes := &learningObjective{evidence: objective.probes, correlation: objective.correlation}
+	probes.strata, probes.discount = evidence.Strata(objective.probes, memory, window)
+	return probes
+}
+
 // name returns the objective's display name: its task, metric and model line, plus its evaluation set if that
 // is needed to distinguish it from another objective.
 func (objective *learningObjective) name() string {
-	if objective.ambiguousName && objective.learned.EvalSet != "" {
-		return objective.plainName() + " on " + objective.learned.EvalSet
+	if objective.ambiguousName && objective.definition.EvalSet != "" {
+		return objective.plainName() + " on " + objective.definition.EvalSet
 	}
 	return objective.plainName()
 }
@@ -208,20 +227,21 @@ func (objective *learningObjective) plainName() string {
 	join := func(separator string, parts ...string) string {
 		return strings.Join(lists.Filter(parts, func(part string) bool { return part != "" }), separator)
 	}
-	return join(" of ", join(" by ", objective.learned.Task, objective.learned.Metric), objective.learned.ModelLine)
+	def := objective.definition
+	return join(" of ", join(" by ", def.Task, def.Metric), def.ModelLine)
 }
 
 // failsText formats a rate as a verb phrase: a failure frequency or, for graded metrics, a mean severity.
 func (objective *learningObjective) failsText(rate float64) string {
-	if objective.learned.Graded() {
+	if objective.definition.Graded() {
 		return "has a mean severity of " + display.Percent(rate)
 	}
 	return "fails " + display.Percent(rate) + " of the time"
 }
 
-// failedText is failsText in the past tense.
+// failedText is failsText in the past tense, and without "of the time".
 func (objective *learningObjective) failedText(rate float64) string {
-	if objective.learned.Graded() {
+	if objective.definition.Graded() {
 		return "had a mean severity of " + display.Percent(rate)
 	}
 	return "failed " + display.Percent(rate)
@@ -229,7 +249,7 @@ func (objective *learningObjective) failedText(rate float64) string {
 
 // rowsText formats the number of rows that a rate was measured on.
 func (objective *learningObjective) rowsText(c *sliceEvidence) string {
-	if objective.learned.Graded() {
+	if objective.definition.Graded() {
 		return fmt.Sprintf("%d rows", c.rows)
 	}
 	return fmt.Sprintf("%d of %d rows", c.failures, c.rows)
@@ -238,7 +258,7 @@ func (objective *learningObjective) rowsText(c *sliceEvidence) string {
 // describeObjectives returns a note that explains how several objectives are weighted.
 func describeObjectives(objectives []*learningObjective) string {
 	parts := lists.Map(objectives, func(l *learningObjective) string {
-		return fmt.Sprintf("%s (importance %g)", l.name(), l.learned.Importance)
+		return fmt.Sprintf("%s (importance %g)", l.name(), l.definition.Importance)
 	})
 	return fmt.Sprintf(
 		"The round combines %s: each is searched by itself, and a slice is worth the mean of what it is worth to each, weighed by importance.",

@@ -95,7 +95,7 @@ func TestCountIsWorthLess(t *testing.T) {
 	e.Sort()
 	d := decision{space: looptest.OneFactor(2), policy: policy(), evidence: e, round: &space.Round{}}
 	c := d.objectives()[0].count(space.Slice{{Factor: 0, Level: 0}}, nil)
-	if c.rows != 200 || c.groups != 20 || math.Abs(c.effective-20) > .5 || !looptest.Near(c.rate(), .25) || !looptest.Near(c.n, 20) || !looptest.Near(c.k, 5) {
+	if c.rows != 200 || c.groups != 20 || math.Abs(c.newest.rows-20) > .5 || !looptest.Near(c.newest.rate(), .25) || !looptest.Near(c.allVersions.rows, 20) || !looptest.Near(c.allVersions.failures, 5) {
 		t.Errorf("counted %+v", c)
 	}
 }
@@ -165,7 +165,7 @@ func TestFailureRateIsOfObjectivesWithEvidence(t *testing.T) {
 
 // A slice is judged only by the objective that its anchor was measured on.
 func TestAnchorsObjective(t *testing.T) {
-	a, b := &learningObjective{learned: space.Learned{ModelLine: "a"}}, &learningObjective{learned: space.Learned{ModelLine: "b"}}
+	a, b := &learningObjective{definition: space.Learned{ModelLine: "a"}}, &learningObjective{definition: space.Learned{ModelLine: "b"}}
 	for of, want := range map[string]*learningObjective{"": a, "a": a, "b": b, "c": nil} {
 		if got := objectiveOf((&space.Remembered{Of: of}), []*learningObjective{a, b}); got != want {
 			t.Errorf("of %q: %+v", of, got)
@@ -185,8 +185,8 @@ func TestAnchorsCountGroups(t *testing.T) {
 	d := &decision{evidence: e, policy: policy()}
 	l := d.objectives()[0]
 	now := l.count(nil, nil)
-	if math.Abs(now.effective-40) > 2 || math.Abs(now.n-now.effective) > 1e-9 || math.Abs(now.k-now.failed) > 1e-9 {
-		t.Errorf("40 groups of one mind are worth %v rows, %v with memory", now.effective, now.n)
+	if math.Abs(now.newest.rows-40) > 2 || math.Abs(now.allVersions.rows-now.newest.rows) > 1e-9 || math.Abs(now.allVersions.failures-now.newest.failures) > 1e-9 {
+		t.Errorf("40 groups of one mind are worth %v rows, %v with memory", now.newest.rows, now.allVersions.rows)
 	}
 }
 
@@ -235,10 +235,10 @@ func TestObjectivesOfTwoEvalSets(t *testing.T) {
 	objectives := (&decision{space: s, policy: p, evidence: e}).objectives()
 	for of, want := range map[string]int{"detect of m on street": 1, "detect of m on warehouse": 0, "detect of m": 0, "": 0} {
 		if got := objectiveOf((&space.Remembered{Of: of}), objectives); got != objectives[want] {
-			t.Errorf("%q is of %+v", of, got.learned)
+			t.Errorf("%q is of %+v", of, got.definition)
 		}
 	}
 	if got := objectiveOf((&space.Remembered{Of: "pose of m"}), objectives); got != nil {
-		t.Errorf("what is of neither is of %+v", got.learned)
+		t.Errorf("what is of neither is of %+v", got.definition)
 	}
 }

@@ -20,8 +20,8 @@ import (
 type suspect struct {
 	cell      evidence.Cell
 	objective *learningObjective
-	// outside lists the found slices that may overlap it; it was tested without their rows.
-	outside []space.Slice
+	// excluded lists the failing slices that may share rows with it; it was tested without those rows.
+	excluded []space.Slice
 }
 
 // suspectPValue is the uncorrected p-value below which a slice is a suspect.
@@ -48,18 +48,20 @@ func findSuspects(counts *evidence.SliceCounts, objective *learningObjective, fa
 
 	// Test the slices of each number of factors: those of single levels, then those with runs of adjacent levels.
 	for order := 1; order <= counts.Settings.Order; order++ {
+		// Each test returns its cells, and the number of slices that it tested.
 		addSuspicious(counts.TestCells(order, rate))
 		addSuspicious(counts.TestRuns(order, rate, 0)) // 0: no minimum of rows beyond the support
 	}
 
-	// Of slices that are nested or overlap, keep the most significant.
+	// Of slices that are nested, or that have the same factors and overlap, keep the most significant. Slices of
+	// different factors may still intersect.
 	slices.SortFunc(cells, compareSuspects)
 	var out []suspect
 	for _, c := range cells {
-		nested := slices.ContainsFunc(out, func(s suspect) bool {
+		redundant := slices.ContainsFunc(out, func(s suspect) bool {
 			return c.Within(s.cell.Slice) || s.cell.Within(c.Slice) || space.Overlaps(c.Slice, s.cell.Slice)
 		})
-		if !nested && len(out) < maxSuspects {
+		if !redundant && len(out) < maxSuspects {
 			out = append(out, suspect{c, objective, intersectingSlices(c.Slice, failing)})
 		}
 	}
@@ -97,7 +99,7 @@ func compareSuspects(a, b evidence.Cell) int {
 }
 
 // chooseProbes chooses the suspects that the round's probes will test, and adds notes for a few more that the user
-// might want to probe.
+// might want to probe. Memory.Probed may already hold the probes of twins, which count towards the same limit.
 func (d *decision) chooseProbes(found []suspect) error {
 	slices.SortStableFunc(found, func(a, b suspect) int { return compareSuspects(a.cell, b.cell) })
 	probes := d.numProbeSlices()
@@ -118,23 +120,8 @@ func (d *decision) chooseProbes(found []suspect) error {
 			continue
 		}
 
-		// Describe the suspect. Rounds from before the revision MainEffects keep the shorter sentence, because a replay
-		// must reproduce a stored round byte for byte (I4).
-		newest := s.objective.count(s.cell.Slice, nil)
-		finding := fmt.Sprintf("%s %s (%s), which may be chance among so many slices",
-			d.space.Describe(s.cell.Slice), s.objective.failsText(newest.rate()), s.objective.rowsText(&newest))
-		if len(s.outside) > 0 && d.budget.Revision >= space.MainEffects {
-			others := ""
-			if len(s.outside) > 1 {
-				others = " and the other failing slices"
-			}
-			finding = fmt.Sprintf(
-				"%s %s (%s). It is tested without the rows of %s%s, and what remains may be chance among so many slices",
-				d.space.Describe(s.cell.Slice), s.objective.failsText(newest.rate()),
-				s.objective.rowsText(&newest), d.space.Describe(s.outside[0]), others)
-		}
-
 		// The most significant suspects are probed, and the next few only noted.
+		finding := d.describeSuspect(&s)
 		if len(d.round.Memory.Probed) < probes {
 			d.round.Memory.Probed = append(d.round.Memory.Probed, space.Probed{
 				Slice: s.cell.Slice,
@@ -149,6 +136,25 @@ func (d *decision) chooseProbes(found []suspect) error {
 	}
 
 	return nil
+}
+
+// describeSuspect returns the beginning of a suspect's note.
+func (d *decision) describeSuspect(s *suspect) string {
+	counts := s.objective.count(s.cell.Slice, nil)
+	finding := fmt.Sprintf("%s %s (%s)",
+		d.space.Describe(s.cell.Slice), s.objective.failsText(counts.newest.rate()), s.objective.rowsText(&counts))
+
+	// Rounds of earlier revisions keep the shorter sentence, because a replay must reproduce them byte for byte (I4).
+	if len(s.excluded) == 0 || d.budget.Revision < space.MainEffects {
+		return finding + ", which may be chance among so many slices"
+	}
+
+	others := ""
+	if len(s.excluded) > 1 {
+		others = " and the other failing slices"
+	}
+	return fmt.Sprintf("%s. It is tested without the rows of %s%s, and what remains may be chance among so many slices",
+		finding, d.space.Describe(s.excluded[0]), others)
 }
 
 // numProbeSlices returns the number of slices that the round can probe: the policy's limit, unless the budget has fewer
@@ -179,11 +185,9 @@ func (d *decision) confirmProbed(objective *learningObjective) []evidence.Cell {
 			continue
 		}
 
-		// Count the probes' rows that lie in this probed slice and in no other. Strata is given a memory of 1, which
-		// discounts nothing, and a window of 1, so that only the newest version's rows count.
-		probeObjective := learningObjective{evidence: objective.probes, correlation: objective.correlation}
-		probeObjective.strata, probeObjective.discount = evidence.Strata(objective.probes, 1, 1)
-		fresh := probeObjective.count(probe.Slice, func(line int) bool {
+		// Count the probes' rows that lie in this probed slice and in no other.
+		const noDiscount, newestOnly = 1, 1
+		fresh := objective.ofProbes(noDiscount, newestOnly).count(probe.Slice, func(line int) bool {
 			for j, other := range probed {
 				if j != i && evidence.MatchesLine(objective.probes, other.Slice, line) {
 					return false
@@ -191,18 +195,18 @@ func (d *decision) confirmProbed(objective *learningObjective) []evidence.Cell {
 			}
 			return true
 		})
-		cell := evidence.Cell{Slice: probe.Slice, N: fresh.effective, K: fresh.failed}
+		cell := evidence.Cell{Slice: probe.Slice, N: fresh.newest.rows, K: fresh.newest.failures}
 		if cell.N == 0 {
 			continue
 		}
 
-		// Test them against the overall failure rate: a z-score, a p-value, and the corrected p-value Q.
+		// Test them against the overall failure rate: a z-score, a p-value, and in Q the Bonferroni p-value.
 		cell.Z = cell.Excess(objective.overallRate) / math.Sqrt(cell.N*objective.overallRate*(1-objective.overallRate))
 		cell.P = statistics.BinomialTail(cell.K, cell.N, objective.overallRate)
 		cell.Q = min(1, cell.P*float64(len(probed)))
 		result := fmt.Sprintf("%d of %d fresh rows fail", fresh.failures, fresh.rows)
-		if objective.learned.Graded() {
-			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", fresh.rows, display.Percent(fresh.rate()))
+		if objective.definition.Graded() {
+			result = fmt.Sprintf("%d fresh rows have a mean severity of %s", fresh.rows, display.Percent(fresh.newest.rate()))
 		}
 
 		if cell.Q <= d.policy.Search.FalseDiscovery && cell.Excess(objective.overallRate) > 0 {

@@ -20,82 +20,82 @@ import (
 // sets it to 0 (see pins.go). Methods take a mixture as its parts and a parallel list of shares; part 0 is the base.
 type protection struct {
 	space  *space.Space
-	slices []space.Protected
+	slices []protectedSlice
 	pins   []pinnedSlice
 	bans   []space.Slice
 	// minBase is the share below which pins draw on boosts instead of the base.
 	minBase float64
-	// base and target are the mass of each protected slice in the base and in
-	// deployment.
-	base, target []float64
-	// order lists the slices from the narrowest to the widest, so that a slice comes
+	// narrowFirst lists the indices of slices from the narrowest to the widest, so that a slice comes
 	// after all slices inside it.
-	order []int
+	narrowFirst []int
 }
 
-// newProtection builds this round's constraints. It also fits the tilt, which must obey the bans and which
-// determines the mass of each protected slice in the base.
-func (d *decision) newProtection() (protection, error) {
-	rules := protection{space: d.space, slices: d.space.Protected, minBase: d.policy.Shares.Base}
-	var err error
-	rules.pins, rules.bans, err = d.resolveOverrides()
-	if err != nil {
-		return protection{}, err
-	}
-	if d.budget.Train == 0 {
-		return protection{}, nil
+// protectedSlice is a protected slice with its probability in the tilted base, and in deployment.
+type protectedSlice struct {
+	space.Protected
+	baseMass, prevalence float64
+}
+
+// setConstraintsAndTilt sets d.protected, and fits the tilt. They depend on each other: the tilt must obey the pins and
+// bans, and then determines the mass of each protected slice in the base.
+func (d *decision) setConstraintsAndTilt() error {
+	// A round without training samples needs neither, but still reports invalid overrides.
+	pins, bans, err := d.resolveOverrides()
+	if err != nil || d.budget.Train == 0 {
+		return err
 	}
 
 	// The tilt must leave every pinned and protected slice drawable.
-	needed := lists.Map(rules.pins, func(p pinnedSlice) space.Slice { return p.slice })
-	for _, p := range rules.slices {
+	needed := lists.Map(pins, func(p pinnedSlice) space.Slice { return p.slice })
+	for _, p := range d.space.Protected {
 		needed = append(needed, p.Slice)
 	}
-
-	if err := d.setTilt(rules.bans, needed); err != nil {
-		return protection{}, err
+	if err := d.setTilt(bans, needed); err != nil {
+		return err
 	}
 
-	for i, p := range rules.slices {
+	d.protected = protection{space: d.space, pins: pins, bans: bans, minBase: d.policy.Shares.Base}
+	g := &d.protected
+
+	// Measure the protected slices, now that the base has its tilt.
+	for _, p := range d.space.Protected {
 		// Validate has checked the slice against the target, but its mass in the base may be lower.
 		drawable, err := d.base.Drawable(d.feasibility, p.Slice)
 		if err != nil {
-			return protection{}, err
+			return err
 		}
 
 		if !drawable {
-			return protection{}, invalid.Errorf("floor",
+			return invalid.Errorf("floor",
 				"the constraints exclude almost all of the protected slice %s from the base",
 				d.space.Describe(p.Slice)).
 				WithRemedy("a lower floor, so that the base gives forbidden scenarios a smaller share; strategy uniform uses the highest floor")
 		}
 
-		mass, err := d.base.Mass(d.feasibility, p.Slice)
+		baseMass, err := d.base.Mass(d.feasibility, p.Slice)
 		if err != nil {
-			return protection{}, err
+			return err
 		}
 		prevalence, err := d.feasibility.Mass(d.round.Target, p.Slice)
 		if err != nil {
-			return protection{}, err
+			return err
 		}
-
-		rules.base = append(rules.base, mass)
-		rules.target = append(rules.target, prevalence)
-		rules.order = append(rules.order, i)
+		g.slices = append(g.slices, protectedSlice{p, baseMass, prevalence})
 	}
 
-	slices.SortStableFunc(rules.order, func(a, b int) int {
-		return space.CompareNarrowFirst(rules.slices[a].Slice, rules.slices[b].Slice)
+	g.narrowFirst = lists.Indices(len(g.slices))
+	slices.SortStableFunc(g.narrowFirst, func(a, b int) int {
+		return space.CompareNarrowFirst(g.slices[a].Slice, g.slices[b].Slice)
 	})
-	return rules, nil
+	return nil
 }
 
 // addMissingParts adds a zero-share part for each protected or pinned slice that has none, and records the protection
 // or pin in each one's reason.
 func (g *protection) addMissingParts(d *decision, parts []mixturePart) []mixturePart {
-	for i, p := range g.slices {
+	for _, p := range g.slices {
 		var reason *space.Reason
-		parts, reason = d.ensurePart(parts, p.Slice, g.target[i])
+		parts, reason = d.ensurePart(parts, p.Slice, p.prevalence)
 		reason.Protected = p.Share
 	}
 
@@ -119,7 +119,7 @@ func (d *decision) ensurePart(
 	reason := untestedReason("")
 	reason.Prevalence = prevalence
 	reason.Risk = d.risk(slice)
-	reason.Asked = true
+	reason.Asked = true // the user asked for the slice; no search found it
 
 	d.fillFromEvidence(reason, slice)
 	reason.Support = float64(reason.Rows)
@@ -135,12 +135,12 @@ func findPart(parts []mixturePart, slice space.Slice) int {
 	return slices.IndexFunc(parts, func(b mixturePart) bool { return b.cell.Slice.Equal(slice) })
 }
 
-// shareOf returns a lower bound on a mixture's share of protected slice i: the slice's mass in the base, plus
-// every part that lies inside the slice.
-func (g *protection) shareOf(i int, parts []mixturePart, shares []float64) float64 {
-	total := shares[0] * g.base[i]
+// shareIn returns a lower bound on the slice's share of a mixture: its mass in the base, plus every part that lies
+// inside it.
+func (p protectedSlice) shareIn(parts []mixturePart, shares []float64) float64 {
+	total := shares[0] * p.baseMass
 	for j := 1; j < len(parts); j++ {
-		if parts[j].cell.Within(g.slices[i].Slice) {
+		if parts[j].cell.Within(p.Slice) {
 			total += shares[j]
 		}
 	}
@@ -149,8 +149,8 @@ func (g *protection) shareOf(i int, parts []mixturePart, shares []float64) float
 
 // satisfied reports whether a mixture has enough of every protected slice.
 func (g *protection) satisfied(parts []mixturePart, shares []float64) bool {
-	for i, p := range g.slices {
-		if g.shareOf(i, parts, shares) < p.Share {
+	for _, p := range g.slices {
+		if p.shareIn(parts, shares) < p.Share {
 			return false
 		}
 	}
@@ -171,7 +171,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	pinned, _ := g.reservedShares()
 	free := 1 - pinned // the total share that can shrink
 	for i := range parts {
-		if len(parts[i].rows) > 0 { // a coverage or replay part, which lists what it draws
+		if isCoverageOrReplay := len(parts[i].rows) > 0; isCoverageOrReplay {
 			free -= shares[i]
 		}
 	}
@@ -182,7 +182,7 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 	adjusted := make([]float64, len(shares))
 	for i := range shares {
 		adjusted[i] = shares[i]
-		if i == 0 || !g.hasFixedShare(&parts[i]) {
+		if isBase := i == 0; isBase || !g.hasFixedShare(&parts[i]) {
 			adjusted[i] *= 1 - taken/free
 		}
 	}
@@ -195,6 +195,10 @@ func (g *protection) enforce(parts []mixturePart, shares []float64) []float64 {
 
 // topUps returns the share to add to each protected slice's own part, and their sum, which is taken from the parts
 // that may shrink. free is the total share of those parts. No top-up is smaller than space.MinShare, unless it is 0.
+//
+// Shrinking those parts also lowers what they contribute to the protected slices, so the share to take is a fixed
+// point: taken = totalDeficit(taken). For example, a slice needs 0.2 and has 0.1 of a mixture that is all base. Then
+// totalDeficit(taken) = 0.2 - (1-taken)·0.1, and the top-up is 1/9 rather than 0.1.
 func (g *protection) topUps(parts []mixturePart, shares []float64, free float64) ([]float64, float64) {
 	// Split each protected slice's present share into what pins provide, which stays, and the rest, which may shrink.
 	unpinnedShare := make([]float64, len(g.slices))
@@ -202,7 +206,7 @@ func (g *protection) topUps(parts []mixturePart, shares []float64, free float64)
 	maxDeficit := 0.0
 	for i, p := range g.slices {
 		pinnedShare[i] = g.pinnedIn(p.Slice)
-		unpinnedShare[i] = g.shareOf(i, parts, shares) - pinnedShare[i]
+		unpinnedShare[i] = p.shareIn(parts, shares) - pinnedShare[i]
 		if p.Share > pinnedShare[i] {
 			maxDeficit += max(p.Share-pinnedShare[i], space.MinShare)
 		}
@@ -213,11 +217,11 @@ func (g *protection) topUps(parts []mixturePart, shares []float64, free float64)
 	topUp := make([]float64, len(g.slices))
 	totalDeficit := func(taken float64) float64 {
 		sum := 0.0
-		for at, i := range g.order {
+		for at, i := range g.narrowFirst {
 			deficit := g.slices[i].Share - pinnedShare[i] - (1-taken/free)*unpinnedShare[i]
 
 			// The top-ups of narrower slices, which come earlier in the order, count for this slice too.
-			for _, j := range g.order[:at] {
+			for _, j := range g.narrowFirst[:at] {
 				if g.slices[j].Slice.Within(g.slices[i].Slice) {
 					deficit -= topUp[j]
 				}
@@ -233,9 +237,7 @@ func (g *protection) topUps(parts []mixturePart, shares []float64, free float64)
 		return sum
 	}
 
-	// Shrinking the other parts also lowers their contribution to protected slices, so bisection finds the share to
-	// take. The deficit never exceeds the sum of the protected shares. Bisection ends on the side where enough is
-	// taken.
+	// Bisect for the fixed point. Taking high always suffices: totalDeficit(high) <= high.
 	low := 0.0
 	high := maxDeficit
 	for range 60 {
@@ -261,7 +263,7 @@ func (g *protection) enforceInPlace(parts []mixturePart) []mixturePart {
 // reservedShares returns the total share of the pins, and the most that protected slices may need in addition.
 func (g *protection) reservedShares() (pinned, protectedDeficit float64) {
 	return lists.SumOf(g.pins, func(p pinnedSlice) float64 { return p.Share }),
-		lists.SumOf(g.slices, func(p space.Protected) float64 { return max(0, p.Share-g.pinnedIn(p.Slice)) })
+		lists.SumOf(g.slices, func(p protectedSlice) float64 { return max(0, p.Share-g.pinnedIn(p.Slice)) })
 }
 
 // pinnedIn is the share of the pins that lie inside a slice.
@@ -283,11 +285,11 @@ func (g *protection) hasFixedShare(part *mixturePart) bool {
 // notes returns a note for each protected slice that needs no component of its own.
 func (g *protection) notes(parts []mixturePart, shares []float64) []string {
 	var notes []string
-	for i, p := range g.slices {
+	for _, p := range g.slices {
 		if findPart(parts, p.Slice) < 0 {
 			notes = append(notes, fmt.Sprintf(
 				"%s is protected, and has %s of the mixture without a component of its own; at least %s is asked for.",
-				g.space.Describe(p.Slice), display.Percent(g.shareOf(i, parts, shares)), display.Percent(p.Share)))
+				g.space.Describe(p.Slice), display.Percent(p.shareIn(parts, shares)), display.Percent(p.Share)))
 		}
 	}
 	return notes

@@ -113,7 +113,7 @@ func (d *decision) replayable(mixture []mixturePart) (failures []failure, count 
 			}
 
 			_, weightedFailures, _ := evidence.LineSums(e, i)
-			failures = append(failures, failure{e, i, weightedFailures * objective.learned.Importance})
+			failures = append(failures, failure{e, i, weightedFailures * objective.definition.Importance})
 			count += evidence.SeveritySum(e, i)
 		}
 	}

@@ -58,11 +58,11 @@ func (d *decision) applySchedule(objectives []*learningObjective, boosts []mixtu
 
 	// The curriculum's tilt is the mean of the objectives' tilts, weighted by their importance.
 	desired.tilt = space.PerLevel[float64](d.space)
-	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.learned.Importance })
+	importance := lists.SumOf(objectives, func(l *learningObjective) float64 { return l.definition.Importance })
 	for _, objective := range objectives {
 		for f, levels := range objective.tilt(d.space, settings.Schedule == ScheduleProgress) {
 			for level, multiplier := range levels {
-				desired.tilt[f][level] += multiplier * objective.learned.Importance / importance
+				desired.tilt[f][level] += multiplier * objective.definition.Importance / importance
 			}
 		}
 	}

@@ -14,15 +14,21 @@ import (
 // newest model would fail on those samples (simulation_yield.go).
 
 // Simulation is a what-if comparison of a candidate policy with the current or a past policy. Both decide
-// from the same evidence, round by round. Simulation makes no decisions itself: the caller passes the results
-// of Decide to Add.
+// from the same evidence, round by round. Simulation makes no decisions itself; a [Chain] for each policy does:
+//
+//	simulation := NewSimulation(s)
+//	for _, budget := range budgets {
+//		candidate, _ := candidateChain.Decide(views, budget)
+//		current, _ := currentChain.Decide(views, budget)
+//		simulation.Add(outcomes, made, candidate, current)
+//	}
 type Simulation struct {
 	Rounds []SimulatedRound
 
 	space    *space.Space
 	profiler *profiler
-	// candidate and current count the samples of all rounds by pairs of levels.
-	candidate, current []float64
+	// The pair counts are the samples of all rounds, by pairs of levels.
+	candidatePairCounts, currentPairCounts []float64
 }
 
 // SimulatedRound is one round that both policies decided.
@@ -54,7 +60,12 @@ type SimulatedYield struct {
 // NewSimulation returns a simulation without rounds.
 func NewSimulation(s *space.Space) *Simulation {
 	p := newProfiler(s)
-	return &Simulation{space: s, profiler: p, candidate: make([]float64, p.cells), current: make([]float64, p.cells)}
+	return &Simulation{
+		space:               s,
+		profiler:            p,
+		candidatePairCounts: make([]float64, p.cells),
+		currentPairCounts:   make([]float64, p.cells),
+	}
 }
 
 // Add compares the two policies' decisions for one round, made from the same evidence. outcomes is that
@@ -62,19 +73,17 @@ func NewSimulation(s *space.Space) *Simulation {
 // first round in each list is the one to compare. Each other one was decided from the evidence without one fold, for
 // cross-validation (see Chain). Add returns an *Error if a round does not fit the simulation's space.
 func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, current []*space.Round) error {
-	candidateSamplers, err := m.samplers(candidate)
+	candidateSampler, candidateHeldOut, err := m.samplers(candidate)
 	if err != nil {
 		return err
 	}
 
-	currentSamplers, err := m.samplers(current)
+	currentSampler, currentHeldOut, err := m.samplers(current)
 	if err != nil {
 		return err
 	}
 
 	// Profile both rounds from draws of their training samples.
-	candidateSampler := candidateSamplers[0]
-	currentSampler := currentSamplers[0]
 	candidateDraws, err := m.profiler.draw(candidateSampler)
 	if err != nil {
 		return err
@@ -93,17 +102,17 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 		Current:   m.profiler.profile(currentSampler, currentDraws, allSlices, made),
 	}
 	r.KL, r.Beyond = relativeEntropy(candidateDraws, candidateSampler, currentSampler)
-	m.profiler.addPairs(candidateDraws, m.candidate)
-	m.profiler.addPairs(currentDraws, m.current)
+	m.profiler.addPairs(candidateDraws, m.candidatePairCounts)
+	m.profiler.addPairs(currentDraws, m.currentPairCounts)
 
 	// Estimate the yields. Too little evidence is a result, not an error of the simulation.
 	if outcomes != nil {
 		for objective := range outcomes.pools { // a pool holds the outcomes of one learning objective
 			yield := SimulatedYield{From: objective, Rows: outcomes.pools[objective].rows}
-			yield.Candidate, yield.Refused = outcomes.Yield(objective, candidateSampler, candidateSamplers[1:]...)
+			yield.Candidate, yield.Refused = outcomes.Yield(objective, candidateSampler, candidateHeldOut...)
 			if yield.Refused == nil {
-				yield.Current, err = outcomes.Yield(objective, currentSampler, currentSamplers[1:]...)
-				if err == nil {
+				yield.Current, err = outcomes.Yield(objective, currentSampler, currentHeldOut...)
+				if err == nil { // otherwise the candidate's yield is reported alone
 					above := yield.Candidate.Above(yield.Current)
 					yield.Above = &above
 				}
@@ -116,20 +125,23 @@ func (m *Simulation) Add(outcomes *OffPolicy, made []evidence.Made, candidate, c
 	return nil
 }
 
-// samplers returns a sampler for each round.
-func (m *Simulation) samplers(rounds []*space.Round) (out []*space.Sampler, err error) {
+// samplers returns the samplers of a result of Chain.Decide: that of the round decided from the full evidence, and
+// those of the rounds decided with a fold held out.
+func (m *Simulation) samplers(rounds []*space.Round) (full *space.Sampler, heldOut []*space.Sampler, err error) {
+	var all []*space.Sampler
 	for _, r := range rounds {
 		s, err := space.NewSampler(m.space, r)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		out = append(out, s)
+		all = append(all, s)
 	}
-	return out, nil
+	return all[0], all[1:], nil
 }
 
 // Chain runs a policy for consecutive rounds, deciding each round once per view of the evidence.
-// A view is the whole evidence or, for cross-validation, the evidence without one fold.
+// View 0 is the whole evidence, and each further view is the evidence without one fold, for cross-validation. (These
+// are not the SQL views of the catalogue.) Lists of rounds are in the same order.
 type Chain struct {
 	Space  *space.Space
 	Policy *Policy
@@ -151,19 +163,7 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 			policy.MinimumRows = max(1, policy.MinimumRows*(folds-1)/folds)
 		}
 
-		var last *space.Round
-		if len(c.Last) > 0 {
-			last = c.Last[0]
-			if i < len(c.Last) {
-				last = c.Last[i]
-			}
-			// The previous round may have been decided from the whole evidence or from this view. Neither is new
-			// evidence.
-			last = asPrevious(last, c.Policy.evidenceFor(views[0]))
-			last = asPrevious(last, e)
-		}
-
-		r, err := Decide(c.Space, &policy, last, e, b, c.Seed)
+		r, err := Decide(c.Space, &policy, c.previousRound(i, views[0], e), e, b, c.Seed)
 		if err != nil {
 			return nil, err
 		}
@@ -174,17 +174,33 @@ func (c *Chain) Decide(views []*evidence.Evidence, b space.Budget) ([]*space.Rou
 	return rounds, nil
 }
 
+// previousRound returns the round from which a view continues, or nil. e is the view's evidence, as the policy sees it.
+//
+// A simulation reuses its evidence, so the previous round may have been decided from the whole evidence or from e.
+// Damping would then find that the slices have not improved, and lower their shares. So they are marked as checked.
+func (c *Chain) previousRound(view int, whole, e *evidence.Evidence) *space.Round {
+	if len(c.Last) == 0 {
+		return nil
+	}
+	last := c.Last[0]
+	if view < len(c.Last) {
+		last = c.Last[view]
+	}
+	last = markCheckedIfDecidedFrom(last, c.Policy.evidenceFor(whole))
+	return markCheckedIfDecidedFrom(last, e)
+}
+
 // Pairs counts pairs of levels over all rounds, the candidate's and the current
 // policy's. ok is false if the space has too many pairs to count.
 func (m *Simulation) Pairs() (candidate, current Pairs, ok bool, err error) {
 	if m.profiler.pairs == nil {
 		return candidate, current, false, nil
 	}
-	possible, err := m.profiler.possible(m.candidate, m.current)
+	possible, err := m.profiler.possible(m.candidatePairCounts, m.currentPairCounts)
 	if err != nil {
 		return candidate, current, false, err
 	}
-	return countPairs(possible, m.candidate), countPairs(possible, m.current), true, nil
+	return countPairs(possible, m.candidatePairCounts), countPairs(possible, m.currentPairCounts), true, nil
 }
 
 // Total sums the profiles of all rounds: samples, seconds, effective sizes and per-slice quotas. Shares are
@@ -237,10 +253,9 @@ func addTable(dst, src [][]float64) [][]float64 {
 	return dst
 }
 
-// asPrevious prepares r to serve as the previous round of a decision made from e. If r was itself decided
-// from e, there is no new evidence, so damping must not check its slices again. Damping lowers the share of a slice
-// whose samples bring no progress. Setting Judged to Samples marks all of a slice's samples as already assessed.
-func asPrevious(r *space.Round, e *evidence.Evidence) *space.Round {
+// markCheckedIfDecidedFrom returns r or, if r was decided from e, a copy in which damping has checked all samples of
+// every slice.
+func markCheckedIfDecidedFrom(r *space.Round, e *evidence.Evidence) *space.Round {
 	if e == nil || e.Len() == 0 || r.Evidence != e.Digest() {
 		return r
 	}

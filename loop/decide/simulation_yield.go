@@ -17,11 +17,11 @@ import (
 // This file estimates a mixture's yield, the rate at which the newest model would fail on its samples, from outcomes
 // of other samples (see OffPolicy). It works in four steps:
 //
-//  1. estimate weights each row of evidence for each part of the mixture by w = q_k/p: the part's density at the row's
+//  1. estimate weights each row of evidence for each part of the mixture by w = q_j/p: the part's density at the row's
 //     scenario, divided by the density that the rows were drawn from. A part's rate is its weighted mean.
 //  2. computeInfluences finds how much each row, or group of correlated rows, moves those rates. That gives variances.
 //  3. estimateOptimism measures by cross-validation the bias from choosing and evaluating slices on the same rows.
-//  4. combine merges the parts' confidence intervals into one.
+//  4. intervalAbove merges the parts' confidence intervals into one.
 //
 // "Yield" always means this failure rate. A yieldPool holds the rows of one objective, divided into folds for the
 // cross-validation. Each of its lines has n rows and k failures, and group -1 if its rows are independent. A yieldPart
@@ -64,18 +64,19 @@ type SliceYield struct {
 	Rate      *evidence.Interval
 	Effective float64
 
-	// rate is the estimate even when Rate is nil, and variance is its variance.
-	rate     evidence.Interval
+	// rawRate is the estimate even when it is too uncertain to report as Rate, and variance is its variance.
+	rawRate  evidence.Interval
 	variance float64
 }
 
 // Yield estimates the failure rate of a training mixture's samples for the objective Learned[from]. If the
-// mixture was decided from the same rows, heldOut has the mixtures decided with each fold held out. Yield
+// mixture was decided from the same rows, heldOut has the mixtures decided with each fold held out; with any other
+// number of them than o.Folds, the rate is not corrected for optimism. Yield
 // returns an *Error if the rows are insufficient for a reliable interval.
 //
-// Each slice of the mixture has its own self-normalised estimate, Σ(w·error)/Σw with w = q_k/p, and the total is
+// Each slice of the mixture has its own self-normalised estimate, Σ(w·error)/Σw with w = q_j/p, and the total is
 // their sum weighted by share. This stratification removes the noise in how much weight falls into each
-// slice. The variance is a jackknife estimate over rows and groups, and combine computes the interval.
+// slice. The variance is a jackknife estimate over rows and groups.
 func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sampler) (*Yield, error) {
 	// The estimate uses all rows: the same mixture is evaluated on every fold.
 	pool := &o.pools[from]
@@ -88,20 +89,24 @@ func (o *OffPolicy) Yield(from int, mixture *space.Sampler, heldOut ...*space.Sa
 		y.estimateOptimism(heldOut)
 	}
 
-	// Subtracting an empty Yield gives y's own interval.
-	y.Rate = y.combine(&Yield{}, y.uncorrected-y.Optimism)
+	exactlyZero := &Yield{} // has no parts and no variance
+	y.Rate = y.intervalAbove(exactlyZero, y.uncorrected-y.Optimism)
 
 	// So far the parts without rows count as never failing. Their true rate could be anywhere from 0 to 1, so the upper
 	// limit grows by their share. The expected rate assumes that they fail like the other parts.
-	coveredShare := y.coveredShare()
+	shareWithRows := y.shareWithRows()
 	y.Rate.Lower = max(0, y.Rate.Lower)
-	y.Rate.Expected = min(1, max(0, y.Rate.Expected)/coveredShare)
-	y.Rate.Upper = min(1, y.Rate.Upper+1-coveredShare)
+	y.Rate.Expected = min(1, max(0, y.Rate.Expected)/shareWithRows)
+	y.Rate.Upper = min(1, y.Rate.Upper+1-shareWithRows)
 	return y, nil
 }
 
-// estimate returns the mean yield of several mixtures, each evaluated on its own fold. Folds whose mixture is
-// nil are skipped.
+// estimate returns the mean yield of several mixtures, where mixtures[f] is evaluated on the rows of fold f. Folds
+// whose mixture is nil are skipped. With three folds, it is used in these ways:
+//
+//	[m, m, m]      m on all rows
+//	[h0, h1, h2]   each mixture on the fold that was held out when it was decided
+//	[nil, h0, h0]  h0 on the rows that it was decided from
 func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 	y := &Yield{pool: p}
 	parts := yieldParts(mixtures, p.groups)
@@ -155,12 +160,11 @@ func (p *yieldPool) estimate(mixtures []*space.Sampler) *Yield {
 		}
 
 		if part.weight > 0 {
-			out.rate = evidence.IntervalFromVariance(part.rate(), part.variance, out.Effective)
+			out.rawRate = evidence.IntervalFromVariance(part.rate(), part.variance, out.Effective)
 			y.uncorrected += part.share * part.rate()
 		}
 		if out.Effective >= minEffectiveSliceRows {
-			rate := out.rate
-			out.Rate = &rate
+			out.Rate = new(out.rawRate)
 		}
 		y.Slices = append(y.Slices, out)
 	}
@@ -200,15 +204,15 @@ func (y *Yield) addInfluences(other *Yield, scale float64) {
 	}
 }
 
-// coveredShare returns the share of the mixture for which there are any rows.
-func (y *Yield) coveredShare() float64 {
-	coveredShare := 0.0
+// shareWithRows returns the share of the mixture for which there are any rows.
+func (y *Yield) shareWithRows() float64 {
+	share := 0.0
 	for i := range y.Slices {
 		if y.Slices[i].Effective > 0 {
-			coveredShare += y.Slices[i].Share
+			share += y.Slices[i].Share
 		}
 	}
-	return min(1, coveredShare)
+	return min(1, share)
 }
 
 const (
@@ -240,7 +244,7 @@ func (y *Yield) checkEvidence() error {
 		worstName = y.space.Describe(worst.Slice)
 	}
 
-	switch unseen := 1 - y.coveredShare(); {
+	switch unseen := 1 - y.shareWithRows(); {
 	case unseen > maxUnseenShare:
 		return invalid.Errorf(field, "no rows cover %s of the mixture, for example %s",
 			display.Percent(unseen), worstName).
@@ -259,7 +263,9 @@ func (y *Yield) checkEvidence() error {
 }
 
 // computeInfluences computes the influence of every row and group on the rates: how much a rate would change without
-// it. The variance of a rate is the sum of the squared influences. Rows of a group are summed before squaring.
+// it. A row's influence is weight·residual, divided by the part's weight without that row or its group (see
+// simulation_yield_part.go). The variance of a rate is the sum of the squared influences. Rows of a group are summed
+// before squaring.
 func (y *Yield) computeInfluences(parts []yieldPart) {
 	lines := y.pool.lines
 	y.failInfluence = make([]float64, len(lines))
@@ -303,25 +309,27 @@ func (y *Yield) computeInfluences(parts []yieldPart) {
 // rows. Their errors are then correlated, so the interval is narrower than the two separate intervals
 // suggest.
 func (y *Yield) Above(other *Yield) evidence.Interval {
-	return y.combine(other, y.Rate.Expected-other.Rate.Expected)
+	return y.intervalAbove(other, y.Rate.Expected-other.Rate.Expected)
 }
 
-// combine returns the interval of a weighted sum Σ a_k r_k of slice rates, or of the difference of two such
-// sums, from the intervals of the r_k. Each limit's distance from the estimate is the root sum of squares of
-// the slices' distances (method of variance estimates recovery, MOVER: Zou and Donner 2008). This preserves
-// their asymmetry, which matters when a slice with few rows always or never fails. The covariance of the
-// rates is added, as is half of the optimism, which is itself only an estimate.
+// intervalAbove returns the confidence interval of y's rate minus other's, placed around expected.
 //
-// The interval is placed around expected.
-func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
+// That difference is a weighted sum Σ a_j r_j of the parts' rates. Each limit's distance from the estimate is
+//
+//	sqrt(Σ (a_j·d_j)² + z²·(covariance + (optimism/2)²))
+//
+// where d_j is the distance from r_j to its own limit (method of variance estimates recovery, MOVER: Zou and Donner
+// 2008). This preserves the asymmetry of the parts' intervals, which matters when a slice with few rows always or never
+// fails. The optimism is itself only an estimate, so half of it is treated as a standard error.
+func (y *Yield) intervalAbove(other *Yield, expected float64) evidence.Interval {
 	// add accumulates one part: its squared distances to its limits, and its variance. A negative share subtracts the
 	// part, which swaps its limits.
 	squaresBelow := 0.0
 	squaresAbove := 0.0
 	ownVariance := 0.0
 	add := func(part *SliceYield, share float64) {
-		below := share * (part.rate.Expected - part.rate.Lower)
-		above := share * (part.rate.Upper - part.rate.Expected)
+		below := share * (part.rawRate.Expected - part.rawRate.Lower)
+		above := share * (part.rawRate.Upper - part.rawRate.Expected)
 		if share < 0 {
 			below, above = above, below
 		}
@@ -347,7 +355,7 @@ func (y *Yield) combine(other *Yield, expected float64) evidence.Interval {
 	}
 
 	// The total variance minus the parts' own variances leaves their covariance.
-	z := statistics.StudentQuantile(math.Inf(1)) // the normal quantile
+	z := statistics.StudentQuantile(math.Inf(1)) // 1.96, the normal quantile of a 95 % interval
 	halfOptimism := (y.Optimism - other.Optimism) / 2
 	covarianceTerm := z * z * (y.variance(other) + halfOptimism*halfOptimism - ownVariance)
 	return evidence.Interval{

@@ -41,7 +41,7 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		mixtures, err := NewSimulation(s).samplers(rounds)
+		full, heldOut, err := NewSimulation(s).samplers(rounds)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -50,11 +50,11 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		y, err := o.Yield(0, mixtures[0], mixtures[1:]...)
+		y, err := o.Yield(0, full, heldOut...)
 		if err != nil {
 			t.Fatal(err)
 		}
-		plain, err := o.Yield(0, mixtures[0])
+		plain, err := o.Yield(0, full)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestYieldOfWhatTheRowsChose(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		truth := expect(s, mixtures[0].Density, g.fails)
+		truth := expect(s, full.Density, g.fails)
 		before := expect(s, g.made.Density, g.fails)
 		count := func(in *float64, of evidence.Interval, truth float64) {
 			if of.Lower <= truth && truth <= of.Upper {

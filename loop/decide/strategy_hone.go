@@ -29,6 +29,7 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 	}
 
 	objectives := d.objectives()
+	d.setFailureRate(objectives)
 	searched := d.searchable(objectives)
 	if len(searched) == 0 {
 		return proposal{}, nil
@@ -49,16 +50,24 @@ func (honeStrategy) propose(d *decision) (proposal, error) {
 	return d.applySchedule(searched, boosts), nil
 }
 
-// searchable lists the objectives that have the policy's minimum number of rows. It also sets the round's
-// failure rate, averaged over all objectives.
-func (d *decision) searchable(objectives []*learningObjective) []*learningObjective {
-	var out []*learningObjective
+// setFailureRate sets the round's failure rate to the mean over the objectives with evidence, weighted by importance.
+func (d *decision) setFailureRate(objectives []*learningObjective) {
 	totalImportance := 0.0
 	for _, objective := range objectives {
 		if objective.evidence.Len() > 0 {
-			totalImportance += objective.learned.Importance
-			d.round.FailureRate += objective.learned.Importance * objective.overallRate
+			totalImportance += objective.definition.Importance
+			d.round.FailureRate += objective.definition.Importance * objective.overallRate
 		}
+	}
+	if totalImportance > 0 {
+		d.round.FailureRate /= totalImportance
+	}
+}
+
+// searchable lists the objectives that have the policy's minimum number of rows, and adds notes about the others.
+func (d *decision) searchable(objectives []*learningObjective) []*learningObjective {
+	var out []*learningObjective
+	for _, objective := range objectives {
 		if objective.newestRows >= int64(d.policy.MinimumRows) {
 			out = append(out, objective)
 			continue
@@ -75,13 +84,9 @@ func (d *decision) searchable(objectives []*learningObjective) []*learningObject
 		default:
 			d.note("The newest model has %d rows of evidence, fewer than the policy's minimum of %d: nothing was searched, and the round moves towards the base.",
 				objective.newestRows, d.policy.MinimumRows)
-
 		}
 	}
 
-	if totalImportance > 0 {
-		d.round.FailureRate /= totalImportance
-	}
 	if len(out) > 1 {
 		d.note("%s", describeObjectives(out))
 	}
@@ -94,8 +99,8 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 	targetRate := 0.0
 	totalImportance := 0.0
 	for _, objective := range objectives {
-		targetRate += objective.learned.Importance * objective.targetRate
-		totalImportance += objective.learned.Importance
+		targetRate += objective.definition.Importance * objective.targetRate
+		totalImportance += objective.definition.Importance
 	}
 	targetRate /= totalImportance
 
@@ -104,23 +109,11 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 		return nil, err
 	}
 
-	total := lists.SumOf(boosts, func(b mixturePart) float64 { return b.reason.Value })
-
-	// The slices divide their total share in proportion to their values v. That total is at most Σv/(Σv + targetRate),
-	// so a small excess of failures takes little from the base. With a Prevalence of 1, only the worst slices count and
-	// not the mean rate, so they always get all of Shares.Boosted.
-	share := func(value, total float64) float64 {
-		boosted := d.policy.Shares.Boosted
-		if d.policy.Shares.Prevalence < 1 {
-			boosted = min(boosted, total/(total+targetRate))
-		}
-		return boosted * value / total
-	}
-
 	// Cap each share, and drop those that are too small.
+	totalValue := lists.SumOf(boosts, func(b mixturePart) float64 { return b.reason.Value })
 	kept := boosts[:0]
 	for _, b := range boosts {
-		b.share = share(b.reason.Value, total)
+		b.share = d.boostShare(b.reason.Value, totalValue, targetRate)
 		if maxShare := d.policy.Shares.Cap * b.reason.Damping; b.share > maxShare {
 			b.share = maxShare
 			b.reason.Capped = true
@@ -136,13 +129,30 @@ func (d *decision) boosts(objectives []*learningObjective) ([]mixturePart, error
 
 	// Add the small parts that keep exploring quarantined slices, and scale all shares down if they now exceed the
 	// policy's total.
-	trickles, err := d.trickleParts(objectives, func(value float64) float64 { return share(value, total+value) })
+	shareIfAlsoBoosted := func(value float64) float64 { return d.boostShare(value, totalValue+value, targetRate) }
+	trickles, err := d.trickleParts(objectives, shareIfAlsoBoosted)
+	if err != nil {
+		return nil, err
+	}
 	kept = append(kept, trickles...)
 	totalShare := lists.Sum(shares(kept))
 	for i := range kept {
 		kept[i].share *= min(1, d.policy.Shares.Boosted/max(totalShare, space.MinShare))
 	}
-	return kept, err
+	return kept, nil
+}
+
+// boostShare returns the share of a slice before capping. The slices divide their total share in proportion to their
+// values. That total is at most totalValue/(totalValue + targetRate), so a small excess of failures takes little from
+// the base: values of 0.015 and 0.005 at a target rate of 0.08 get at most 0.15 and 0.05.
+//
+// With a Prevalence of 1, only the worst slices count and not the mean rate, so they always get all of Shares.Boosted.
+func (d *decision) boostShare(value, totalValue, targetRate float64) float64 {
+	boosted := d.policy.Shares.Boosted
+	if d.policy.Shares.Prevalence < 1 {
+		boosted = min(boosted, totalValue/(totalValue+targetRate))
+	}
+	return boosted * value / totalValue
 }
 
 // searchObjectives searches each objective separately and merges equal slices. A slice's value is the mean of its
@@ -154,24 +164,9 @@ func (d *decision) searchObjectives(objectives []*learningObjective, totalImport
 	var topContribution []float64 // per boost, the largest contribution of a single objective
 	var suspected []suspect
 	for _, objective := range objectives {
-		counts := d.countSlices(objective.evidence)
-		if counts.Settings.Order < d.policy.Search.Order {
-			d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
-				counts.Settings.Order, d.policy.Search.Order)
-		}
-
-		// Find the failing slices, and add those that the last round's probes confirm. Both are removed from counts, so
-		// the suspects are found among the remaining rows.
-		found := d.findFailing(counts)
-		for _, cell := range d.confirmProbed(objective) {
-			if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return cell.Within(f.Slice) }) {
-				found = append(found, cell)
-				counts.Remove(cell.Slice)
-			}
-		}
-
-		suspected = append(suspected, findSuspects(counts, objective, found)...)
-		found, err := d.twinTest(objective, found)
+		found, suspects := d.searchObjective(objective)
+		suspected = append(suspected, suspects...)
+		found, err := d.dropUnreproduced(objective, found)
 		if err != nil {
 			return nil, err
 		}
@@ -187,7 +182,7 @@ func (d *decision) searchObjectives(objectives []*learningObjective, totalImport
 				continue
 			}
 
-			contribution := boost.reason.Value * objective.learned.Importance / totalImportance
+			contribution := boost.reason.Value * objective.definition.Importance / totalImportance
 			boost.reason.Value = contribution
 			if len(objectives) > 1 {
 				boost.reason.LearnedFrom = []string{objective.name()}
@@ -216,6 +211,25 @@ func (d *decision) searchObjectives(objectives []*learningObjective, totalImport
 	return boosts, d.chooseProbes(suspected)
 }
 
+// searchObjective returns an objective's failing slices, including those that the last round's probes confirm, and the
+// suspects among the rows outside them.
+func (d *decision) searchObjective(objective *learningObjective) ([]evidence.Cell, []suspect) {
+	counts := d.countSlices(objective.evidence)
+	if counts.Settings.Order < d.policy.Search.Order {
+		d.note("Slices of up to %d predicates were searched for, not the policy's %d: there are too many factors and rows for more.",
+			counts.Settings.Order, d.policy.Search.Order)
+	}
+
+	found := d.findFailing(counts)
+	for _, cell := range d.confirmProbed(objective) {
+		if !slices.ContainsFunc(found, func(f evidence.Cell) bool { return cell.Within(f.Slice) }) {
+			found = append(found, cell)
+			counts.Remove(cell.Slice)
+		}
+	}
+	return found, findSuspects(counts, objective, found)
+}
+
 // countSlices counts the rows and failures of every slice that the policy's search may test.
 func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
 	lines := evidence.NewWeightedLines(e, d.policy.Memory, d.policy.Window)
@@ -227,16 +241,17 @@ func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
 func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	for _, entry := range d.round.Memory.Slices {
 		if entry.Quarantined {
-			counts.Remove(entry.Slice, d.improvingInside(entry.Slice)...)
+			exceptions := d.improvingInside(entry.Slice)
+			counts.Remove(entry.Slice, exceptions...)
 		} else {
 			counts.Remembered = append(counts.Remembered, entry.Slice)
 		}
 	}
 
-	// Cover is the search itself. Rounds of earlier revisions must replay with the search that decided them.
+	// Widens makes a search of grouped rows prefer a wider slice. Rounds of earlier revisions must replay without it.
 	counts.Widens = d.budget.Revision >= space.MainEffects
-	found := counts.Cover(nil, nil)
-	for i := range found { // convert to effective counts, which allow for groups
+	found := counts.Cover(nil, nil) // the slice search
+	for i := range found {          // convert to effective counts, which allow for groups
 		c := &found[i]
 		c.K = c.K * c.Effective / c.N
 		c.N = c.Effective
@@ -269,7 +284,7 @@ func (d *decision) trickleParts(
 	var out []mixturePart
 	for i := range d.round.Memory.Slices {
 		entry := &d.round.Memory.Slices[i]
-		if !entry.Quarantined || entry.Until == 0 {
+		if !inTemporaryQuarantine(entry) {
 			continue
 		}
 
@@ -282,8 +297,8 @@ func (d *decision) trickleParts(
 		now := objective.count(entry.Slice, nil)
 		cell := evidence.Cell{
 			Slice: entry.Slice,
-			N:     now.n,
-			K:     now.k,
+			N:     now.allVersions.rows,
+			K:     now.allVersions.failures,
 			P:     1,
 			Q:     1,
 		}

@@ -16,8 +16,15 @@ import (
 
 // This file fits a round's tilt: odds that multiply the shares of levels in the base, so that levels whose samples
 // scored high are drawn more often. fitTilt regresses the ranks of the sample scores on the factors, provided that they
-// pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds. That rule serves only
-// campaigns without Budget.Accumulate; tilt_accumulation.go has the rule of the others.
+// pass a permutation test (scores.go), and exponentiate turns the fitted effects into odds. setTilt chooses the rule:
+//
+//	Policy                     Budget.Accumulate   Tilt
+//	has an objective           (any)               none
+//	strategy other than hone   (any)               none
+//	strategy hone              true                the previous round's odds plus a step: tilt_accumulation.go
+//	strategy hone              false               fitted afresh: this file
+//
+// New campaigns accumulate, if the cluster's version supports it. A campaign keeps the rule of its first round.
 //
 // A sample score is a model's estimate of how useful a training sample is. The strata are the levels of one factor,
 // typically the class. They keep their shares, and each may have its own odds for the other factors. A slice is
@@ -30,8 +37,8 @@ const (
 	// fullEffect is the standard deviation of the fitted ranks at which a tilt reaches full strength. Weaker
 	// effects, which become significant when there are many scores, tilt less.
 	fullEffect = .3
-	// maxLogOdds keeps a rare level with extreme scores from dominating the base. Factors whose log odds all
-	// stay below minLogOdds are not tilted.
+	// maxLogOdds keeps a rare level with extreme scores from dominating the base. A factor is not tilted if its log odds
+	// all lie within minLogOdds of their midpoint.
 	maxLogOdds = 4
 	minLogOdds = .05
 )
@@ -46,16 +53,18 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 		return nil
 	}
 
-	if d.budget.Accumulate && d.policy.Strategy == StrategyHone {
-		return d.accumulateTilt(bans, needed)
-	}
-	if len(d.evidence.Scores) == 0 {
+	if d.policy.Strategy != StrategyHone {
+		if len(d.evidence.Scores) > 0 {
+			d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.",
+				d.policy.Strategy, StrategyHone)
+		}
 		return nil
 	}
 
-	if d.policy.Strategy != StrategyHone {
-		d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.",
-			d.policy.Strategy, StrategyHone)
+	if d.budget.Accumulate {
+		return d.accumulateTilt(bans, needed)
+	}
+	if len(d.evidence.Scores) == 0 {
 		return nil
 	}
 
@@ -125,35 +134,32 @@ func (d *decision) noteScores(usesStale bool) {
 
 // scoresAreHarmful reports whether the model has become significantly worse on real examples
 // since rounds were tilted. The permutation test cannot tell useful scores from harmful
-// ones, such as scores with the wrong sign; only real outcomes can. consequence begins the note that says so.
+// ones, such as scores with the wrong sign; only real outcomes can.
+//
+// If so, it adds a note that begins with consequence. It also warns if the last tilted round did not help, or if there
+// are no real outcomes to tell.
 func (d *decision) scoresAreHarmful(consequence string) bool {
 	const minZ = 2    // standard errors
 	verified := false // whether any objective has real outcomes of the newest version
-	for _, l := range d.objectives() {
-		e := l.evidence
-
-		// version counts one model version's outcomes on real examples: n effective rows, with k failures.
-		version := func(age int) sliceEvidence {
-			return l.count(nil, func(i int) bool { return l.isReal(i) && int(e.Age[i]) == age })
-		}
-		now := version(0)
-		verified = verified || now.n > 0
+	for _, objective := range d.objectives() {
+		now := objective.countVersion(nil, 0, evidence.Real)
+		verified = verified || now.rows > 0
 
 		// Compare the newest model version with each earlier one, if any round has been tilted.
-		for age := 1; age < d.policy.Window && now.n > 0 && d.round.Memory.Tilted; age++ {
-			earlier := version(age)
-			if earlier.n == 0 {
+		for age := 1; age < d.policy.Window && now.rows > 0 && d.round.Memory.Tilted; age++ {
+			earlier := objective.countVersion(nil, age, evidence.Real)
+			if earlier.rows == 0 {
 				continue
 			}
 
-			earlierRate := earlier.k / earlier.n
-			newestRate := now.k / now.n
-			rows := earlier.n / math.Pow(d.policy.Memory, float64(age)) // without the discount
-			standardError := math.Sqrt(earlierRate*(1-earlierRate)/rows + newestRate*(1-newestRate)/now.n)
+			earlierRate := earlier.rate()
+			newestRate := now.rate()
+			rows := earlier.rows / math.Pow(d.policy.Memory, float64(age)) // without the discount
+			standardError := math.Sqrt(earlierRate*(1-earlierRate)/rows + newestRate*(1-newestRate)/now.rows)
 			if newestRate-earlierRate > minZ*standardError {
 				d.note("%s: on real examples an earlier model %s, and the newest, trained on tilted rounds, %s. "+
 					"The scores may be harmful: check that higher means more useful (hone.check_scores).",
-					consequence, l.failedText(earlierRate), l.failsText(newestRate))
+					consequence, objective.failedText(earlierRate), objective.failsText(newestRate))
 				return true
 			}
 
@@ -161,7 +167,7 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 			if age == 1 && newestRate >= earlierRate && d.previous.Tilt != nil {
 				d.note("The last tilted round did not help on real examples: the model %s before it, and %s now. "+
 					"Check that higher scores mean more useful (hone.check_scores).",
-					l.failedText(earlierRate), l.failsText(newestRate))
+					objective.failedText(earlierRate), objective.failsText(newestRate))
 			}
 		}
 	}
@@ -219,7 +225,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 
 	tilt.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
 
-	// Odds holds the fitted ranks until exponentiate converts them.
+	// terms[i] and effects[i] are the main effect of tiltable[i]. Odds holds effects until exponentiate converts them.
 	for i, f := range tiltable {
 		factor := space.TiltedFactor{Factor: f, Odds: [][]float64{effects[i]}}
 
@@ -280,12 +286,32 @@ func (d *decision) terms(ranked *rankedScores, factors []int) (terms []statistic
 	return terms, interactions
 }
 
-// exponentiate converts fitted ranks to odds, and drops factors with a negligible effect.
+// exponentiate converts the effects in a tilt to odds, in place, and drops factors with a negligible effect.
 func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
-	// Centre each row of effects on its mean in the base, and sum their variance, which sets the scale.
-	shares := d.space.Shares(d.round.Base)
-	variance := 0.0
+	variance := centreEffects(t.Factors, d.space.Shares(d.round.Base))
+	scale := tiltScale(variance)
+	target := d.space.Shares(d.round.Target)
 	for _, f := range t.Factors {
+		for stratum, row := range f.Odds {
+			for l := range row {
+				row[l] = math.Exp(max(-maxLogOdds, min(maxLogOdds, scale*row[l])))
+			}
+			capBannedOdds(row, target[f.Factor], isLevelBanned(t, &f, stratum, bans))
+			for l := range row {
+				row[l] = round4(row[l])
+			}
+		}
+	}
+
+	isUneven := func(odds []float64) bool { return math.Log(slices.Max(odds)/slices.Min(odds)) > 2*minLogOdds }
+	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
+		return !slices.ContainsFunc(f.Odds, isUneven)
+	})
+}
+
+// centreEffects subtracts from each row of effects its mean under the levels' shares, and returns their total variance.
+func centreEffects(factors []space.TiltedFactor, shares [][]float64) (variance float64) {
+	for _, f := range factors {
 		for _, row := range f.Odds {
 			mean := dot(shares[f.Factor], row)
 			for l := range row {
@@ -294,31 +320,15 @@ func (d *decision) exponentiate(t *space.Tilt, bans []space.Slice) {
 			}
 		}
 	}
-
-	// Convert each row to odds in place, and keep the factors whose odds differ noticeably between levels.
-	scale := tiltScale(variance)
-	target := d.space.Shares(d.round.Target)
-	t.Factors = slices.DeleteFunc(t.Factors, func(f space.TiltedFactor) bool {
-		hasEffect := false
-		for stratum, row := range f.Odds {
-			for l := range row {
-				row[l] = math.Exp(max(-maxLogOdds, min(maxLogOdds, scale*row[l])))
-			}
-			capBannedOdds(row, target[f.Factor], bannedLevels(t, &f, stratum, bans))
-			for l := range row {
-				row[l] = round4(row[l])
-			}
-			hasEffect = hasEffect || math.Log(slices.Max(row)/slices.Min(row)) > 2*minLogOdds
-		}
-		return !hasEffect
-	})
+	return variance
 }
 
 // tiltScale returns the factor that converts fitted ranks of the given variance to log odds.
 func tiltScale(variance float64) float64 { return tiltStrength / max(fullEffect, math.Sqrt(variance)) }
 
-// bannedLevels returns a test of whether a ban names a level of a tilted factor in a stratum.
-func bannedLevels(t *space.Tilt, f *space.TiltedFactor, stratum int, bans []space.Slice) func(level int) bool {
+// isLevelBanned returns a test of whether a ban names a level of a tilted factor in a stratum. A ban on fog ∧ night
+// names both levels: odds apply to a level as a whole, so raising either would raise the banned slice too.
+func isLevelBanned(t *space.Tilt, f *space.TiltedFactor, stratum int, bans []space.Slice) func(level int) bool {
 	return func(l int) bool {
 		return slices.ContainsFunc(bans, func(ban space.Slice) bool {
 			level := ban.Of(f.Factor)

@@ -150,7 +150,7 @@ func (d *decision) capBans(t *space.Tilt, bans []space.Slice) {
 		floor := t.Floor / float64(len(shares[f.Factor]))
 		aboveFloor := lists.Map(shares[f.Factor], func(share float64) float64 { return max(0, share-floor) })
 		for stratum, odds := range f.Odds {
-			capBannedOdds(odds, aboveFloor, bannedLevels(t, &f, stratum, bans))
+			capBannedOdds(odds, aboveFloor, isLevelBanned(t, &f, stratum, bans))
 		}
 	}
 }

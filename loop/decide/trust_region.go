@@ -13,8 +13,8 @@ import (
 // lists the parts of the previous and the proposed mixture together (union), and blends their shares as far as
 // Shares.TrustRegion allows (approach). divergence.go measures the distance between two mixtures.
 
-// mixture holds the shares of a list of parts, the base first, and the marginals of the curriculum part, if any.
-type mixture struct {
+// mixtureWeights holds the shares of a list of parts, the base first, and the marginals of the curriculum part, if any.
+type mixtureWeights struct {
 	shares     []float64
 	curriculum []space.Marginal
 }
@@ -32,14 +32,13 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 	protected := &d.protected
 	parts = protected.addMissingParts(d, parts)
 
-	// from is the previous mixture, over the same parts as to. It stays without a share of the base if there is no
-	// comparable previous round, and the trust region then does not apply.
-	to := mixture{shares(parts), curriculum}
-	from := mixture{shares: []float64{0}}
-
-	// The previous round is comparable if it made training samples, and its base has a marginal for each node (factor or
-	// hidden class) of the present space.
-	if d.previous != nil && d.previous.Quota(sample.Train) > 0 && len(d.previous.Base) == space.NumNodes(d.space) {
+	// from is the previous mixture, over the same parts as to. The previous round is comparable if it made training
+	// samples, and its base has a marginal for each node (factor or hidden class) of the present space.
+	var from mixtureWeights
+	to := mixtureWeights{shares(parts), curriculum}
+	hasPrevious := d.previous != nil && d.previous.Quota(sample.Train) > 0 &&
+		len(d.previous.Base) == space.NumNodes(d.space)
+	if hasPrevious {
 		parts, from, to, err = d.union(parts, curriculum)
 		if err != nil {
 			return nil, err
@@ -47,7 +46,9 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 	}
 
 	to.shares = protected.enforce(parts, to.shares)
-	if len(parts) > 1 && from.shares[0] > 0 {
+
+	// The trust region needs a previous mixture with a share of the base, and another part to move share to or from.
+	if hasPrevious && from.shares[0] > 0 && len(parts) > 1 {
 		// New pins, bans and protections take effect immediately, as changes to the base do.
 		from.shares = protected.enforce(parts, from.shares)
 		to, err = d.approach(parts, from, to, protected)
@@ -56,7 +57,7 @@ func (d *decision) step(desired proposal) ([]mixturePart, error) {
 		}
 	}
 
-	// Keep the parts that still have a share.
+	// No component may have less than space.MinShare. Dropping one can leave a protected slice short, so enforce again.
 	to.shares = protected.enforce(parts, dropTinyShares(to.shares))
 	var kept []mixturePart
 	for i := range parts {
@@ -78,8 +79,8 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 	// A policy's shares sum to at most 1, so boosts fit up to rounding error. The curriculum gets what the
 	// base and the boosts leave.
 	available := 1 - d.policy.Shares.Base
-	share := min(desired.curriculum, available-boosted)
-	if share >= d.policy.Shares.Smallest {
+	curriculumShare := min(desired.curriculum, available-boosted)
+	if curriculumShare >= d.policy.Shares.Smallest {
 		curriculum = space.ApplyTilt(d.space, d.round.Base, desired.tilt)
 
 		// The acceptance is the share of draws that satisfy the constraints.
@@ -96,7 +97,7 @@ func (d *decision) proposalParts(desired proposal) (parts []mixturePart, curricu
 
 	parts = []mixturePart{{over: space.OverBase, share: 1}}
 	if curriculum != nil {
-		parts = append(parts, mixturePart{over: space.OverCurriculum, share: share, reason: desired.reason})
+		parts = append(parts, mixturePart{over: space.OverCurriculum, share: curriculumShare, reason: desired.reason})
 	}
 
 	for _, b := range desired.boosts {
@@ -127,20 +128,22 @@ func shares(parts []mixturePart) []float64 {
 	return lists.Map(parts, func(b mixturePart) float64 { return b.share })
 }
 
-// approach moves from one mixture towards another as far as the trust region allows.
+// approach moves from one mixture towards another as far as the trust region allows, and records the step in the round.
 //
 // Shares blend linearly, so the divergence is convex in λ and at most λ·KL(to || from). That bound would
 // allow λ = limit/KL; bisection finds a λ several times larger. Blending a curriculum's marginals is not
 // linear, but bisection only returns a λ that it verified to be within the region.
-func (d *decision) approach(parts []mixturePart, from, to mixture, protected *protection) (mixture, error) {
+func (d *decision) approach(
+	parts []mixturePart, from, to mixtureWeights, protected *protection,
+) (mixtureWeights, error) {
 	estimator, err := d.newDivergence(parts, from, to)
 	if err != nil {
-		return mixture{}, err
+		return mixtureWeights{}, err
 	}
 
 	limit := d.policy.Shares.TrustRegion
-	blend := func(lambda float64) mixture {
-		m := mixture{shares: make([]float64, len(parts)), curriculum: to.curriculum}
+	blend := func(lambda float64) mixtureWeights {
+		m := mixtureWeights{shares: make([]float64, len(parts)), curriculum: to.curriculum}
 		for i := range m.shares {
 			fromShare := (1 - lambda) * from.shares[i]
 			toShare := lambda * to.shares[i]
@@ -154,40 +157,21 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 		return m
 	}
 
-	lambda := 1.0
-	fullStepKL, err := estimator.divergence(to)
+	lambda, err := estimator.largestStep(to, blend, limit)
 	if err != nil {
-		return mixture{}, err
-	}
-
-	// If the full step is too large, bisect for the largest one that is not.
-	if fullStepKL > limit {
-		low := 0.0
-		high := 1.0
-		for range 40 { // finds λ to within 2^-40
-			middle := (low + high) / 2
-			stepKL, err := estimator.divergence(blend(middle))
-			if err != nil {
-				return mixture{}, err
-			}
-			if stepKL <= limit {
-				low = middle
-			} else {
-				high = middle
-			}
-		}
-		lambda = low
+		return mixtureWeights{}, err
 	}
 
 	out := blend(lambda)
 	stepKL, err := estimator.divergence(out)
 	if err != nil {
-		return mixture{}, err
+		return mixtureWeights{}, err
 	}
 
 	// Parts that became too small go back to the base, unless that makes the step too
 	// large or takes samples from a protected slice. After a full step (λ = 1), the limit is not checked again.
-	dropped := mixture{slices.Clone(out.shares), out.curriculum}
+	// The part of a protected or pinned slice is spared, unless the destination has no share for it either.
+	dropped := mixtureWeights{slices.Clone(out.shares), out.curriculum}
 	for i := 1; i < len(parts); i++ {
 		droppable := to.shares[i] == 0 || !isProtectedOrPinned(parts[i].reason)
 		if droppable && dropped.shares[i] < d.policy.Shares.Smallest {
@@ -198,17 +182,43 @@ func (d *decision) approach(parts []mixturePart, from, to mixture, protected *pr
 
 	droppedKL, err := estimator.divergence(dropped)
 	if err != nil {
-		return mixture{}, err
+		return mixtureWeights{}, err
 	}
 	if (lambda == 1 || droppedKL <= limit) && protected.satisfied(parts, dropped.shares) {
 		out = dropped
 		stepKL = droppedKL
 	}
 
-	// Record the step in the round.
 	d.round.Step = lambda
 	d.round.KL = stepKL
 	return out, nil
+}
+
+// largestStep returns 1 if the divergence of to is within the limit, and otherwise the largest λ for which that of
+// blend(λ) is.
+func (estimator *mixtureDivergence) largestStep(
+	to mixtureWeights, blend func(lambda float64) mixtureWeights, limit float64,
+) (float64, error) {
+	fullStepKL, err := estimator.divergence(to)
+	if err != nil || !(fullStepKL > limit) {
+		return 1, err
+	}
+
+	low := 0.0
+	high := 1.0
+	for range 40 { // finds λ to within 2^-40
+		middle := (low + high) / 2
+		stepKL, err := estimator.divergence(blend(middle))
+		if err != nil {
+			return 0, err
+		}
+		if stepKL <= limit {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return low, nil
 }
 
 // fadingReason returns the reason of a previous component whose slice is no longer boosted. The slice keeps its
@@ -234,24 +244,21 @@ func (d *decision) fadingReason(c *space.Component) (*space.Reason, error) {
 // draw, are omitted.
 func (d *decision) union(
 	proposed []mixturePart, curriculum []space.Marginal,
-) (parts []mixturePart, from, to mixture, err error) {
+) (parts []mixturePart, from, to mixtureWeights, err error) {
 	parts = slices.Clone(proposed)
-	to = mixture{shares(parts), curriculum}
-	from = mixture{shares: make([]float64, len(parts))}
+	to = mixtureWeights{shares(parts), curriculum}
+	from = mixtureWeights{shares: make([]float64, len(parts))}
 	for i := range d.previous.Components {
 		c := &d.previous.Components[i]
 
-		// Replay and coverage parts are outside the trust region, so they get no part here.
-		if c.Domain == sample.Train && c.Replay { // its share was taken from the base
+		// Replay and coverage parts are outside the trust region, so they get no part here. Each share goes back to
+		// where it came from: replay's to the base, and coverage's to all parts, by the renormalisation below.
+		if c.Domain == sample.Train && c.Replay {
 			from.shares[0] += float64(c.Share) / space.Whole
 		}
 		if c.Domain != sample.Train || len(c.Cover) > 0 {
 			continue
 		}
-
-		at := slices.IndexFunc(parts, func(b mixturePart) bool {
-			return b.over == c.Over && b.cell.Slice.Equal(c.Slice)
-		})
 
 		// Carry the previous curriculum over to this round's base: recover its tilt, and apply that again.
 		if c.Over == space.OverCurriculum && from.curriculum == nil {
@@ -259,25 +266,28 @@ func (d *decision) union(
 				space.RecoverTilt(d.space, d.previous.Base, d.previous.Curriculum))
 			acceptance, err := d.feasibility.Acceptance(before)
 			if err != nil {
-				return nil, mixture{}, mixture{}, err
+				return nil, mixtureWeights{}, mixtureWeights{}, err
 			}
 			if acceptance < space.MinAcceptance {
 				continue
 			}
 
 			from.curriculum = before
-			if to.curriculum == nil {
+			if to.curriculum == nil { // the part fades out with unchanged marginals
 				to.curriculum = before
 			}
 		}
 
 		// A part that the proposal lacks is added with a share of 0 in it.
+		at := slices.IndexFunc(parts, func(b mixturePart) bool {
+			return b.over == c.Over && b.cell.Slice.Equal(c.Slice)
+		})
 		if at < 0 {
 			part := mixturePart{over: c.Over, cell: evidence.Cell{Slice: c.Slice}}
 			if c.Over == space.OverBase {
 				part.reason, err = d.fadingReason(c)
 				if err != nil {
-					return nil, mixture{}, mixture{}, err
+					return nil, mixtureWeights{}, mixtureWeights{}, err
 				}
 				if part.reason == nil {
 					continue

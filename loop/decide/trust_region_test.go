@@ -86,20 +86,20 @@ func TestDivergenceEqualsAnEnumeration(t *testing.T) {
 	tilting = append(tilting, mixturePart{over: space.OverCurriculum})
 	for name, test := range map[string]struct {
 		parts    []mixturePart
-		from, to mixture
+		from, to mixtureWeights
 	}{
-		"slices":           {slices, mixture{shares: []float64{.6, .3, .1, 0}}, mixture{shares: []float64{.4, .1, .2, .3}}},
-		"small step":       {slices, mixture{shares: []float64{.6, .3, .1, 0}}, mixture{shares: []float64{.58, .3, .12, 0}}},
-		"new curriculum":   {tilting, mixture{shares: []float64{.6, .3, .1, 0, 0}}, mixture{[]float64{.3, .1, .1, .2, .3}, light}},
-		"other curriculum": {tilting, mixture{[]float64{.3, 0, .1, 0, .6}, dark}, mixture{[]float64{.3, 0, .1, 0, .6}, light}},
-		"no curriculum":    {tilting, mixture{[]float64{.3, .1, .1, .2, .3}, dark}, mixture{shares: []float64{.6, .3, .1, 0, 0}}},
+		"slices":           {slices, mixtureWeights{shares: []float64{.6, .3, .1, 0}}, mixtureWeights{shares: []float64{.4, .1, .2, .3}}},
+		"small step":       {slices, mixtureWeights{shares: []float64{.6, .3, .1, 0}}, mixtureWeights{shares: []float64{.58, .3, .12, 0}}},
+		"new curriculum":   {tilting, mixtureWeights{shares: []float64{.6, .3, .1, 0, 0}}, mixtureWeights{[]float64{.3, .1, .1, .2, .3}, light}},
+		"other curriculum": {tilting, mixtureWeights{[]float64{.3, 0, .1, 0, .6}, dark}, mixtureWeights{[]float64{.3, 0, .1, 0, .6}, light}},
+		"no curriculum":    {tilting, mixtureWeights{[]float64{.3, .1, .1, .2, .3}, dark}, mixtureWeights{shares: []float64{.6, .3, .1, 0, 0}}},
 	} {
 		kl, err := d.newDivergence(test.parts, test.from, test.to)
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		round := func(m mixture) *space.Round {
+		round := func(m mixtureWeights) *space.Round {
 			r := *r
 			r.Components, r.Curriculum = nil, m.curriculum
 			thresholds := space.Quantise(m.shares)
@@ -132,7 +132,7 @@ func TestStepIsCertified(t *testing.T) {
 		parts[i].over = space.OverBase
 	}
 
-	from, to := mixture{shares: []float64{.8, .15, .05, 0}}, mixture{shares: []float64{.4, .05, .25, .3}}
+	from, to := mixtureWeights{shares: []float64{.8, .15, .05, 0}}, mixtureWeights{shares: []float64{.4, .05, .25, .3}}
 	r := &space.Round{Number: 1, Seed: 3, Base: space.BaseMarginals(s, .2), Target: space.TargetMarginals(s), Components: []space.Component{{}}}
 	d := decision{space: s, policy: p, round: r, feasibility: space.NewFeasibility(s)}
 	k, err := d.newDivergence(parts, from, to)
@@ -147,7 +147,7 @@ func TestStepIsCertified(t *testing.T) {
 
 	for _, part := range []float64{.9, .5, .1, .01} {
 		p.Shares.TrustRegion = part * all
-		certified := mixture{shares: make([]float64, len(parts))}
+		certified := mixtureWeights{shares: make([]float64, len(parts))}
 		for i := range parts {
 			certified.shares[i] = (1-part)*from.shares[i] + part*to.shares[i]
 		}

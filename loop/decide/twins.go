@@ -8,13 +8,18 @@ import (
 	"hone/loop/space"
 )
 
-// twinTest checks for a sim-to-real gap. It compares each slice that fails on real examples with its twin, the
+// dropUnreproduced checks for a sim-to-real gap. It compares each slice that fails on real examples with its twin, the
 // synthetic samples of the same slice, and returns the slices worth boosting: more samples cannot fix a failure
-// that the generator does not reproduce. Slices with too few synthetic rows are probed, and boosted meanwhile.
+// that the generator does not reproduce. It records the verdicts in the round, and requests probes of the twins.
 //
 // found holds the failing slices among all rows. Synthetic rows can mask a slice that fails on real rows, so
-// the real rows are also searched separately.
-func (d *decision) twinTest(objective *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
+// the real rows are also searched separately. A slice is kept as follows:
+//
+//	Verdict                   In found   Found on real rows only
+//	reproduced                kept       kept
+//	untested, or no verdict   kept       dropped
+//	not reproduced            dropped    dropped
+func (d *decision) dropUnreproduced(objective *learningObjective, found []evidence.Cell) ([]evidence.Cell, error) {
 	e := objective.evidence
 	// Rounds of earlier revisions must replay without the test, and it needs real rows.
 	if d.budget.Revision < space.RealExamples || !slices.Contains(e.Origin, evidence.Real) {
@@ -33,20 +38,20 @@ func (d *decision) twinTest(objective *learningObjective, found []evidence.Cell)
 	}
 
 	// Probes of twins are synthetic rows too, but the objective keeps them apart from its other evidence.
-	probes := learningObjective{evidence: objective.probes, correlation: objective.correlation}
-	probes.strata, probes.discount = evidence.Strata(objective.probes, d.policy.Memory, d.policy.Window)
+	probes := objective.ofProbes(d.policy.Memory, d.policy.Window)
 
-	overall := objective.count(nil, objective.isReal)
+	overall := objective.count(nil, objective.isReal).allVersions
 	var kept []evidence.Cell
 	for i, cell := range candidates {
-		onReal := objective.count(cell.Slice, objective.isReal)
-		twin, paired := d.pairTwins(objective, &probes, cell.Slice)
-
-		// The test applies only to a slice that has enough real rows, fails more on them than real rows do overall, and
-		// has either a twin or real rows of the newest version. Any other slice keeps the result of the main search.
 		foundByMainSearch := i < len(found)
-		tooFewRows := onReal.n < d.policy.Search.MinimumSupport || (!paired && onReal.rows == 0)
-		if tooFewRows || onReal.k/onReal.n <= overall.k/overall.n {
+		onReal := objective.count(cell.Slice, objective.isReal)
+		twin, paired := d.pairTwins(objective, probes, cell.Slice)
+
+		// Decide whether the slice gets a verdict at all.
+		tooFewRealRows := onReal.allVersions.rows < d.policy.Search.MinimumSupport
+		hasNewestRealRows := onReal.rows > 0
+		failsNoMoreThanOverall := onReal.allVersions.failures/onReal.allVersions.rows <= overall.failures/overall.rows
+		if tooFewRealRows || (!paired && !hasNewestRealRows) || failsNoMoreThanOverall {
 			if foundByMainSearch {
 				kept = append(kept, cell)
 			}
@@ -54,14 +59,14 @@ func (d *decision) twinTest(objective *learningObjective, found []evidence.Cell)
 		}
 
 		if !paired {
-			twin = d.compareTwins(onReal.n, onReal.k, 0, 0) // without synthetic rows, the verdict is TwinUntested
+			// Without synthetic rows, the verdict is TwinUntested.
+			twin = d.compareTwins(onReal.allVersions.rows, onReal.allVersions.failures, 0, 0)
 		}
 
 		twin.Slice = cell.Slice
 		twin.Of = objective.memoryName(d.objectives())
 		d.round.Twins = append(d.round.Twins, twin)
 
-		// A slice of the main search is kept unless its twin refutes it. Any other needs its twin's confirmation.
 		if twin.Verdict == space.TwinNotReproduced {
 			d.note("%s %s on real examples and %s on synthetic samples: the generator does not reproduce this failure, so the slice is not boosted.",
 				d.space.Describe(cell.Slice),
@@ -77,26 +82,21 @@ func (d *decision) twinTest(objective *learningObjective, found []evidence.Cell)
 // pairTwins compares a slice's real and synthetic rows of the model versions that have both.
 // Rows of different versions would show a gap wherever the model has learned in between. paired is false if no
 // version has both.
-func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t space.Twin, paired bool) {
+func (d *decision) pairTwins(objective, probes *learningObjective, slice space.Slice) (t space.Twin, paired bool) {
 	var realRows, realFailures, syntheticRows, syntheticFailures float64
 	for age := range d.policy.Window {
-		count := func(l *learningObjective, origin evidence.Origin) sliceEvidence {
-			return l.count(slice, func(i int) bool {
-				return int(l.evidence.Age[i]) == age && l.evidence.Origin[i] == origin
-			})
-		}
-		onReal := count(l, evidence.Real)
-		if onReal.n == 0 {
+		onReal := objective.countVersion(slice, age, evidence.Real)
+		if onReal.rows == 0 {
 			continue
 		}
 
-		regular := count(l, evidence.Synthetic)
-		probed := count(probes, evidence.Synthetic)
-		if regular.n+probed.n > 0 {
-			realRows += onReal.n
-			realFailures += onReal.k
-			syntheticRows = syntheticRows + regular.n + probed.n
-			syntheticFailures = syntheticFailures + regular.k + probed.k
+		regular := objective.countVersion(slice, age, evidence.Synthetic)
+		probed := probes.countVersion(slice, age, evidence.Synthetic)
+		if regular.rows+probed.rows > 0 {
+			realRows += onReal.rows
+			realFailures += onReal.failures
+			syntheticRows = syntheticRows + regular.rows + probed.rows
+			syntheticFailures = syntheticFailures + regular.failures + probed.failures
 		}
 	}
 
@@ -106,9 +106,15 @@ func (d *decision) pairTwins(l, probes *learningObjective, slice space.Slice) (t
 	return d.compareTwins(realRows, realFailures, syntheticRows, syntheticFailures), true
 }
 
+// countVersion counts a slice's rows of one model version and origin, discounted by the version's age.
+func (objective *learningObjective) countVersion(slice space.Slice, age int, origin evidence.Origin) effectiveCounts {
+	e := objective.evidence
+	return objective.count(slice, func(i int) bool { return int(e.Age[i]) == age && e.Origin[i] == origin }).allVersions
+}
+
 // compareTwins judges a slice by its real and synthetic rows and failures. The generator
 // does not reproduce the failure if synthetic samples fail at most half as often, and
-// significantly less.
+// significantly less. If they fail at most half as often but not significantly less, the twin stays untested.
 func (d *decision) compareTwins(realRows, realFailures, syntheticRows, syntheticFailures float64) space.Twin {
 	twin := space.Twin{
 		RealRows:      round4(realRows),
