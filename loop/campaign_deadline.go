@@ -141,6 +141,9 @@ func ParseSpan(text string) (time.Duration, error) {
 	if err == nil && more < 0 {
 		err = fmt.Errorf("%s is negative", rest)
 	}
+	if err == nil && span+more < 0 { // the sum has overflowed
+		err = strconv.ErrRange
+	}
 	return span + more, err
 }
 

@@ -47,3 +47,10 @@ func TestPriorities(t *testing.T) {
 		}
 	}
 }
+
+// Days and hours that each fit a Duration may overflow it together.
+func TestParseSpanRejectsOverflow(t *testing.T) {
+	if span, err := ParseSpan("4095d2562047h"); err == nil {
+		t.Errorf("got %v, want an error", span)
+	}
+}
