@@ -241,8 +241,7 @@ func (d *decision) countSlices(e *evidence.Evidence) *evidence.SliceCounts {
 func (d *decision) findFailing(counts *evidence.SliceCounts) []evidence.Cell {
 	for _, entry := range d.round.Memory.Slices {
 		if entry.Quarantined {
-			exceptions := d.improvingInside(entry.Slice)
-			counts.Remove(entry.Slice, exceptions...)
+			counts.Remove(entry.Slice, d.improvingInside(entry.Slice)...) // all its rows except those
 		} else {
 			counts.Remembered = append(counts.Remembered, entry.Slice)
 		}
