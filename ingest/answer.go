@@ -31,7 +31,7 @@ func (b *builder) isClass(index int) bool {
 // setClassNumber sets a label or prediction to a number, so that 3.0 is the class 3. NaN is a missing value.
 func (b *builder) setClassNumber(index int, v float64) {
 	if v == 0 {
-		v = 0 // rounding a small negative number gives -0
+		v = 0 // turns -0 into 0, so that the two are one class
 	}
 	if !math.IsNaN(v) {
 		b.setString(index, humanize.Decimal(v))
@@ -83,7 +83,7 @@ func (b *builder) completeAnswers() {
 		}
 
 		if label == "" {
-			b.draft.line = b.line(i)
+			b.reportErrorsAt(i)
 			b.addError(correctColumn, nil,
 				"missing (true or false, or else a class as label, to compare with the prediction)")
 		}
@@ -121,18 +121,28 @@ func labelLevel(space *loop.Space) func([]loop.Code) string {
 // booleanSpellings are pairs of classes that mean false and true.
 var booleanSpellings = [][]string{{"false", "true"}, {"False", "True"}, {"FALSE", "TRUE"}, {"no", "yes"}, {"0", "1"}}
 
-// spellLike returns a whole number or a boolean in the label's spelling, as when the label is 1 and the prediction is
-// 1.0 or true. Other predictions are unchanged.
+// spellLike returns a whole number or a boolean in the label's spelling. Other predictions are unchanged.
+//
+//	label  prediction  result
+//	3      4.0         4
+//	3.0    4           4.0
+//	1      true        1
+//	False  1           True
+//	cat    true        true
 func spellLike(label, prediction string) string {
-	// A whole number gets the suffix .0 if and only if the label has it.
 	whole := strings.TrimSuffix(prediction, ".0")
-	if whole != "" && strings.Trim(whole, "-0123456789") == "" {
-		prediction = whole
-		if strings.HasSuffix(label, ".0") {
-			return prediction + ".0"
-		}
+	isWholeNumber := whole != "" && strings.Trim(whole, "-0123456789") == ""
+	switch {
+	case !isWholeNumber:
+		return spellBooleanLike(label, prediction)
+	case strings.HasSuffix(label, ".0"):
+		return whole + ".0"
 	}
+	return spellBooleanLike(label, whole)
+}
 
+// spellBooleanLike respells a prediction if it or the label is the word true or false.
+func spellBooleanLike(label, prediction string) string {
 	isBoolean := func(class string) bool {
 		return strings.EqualFold(class, "true") || strings.EqualFold(class, "false")
 	}
@@ -154,10 +164,13 @@ func spellLike(label, prediction string) string {
 
 // inferDetection gives a row without an answer the one that its column object implies. A detector has one row per
 // object: true:CLASS:N is a real object, which it found if the row is correct, and false:CLASS:N is a false detection.
+// N is a number that tells objects apart, as in true:car:2.
+//
 // A real object has CLASS as its label, and whatever was detected has CLASS as its prediction.
 func (b *builder) inferDetection(out *loop.Outcome) {
 	kind, rest, _ := strings.Cut(out.Object, ":")
-	class, numbered := strings.CutSuffix(strings.TrimRight(rest, "0123456789"), ":")
+
+	class, numbered := strings.CutSuffix(strings.TrimRight(rest, "0123456789"), ":") // car:2 gives car
 	if !numbered || out.Label != "" {
 		return
 	}

@@ -88,13 +88,22 @@ func (m *messageReader) translateError(err error) error {
 	return m.malformed("not a valid Arrow IPC stream: %v", err)
 }
 
-// column maps an input column to the index of a row field, a factor or a metric. The other two indexes are -1.
+// column says where the cells of an input column go.
 type column struct {
-	name                  string
-	field, factor, metric int
-	// isIndex marks a pandas index column, which is ignored.
-	isIndex bool
+	name string
+	kind columnKind
+	// index is that of the factor in the space, of the metric in metricSet.all, or of the field in builder.columns.
+	index int
 }
+
+type columnKind int
+
+const (
+	ignoredKind columnKind = iota // the index column of pandas, or an unknown column
+	fieldKind
+	factorKind
+	metricKind
+)
 
 // indexColumnPrefix is the prefix of the name that pandas gives an unnamed index.
 const indexColumnPrefix = "__index_level_"
@@ -116,22 +125,21 @@ func (cb *columnBinder) addError(name string, format string, args ...any) {
 // resolve looks up a column name; known is false if it matches nothing.
 func (cb *columnBinder) resolve(name string) (c column, known bool) {
 	b := cb.b
-	c = column{name: name, field: -1, factor: -1, metric: -1}
+
 	if f, ok := b.factors[name]; ok {
-		c.factor = f
+		c = column{name, factorKind, f}
 	} else if index, ok := b.metricSet.indexOf[name]; ok {
-		c.metric = index
+		c = column{name, metricKind, index}
 		cb.hasThresholdMetric = cb.hasThresholdMetric || b.metricSet.all[index].Fail != nil
 	} else if index, ok := b.fields[name]; ok && index != b.scenarioIndex {
-		c.field = index // a table has a column per factor, and so no scenario object
+		c = column{name, fieldKind, index} // a table has a column per factor, and so no scenario object
 	} else {
 		cb.invalid = true
-		if b.errs.countIfFull() {
+		if b.errs.countIfFull() { // the error will not be listed, so skip the costly suggestion
 			return c, false
 		}
 		fieldNames := slices.DeleteFunc(b.fieldNames(), func(s string) bool { return s == scenarioColumn })
-		cb.addError(name, "%s", b.unknownColumn(name, slices.Concat(fieldNames, b.factorNames),
-			"a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
+		cb.addError(name, "%s", b.unknownColumn(name, fieldNames))
 		return c, false
 	}
 
@@ -142,13 +150,10 @@ func (cb *columnBinder) resolve(name string) (c column, known bool) {
 	return c, true
 }
 
-// checkRequired reports whether the columns are valid and include all required ones. booleans describes the values of
-// the correct column, for messages.
-func (cb *columnBinder) checkRequired(booleans string) bool {
+// checkRequired reports whether the columns are valid and include all required ones. booleanDescription names the
+// values of the correct column, for messages.
+func (cb *columnBinder) checkRequired(booleanDescription string) bool {
 	b := cb.b
-
-	// An outcome needs the column correct, unless other columns decide whether it failed: those of the space's
-	// criterion, a metric with a failure threshold, or a prediction. An empty case accepts the table in this respect.
 	switch {
 	case b.isScores:
 		for _, name := range []string{sampleColumn, scoreColumn} {
@@ -156,25 +161,32 @@ func (cb *columnBinder) checkRequired(booleans string) bool {
 				cb.addError(name, "missing (scores have the columns sample and score)")
 			}
 		}
-		return !cb.invalid
-	case b.observed != nil: // observations have no such column
-	case b.metricSet.criterion != nil:
-		return !cb.invalid // what is required depends on the row
-	case cb.seen[correctColumn] || cb.hasThresholdMetric:
-	case cb.seen["reward"] || cb.seen["unseen"]: // deriveCorrect checks each row
-	case len(b.metricSet.thresholded) > 0:
-		cb.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)",
-			booleans, strings.Join(b.metricSet.thresholded, " or "))
-	case cb.seen[predictionColumn] && !b.space.HasColumn(predictionColumn): // it is compared with the label
+	case b.isObservations(): // no column is required
+	case b.metricSet.criterion != nil: // what is required depends on the row
 	default:
-		cb.addError(correctColumn, "missing (a column of %s)", booleans)
-	}
-
-	if b.observed == nil && !cb.seen[exampleColumn] && !cb.seen[sampleColumn] {
-		cb.addError(exampleColumn,
-			"missing: rows name neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
+		cb.checkOutcomeColumns(booleanDescription)
 	}
 	return !cb.invalid
+}
+
+// checkOutcomeColumns requires a column that tells how each row did, and one that names the row.
+func (cb *columnBinder) checkOutcomeColumns(booleanDescription string) {
+	b := cb.b
+	switch {
+	case cb.seen[correctColumn] || cb.hasThresholdMetric: // these decide whether a row is correct
+	case cb.seen["reward"] || cb.seen["unseen"]: // such rows may be unjudged; deriveCorrect checks each
+	case len(b.metricSet.thresholded) > 0:
+		cb.addError(correctColumn, "missing (a column of %s, or else one of numbers for %s)",
+			booleanDescription, strings.Join(b.metricSet.thresholded, " or "))
+	case cb.seen[predictionColumn] && !b.space.HasColumn(predictionColumn): // it is compared with the label
+	default:
+		cb.addError(correctColumn, "missing (a column of %s)", booleanDescription)
+	}
+
+	if !cb.seen[exampleColumn] && !cb.seen[sampleColumn] {
+		cb.addError(exampleColumn,
+			"missing: rows name neither an example nor a sample "+exampleHint)
+	}
 }
 
 // bindSchema resolves the columns of a schema. If one is invalid or a required one is missing, it records validation
@@ -184,7 +196,6 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 	binder := columnBinder{b: b, seen: map[string]bool{}}
 	for i, field := range schema.Fields() {
 		if strings.HasPrefix(field.Name, indexColumnPrefix) {
-			columns[i].isIndex = true
 			continue
 		}
 
@@ -209,19 +220,19 @@ func bindSchema(schema *arrow.Schema, b *builder) []column {
 func (c *column) typeMismatch(kind arrow.DataType, b *builder) (allowed string) {
 	var fits bool
 	switch {
-	case c.factor >= 0 && b.space.Factors[c.factor].Kind == loop.Numeric:
+	case c.kind == factorKind && b.space.Factors[c.index].Kind == loop.Numeric:
 		fits = isText(kind) || isNumber(kind)
 		allowed = "numbers, or text with levels' names"
-	case c.factor >= 0, c.field >= 0 && b.isClass(c.field):
+	case c.kind == factorKind, c.kind == fieldKind && b.isClass(c.index):
 		fits = isText(kind) || isNumber(kind) || kind.ID() == arrow.BOOL
 		allowed = "text, a dictionary of text, numbers or booleans"
-	case c.metric >= 0 || b.isNumeric(c.field):
+	case c.kind == metricKind || b.isNumeric(c.index):
 		fits = isNumber(kind)
 		allowed = "numbers"
-	case b.columns[c.field].Type == loop.OutcomeTruth:
+	case b.columns[c.index].Type == loop.OutcomeTruth:
 		fits = kind.ID() == arrow.BOOL
 		allowed = "booleans"
-	case b.columns[c.field].Name == observedAtColumn:
+	case b.columns[c.index].Name == observedAtColumn:
 		fits = isText(kind) || kind.ID() == arrow.TIMESTAMP || kind.ID() == arrow.DATE32
 		allowed = "times, days or text"
 	default:
@@ -251,8 +262,8 @@ func isNumber(t arrow.DataType) bool {
 func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 	readers := make([]cellReader, len(columns))
 	for i := range columns {
-		if columns[i].isIndex {
-			readers[i].null = func(int) bool { return true }
+		if columns[i].kind == ignoredKind {
+			readers[i].null = func(int) bool { return true } // so that no cell is read
 			continue
 		}
 		values := batch.Column(i)
@@ -268,7 +279,7 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 	}
 
 	for i := range int(batch.NumRows()) {
-		if err := b.begin(b.rows + 1); err != nil {
+		if err := b.begin(b.rowNumber + 1); err != nil {
 			return err
 		}
 		for col := range columns {
@@ -282,33 +293,43 @@ func readBatch(batch arrow.RecordBatch, columns []column, b *builder) error {
 }
 
 // setCell puts the value of column col in the given row into the draft. Which of the reader's accessors is set tells
-// the column's type. A class (a label or a prediction) is stored as text, whatever its type.
+// the column's type, which typeMismatch has accepted.
 func (b *builder) setCell(col *column, cells *cellReader, row int) {
 	switch {
-	case col.factor >= 0 && cells.text != nil:
-		b.setLevel(col.factor, cells.text(row))
-	case col.factor >= 0 && cells.boolean != nil:
-		if boolean := cells.boolean(row); !b.setBool(col.factor, boolean) {
-			b.setLevel(col.factor, strconv.FormatBool(boolean))
-		}
-	case col.factor >= 0:
-		b.setNumber(col.factor, cells.number(row))
-	case col.metric >= 0:
-		b.setMetric(col.metric, cells.number(row))
-	case cells.boolean != nil && b.isClass(col.field):
-		b.setString(col.field, strconv.FormatBool(cells.boolean(row)))
-	case cells.number != nil && !cells.integer && b.isClass(col.field):
-		b.setClassNumber(col.field, cells.number(row))
+	case col.kind == fieldKind:
+		b.setFieldCell(col, cells, row)
+	case col.kind == metricKind:
+		b.setMetric(col.index, cells.number(row))
+
+	// The column is a factor.
+	case cells.text != nil:
+		b.setLevel(col.index, cells.text(row))
 	case cells.boolean != nil:
-		b.draft.raw[col.field] = loop.OutcomeValue{Truth: cells.boolean(row), Known: true}
-	case cells.number != nil && b.isNumeric(col.field):
-		b.draft.raw[col.field] = loop.OutcomeValue{Number: cells.number(row), Known: true}
-	case cells.number != nil: // such as an image ID
-		b.setString(col.field, cells.id(row))
+		if boolean := cells.boolean(row); !b.setBool(col.index, boolean) {
+			b.setLevel(col.index, strconv.FormatBool(boolean))
+		}
+	default:
+		b.setNumber(col.index, cells.number(row))
+	}
+}
+
+// setFieldCell is setCell for a row field. A class (a label or a prediction) is stored as text, whatever its type.
+func (b *builder) setFieldCell(col *column, cells *cellReader, row int) {
+	switch {
+	case cells.boolean != nil && b.isClass(col.index):
+		b.setString(col.index, strconv.FormatBool(cells.boolean(row)))
+	case cells.number != nil && !cells.integer && b.isClass(col.index):
+		b.setClassNumber(col.index, cells.number(row))
+	case cells.boolean != nil:
+		b.draft.raw[col.index] = loop.OutcomeValue{Truth: cells.boolean(row), Known: true}
+	case cells.number != nil && b.isNumeric(col.index):
+		b.draft.raw[col.index] = loop.OutcomeValue{Number: cells.number(row), Known: true}
+	case cells.number != nil: // an integer as text, such as an image ID: typeMismatch admits no other number
+		b.setString(col.index, cells.id(row))
 	default:
 		// Reuse the previous row's string if it is equal. Otherwise copy the text out of the batch's memory.
 		text := cells.text(row)
-		if last := b.lastStrings[col.field]; last == text {
+		if last := b.lastStrings[col.index]; last == text {
 			text = last
 		} else if !cells.cloned {
 			text = cloneString(text)
@@ -316,7 +337,7 @@ func (b *builder) setCell(col *column, cells *cellReader, row int) {
 		if text == "" {
 			b.addError(col.name, "", "empty (null where there is none)")
 		}
-		b.setString(col.field, text)
+		b.setString(col.index, text)
 	}
 }
 
@@ -334,7 +355,7 @@ type cellReader struct {
 	null    func(int) bool
 	text    func(int) string
 	number  func(int) float64
-	id      func(int) string // formats a number without losing digits
+	id      func(int) string // formats an integer without losing digits
 	boolean func(int) bool
 	// cloned means that the strings are already copies: dictionary values are copied once for all rows.
 	cloned bool

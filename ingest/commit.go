@@ -16,7 +16,7 @@ import (
 
 // pendingPost is a validated post that waits for its receipt.
 type pendingPost struct {
-	rows loop.PostRows
+	post loop.PostRows
 	// randomKey means that ingest generated the key, so only ingest's own retries can repeat it.
 	randomKey bool
 	result    chan commitResult // buffered, because the client may have disconnected
@@ -36,14 +36,14 @@ type commitResult struct {
 // There is one lane per space version and kind of row. A lane commits one group at a time, and the posts that arrive
 // meanwhile form the next group, so groups grow with the load.
 type committer struct {
-	// These fields are copies of the Options, which document them. timeout is Options.CommitTimeout.
-	parts    Parts
-	log      Log
-	logger   *slog.Logger
-	linger   time.Duration
-	timeout  time.Duration
-	maxGroup int
-	join     func(context.Context, []context.Context) context.Context
+	parts        Parts
+	log          Log
+	logger       *slog.Logger
+	linger       time.Duration // how long the first group of a lane waits for more posts
+	timeout      time.Duration // of one commit, before timeoutPerRow is added
+	maxGroupRows int           // only a single post may have more
+	// joinTraces, if set, links the context of a commit to those of its posts' requests.
+	joinTraces func(context.Context, []context.Context) context.Context
 
 	mu        sync.Mutex      // guards all below
 	open      bool            // posts are accepted only while run is running
@@ -58,12 +58,12 @@ type laneKey struct {
 	kind    loop.PartKind
 }
 
-// lane is the queue of posts for one laneKey. rows is their total number of rows.
+// lane is the queue of posts for one laneKey. waitingRows is their total number of rows.
 type lane struct {
-	space   *loop.Space
-	waiting []*pendingPost
-	rows    int
-	full    chan struct{} // of size 1; signals a full group, which need not linger
+	space       *loop.Space
+	waiting     []*pendingPost
+	waitingRows int
+	full        chan struct{} // of size 1; signals a full group, which need not linger
 }
 
 // run accepts posts until ctx ends, and then waits until the queued ones are committed.
@@ -107,7 +107,7 @@ func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 		return fmt.Errorf("the server is starting or stopping: %w", loop.ErrUnavailable)
 	}
 
-	key := laneKey{space.Name, space.Version, p.rows.Kind()}
+	key := laneKey{space.Name, space.Version, p.post.Kind()}
 	l := c.lanes[key]
 	if l == nil {
 		l = &lane{space: space, full: make(chan struct{}, 1)}
@@ -116,14 +116,14 @@ func (c *committer) enqueue(space *loop.Space, p *pendingPost) error {
 	}
 
 	l.waiting = append(l.waiting, p)
-	l.rows += len(p.rows.Rows)
+	l.waitingRows += len(p.post.Rows)
 	c.wakeIfFull(l)
 	return nil
 }
 
 // wakeIfFull wakes a lane that has enough rows queued for a full group.
 func (c *committer) wakeIfFull(l *lane) {
-	if l.rows < c.maxGroup {
+	if l.waitingRows < c.maxGroupRows {
 		return
 	}
 	select {
@@ -172,17 +172,17 @@ func (c *committer) nextGroup(key laneKey, l *lane) []*pendingPost {
 		return nil
 	}
 
-	// Take as many posts as fit into maxGroup rows, but at least one.
+	// Take as many posts as fit into maxGroupRows, but at least one.
 	n := 0
 	rows := 0
-	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].rows.Rows) <= c.maxGroup) {
-		rows += len(l.waiting[n].rows.Rows)
+	for n < len(l.waiting) && (n == 0 || rows+len(l.waiting[n].post.Rows) <= c.maxGroupRows) {
+		rows += len(l.waiting[n].post.Rows)
 		n++
 	}
 
 	group := l.waiting[:n:n]
 	l.waiting = l.waiting[n:]
-	l.rows -= rows
+	l.waitingRows -= rows
 	c.wakeIfFull(l)
 	return group
 }
@@ -197,16 +197,16 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 	requests := make([]context.Context, len(group))
 	rows := 0
 	for i, p := range group {
-		posts[i] = p.rows
+		posts[i] = p.post
 		requests[i] = p.requestCtx
-		rows += len(p.rows.Rows)
+		rows += len(p.post.Rows)
 	}
 
 	ctx, cancel := context.WithTimeout(c.commitCtx, c.timeout+time.Duration(rows)*timeoutPerRow)
 	defer cancel()
 
-	if c.join != nil {
-		ctx = c.join(ctx, requests)
+	if c.joinTraces != nil {
+		ctx = c.joinTraces(ctx, requests)
 	}
 
 	receipts, resent, err := c.write(ctx, space, posts)
@@ -220,7 +220,7 @@ func (c *committer) commit(space *loop.Space, group []*pendingPost) {
 		receipt := receipts[i]
 		if receipt.DuplicateOf != 0 && resent && p.randomKey {
 			// No client knows this key, so the duplicate is our own earlier attempt, whose response was lost.
-			receipt = loop.Receipt{Sequence: receipt.DuplicateOf, Accepted: int64(len(p.rows.Rows))}
+			receipt = loop.Receipt{Sequence: receipt.DuplicateOf, Accepted: int64(len(p.post.Rows))}
 		}
 		p.result <- commitResult{receipt: receipt}
 	}
@@ -255,20 +255,14 @@ func (c *committer) write(
 				return receipts, resent, nil
 			}
 			if errors.Is(err, loop.ErrEpochClosed) {
-				written = false // the append was rejected without effect: write the part again (C18)
+				written = false // the append had no effect: write the part again, without a backoff (C18)
 				continue
 			}
 			resent = true
 		}
 
-		// A *loop.Error is a rejection, which a retry would only repeat. If it came from writing the part, nothing is
-		// in the log yet. If it came from the log, it is final unless it says that the log is unavailable.
-		_, rejected := invalid.As(err)
-		if rejected && (!written || !errors.Is(err, loop.ErrUnavailable)) {
+		if isFinal(err, written) {
 			return nil, resent, err
-		}
-		if errors.Is(err, loop.ErrNotLeader) || errors.Is(err, loop.ErrStopped) {
-			return nil, resent, err // the clients retry with the new leader
 		}
 
 		c.logger.Warn("outcomes not committed yet", "space", space.Name, "posts", len(posts), "error", err)
@@ -276,4 +270,16 @@ func (c *committer) write(
 			return nil, resent, fmt.Errorf("commit outcomes: %w: %w", loop.ErrUnavailable, err)
 		}
 	}
+}
+
+// isFinal reports whether an error ends the retries of a commit. written says that it came from the log, and not from
+// writing the part.
+func isFinal(err error, written bool) bool {
+	if errors.Is(err, loop.ErrNotLeader) || errors.Is(err, loop.ErrStopped) {
+		return true // the clients retry with the new leader
+	}
+
+	// A retry would only repeat a rejection, unless that says that the log is unavailable.
+	_, rejected := invalid.As(err)
+	return rejected && (!written || !errors.Is(err, loop.ErrUnavailable))
 }

@@ -15,12 +15,12 @@ import (
 
 func newCommitter(w *world, maxGroup int) *committer {
 	return &committer{parts: w, log: w, logger: slog.New(slog.DiscardHandler), linger: 5 * time.Millisecond,
-		timeout: 20 * time.Second, maxGroup: maxGroup, lanes: map[laneKey]*lane{}}
+		timeout: 20 * time.Second, maxGroupRows: maxGroup, lanes: map[laneKey]*lane{}}
 }
 
 func rowsOf(key string, n int) *pendingPost {
-	p := &pendingPost{rows: loop.PostRows{Post: loop.Post{Space: "test", ModelLine: "line", Version: "1", Key: key}}, result: make(chan commitResult, 1), release: func() {}}
-	p.rows.Rows = make([]loop.Outcome, n)
+	p := &pendingPost{post: loop.PostRows{Post: loop.Post{Space: "test", ModelLine: "line", Version: "1", Key: key}}, result: make(chan commitResult, 1), release: func() {}}
+	p.post.Rows = make([]loop.Outcome, n)
 	return p
 }
 

@@ -88,49 +88,44 @@ func csvError(err error, line int) error {
 	return err
 }
 
-// setCSVCell parses a cell of column c into the draft. The column is a factor, a metric, or a field (a built-in column
-// such as correct): exactly one of c's three indexes is not negative.
+// setCSVCell parses a cell of column c into the draft. A cell of the wrong type still counts as given, so that
+// deriveCorrect does not also report the column correct as missing.
 func (b *builder) setCSVCell(c *column, text string) {
 	number, err := strconv.ParseFloat(text, 64)
 	isNumber := err == nil || errors.Is(err, strconv.ErrRange)
 
-	// A case returns if the cell is valid. Otherwise it ends at the error below, which names the wanted type.
-	wanted := "a number"
+	reportNot := func(wanted string) { b.addError(c.name, text, "%s is not %s", quote(text), wanted) }
+
 	switch {
-	case c.factor >= 0:
-		b.setCSVLevel(c.factor, text, number, isNumber)
-		return
-	case isNumber && math.IsNaN(number) && (c.metric >= 0 || b.isNumeric(c.field)):
-		return // tables write a missing number as NaN
-	case isNumber && c.metric >= 0:
-		b.setMetric(c.metric, number)
-		return
-	case c.metric >= 0:
-		b.draft.hasThresholdMetric = true // avoids a second error for this row
-	case b.isNumeric(c.field):
-		b.draft.raw[c.field] = loop.OutcomeValue{Number: number, Known: isNumber}
-		if isNumber {
-			return
+	case c.kind == factorKind:
+		b.setCSVLevel(c.index, text, number, isNumber)
+	case isNumber && math.IsNaN(number) && (c.kind == metricKind || b.isNumeric(c.index)):
+	// Tables write a missing number as NaN.
+	case isNumber && c.kind == metricKind:
+		b.setMetric(c.index, number)
+	case c.kind == metricKind:
+		b.draft.hasThresholdMetric = true // counts as given
+		reportNot("a number")
+	case b.isNumeric(c.index):
+		b.draft.raw[c.index] = loop.OutcomeValue{Number: number, Known: isNumber}
+		if !isNumber {
+			reportNot("a number")
 		}
-	case b.columns[c.field].Type == loop.OutcomeTruth:
-		boolean, known := parseBool(text)
-		b.draft.raw[c.field] = loop.OutcomeValue{Truth: boolean, Known: true} // avoids a second error for this row
-		if known {
-			return
+	case b.columns[c.index].Type == loop.OutcomeTruth:
+		boolean, isBool := parseBool(text)
+		b.draft.raw[c.index] = loop.OutcomeValue{Truth: boolean, Known: true} // counts as given
+		if !isBool {
+			reportNot("true or false")
 		}
-		wanted = "true or false"
 	default:
 		// Reuse the previous row's string if it is equal. Otherwise copy the cell, which shares memory with its row.
-		if last := b.lastStrings[c.field]; last == text {
+		if last := b.lastStrings[c.index]; last == text {
 			text = last
 		} else {
 			text = cloneString(text)
 		}
-		b.setString(c.field, text)
-		return
+		b.setString(c.index, text)
 	}
-
-	b.addError(c.name, text, "%s is not %s", quote(text), wanted)
 }
 
 // setCSVLevel sets a factor from a cell that holds a level's name, a number or a boolean.
@@ -139,23 +134,25 @@ func (b *builder) setCSVLevel(f int, text string, number float64, isNumber bool)
 	boolean, isBool := parseBool(text)
 	factorIsNumeric := b.space.Factors[f].Kind == loop.Numeric
 
-	// A case that does not return ends at setLevel, which also reports an unknown name.
-	switch {
-	case isLevelName:
-	case isNumber && math.IsNaN(number) && factorIsNumeric:
-		return
-	case isNumber && factorIsNumeric:
-		b.setNumber(f, number)
-		return
-	case isNumber: // 3.0 is the class 3
-		name := humanize.Decimal(number)
-		if _, ok := b.levels[f][name]; ok {
-			text = name
+	// A level's name takes precedence over any other reading of the text.
+	if !isLevelName {
+		if isNumber && factorIsNumeric {
+			if !math.IsNaN(number) { // NaN is a missing value
+				b.setNumber(f, number)
+			}
+			return
 		}
-	case isBool && b.setBool(f, boolean):
-		return
+
+		if isNumber { // 3.0 is the class 3
+			name := humanize.Decimal(number)
+			if _, ok := b.levels[f][name]; ok {
+				text = name
+			}
+		} else if isBool && b.setBool(f, boolean) { // the factor has a level for it, such as yes
+			return
+		}
 	}
-	b.setLevel(f, cloneString(text))
+	b.setLevel(f, cloneString(text)) // reports an unknown name
 }
 
 // parseBool parses a boolean as tables write it.

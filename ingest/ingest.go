@@ -97,14 +97,14 @@ func New(o Options) *Ingest {
 
 	in := &Ingest{Options: o, limiter: newMemoryLimiter(&o)}
 	in.committer = committer{
-		parts:    o.Parts,
-		log:      o.Log,
-		logger:   o.Logger,
-		join:     o.Join,
-		linger:   o.Linger,
-		timeout:  o.CommitTimeout,
-		maxGroup: o.MaxGroup,
-		lanes:    map[laneKey]*lane{},
+		parts:        o.Parts,
+		log:          o.Log,
+		logger:       o.Logger,
+		joinTraces:   o.Join,
+		linger:       o.Linger,
+		timeout:      o.CommitTimeout,
+		maxGroupRows: o.MaxGroup,
+		lanes:        map[laneKey]*lane{},
 	}
 
 	return in

@@ -14,8 +14,7 @@ import (
 )
 
 // This file handles the metrics of outcomes, and derives the column correct from them. A space declares tasks, and a
-// task declares metrics, which are numeric columns of its rows. The draft is the row that is being decoded (see
-// rows.go): its raw has the built-in columns, in which Known says that a value was given, and Truth is a boolean value.
+// task declares metrics, which are numeric columns of its rows. The draft is the row that is being decoded.
 
 // taskOf finds the task that a post names. A post need not name the only task of a space. Where
 // the space declares no task, posts may name any, and taskOf returns nil.
@@ -58,8 +57,7 @@ type metricSet struct {
 	names      []string // of the task's metrics
 	// thresholded lists the task's metrics with a failure threshold, which determine correctness.
 	thresholded []string
-	// criterion is the measure by which the task's models are compared (the key verdict), or nil. If it is set, a row
-	// that has a metric or a loss needs no column correct.
+	// criterion is the measure by which the task's models are compared (verdict in the task's YAML), or nil.
 	criterion *loop.Criterion
 	// unset is all NaN. All rows without a metric share it.
 	unset []float64
@@ -115,27 +113,6 @@ func (s *metricSet) copyToSlab(metrics []float64) []float64 {
 	return copied
 }
 
-// unknownColumn returns the message for a name that is neither one of the kinds, such as "a row field", nor a metric of
-// the task. It suggests a similar known name.
-func (b *builder) unknownColumn(name string, known []string, kinds ...string) string {
-	s := &b.metricSet
-	if b.isScores {
-		return quote(name) + " is not a column of scores (sample, score, and optionally example)"
-	}
-	if other, ok := s.otherTasks[name]; ok {
-		return fmt.Sprintf("%s is a metric of task %q, and the rows are of task %q", quote(name), other, s.task)
-	}
-	if s.task != "" {
-		kinds = append(kinds, fmt.Sprintf("a metric of task %q", s.task))
-	}
-
-	not := "not "
-	if len(kinds) > 1 {
-		not = "neither "
-	}
-	return quote(name) + " is " + not + strings.Join(kinds, " nor ") + suggest(name, slices.Concat(known, s.names))
-}
-
 // setMetric sets a metric of the draft.
 func (b *builder) setMetric(index int, v float64) {
 	d := &b.draft
@@ -149,7 +126,8 @@ func (b *builder) setMetric(index int, v float64) {
 	d.hasMetrics = true
 }
 
-// wholeSetExample names the row that has a metric of a whole evaluation set.
+// wholeSetExample names the row that has a metric of a whole evaluation set, such as mAP, which no single
+// example has.
 const wholeSetExample = "(whole set)"
 
 // hasWholeSetMetric reports whether the draft has the task's metric of a whole evaluation set.
@@ -193,34 +171,43 @@ func (b *builder) deriveCorrect() {
 	raw.Truth = correct
 }
 
-// handleMissingCorrect handles a draft that has neither the column correct nor a metric with a threshold. It accepts
-// the draft if a prediction or a number can take their place, and otherwise records a validation error.
+// handleMissingCorrect handles a draft that has neither the column correct nor a metric with a threshold. The first
+// line that fits applies:
+//
+//	the row has                  and                           result
+//	a prediction                 the task has no threshold *   undecided: compared with the label later
+//	a reward                                                   unjudged: neither correct nor incorrect
+//	a metric or a loss           the task has a criterion      unjudged
+//	a metric or a loss           the row is unseen             unjudged
+//	anything else                                              a validation error
+//
+// (*) Unless the row has a metric and the criterion is a metric. Such a prediction, as in regression, need not equal
+// its label.
 func (b *builder) handleMissingCorrect() {
 	d := &b.draft
 	s := &b.metricSet
-	judgedByMetric := s.criterion != nil && s.criterion.Metric != correctColumn
-	hasMeasurement := d.hasMetrics || d.raw[lossIndex].Known
+	criterionIsMetric := s.criterion != nil && s.criterion.Metric != correctColumn
+	hasMetricOrLoss := d.hasMetrics || d.raw[lossIndex].Known
 	// An unseen row is a training sample that was evaluated before the model was trained on it.
 	isUnseen := d.raw[unseenIndex].Truth
 
-	// A prediction that a metric judges, as in regression, need not equal its label.
-	isMeasured := d.hasMetrics && judgedByMetric
+	predictionIsClass := len(s.thresholded) == 0 && (!d.hasMetrics || !criterionIsMetric)
 
 	switch {
-	case d.out.Prediction != "" && len(s.thresholded) == 0 && !isMeasured:
-		d.undecided = true // completeAnswers compares the prediction with the label later
-	case d.raw[rewardIndex].Known, hasMeasurement && (s.criterion != nil || isUnseen):
-		d.out.Unjudged = true // neither correct nor incorrect
+	case d.out.Prediction != "" && predictionIsClass:
+		d.undecided = true
+	case d.raw[rewardIndex].Known || (hasMetricOrLoss && (s.criterion != nil || isUnseen)):
+		d.out.Unjudged = true
 
 	// The other cases are errors. Each names what this row could have given.
-	case judgedByMetric:
+	case criterionIsMetric:
 		b.addError(s.criterion.Metric, nil, "missing, or not a finite number")
 	case len(s.thresholded) > 0:
 		b.addError(correctColumn, nil, "missing (true or false, or else a number for %s)",
 			strings.Join(s.thresholded, " or "))
 	case isUnseen:
 		b.addError(correctColumn, nil, "missing (true or false, or else a finite loss or reward)")
-	case hasMeasurement:
+	case hasMetricOrLoss:
 		b.addError(correctColumn, nil,
 			"missing (true or false); only a row with unseen: true, or a task with the key verdict, does without it")
 	default:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"sync"
 
@@ -83,63 +82,9 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		return false, c.expectEnd()
 	}
 
-	// Each key names a row field, a metric or a factor. b.rows is the number of the current row, so an entry of
-	// fieldSetAt or metricSetAt that equals b.rows reveals a duplicate key.
 	hasNext, err := c.open('{', '}')
 	for ; hasNext && err == nil; hasNext, err = c.more('}') {
-		key, err := c.str()
-		if err != nil {
-			return false, err
-		}
-
-		if index, ok := b.fields[string(key)]; ok {
-			if b.fieldSetAt[index] == b.rows {
-				return false, fmt.Errorf("duplicate field %s", quote(string(key)))
-			}
-
-			b.fieldSetAt[index] = b.rows
-			if err := c.expect(':'); err != nil {
-				return false, err
-			}
-			if err := readField(c, b, index); err != nil {
-				return false, err
-			}
-			continue
-		}
-
-		if index, ok := b.metricSet.indexOf[string(key)]; ok {
-			if b.metricSetAt[index] == b.rows {
-				return false, fmt.Errorf("duplicate metric %q", b.metricSet.all[index].Name)
-			}
-
-			b.metricSetAt[index] = b.rows
-			if err := c.expect(':'); err != nil {
-				return false, err
-			}
-			if err := readMetric(c, b, index); err != nil {
-				return false, err
-			}
-			continue
-		}
-
-		// Any other key is a factor or a validation error. The message is built only if it will be listed.
-		f, isFactor := b.factors[string(key)]
-		if !isFactor && b.reject() {
-			name := string(key)
-			b.addError(shortName(name), nil, "%s", b.unknownColumn(name, slices.Concat(b.fieldNames(), b.factorNames),
-				"a row field", fmt.Sprintf("a factor of space %q", b.space.Name)))
-		}
-
-		if err := c.expect(':'); err != nil {
-			return false, err
-		}
-
-		if isFactor { // a flat row, with factors outside the scenario object
-			err = b.readFactor(c, f)
-		} else {
-			err = c.skip(0)
-		}
-		if err != nil {
+		if err := readMember(c, b); err != nil {
 			return false, err
 		}
 	}
@@ -148,6 +93,55 @@ func readRow(c *scanner, b *builder) (isRow bool, err error) {
 		return false, err
 	}
 	return true, c.expectEnd()
+}
+
+// readMember reads one key of a row, and its value. The key names a row field, a metric or a factor. An entry of
+// fieldSetAt or metricSetAt that equals the current row's number reveals a duplicate key.
+func readMember(c *scanner, b *builder) error {
+	key, err := c.str()
+	if err != nil {
+		return err
+	}
+
+	if index, ok := b.fields[string(key)]; ok {
+		if b.fieldSetAt[index] == b.rowNumber {
+			return fmt.Errorf("duplicate field %s", quote(string(key)))
+		}
+
+		b.fieldSetAt[index] = b.rowNumber
+		if err := c.expect(':'); err != nil {
+			return err
+		}
+		return readField(c, b, index)
+	}
+
+	if index, ok := b.metricSet.indexOf[string(key)]; ok {
+		if b.metricSetAt[index] == b.rowNumber {
+			return fmt.Errorf("duplicate metric %q", b.metricSet.all[index].Name)
+		}
+
+		b.metricSetAt[index] = b.rowNumber
+		if err := c.expect(':'); err != nil {
+			return err
+		}
+		return readMetric(c, b, index)
+	}
+
+	// Any other key is a factor or a validation error. The message is built only if it will be listed.
+	f, isFactor := b.factors[string(key)]
+	if !isFactor && b.invalidateAndCanList() {
+		name := string(key)
+		b.addError(shortName(name), nil, "%s", b.unknownColumn(name, b.fieldNames()))
+	}
+
+	if err := c.expect(':'); err != nil {
+		return err
+	}
+
+	if isFactor { // a flat row, with factors outside the scenario object
+		return b.readFactor(c, f)
+	}
+	return c.skip(0)
 }
 
 // expectEnd returns an error if data follows the row.
@@ -161,10 +155,8 @@ func (c *scanner) expectEnd() error {
 
 // shortName truncates a name from the client for use in a message.
 func shortName(name string) string {
-	if len(name) > 80 {
-		return name[:80]
-	}
-	return name
+	const maxBytes = 80
+	return name[:min(len(name), maxBytes)]
 }
 
 // readField reads the value of a row field.
@@ -183,7 +175,7 @@ func readField(c *scanner, b *builder, index int) error {
 	raw := &b.draft.raw[index]
 	switch column.Type {
 	case loop.OutcomeTruth:
-		raw.Known = true // avoids a second error for this row
+		raw.Known = true // even if the type is wrong, so that correct is not also reported as missing
 		switch c.peek() {
 		case 't':
 			raw.Truth = true
@@ -210,7 +202,7 @@ func readMetric(c *scanner, b *builder, index int) error {
 		return c.literal("null")
 	}
 	if !c.atNumber() {
-		b.draft.hasThresholdMetric = true // avoids a second error for this row
+		b.draft.hasThresholdMetric = true // so that correct is not also reported as missing
 		return b.wrongType(c, b.metricSet.all[index].Name, "a number")
 	}
 
@@ -279,7 +271,7 @@ func readScenario(c *scanner, b *builder) error {
 		}
 
 		f, isFactor := b.factors[string(key)]
-		if !isFactor && b.reject() {
+		if !isFactor && b.invalidateAndCanList() {
 			name := string(key)
 			b.addError(shortName(name), nil, "%s is not a factor of space %q%s",
 				quote(name), b.space.Name, suggest(name, b.factorNames))
@@ -289,13 +281,12 @@ func readScenario(c *scanner, b *builder) error {
 			return err
 		}
 
-		if !isFactor {
-			if err := c.skip(1); err != nil { // the argument is the value's depth of nesting
-				return err
-			}
-			continue
+		if isFactor {
+			err = b.readFactor(c, f)
+		} else {
+			err = c.skip(1) // the argument is the value's depth of nesting
 		}
-		if err := b.readFactor(c, f); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -305,13 +296,13 @@ func readScenario(c *scanner, b *builder) error {
 
 // readFactor reads a factor's value, inside or outside the scenario object.
 func (b *builder) readFactor(c *scanner, f int) error {
-	// A factor named label may be both in the scenario and beside the prediction.
-	if b.factorSetAt[f] == b.rows && b.factorNames[f] != labelColumn {
+	// Only a factor named label may occur twice, as in {"scenario":{"label":"cat"},"label":"cat","prediction":"dog"}.
+	if b.factorSetAt[f] == b.rowNumber && b.factorNames[f] != labelColumn {
 		return fmt.Errorf("duplicate factor %q", b.factorNames[f])
 	}
-	b.factorSetAt[f] = b.rows
+	b.factorSetAt[f] = b.rowNumber
 
-	// So only label can have a level already, and its two values must agree.
+	// If the factor has a level already, it is that label, and its two values must agree.
 	before := b.draft.codes[f]
 	err := readFactorValue(c, b, f)
 	if before != loop.Unknown && before != b.draft.codes[f] {

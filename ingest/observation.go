@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -75,9 +74,9 @@ func (in *Ingest) handleObservations(c huma.Context) (*api.Posted, error) {
 		return nil, problem
 	}
 
-	posted, err := in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
+	posted, err := in.processPost(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		b := newBuilderOf(loop.ObservationColumns, space, nil, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
-		b.observed = observed
+		b.observationDefaults = observed
 		b.marginalCounts = make([]int64, len(space.Factors))
 		return b, nil
 	})
@@ -145,7 +144,7 @@ func readObserved(c huma.Context, now time.Time) (*loop.Post, *loop.Observation,
 	case from.After(now.Add(maxClockSkew)):
 		errs.add("query.from", c.Query("from"), "the window lies in the future: by the server's clock it is %s",
 			now.UTC().Format(time.RFC3339))
-	case until.After(now.Add(24 * time.Hour)): // allows today's date in any time zone
+	case until.After(now.Add(24 * time.Hour)): // allows today's date in UTC, which means the end of the day
 		errs.add("query.until", c.Query("until"), "the window ends in the future: by the server's clock it is %s",
 			now.UTC().Format(time.RFC3339))
 	}
@@ -187,6 +186,7 @@ func (b *builder) setObservedAt(text string) {
 	case at.After(time.Now().Add(maxClockSkew)):
 		b.addError(observedAtColumn, text, "%s lies in the future", quote(text))
 	default:
+		// The column's setter takes microseconds, and sets both Observed.From and Observed.Until.
 		b.columns[observedAtIndex].Set(&b.draft.out, loop.OutcomeValue{Number: float64(at.UnixMicro()), Known: true})
 		if isDate {
 			b.draft.out.Observed.Until = at.AddDate(0, 0, 1).UnixMicro()
@@ -214,10 +214,10 @@ func parseRowTime(text string) (at time.Time, isDate, ok bool) {
 	return time.Time{}, false, false
 }
 
-// observedExamples converts the outcomes on real examples into observations. Examples with the same name count once,
-// however many models are evaluated on them.
-func (b *builder) observedExamples(now time.Time) (observations []loop.Outcome, problem *api.Problem) {
-	if b.observer == "" { // the parameter observed_by, with which a post says that its examples represent deployment
+// examplesAsObservations converts the outcomes on real examples into observations. Examples with the same name
+// count once, however many models are evaluated on them.
+func (b *builder) examplesAsObservations(now time.Time) (observations []loop.Outcome, problem *api.Problem) {
+	if b.observedBy == "" { // the post does not say that its examples represent deployment
 		return nil, nil
 	}
 
@@ -243,37 +243,6 @@ func (b *builder) observedExamples(now time.Time) (observations []loop.Outcome, 
 	return observations, nil
 }
 
-// commitObservations commits the examples of an accepted post of outcomes as observations. The same body again is a
-// duplicate.
-func (in *Ingest) commitObservations(
-	ctx context.Context,
-	space *loop.Space,
-	b *builder,
-	rows []loop.Outcome,
-	evalSet string,
-	body loop.Digest,
-	release func(),
-) error {
-	p := &pendingPost{
-		rows: loop.PostRows{
-			Post: loop.Post{
-				Space: space.Name,
-				Run:   b.observer,
-				Key:   reservedKeyPrefix + "seen:" + evalSet + ":" + body.String(),
-				Body:  body,
-			},
-			Rows: rows,
-		},
-		result:  make(chan commitResult, 1),
-		release: release,
-	}
-	receipt, err := in.committer.submit(ctx, space, p)
-	if err == nil {
-		err = receipt.Err
-	}
-	return err
-}
-
 // addNewValue records in the draft a value of factor f that matches none of its levels.
 func (b *builder) addNewValue(f int, value string) {
 	if len(value) > maxNewValue {
@@ -293,7 +262,7 @@ func (b *builder) addNewValue(f int, value string) {
 // endObservation validates the draft and, if it is valid, keeps it as an observation.
 func (b *builder) endObservation() {
 	d := &b.draft
-	observation := *b.observed
+	observation := *b.observationDefaults
 	d.out.Observed = &observation
 	b.copyNonNumeric()
 	b.checkTexts()
@@ -307,7 +276,7 @@ func (b *builder) endObservation() {
 		}
 		b.columns[countIndex].Set(&d.out, count)
 		b.hasCount = true
-	} else if b.firstUncounted == 0 {
+	} else if b.firstUncounted == 0 { // lines count from 1
 		b.firstUncounted = d.line
 	}
 
@@ -351,7 +320,7 @@ func (b *builder) setMarginalLevel() {
 		b.addError(levelColumn, level.Text, "a level without its factor")
 	case !factor.Known: // an ordinary row
 	case !isFactor:
-		if b.reject() { // build the suggestion only if the error will be listed
+		if b.invalidateAndCanList() { // build the suggestion only if the error will be listed
 			b.addError(factorColumn, factor.Text, "%s is not a factor of space %q%s",
 				quote(factor.Text), b.space.Name, suggest(factor.Text, b.factorNames))
 		}

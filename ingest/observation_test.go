@@ -188,7 +188,7 @@ func TestOwnTimesOfRows(t *testing.T) {
 func TestObservedExamplesTakeMemory(t *testing.T) {
 	owed := func(observer string) int64 {
 		b := newBuilder(testSpace(), nil, &validationErrors{limit: 1}, 10)
-		b.observer = observer
+		b.observedBy = observer
 		if err := decodeNDJSON(strings.NewReader(`{"example":"a","correct":true}`), b); err != nil || len(b.outcomes) != 1 {
 			t.Fatal(b.errs.list, err)
 		}

@@ -1,23 +1,14 @@
 package ingest
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
-	"io"
-	"mime"
 	"net/http"
-	"os"
 	"reflect"
 	"strconv"
-	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"hone/api"
-	"hone/internal/invalid"
 	"hone/loop"
 )
 
@@ -189,7 +180,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 		return nil, problem
 	}
 
-	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
+	return in.processPost(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		task, problem := taskOf(space, post.Task)
 		if problem != nil {
 			return nil, problem
@@ -198,220 +189,7 @@ func (in *Ingest) handleOutcomes(c huma.Context) (*api.Posted, error) {
 			post.Task = task.Name
 		}
 		b := newBuilder(space, task, &validationErrors{limit: in.MaxErrors}, in.MaxRows)
-		b.observer = c.Query("observed_by")
+		b.observedBy = c.Query("observed_by")
 		return b, nil
 	})
-}
-
-// post processes one post from request to receipt. makeBuilder creates the row builder for the post's space.
-func (in *Ingest) post(
-	c huma.Context, post *loop.Post, makeBuilder func(*loop.Space) (*builder, *api.Problem),
-) (*api.Posted, error) {
-	ctx := c.Context()
-
-	// Reject what the headers alone show to be unacceptable, before reading the body.
-	decode, problem := decoderFor(c)
-	if problem != nil {
-		return nil, problem
-	}
-	length, err := strconv.ParseInt(c.Header("Content-Length"), 10, 64)
-	if err != nil {
-		length = -1 // unknown
-	}
-	if length > in.MaxBody {
-		return nil, in.tooLarge()
-	}
-
-	encoding := c.Header("Content-Encoding")
-	decompressed := newDecompressor(c.BodyReader(), encoding)
-	if decompressed == nil {
-		return nil, api.NewProblem(http.StatusUnsupportedMediaType,
-			"the body is encoded as "+quote(encoding)+"; send it as gzip, as zstd or uncompressed")
-	}
-	defer decompressed.Close()
-
-	if decompressed.encoding != "" {
-		length = -1 // the decompressed length is unknown
-	}
-
-	space, err := in.Spaces.Space(ctx, post.Space)
-	if err != nil {
-		return nil, err
-	}
-
-	b, problem := makeBuilder(space)
-	if problem != nil {
-		return nil, problem
-	}
-
-	// Decode and validate the rows. Their memory counts against the limit that all posts share, until body.close. That
-	// is called when this function fails or, once the post is queued, by the committer.
-	body := in.limiter.open(ctx, decompressed, in.MaxBody, length)
-	queued := false
-	defer func() {
-		if !queued {
-			body.close()
-		}
-	}()
-
-	if err := in.read(ctx, b, post.EvalSet, body, decode); err != nil {
-		return nil, err
-	}
-
-	// A post of outcomes with observed_by is committed twice: as outcomes, and as observations of its real examples.
-	// For any other post, observations is empty.
-	observations, problem := b.observedExamples(time.Now())
-	if problem != nil {
-		return nil, problem
-	}
-
-	warning := b.warnings()
-
-	release := body.close
-	if len(observations) > 0 { // outcomes and observations share memory: release it after both
-		var released atomic.Int32
-		release = func() {
-			if released.Add(1) == 2 {
-				body.close()
-			}
-		}
-	}
-
-	// Commit the rows and then, if the post names an observer, its real examples as observations.
-	p := &pendingPost{
-		rows:    loop.PostRows{Post: *post, Rows: b.outcomes},
-		result:  make(chan commitResult, 1),
-		release: release,
-	}
-	p.rows.Post.Body = body.digest()
-	isObservationPost := b.observed != nil
-	p.randomKey = assignKey(&p.rows.Post, isObservationPost)
-
-	queued = true
-	receipt, err := in.committer.submit(ctx, space, p)
-	if err == nil {
-		err = receipt.Err
-	}
-
-	if len(observations) > 0 {
-		if err == nil {
-			err = in.commitObservations(ctx, space, b, observations, post.EvalSet, p.rows.Post.Body, release)
-		} else {
-			release() // on behalf of the observations, which are never queued
-		}
-	}
-
-	// If the result is unknown, tell the client how to retry. A post of observations has its source in post.Run, but
-	// unless it names a time window its key is random (see assignKey), so the source does not make a retry safe.
-	if _, hasDetail := invalid.As(err); errors.Is(err, loop.ErrUnavailable) && !hasDetail {
-		if isObservationPost && !strings.HasPrefix(post.Key, windowKeyPrefix) {
-			return nil, unknownResult(c.Header("Idempotency-Key"), "")
-		}
-		return nil, unknownResult(c.Header("Idempotency-Key"), post.Run)
-	}
-
-	if err != nil {
-		return nil, err
-	}
-	if receipt.DuplicateOf != 0 {
-		return &api.Posted{DuplicateOf: receipt.DuplicateOf, Sealed: receipt.Sealed}, nil
-	}
-	return &api.Posted{Accepted: receipt.Accepted, Sequence: receipt.Sequence, Warning: warning}, nil
-}
-
-// read decodes, validates and resolves a body. Rejections are *api.Problem.
-func (in *Ingest) read(ctx context.Context, b *builder, evalSet string, r *body, decode decodeFunc) error {
-	errs := b.errs
-	b.charge = r.charge
-	b.maxBytes = in.MaxBody
-	err := decode(r, b)
-	if r.err != nil && !errors.Is(r.err, io.EOF) {
-		err = r.err // takes precedence over the decoder's error
-	}
-
-	// Translate an error that aborted decoding into a response.
-	if m, ok := errors.AsType[*malformedError](err); ok {
-		errs.malformed = true
-		errs.limit = max(errs.limit, len(errs.list)+1) // always list this error: it determines the status
-		errs.add(m.location, nil, "%s", m.message)
-		return errs.problem()
-	}
-
-	switch {
-	case errors.Is(err, errTooLarge):
-		return in.tooLarge()
-	case errors.Is(err, errTooManyRows):
-		return api.NewProblem(http.StatusRequestEntityTooLarge,
-			"a post has at most "+strconv.Itoa(in.MaxRows)+
-				" rows; nothing of it was counted: send it in parts, each with a key of its own")
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return api.NewProblem(http.StatusServiceUnavailable, "the upload timed out; nothing was counted: send it again")
-	case errors.Is(err, errMemoryLimit):
-		return api.NewProblem(http.StatusRequestEntityTooLarge,
-			"the post takes more than "+strconv.FormatInt(in.MaxMemory>>20, 10)+
-				" MiB of the server's memory; nothing of it was counted: send it in parts, each with a key of its own, or start the server with more --memory")
-	case errors.Is(err, errBusy):
-		return api.NewProblem(http.StatusServiceUnavailable,
-			"the server is busy with other posts; nothing was counted: send the post again")
-	case err != nil:
-		return api.NewProblem(http.StatusBadRequest, "cannot read the body: "+err.Error())
-	}
-
-	// The whole body was decoded. Check the rows as a set, and then look up the samples that they refer to.
-	b.checkCounts()
-	if p := errs.problem(); p != nil {
-		return p
-	}
-	if len(b.outcomes) == 0 {
-		return api.NewProblem(http.StatusUnprocessableEntity, "the post is empty: it has no row",
-			api.Mistake{Location: "body", Message: "no row (send one line per evaluated thing)"})
-	}
-	if b.observed != nil { // a post of observations is not resolved against samples
-		return nil
-	}
-	return in.resolve(ctx, b, evalSet)
-}
-
-func (in *Ingest) tooLarge() *api.Problem {
-	return api.NewProblem(http.StatusRequestEntityTooLarge,
-		"a post has at most "+strconv.FormatInt(in.MaxBody, 10)+
-			" bytes, decompressed; nothing of it was counted: send it in parts, each with a key of its own")
-}
-
-// unknownResult returns the response for a post that may or may not have been committed. It tells the client how to
-// retry safely. key is the post's Idempotency-Key and run its run; either may be empty.
-func unknownResult(key, run string) *api.Problem {
-	detail := "the result of the post is unknown: send it again with the same Idempotency-Key, and it counts once"
-	if key == "" && run != "" {
-		detail = "the result of the post is unknown: send it again, with the same run and body, and it counts once"
-	} else if key == "" {
-		detail = "the result of the post is unknown, and it had no Idempotency-Key: if it is sent again it may count twice; give every post a key"
-	}
-	return api.NewProblem(http.StatusServiceUnavailable, detail)
-}
-
-// decodeFunc reads a body in one encoding, and passes its rows to the builder.
-type decodeFunc func(io.Reader, *builder) error
-
-// decoderFor returns the decoder for the request's content type.
-func decoderFor(c huma.Context) (decodeFunc, *api.Problem) {
-	kind, _, err := mime.ParseMediaType(c.Header("Content-Type"))
-	if err != nil {
-		kind = c.Header("Content-Type")
-	}
-
-	switch kind {
-	case api.NDJSON, "application/ndjson", "application/jsonl":
-		return decodeNDJSON, nil
-	case api.Arrow:
-		return decodeArrow, nil
-	case api.CSV:
-		return decodeCSV, nil
-	case api.Parquet:
-		return decodeParquet, nil
-	case api.JSON:
-		return decodeList, nil
-	}
-	return nil, api.NewProblem(http.StatusUnsupportedMediaType, strings.TrimPrefix(c.Operation().Path, "/v1/")+
-		" are posted as "+api.NDJSON+", "+api.Arrow+", "+api.Parquet+" or "+api.CSV+", not as "+quote(kind))
 }

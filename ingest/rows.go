@@ -53,6 +53,8 @@ func columnIndex(columns []loop.OutcomeColumn, name string) int {
 	return slices.IndexFunc(columns, func(c loop.OutcomeColumn) bool { return c.Name == name })
 }
 
+const exampleHint = "(an example is your own name for the row, such as a file name or an ID)"
+
 var errTooManyRows = errors.New("the post has too many rows")
 
 // draft is the row that a decoder is filling; builder.begin clears it.
@@ -82,18 +84,26 @@ type builder struct {
 	space *loop.Space
 	// columns are those of outcomes, observations or scores.
 	columns []loop.OutcomeColumn
-	// observed is what all rows of a post of observations share; nil for outcomes.
-	observed *loop.Observation
-	// isScores says that the rows are sample scores.
-	isScores bool
-	// observer is the source of a post of outcomes whose examples are a representative sample of
-	// deployment.
-	observer string
+
+	// The rows are observations if observationDefaults is set, sample scores if isScores is, and otherwise outcomes.
+	// Each observation starts as a copy of observationDefaults.
+	observationDefaults *loop.Observation
+	isScores            bool
+
+	// observedBy is the parameter observed_by of a post of outcomes: the source of its examples, if they are a
+	// representative sample of deployment.
+	observedBy string
+
+	// Only for observations:
+
 	// marginalCounts holds, per factor, the sum of the marginal (factor and level) counts.
 	marginalCounts []int64
 	// hasCount is set once an observation has a count; firstUncounted is the first line without one.
 	hasCount       bool
 	firstUncounted int
+
+	// What a row may have:
+
 	// fields maps the name of each row field, other than factors and metrics, to its index in columns. The scenario
 	// object has index scenarioIndex, one past the last column.
 	fields        map[string]int
@@ -105,9 +115,11 @@ type builder struct {
 	errs          *validationErrors
 	maxRows       int
 
-	draft    draft
-	rows     int // drafts so far
-	outcomes []loop.Outcome
+	// The rows so far:
+
+	draft     draft
+	rowNumber int // of the draft, from 1; unlike draft.line, it does not count blank lines
+	outcomes  []loop.Outcome
 	// lines holds the line number of every outcome. It is nil as long as they are 1, 2, 3 ...
 	lines   []int
 	digests map[loop.Digest]struct{} // of all samples referred to
@@ -120,6 +132,9 @@ type builder struct {
 	// factorSetAt, metricSetAt and fieldSetAt hold, for each factor, metric and field, the number of the last row that
 	// set it. They detect duplicate keys within a row.
 	factorSetAt, metricSetAt, fieldSetAt []int
+
+	// Memory:
+
 	// lastStrings holds the previous string of each column, for reuse: rows of one group or example are usually
 	// adjacent.
 	lastStrings []string
@@ -133,6 +148,8 @@ type builder struct {
 	// maxBytes limits the decompressed size of an internally compressed body (Arrow, Parquet); 0 means maxBody.
 	maxBytes int64
 }
+
+func (b *builder) isObservations() bool { return b.observationDefaults != nil }
 
 func (b *builder) maxDecompressed() int64 { return cmp.Or(b.maxBytes, maxBody) }
 
@@ -168,11 +185,11 @@ func newBuilderOf(
 		fields:        map[string]int{},
 	}
 
-	// A row may have each column that clients can set, unless the space uses that name for a column of its own. Said
-	// marks an input-only column, which is not stored and may have no setter.
+	// A row may have each column that clients can set, unless the space uses that name for a column of its own.
 	for i := range columns {
 		c := &columns[i]
-		if (c.Set != nil || c.Said) && !space.HasColumn(c.Name) {
+		inputOnly := c.Said // such a column is not stored, and may have no setter
+		if (c.Set != nil || inputOnly) && !space.HasColumn(c.Name) {
 			b.fields[c.Name] = i
 		}
 	}
@@ -181,7 +198,7 @@ func newBuilderOf(
 	b.fieldSetAt = make([]int, b.scenarioIndex+1)
 	b.draft.raw = make([]loop.OutcomeValue, len(columns))
 	b.draft.codes = make([]loop.Code, factors)
-	b.draft.values = make([]float64, factors)
+
 	b.draft.metrics = slices.Clone(b.metricSet.unset)
 	b.metricSetAt = make([]int, len(b.metricSet.unset))
 
@@ -197,13 +214,14 @@ func newBuilderOf(
 		b.levels[f][loop.AbsentName] = loop.Absent
 		b.levels[f][loop.UnknownName] = loop.Unknown
 	}
+	b.draft.values = slices.Clone(b.noValues)
 	return b
 }
 
 // begin clears the draft for the row of that line.
 func (b *builder) begin(line int) error {
-	b.rows++
-	if b.rows > b.maxRows {
+	b.rowNumber++
+	if b.rowNumber > b.maxRows {
 		return errTooManyRows
 	}
 
@@ -221,8 +239,8 @@ func (b *builder) begin(line int) error {
 		d.codes[f] = loop.Unknown
 	}
 
-	// Reset values only if the previous row changed them, or if this is the first row.
-	if d.hasValues || d.line == 0 {
+	// Reset only the numbers that the previous row changed.
+	if d.hasValues {
 		copy(d.values, b.noValues)
 	}
 	if d.hasMetrics {
@@ -230,23 +248,13 @@ func (b *builder) begin(line int) error {
 	}
 
 	// Keep the slices, and zero every other field.
-	raw := d.raw
-	codes := d.codes
-	values := d.values
-	metrics := d.metrics
-	*d = draft{
-		line:    line,
-		raw:     raw,
-		codes:   codes,
-		values:  values,
-		metrics: metrics,
-	}
+	*d = draft{line: line, raw: d.raw, codes: d.codes, values: d.values, metrics: d.metrics}
 	return nil
 }
 
 // preallocate makes room for that many rows, to avoid repeated copying as the slice grows.
 func (b *builder) preallocate(rows int) error {
-	rows = min(rows, b.maxRows-b.rows)
+	rows = min(rows, b.maxRows-b.rowNumber)
 	if rows <= 0 {
 		return nil // begin rejects the next row
 	}
@@ -265,18 +273,21 @@ func (b *builder) preallocate(rows int) error {
 
 // addError records a validation error in a column of the current row, and marks the row as invalid.
 func (b *builder) addError(column string, value any, format string, args ...any) {
-	if b.reject() {
+	if b.invalidateAndCanList() {
 		b.errs.add(location(b.draft.line, column), value, format, args...)
 	}
 }
 
-// reject marks the draft as invalid and reports whether the caller should list the error. If not, the error has been
-// counted.
-func (b *builder) reject() (listed bool) {
+// invalidateAndCanList marks the draft as invalid, and reports whether the list of errors has room. If not, it has
+// counted the error. A caller with an expensive message calls it before addError; calling it again then does no harm.
+func (b *builder) invalidateAndCanList() (listed bool) {
 	b.draft.invalid = true
 	b.errs.addRow(b.draft.line)
 	return !b.errs.countIfFull()
 }
+
+// reportErrorsAt makes addError report at the line of outcome i. It is for checks that run after decoding.
+func (b *builder) reportErrorsAt(i int) { b.draft.line = b.line(i) }
 
 // location formats the position of a validation error.
 func location(line int, column string) string {
@@ -293,11 +304,11 @@ func (b *builder) setLevel(f int, name string) {
 		b.draft.codes[f] = code
 		return
 	}
-	if b.observed != nil {
+	if b.isObservations() {
 		b.addNewValue(f, name)
 		return
 	}
-	if !b.reject() { // the list of errors is full, so skip the search for a suggestion
+	if !b.invalidateAndCanList() { // the list of errors is full, so skip the search for a suggestion
 		return
 	}
 
@@ -309,6 +320,24 @@ func (b *builder) setLevel(f int, name string) {
 	}
 	names := lists.Map(b.space.Factors[f].Levels, func(l loop.Level) string { return l.Name })
 	b.addError(b.factorNames[f], name, "%s is not a level of %q%s", quote(name), b.factorNames[f], suggest(name, names))
+}
+
+// unknownColumn returns the message for a name that is not a row field, a factor or a metric of the task. It suggests
+// a similar one; fieldNames are the row fields of the encoding.
+func (b *builder) unknownColumn(name string, fieldNames []string) string {
+	s := &b.metricSet
+	if b.isScores {
+		return quote(name) + " is not a column of scores (sample, score, and optionally example)"
+	}
+	if other, ok := s.otherTasks[name]; ok {
+		return fmt.Sprintf("%s is a metric of task %q, and the rows are of task %q", quote(name), other, s.task)
+	}
+
+	message := fmt.Sprintf("%s is neither a row field nor a factor of space %q", quote(name), b.space.Name)
+	if s.task != "" {
+		message += fmt.Sprintf(" nor a metric of task %q", s.task)
+	}
+	return message + suggest(name, slices.Concat(fieldNames, b.factorNames, s.names))
 }
 
 // fieldNames returns the names of the fields that a row may have.
@@ -339,7 +368,7 @@ func (b *builder) setNumber(f int, v float64) {
 			b.draft.codes[f] = code
 			return
 		}
-		if b.observed != nil {
+		if b.isObservations() {
 			b.addNewValue(f, humanize.Decimal(v))
 			return
 		}
@@ -356,7 +385,7 @@ func (b *builder) setNumber(f int, v float64) {
 		return
 	}
 
-	if b.observed != nil {
+	if b.isObservations() {
 		b.addNewValue(f, strconv.FormatFloat(v, 'g', -1, 64))
 		return
 	}
@@ -397,25 +426,28 @@ func jsonSafe(v float64) any {
 
 // end validates the draft and, if it is valid, keeps it as an outcome, observation or score.
 func (b *builder) end() {
-	if b.observed != nil {
+	switch {
+	case b.isObservations():
 		b.endObservation()
-		return
-	}
-	if b.isScores {
+	case b.isScores:
 		b.endScore()
-		return
+	default:
+		b.endOutcome()
 	}
+}
 
+// endOutcome validates the draft and, if it is valid, keeps it as an outcome.
+func (b *builder) endOutcome() {
 	d := &b.draft
 	out := &d.out
-	out.Source = loop.SourceTarget
+	out.Source = loop.SourceTarget // an example counts as drawn from the target distribution
 	b.copyNonNumeric()
 
 	// A row names an example, a sample or both. The source of a sample is filled in later, by resolve.
 	sample := d.raw[sampleIndex].Text
 	if sample != "" {
 		out.Source = ""
-		if out.Sample.IsZero() {
+		if out.Sample.IsZero() { // the column's setter, in copyNonNumeric, could not parse it
 			b.addError(sampleColumn, sample, "%s is not a digest (sha256: and 64 lower-case hex digits)", quote(sample))
 		}
 		out.Example = cmp.Or(out.Example, sample)
@@ -426,7 +458,7 @@ func (b *builder) end() {
 	}
 	if out.Example == "" {
 		b.addError(exampleColumn, nil,
-			"the row names neither an example nor a sample (an example is your own name for the row, such as a file name or an ID)")
+			"the row names neither an example nor a sample "+exampleHint)
 	}
 
 	out.Group = cmp.Or(out.Group, out.Example)
@@ -435,8 +467,7 @@ func (b *builder) end() {
 	out.Correct = d.raw[correctIndex].Truth
 	out.Unseen = d.raw[unseenIndex].Truth
 
-	// Check the range of each number, and copy it. Most is the column's greatest magnitude. The negated comparison also
-	// rejects NaN.
+	// Check the range of each number, and copy it.
 	for i := range d.raw {
 		if !d.raw[i].Known || !b.isNumeric(i) {
 			continue
@@ -444,10 +475,11 @@ func (b *builder) end() {
 
 		c := &b.columns[i]
 		v := &d.raw[i]
-		if !(math.Abs(v.Number) <= float64(c.Most)) {
+		maxMagnitude := float64(c.Most)
+		if !(math.Abs(v.Number) <= maxMagnitude) { // also rejects NaN
 			b.addError(c.Name, jsonSafe(v.Number),
 				"%v is not a %s (finite, at most %v either way; null where there is none)",
-				v.Number, c.Name, float64(c.Most))
+				v.Number, c.Name, maxMagnitude)
 			continue
 		}
 		c.Set(out, *v)
@@ -476,11 +508,12 @@ func (b *builder) copyNonNumeric() {
 	}
 }
 
-// checkTexts checks each text of the draft. For a text column, Most is the maximum length in bytes.
+// checkTexts checks each text of the draft.
 func (b *builder) checkTexts() {
 	for i := range b.draft.raw {
-		if text := b.draft.raw[i].Text; text != "" && b.columns[i].Most > 0 {
-			b.checkText(b.columns[i].Name, text, b.columns[i].Most)
+		maxBytes := b.columns[i].Most
+		if text := b.draft.raw[i].Text; text != "" && maxBytes > 0 {
+			b.checkText(b.columns[i].Name, text, maxBytes)
 		}
 	}
 }
@@ -526,7 +559,7 @@ func (b *builder) appendRow() {
 
 	// Account for the row's memory: 2 bytes per code, and 8 per number.
 	b.uncharged += rowBytes + 2*int64(len(d.codes))
-	if b.observer != "" { // observedExamples makes another row of it
+	if b.observedBy != "" { // examplesAsObservations makes another row of it
 		b.uncharged += rowBytes + observationBytes
 	}
 	if d.hasValues {
@@ -593,7 +626,7 @@ func (b *builder) inferAbsent() {
 func (b *builder) copyCodes() []loop.Code {
 	n := len(b.draft.codes)
 	if len(b.slab) < n {
-		b.slab = make([]loop.Code, n*min(max(8, b.rows), 8192))
+		b.slab = make([]loop.Code, n*min(max(8, b.rowNumber), 8192))
 	}
 	copied := b.slab[:n:n]
 	b.slab = b.slab[n:]

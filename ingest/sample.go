@@ -14,14 +14,48 @@ import (
 	"hone/loop"
 )
 
-// resolve fills in what is known of the samples that rows refer to: by their digest or, where the
-// evaluation set is an imported dataset, by the name of the example.
+// A row refers to a sample in one of three ways. From the most specific:
 //
-// It looks the samples up by digest, by position where a digest is not enough, and by example name. It then applies the
-// most specific match to each row.
+//   - by the name of its example, if the evaluation set is an imported dataset;
+//   - by digest and place, which is an example name such as r1-c0-i17 (loop.Place), since samples may share a digest;
+//   - by digest alone.
+//
+// A row that refers to no sample is real, unless it states an origin.
+
+// foundSamples holds the samples that the rows of a post refer to.
+type foundSamples struct {
+	byDigest  map[loop.Digest]loop.Resolved
+	byPlace   map[loop.PlacedSample]loop.Resolved
+	byExample map[string]loop.Resolved
+	imported  bool // whether the evaluation set is an imported dataset
+}
+
+// resolve fills in what is known of the samples that rows refer to.
 func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error {
-	var byDigest map[loop.Digest]loop.Resolved
-	var byPlace map[loop.PlacedSample]loop.Resolved
+	found, err := in.lookUpSamples(ctx, b, evalSet)
+	if err != nil {
+		return err
+	}
+
+	for i := range b.outcomes {
+		b.reportErrorsAt(i)
+		b.resolveRow(&b.outcomes[i], &found, evalSet)
+	}
+
+	if b.errs.problem() == nil { // a row whose sample was not found would also lack its label
+		b.completeAnswers()
+	}
+	if p := b.errs.problem(); p != nil {
+		return p
+	}
+	if b.isScores {
+		b.averageScores(found.byDigest)
+	}
+	return nil
+}
+
+// lookUpSamples finds the samples that the rows refer to.
+func (in *Ingest) lookUpSamples(ctx context.Context, b *builder, evalSet string) (found foundSamples, err error) {
 	if len(b.digests) > 0 {
 		digests := slices.SortedFunc(maps.Keys(b.digests), func(x, y loop.Digest) int {
 			return slices.Compare(x[:], y[:])
@@ -32,17 +66,16 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 			set = loop.AnyTrainingSet
 		}
 
-		var err error
-		byDigest, err = in.Samples.Resolve(ctx, b.space.Name, set, digests)
+		found.byDigest, err = in.Samples.Resolve(ctx, b.space.Name, set, digests)
 		if err != nil {
-			return err
+			return found, err
 		}
 
 		// A score belongs to the bytes, whichever scenarios they were made from.
-		if places := b.unresolvedPlaces(byDigest); len(places) > 0 && !b.isScores {
-			byPlace, err = in.Samples.ResolvePlaced(ctx, b.space.Name, set, places)
+		if places := b.unresolvedPlaces(found.byDigest); len(places) > 0 && !b.isScores {
+			found.byPlace, err = in.Samples.ResolvePlaced(ctx, b.space.Name, set, places)
 			if err != nil {
-				return err
+				return found, err
 			}
 		}
 	}
@@ -55,94 +88,76 @@ func (in *Ingest) resolve(ctx context.Context, b *builder, evalSet string) error
 		}
 	}
 
-	var byExample map[string]loop.Resolved
-	imported := false
 	if len(exampleNames) > 0 {
-		var err error
-		byExample, imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
+		found.byExample, found.imported, err = in.Samples.ResolveExamples(ctx, b.space.Name, evalSet, exampleNames)
 		if err != nil {
-			return err
+			return found, err
 		}
 	}
 
 	for _, results := range [...]iter.Seq[loop.Resolved]{
-		maps.Values(byDigest),
-		maps.Values(byPlace),
-		maps.Values(byExample),
+		maps.Values(found.byDigest),
+		maps.Values(found.byPlace),
+		maps.Values(found.byExample),
 	} {
 		for sample := range results {
 			// The space was updated after the post read it. The new version may order its factors differently, so the
 			// codes are not comparable.
 			if sample.SpaceVersion != b.space.Version {
-				return api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf(
+				return found, api.NewProblem(http.StatusServiceUnavailable, fmt.Sprintf(
 					"space %q became version %d while the post was read; nothing was counted: send the post again",
 					b.space.Name, sample.SpaceVersion))
 			}
 		}
 	}
-
-	// Apply the best match to each row: the imported example if there is one, else the sample at the row's position,
-	// else the sample with its digest. A position (loop.Place) is an example name such as r1-c0-i17. A row that refers
-	// to no sample is real, unless it states an origin.
-	for i := range b.outcomes {
-		out := &b.outcomes[i]
-		b.draft.line = b.line(i)
-
-		sample, ok := byDigest[out.Sample]
-		if len(byPlace) > 0 {
-			if place, isPlace := loop.ParsePlace(out.Example); isPlace {
-				if exact, found := byPlace[loop.PlacedSample{Digest: out.Sample, Place: place}]; found {
-					sample = exact
-				}
-			}
-		}
-
-		// A row with a metric of the whole set is about none of its examples.
-		namesImportedExample := imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out)
-		switch {
-		case namesImportedExample:
-			sample, ok = byExample[out.Example]
-			if !ok {
-				b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
-				continue
-			}
-			if !out.Sample.IsZero() && out.Sample != sample.Digest {
-				b.addError(sampleColumn, out.Sample.String(),
-					"the sample of the example %s is %s (leave one of the two out)", quote(out.Example), sample.Digest)
-				continue
-			}
-		case out.Sample.IsZero():
-			out.Origin = cmp.Or(out.Origin, loop.Real)
-			continue
-		case !ok:
-			b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest",
-				b.space.Name)
-			continue
-		case b.isScores:
-			b.applyScoredSample(out, &sample)
-			continue
-		}
-
-		if sample.Ambiguous {
-			b.ambiguous++
-		}
-		b.applySample(out, &sample)
-	}
-
-	if b.errs.problem() == nil { // a row whose sample was not found would also lack its label
-		b.completeAnswers()
-	}
-	if p := b.errs.problem(); p != nil {
-		return p
-	}
-	if b.isScores {
-		b.averageScores(byDigest)
-	}
-	return nil
+	return found, nil
 }
 
-// unresolvedPlaces lists the samples that rows identify by a position, where the digest alone is ambiguous or resolves
-// to another position.
+// resolveRow applies the most specific match to a row, or records why there is none.
+func (b *builder) resolveRow(out *loop.Outcome, found *foundSamples, evalSet string) {
+	sample, ok := found.byDigest[out.Sample]
+	if len(found.byPlace) > 0 {
+		if place, isPlace := loop.ParsePlace(out.Example); isPlace {
+			if exact, hasExact := found.byPlace[loop.PlacedSample{Digest: out.Sample, Place: place}]; hasExact {
+				sample = exact
+			}
+		}
+	}
+
+	// A row with a metric of the whole set is about none of its examples.
+	namesImportedExample := found.imported && !hasOnlyDigest(out) && !b.isWholeSetRow(out)
+	switch {
+	case namesImportedExample:
+		sample, ok = found.byExample[out.Example]
+		if !ok {
+			b.addError(exampleColumn, out.Example, "eval set %s has no example %s", evalSet, quote(out.Example))
+			return
+		}
+		if !out.Sample.IsZero() && out.Sample != sample.Digest {
+			b.addError(sampleColumn, out.Sample.String(),
+				"the sample of the example %s is %s (leave one of the two out)", quote(out.Example), sample.Digest)
+			return
+		}
+	case out.Sample.IsZero():
+		out.Origin = cmp.Or(out.Origin, loop.Real)
+		return
+	case !ok:
+		b.addError(sampleColumn, out.Sample.String(), "no committed sample of space %q has this digest",
+			b.space.Name)
+		return
+	case b.isScores:
+		b.applyScoredSample(out, &sample)
+		return
+	}
+
+	if sample.Ambiguous {
+		b.ambiguous++
+	}
+	b.applySample(out, &sample)
+}
+
+// unresolvedPlaces lists the samples that rows identify by a place, where the digest alone is ambiguous or resolves
+// to another place. A withdrawn sample has no known scenario, so its place does not matter.
 func (b *builder) unresolvedPlaces(byDigest map[loop.Digest]loop.Resolved) (places []loop.PlacedSample) {
 	for i := range b.outcomes {
 		out := &b.outcomes[i]
@@ -169,8 +184,13 @@ func (b *builder) applySample(out *loop.Outcome, sample *loop.Resolved) {
 		b.addError(originColumn, string(out.Origin), "the sample is %s (leave origin out)", origin)
 	}
 
-	// Merge the level (code) and the numeric value of each factor. A code that the row posted must match the sample's.
-	// Only an imported sample has an Example, and a sample is Ambiguous if several share its digest.
+	// Merge the level (code) and the numeric value of each factor. Only an imported sample has an Example, and a sample
+	// is Ambiguous if several share its digest.
+	//
+	//	the sample's code                 the row's code     result
+	//	unknown (imported or ambiguous)   any                the row's
+	//	any other                         unknown or equal   the sample's
+	//	any other                         different          an error
 	values := b.noValues
 	for f, code := range sample.Scenario.Codes {
 		// A numeric value follows from the scenario, unless the sample lists its values. NaN stands for none.

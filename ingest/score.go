@@ -56,7 +56,7 @@ func (in *Ingest) handleScores(c huma.Context) (*api.Posted, error) {
 	if problem != nil {
 		return nil, problem
 	}
-	return in.post(c, post, func(space *loop.Space) (*builder, *api.Problem) {
+	return in.processPost(c, post, func(space *loop.Space) (*builder, *api.Problem) {
 		return newScoreBuilder(space, &validationErrors{limit: in.MaxErrors}, in.MaxRows), nil
 	})
 }

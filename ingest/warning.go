@@ -22,7 +22,7 @@ func (b *builder) warnings() string {
 		return "The scores are distributed like losses, which are harmful as scores. " +
 			"Post losses as outcomes, with the policy tail."
 	}
-	if b.observed != nil || b.isScores || len(b.outcomes) == 0 {
+	if b.isObservations() || b.isScores || len(b.outcomes) == 0 {
 		return ""
 	}
 
