@@ -99,21 +99,21 @@ func (l *Lake) AddressesFrom(ctx context.Context, key string, first int64) iter.
 	return l.addressesExcept(ctx, key, first, nil)
 }
 
-// addressesExcept is like AddressesFrom, but omits the rows that a delta (delta.go) copies from a base whose key is in
-// listed. Such a base is not read, and its rows arrive here with an empty key. A delta is an address object that stores
-// only its differences from an earlier one, its base; a chain holds the open files of both.
+// addressesExcept is like AddressesFrom, but can omit rows that the caller gets elsewhere. A delta (delta.go) is an
+// address object that copies rows from an earlier one, its base. If the base's key is in skipBases, the base is not
+// read and those rows are omitted. Garbage collection thus reads each sample once, and not once per version.
 func (l *Lake) addressesExcept(
-	ctx context.Context, key string, first int64, listed map[string]bool,
+	ctx context.Context, key string, first int64, skipBases map[string]bool,
 ) iter.Seq2[loop.Address, error] {
 	return func(yield func(loop.Address, error) bool) {
-		files := chain{ctx: ctx, lake: l, verify: true, listed: listed}
+		files := chain{ctx: ctx, lake: l, verify: true, skipBases: skipBases}
 		defer files.close()
 
-		rows, next, err := files.addresses(key, first)
-		for ; err == nil && rows > 0; rows-- {
+		remaining, nextAddress, err := files.addresses(key, first)
+		for ; err == nil && remaining > 0; remaining-- {
 			var a loop.Address
-			a, err = next()
-			if err == nil && a.Key != "" && !yield(a, nil) {
+			a, err = nextAddress()
+			if err == nil && a != skippedAddress && !yield(a, nil) {
 				return
 			}
 		}
@@ -137,21 +137,23 @@ type addressReader struct {
 // parseNumbers parses [pack,offset,length]. There are millions of such lines, and encoding/json is ten times slower.
 func parseNumbers(line []byte) (numbers [3]int64, err error) {
 	inner, ok := bytes.CutPrefix(bytes.TrimSuffix(line, []byte("]\n")), []byte("["))
-	for i := 0; ok && i < len(numbers); i++ {
-		text := inner
-		if i < len(numbers)-1 { // the last number takes the rest
-			text, inner, ok = bytes.Cut(inner, []byte(","))
-		}
-		numbers[i], err = strconv.ParseInt(string(text), 10, 64)
-		if err != nil {
-			return numbers, err
-		}
+	if !ok {
+		return numbers, errNotCanonical
 	}
 
-	if !ok {
-		err = errNotCanonical
+	for i := range numbers {
+		text := inner // the last number takes the rest
+		if i < len(numbers)-1 {
+			text, inner, ok = bytes.Cut(inner, []byte(","))
+		}
+		if numbers[i], err = strconv.ParseInt(string(text), 10, 64); err != nil {
+			return numbers, err
+		}
+		if !ok { // a comma is missing
+			return numbers, errNotCanonical
+		}
 	}
-	return numbers, err
+	return numbers, nil
 }
 
 // next reads one row, and the line that declares its pack if there is one.

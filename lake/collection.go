@@ -73,25 +73,25 @@ func (l *Lake) Versioned(ctx context.Context) bool { return l.store.versioned(ct
 // void rows. For a delta it also returns the keys of its bases. It verifies the object's digest first, so that
 // corruption cannot hide a reference.
 //
-// listed holds the objects whose packs the caller also asks for. Rows that a delta copies from one of them are skipped,
-// so that a sample is read once, and not once per version.
-func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (packs []string, err error) {
+// alsoScanned holds the objects whose packs the caller also asks for. Rows that a delta copies from one of them are
+// skipped. If version 2 is a delta of version 1, and the caller asks for both, only the new rows of version 2 are read.
+func (l *Lake) Packs(ctx context.Context, key string, alsoScanned map[string]bool) (packs []string, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("lake: packs of %s: %w", key, err)
 		}
 	}()
 
-	k, _ := ParseKey(key)
+	k, _ := ParseKey(key) // an invalid key fails when the object is opened
 	if k.Kind == ManifestDelta || k.Kind == Addresses || k.Kind == AddressDelta {
-		packs, err = l.bases(ctx, key)
+		packs, err = l.bases(ctx, key) // none for a full address object
 		if err != nil {
 			return nil, err
 		}
 	}
 
 	seen := map[string]bool{}
-	err = l.forEachAddress(ctx, key, listed, func(_ uint32, _ string, a loop.Address) {
+	err = l.forEachAddress(ctx, key, alsoScanned, func(_ uint32, _ string, a loop.Address) {
 		if !seen[a.Key] {
 			a.Key = strings.Clone(a.Key) // the string is valid only during this call
 			seen[a.Key] = true
@@ -103,16 +103,17 @@ func (l *Lake) Packs(ctx context.Context, key string, listed map[string]bool) (p
 
 // forEachAddress calls visit for every row of a part of samples, or of an address object. For an address object, row is
 // always 0 and campaign empty. A manifest's delta has no addresses. The strings are valid only during the call, because
-// the next batch reuses their memory. listed is as for Packs.
+// the next batch reuses their memory. alsoScanned is as for Packs.
 func (l *Lake) forEachAddress(
-	ctx context.Context, key string, listed map[string]bool, visit func(row uint32, campaign string, a loop.Address),
+	ctx context.Context, key string, alsoScanned map[string]bool,
+	visit func(row uint32, campaign string, a loop.Address),
 ) error {
 	k, _ := ParseKey(key)
 	if k.Kind == ManifestDelta {
 		return nil
 	}
 	if k.Kind == Addresses || k.Kind == AddressDelta {
-		for a, err := range l.addressesExcept(ctx, key, 0, listed) {
+		for a, err := range l.addressesExcept(ctx, key, 0, alsoScanned) {
 			if err != nil {
 				return err
 			}

@@ -197,17 +197,24 @@ func (next cursor[T]) skip(n int64) error {
 	return nil
 }
 
-// patch reads the rows of a delta.
+// patch reads the rows of a delta. For the example at the top of this file, its state is:
+//
+//	after               copyFrom  copyLeft  baseRow
+//	{"copy":[0,100]}    0         100       0
+//	100 copied rows     100       0         100
+//	the literal         100       0         100
+//	{"copy":[101,50]}   101       50        100 (so next skips one row of the base)
 type patch[T any] struct {
 	in *bufio.Reader
 	// literal reads one row from in that is not a copy.
 	literal cursor[T]
-	// openBase opens the base at a row. base is nil until then, and afterwards read is the row that it returns next.
+	// openBase opens the base at a row. base is nil until then, and afterwards baseRow is the row that it returns next.
 	openBase func(first int64) (cursor[T], error)
 	base     cursor[T]
-	read     int64
-	// The rest of the current copy is toCopy rows of the base, beginning at from.
-	from, toCopy int64
+	baseRow  int64
+	// The rest of the current copy is copyLeft rows of the base, beginning at copyFrom. Between copies, copyFrom is the
+	// end of the previous one.
+	copyFrom, copyLeft int64
 }
 
 // seek moves a new patch to the row first, without reading the base. If the whole delta is read (first is 0), it opens
@@ -223,9 +230,9 @@ func (p *patch[T]) seek(first int64) (err error) {
 			return err
 		}
 
-		copied := min(first, p.toCopy)
-		p.from += copied
-		p.toCopy -= copied
+		copied := min(first, p.copyLeft)
+		p.copyFrom += copied
+		p.copyLeft -= copied
 		first -= copied
 		if copied == 0 {
 			_, err = p.literal()
@@ -237,7 +244,7 @@ func (p *patch[T]) seek(first int64) (err error) {
 
 // beginCopy reads the next line if it is a copy, and the current copy has ended.
 func (p *patch[T]) beginCopy() error {
-	if p.toCopy > 0 {
+	if p.copyLeft > 0 {
 		return nil
 	}
 	if start, _ := p.in.Peek(len(copyPrefix)); string(start) != copyPrefix {
@@ -248,9 +255,9 @@ func (p *patch[T]) beginCopy() error {
 	if err != nil {
 		return err
 	}
-	previousEnd := p.from
-	_, err = fmt.Sscanf(string(line), copyFormat, &p.from, &p.toCopy)
-	if err != nil || p.from < previousEnd || p.toCopy < 1 {
+	previousEnd := p.copyFrom
+	_, err = fmt.Sscanf(string(line), copyFormat, &p.copyFrom, &p.copyLeft)
+	if err != nil || p.copyFrom < previousEnd || p.copyLeft < 1 {
 		return errNotCanonical
 	}
 	return nil
@@ -262,20 +269,20 @@ func (p *patch[T]) next() (row T, err error) {
 		return row, err
 	}
 	switch {
-	case p.toCopy == 0:
+	case p.copyLeft == 0:
 		return p.literal()
 	case p.base == nil:
-		p.base, err = p.openBase(p.from)
+		p.base, err = p.openBase(p.copyFrom)
 	default:
-		err = p.base.skip(p.from - p.read)
+		err = p.base.skip(p.copyFrom - p.baseRow)
 	}
 	if err != nil {
 		return row, err
 	}
 
-	p.from++
-	p.toCopy--
-	p.read = p.from
+	p.copyFrom++
+	p.copyLeft--
+	p.baseRow = p.copyFrom
 	return p.base()
 }
 
@@ -285,11 +292,13 @@ type chain struct {
 	lake *Lake
 	// verify checks each file against its key before it is read.
 	verify bool
-	// listed holds the keys of the bases whose rows the caller does not need, because it reads those objects anyway.
-	// Rows copied from one are zero addresses.
-	listed map[string]bool
-	files  []*os.File
+	// skipBases holds the keys of the bases that are not to be read. Each row copied from one is skippedAddress.
+	skipBases map[string]bool
+	files     []*os.File
 }
+
+// skippedAddress stands for a row of a base that is not read. No stored address equals it.
+var skippedAddress loop.Address
 
 // maxChain bounds the deltas that one object depends on, and with them the open files of a reader.
 const maxChain = 256
@@ -341,7 +350,8 @@ func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ curs
 	if delta == nil { // a full object has only literals
 		err := readHeader(in, &header)
 		header.Rows -= first
-		return header, limited(header.Rows, p.literal), cmp.Or(err, p.literal.skip(first))
+		err = cmp.Or(err, p.literal.skip(first))
+		return header, limited(header.Rows, p.literal), err
 	}
 
 	p.openBase = func(row int64) (cursor[[]byte], error) {
@@ -349,7 +359,8 @@ func (c *chain) manifest(key string, first int64) (header ManifestHeader, _ curs
 		return base, err
 	}
 	header = ManifestHeader{ManifestFormat, delta.Name, delta.Rows - first}
-	return header, limited(header.Rows, p.next), p.seek(first)
+	err = p.seek(first)
+	return header, limited(header.Rows, p.next), err
 }
 
 // addresses opens an address object or its delta at a row, and returns the number of remaining rows.
@@ -365,18 +376,20 @@ func (c *chain) addresses(key string, first int64) (rows int64, _ cursor[loop.Ad
 		var header addressHeader
 		err := readHeader(in, &header)
 		rows = header.Rows - first
-		return rows, limited(rows, p.literal), cmp.Or(err, p.literal.skip(first))
+		err = cmp.Or(err, p.literal.skip(first))
+		return rows, limited(rows, p.literal), err
 	}
 
 	p.openBase = func(row int64) (cursor[loop.Address], error) {
-		if c.listed[delta.Base] {
-			return func() (loop.Address, error) { return loop.Address{}, nil }, nil
+		if c.skipBases[delta.Base] {
+			return func() (loop.Address, error) { return skippedAddress, nil }, nil
 		}
 		_, base, err := c.addresses(delta.Base, row)
 		return base, err
 	}
 	rows = delta.Rows - first
-	return rows, limited(rows, p.next), p.seek(first)
+	err = p.seek(first)
+	return rows, limited(rows, p.next), err
 }
 
 func isDelta(key string) bool {
@@ -405,7 +418,7 @@ func (l *Lake) OpenManifest(ctx context.Context, key string, first int64) (io.Re
 	if first > 0 {
 		return l.expand(ctx, key, first)
 	}
-	manifest, _, err := l.OpenObject(ctx, key)
+	manifest, _, err := l.OpenObject(ctx, key) // expands a delta itself
 	return manifest, err
 }
 

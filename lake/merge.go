@@ -21,12 +21,19 @@ import (
 
 // This file compacts parts (Parquet files of rows), much as an LSM tree compacts its tables. A part is immutable, so
 // the replicated state lists the positions of its rows that no longer count: its void rows. Merging drops them.
+//
+// A loop.Added is the state's record of a part: its file (Part.Object), its void rows (Part.Void), and the sequence
+// (Reference) and time (At) of the change that added it.
 
 // Merge compacts parts of one kind into one part, keeping their order and dropping void rows. Each row gets the
 // sequence and time of the change that added it (loop.SequenceColumn, loop.AtColumn). Merge takes the longest prefix of
 // parts with compatible schemas and returns its length. Parts of two versions of a space are compatible if every column
-// that one lacks is nullable and no column changes type. Merge stores nothing if it takes only one of several parts, or
-// if no row is left. A missing or corrupt part is a *loop.Damage.
+// that one lacks is nullable and no column changes type. A missing or corrupt part is a *loop.Damage.
+//
+//	object  taken         meaning
+//	set     n             the object replaces parts[:n]
+//	zero    1 of several  the first two parts are incompatible; nothing is stored
+//	zero    any other     all rows of parts[:taken] are void; nothing is stored
 func (l *Lake) Merge(ctx context.Context, epoch uint64, parts []loop.Added) (object loop.Object, taken int, err error) {
 	object, taken, err = l.merge(ctx, epoch, parts)
 	if err != nil {
@@ -75,7 +82,8 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 	}
 
 	// One of several parts is not worth copying. A caller that passes a single part wants it rewritten.
-	if taken < min(2, len(parts)) || rows == 0 {
+	onlyOneOfSeveral := taken == 1 && len(parts) > 1
+	if onlyOneOfSeveral || rows == 0 {
 		return object, taken, nil
 	}
 
@@ -83,6 +91,7 @@ func (l *Lake) merge(ctx context.Context, epoch uint64, parts []loop.Added) (obj
 	fields = append(fields, field{name: loop.SequenceColumn, kind: arrow.PrimitiveTypes.Uint64}, int64s(loop.AtColumn))
 	writer := &mergeWriter{schema: schemaOf(fields), currentKey: l.currentKey}
 	object, err = l.Put(ctx, Part, epoch, rows, func(w io.Writer) error {
+		var err error
 		writer.out, err = newPartWriter(w, writer.schema, fields)
 		if err != nil {
 			return err
@@ -161,7 +170,7 @@ func unionFields(a, b []field) (union []field, ok bool) {
 	if a == nil {
 		return b, true
 	}
-	if namesConflict(a, b) || namesConflict(b, a) {
+	if differOnlyInCase(a, b) || factorBecameMetric(a, b) || factorBecameMetric(b, a) {
 		return nil, false
 	}
 
@@ -181,28 +190,32 @@ func unionFields(a, b []field) (union []field, ok bool) {
 	}
 
 	for _, f := range a {
-		if !f.nullable && !slices.ContainsFunc(b, func(g field) bool { return g.name == f.name }) {
+		if !f.nullable && !hasField(b, f.name) {
 			return nil, false
 		}
 	}
 	return union, true
 }
 
-// namesConflict reports whether a and b use names ambiguously: two names differ only in case, which DuckDB treats as
-// one column, or a name is a numeric factor in a (it has a level column) and a metric in b (it has none).
-func namesConflict(a, b []field) bool {
-	hasField := func(fields []field, name string) bool {
-		return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
-	}
+func hasField(fields []field, name string) bool {
+	return slices.ContainsFunc(fields, func(f field) bool { return f.name == name })
+}
+
+// differOnlyInCase reports whether a name in a and one in b do. DuckDB would treat them as one column.
+func differOnlyInCase(a, b []field) bool {
 	return slices.ContainsFunc(a, func(f field) bool {
-		// A numeric factor has two columns: its value under its name, and its level under that name plus LevelSuffix.
-		factor, isLevelColumn := strings.CutSuffix(f.name, LevelSuffix)
-		if isLevelColumn && hasField(a, factor) && hasField(b, factor) && !hasField(b, f.name) {
-			return true
-		}
 		return slices.ContainsFunc(b, func(g field) bool {
 			return g.name != f.name && strings.EqualFold(g.name, f.name)
 		})
+	})
+}
+
+// factorBecameMetric reports whether a name is a numeric factor in a, and a metric in b. Both have a column of that
+// name, but only a factor also has one for its level, with LevelSuffix.
+func factorBecameMetric(a, b []field) bool {
+	return slices.ContainsFunc(a, func(f field) bool {
+		factor, isLevelColumn := strings.CutSuffix(f.name, LevelSuffix)
+		return isLevelColumn && hasField(a, factor) && hasField(b, factor) && !hasField(b, f.name)
 	})
 }
 

@@ -26,9 +26,9 @@ const (
 	fingerprintColumn = "_fingerprint"
 )
 
-// sampleFields returns the columns of generated or imported samples. An extended part has one more column: the gates of
-// generated samples, or the content digest of imported ones. A fingerprinted part has their fingerprints.
-func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]field, error) {
+// sampleFields returns the columns of generated or imported samples. With hasGatesOrContent, generated samples have a
+// column for their gates, and imported ones for their content digest.
+func sampleFields(space *loop.Space, imported, hasGatesOrContent, hasFingerprint bool) ([]field, error) {
 	fields := []field{
 		digest("digest"), text("campaign"), int32s("round"), int32s("component"),
 		text("domain"), int64s("index"), int32s("attempt"),
@@ -40,13 +40,13 @@ func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]
 		fields = append(fields, digest("example"), text("origin"))
 	}
 
-	if extended && imported {
+	if hasGatesOrContent && imported {
 		fields = append(fields, orNull(digest(contentColumn)))
-	} else if extended {
+	} else if hasGatesOrContent {
 		fields = append(fields, orNull(text(gatesColumn)))
 	}
 
-	if fingerprinted {
+	if hasFingerprint {
 		fields = append(fields, field{
 			name:     fingerprintColumn,
 			kind:     arrow.BinaryTypes.Binary,
@@ -61,17 +61,17 @@ func sampleFields(space *loop.Space, imported, extended, fingerprinted bool) ([]
 	return withFactors(fields, space)
 }
 
-// verdictFields returns the columns of rejected attempts. Parts written before Hone recorded their duration are not
-// timed. A part with kept attempts also has their digests, addresses and gates.
-func verdictFields(space *loop.Space, timed, kept bool) ([]field, error) {
+// verdictFields returns the columns of rejected attempts. Only parts from older builds, which tests imitate, lack the
+// duration. A part in which some attempt's bytes are kept also has digests, addresses and gates.
+func verdictFields(space *loop.Space, hasMillis, hasKeptBytes bool) ([]field, error) {
 	fields := []field{
 		text("campaign"), int32s("round"), int32s("component"), text("domain"), int64s("index"), int32s("attempt"),
 		text("worker"), text("generator"), text("gate"), text("reason"), orNull(text("scores")),
 	}
-	if timed {
+	if hasMillis {
 		fields = append(fields, orNull(doubles("millis")))
 	}
-	if kept {
+	if hasKeptBytes {
 		fields = append(fields, orNull(digest("digest")), orNull(text("pack")),
 			orNull(int64s("offset")), orNull(int64s("length")), orNull(text(gatesColumn)))
 	}
@@ -84,7 +84,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 	declared := loop.PostedColumns(kind)
 	for i := range declared {
 		c := &declared[i]
-		if c.Said { // an input-only column
+		if inputOnly := c.Said; inputOnly {
 			continue
 		}
 
@@ -118,7 +118,7 @@ func postedFields(space *loop.Space, kind loop.PartKind) ([]field, error) {
 func (c *columns) posted(declared []loop.OutcomeColumn, post *loop.Post, outcome *loop.Outcome) {
 	for i := range declared {
 		column := &declared[i]
-		if column.Get == nil { // the column is not stored
+		if column.Get == nil { // postedFields omits it too: it is input-only, or an OutcomeMoment
 			continue
 		}
 
@@ -150,10 +150,12 @@ func (l *Lake) WriteSamples(
 ) (loop.Object, error) {
 	// Choose the optional columns; see sampleFields.
 	imported := len(rows) > 0 && rows[0].Example != ""
-	extended := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return r.Gates != "" || !r.Content.IsZero() })
-	fingerprinted := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
-	extended = extended || fingerprinted // the fingerprints' column always follows the extra one
-	fields, err := sampleFields(space, imported, extended, fingerprinted)
+	hasGatesOrContent := slices.ContainsFunc(rows, func(r loop.SampleRow) bool {
+		return r.Gates != "" || !r.Content.IsZero()
+	})
+	hasFingerprint := slices.ContainsFunc(rows, func(r loop.SampleRow) bool { return len(r.Fingerprint) > 0 })
+	hasGatesOrContent = hasGatesOrContent || hasFingerprint // no layout has fingerprints without that column
+	fields, err := sampleFields(space, imported, hasGatesOrContent, hasFingerprint)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write samples: %w", err)
 	}
@@ -194,17 +196,17 @@ func (l *Lake) WriteSamples(
 			c.text(string(r.Origin))
 		}
 
-		// The extra column of an extended part.
+		// The column of gates or of content.
 		switch {
 		case imported && !r.Content.IsZero():
 			c.text(r.Content.String())
 		case !imported && r.Gates != "":
 			c.text(r.Gates)
-		case extended:
+		case hasGatesOrContent:
 			c.null()
 		}
 
-		if fingerprinted {
+		if hasFingerprint {
 			c.bytesOrNull(r.Fingerprint)
 		}
 		if !imported && space.Assets != nil {
@@ -284,8 +286,8 @@ func (l *Lake) writeJudged(
 func (l *Lake) WriteVerdicts(
 	ctx context.Context, epoch uint64, space *loop.Space, rows []loop.VerdictRow,
 ) (loop.Object, error) {
-	kept := slices.ContainsFunc(rows, func(r loop.VerdictRow) bool { return r.Address.Key != "" })
-	fields, err := verdictFields(space, true /* timed */, kept)
+	hasKeptBytes := slices.ContainsFunc(rows, func(r loop.VerdictRow) bool { return r.Address.Key != "" })
+	fields, err := verdictFields(space, true /* hasMillis */, hasKeptBytes)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write verdicts: %w", err)
 	}
@@ -315,7 +317,7 @@ func (l *Lake) WriteVerdicts(
 		} else {
 			c.null()
 		}
-		if kept {
+		if hasKeptBytes {
 			c.kept(r)
 		}
 		return c.factors(space, r.Scenario.Codes, func(f int) (float64, bool) { return space.Value(f, r.Scenario) })
@@ -333,8 +335,11 @@ func (l *Lake) WriteVerdicts(
 func (l *Lake) WriteOutcomes(
 	ctx context.Context, epoch uint64, space *loop.Space, posts []loop.PostRows,
 ) (loop.Object, error) {
+	// All rows must be of one kind, which is checked below, so any post that has rows tells it.
 	kind := loop.OutcomeParts
+	total := 0
 	for i := range posts {
+		total += len(posts[i].Rows)
 		if len(posts[i].Rows) > 0 {
 			kind = posts[i].Kind()
 		}
@@ -344,11 +349,6 @@ func (l *Lake) WriteOutcomes(
 	fields, err := postedFields(space, kind)
 	if err != nil {
 		return loop.Object{}, fmt.Errorf("lake: write outcomes: %w", err)
-	}
-
-	total := 0
-	for i := range posts {
-		total += len(posts[i].Rows)
 	}
 
 	metrics := space.Metrics()
