@@ -29,16 +29,19 @@ const (
 	MaxGPUs       = 256       // of a worker
 )
 
-// Frame is one binary message. Units are identified by ID, as their staging areas are. Exactly one field
-// besides Version is set, and its key is the frame type. Keys are never reused.
+// Frame is one binary message between a worker and the hub, which is the leader's end of the connection.
+//
+// Units are identified by ID, as their staging areas are. Exactly one field
+// besides Version is set, and its key is the frame type. Keys are never reused; their order and gaps mean nothing.
 type Frame struct {
 	Version int `cbor:"0,keyasint"`
 
 	// From the worker:
-	Hello    *Hello      `cbor:"1,keyasint,omitempty"`
-	Credit   *Credit     `cbor:"3,keyasint,omitempty"`
-	Delivery *Delivery   `cbor:"6,keyasint,omitempty"`
-	Failed   *UnitStatus `cbor:"12,keyasint,omitempty"`
+	Hello    *Hello    `cbor:"1,keyasint,omitempty"`
+	Credit   *Credit   `cbor:"3,keyasint,omitempty"`
+	Delivery *Delivery `cbor:"6,keyasint,omitempty"`
+	// Failed gives a unit back: with a Problem it failed, and without one it is only returned.
+	Failed *UnitStatus `cbor:"12,keyasint,omitempty"`
 	// Drain says that the worker is stopping, and wants no more leases.
 	Drain *struct{} `cbor:"13,keyasint,omitempty"`
 	// GPUs is GPU telemetry, sent only if the hub's greeting asks for it.
@@ -56,8 +59,13 @@ type Frame struct {
 	Welcome    *Greeting   `cbor:"2,keyasint,omitempty"`
 	Definition *Definition `cbor:"4,keyasint,omitempty"`
 	Lease      *Leases     `cbor:"5,keyasint,omitempty"`
-	// These respond to deliveries. Staged (queued for the gates) comes first, and is followed by Committed (the
-	// verdicts are durable), Again (the bytes were lost), Refused (the delivery is invalid) or Later (deliver again).
+	// These respond to deliveries. Staged comes first, and one of the others follows.
+	//
+	//	Staged     the unit is queued for the gates (unrelated to a staged bundle, which is one uploaded separately)
+	//	Committed  its verdicts are durable
+	//	Again      its bytes were lost, and the unit is open again
+	//	Refused    the delivery is invalid
+	//	Later      the outcome is unknown, so the worker delivers it again
 	Staged    []UnitStatus `cbor:"7,keyasint,omitempty"`
 	Committed []UnitStatus `cbor:"8,keyasint,omitempty"`
 	Again     []UnitStatus `cbor:"9,keyasint,omitempty"`
@@ -90,27 +98,28 @@ type Hello struct {
 	Memory int64 `cbor:"10,keyasint,omitempty"`
 	// Throughput is the worker's past throughput.
 	Throughput loop.Paces `cbor:"11,keyasint,omitempty"`
-	// SettingsFor says that the worker varies settings by split and slice. Older builds would ignore the rules.
+
+	// The rest are capabilities. An older build omits one, and would silently do what is in brackets.
+
+	// SettingsFor: the worker varies settings by split and slice (it would ignore the rules).
 	SettingsFor bool `cbor:"85,keyasint,omitempty"`
-	// Tilts says that the worker draws tilted rounds, in which the distributions of factors are reweighted. Older
-	// builds would ignore the tilt.
+	// Tilts: it draws tilted rounds, in which the distributions of factors are reweighted (it would ignore the tilt).
 	Tilts bool `cbor:"12,keyasint,omitempty"`
-	// Shapes says that the worker draws values by a tilt's shapes. Older builds would draw them uniformly in their
-	// bins.
+	// Shapes: it draws values by a tilt's shapes (it would draw them uniformly in their bins).
 	Shapes bool `cbor:"14,keyasint,omitempty"`
-	// Assets says that the worker fetches assets. Older builds would run the generator without them.
+	// Assets: it fetches assets (it would run the generator without them).
 	Assets bool `cbor:"70,keyasint,omitempty"`
-	// Usage says that the worker reports its generators' usage. With older builds it would seem to cost nothing.
+	// Usage: it reports its generators' usage (they would seem to cost nothing).
 	Usage bool `cbor:"75,keyasint,omitempty"`
-	// Metered says that the worker keeps meters if the hub asks for them.
+	// Metered: it keeps meters if the hub asks for them.
 	Metered bool `cbor:"13,keyasint,omitempty"`
 }
 
 // Pool is a worker's [loop.Pool].
 type Pool struct {
 	Name        string  `cbor:"1,keyasint"`
-	Price       float64 `cbor:"2,keyasint,omitempty"`
-	Preemptions float64 `cbor:"3,keyasint,omitempty"`
+	Price       float64 `cbor:"2,keyasint,omitempty"` // per hour, for all its slots
+	Preemptions float64 `cbor:"3,keyasint,omitempty"` // per machine hour
 }
 
 // Generator identifies a generator.
@@ -118,10 +127,13 @@ type Generator struct {
 	Name          string `cbor:"1,keyasint"`
 	Version       string `cbor:"2,keyasint"`
 	Deterministic bool   `cbor:"3,keyasint,omitempty"`
-	// Batch and Memory are its loop.Need; only a hello has them.
+
+	// Only a hello has the rest.
+
+	// Batch is the number of samples that it makes in the time of one, and Memory the GPU memory of a process, in MiB.
 	Batch  int   `cbor:"4,keyasint,omitempty"`
 	Memory int64 `cbor:"5,keyasint,omitempty"`
-	// Settings are its loop.Choices; likewise.
+	// Settings are the settings that it declares, which a campaign can choose.
 	Settings loop.Choices `cbor:"6,keyasint,omitempty"`
 }
 
@@ -154,9 +166,9 @@ type Upload struct {
 // Target is the response to an Upload: a [loop.UploadTarget], or the reason why there is none.
 type Target struct {
 	Unit    string `cbor:"1,keyasint"`
-	URL     string `cbor:"2,keyasint,omitempty"`
-	Dir     string `cbor:"3,keyasint,omitempty"`
-	Draft   string `cbor:"4,keyasint,omitempty"`
+	URL     string `cbor:"2,keyasint,omitempty"` // presigned, for a PUT; or else:
+	Dir     string `cbor:"3,keyasint,omitempty"` // the lake's directory on the leader
+	Draft   string `cbor:"4,keyasint,omitempty"` // an empty file in the unit's staging area, for the worker to fill
 	Problem string `cbor:"5,keyasint,omitempty"`
 }
 

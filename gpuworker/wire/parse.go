@@ -32,7 +32,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Process:     h.Process,
 		Slots:       h.Slots,
 		Type:        h.Type,
-		Memory:      max(0, h.Memory),
+		Memory:      max(0, h.Memory), // a negative size counts as not given
 		SettingsFor: h.SettingsFor,
 		Tilts:       h.Tilts,
 		Shapes:      h.Shapes,
@@ -43,6 +43,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 	// A meter counts what one process has spent on a campaign, so metering needs a valid process ID.
 	w.Metered = h.Metered && (&loop.Meter{Process: h.Process}).Validate() == nil
 
+	// Errors name the fields as loop.Worker does: paces for Throughput, and holds for Announced.
 	switch {
 	case !loop.ValidName(h.Name):
 		return w, invalid.Errorf("name", "%q is not a worker's name", Clip(h.Name)).
