@@ -85,18 +85,18 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 		return slices.IndexFunc(members, func(m loop.Member) bool { return m.Ext == name })
 	}
 
-	// Find the image, and give it a name that Read recognises.
+	// Find the image. A name that Read knows takes precedence over a bare extension.
 	imageIndex := slices.IndexFunc(members, func(m loop.Member) bool { return KindOf(m.Ext) == Image })
 	if imageIndex < 0 {
 		imageIndex = slices.IndexFunc(members, func(m loop.Member) bool {
 			return m.Ext == "bmp" || KindOf("image."+m.Ext) == Image
 		})
 	}
-
 	if imageIndex < 0 {
 		return nil, nil
 	}
 
+	// Give the image a name that Read recognises.
 	members = slices.Clone(members)
 	ext := strings.TrimPrefix(members[imageIndex].Ext, "image.")
 	members[imageIndex].Ext = "image." + ext
@@ -132,8 +132,8 @@ func ReadImported(members []loop.Member) (*Picture, error) {
 		err = p.addCOCO(&label)
 	case labelsIndex >= 0:
 		err = p.addYOLO(members[labelsIndex], cmp.Or(label.YOLO, &YOLOLabel{}))
-	case label.YOLO == nil:
-		// The image is unlabelled. With YOLO metadata, a missing label file would mean an image without objects.
+	case label.YOLO != nil: // in a YOLO dataset, an image without a label file has no objects
+	default: // the image is unlabelled
 		return p, nil
 	}
 
@@ -262,6 +262,50 @@ func rounded(pixels float64) float64 { return math.Round(pixels*1e4) / 1e4 }
 // whole number.
 func isAngle(x float64) bool { return x < 0 || (x > 1 && x != math.Trunc(x)) }
 
+// yoloForm is the form of a YOLO line, which its number of values tells. The first value is the class.
+//
+//	form     values             after the class
+//	pose     5 + points*stride  a box, and the keypoints that kpt_shape declares
+//	polygon  7, 9, 11 ...       x, y pairs
+//	box      5 or 6             a box, and perhaps a value that is ignored
+type yoloForm int
+
+const (
+	yoloInvalid yoloForm = iota
+	yoloPose
+	yoloPolygon
+	yoloBox
+)
+
+// formOf returns the first form that fits a line with that many values.
+func (y *YOLOLabel) formOf(values int) yoloForm {
+	points, stride := y.Shape[0], y.Shape[1]
+	hasKeypoints := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3)
+	switch {
+	case hasKeypoints && values == 5+points*stride:
+		return yoloPose
+	case values >= 7 && values%2 == 1:
+		return yoloPolygon
+	case values == 5 || values == 6:
+		return yoloBox
+	}
+	return yoloInvalid
+}
+
+// accepts reports whether the values are valid for a line of this form.
+func (form yoloForm) accepts(values []float64) bool {
+	firstNaN := slices.IndexFunc(values, math.IsNaN)
+	onlyKeypointsAreNaN := firstNaN < 0 || (form == yoloPose && firstNaN >= 5)
+	classIsValid := values[0] >= 0 && values[0] == math.Trunc(values[0])
+
+	// Coordinates are fractions of the image, so 1.5 is far outside it.
+	coordinates := values[1:]
+	if form != yoloPolygon {
+		coordinates = lists.Head(coordinates, 4) // only the box: keypoints may lie anywhere
+	}
+	return form != yoloInvalid && onlyKeypointsAreNaN && classIsValid && slices.Max(coordinates) <= 1.5
+}
+
 // addYOLO parses YOLO label lines: a class followed by a box, a box with keypoints, or a polygon, in normalised
 // coordinates.
 func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
@@ -272,30 +316,15 @@ func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 	text = strings.ReplaceAll(text, "\r", "\n")
 	for n, line := range strings.Split(text, "\n") {
 		var values []float64
-		valid := true
+		allNumbers := true
 		for word := range strings.FieldsSeq(line) {
 			x, err := strconv.ParseFloat(word, 64)
 			values = append(values, x)
-			valid = valid && err == nil && !math.IsInf(x, 0)
+			allNumbers = allNumbers && err == nil && !math.IsInf(x, 0)
 		}
 
 		if len(values) == 0 {
 			continue
-		}
-
-		// The number of values tells the form of the line. After the class come a box and keypoints (a pose), three or
-		// more x, y pairs (a polygon), or a box with at most one more value, which is ignored. The class and a box make
-		// five values. points is the number of keypoints, and stride the number of values of each.
-		points := metadata.Shape[0]
-		stride := metadata.Shape[1]
-		hasKeypoints := points > 0 && points <= loop.MaxKeypoints && (stride == 2 || stride == 3)
-		pose := hasKeypoints && len(values) == 5+points*stride
-		polygon := !pose && len(values) >= 7 && len(values)%2 == 1
-		valid = valid && (pose || polygon || len(values) == 5 || len(values) == 6)
-
-		// Only keypoints may be NaN.
-		if firstNaN := slices.IndexFunc(values, math.IsNaN); firstNaN >= 0 {
-			valid = valid && pose && firstNaN >= 5
 		}
 
 		// A box with an angle cannot be converted, because the angle's unit is unknown.
@@ -304,26 +333,20 @@ func (p *Picture) addYOLO(file loop.Member, metadata *YOLOLabel) error {
 				"write a rotated box as its four corners")
 		}
 
-		// The class must be a whole number from 0. Coordinates are fractions of the image, so 1.5 is far outside it.
-		valid = valid && values[0] >= 0 && values[0] == math.Trunc(values[0])
-		coordinates := values[1:]
-		if !polygon {
-			coordinates = lists.Head(coordinates, 4) // only the box: keypoints may lie anywhere
-		}
-		if !valid || slices.Max(coordinates) > 1.5 {
+		form := metadata.formOf(len(values))
+		if !allNumbers || !form.accepts(values) {
 			return fileError(file.Ext, fmt.Sprintf("line %d is not a YOLO label: %.60q", n+1, line),
 				"a line is a class number, then a box or a polygon in fractions of the image; keypoints need kpt_shape in data.yaml")
 		}
 
-		p.Objects = append(p.Objects, p.yoloObject(values, metadata, polygon, pose))
+		p.Objects = append(p.Objects, p.yoloObject(values, metadata, form))
 	}
 
 	return nil
 }
 
-// yoloObject converts the values of a valid YOLO line, which it overwrites. polygon and pose give the line's form; with
-// neither, it is a box.
-func (p *Picture) yoloObject(values []float64, metadata *YOLOLabel, polygon, pose bool) Object {
+// yoloObject converts the values of a valid YOLO line, which it overwrites.
+func (p *Picture) yoloObject(values []float64, metadata *YOLOLabel, form yoloForm) Object {
 	size := [2]float64{float64(p.Width), float64(p.Height)}
 	stride := metadata.Shape[1]
 	class := metadata.Class(strconv.Itoa(int(values[0])))
@@ -331,7 +354,7 @@ func (p *Picture) yoloObject(values []float64, metadata *YOLOLabel, polygon, pos
 
 	// Drop the class, and convert to pixels. A YOLO box is its centre, width and height.
 	values = values[1:]
-	if polygon {
+	if form == yoloPolygon {
 		for i := range values {
 			values[i] = rounded(values[i] * size[i%2])
 		}
@@ -347,7 +370,7 @@ func (p *Picture) yoloObject(values []float64, metadata *YOLOLabel, polygon, pos
 	}
 
 	// The keypoints follow the box. (-1, -1) means a missing one, and stays unscaled for setPoints to recognise.
-	if pose {
+	if form == yoloPose {
 		for i := 4; i < len(values); i += stride {
 			if isPlaceholder := values[i] == -1 && values[i+1] == -1; !isPlaceholder {
 				values[i] = rounded(values[i] * size[0])

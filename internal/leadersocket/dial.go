@@ -69,11 +69,12 @@ func (s *Socket) Release() {
 // cannot name the leader, Dial gives up and the next attempt tries the next server after a backoff: thousands
 // of workers polling every node at once would keep the nodes from electing a leader.
 //
-// Client.Servers keeps the order between attempts: Turn returns it, Answered moves a server to the front, and Failed
-// moves on from one.
-func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
+// It gives up likewise if a follower redirects to a leader that is unreachable. The order of the servers carries over
+// to the next attempt: one that answered moves to the front, and one that failed is passed over.
+func (d *Dialer) Dial(ctx context.Context) (*Socket, error) {
 	tried := make(map[string]bool)
-	var rejection error // the most informative error: a rejected token, or else the first
+	var allErrors error
+	var bestError error // the most informative: a rejected token, or else the first
 
 	allUntrusted := true // no server so far has a trusted certificate
 	for _, server := range d.Client.Servers.Turn() {
@@ -91,29 +92,30 @@ func (d *Dialer) Dial(ctx context.Context) (socket *Socket, err error) {
 			allUntrusted = allUntrusted && isTrustErr
 
 			dialErr = fmt.Errorf("%s: %w", server, dialErr)
-			if rejection == nil || refusesToken(dialErr) {
-				rejection = dialErr
+			if bestError == nil || refusesToken(dialErr) {
+				bestError = dialErr
 			}
 
-			// err collects the errors of all servers.
-			if err != nil {
-				dialErr = fmt.Errorf("%w; %w", err, dialErr)
+			if allErrors == nil {
+				allErrors = dialErr
+			} else {
+				allErrors = fmt.Errorf("%w; %w", allErrors, dialErr)
 			}
-			err = dialErr
 
-			leaderUnknown := next == "" && errors.Is(err, errNotLeading)
+			// A follower has answered, now or earlier, and there is no redirect left to follow.
+			leaderUnknown := next == "" && errors.Is(allErrors, errNotLeading)
 			if leaderUnknown || hops == maxHops || ctx.Err() != nil {
-				return nil, err
+				return nil, allErrors
 			}
 			server = next
 		}
 	}
 
 	// Only the rejection of a Hone token is final. Any other bearer token is meant for a proxy.
-	if (refusesToken(rejection) || allUntrusted) && api.IsToken(d.Client.Token) {
-		return nil, fmt.Errorf("%w: %w", ErrRejected, rejection)
+	if (refusesToken(bestError) || allUntrusted) && api.IsToken(d.Client.Token) {
+		return nil, fmt.Errorf("%w: %w", ErrRejected, bestError)
 	}
-	return nil, err
+	return nil, allErrors
 }
 
 // refusesToken reports whether an error is a response with the status 401 or 403.
@@ -150,6 +152,8 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 	socket.Context, socket.cancel = context.WithCancelCause(ctx)
 
 	// Watch for a change of leader from the start, so that a server that hangs in the handshake is abandoned too.
+	// The callback runs on another goroutine. It sets leader before it cancels the context, and leader is read only
+	// once the context has that cause.
 	var leader string
 	socket.Watch = d.Client.Vigil(server, d.SilenceTimeout, func(newLeader string) {
 		d.Client.Servers.Failed(server)
@@ -164,60 +168,13 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 		}
 	}()
 
-	transport := d.Transport
-	connect := transport.DialContext
-	if connect == nil {
-		connect = new(net.Dialer).DialContext
-	}
-
-	// The websocket library honours the context only until the connection is established, so open arranges to close
-	// the connection when the context ends. stopClosing undoes that, and returns false if it is too late.
+	// The websocket library honours the context only until the connection is established, so close the connection when
+	// the context ends. stopClosing undoes that, and returns false if it is too late.
 	stopClosing := func() bool { return true }
 	defer func() { stopClosing() }()
-
-	// open returns a dial function for the library, which connects with TLS if there is a configuration. Wrap goes
-	// above TLS, so that it can batch writes into one record.
-	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
-		return func(dialCtx context.Context, network, address string) (net.Conn, error) {
-			tcp, err := connect(dialCtx, network, address)
-			if err != nil {
-				return nil, err
-			}
-
-			stopClosing = context.AfterFunc(socket.Context, func() { _ = tcp.Close() })
-			conn := tcp
-			if config != nil {
-				config.ServerName, _, _ = net.SplitHostPort(address)
-				secured := tls.Client(tcp, config)
-				if err := secured.HandshakeContext(dialCtx); err != nil {
-					_ = tcp.Close()
-					return nil, err
-				}
-				conn = secured
-			}
-
-			if d.Wrap != nil {
-				conn = d.Wrap(conn)
-			}
-			return conn, nil
-		}
-	}
-
-	dialer := websocket.Dialer{
-		Proxy:            transport.Proxy,
-		NetDialContext:   open(nil),
-		TLSClientConfig:  d.tlsConfig(),
-		HandshakeTimeout: handshakeTimeout,
-		Subprotocols:     []string{d.Subprotocol},
-		ReadBufferSize:   4 << 10,
-		WriteBufferSize:  4 << 10,
-	}
-
-	// With a pinned certificate and no proxy, open does the TLS handshake in place of the library.
-	if pinned := d.Client.TLSConfig(); pinned != nil && !d.proxied(server) {
-		dialer.NetDialTLSContext = open(pinned)
-		dialer.TLSClientConfig = nil
-	}
+	dialer := d.websocketDialer(server, func(tcp net.Conn) {
+		stopClosing = context.AfterFunc(socket.Context, func() { _ = tcp.Close() })
+	})
 
 	header := http.Header{}
 	if credentials := d.Client.Credentials(server); credentials != "" {
@@ -245,6 +202,60 @@ func (d *Dialer) dialOne(ctx context.Context, server string) (_ *Socket, next st
 
 	next, err = d.explainNoUpgrade(resp, server)
 	return nil, next, err
+}
+
+// websocketDialer configures the library for a server. onConnect is called with the new connection, before any
+// handshake.
+func (d *Dialer) websocketDialer(server string, onConnect func(tcp net.Conn)) *websocket.Dialer {
+	connect := d.Transport.DialContext
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
+
+	// open returns a dial function for the library, which connects with TLS if there is a configuration. Wrap goes
+	// above TLS, so that it can batch writes into one record.
+	open := func(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+		return func(dialCtx context.Context, network, address string) (net.Conn, error) {
+			tcp, err := connect(dialCtx, network, address)
+			if err != nil {
+				return nil, err
+			}
+
+			onConnect(tcp)
+			conn := tcp
+			if config != nil {
+				config.ServerName, _, _ = net.SplitHostPort(address)
+				secured := tls.Client(tcp, config)
+				if err := secured.HandshakeContext(dialCtx); err != nil {
+					_ = tcp.Close()
+					return nil, err
+				}
+				conn = secured
+			}
+
+			if d.Wrap != nil {
+				conn = d.Wrap(conn)
+			}
+			return conn, nil
+		}
+	}
+
+	dialer := &websocket.Dialer{
+		Proxy:            d.Transport.Proxy,
+		NetDialContext:   open(nil),
+		TLSClientConfig:  d.tlsConfig(),
+		HandshakeTimeout: handshakeTimeout,
+		Subprotocols:     []string{d.Subprotocol},
+		ReadBufferSize:   4 << 10,
+		WriteBufferSize:  4 << 10,
+	}
+
+	// With a pinned certificate and no proxy, open does the TLS handshake in place of the library.
+	if pinned := d.Client.TLSConfig(); pinned != nil && !d.proxied(server) {
+		dialer.NetDialTLSContext = open(pinned)
+		dialer.TLSClientConfig = nil
+	}
+	return dialer
 }
 
 // explainNoUpgrade returns the error for a response that did not open the websocket. If the response is a redirect,

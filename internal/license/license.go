@@ -50,26 +50,8 @@ func Normalise(expression string) (string, error) {
 // CheckList returns an error for an entry that cannot match any licence, which would otherwise silently forbid nothing.
 func CheckList(field string, list []string) error {
 	for _, entry := range list {
-		// An entry must be an SPDX identifier. Normalise also accepts titles, so its result must be the same
-		// identifier, apart from case and equivalent spellings.
-		id, _ := Normalise(entry)
-		valid := id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
-
-		// A pattern's text before the * must start an identifier, or be a custom reference, as in LicenseRef-*.
-		lower := strings.ToLower(entry)
-		if prefix, _, isPattern := strings.Cut(lower, "*"); isPattern {
-			known := append(identifiers(), "LicenseRef", "DocumentRef")
-			valid = strings.Contains(prefix, "ref-") ||
-				slices.ContainsFunc(known, func(id string) bool { return matches(prefix+"*", id) })
-
-			// A pattern that starts with * passes that test. Reject it if it has a word of a licence's title, as in
-			// *NonCommercial*, because identifiers abbreviate those words.
-			hasTitleWord := abbreviations.Replace(lower) != lower
-			valid = valid && (prefix != "" || !hasTitleWord)
-		}
-
 		_, err := path.Match(entry, "") // fails if the pattern is malformed
-		if err != nil || !valid || strings.ContainsAny(entry, " ()") {
+		if err != nil || !canMatch(entry) || strings.ContainsAny(entry, " ()") {
 			return invalid.Errorf(field, "%.80q is not an SPDX identifier", entry).
 				WithRemedy("for example %s", cmp.Or(identify(entry), "CC-BY-NC-4.0, or CC-BY-NC* for all its variants"))
 		}
@@ -78,23 +60,49 @@ func CheckList(field string, list []string) error {
 	return nil
 }
 
+// canMatch reports whether an entry of a list is an SPDX identifier, or a pattern that may match one.
+func canMatch(entry string) bool {
+	lower := strings.ToLower(entry)
+	prefix, _, isPattern := strings.Cut(lower, "*")
+	switch {
+	case !isPattern:
+		// Normalise also accepts titles, so it must return the same identifier, or an equivalent spelling.
+		id, _ := Normalise(entry)
+		return id != "" && (strings.EqualFold(id, entry) || parseLicence(id) == parseLicence(entry))
+	case prefix == "":
+		// Identifiers abbreviate the words of titles, so *NonCommercial* would match nothing.
+		hasTitleWord := abbreviations.Replace(lower) != lower
+		return !hasTitleWord
+	}
+
+	isCustom := strings.Contains(prefix, "ref-") // as in LicenseRef-acme*
+	known := append(identifiers(), "LicenseRef", "DocumentRef")
+	return isCustom || slices.ContainsFunc(known, func(id string) bool { return globMatches(prefix+"*", id) })
+}
+
 // Allowed reports whether a valid expression can be satisfied with licences of the list.
 func Allowed(expression string, list []string) bool {
 	return satisfied(expression, func(id string) bool {
-		return slices.ContainsFunc(list, func(entry string) bool { return namesLicence(entry, id) })
+		return slices.ContainsFunc(list, func(entry string) bool { return matchesAnySpelling(entry, id) })
 	})
 }
 
 // Forbidden reports whether a valid expression needs a licence of the list: whether it cannot be satisfied with the
-// other licences alone. It matches more broadly than Allowed: see covers.
+// other licences alone. It matches more broadly than Allowed:
+//
+//	entry             licence           Allowed  Forbidden
+//	CC-BY-NC*         CC-BY-NC-4.0      yes      yes
+//	CC-BY-3.0         CC-BY-3.0-DE      no       yes (a variant)
+//	GPL-2.0-or-later  GPL-3.0-only      no       yes (a later version)
+//	GPL*              LicenseRef-GPL    no       yes (users write that if they do not know the version)
 func Forbidden(expression string, list []string) bool {
-	return len(list) > 0 && !satisfied(expression, func(id string) bool {
-		bareID := strings.TrimPrefix(id, "LicenseRef-") // users name a licence that way if they do not know its version
+	isUsable := func(id string) bool {
 		return !slices.ContainsFunc(list, func(entry string) bool {
-			return namesLicence(entry, id) || namesLicence(entry, bareID) ||
-				parseLicence(entry).covers(parseLicence(id))
+			return matchesAnySpelling(entry, id) || matchesAnySpelling(entry, strings.TrimPrefix(id, "LicenseRef-")) ||
+				parseLicence(entry).includesVersionAndVariant(parseLicence(id))
 		})
-	})
+	}
+	return len(list) > 0 && !satisfied(expression, isUsable)
 }
 
 // term matches an operator, or a licence with its exception.
@@ -119,14 +127,15 @@ func satisfied(expression string, usable func(id string) bool) bool {
 	return ok
 }
 
-// matches reports whether an identifier matches a glob pattern, ignoring case.
-func matches(pattern, id string) bool {
+// globMatches reports whether an identifier matches a glob pattern, ignoring case.
+func globMatches(pattern, id string) bool {
 	ok, _ := path.Match(strings.ToLower(pattern), strings.ToLower(id))
 	return ok
 }
 
-// namesLicence reports whether an entry matches a licence as it is written, without its range, or under its other name.
-func namesLicence(entry, id string) bool {
+// matchesAnySpelling reports whether an entry matches a licence as it is written, without its range, or under
+// its other name.
+func matchesAnySpelling(entry, id string) bool {
 	l := parseLicence(id)
 	spellings := []string{id, l.name}
 	hasOnlyForm, _ := spdxexp.ActiveLicense(l.name + "-only") // as GPL-2.0 is also listed as GPL-2.0-only
@@ -135,7 +144,7 @@ func namesLicence(entry, id string) bool {
 	} else if hasOnlyForm {
 		spellings = append(spellings, l.name+"-only")
 	}
-	return slices.ContainsFunc(spellings, func(s string) bool { return matches(entry, s) })
+	return slices.ContainsFunc(spellings, func(s string) bool { return globMatches(entry, s) })
 }
 
 // licence is an identifier in lower case. The name cc-by-3.0-de has the family cc-by, the version 3.0 and the variant
@@ -159,8 +168,12 @@ var renamed = map[string]string{
 
 // identifierParts matches any identifier. It captures the name, family, version, variant and range. For example,
 // gpl-2.0-or-later has the name gpl-2.0, the family gpl, the version 2.0, no variant, and the range -or-later.
-var identifierParts = regexp.MustCompile(
-	`(?s)^((.*?)(?:-(\d+\.[\d.]+[a-z]?)(-.*?)??)?)(?:-with-\w+-exception)?(?:-only)?(-or-later\+?|\+)?$`)
+var identifierParts = regexp.MustCompile(`(?s)^(` + // 1: the name, which consists of
+	`(.*?)` + // 2: the family, as short as the rest allows,
+	`(?:-(\d+\.[\d.]+[a-z]?)` + // 3: perhaps a version,
+	`(-.*?)??)?)` + // 4: and after that a variant, only if the suffixes below cannot match it
+	`(?:-with-\w+-exception)?(?:-only)?` + // ignored
+	`(-or-later\+?|\+)?$`) // 5: the range
 
 // parseLicence splits an identifier into its parts, after replacing a deprecated name.
 func parseLicence(id string) licence {
@@ -175,8 +188,8 @@ func parseLicence(id string) licence {
 	}
 }
 
-// covers reports whether forbidding l forbids other. SPDX's versions within a family sort as text.
-func (l licence) covers(other licence) bool {
+// includesVersionAndVariant reports whether forbidding l forbids other. SPDX's versions within a family sort as text.
+func (l licence) includesVersionAndVariant(other licence) bool {
 	coversVariant := l.variant == "" || l.variant == other.variant
 	coversVersion := l.version == other.version || (l.later && l.version < other.version)
 	return l.family == other.family && coversVariant && coversVersion

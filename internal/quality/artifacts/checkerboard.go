@@ -29,8 +29,9 @@ func (p *Image) Checkerboard() float64 {
 
 	spectra := p.spectra(width, height)
 
-	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. Rounding to multiples of
-	// step has the variance step²/12 per pixel. The mean square of a Hann window is 3/8, or 9/64 over both axes.
+	// The power of rounding to whole levels, so that a noise-free image does not divide by 0. p.step is the luma's
+	// quantisation step, and rounding to it has the variance step²/12 per pixel.
+	// The mean square of a Hann window is 3/8, or 9/64 over both axes.
 	rounding := p.step * p.step / 12 * float64(width*height) * 9 / 64
 
 	// In a small image the neighbours must stay clear of the low frequencies, which hold most of the power.
@@ -41,22 +42,22 @@ func (p *Image) Checkerboard() float64 {
 	// peak is the frequency along x and y, in half cycles per pixel. kx and ky are offsets from it, in bins.
 	for _, peak := range []image.Point{{1, 1}, {1, 0}, {0, 1}} {
 		spectrum := &spectra[peak.X][peak.Y]
-		var around, axis mean
+		var neighbourPower, axisPower mean
 		for kx := -reachX; kx <= reachX; kx++ {
 			for ky := -reachY; ky <= reachY; ky++ {
 				if max(kx, -kx, ky, -ky) < 2 { // the window spreads a peak over these bins
 					continue
 				}
-				around.add(spectrum.power(kx, ky))
+				neighbourPower.add(spectrum.power(kx, ky))
 
 				// A horizontal or vertical edge puts its power on a whole axis of the spectrum, and is no peak.
 				onAxis := (peak.Y == 0 && ky == 0) || (peak.X == 0 && kx == 0)
 				if onAxis {
-					axis.add(spectrum.power(kx, ky))
+					axisPower.add(spectrum.power(kx, ky))
 				}
 			}
 		}
-		score = max(score, spectrum.power(0, 0)/max(around.value(), axis.value(), rounding))
+		score = max(score, spectrum.power(0, 0)/max(neighbourPower.value(), axisPower.value(), rounding))
 	}
 
 	return score
@@ -103,22 +104,28 @@ func basisAt(position, size int) (b basis) {
 	return b
 }
 
-// spectra returns the windowed Fourier transform around (x/2, y/2) cycles per pixel, indexed by x and y. It computes
-// only those bins. Shifting by half a cycle negates every other pixel, so the transforms of the even and the odd pixels
-// give both frequencies.
+// spectra returns the windowed Fourier transform around (x/2, y/2) cycles per pixel, indexed by x and y; spectra[0][0]
+// is left empty. The bin (kx, ky) is the sum over all pixels (px, py) of
+//
+//	luma · window · (-1)^(x·px + y·py) · exp(-2πi (kx·px/width + ky·py/height))
+//
+// Three things make that cheap:
+//
+//   - The sign depends only on the parities of px and py, so one transform per parity serves all three spectra.
+//   - A pixel and its mirror image in the row share a basis, so only the left half is visited (transformRow).
+//   - The bins ky and -ky have conjugate coefficients (addRow).
 func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	// The basis of a very wide image is computed in chunks, to bound its memory.
 	const chunkSize = 2048
 	var byParity [2][2]spectrum // by the parity of x and y
 	bases := make([]basis, min(chunkSize, width/2+1))
 
-	// Transform the pixels of each parity separately: each row horizontally, and its result vertically. from runs over
-	// the left half of a row only, because transformRow includes the mirrored pixels.
-	for from := 1; from <= width/2; from += len(bases) { // the window is 0 at position 0
-		bases = lists.Head(bases, width/2+1-from)
+	// Transform each row horizontally, and its result vertically.
+	for chunkStart := 1; chunkStart <= width/2; chunkStart += len(bases) { // the window is 0 at position 0
+		bases = lists.Head(bases, width/2+1-chunkStart)
 		for i := range bases {
-			bases[i] = basisAt(from+i, width)
-			if from+i == width/2 {
+			bases[i] = basisAt(chunkStart+i, width)
+			if chunkStart+i == width/2 {
 				for k := range bases[i].cos {
 					bases[i].cos[k] /= 2 // the middle pixel is its own mirror image
 				}
@@ -127,19 +134,10 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 
 		for y := 1; y < height; y++ {
 			vertical := basisAt(y, height)
-			for first := range 2 { // the chunk's pixels at even offsets, then those at odd ones
-				sums := &byParity[(from+first)%2][y%2]
-				horizontal := transformRow(p.luma[y*p.width:][:width], bases, from, first)
-
-				// Add the row's term to each vertical bin. The bins ky and -ky have conjugate coefficients.
-				for kx, c := range horizontal {
-					for ky := range vertical.cos {
-						sums[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
-						if ky > 0 {
-							sums[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
-						}
-					}
-				}
+			for parityOffset := range 2 { // the chunk's pixels at even offsets, then those at odd ones
+				sums := &byParity[(chunkStart+parityOffset)%2][y%2]
+				horizontal := transformRow(p.luma[y*p.width:][:width], bases, chunkStart, parityOffset)
+				sums.addRow(&horizontal, &vertical)
 			}
 		}
 	}
@@ -159,16 +157,28 @@ func (p *Image) spectra(width, height int) (spectra [2][2]spectrum) {
 	return spectra
 }
 
-// transformRow transforms every other pixel of row, from position from+first, together with its mirror image: the
-// window and the cosines are symmetric, and the sines antisymmetric. bases starts at position from. The loop is
-// unrolled for a radius of 6, to keep the sums in registers. The mirror image of position x is len(row)-x, which has
-// the same parity because the width is even.
-func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]complex128 {
+// addRow adds a row's horizontal transform to each vertical bin. vertical is the basis at the row's position.
+func (s *spectrum) addRow(horizontal *[radius + 1]complex128, vertical *basis) {
+	for kx, c := range horizontal {
+		for ky := range vertical.cos {
+			s[kx][radius+ky] += c * complex(vertical.cos[ky], -vertical.sin[ky])
+			if ky > 0 {
+				s[kx][radius-ky] += c * complex(vertical.cos[ky], vertical.sin[ky])
+			}
+		}
+	}
+}
+
+// transformRow transforms every other pixel of row, beginning at chunkStart+parityOffset, together with its mirror
+// image: the window and the cosines are symmetric, and the sines antisymmetric. bases begins at chunkStart. The mirror
+// image of position x is len(row)-x, which has the same parity because the width is even. The loop is unrolled for a
+// radius of 6, to keep the sums in registers.
+func transformRow(row []uint16, bases []basis, chunkStart, parityOffset int) [radius + 1]complex128 {
 	// cK and sK are the cosine and the sine sum of bin K.
 	var c0, c1, c2, c3, c4, c5, c6, s1, s2, s3, s4, s5, s6 float64
-	for i := first; i < len(bases); i += 2 {
+	for i := parityOffset; i < len(bases); i += 2 {
 		b := &bases[i]
-		sum := float64(int(row[from+i]) + int(row[len(row)-from-i]))
+		sum := float64(int(row[chunkStart+i]) + int(row[len(row)-chunkStart-i]))
 		c0 += sum * b.cos[0]
 		c1 += sum * b.cos[1]
 		c2 += sum * b.cos[2]
@@ -178,9 +188,9 @@ func transformRow(row []uint16, bases []basis, from, first int) [radius + 1]comp
 		c6 += sum * b.cos[6]
 	}
 
-	for i := first; i < len(bases); i += 2 {
+	for i := parityOffset; i < len(bases); i += 2 {
 		b := &bases[i]
-		difference := float64(int(row[len(row)-from-i]) - int(row[from+i]))
+		difference := float64(int(row[len(row)-chunkStart-i]) - int(row[chunkStart+i]))
 		s1 += difference * b.sin[1]
 		s2 += difference * b.sin[2]
 		s3 += difference * b.sin[3]

@@ -24,6 +24,7 @@ const (
 	// frequencies is the number of frequencies per axis, and lowFrequencies the number in the hash's first word.
 	frequencies    = 16
 	lowFrequencies = 8
+	lowCount       = lowFrequencies * lowFrequencies
 	// MinSide is the least width and height of an image with a hash. A smaller image has too few frequencies.
 	MinSide = 24
 
@@ -66,11 +67,10 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 		s.Deep = true
 	}
 
-	// Sum the luma of each cell of the grid, and the colours of the whole image.
 	xAxis := axisOf(size.X)
 	yAxis := axisOf(size.Y)
-	pixels := int64(size.X) * int64(size.Y)
 
+	// Sum the luma of each cell, in 16-bit values times lumaScale, and the colours of the whole image.
 	var cells [grid][grid]int64
 	var total [3]int64
 	row := make([][3]uint32, size.X)
@@ -92,12 +92,14 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 		}
 	}
 
+	pixels := int64(size.X) * int64(size.Y)
 	for c := range total {
 		s.Mean[c] = int32(total[c] / pixels)
 	}
 
 	// Average each cell, and transform the rows. The mean is subtracted, because it would otherwise leak into the
-	// coefficients through rounding and unequal cells.
+	// coefficients through rounding and unequal cells. The cells are then 16-bit values, and rowTransforms has sums of
+	// those times basisOne.
 	mean := luma(total[0], total[1], total[2]) / pixels
 	var rowTransforms [frequencies][grid]int64
 	for j := range yAxis.cells {
@@ -113,15 +115,17 @@ func SpectrumOf(img image.Image) (s Spectrum, ok bool) {
 	// rest. The divisor turns the sum into a mean, and removes the scale of both bases except for fractionBits.
 	divisor := int64(xAxis.cells*yAxis.cells) * basisOne * basisOne >> fractionBits
 	low := 0
-	high := lowFrequencies * lowFrequencies
+	high := lowCount
 	for v := range frequencies {
 		for u := range frequencies {
-			next := &high
+			c := int32(dot(&rowTransforms[u], &yAxis.basis[v]) / divisor)
 			if u < lowFrequencies && v < lowFrequencies {
-				next = &low
+				s.Coefficients[low] = c
+				low++
+			} else {
+				s.Coefficients[high] = c
+				high++
 			}
-			s.Coefficients[*next] = int32(dot(&rowTransforms[u], &yAxis.basis[v]) / divisor)
-			*next++
 		}
 	}
 	return s, true
@@ -212,7 +216,8 @@ func readRow(img image.Image, y int, row [][3]uint32) {
 }
 
 // Hash compares each coefficient with a median. The 64 lowest frequencies have their own median, as in pHash, and form
-// the first word. ok is false if the image is below the quality floor.
+// the first word. The tone is the image's mean red, green and blue, and its contrast, which the bits do not show. ok is
+// false if the image is below the quality floor.
 func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 	floor := int32(weakMargin)
 	weakBits := 0
@@ -221,31 +226,31 @@ func (s *Spectrum) Hash() (h Hash, t Tone, ok bool) {
 	}
 
 	scratch := s.Coefficients // a copy, because median reorders its values
-	medians := [2]int32{median(scratch[:64]), median(scratch[64:])}
+	medians := [2]int32{median(scratch[:lowCount]), median(scratch[lowCount:])}
 	var lowMagnitude int64
 	for i, c := range s.Coefficients {
-		aboveMedian := c - medians[min(i/64, 1)]
+		aboveMedian := c - medians[min(i/lowCount, 1)]
 		if aboveMedian > 0 {
 			h[i/64] |= 1 << (i % 64)
 		}
 		if max(aboveMedian, -aboveMedian) < floor {
 			weakBits++
 		}
-		if i < 64 {
+		if i < lowCount {
 			lowMagnitude += int64(max(c, -c))
 		}
 	}
 
-	// The tone is the mean colour, and the contrast as measured by the lowest frequencies.
 	for c, mean := range s.Mean {
 		t[c] = uint8((mean + level/2) / level)
 	}
-	t[3] = eighthOctaves(lowMagnitude)
+	const contrast = 3 // its index in a Tone
+	t[contrast] = eighthOctaves(lowMagnitude)
 	return h, t, weakBits <= maxWeakBits
 }
 
-// eighthOctaves approximates 8 log2(x/8) piecewise linearly. Each halving of x adds 8 steps, and what remains, from 8
-// to 15, adds 0 to 7.
+// eighthOctaves approximates 8 log2(x/8) piecewise linearly. Equal ratios then give equal differences, and the result
+// fits into a byte: 8 or less gives 0, 12 gives 4, 16 gives 8, 32 gives 16, and 1024 gives 56.
 func eighthOctaves(x int64) uint8 {
 	steps := int64(0)
 	for ; x >= 16; x >>= 1 {

@@ -10,13 +10,16 @@ import (
 // Index is a set of fingerprints, each with an ID that the caller chooses. The zero value is empty. It is not safe for
 // concurrent use.
 //
-// A fingerprint has a digest of the content and, if Near is set, a similarity hash of four 64-bit words and a tone.
-// Near duplicates have hashes within a small Hamming distance, Fingerprint.Distance.
+// A fingerprint has a digest of the content and, if Near is set, a similarity hash of four 64-bit words and a [Tone].
+// Near duplicates have similar tones, and hashes that differ in at most Fingerprint.Distance bits.
 //
 // Digests are in a hash table, which finds exact copies. Similarity hashes are in three binary tries, which find near
 // duplicates. There is one trie for each block, a third of a hash's first word (see [blocks]): a near duplicate must
-// differ from the query in at most one bit of some block. A trie branches on the bits of its block first, and then on
-// the other bits. A search follows the query's own bits to a leaf, and then tries the paths that differ from them in
+// differ from the query in at most one bit of some block. That holds whenever the first words differ in at most five
+// bits: at worst those fall 2, 2 and 1 into the blocks.
+//
+// A trie branches on the bits of its block first, and then on the other bits.
+// A search follows the query's own bits to a leaf, and then tries the paths that differ from them in
 // one bit, in two, and so on.
 //
 // Real hashes cluster, so a table of blocks alone would have buckets of any size; a trie keeps dividing them. A node is
@@ -180,7 +183,7 @@ type branch struct {
 	subtree          link
 	trie             uint8
 	depth, differing uint16
-	// steps counts the nodes that descend has visited for it.
+	// steps counts the nodes visited for it, which Search charges to MaxSteps.
 	steps uint16
 }
 
@@ -197,8 +200,7 @@ func (x *Index) Search(f *Fingerprint) Match {
 		return Match{}
 	}
 
-	// The queue starts with the three roots. Each branch follows the query's bits down to a leaf, and queues the
-	// subtrees that it passes by.
+	// The queue starts with the three roots, and followQuery adds to it.
 	query := entry{hash: f.Hash, digest: f.Digest}
 	x.queue = x.queue[:0]
 	for trie, root := range x.roots {
@@ -212,31 +214,12 @@ func (x *Index) Search(f *Fingerprint) Match {
 
 		// Once the roots are done, all queued branches differ from the query in exactly one bit. Advancing them
 		// together is only an optimisation.
-		if next == blocks {
+		if rootsJustDone := next == blocks; rootsJustDone {
 			x.descend(&query, x.queue[next:])
 		}
 
-		b := x.queue[next]
+		b := x.followQuery(&query, uint16(f.Distance), x.queue[next])
 		steps += int(b.steps)
-		trie := int(b.trie)
-		blockBits := uint16(blockStart[b.trie+1] - blockStart[b.trie])
-		for b.subtree > 0 {
-			children := x.nodes.at(uint32(b.subtree))
-			bit := query.bit(trie, int(b.depth))
-			sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
-
-			// The sibling differs in one more bit. A candidate may differ in one bit of the trie's block, and in
-			// f.Distance bits of the whole hash. The bits of the digest, which follow the hash, do not count.
-			blockAllows := b.depth >= blockBits || b.differing == 0
-			distanceAllows := b.depth >= HashBits || b.differing < uint16(f.Distance)
-			if sibling.subtree != 0 && blockAllows && distanceAllows {
-				x.queue = append(x.queue, sibling)
-			}
-
-			b.subtree = children[bit]
-			b.depth++
-			steps++
-		}
 
 		// The branch has ended in an empty subtree, or in a leaf, whose entries are compared with f.
 		if b.subtree == 0 {
@@ -250,6 +233,31 @@ func (x *Index) Search(f *Fingerprint) Match {
 	}
 
 	return Match{}
+}
+
+// followQuery follows the query's bits from b down to a leaf or an empty subtree, and returns b as it is there. It
+// queues the subtrees that it passes by, if they may hold a match.
+func (x *Index) followQuery(query *entry, maxDistance uint16, b branch) branch {
+	trie := int(b.trie)
+	blockBits := uint16(blockStart[b.trie+1] - blockStart[b.trie])
+	for b.subtree > 0 {
+		children := x.nodes.at(uint32(b.subtree))
+		bit := query.bit(trie, int(b.depth))
+		sibling := branch{subtree: children[1-bit], trie: b.trie, depth: b.depth + 1, differing: b.differing + 1}
+
+		// The sibling differs in one more bit. A candidate may differ in one bit of the trie's block, and in
+		// maxDistance bits of the whole hash. The bits of the digest, which follow the hash, do not count.
+		blockAllows := b.depth >= blockBits || b.differing == 0
+		distanceAllows := b.depth >= HashBits || b.differing < maxDistance
+		if sibling.subtree != 0 && blockAllows && distanceAllows {
+			x.queue = append(x.queue, sibling)
+		}
+
+		b.subtree = children[bit]
+		b.depth++
+		b.steps++
+	}
+	return b
 }
 
 // descend moves branches that differ in one bit down to their leaves, or to the end of their block, before which they

@@ -20,7 +20,7 @@ const (
 	longShingle  = 9
 	// longText is the number of characters from which a text gets long shingles.
 	longText = 1000
-	// minText is the number of characters below which a text has no hash.
+	// minText is the number of characters (for HashParts, of bytes) below which a text has no hash.
 	minText = 20
 	// maxText is the number of bytes above which a text has no hash. It bounds the time and memory for one sample.
 	maxText = 1 << 20
@@ -40,8 +40,8 @@ func HashText(text string) (h Hash, ok bool) {
 	return minHash(characters, 0), true
 }
 
-// TextTone is the tone of a hash from [HashParts]. It is within the tolerance of the zero tone of [HashText], because
-// the two give a short text the same hash, and it tells a reader which of them made a stored fingerprint.
+// TextTone marks a stored fingerprint as made by [HashParts]; one from [HashText] has the zero Tone. A text has no
+// other use for its tone. The two are close enough to match, because both functions give a short text the same hash.
 var TextTone = Tone{1}
 
 // A part of more than longPart characters also has edgeLength characters at each end hashed alone. bench/GATES.md has
@@ -54,19 +54,25 @@ const (
 // Part is a part of a text.
 type Part struct {
 	Text string
-	// Answer is set if a model wrote all of the text. It then cannot be a question beside a shared document, so its
-	// ends are not hashed alone.
+	// Answer is set if a model wrote all of the text. The ends of a long part are hashed alone in case one is a
+	// question about a shared document. An answer has no such question, so it is only hashed whole.
 	Answer bool
 }
 
-// HashParts hashes a text of several parts, such as the turns of a conversation. It combines the parts' MinHashes by
-// exclusive or, so equal parts cancel, and the distance of two texts is about the sum of their parts' distances: a
-// shared prompt or document, however long, does not make two texts near. A question may also be in one part with a
-// document, so the ends of a long part count as parts, too. Besides what [HashText] ignores, it ignores Unicode's
-// normal forms. ok is false for a very short or very long text.
+// HashParts hashes a text of several parts, such as the turns of a conversation. Besides what [HashText] ignores, it
+// ignores Unicode's normal forms. ok is false for a very short or very long text.
+//
+// The hash is the exclusive or of the parts' MinHashes, so that a shared prompt or document, however long, does not
+// make two texts near. Take two questions about one document:
+//
+//	first  = hash(document) ^ hash(question 1)
+//	second = hash(document) ^ hash(question 2)
+//
+// The bits in which they differ are first ^ second, from which the document drops out. A question may also be in one
+// part with the document, so the two ends of a long part are hashed as further pieces.
 func HashParts(parts []Part) (h Hash, ok bool) {
 	size := 0
-	significant := 0 // the length that is left after normalising
+	normalisedBytes := 0
 	salt := uint64(0)
 	for _, part := range parts {
 		size += len(part.Text)
@@ -75,7 +81,7 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 		}
 
 		characters := joinWords(normalise(norm.NFKC.String(part.Text)))
-		significant += len(string(characters)) // in bytes, so that an ideograph counts as several letters
+		normalisedBytes += len(string(characters)) // in bytes, so that an ideograph counts as several letters
 		if len(characters) == 0 {
 			continue
 		}
@@ -91,11 +97,12 @@ func HashParts(parts []Part) (h Hash, ok bool) {
 			}
 		}
 
-		// A part has up to three pieces, each with its own salt. Without salts, a repeated part would cancel itself.
-		salt += 3
+		// Each piece has its own salt. Otherwise a part that one text has twice would cancel itself.
+		const piecesPerPart = 3
+		salt += piecesPerPart
 	}
 
-	return h, significant >= minText
+	return h, normalisedBytes >= minText
 }
 
 // joinWords removes invisible characters, and the spaces beside characters of scripts that need none between words.

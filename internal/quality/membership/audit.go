@@ -21,7 +21,13 @@ import (
 // FalsePositives is the false-positive rate at which attacks are compared.
 const FalsePositives = 0.01
 
-// The attacks.
+// The attacks. By the distance from a record to its nearest sample, they flag:
+//
+//	         0 ........ radius ........ far
+//	Nearest  members    members
+//	Rim                 members
+//	Margin              members (ranked by Record.Margin)
+//	Hole     holdout    holdout
 const (
 	// Nearest infers that a record with a sample near it is a member.
 	Nearest = "nearest"
@@ -39,14 +45,16 @@ const (
 // Record is what the attacks know about one record. Distances are in units of the record's distance to the nearest
 // other member.
 type Record struct {
-	// Ratio is the distance to the nearest sample, or +Inf if no sample is near.
+	// Ratio is the distance to the nearest sample, in those units, or +Inf if no sample is near.
 	Ratio float64
 	// Margin is the most by which a sample's squared distance to every other record exceeds that to this one, or 0 if
 	// this record is no sample's nearest.
 	Margin float64
 }
 
-// Result is an attack's true-positive rate at [FalsePositives], with a 95 % confidence interval.
+// Result is the true-positive rate at [FalsePositives] of the strongest attack, with a 95 % confidence interval. Which
+// attack is truly the strongest is unknown, so Rate, Lower and Upper are each the maximum over all attacks: if every
+// attack's rate is within its limits, the highest rate is within the highest limits. Attack is the one that gave Upper.
 type Result struct {
 	Attack             string
 	Rate, Lower, Upper float64
@@ -55,8 +63,7 @@ type Result struct {
 // tail is the probability that the true rate lies beyond one end of the interval.
 const tail = 0.025
 
-// Audit returns the attack with the highest upper limit, and the rate and interval of the best attack. The copy filter
-// rejects ratios below radius. Neither set may be empty.
+// Audit runs all attacks. The copy filter rejects ratios below radius. Neither set may be empty.
 func Audit(members, holdout []Record, radius float64) Result {
 	// An attack flags the lowest scores, and never +Inf.
 	neverFlagged := math.Inf(1)
@@ -68,7 +75,7 @@ func Audit(members, holdout []Record, radius float64) Result {
 		return r.Ratio
 	}
 
-	margin := func(r Record) float64 {
+	byMargin := func(r Record) float64 {
 		if r.Ratio < radius || r.Margin == 0 {
 			return neverFlagged
 		}
@@ -88,7 +95,7 @@ func Audit(members, holdout []Record, radius float64) Result {
 	}{
 		{Nearest, nearest, members, holdout},
 		{Rim, rim, members, holdout},
-		{Margin, margin, members, holdout},
+		{Margin, byMargin, members, holdout},
 		{Hole, nearest, holdout, members},
 	}
 
@@ -107,32 +114,41 @@ func Audit(members, holdout []Record, radius float64) Result {
 	return best
 }
 
-// truePositives evaluates the attack that flags the lowest scores, given in ascending order. The threshold is itself
-// estimated, so each limit spends half of its error probability on an order statistic of the negatives that brackets
-// the true threshold, and half on a Clopper-Pearson limit for the positives below that.
+// truePositives evaluates the attack that flags the lowest scores, given in ascending order. With 1,000 negatives, the
+// threshold is the 11th lowest, so that 10 are below it.
+//
+// That threshold is itself an estimate. So each limit spends half of its error probability on choosing a negative that
+// lies beyond the true threshold, and half on a Clopper-Pearson limit for the positives below that negative.
 func truePositives(positives, negatives []float64, lowerTail float64) (rate, lower, upper float64) {
-	numPositives := len(positives)
-	numNegatives := len(negatives)
-	below := func(x float64) int { return sort.SearchFloat64s(positives, x) } // counts the positives below x
-	threshold := negatives[int(FalsePositives*float64(numNegatives))]
-	rate = float64(below(threshold)) / float64(numPositives)
+	threshold := negatives[int(FalsePositives*float64(len(negatives)))]
+	rate = float64(countBelow(positives, threshold)) / float64(len(positives))
+	return rate, lowestRate(positives, negatives, lowerTail/2), highestRate(positives, negatives)
+}
 
-	// The lower limit uses a threshold that is almost surely too low: 1 minus the upper limit of the missed share.
-	rank := binomialQuantile(numNegatives, lowerTail/2)
-	missed := numPositives - below(negatives[max(0, rank-1)])
-	lower = 1 - upperLimit(missed, numPositives, lowerTail/2)
-	if rank == 0 { // rank is 1-based, so there are too few negatives for such a threshold
+// countBelow counts the values of an ascending list that are below x.
+var countBelow = sort.SearchFloat64s
+
+// lowestRate is the lower limit of the rate, from a threshold that is almost surely too low. Each of its two steps errs
+// with probability alpha.
+func lowestRate(positives, negatives []float64, alpha float64) float64 {
+	rank := binomialQuantile(len(negatives), alpha) // from 1; 0 if there are too few negatives for such a threshold
+	missed := len(positives) - countBelow(positives, negatives[max(0, rank-1)])
+	lower := 1 - upperLimit(missed, len(positives), alpha)
+	if rank == 0 {
 		// Even the lowest negative may be above the true threshold. An attacker can flag what is below it at random,
 		// just often enough to stay within the false-positive rate.
-		lower *= min(1, FalsePositives/upperLimit(0, numNegatives, lowerTail/2))
+		lower *= min(1, FalsePositives/upperLimit(0, len(negatives), alpha))
 	}
+	return lower
+}
 
-	// The upper limit uses a threshold that is almost surely too high, and counts ties as flagged.
-	flagged := numPositives
-	if rank := upperRank(numNegatives); rank <= numNegatives {
-		flagged = below(math.Nextafter(negatives[rank-1], math.Inf(1)))
+// highestRate is the upper limit of the rate, from a threshold that is almost surely too high. Ties count as flagged.
+func highestRate(positives, negatives []float64) float64 {
+	flagged := len(positives)
+	if rank := upperRank(len(negatives)); rank <= len(negatives) {
+		flagged = countBelow(positives, math.Nextafter(negatives[rank-1], math.Inf(1)))
 	}
-	return rate, lower, upperLimit(flagged, numPositives, tail/2)
+	return upperLimit(flagged, len(positives), tail/2)
 }
 
 // upperRank is the 1-based rank among n negatives of a score that is at least the true threshold, except with

@@ -99,7 +99,7 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 func unevenness(img image.Image) float64 {
 	const side = 64
 	across, down := plane{side, NewThumbnail(img, side).luma}.gradient()
-	edgeStrength := across.combine(down, length).shrink(4)
+	edgeStrength := across.combine(down, gradientMagnitude).shrink(4)
 	mean, variance := moments(edgeStrength.values)
 	return math.Sqrt(variance) / mean
 }
@@ -119,21 +119,20 @@ func medianSize(images iter.Seq[image.Image]) image.Point {
 // mismatch is how far real images are from the nearest samples, as a geometric mean over the views. It is small if the
 // samples cover the real images, however much else they cover.
 //
-// A view is a vector that describes one aspect of an image. The views before viewTone are maps, such as where the edges
+// A view is a vector that describes one aspect of an image. The first numMapViews are maps, such as where the edges
 // are, and the others are statistics, such as percentiles of colour. Each of the two kinds has half of the weight.
 func mismatch(samples, real []*Views) float64 {
 	logMean := 0.0
 	for view := range numViews {
-		weight := 0.5 / viewTone
-		if view >= viewTone {
-			weight = 0.5 / (numViews - viewTone)
+		weight := 0.5 / numMapViews
+		if view >= numMapViews {
+			weight = 0.5 / (numViews - numMapViews)
 		}
 
-		// measure takes its units from its second set, normally the real images. With the sets swapped, all candidates
-		// are measured in the same units, and toReal holds the distances from the real images to the samples. The 0.01
-		// keeps the logarithm finite. No statistic is discounted (false).
-		toSamples := measure(view, real, samples, false).toReal
-		logMean += weight * math.Log(lists.Sum(toSamples)/float64(len(toSamples))+0.01)
+		// measure takes its units from its second set. With the samples there, all candidates are measured in the same
+		// units, and toReal holds the distances from the first set to the second.
+		toSamples := measure(view, real, samples, false /* discount */).toReal
+		logMean += weight * math.Log(lists.Sum(toSamples)/float64(len(toSamples))+0.01) // the offset keeps it finite
 	}
 	return math.Exp(logMean)
 }

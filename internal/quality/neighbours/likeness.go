@@ -46,14 +46,15 @@ func Appearance(img image.Image) []float32 {
 		vector = append(vector, float32(mean), float32(math.Sqrt(variance)))
 	}
 
-	// The strength of edges is the root mean square difference of adjacent pixels, relative to the contrast, which is
-	// the luma's standard deviation.
-	contrast := float64(vector[layoutLength+1])
+	const lumaDeviationIndex = layoutLength + 1 // after the layout and the luma's mean
+	contrast := float64(vector[lumaDeviationIndex])
+
+	// The strength of edges is the root mean square difference of adjacent pixels, relative to the contrast.
 	plane := t.luma
 	for side := appearanceSide; side >= 4; side /= 2 {
 		var sum float32
 		for i := range side {
-			for j := range side - 1 {
+			for j := range side - 1 { // step j along row i, and along column i
 				across := plane[i*side+j+1] - plane[i*side+j]
 				down := plane[(j+1)*side+i] - plane[j*side+i]
 				sum += across*across + down*down
@@ -116,9 +117,9 @@ func NewReal(appearances [][]float32) *Real {
 // mean squared distance to the nearest samples, minus that to the nearest real images. The second term alone would
 // favour the most typical images, and so lose the variety that real images have.
 func (r *Real) Likeness(samples [][]float32) []float64 {
-	scores := r.nearest(samples, samples, neighbourCount(len(samples)-1), true)
-	for i, d := range r.nearest(samples, r.appearances, neighbourCount(len(r.appearances)), false) {
-		scores[i] = roundScore(scores[i] - d)
+	scores := r.nearest(samples, samples, neighbourCount(len(samples)-1), true /* skipSelf */)
+	for i, d := range r.nearest(samples, r.appearances, neighbourCount(len(r.appearances)), false /* skipSelf */) {
+		scores[i] = roundScore(scores[i] - d) // so that equal images tie
 	}
 	return scores
 }
@@ -128,12 +129,12 @@ func neighbourCount(n int) int { return min(n, max(2, int(math.Round(0.4*math.Sq
 
 // Distances returns the distance from each image to the nearest of others, which must not be empty.
 func (r *Real) Distances(images, others [][]float32) []float64 {
-	return squareRoots(r.nearest(images, others, 1, false))
+	return squareRoots(r.nearest(images, others, 1, false /* skipSelf */))
 }
 
 // Spacings returns the distance from each real image to the nearest other one. It needs two.
 func (r *Real) Spacings() []float64 {
-	return squareRoots(r.nearest(r.appearances, r.appearances, 1, true))
+	return squareRoots(r.nearest(r.appearances, r.appearances, 1, true /* skipSelf */))
 }
 
 func squareRoots(squares []float64) []float64 {
@@ -146,11 +147,11 @@ func squareRoots(squares []float64) []float64 {
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
-	candidates := new(class) // used only as a list of vectors with their squared lengths
-	for _, other := range others {
-		v := r.scaled(other)
-		candidates.vectors = append(candidates.vectors, v)
-		candidates.squaredNorms = append(candidates.squaredNorms, dot(v, v))
+	vectors := make([][]float32, len(others))
+	squaredNorms := make([]float32, len(others))
+	for j, other := range others {
+		vectors[j] = r.scaled(other)
+		squaredNorms[j] = dot(vectors[j], vectors[j])
 	}
 
 	meanSquared := make([]float64, len(images))
@@ -158,10 +159,10 @@ func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float
 		v := r.scaled(images[i])
 		best := newShortlist(k) // keeps the k offers of the lowest cost
 		squaredNorm := dot(v, v)
-		for j, other := range candidates.vectors {
+		for j, other := range vectors {
 			if !skipSelf || i != j {
 				// |a-b|² = |a|² + |b|² - 2 a·b. Rounding can make that slightly negative.
-				best.offer(j, squaredNorm+candidates.squaredNorms[j]-2*dot(v, other))
+				best.offer(j, squaredNorm+squaredNorms[j]-2*dot(v, other))
 			}
 		}
 

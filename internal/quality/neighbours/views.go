@@ -23,6 +23,8 @@ const (
 	viewColour              // percentiles of the colour differences
 	viewTexture             // the strength of detail, by direction and by scale
 	numViews
+
+	numMapViews = viewTone
 )
 
 var viewNames = [numViews]string{
@@ -62,67 +64,76 @@ func (v *Views) setMaps(luma, red, blue plane) {
 	const fine = 16
 	const coarse = 8
 	layout := luma.shrink(fine)
-	v[viewLayout] = direction(layout)
-	v[viewDetail] = direction(layout.combine(layout.blur(1.0/3), subtract))
-	v[viewColourLayout] = direction(red.shrink(fine), blue.shrink(coarse))
+	v[viewLayout] = centredUnitVector(layout)
+	v[viewDetail] = centredUnitVector(layout.combine(layout.blur(1.0/3), subtract))
+	v[viewColourLayout] = centredUnitVector(red.shrink(fine), blue.shrink(coarse))
 
 	// The orientation is the gradient with its angle θ doubled, so that both sides of a line agree. For a gradient of
 	// length r, straight is r·cos 2θ and diagonal is r·sin 2θ.
 	across, down := luma.shrink(min(luma.side, 4*fine)).gradient()
-	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / length(x, y) })
-	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / length(x, y) })
-	edgeStrength := across.combine(down, length)
-	v[viewEdges] = direction(edgeStrength.shrink(fine))
+	straight := across.combine(down, func(x, y float32) float32 { return (x*x - y*y) / gradientMagnitude(x, y) })
+	diagonal := across.combine(down, func(x, y float32) float32 { return 2 * x * y / gradientMagnitude(x, y) })
+	edgeStrength := across.combine(down, gradientMagnitude)
+	v[viewEdges] = centredUnitVector(edgeStrength.shrink(fine))
 	v[viewOrientation] = slices.Concat(straight.shrink(coarse).values, diagonal.shrink(coarse).values)
 	scaleToUnit(v[viewOrientation])
 }
 
+// These floors are added before a ratio or a logarithm is taken. Below them, a difference is invisible.
+const (
+	lumaFloor      = 0.02
+	contrastFloor  = 0.004
+	gradientFloor  = 0.002
+	roughnessFloor = 0.01
+	detailFloor    = 0.001
+)
+
 // setStatistics sets the views that are statistics of the whole image. Most are logarithms, so that a distance measures
-// a ratio. The small constants that are added are the sizes below which a difference is invisible.
+// a ratio.
 func (v *Views) setStatistics(luma, red, blue plane) {
 	add := func(view int, value float64) { v[view] = append(v[view], float32(value)) }
 	mean, variance := moments(luma.values)
-	brightness := mean + 0.02
-	contrast := math.Sqrt(variance) + 0.004
+	brightness := mean + lumaFloor
+	contrast := math.Sqrt(variance) + contrastFloor
 
 	for _, q := range luma.quantiles() {
-		add(viewTone, math.Log(q+0.02))
+		add(viewTone, math.Log(q+lumaFloor))
 	}
 	add(viewTone, math.Log(contrast/brightness))
 
 	// Colour is measured along four axes: red, blue, and the two diagonals between them.
 	magenta := red.combine(blue, func(r, b float32) float32 { return r + b })
 	for _, chroma := range []plane{red, blue, magenta, red.combine(blue, subtract)} {
-		// The percentiles 1, 50 and 99. Asinh is like a logarithm, but allows negative values.
+		// Asinh is like a logarithm, but allows negative values.
 		q := chroma.quantiles()
-		for _, value := range []float64{q[0], q[2], q[4]} {
+		for _, value := range []float64{q[p1], q[p50], q[p99]} {
 			add(viewColour, math.Asinh(4*value/brightness))
 		}
 	}
 
 	// Texture: horizontal against vertical detail, and the fine detail of each colour relative to the contrast.
 	across, down := luma.gradient()
-	add(viewTexture, math.Log((across.deviation()+0.002)/(down.deviation()+0.002)))
-	add(viewTexture, math.Log(red.roughness()/contrast+0.01))
-	add(viewTexture, math.Log(blue.roughness()/contrast+0.01))
+	add(viewTexture, math.Log((across.deviation()+gradientFloor)/(down.deviation()+gradientFloor)))
+	add(viewTexture, math.Log(red.roughness()/contrast+roughnessFloor))
+	add(viewTexture, math.Log(blue.roughness()/contrast+roughnessFloor))
 
 	// Build a Laplacian pyramid: each band is the image minus its blurred copy, at half the previous resolution. Record
 	// each band's typical detail (the interquartile range), its darkest and its brightest. The first measures noise.
 	for luma.side >= 3 {
 		smooth := luma.blur(0.25)
 		q := luma.combine(smooth, subtract).quantiles()
-		typical := q[3] - q[1]
-		darkest := q[2] - q[0]
-		brightest := q[4] - q[2]
+		typical := q[p75] - q[p25]
+		darkest := q[p50] - q[p1]
+		brightest := q[p99] - q[p50]
 		for _, detail := range []float64{typical, darkest, brightest} {
-			add(viewTexture, math.Log((detail+0.001)/contrast))
+			add(viewTexture, math.Log((detail+detailFloor)/contrast))
 		}
 		luma = smooth.shrink(luma.side / 2)
 	}
 }
 
-// direction centres planes, and joins them to a vector of length 1, or 0 if they are flat.
-func direction(planes ...plane) (vector []float32) {
+// centredUnitVector centres planes, and joins them to a vector of length 1, or 0 if they are flat.
+func centredUnitVector(planes ...plane) (vector []float32) {
 	for _, p := range planes {
 		vector = append(vector, p.values...)
 		centre(vector[len(vector)-len(p.values):])
@@ -131,8 +142,8 @@ func direction(planes ...plane) (vector []float32) {
 	return vector
 }
 
-// length is a gradient's length, and never 0.
-func length(x, y float32) float32 { return float32(math.Sqrt(float64(x*x+y*y))) + 1e-6 }
+// gradientMagnitude is a gradient's length, and never 0.
+func gradientMagnitude(x, y float32) float32 { return float32(math.Sqrt(float64(x*x+y*y))) + 1e-6 }
 
 func subtract(a, b float32) float32 { return a - b }
 
@@ -186,6 +197,15 @@ func (p plane) roughness() float64 {
 	differences := p.filter(1, 0, [3]float32{0, -1, 1}).values
 	return lists.SumOf(differences, func(d float32) float64 { return math.Abs(float64(d)) }) / float64(len(differences))
 }
+
+// The indexes of the percentiles in the result of quantiles.
+const (
+	p1 = iota
+	p25
+	p50
+	p75
+	p99
+)
 
 // quantiles returns the percentiles 1, 25, 50, 75 and 99, of a subsample if the plane is large.
 func (p plane) quantiles() []float64 {
