@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -134,10 +135,8 @@ func unescape(quoted []byte, offset int) ([]byte, error) {
 	}
 
 	// encoding/json replaces a lone surrogate with U+FFFD. Reject that, but accept a literal U+FFFD.
-	for i, r := range s {
-		if r == utf8.RuneError && loneSurrogate(quoted) {
-			return nil, fmt.Errorf("not JSON: half a surrogate pair in the string at byte %d", offset+1+i)
-		}
+	if i := strings.IndexRune(s, utf8.RuneError); i >= 0 && loneSurrogate(quoted) {
+		return nil, fmt.Errorf("not JSON: half a surrogate pair in the string at byte %d", offset+1+i)
 	}
 	return []byte(s), nil
 }
