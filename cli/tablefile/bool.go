@@ -39,25 +39,28 @@ func verdictSQL(text string) string {
 		")) THEN true WHEN list_contains([" + quotedWords(failWords) + "], lower(" + text + ")) THEN false END"
 }
 
-// booleanCandidates returns the candidate that parses true and false, in any spelling, as booleans. A column with only
-// other words for yes and no, such as "yes" and "no" themselves, gets no candidate here: its words are kept as levels,
-// which the user may refer to by another name. Declaring the column as yes-no overrides that. col.raw is the SQL for
-// the unparsed value.
+// booleanCandidates returns the candidate that parses a column as SQL booleans, if there is one:
+//
+//	the column                            candidate   its values
+//	true, FALSE, yes                      yes         true, false
+//	yes, no (no word for true or false)   none        stay "yes" and "no"; foldSpellings gives them KindYesNo
+//	pass, fail                            none        stay text
+//	any words, declared as yes-no         yes         true, false, or NULL: see verdictSQL
 func booleanCandidates(sample []valueCount, col *columnScan) []candidate {
 	trueFalseWords := []string{"true", "false", "t", "f", "wahr", "falsch", "vrai", "faux", "verdadero", "falso", "vero"}
-	hasTrueFalse := col.declaration.kind == "yes-no"
+	readAsBoolean := col.declaration.kind == "yes-no"
 	for _, s := range sample {
 		word := strings.ToLower(s.Text)
 		if _, ok := spec.Truth(word); !ok && !col.isDeclared() {
 			return nil
 		}
-		hasTrueFalse = hasTrueFalse || slices.Contains(trueFalseWords, word)
+		readAsBoolean = readAsBoolean || slices.Contains(trueFalseWords, word)
 	}
 
-	if len(sample) == 0 || !hasTrueFalse {
+	if len(sample) == 0 || !readAsBoolean {
 		return nil
 	}
-	return []candidate{{kind: KindYesNo, sql: verdictSQL(col.raw)}}
+	return []candidate{{kind: KindYesNo, sql: verdictSQL(col.rawSQL)}}
 }
 
 // maxSpellings is the most variant spellings that are normalised in a column.
@@ -66,33 +69,30 @@ const maxSpellings = 200
 // foldSpellings returns the candidate that keeps strings as text, but normalises the variant spellings of a word to the
 // most frequent one.
 func foldSpellings(col *columnScan, sample []valueCount) candidate {
-	c := candidate{kind: KindText, sql: col.raw}
+	c := candidate{kind: KindText, sql: col.rawSQL}
 
-	// Strings with the same key are spellings of one word. If all strings are words for yes or no, the key is their
-	// meaning. Otherwise it is the folded string (see spec.Fold), except for strings whose case seems to matter.
-	keyOf := spec.Fold
-	hasOtherWords := slices.ContainsFunc(sample, func(s valueCount) bool {
+	isYesNo := !slices.ContainsFunc(sample, func(s valueCount) bool {
 		_, ok := spec.Truth(s.Text)
 		return !ok
 	})
-	if !hasOtherWords {
+	caseSensitive := caseSensitiveValues(sample)
+	if isYesNo {
 		c.kind = KindYesNo
-		keyOf = func(s string) string {
-			yes, _ := spec.Truth(s)
-			return fmt.Sprint(yes)
-		}
-	}
-
-	caseSensitive := distinctCases(sample)
-	if c.kind == KindText && len(caseSensitive) > 0 {
+	} else if len(caseSensitive) > 0 {
 		c.note = fmt.Sprintf("%q and %q differ only by case and are kept apart",
 			truncate(caseSensitive[0]), truncate(caseSensitive[1]))
-		keyOf = func(s string) string {
-			if slices.Contains(caseSensitive, s) {
-				return "\x00" + s // a key of its own, which no folded string equals
-			}
-			return spec.Fold(s)
+	}
+
+	// Strings with the same key are spellings of one word.
+	keyOf := func(s string) string {
+		switch {
+		case isYesNo:
+			yes, _ := spec.Truth(s)
+			return fmt.Sprint(yes)
+		case slices.Contains(caseSensitive, s):
+			return "\x00" + s // a key of its own, which no folded string equals
 		}
+		return spec.Fold(s)
 	}
 
 	// Build an SQL CASE that maps each variant to the first, and so most frequent, string with its key.
@@ -121,7 +121,7 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 		return c
 	}
 
-	c.sql = "CASE " + col.raw + cases.String() + " ELSE " + col.raw + " END"
+	c.sql = "CASE " + col.rawSQL + cases.String() + " ELSE " + col.rawSQL + " END"
 	more := ""
 	if spellings > 1 {
 		more = ", and likewise " + plural(spellings-1, "more spelling")
@@ -131,10 +131,12 @@ func foldSpellings(col *columnScan, sample []valueCount) candidate {
 	return c
 }
 
-// distinctCases lists pairs of values that differ only by case and are probably different levels: single letters (I,
+// caseSensitiveValues lists values that differ only by case but are probably different levels: single letters (I,
 // i), and a word that is frequent in both spellings while the column's other words have one each (Polish, polish). A
 // typo would be rare, and a difference between two sources of rows would affect most words.
-func distinctCases(sample []valueCount) (caseSensitive []string) {
+//
+// Each value follows its most frequent spelling, so the first two make an example for the user.
+func caseSensitiveValues(sample []valueCount) (caseSensitive []string) {
 	canonicalOf := make(map[string]valueCount)
 	var frequent []string        // pairs in which both spellings are frequent
 	varying := map[string]bool{} // the words of several letters that have more than one spelling
@@ -149,7 +151,7 @@ func distinctCases(sample []valueCount) (caseSensitive []string) {
 		case s.Rows >= rareLevel && s.Rows*4 >= canonical.Rows:
 			// The spelling has enough rows to be a level, and at least a quarter as many as the most frequent one.
 			frequent = append(frequent, canonical.Text, s.Text)
-			fallthrough
+			varying[key] = true
 		default:
 			varying[key] = true
 		}

@@ -74,21 +74,15 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 		if err != nil {
 			return nil, err
 		}
-		if err := t.checkError(ctx, &errorExpr); err != nil {
+		if err := t.castToLoss(ctx, &errorExpr); err != nil {
 			return nil, err
 		}
 	}
 
 	// Replace the column names that the user typed by their spellings in the table.
 	selection.Group, err = t.column("group", selection.Group)
+	err = cmp.Or(err, t.resolveColumns("factors", selection.Factors), t.resolveColumns("ignore", selection.Ignore))
 	if err != nil {
-		return nil, err
-	}
-
-	if err := t.resolveColumns("factors", selection.Factors); err != nil {
-		return nil, err
-	}
-	if err := t.resolveColumns("ignore", selection.Ignore); err != nil {
 		return nil, err
 	}
 
@@ -105,16 +99,17 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 	columns, errorColumns := encoded.chooseColumns(all, selection, errorExpr.columns)
 
 	// Choose the levels of each column from its statistics.
-	profiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
+	allProfiles, err := t.profiles(ctx, relation, slices.Concat(columns, errorColumns))
 	if err != nil {
 		return nil, err
 	}
-	factors, leftOut, err := t.factors(ctx, relation, profiles[:len(columns)], selection.Factors, 0)
+	profiles, errorProfiles := allProfiles[:len(columns)], allProfiles[len(columns):]
+	factors, leftOut, err := t.buildFactors(ctx, relation, profiles, selection.Factors, 0)
 	if err != nil {
 		return nil, err
 	}
 
-	errorFactors, _, err := t.factors(ctx, relation, profiles[len(columns):], nil, len(factors))
+	errorFactors, _, err := t.buildFactors(ctx, relation, errorProfiles, nil, len(factors))
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +117,6 @@ func (t *LoadedTable) Encode(ctx context.Context, selection Selection) (*Encoded
 	encoded.factors = factors
 	encoded.LeftOut = append(encoded.LeftOut, leftOut...)
 	encoded.errorSQL = errorExpr.text
-	profiles = profiles[:len(columns)]
 
 	// Infer what the user did not say: a column to group by, a column that names the rows, and missing values that
 	// matter.
@@ -239,17 +233,17 @@ func (c *Encoded) dropUnknown(keep bool) {
 }
 
 // splitErrorColumns moves the columns that the error is computed from, which follow the factors, to c.Told.
-func (c *Encoded) splitErrorColumns(factors int) {
-	if factors < len(c.Columns) {
+func (c *Encoded) splitErrorColumns(factorCount int) {
+	if factorCount < len(c.Columns) {
 		c.Told = &loop.Rows{
-			Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factors:])},
-			Codes: slices.Clone(c.Codes[factors:]),
+			Space: &loop.Space{Name: "told", Factors: slices.Clone(c.Space.Factors[factorCount:])},
+			Codes: slices.Clone(c.Codes[factorCount:]),
 			Error: c.Error,
 		}
 	}
-	c.Columns = slices.Clip(c.Columns[:factors])
-	c.Codes = slices.Clip(c.Codes[:factors])
-	c.Space.Factors = slices.Clip(c.Space.Factors[:factors])
+	c.Columns = slices.Clip(c.Columns[:factorCount])
+	c.Codes = slices.Clip(c.Codes[:factorCount])
+	c.Space.Factors = slices.Clip(c.Space.Factors[:factorCount])
 }
 
 // column resolves the column name given to a flag, ignoring case as SQL does.
@@ -278,8 +272,9 @@ func (t *LoadedTable) resolveColumns(flag string, names []string) (err error) {
 // maxLoss is the largest allowed loss of a row. It keeps sums of squares from overflowing.
 const maxLoss = 1e100
 
-// checkError rejects an error expression that is neither boolean nor a non-negative number, and casts it to DOUBLE.
-func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
+// castToLoss rewrites an error expression to yield a DOUBLE. It rejects one that is neither boolean nor a non-negative
+// number.
+func (t *LoadedTable) castToLoss(ctx context.Context, e *expression) error {
 	// e.kind is the expression's SQL type. The newline ends any -- comment in the user's text before the parenthesis.
 	switch family := familyOf(e.kind); {
 	case e.kind == "BOOLEAN":
@@ -307,10 +302,10 @@ func (t *LoadedTable) checkError(ctx context.Context, e *expression) error {
 	return nil
 }
 
-// factors turns columns into factors and lists the columns that it cannot use. requested has the columns that the user
+// buildFactors turns columns into factors and lists those that it cannot use. requested has the columns that the user
 // named as factors. existing is the number of factors that were created earlier, which keeps the names of their ENUM
 // types distinct.
-func (t *LoadedTable) factors(
+func (t *LoadedTable) buildFactors(
 	ctx context.Context, relation string, profiles []profile, requested []string, existing int,
 ) ([]codedColumn, []LeftOut, error) {
 	var factors []codedColumn
@@ -341,18 +336,37 @@ func (t *LoadedTable) factors(
 			if _, err := t.conn.ExecContext(ctx, "CREATE TYPE "+name+" AS "+coded.enum); err != nil {
 				return nil, nil, fmt.Errorf("levels of %s: %w", p.Name, err)
 			}
-			coded.code = strings.Replace(coded.code, "%s", name, 1)
+			coded.code = strings.Replace(coded.code, enumNameSlot, name, 1)
 		}
 
 		// Describe the two levels of a tag column, as in "weather has rain".
 		if fileColumn := t.File.Column(p.Name); fileColumn != nil && fileColumn.tagOf != "" {
-			coded.yes = fileColumn.tagOf + " has " + fileColumn.tag
-			coded.no = fileColumn.tagOf + " lacks " + fileColumn.tag
+			coded.trueText = fileColumn.tagOf + " has " + fileColumn.tag
+			coded.falseText = fileColumn.tagOf + " lacks " + fileColumn.tag
 		}
 		factors = append(factors, coded)
 	}
 
 	return factors, leftOut, nil
+}
+
+// groupNumbers numbers groups in the order in which they first appear.
+type groupNumbers struct {
+	ofName map[string]uint32
+	count  uint32
+}
+
+// number returns the number of a row's group. A row without a group's name is a group of its own.
+func (g *groupNumbers) number(names *array.String, row int) uint32 {
+	if !names.IsNull(row) {
+		name := names.Value(row)
+		if number, known := g.ofName[name]; known {
+			return number
+		}
+		g.ofName[strings.Clone(name)] = g.count // name points into the batch's memory
+	}
+	g.count++
+	return g.count - 1
 }
 
 // readCodes loads the encoded rows into c. An unknown error is NaN.
@@ -363,9 +377,10 @@ func (t *LoadedTable) readCodes(
 	c.Codes = make([][]loop.Code, len(factors))
 
 	// The query's columns are the error, the group, the code of each factor and, if paired, the baseline's error.
+	const errorAt, groupAt, firstCodeAt = 0, 1, 2
 	columns := []string{cmp.Or(errorExpr.text, "0::DOUBLE"), "NULL::VARCHAR"}
 	if group != "" {
-		columns[1] = ident(group) + "::VARCHAR"
+		columns[groupAt] = ident(group) + "::VARCHAR"
 		c.Group = []uint32{}
 	}
 
@@ -379,14 +394,12 @@ func (t *LoadedTable) readCodes(
 		columns = append(columns, baselineColumn)
 	}
 
-	// Groups are numbered in the order in which they first appear.
-	groups := make(map[string]uint32)
-	ungrouped := uint32(0)
+	groups := groupNumbers{ofName: map[string]uint32{}}
 	err := duck.ReadArrow(ctx, t.conn, selectFrom(relation, columns...), nil, func(batch arrow.RecordBatch) error {
-		rowErrors, ok := batch.Column(0).(*array.Float64)
-		names, namesOK := batch.Column(1).(*array.String)
+		rowErrors, ok := batch.Column(errorAt).(*array.Float64)
+		names, namesOK := batch.Column(groupAt).(*array.String)
 		if !ok || !namesOK {
-			return fmt.Errorf("columns of %s and %s", batch.Column(0).DataType(), batch.Column(1).DataType())
+			return fmt.Errorf("columns of %s and %s", batch.Column(errorAt).DataType(), batch.Column(groupAt).DataType())
 		}
 		if baseline, ok := batch.Column(int(batch.NumCols()) - 1).(*array.Float64); ok && t.paired {
 			c.Baseline = append(c.Baseline, baseline.Float64Values()...)
@@ -399,30 +412,15 @@ func (t *LoadedTable) readCodes(
 			}
 
 			c.Error = append(c.Error, rowError)
-			if group == "" {
-				continue
+			if group != "" {
+				c.Group = append(c.Group, groups.number(names, i))
 			}
-
-			// A row without a group is a group of its own. The NUL keeps its key apart from the names of real groups.
-			key := "\x00" + fmt.Sprint(ungrouped)
-			if names.IsNull(i) {
-				ungrouped++
-			} else {
-				key = names.Value(i)
-			}
-
-			groupID, known := groups[key]
-			if !known {
-				groupID = uint32(len(groups))
-				groups[strings.Clone(key)] = groupID // key points into the batch's memory
-			}
-			c.Group = append(c.Group, groupID)
 		}
 
 		for f := range factors {
-			codes, ok := batch.Column(2 + f).(*array.Uint16)
+			codes, ok := batch.Column(firstCodeAt + f).(*array.Uint16)
 			if !ok {
-				return fmt.Errorf("codes of %s", batch.Column(2+f).DataType())
+				return fmt.Errorf("codes of %s", batch.Column(firstCodeAt+f).DataType())
 			}
 
 			column := c.Codes[f]

@@ -34,14 +34,16 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 	levelSQL := func(l int) string { return literal(values[l].Text) }
 	switch {
 	case p.family == timestampFamily || p.family == timeOfDayFamily:
-		// The levels are calendar periods or hours, so the condition compares p.value, the SQL that formats a time as
-		// its period. p.value reads a timestamp through valueOf, whose check for infinite values would only confuse the
-		// user, so that part is replaced by the plain column.
+		// The levels are calendar periods or hours, so the condition compares p.valueSQL, the SQL that formats a time as
+		// its period. p.valueSQL reads a timestamp through valueOf, whose check for infinite values would only
+		// confuse the user, so that part is replaced by the plain column:
+		//
+		//	strftime(CASE WHEN isfinite(day) THEN day::TIMESTAMP END, '%Y')   becomes   strftime(day, '%Y')
 		plain := column
 		if p.Type != "DATE" && p.Type != "TIMESTAMP" && p.family == timestampFamily {
 			plain += "::TIMESTAMP"
 		}
-		column = p.value
+		column = p.valueSQL
 		if p.family == timestampFamily {
 			column = strings.ReplaceAll(column, valueOf(p.Column, timestampFamily), plain)
 		}
@@ -50,7 +52,7 @@ func (p *profile) levelCondition(levels []loop.Level, values []valueCount) func(
 	}
 
 	return func(predicate loop.Predicate) string {
-		if predicate.Run == 0 { // a single level
+		if predicate.Level == predicate.Last() {
 			return column + " = " + levelSQL(predicate.Level)
 		}
 		return column + " BETWEEN " + levelSQL(predicate.Level) + " AND " + levelSQL(predicate.Last())
@@ -91,12 +93,12 @@ func (c *Encoded) Condition(space *loop.Space, slice loop.Slice) string {
 func (c *Encoded) Describe(space *loop.Space, slice loop.Slice) string {
 	return strings.Join(c.renderPredicates(space, slice, func(f *codedColumn, p loop.Predicate) string {
 		switch {
-		case f.yes == "": // only a derived factor, such as a tag, has words for its levels true and false
+		case f.trueText == "": // only a derived factor, such as a tag, has words for its levels true and false
 			return f.factor.Name + "=" + f.factor.Spell(p)
 		case f.factor.Levels[p.Level].Name == "true":
-			return f.yes
+			return f.trueText
 		}
-		return f.no
+		return f.falseText
 	}), " ∧ ")
 }
 
@@ -117,20 +119,21 @@ type exampleRow struct {
 }
 
 // Examples returns up to limit rows that meet an SQL condition and fail, the greatest errors first. After
-// [LoadedTable.Pair], which adds a baseline model's errors, these are the rows that got worse. If unknown is set, it
-// returns rows whose error is not known instead. The table must still be open.
-func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, limit int) ([]Example, error) {
+// [LoadedTable.Pair], which adds a baseline model's errors, these are the rows that got worse. If ofUnknownError is
+// set, it returns rows whose error is not known instead. The table must still be open.
+func (c *Encoded) Examples(ctx context.Context, condition string, ofUnknownError bool, limit int) ([]Example, error) {
 	t := c.table
 
-	// Rows are ranked by excess: the error, less the baseline's error if there is one.
-	excess := c.errorSQL
+	// The query keeps the rows that meet both condition and filter, and orders them by rank. The rank is the error, less
+	// the baseline's error if there is one.
+	rank := c.errorSQL
 	if t.paired {
-		excess += " - " + baselineColumn
+		rank += " - " + baselineColumn
 	}
-	failed := "isfinite(" + excess + ") AND " + excess + " > 0"
-	if unknown {
-		failed = "isfinite(" + c.errorSQL + ") IS NOT TRUE"
-		excess = "NULL::DOUBLE"
+	filter := "isfinite(" + rank + ") AND " + rank + " > 0"
+	if ofUnknownError {
+		filter = "isfinite(" + c.errorSQL + ") IS NOT TRUE"
+		rank = "NULL::DOUBLE" // all tie
 	}
 
 	// values alternates column names and expressions, as the arguments of a JSON object.
@@ -155,7 +158,7 @@ func (c *Encoded) Examples(ctx context.Context, condition string, unknown bool, 
 		name = ident(c.identifier) + "::VARCHAR"
 	}
 
-	query := queries.Text("examples", name, position, humanize.List(values), condition, failed, excess, limit)
+	query := queries.Text("examples", name, position, humanize.List(values), condition, filter, rank, limit)
 	rows, err := sqlfile.Scan[exampleRow](t.conn.QueryContext(ctx, query))
 	if err != nil {
 		return nil, fmt.Errorf("examples: %w", err)

@@ -33,7 +33,7 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 			continue
 		}
 
-		r, err := selectRow[missingCorrelations](ctx, t.conn, queries.Text("missingCorrelations", p.value, errorSQL))
+		r, err := selectRow[missingCorrelations](ctx, t.conn, queries.Text("missingCorrelations", p.valueSQL, errorSQL))
 		if err != nil {
 			return err
 		}
@@ -51,10 +51,10 @@ func (c *Encoded) addMissingIndicators(ctx context.Context, profiles []profile) 
 		}
 
 		c.factors = append(c.factors, codedColumn{
-			column: Column{Name: name, Type: "BOOLEAN"},
-			code:   "(" + p.value + " IS NULL)::INT",
-			yes:    name,
-			no:     p.Name + " is present",
+			column:    Column{Name: name, Type: "BOOLEAN"},
+			code:      "(" + p.valueSQL + " IS NULL)::INT",
+			trueText:  name,
+			falseText: p.Name + " is present",
 			factor: loop.Factor{
 				Name:   name,
 				Kind:   loop.Categorical,

@@ -22,14 +22,17 @@ import (
 // baselineColumn holds the baseline's error beside each row of a paired table.
 const baselineColumn = "_hone_baseline"
 
-// Baseline locates the errors of the model to compare with, in one of three ways.
+// Baseline locates the errors of the model to compare with, in one of three ways:
+//
+//	the baseline is in        fields to set          Error is an expression over
+//	another table             Table                  that table
+//	other rows of this table  Column, Value, Model   the baseline's rows
+//	the model's own rows      none of these          the same row
 type Baseline struct {
-	// Table is a separate table; Error is an expression over its columns.
 	Table *LoadedTable
-	// Column distinguishes the baseline's rows, where it equals Value, from the model's rows, where it equals Model.
-	// Error is the expression for both.
+	// Column equals Value in the baseline's rows, and Model in the model's.
 	Column, Value, Model string
-	// Error, if neither Table nor Column is set, is an expression over the model's own rows.
+	// Error is the baseline's error.
 	Error string
 	// Example lists the columns that identify an example on both sides. If empty, they are detected.
 	Example []string
@@ -51,7 +54,7 @@ func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string,
 
 	baselineError, err := source.expression(ctx, "compare", baseline.Error)
 	if err == nil {
-		err = source.checkError(ctx, &baselineError)
+		err = source.castToLoss(ctx, &baselineError)
 	}
 	if err == nil {
 		err = t.numberRows(ctx)
@@ -63,8 +66,7 @@ func (t *LoadedTable) Pair(ctx context.Context, baseline Baseline) (note string,
 		return "", err
 	}
 
-	// The baseline's error is either in the model's own row, or in another row that a join must find.
-	if baseline.Table == nil && baseline.Column == "" {
+	if isInSameRow := baseline.Table == nil && baseline.Column == ""; isInSameRow {
 		t.compared = baselineError.columns // the columns that the baseline's error comes from
 		_, err = t.conn.ExecContext(ctx, "UPDATE evals SET "+baselineColumn+" = "+baselineError.text)
 	} else {
@@ -116,23 +118,8 @@ func (t *LoadedTable) joinBaseline(
 		t.compared = []string{b.Column}
 	}
 
-	// The source may be another DuckDB instance, so the baseline's rows travel through a Parquet file. Only the columns
-	// that both tables have can identify an example.
-	var shared, copied []string
-	for _, c := range t.Columns {
-		if source.Has(c.Name) && familyOf(c.Type) != unsupportedFamily {
-			shared = append(shared, c.Name)
-			copied = append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
-		}
-	}
-
-	file := filepath.Join(t.store.dir, "baseline.parquet")
-	copied = append(copied, errorSQL+" AS "+baselineColumn)
-	statement := queries.Text("copyBaseline", humanize.List(copied), baselineFilter, file)
-	if _, err := source.conn.ExecContext(ctx, statement); err != nil {
-		return "", cleanDuckError(err)
-	}
-	if _, err := t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+literal(file)+")"); err != nil {
+	shared, err := t.createBaselineView(ctx, source, baselineFilter, errorSQL)
+	if err != nil {
 		return "", err
 	}
 
@@ -159,6 +146,30 @@ func (t *LoadedTable) joinBaseline(
 	return "Examples are paired by " + strings.Join(keys, " and ") + ".", err
 }
 
+// createBaselineView gives t the view baseline, with the rows of source that meet filter, and their errors. It returns
+// the columns that both tables have, since only those can identify an example. The source may be another DuckDB
+// instance, so the rows travel through a Parquet file.
+func (t *LoadedTable) createBaselineView(
+	ctx context.Context, source *LoadedTable, filter, errorSQL string,
+) (shared []string, err error) {
+	var copied []string
+	for _, c := range t.Columns {
+		if source.Has(c.Name) && familyOf(c.Type) != unsupportedFamily {
+			shared = append(shared, c.Name)
+			copied = append(copied, ident(c.Name)+"::VARCHAR AS "+ident(c.Name))
+		}
+	}
+
+	file := filepath.Join(t.store.dir, "baseline.parquet")
+	copied = append(copied, errorSQL+" AS "+baselineColumn)
+	statement := queries.Text("copyBaseline", humanize.List(copied), filter, file)
+	if _, err := source.conn.ExecContext(ctx, statement); err != nil {
+		return nil, cleanDuckError(err)
+	}
+	_, err = t.conn.ExecContext(ctx, "CREATE VIEW baseline AS FROM read_parquet("+literal(file)+")")
+	return shared, err
+}
+
 // modelCondition returns the condition that selects the rows whose model column equals value.
 func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) (string, error) {
 	text := ident(column) + "::VARCHAR"
@@ -179,6 +190,7 @@ func (t *LoadedTable) modelCondition(ctx context.Context, column, value string) 
 
 // exampleColumns are the columns that identify an example: those that the user names, or else
 // the first text or identifier that is unique on both sides. Rows are never paired by position.
+// It compares the table evals with the view baseline, so createBaselineView must have run.
 func (t *LoadedTable) exampleColumns(ctx context.Context, requested, shared []string) ([]string, error) {
 	isUnique := func(columns ...string) (ok bool, err error) {
 		keys := lists.Map(columns, ident)

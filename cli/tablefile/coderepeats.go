@@ -47,7 +47,7 @@ type groupStats struct {
 // mean group size and ICC the intraclass correlation.
 func (c *Encoded) measureGroups(ctx context.Context, p *profile) (stats groupStats, err error) {
 	rows, err := sqlfile.Scan[groupStats](
-		c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.value, c.errorSQL)))
+		c.table.conn.QueryContext(ctx, queries.Text("groupSums", p.valueSQL, c.errorSQL)))
 	if len(rows) > 0 {
 		stats = rows[0]
 	}

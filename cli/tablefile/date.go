@@ -117,7 +117,7 @@ func (d *dateFormats) observe(s string) {
 
 // dateCandidates returns the candidates that parse the sample as dates.
 func dateCandidates(sample []valueCount, col *columnScan) []candidate {
-	rawSQL := col.raw
+	rawSQL := col.rawSQL
 
 	// A column of plain numbers holds dates only if the user says so.
 	if col.declaration.kind == "date" && col.numbers == col.nonNull {
@@ -189,7 +189,7 @@ func (d *dateFormats) isoCandidate(rawSQL string) candidate {
 // serialDateCandidates returns the candidate that reads numbers as dates: spreadsheet serial days, or Unix seconds or
 // milliseconds. The column's largest number tells which: 1e5 days reach the year 2173, and 1e11 seconds the year 5138.
 func serialDateCandidates(col *columnScan) []candidate {
-	number := "TRY_CAST(" + col.raw + " AS DOUBLE)"
+	number := "TRY_CAST(" + col.rawSQL + " AS DOUBLE)"
 	c := candidate{kind: KindDate}
 	switch {
 	case col.high < 1e5: // days since the epoch of spreadsheets

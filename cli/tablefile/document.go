@@ -24,8 +24,8 @@ import (
 //
 // A json.RawMessage here is valid JSON without leading space, so its first byte tells its type.
 
-// document is a table within a single JSON value, held either as names and rows or as JSON objects.
-type document struct {
+// jsonTable is a table within a single JSON value, held either as names and rows or as JSON objects.
+type jsonTable struct {
 	names   []string
 	rows    [][]string
 	objects json.RawMessage // an array of objects, or one object per line; nil if names and rows are used
@@ -73,19 +73,19 @@ func listOf(raw json.RawMessage) []json.RawMessage {
 type nestedTable struct {
 	path string
 	rows int
-	*document
+	*jsonTable
 }
 
 // findTable returns the table of a JSON document that path names, or else the table with the most rows, and a note if
-// there were several. It returns nil for an object that is itself a single row.
-func findTable(raw json.RawMessage, file, path string) (d *document, note string, err error) {
+// there were several. It returns nil for an object that is itself a single row, even if a path is given.
+func findTable(raw json.RawMessage, file, path string) (d *jsonTable, note string, err error) {
 	tables := tablesIn(raw, "", 0)
 	lists.SortByDescending(tables, func(t nestedTable) int { return t.rows })
 
 	described := make([]string, len(tables))
 	for i, t := range tables {
 		if t.path == path && path != "" {
-			return t.document, "", nil
+			return t.jsonTable, "", nil
 		}
 		described[i] = fmt.Sprintf("%s (%s)", t.path, plural(t.rows, "row"))
 	}
@@ -100,17 +100,17 @@ func findTable(raw json.RawMessage, file, path string) (d *document, note string
 		note = fmt.Sprintf("The rows of %s are read from %s; --sheet names another list: %s.",
 			file, described[0], joinNames(described[1:min(len(described), 6)]))
 	}
-	return tables[0].document, note, nil
+	return tables[0].jsonTable, note, nil
 }
 
 // tablesIn lists the tables in a JSON value, up to four levels deep. path and depth locate the value in the document.
 func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable) {
 	if rows := listOf(raw); len(rows) > 0 && rows[0][0] == '{' {
-		return []nestedTable{{path, len(rows), &document{objects: raw}}}
+		return []nestedTable{{path, len(rows), &jsonTable{objects: raw}}}
 	}
 
 	members := membersOf(raw)
-	if t := objectTable(members, depth == 0); t.document != nil {
+	if t := objectTable(members, depth == 0); t.jsonTable != nil {
 		t.path = path
 		return []nestedTable{t}
 	}
@@ -125,17 +125,15 @@ func tablesIn(raw json.RawMessage, path string, depth int) (tables []nestedTable
 	return slices.DeleteFunc(tables, func(t nestedTable) bool { return depth > 0 && t.rows < 2 })
 }
 
-// objectTable reads an object that is a table: one of pandas' orients split, columns and index, a list per column, or
-// an object per row. Unless the object is the whole document (topLevel), its lists must have equal lengths. The
-// result's document is nil if the object is not a table.
+// objectTable reads an object that has one of the layouts above. topLevel says that it is the whole document. The
+// result's jsonTable is nil if the object is not a table.
 func objectTable(members []jsonMember, topLevel bool) nestedTable {
 	if len(members) == 0 {
 		return nestedTable{}
 	}
 
 	byName := make(map[string]json.RawMessage)
-	arrays := 0
-	objects := 0
+	var arrays, objects int
 	for _, m := range members {
 		byName[m.name] = m.value
 		switch m.value[0] {
@@ -146,55 +144,60 @@ func objectTable(members []jsonMember, topLevel bool) nestedTable {
 		}
 	}
 
-	table := &document{}
+	var table *jsonTable
 	names := listOf(byName["columns"])
 	rows := listOf(byName["data"])
 	hasData := rows != nil || string(byName["data"]) == "[]"
 	rowsAreObjects := len(rows) > 0 && rows[0][0] == '{' // then data is a table itself, which tablesIn finds
 	switch {
 	case names != nil && hasData && !rowsAreObjects:
-		// pandas' orient split: {"columns": [names], "data": [rows]}. Rows are padded or cut to the number of names.
-		table.names = lists.Map(names, cellOf)
+		// pandas' orient split. Rows are padded or cut to the number of names.
+		table = &jsonTable{names: lists.Map(names, cellOf)}
 		for _, r := range rows {
 			cells := make([]string, len(names))
 			copy(cells, lists.Map(listOf(r), cellOf))
 			table.rows = append(table.rows, cells)
 		}
 	case arrays == len(members):
-		// A list per column: {"a": [1, 2], "b": [3, 4]}.
-		lengths := map[int]bool{} // the distinct lengths of the lists
-		scalarLists := 0          // the lists that do not start with an object
-		for i, m := range members {
-			cells := listOf(m.value)
-			lengths[len(cells)] = true
-			if len(cells) == 0 || cells[0][0] != '{' {
-				scalarLists++
-			}
-			table.names = append(table.names, m.name)
-			for r, cell := range lists.Map(cells, cellOf) {
-				table.set(r, i, cell, len(members))
-			}
-		}
-
-		// Rule out lists that are not columns. Lengths may differ only among scalar lists that make up the document.
-		mayBeRagged := topLevel && scalarLists == arrays
-		allHoldObjects := scalarLists == 0
-		lengthsConflict := len(lengths) > 1 && !mayBeRagged
-		isSingleNestedList := arrays == 1 && !topLevel
-		if allHoldObjects || lengthsConflict || isSingleNestedList {
-			return nestedTable{}
-		}
+		table = columnLists(members, topLevel)
 	case objects == len(members) && isKeyedTable(members, topLevel):
 		// An object per row, or an object per column.
 		if outerKeysAreRows(members) {
-			return nestedTable{rows: objects, document: &document{objects: keyedRows(members)}}
+			return nestedTable{rows: objects, jsonTable: &jsonTable{objects: keyedRows(members)}}
 		}
 		table = keyedColumns(members)
-	default:
-		return nestedTable{}
 	}
 
-	return nestedTable{rows: len(table.rows), document: table}
+	if table == nil {
+		return nestedTable{}
+	}
+	return nestedTable{rows: len(table.rows), jsonTable: table}
+}
+
+// columnLists reads an object that has a list per column. It returns nil if the lists are not columns.
+func columnLists(members []jsonMember, topLevel bool) *jsonTable {
+	table := &jsonTable{}
+	lengths := map[int]bool{} // the distinct lengths of the lists
+	scalarLists := 0          // the lists that do not start with an object
+	for i, m := range members {
+		cells := listOf(m.value)
+		lengths[len(cells)] = true
+		if len(cells) == 0 || cells[0][0] != '{' {
+			scalarLists++
+		}
+		table.names = append(table.names, m.name)
+		for r, cell := range lists.Map(cells, cellOf) {
+			table.set(r, i, cell, len(members))
+		}
+	}
+
+	mayBeRagged := topLevel && scalarLists == len(members) // {"a": [1, 2], "b": [3]} as the whole document
+	allHoldObjects := scalarLists == 0                     // {"train": [{...}], "test": [{...}]}: each is a table
+	isSingleNestedList := len(members) == 1 && !topLevel   // the inner object of {"model": {"tags": [1, 2]}}
+	if allHoldObjects || isSingleNestedList || (len(lengths) > 1 && !mayBeRagged) {
+		return nil
+	}
+	return table
 }
 
 // isKeyedTable reports whether some objects are the rows or the columns of a table. Several objects qualify if the
@@ -262,7 +265,7 @@ func keyedRows(members []jsonMember) json.RawMessage {
 }
 
 // set stores a cell, and adds rows of the given width as needed.
-func (d *document) set(row, column int, cell string, width int) {
+func (d *jsonTable) set(row, column int, cell string, width int) {
 	for len(d.rows) <= row {
 		d.rows = append(d.rows, make([]string, width))
 	}
@@ -276,8 +279,8 @@ func hasNumericKeys(raw json.RawMessage) bool {
 }
 
 // keyedColumns reads objects that are columns, each with its values by row.
-func keyedColumns(members []jsonMember) *document {
-	d := &document{}
+func keyedColumns(members []jsonMember) *jsonTable {
+	d := &jsonTable{}
 	rows := make(map[string]int) // the row of each inner key, in order of first occurrence
 	for column, outer := range members {
 		d.names = append(d.names, outer.name)

@@ -109,7 +109,7 @@ type FileColumn struct {
 	// column and tag is the tag.
 	list, tagOf, tag string
 	allTags          []string
-	value            // the SQL that reads the column's values: see kind.go
+	columnReader     // the SQL that reads the column's values: see kind.go
 }
 
 // OpenTableFile reads a file, or the files that match path as a glob if no file has that name. Several files are

@@ -50,9 +50,9 @@ type lineReader interface {
 
 // grid extracts a table from lines: its header, and its rows without surrounding titles, totals and remarks.
 type grid struct {
-	path   string
-	source lineReader
-	head   []line // read ahead, not returned yet
+	path      string
+	source    lineReader
+	lookahead []line // read ahead, not returned yet
 	// names are the column names, unique ignoring case.
 	names []string
 	// ragged is set if lines may be shorter than the header, as in a sheet.
@@ -62,9 +62,9 @@ type grid struct {
 	queued        []line // lines of pendingFooter that turned out to be rows, not returned yet
 	notes         []string
 	// repeated counts the lines that repeat the header.
-	repeated int
-	header   []string // as the file has it, unlike names
-	eof      bool     // whether source ended within the lines that were read ahead
+	repeated  int
+	rawHeader []string // recognises the repetitions
+	eof       bool     // whether source ended within the lines that were read ahead
 }
 
 const (
@@ -77,7 +77,7 @@ const (
 // newGrid reads the first lines and detects the header.
 func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 	g := &grid{path: path, source: source, ragged: ragged}
-	for len(g.head) < headLines {
+	for len(g.lookahead) < headLines {
 		next, err := source.next()
 		if errors.Is(err, io.EOF) {
 			g.eof = true
@@ -87,11 +87,11 @@ func newGrid(path string, source lineReader, ragged bool) (*grid, error) {
 			return nil, err
 		}
 		if !next.blank() {
-			g.head = append(g.head, line{slices.Clone(next.cells), next.number})
+			g.lookahead = append(g.lookahead, line{slices.Clone(next.cells), next.number})
 		}
 	}
 
-	if len(g.head) == 0 {
+	if len(g.lookahead) == 0 {
 		return nil, invalid.Errorf(path, "the file is empty")
 	}
 	return g, g.readHeader()
@@ -104,47 +104,53 @@ func (g *grid) readHeader() error {
 	headerIndex := g.headerAt(width)
 	if headerIndex > 0 {
 		g.notef("%s above the header (line %d) %s skipped.",
-			plural(headerIndex, "line"), g.head[headerIndex].number, isOrAre(headerIndex))
+			plural(headerIndex, "line"), g.lookahead[headerIndex].number, isOrAre(headerIndex))
 	}
 
-	header := g.head[headerIndex]
-	g.head = g.head[headerIndex+1:]
-	if looksLikeData(header, g.head) {
+	header := g.lookahead[headerIndex]
+	g.lookahead = g.lookahead[headerIndex+1:]
+	if looksLikeData(header, g.lookahead) {
 		return invalid.Errorf(g.path, "line %d holds values (%s), where the column names are expected",
 			header.number, truncate(humanize.List(header.cells))).
 			WithRemedy("write a first line that names them")
 	}
 
-	for i, c := range header.cells {
-		header.cells[i] = strings.TrimSpace(c)
+	g.rawHeader = g.alignHeader(header.cells, width)
+	g.names = g.uniqueNames(g.rawHeader)
+	if len(g.lookahead) > 1 && isUnitsLine(g.lookahead[0], g.lookahead[1:]) {
+		g.notef("Line %d has the units of the columns, and is skipped.", g.lookahead[0].number)
+		g.lookahead = g.lookahead[1:]
+	}
+	return nil
+}
+
+// alignHeader trims the header's cells, and adds or drops blank ones so that they match the rows' columns.
+func (g *grid) alignHeader(cells []string, width int) []string {
+	for i, c := range cells {
+		cells[i] = strings.TrimSpace(c)
 	}
 
 	// R writes row names without a header cell above them. A trailing delimiter also makes rows longer than the header,
 	// but leaves their last cell blank.
 	endsBlank := func(r line) bool { return len(r.cells) == width && r.cell(width-1) == "" }
-	if len(header.cells) == width-1 && len(g.head) > 0 && !slices.ContainsFunc(g.head, endsBlank) {
-		header.cells = append([]string{""}, header.cells...)
+	if len(cells) == width-1 && len(g.lookahead) > 0 && !slices.ContainsFunc(g.lookahead, endsBlank) {
+		cells = append([]string{""}, cells...)
 	}
 
 	// Drop trailing columns that have neither a name nor values.
-	for n := len(header.cells); n > 1 && header.cells[n-1] == "" && g.isBlankColumn(n-1); n-- {
-		header.cells = header.cells[:n-1]
+	hasLastCell := func(r line) bool { return r.cell(len(cells)-1) != "" }
+	for len(cells) > 1 && cells[len(cells)-1] == "" && !slices.ContainsFunc(g.lookahead, hasLastCell) {
+		cells = cells[:len(cells)-1]
 	}
 
-	g.header = slices.Clone(header.cells)
-	g.names = g.uniqueNames(header.cells)
-	if len(g.head) > 1 && isUnitsLine(g.head[0], g.head[1:]) {
-		g.notef("Line %d has the units of the columns, and is skipped.", g.head[0].number)
-		g.head = g.head[1:]
-	}
-	return nil
+	return cells
 }
 
 // width returns the most common number of cells per line, and the larger number in a tie.
 func (g *grid) width() int {
 	count := make(map[int]int)
 	best := 0
-	for _, r := range g.head {
+	for _, r := range g.lookahead {
 		n := len(r.cells)
 		count[n]++
 		if best == 0 || count[n] > count[best] || (count[n] == count[best] && n > best) {
@@ -154,20 +160,26 @@ func (g *grid) width() int {
 	return best
 }
 
-// headerAt returns the index of the first line that has a name for every column; one name may be missing, as above an
-// index. It returns 0 if there is no such line. width is the usual number of cells per line.
+// headerAt returns the index of the header, or 0 if no line qualifies. width is the usual number of cells per line.
+// Above rows of five filled cells:
+//
+//	Results,May   skipped: too short, or in a sheet too empty
+//	Results,,,,   skipped: too empty
+//	,b,c,d,e      the header: one name may be missing, as above an index
+//
+// The very first line needs only most of its names, such as five of seven.
 func (g *grid) headerAt(width int) int {
 	// The fullest of the first lines shows how many columns are really in use.
 	maxFilled := 0
-	for _, r := range lists.Head(g.head, titleLines) {
+	for _, r := range lists.Head(g.lookahead, titleLines) {
 		if len(r.cells) <= width {
 			maxFilled = max(maxFilled, r.filled())
 		}
 	}
 
-	for i, r := range lists.Head(g.head, titleLines) {
+	for i, r := range lists.Head(g.lookahead, titleLines) {
 		isTooShort := len(r.cells) < width-1 && !g.ragged
-		isTitle := width > 1 && r.filled() < 2 && len(r.cells) < maxFilled
+		isTitle := width > 1 && r.filled() < 2 && len(r.cells) < maxFilled // Results, above two columns
 		if isTooShort || isTitle || r.isCodeFence() {
 			continue
 		}
@@ -175,18 +187,12 @@ func (g *grid) headerAt(width int) int {
 			return i
 		}
 
-		// The very first line is taken even if several names are missing, provided that most are there.
 		if i == 0 && r.filled() > (width+1)/2 {
 			return i
 		}
 	}
 
 	return 0
-}
-
-// isBlankColumn reports whether a column is blank in all lines read ahead.
-func (g *grid) isBlankColumn(column int) bool {
-	return !slices.ContainsFunc(g.head, func(r line) bool { return r.cell(column) != "" })
 }
 
 var (
@@ -227,7 +233,7 @@ func isUnitsLine(first line, rows []line) bool {
 		// A column is numeric if at least 90% of its rows are numbers.
 		numbers := lists.Count(rows, func(r line) bool { return numberCell.MatchString(r.cell(i)) })
 		if numbers*10 < len(rows)*9 {
-			// In a text column, a word may be an ordinary value, so only a blank, a dash or brackets are accepted.
+			// In a text column, a word may be an ordinary value, so only a blank, a hyphen or brackets are accepted.
 			if c != "" && !strings.ContainsAny(c, "[(") && c != "-" {
 				return false
 			}
@@ -286,7 +292,7 @@ func (g *grid) next() (line, error) {
 		switch {
 		case r.blank():
 			continue
-		case slices.EqualFunc(r.cells, g.header, func(cell, name string) bool {
+		case slices.EqualFunc(r.cells, g.rawHeader, func(cell, name string) bool {
 			return strings.TrimSpace(cell) == name
 		}):
 			g.repeated++
@@ -326,9 +332,9 @@ func (g *grid) checkWidth(r line) error {
 // nextLine returns the next line, from the read-ahead buffer or the file.
 func (g *grid) nextLine() (r line, err error) {
 	switch {
-	case len(g.head) > 0:
-		r = g.head[0]
-		g.head = g.head[1:]
+	case len(g.lookahead) > 0:
+		r = g.lookahead[0]
+		g.lookahead = g.lookahead[1:]
 	case g.eof:
 		err = io.EOF
 	default:

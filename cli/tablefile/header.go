@@ -19,15 +19,15 @@ import (
 // g.head holds the file's first lines. A title may precede the header, so each of the first titleLines lines is tried
 // as its upper line. A value is a number or a boolean, and marks a line as data.
 func (g *grid) joinHeaders() {
-	for start := 0; start < titleLines && start+2 < len(g.head); start++ {
-		upper := g.head[start]
-		lower := g.head[start+1]
+	for start := 0; start < titleLines && start+2 < len(g.lookahead); start++ {
+		upper := g.lookahead[start]
+		lower := g.lookahead[start+1]
 		if lower.hasValue() {
 			return
 		}
 
 		// One of the next four lines must have a value, or these are rows of text.
-		following := g.head[start+2 : min(start+6, len(g.head))]
+		following := g.lookahead[start+2 : min(start+6, len(g.lookahead))]
 		if !isGroupHeader(upper, lower) || !slices.ContainsFunc(following, line.hasValue) {
 			continue
 		}
@@ -35,12 +35,12 @@ func (g *grid) joinHeaders() {
 		// The header runs from start to last: up to the line before the first value, and for at most four lines. At
 		// least one line of g.head stays after it.
 		last := start + 1
-		for last < start+3 && last+2 < len(g.head) && !g.head[last+1].hasValue() {
+		for last < start+3 && last+2 < len(g.lookahead) && !g.lookahead[last+1].hasValue() {
 			last++
 		}
 
 		names := make([]string, max(len(upper.cells), len(lower.cells)))
-		lines := g.head[start : last+1]
+		lines := g.lookahead[start : last+1]
 
 		// In a header of three or more lines, a last line that ends with an empty cell names pandas' index columns.
 		index := lines[len(lines)-1]
@@ -56,8 +56,8 @@ func (g *grid) joinHeaders() {
 				names[i] = joinedName(lines, i)
 			}
 		}
-		g.notef("Lines %d to %d together name the columns.", upper.number, g.head[last].number)
-		g.head = slices.Replace(g.head, start, last+1, line{names, lower.number})
+		g.notef("Lines %d to %d together name the columns.", upper.number, g.lookahead[last].number)
+		g.lookahead = slices.Replace(g.lookahead, start, last+1, line{names, lower.number})
 		return
 	}
 }

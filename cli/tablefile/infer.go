@@ -20,8 +20,8 @@ import (
 // which flag overrides the inference.
 //
 // A columnScan (col) has the column's counts from an earlier pass: of its nonNull values, how many are plain numbers,
-// integers or zeroPadded. col.raw is the SQL for the unparsed string. col.declaration is what the user declared with
-// --column NAME=KIND:DETAIL, if anything; a detail is a decimal sign or an order of day and month.
+// integers or zeroPadded. col.declaration is what the user declared with --column NAME=KIND:DETAIL, if anything;
+// a detail is a decimal sign or an order of day and month.
 
 // candidate is one possible interpretation of a column's strings: as booleans, numbers, dates, times or text. Type
 // inference proposes candidates from a sample of distinct strings, counts the rows that each candidate parses, and
@@ -33,17 +33,23 @@ type candidate struct {
 	sql  string
 	note string // tells the user what was inferred; may be empty
 	unit string // of the numbers, if they have one
-	// optIn is set for a candidate that is used only if the user declares the column's kind.
-	optIn bool
+	// needsDeclaration is set for a candidate that is used only if the user declares the column's kind.
+	needsDeclaration bool
 	// mixedUnits is set for numbers whose units differ and cannot be converted.
 	mixedUnits bool
 	// matched is the number of rows that sql parses.
 	matched int64
 }
 
-// sampleSize is the number of distinct strings that are sampled to find a column's candidate interpretations. All rows
-// then decide among the candidates.
-const sampleSize = 2000
+// Limits of the sample of distinct strings from which candidates are proposed. All rows then decide among those.
+const (
+	// maxSampledTexts is the most distinct strings of a complete sample.
+	maxSampledTexts = 2 * manyLevels
+	// maxSampledRows is the number of rows that are sampled if a column has more: grouping all would be slow.
+	maxSampledRows = 20000
+	// maxExaminedTexts is the number of a sample's most frequent strings that the candidates are derived from.
+	maxExaminedTexts = 2000
+)
 
 // inferStringColumn returns the best candidate for a string column. For text, it adds a note about the most frequent
 // missing-value marker.
@@ -101,8 +107,15 @@ func (f *TableFile) commonestMarker(column string) (word string, rows int) {
 
 // bestCandidate decides how to read a string column. Whenever the evidence is ambiguous, it keeps the column as text,
 // with a note on how to override that.
+//
+// The first step that applies decides:
+//  1. The column is empty, or declared as text.
+//  2. All values are plain numbers. With leading zeros, undeclared integers stay text.
+//  3. The column has a declared kind: asDeclared.
+//  4. Some candidate parses every row but the placeholders: firstMatch.
+//  5. None does: textOrRunnerUp.
 func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candidate, error) {
-	asText := candidate{kind: KindText, sql: col.raw}
+	asText := candidate{kind: KindText, sql: col.rawSQL}
 	if col.declaration.kind == "text" || col.nonNull == 0 {
 		return asText, nil
 	}
@@ -159,29 +172,8 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 	}
 
 	matching, runnerUp := col.matchingCandidates(candidates, placeholderRows)
-
-	// Take the first match, unless two orders of day and month both match, or the user must opt in to it.
-	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
-		asText.note = fmt.Sprintf(
-			"%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy",
-			commonestValue(sample), col.shellName())
-		return asText, nil
-	}
-
 	if len(matching) > 0 {
-		first := matching[0]
-		if first.optIn {
-			asText.note = first.note
-			return asText, nil
-		}
-
-		if first.matched < col.nonNull {
-			first.note = appendNote(first.note, fmt.Sprintf(
-				"%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
-				plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders),
-				first.kind, col.shellName()))
-		}
-		return first, nil
+		return col.firstMatch(matching, sample, placeholderRows), nil
 	}
 
 	// Nothing matches. If the sample has every distinct value, variant spellings of a word can be merged in the text.
@@ -189,6 +181,32 @@ func (f *TableFile) bestCandidate(ctx context.Context, col *columnScan) (candida
 		asText = foldSpellings(col, sample)
 	}
 	return f.textOrRunnerUp(ctx, col, asText, runnerUp)
+}
+
+// firstMatch returns the first of the matching candidates. It returns text instead if two orders of day and month both
+// match, or if the candidate needs a declaration.
+func (col *columnScan) firstMatch(matching []candidate, sample []valueCount, placeholderRows int64) candidate {
+	asText := candidate{kind: KindText, sql: col.rawSQL}
+	if len(matching) > 1 && matching[0].kind == KindDate && matching[1].kind == KindDate {
+		asText.note = fmt.Sprintf(
+			"%q may begin with the day or with the month, so its values are left as text; say --column %s=date:dmy or --column %[2]s=date:mdy",
+			commonestValue(sample), col.shellName())
+		return asText
+	}
+
+	first := matching[0]
+	if first.needsDeclaration {
+		asText.note = first.note
+		return asText
+	}
+
+	if first.matched < col.nonNull {
+		first.note = appendNote(first.note, fmt.Sprintf(
+			"%s such as %q are treated as missing, because the others are %ss; --column %s=text keeps all values as text",
+			plural(int(placeholderRows), "value"), firstPlaceholder(sample, col.placeholders),
+			first.kind, col.shellName()))
+	}
+	return first
 }
 
 // matchingCandidates returns the candidates that match the column, in order, and the one of the others that parses the
@@ -214,17 +232,16 @@ func (col *columnScan) matchingCandidates(
 func (f *TableFile) textOrRunnerUp(
 	ctx context.Context, col *columnScan, asText, runnerUp candidate,
 ) (candidate, error) {
-
 	// The rows that runnerUp cannot parse count as typos if they are at most 1% of the column.
 	typos := col.nonNull - runnerUp.matched
 	hasFewTypos := typos*100 <= col.nonNull
-	if runnerUp.mixedUnits && !hasFewTypos {
+	if runnerUp.mixedUnits && !hasFewTypos { // the other rows have other units, as its note explains
 		asText.note = runnerUp.note
 		return asText, nil
 	}
 
 	// If runnerUp parses most rows, the others may be typos or levels of their own, so the user gets a note either way.
-	if runnerUp.kind != "" && runnerUp.matched*2 > col.nonNull {
+	if runnerUp.matched*2 > col.nonNull {
 		example, err := f.unparsedValue(ctx, col, runnerUp)
 		if err != nil {
 			return asText, err
@@ -256,11 +273,11 @@ func finiteNumber(text string) string {
 
 // plainCandidate returns the candidate that parses numbers in standard notation.
 func (col *columnScan) plainCandidate() candidate {
-	c := candidate{kind: KindNumber, sql: finiteNumber(col.raw)}
+	c := candidate{kind: KindNumber, sql: finiteNumber(col.rawSQL)}
 	if col.integers == col.numbers {
 		c.sql = "TRY_CAST(" + c.sql + " AS BIGINT)"
 		if col.high >= 1<<53 || col.low <= -1<<53 { // beyond the integer precision of a DOUBLE
-			c.sql = "TRY_CAST(" + col.raw + " AS HUGEINT)"
+			c.sql = "TRY_CAST(" + col.rawSQL + " AS HUGEINT)"
 		}
 	}
 	return c
@@ -275,33 +292,35 @@ type valueCount struct {
 // sample returns distinct strings of the column, most frequent first. If the column mixes numbers with other strings,
 // it returns only the other strings. complete reports whether the sample has all distinct values.
 func (f *TableFile) sample(ctx context.Context, col *columnScan) (sample []valueCount, complete bool, err error) {
-	// Up to twice manyLevels distinct strings are sampled. The query asks for one more, to reveal whether there are
-	// more.
+	// The query asks for one string beyond the limit, to reveal whether there are more.
 	omitNumbers := col.numbers < col.nonNull && col.numbers > 0
 	var maxRows *int // nil reads all rows
-	if col.distinct > 2*manyLevels {
-		maxRows = new(20000) // grouping all rows of such a column would be slow
+	if col.distinct > maxSampledTexts {
+		maxRows = new(maxSampledRows)
 	}
 
-	query := queries.Text("commonTexts", f.valuesSQL(col), omitNumbers, maxRows, 2*manyLevels+1)
+	query := queries.Text("commonTexts", f.valuesSQL(col), omitNumbers, maxRows, maxSampledTexts+1)
 	sample, err = sqlfile.Scan[valueCount](f.store.conn.QueryContext(ctx, query))
-	complete = col.distinct <= 2*manyLevels && len(sample) <= 2*manyLevels && !omitNumbers
+	complete = col.distinct <= maxSampledTexts && len(sample) <= maxSampledTexts && !omitNumbers
 	return sample, complete, err
 }
 
 // valuesSQL returns a subquery of a column's text, in a column k.
 func (f *TableFile) valuesSQL(col *columnScan) string {
-	return queries.Text("texts", col.raw, f.relation)
+	return queries.Text("texts", col.rawSQL, f.relation)
 }
+
+// overValues rewrites an expression over the column into one over the subquery of valuesSQL.
+func (col *columnScan) overValues(sql string) string { return strings.ReplaceAll(sql, col.rawSQL, "k") }
 
 // candidates returns the candidate interpretations of the sample, most likely first.
 func (f *TableFile) candidates(col *columnScan, sample []valueCount) []candidate {
-	capped := lists.Head(sample, sampleSize)
+	capped := lists.Head(sample, maxExaminedTexts)
 	return slices.Concat(
 		booleanCandidates(capped, col),
 		numberCandidates(capped, col, f.decimalComma),
 		dateCandidates(capped, col),
-		timeCandidates(col.raw, capped),
+		timeCandidates(col.rawSQL, capped),
 	)
 }
 
@@ -314,11 +333,11 @@ func (f *TableFile) countMatches(
 		return 0, nil
 	}
 
-	// One query counts everything. Its subquery names the text k, which therefore replaces col.raw in each expression.
+	// One query counts everything.
 	selects := []string{"count(*) FILTER (list_contains([" + quotedWords(col.placeholders) + "], lower(k)))"}
 	dest := []any{&placeholderRows}
 	for i := range candidates {
-		selects = append(selects, "count("+strings.ReplaceAll(candidates[i].sql, col.raw, "k")+")")
+		selects = append(selects, "count("+col.overValues(candidates[i].sql)+")")
 		dest = append(dest, &candidates[i].matched)
 	}
 	return placeholderRows, f.store.conn.QueryRowContext(ctx, selectFrom(f.valuesSQL(col), selects...)).Scan(dest...)
@@ -326,7 +345,7 @@ func (f *TableFile) countMatches(
 
 // unparsedValue returns a string that the candidate cannot parse.
 func (f *TableFile) unparsedValue(ctx context.Context, col *columnScan, c candidate) (value string, err error) {
-	query := queries.Text("unparsedText", f.valuesSQL(col), strings.ReplaceAll(c.sql, col.raw, "k"))
+	query := queries.Text("unparsedText", f.valuesSQL(col), col.overValues(c.sql))
 	err = f.store.conn.QueryRowContext(ctx, query).Scan(&value)
 	return value, err
 }
@@ -356,7 +375,7 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 
 	// A note tells the user of a guess, which the declaration has made unnecessary. The exception is a bare "number",
 	// which leaves the separators and the unit to be guessed.
-	if best.optIn || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
+	if best.needsDeclaration || best.kind != KindNumber || col.declaration.detail != "" || col.declaration.unit != "" {
 		best.note = ""
 	}
 

@@ -35,8 +35,8 @@ const (
 // ColumnKinds lists the values that --column accepts after NAME=, for help texts.
 const ColumnKinds = "number (number:comma or number:point names the decimal sign, number:ms converts units), text, date (date:dmy if the day comes first, date:mdy if the month does), time, yes-no, tags or ignore"
 
-// value describes a whole column, not one cell: the SQL that reads the value in each row, and what the numbers mean.
-type value struct {
+// columnReader has the SQL that reads a column's value in each row, and what the numbers mean.
+type columnReader struct {
 	// sql is the expression for the typed value, NULL if it is missing. text is the expression for the original text,
 	// with missing-value markers removed.
 	sql, text string
@@ -69,7 +69,7 @@ var numericPlaceholders = []string{
 // The word None may mark a missing value, or be a level, as in None, Partial, Heavy. If f.noneIsLevel is set, this is
 // decided for each column:
 //  1. missingMarkers does not count None as a marker, so it survives loading.
-//  2. inferColumns hides it from inference: columnScan.raw reads it as NULL, and columnScan.withNone keeps it.
+//  2. inferColumns hides it from inference: columnScan.rawSQL reads it as NULL, and columnScan.withNoneSQL keeps it.
 //  3. scanColumns counts it, in columnScan.nones.
 //  4. inferColumn restores it in a text column with few distinct values. In any other column it stays missing.
 func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
@@ -92,16 +92,16 @@ func (f *TableFile) inferColumns(ctx context.Context, r ReadOptions) error {
 		}
 
 		// A declared kind overrides the stored type, so such a column is cast to text and parsed like any other string.
-		col := columnScan{Column: c, declaration: decl, raw: ident(c.Name)}
+		col := columnScan{Column: c, declaration: decl, rawSQL: ident(c.Name)}
 		if c.Type == "VARCHAR" || (decl.kind != "" && familyOf(c.Type) != unsupportedFamily) {
 			col.isString = true
 			if c.Type != "VARCHAR" {
-				col.raw += "::VARCHAR"
+				col.rawSQL += "::VARCHAR"
 			}
 			if f.noneIsLevel {
 				// Save the expression that keeps None, and hide None until the kind is known (step 2 above).
-				col.withNone = col.raw
-				col.raw = "nullif(" + col.raw + ", 'None')"
+				col.withNoneSQL = col.rawSQL
+				col.rawSQL = "nullif(" + col.rawSQL + ", 'None')"
 			}
 		}
 		scans = append(scans, col)
@@ -217,11 +217,11 @@ func parseDeclaration(text string) (declaration, error) {
 type columnScan struct {
 	Column
 	declaration
-	// isString is set if the values are strings to be parsed. raw is the SQL for the unparsed value, NULL if missing.
+	// isString is set if the values are strings to be parsed.
 	isString bool
-	raw      string
-	// withNone is raw with the word None as a value; empty if raw treats it like other words.
-	withNone string
+	rawSQL   string // the unparsed value, NULL if missing
+	// withNoneSQL is rawSQL with the word None as a value; empty if rawSQL treats it like other words.
+	withNoneSQL string
 	// head holds the non-null values of the first rows, and placeholders the words for a missing number.
 	head, placeholders []string
 
@@ -262,16 +262,16 @@ func (f *TableFile) scanColumns(ctx context.Context, scans []columnScan) error {
 			// A zero and then a digit: ':' follows '9' in ASCII.
 			zeroPadded = rawAlias + " >= '00' AND " + rawAlias + " < '0:'"
 			withPoint = numberAlias + " IS NOT NULL AND contains(" + rawAlias + ", '.')"
-			inner = append(inner, col.raw+" AS "+rawAlias, finiteNumber(rawAlias)+" AS "+numberAlias)
-			if col.withNone != "" {
+			inner = append(inner, col.rawSQL+" AS "+rawAlias, finiteNumber(rawAlias)+" AS "+numberAlias)
+			if col.withNoneSQL != "" {
 				none = "none" + rawAlias
-				inner = append(inner, col.withNone+" = 'None' AS "+none)
+				inner = append(inner, col.withNoneSQL+" = 'None' AS "+none)
 			}
 		case family == floatFamily, family == integerFamily:
-			inner = append(inner, col.raw+" AS "+rawAlias,
-				"CASE WHEN isfinite("+col.raw+"::DOUBLE) THEN "+col.raw+"::DOUBLE END AS "+numberAlias)
+			inner = append(inner, col.rawSQL+" AS "+rawAlias,
+				"CASE WHEN isfinite("+col.rawSQL+"::DOUBLE) THEN "+col.rawSQL+"::DOUBLE END AS "+numberAlias)
 		default: // of any other type, only the values that are not null are counted
-			inner = append(inner, "CASE WHEN "+col.raw+" IS NOT NULL THEN '' END AS "+rawAlias,
+			inner = append(inner, "CASE WHEN "+col.rawSQL+" IS NOT NULL THEN '' END AS "+rawAlias,
 				"NULL::DOUBLE AS "+numberAlias)
 		}
 
@@ -306,17 +306,19 @@ func (col *columnScan) rowIndexReason(position int, rows int64) string {
 var className = regexp.MustCompile(
 	`(?i)(^|[_ .-])(class|category|label|type|code|cluster|camera|sensor|device|station|site|zone|firmware|version|digit|letter|species|intent|topic|genre|speaker|id)([_ .-]?(id|code|no|nr|number|index|idx))?$`)
 
+// maxLevelsWithNone is the most distinct values of a text column in which None is a level.
+const maxLevelsWithNone = 8 * fewLevels
+
 // inferColumn infers the kind of one column, and notes debatable inferences.
 func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileColumn) error {
 	if err := f.setKindAndSQL(ctx, col, c); err != nil {
 		return err
 	}
 
-	// In a text column with few distinct values, None is a level, so restore it (see inferColumns). Few is up to 8
-	// times fewLevels, which is the limit for integers.
-	if c.Kind == KindText && col.nones > 0 && col.nonNull > 0 && col.distinct <= 8*fewLevels {
-		c.text = col.withNone
-		c.sql = "coalesce(" + c.sql + ", " + col.withNone + ")"
+	// In a text column with few distinct values, None is a level, so restore it (see inferColumns).
+	if c.Kind == KindText && col.nones > 0 && col.nonNull > 0 && col.distinct <= maxLevelsWithNone {
+		c.text = col.withNoneSQL
+		c.sql = "coalesce(" + c.sql + ", " + col.withNoneSQL + ")"
 	}
 
 	c.quantity = col.declaration.kind == "number"
@@ -325,7 +327,8 @@ func (f *TableFile) inferColumn(ctx context.Context, col *columnScan, c *FileCol
 
 	// The inference is debatable if the numbers would otherwise be binned. Note it only if they also repeat as
 	// categories do: more than 3 times each, on average.
-	if c.classIDs && col.distinct > fewLevels && col.distinct*3 < col.nonNull {
+	repeatsOften := col.distinct*3 < col.nonNull
+	if c.classIDs && col.distinct > fewLevels && repeatsOften {
 		c.InferenceNote = fmt.Sprintf(
 			"its numbers are treated as categories, not as quantities; --column %s=number bins them", col.shellName())
 	}
@@ -385,10 +388,10 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 		return nil
 	}
 
-	c.text = col.raw
+	c.text = col.rawSQL
 	if col.declaration.kind == "tags" {
 		c.Kind = KindText
-		c.sql = col.raw
+		c.sql = col.rawSQL
 		return nil
 	}
 

@@ -39,14 +39,13 @@ const pointThousands = `[-+]?(0|[1-9][0-9]{0,2}(\.[0-9]{3})*)`
 
 var pointGrouped = regexp.MustCompile("^" + pointThousands + "$")
 
-// readHead stores the first values of each string column in its head, and detects the file's decimal sign from those in
-// which the sign is certain. If they do not decide, the loader's guess stands: semicolons as separators imply commas.
+// readHead stores the first values of each string column in its head, and lets them vote on the file's decimal sign.
 func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 	var selects []string
 	var texts []*columnScan
 	for i := range scans {
 		if col := &scans[i]; col.isString {
-			selects = append(selects, "left("+col.raw+", 40)")
+			selects = append(selects, "left("+col.rawSQL+", 40)")
 			texts = append(texts, col)
 		}
 	}
@@ -67,14 +66,15 @@ func (f *TableFile) readHead(ctx context.Context, scans []columnScan) error {
 		}
 	}
 
-	// A column votes for a decimal sign if that sign is certain in over a quarter of its first values.
-	commas := 0
-	points := 0
+	// A column votes for a sign that is certain in over a quarter of its first values. In a tie the loader's guess
+	// stands: semicolons as separators imply commas.
+	const votingRows = 200
+	var commas, points int
 	for _, col := range texts {
 		if versionName.MatchString(col.Name) {
 			continue
 		}
-		head := lists.Head(col.head, 200)
+		head := lists.Head(col.head, votingRows)
 		if lists.Count(head, certainComma.MatchString)*4 > len(head) {
 			commas++
 		} else if lists.Count(head, certainPoint.MatchString)*4 > len(head) {
@@ -95,7 +95,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if col.withPoint == 0 || col.declaration.detail == "point" {
 		return c, nil
 	}
-	if c, ok, err := f.pointAsThousands(ctx, col); ok || err != nil {
+	if c, ok, err := f.ambiguousPointCandidate(ctx, col); ok || err != nil {
 		return c, err
 	}
 
@@ -113,7 +113,7 @@ func (f *TableFile) plainNumberCandidate(ctx context.Context, col *columnScan) (
 	if version := versionAmong(col.Name, sample); version != "" {
 		return candidate{
 			kind: KindText,
-			sql:  col.raw,
+			sql:  col.rawSQL,
 			note: fmt.Sprintf(
 				"values such as %q look like versions and are kept as text; --column %s=number reads them as numbers",
 				version, name),
@@ -133,9 +133,15 @@ type pointUsage struct {
 	Example                  string // a number with a point, or ""
 }
 
-// pointAsThousands returns the candidate for a column in which every point could be a thousands separator. ok is false
-// for any other column.
-func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
+// ambiguousPointCandidate returns the candidate for a column in which every point could be a thousands separator,
+// however it reads them. ok is false for any other column. The first line that applies decides how 2.000 is read:
+//
+//	declared as number:comma                          2000
+//	the file has decimal commas                       2000, with a note
+//	500 occurs too, or the file is a workbook         2000, with a note
+//	the file has decimal points                       2
+//	no evidence                                       2, with a note
+func (f *TableFile) ambiguousPointCandidate(ctx context.Context, col *columnScan) (c candidate, ok bool, err error) {
 	// Rule the column out without a query first. A grouped number has at most three digits before its point, so the
 	// scan, which read the point as a decimal sign, must have found it below 1000. And the first rows must fit the
 	// pattern.
@@ -159,8 +165,8 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 	switch {
 	case col.declaration.detail == "comma" || f.decimalComma || cannotBeDecimal:
 		// The points separate thousands, so the values are integers.
-		style := numberStyle{comma: true, group: "."}
-		c.sql = "TRY_CAST(" + style.sql(col.raw) + " AS BIGINT)"
+		style := numberStyle{decimalComma: true, thousandsSeparator: "."}
+		c.sql = "TRY_CAST(" + style.sql(col.rawSQL) + " AS BIGINT)"
 		c.note = col.separatorNote(example, strings.ReplaceAll(example, ".", ""), "point")
 	case !f.decimalPoint && col.declaration.detail == "":
 		// Nothing says which reading is right.
@@ -173,12 +179,19 @@ func (f *TableFile) pointAsThousands(ctx context.Context, col *columnScan) (c ca
 
 // versionAmong returns a value that would lose a significant zero as a number, as 3.10 does, if the column's name or
 // its other values suggest versions. Otherwise it returns "".
+//
+//	3.10 in a column called python    a version, by the name
+//	3.10 and 3.9, or 3.10 and 3.1     a version: it has a neighbour within 3, or would merge with another value
+//	0.10 and 0.9                      a number: it begins with 0
+//	3.10, 3.11, ... 3.16              numbers: more than six values, all with the same number of decimals
 func versionAmong(column string, sample []valueCount) string {
-	// minors lists the numbers after the point for each number before it, and widths their digit counts. endInZero
-	// holds the matches (whole text, major, minor) whose minor ends in a zero.
-	minors := map[string][]int{}
-	widths := map[int]bool{}
-	var endInZero [][]string
+	type version struct {
+		text, major string
+		minor       int
+	}
+	var endInZero []version
+	minors := map[string][]int{}  // by major
+	minorWidths := map[int]bool{} // in digits
 	for _, s := range sample {
 		m := majorMinor.FindStringSubmatch(s.Text)
 		if m == nil {
@@ -187,24 +200,20 @@ func versionAmong(column string, sample []valueCount) string {
 
 		if minor, err := strconv.Atoi(m[2]); err == nil {
 			minors[m[1]] = append(minors[m[1]], minor)
-			widths[len(m[2])] = true
+			minorWidths[len(m[2])] = true
 			if minor > 0 && minor%10 == 0 {
-				endInZero = append(endInZero, m)
+				endInZero = append(endInZero, version{m[0], m[1], minor})
 			}
 		}
 	}
 
-	// 3.10 is taken for a version if it has a close neighbour such as 3.9, or if 3.1 occurs too. That is not enough for
-	// 0.10, or among many values that all have the same number of decimals. A version-like column name suffices.
-	for _, m := range endInZero {
-		major := m[1]
-		minor, _ := strconv.Atoi(m[2])
-		hasNeighbour := slices.ContainsFunc(minors[major], func(other int) bool {
-			return (other != minor && max(other-minor, minor-other) <= 3) || (minor == 10 && other == 1)
+	isFixedPoint := len(minorWidths) == 1 && len(sample) > 6
+	for _, v := range endInZero {
+		hasNeighbour := slices.ContainsFunc(minors[v.major], func(other int) bool {
+			return (other != v.minor && max(other-v.minor, v.minor-other) <= 3) || (v.minor == 10 && other == 1)
 		})
-		isFixedPoint := len(widths) == 1 && len(sample) > 6
-		if versionName.MatchString(column) || (hasNeighbour && major != "0" && !isFixedPoint) {
-			return m[0]
+		if versionName.MatchString(column) || (hasNeighbour && v.major != "0" && !isFixedPoint) {
+			return v.text
 		}
 	}
 	return ""

@@ -17,9 +17,8 @@ import (
 
 // numberStyle is a locale- or unit-specific number format.
 type numberStyle struct {
-	// comma is set if the decimal separator is a comma; group is the thousands separator.
-	comma bool
-	group string
+	decimalComma       bool
+	thousandsSeparator string // empty if there is none
 	// prefix and suffix surround each number, such as € and km.
 	prefix, suffix string
 	// needsNormalising is set if numbers have a trailing minus, parentheses for negatives, or full-width characters.
@@ -57,14 +56,16 @@ var (
 	}
 )
 
-// numberCandidates returns the candidates that parse a column as formatted numbers. sample has distinct strings of the
-// column, and col the counts over all its rows. comma is set if the file suggests decimal commas.
-func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candidate {
-	// Split each string into a prefix, a body and a suffix. The body is the number, with any minus moved to the front.
-	var bodies []string
-	needsNormalising := false
-	prefixes := map[string]int{}
-	suffixes := map[string]int{}
+// numberParts has the parts of those strings of a sample that look like numbers. "€ (12)" has the prefix €,
+// the body -12 and the suffix "".
+type numberParts struct {
+	bodies             []string
+	prefixes, suffixes map[string]int // the number of strings with each
+	needsNormalising   bool           // as in numberStyle
+}
+
+func splitNumbers(sample []valueCount) numberParts {
+	parts := numberParts{prefixes: map[string]int{}, suffixes: map[string]int{}}
 	for _, s := range sample {
 		plain := toASCIISigns(s.Text)
 		m := numberText.FindStringSubmatch(plain)
@@ -82,22 +83,31 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		} else if inner, ok := strings.CutSuffix(body, "-"); ok {
 			body = "-" + inner
 		}
-		needsNormalising = needsNormalising || body != number || plain != s.Text
-		prefixes[strings.TrimSpace(prefix)]++
-		suffixes[strings.TrimSpace(suffix)]++
-		bodies = append(bodies, strings.TrimSpace(body))
+		parts.needsNormalising = parts.needsNormalising || body != number || plain != s.Text
+		parts.prefixes[strings.TrimSpace(prefix)]++
+		parts.suffixes[strings.TrimSpace(suffix)]++
+		parts.bodies = append(parts.bodies, strings.TrimSpace(body))
 	}
+	return parts
+}
 
-	// Give up unless most of the sample, or most of the column, consists of numbers.
+// numberCandidates returns the candidates that parse a column as formatted numbers. sample has distinct strings of the
+// column, and col the counts over all its rows.
+func numberCandidates(sample []valueCount, col *columnScan, fileUsesComma bool) []candidate {
+	parts := splitNumbers(sample)
+	bodies := parts.bodies
+
+	// Give up unless most of the sample consists of formatted numbers, or most of the column of plain ones. The sample
+	// of a mixed column omits the plain numbers.
 	if len(bodies) == 0 || (len(bodies)*2 <= len(sample) && col.numbers*2 <= col.nonNull) {
 		return nil
 	}
 
 	// The style has the most frequent prefix and suffix, and the separators that fit the most bodies.
 	style := numberStyle{
-		needsNormalising: needsNormalising,
-		prefix:           mostFrequent(prefixes),
-		suffix:           mostFrequent(suffixes),
+		needsNormalising: parts.needsNormalising,
+		prefix:           mostFrequent(parts.prefixes),
+		suffix:           mostFrequent(parts.suffixes),
 	}
 
 	if style.prefix != "" && !slices.Contains(currencies, style.prefix) {
@@ -110,20 +120,19 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 	}
 
 	// declaration.detail is the decimal sign that the user declared with --column: "comma", "point" or "".
-	note := style.inferSeparators(bodies, comma || col.declaration.detail == "comma", col)
+	note := style.inferSeparators(bodies, fileUsesComma || col.declaration.detail == "comma", col)
 
 	// If the column has both 2.000 and 1,5, the point separates thousands.
-	if style.comma && style.group == "" && col.withPoint > 0 {
-		style.group = "."
+	if style.decimalComma && style.thousandsSeparator == "" && col.withPoint > 0 {
+		style.thousandsSeparator = "."
 	}
 
-	c := candidate{kind: KindNumber, sql: style.sql(col.raw), unit: style.prefix + style.suffix}
-	candidates := []candidate{c}
+	candidates := []candidate{{kind: KindNumber, sql: style.sql(col.rawSQL), unit: style.prefix + style.suffix}}
 
 	// Convert between units if the sample has several, or the user named one.
 	if style.prefix == "" && style.suffix != "" {
-		converted, ok := unitConversionCandidate(col.raw, style, suffixes, col)
-		if ok && (len(suffixes) > 1 || col.declaration.unit != "") {
+		converted, ok := unitConversionCandidate(col.rawSQL, style, parts.suffixes, col)
+		if ok && (len(parts.suffixes) > 1 || col.declaration.unit != "") {
 			return []candidate{converted}
 		}
 		if ok { // a fallback, in case other rows have a unit that the sample lacks
@@ -133,17 +142,18 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 
 	// Choose the note. Numbers with incompatible units, or with an unknown unit, stay text unless the user opts in.
 	// Several affixes count as units only if they recur, more than four times on average, among many distinct values.
-	unitCount := max(len(prefixes), len(suffixes))
+	c := &candidates[0]
+	unitCount := max(len(parts.prefixes), len(parts.suffixes))
 	switch {
 	case unitCount > 1 && unitCount*4 < len(bodies) && col.hasManyValues() && !col.isDeclared():
-		c.optIn = true
+		c.needsDeclaration = true
 		c.mixedUnits = true
-		units := slices.Concat(lists.SortedKeys(prefixes), lists.SortedKeys(suffixes))
+		units := slices.Concat(lists.SortedKeys(parts.prefixes), lists.SortedKeys(parts.suffixes))
 		c.note = fmt.Sprintf(
 			"its values have units that cannot be converted into each other (%s), so they are kept as text; write them in one unit",
 			joinNames(slices.DeleteFunc(units, func(unit string) bool { return unit == "" })))
 	case style.suffix != "" && !slices.Contains(numberUnits, style.suffix) && dimensionOf(style.suffix) == nil:
-		c.optIn = true
+		c.needsDeclaration = true
 		c.note = fmt.Sprintf(
 			"each value is a number followed by %q, and is read as text; --column %s=number reads the numbers",
 			style.suffix, col.shellName())
@@ -155,7 +165,6 @@ func numberCandidates(sample []valueCount, col *columnScan, comma bool) []candid
 		c.note = fmt.Sprintf("%q is the number %s; its unit is left out", truncate(example), strings.TrimSpace(number))
 	}
 
-	candidates[0] = c
 	return candidates
 }
 
@@ -182,55 +191,60 @@ func mostFrequent(counts map[string]int) string {
 	return best
 }
 
-// inferSeparators infers the decimal and thousands separators, and returns a note if they are ambiguous. It picks the
-// notation that matches the most bodies; best is that count so far. comma, which is set if the file or the user
-// suggests decimal commas, settles the ambiguous cases.
-func (s *numberStyle) inferSeparators(bodies []string, comma bool, col *columnScan) (note string) {
+// inferSeparators sets the decimal and thousands separators to the notation that matches the most bodies. If several
+// fit, it returns a note, and preferComma decides, which is set if the file or the user suggests decimal commas.
+//
+//	bodies      read as    with preferComma
+//	1,5         1.5        the same
+//	1,234.5     1234.5     the same
+//	1.234,5     1234.5     the same
+//	7,000       7000       7
+//	7.000       7          7000
+func (s *numberStyle) inferSeparators(bodies []string, preferComma bool, col *columnScan) (note string) {
 	count := func(r *regexp.Regexp) int { return lists.Count(bodies, r.MatchString) }
 	best := count(plainNumber)
 	if n := count(commaNumber); n > best {
 		best = n
-		s.comma = true
+		s.decimalComma = true
 	}
 
 	// One separator before exactly three digits is ambiguous. The first two cases settle that, and return a note.
 	commaGroupedCount := count(grouped[","])
 	firstWithPoint := slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ".") })
 	switch {
-	case comma && firstWithPoint >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
+	case preferComma && firstWithPoint >= 0 && count(pointGrouped) == len(bodies) && col.declaration.detail != "point":
 		// Every point may separate thousands, as in 7.000 km, and the file has decimal commas: read 7000.
-		s.comma = true
-		s.group = "."
+		s.decimalComma = true
+		s.thousandsSeparator = "."
 		return col.separatorNote(bodies[firstWithPoint], strings.ReplaceAll(bodies[firstWithPoint], ".", ""), "point")
-	case s.comma && commaGroupedCount == best && col.declaration.detail != "comma":
+	case s.decimalComma && commaGroupedCount == best && col.declaration.detail != "comma":
 		// The commas fit as well as thousands separators as they do as decimal signs: 7,000 may mean seven or seven
 		// thousand. The user's declaration decides, or else the file.
 		first := bodies[slices.IndexFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })]
-		comma = comma && col.declaration.detail != "point"
-		s.comma = comma
-		if !comma {
-			s.group = ","
+		s.decimalComma = preferComma && col.declaration.detail != "point"
+		if !s.decimalComma {
+			s.thousandsSeparator = ","
 		}
 
 		readAs := strings.ReplaceAll(first, ",", "")
 		alternative := "comma"
-		if comma {
+		if s.decimalComma {
 			readAs = strings.ReplaceAll(first, ",", ".")
 			alternative = "point"
 		}
 		return col.separatorNote(first, readAs, alternative)
 	case commaGroupedCount > best:
 		best = commaGroupedCount
-		s.comma = false
-		s.group = ","
+		s.decimalComma = false
+		s.thousandsSeparator = ","
 	}
 
 	// Try the other thousands separators. With a point the decimal sign is the comma, and otherwise whichever occurs.
 	for _, group := range []string{".", " ", "'"} {
 		if n := count(grouped[group]); n > best {
 			best = n
-			s.group = group
-			s.comma = group == "." ||
+			s.thousandsSeparator = group
+			s.decimalComma = group == "." ||
 				slices.ContainsFunc(bodies, func(b string) bool { return strings.Contains(b, ",") })
 		}
 	}
@@ -268,16 +282,17 @@ func (s *numberStyle) sql(rawSQL string) string {
 	}
 
 	// A CASE without ELSE yields NULL, so a string with misplaced separators does not parse.
-	if s.group != "" {
+	if s.thousandsSeparator != "" {
 		point := "[.]"
-		if s.comma {
+		if s.decimalComma {
 			point = ","
 		}
 		expr = fmt.Sprintf("CASE WHEN regexp_full_match(%s, %s) THEN replace(%[1]s, %[3]s, '') END", expr,
-			literal("[-+]?([0-9]{1,3}(["+s.group+"][0-9]{3})+|[0-9]+)("+point+"[0-9]*)?"), literal(s.group))
+			literal("[-+]?([0-9]{1,3}(["+s.thousandsSeparator+"][0-9]{3})+|[0-9]+)("+point+"[0-9]*)?"),
+			literal(s.thousandsSeparator))
 	}
 
-	if s.comma {
+	if s.decimalComma {
 		expr = "replace(CASE WHEN NOT contains(" + expr + ", '.') THEN " + expr + " END, ',', '.')"
 	}
 	return "TRY_CAST(" + expr + " AS DOUBLE)"

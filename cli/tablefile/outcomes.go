@@ -26,6 +26,12 @@ import (
 // then takes the place of the built-in column of that name. An OutputField says which table column fills a field, and
 // how its values are converted; its Parent is "scenario" for a factor, and empty otherwise.
 
+// Three sets of fields say how a model did:
+//
+//	verdict   states whether the model was right: correct, or a metric with a failure threshold
+//	answer    label, prediction, reward and reward_spread, which --ignore '*' may keep off the server
+//	result    any field that suffices for an outcome: a verdict, or one of the others in resultFields
+
 // OutcomeNames maps the columns of a table to the fields of outcomes. A column without an explicit mapping is matched
 // by name to one of [loop.OutcomeColumns], a factor or a metric.
 type OutcomeNames struct {
@@ -189,6 +195,8 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 			continue
 		}
 
+		isOverridden := matched && (field.Parent == "" || field.Name == labelField) && o.Named[field.Name] != ""
+
 		// The first case that applies decides. KindOther is a column of lists or objects.
 		switch {
 		case !matched && c.Kind == KindOther && !isMapped[c.Name]:
@@ -196,9 +204,9 @@ func (o *OutcomeNames) Fields(f *TableFile) ([]OutputField, error) {
 				f.notef("%s: the column holds lists or objects and is left out.", c.Name)
 			}
 		case o.Scored && (!matched || field.Parent != ""):
-		// Sample scores have neither factors nor other columns.
-		case matched && (field.Parent == "" || field.Name == labelField) && o.Named[field.Name] != "":
-			// The user has mapped a column to this field already. Of the factors, only label can be mapped.
+			continue // sample scores have neither factors nor other columns
+		case isOverridden:
+			continue // the user has mapped a column to this field; of the factors, only label can be mapped
 		case matched:
 			isSame := func(other OutputField) bool { return other.Name == field.Name && other.Parent == field.Parent }
 			if other, found := lists.First(fields, isSame); found {
@@ -242,7 +250,7 @@ func (o *OutcomeNames) completeFields(
 	}
 
 	if len(unknown) > 0 {
-		return nil, o.unrecognisedError(f, unknown, func(column string) bool {
+		isSatisfied := func(column string) bool {
 			switch column {
 			case exampleField:
 				return has(exampleField, sampleField)
@@ -251,7 +259,8 @@ func (o *OutcomeNames) completeFields(
 			default:
 				return has(column)
 			}
-		})
+		}
+		return nil, o.unrecognisedError(f, unknown, isSatisfied)
 	}
 
 	if o.Scored {
@@ -319,7 +328,7 @@ func (o *OutcomeNames) verdictFields() []string {
 	return fields
 }
 
-// isAnswer reports whether a field is the built-in label, prediction or reward.
+// isAnswer reports whether a field is the built-in label, prediction, reward or reward_spread.
 func (o *OutcomeNames) isAnswer(m OutputField) bool {
 	return slices.Contains([]string{labelField, predictionField, "reward", "reward_spread"}, m.Name) &&
 		!o.Space.HasColumn(m.Name)
@@ -397,8 +406,10 @@ func nameContains(column string, words []string) bool {
 }
 
 // unrecognisedError returns the error for columns that match no field of an outcome, with the flags that would map
-// them. has reports whether an outcome column is already mapped.
-func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, has func(column string) bool) error {
+// them. isSatisfied reports whether an outcome column, or another that replaces it, is mapped.
+func (o *OutcomeNames) unrecognisedError(
+	f *TableFile, columns []*FileColumn, isSatisfied func(column string) bool,
+) error {
 	knownNames := o.knownNames()
 	for _, c := range o.Space.Columns() {
 		knownNames = append(knownNames, c.Name)
@@ -407,11 +418,11 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 	// The unmapped outcome columns, in reverse order: an id column is suggested for example only if
 	// it fits nothing else.
 	unmapped := slices.DeleteFunc(o.postableColumns(), func(c loop.OutcomeColumn) bool {
-		return len(c.Words) == 0 || has(c.Name)
+		return len(c.Words) == 0 || isSatisfied(c.Name)
 	})
 	slices.Reverse(unmapped)
 
-	label, prediction := o.suggestLabelAndPrediction(columns, unmapped, has)
+	label, prediction := o.suggestLabelAndPrediction(columns, unmapped, isSatisfied)
 
 	// Suggest a flag for each column whose name hints at an unmapped outcome column, and --ignore for the rest.
 	var quoted, flags, toIgnore []string
@@ -462,23 +473,24 @@ func (o *OutcomeNames) unrecognisedError(f *TableFile, columns []*FileColumn, ha
 }
 
 // suggestLabelAndPrediction returns the unrecognised columns to suggest for --label and --prediction; nil means no
-// suggestion. It suggests either only if that completes the pair. unmapped and has are as in unrecognisedError.
+// suggestion. It suggests either only if that completes the pair. Its parameters are unrecognisedError's.
 func (o *OutcomeNames) suggestLabelAndPrediction(
-	columns []*FileColumn, unmapped []loop.OutcomeColumn, has func(column string) bool,
+	columns []*FileColumn, unmapped []loop.OutcomeColumn, isSatisfied func(column string) bool,
 ) (label, prediction *FileColumn) {
 	findByWords := func(words []string) *FileColumn {
 		found, _ := lists.First(columns, func(c *FileColumn) bool { return nameContains(c.Name, words) })
 		return found
 	}
 
-	hasLabel := has(labelField) || o.Space.HasColumn(labelField)
+	hasLabel := isSatisfied(labelField) || o.Space.HasColumn(labelField)
 	if !hasLabel {
 		label = findByWords(labelWords)
 	}
-	if !has(predictionField) {
+	if !isSatisfied(predictionField) {
 		prediction = findByWords(predictionWords)
 	}
-	isPair := (hasLabel || label != nil) && (has(predictionField) || prediction != nil) && label != prediction
+	isPair := (hasLabel || label != nil) && (isSatisfied(predictionField) || prediction != nil) &&
+		label != prediction
 
 	// A column such as pred_correct resembles a prediction, but holds a verdict.
 	isVerdict := prediction != nil && slices.ContainsFunc(unmapped, func(c loop.OutcomeColumn) bool {

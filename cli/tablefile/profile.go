@@ -38,20 +38,23 @@ type codedColumn struct {
 	factor loop.Factor
 	// code is the SQL that gives the level's position, or NULL where it is unknown.
 	code string
-	// enum is the ENUM type that code needs, if any; code then has a %s for the type's name.
+	// enum is the ENUM type that code needs, if any; code then has enumNameSlot for the type's name.
 	enum string
 	// condition is the SQL of a predicate on the factor, over the table's columns.
 	condition func(loop.Predicate) string
-	// yes and no describe the levels true and false of a derived factor; empty for others.
-	yes, no string
+	// trueText and falseText describe the levels true and false of a derived factor; empty for others.
+	trueText, falseText string
 }
+
+// enumNameSlot stands for the name of the ENUM type in codedColumn.code until buildFactors has created the type.
+const enumNameSlot = "%s"
 
 // profile has the summary statistics of a column.
 type profile struct {
 	Column
 	family typeFamily
-	// value is the SQL of a known value, or NULL.
-	value string
+	// valueSQL is the SQL of a known value, or NULL.
+	valueSQL string
 	// classIDs is set if the column's integers are class IDs, quantity if the user declared them numeric.
 	classIDs, quantity bool
 	nonNull, distinct  int64   // counts of values; distinct is an estimate unless the column may be an identifier
@@ -78,6 +81,12 @@ const (
 	manyLevels = 5000
 	// rareLevel is the minimum number of rows that a level needs to be searched.
 	rareLevel = 12
+	// fewFloatLevels is fewLevels for floats.
+	fewFloatLevels = 6
+	// Text that has, on average, more than proseLength characters or at least proseSpaces spaces is free text.
+	proseLength, proseSpaces = 60, 5
+	// maxLevelsOfGroupName is the most values with which a column that matches groupName still becomes a factor.
+	maxLevelsOfGroupName = 30
 )
 
 // isDiscrete reports whether the column holds text or integers, and so could be an identifier.
@@ -153,29 +162,29 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 			p.classIDs = fileColumn.classIDs
 			p.quantity = fileColumn.quantity
 			if p.classIDs {
-				p.family = textFamily
+				p.family = textFamily // so that each ID becomes a level, instead of falling into a bin
 			}
 		}
 
 		// numbers has the aggregates for low, high, length and spaces, with NULL for those that do not apply.
-		p.value = valueOf(c, p.family)
+		p.valueSQL = valueOf(c, p.family)
 		numbers := "NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE, NULL::DOUBLE"
 		switch p.family {
 		case textFamily:
 			numbers = fmt.Sprintf(
 				"NULL::DOUBLE, NULL::DOUBLE, avg(length(%s)), avg(length(%[1]s) - length(replace(%[1]s, ' ', '')))",
-				p.value)
+				p.valueSQL)
 		case timestampFamily:
-			numbers = fmt.Sprintf("epoch(min(%s)), epoch(max(%[1]s)), NULL::DOUBLE, NULL::DOUBLE", p.value)
+			numbers = fmt.Sprintf("epoch(min(%s)), epoch(max(%[1]s)), NULL::DOUBLE, NULL::DOUBLE", p.valueSQL)
 		case integerFamily, floatFamily:
-			numbers = fmt.Sprintf("min(%s), max(%[1]s), NULL::DOUBLE, NULL::DOUBLE", p.value)
+			numbers = fmt.Sprintf("min(%s), max(%[1]s), NULL::DOUBLE, NULL::DOUBLE", p.valueSQL)
 		case timeOfDayFamily, unsupportedFamily:
 		}
 
 		if p.family == unsupportedFamily {
 			aggregates += ", 0, 0, " + numbers
 		} else {
-			aggregates += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.value, numbers)
+			aggregates += fmt.Sprintf(", count(%s), approx_count_distinct(%[1]s), %s", p.valueSQL, numbers)
 		}
 		dest = append(dest, &p.nonNull, &p.distinct, orZero{&p.low},
 			orZero{&p.high}, orZero{&p.length}, orZero{&p.spaces})
@@ -194,7 +203,7 @@ func (t *LoadedTable) profiles(ctx context.Context, relation string, columns []C
 		}
 
 		// Detecting an identifier column needs the exact count.
-		query := queries.Text("countDistinct", p.value, relation)
+		query := queries.Text("countDistinct", p.valueSQL, relation)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&p.distinct); err != nil {
 			return nil, fmt.Errorf("profile: %w", err)
 		}
@@ -230,7 +239,7 @@ func (t *LoadedTable) factor(
 	// taken for the topic of an exam instead, which is a useful factor.
 	isTopic := false
 	if p.family == textFamily && strings.EqualFold(p.Name, "subject") {
-		query := queries.Text("hasNoDigits", p.value, relation)
+		query := queries.Text("hasNoDigits", p.valueSQL, relation)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&isTopic); err != nil {
 			return codedColumn{}, "", err
 		}
@@ -258,9 +267,9 @@ func (t *LoadedTable) factor(
 	case requested: // the heuristics below do not apply
 	case isIdentifier:
 		return c, fmt.Sprintf("nearly all of its values differ (%d of %d): an identifier", p.distinct, p.nonNull), nil
-	case p.family == textFamily && (p.length > 60 || p.spaces >= 5):
+	case p.family == textFamily && (p.length > proseLength || p.spaces >= proseSpaces):
 		return c, fmt.Sprintf("free text (%.0f letters on average)", p.length), nil
-	case p.family != floatFamily && p.distinct > 30 && groupName.MatchString(p.Name) && !isTopic:
+	case p.family != floatFamily && p.distinct > maxLevelsOfGroupName && groupName.MatchString(p.Name) && !isTopic:
 		return c, fmt.Sprintf(
 			"%d values in %d rows: what it names are groups; if rows of one are alike, add --group %s",
 			p.distinct, p.nonNull, p.Name), nil
@@ -279,18 +288,18 @@ func (t *LoadedTable) chooseLevels(
 	case integerFamily, floatFamily:
 		// p.distinct may be an estimate, so this test has a wide margin; len(values) is exact.
 		if p.distinct <= 3*fewLevels {
-			values, err := t.distinct(ctx, relation, p.value, p.value)
+			values, err := t.distinct(ctx, relation, p.valueSQL, p.valueSQL)
 			if err != nil {
 				return c, "", err
 			}
 
 			maxValues := fewLevels
 			if p.family == floatFamily {
-				maxValues = 6
+				maxValues = fewFloatLevels
 			}
 			if len(values) <= maxValues {
 				c.factor.Kind = loop.Ordinal
-				if p.isClassIDs(len(values)) {
+				if p.looksLikeClassRange(len(values)) {
 					c.factor.Kind = loop.Categorical
 				}
 				return levelsFromValues(c, p, values)
@@ -301,9 +310,9 @@ func (t *LoadedTable) chooseLevels(
 	case timestampFamily, timeOfDayFamily:
 		c.factor.Kind = loop.Ordinal
 		if p.family == timestampFamily {
-			p.value = t.calendarSQL(p)
+			p.valueSQL = t.calendarSQL(p) // from here on, the column's value is its period
 		}
-		values, err := t.distinct(ctx, relation, p.value, p.value)
+		values, err := t.distinct(ctx, relation, p.valueSQL, p.valueSQL)
 		if err != nil {
 			return c, "", err
 		}
@@ -314,11 +323,11 @@ func (t *LoadedTable) chooseLevels(
 		}
 
 		// Levels are ordered by frequency, unless their type has an order of its own.
-		order := "count(*) DESC, " + p.value
+		order := "count(*) DESC, " + p.valueSQL
 		if p.Type == "BOOLEAN" || strings.HasPrefix(p.Type, "ENUM") {
 			order = "min(" + ident(p.Name) + ")"
 		}
-		values, err := t.distinct(ctx, relation, p.value, order)
+		values, err := t.distinct(ctx, relation, p.valueSQL, order)
 		if err != nil {
 			return c, "", err
 		}
@@ -344,10 +353,10 @@ var quantityName = regexp.MustCompile(
 	`(?i)(^|[_ .-])(n|k|num|number|no|count|total|level|grade|age|size|length|len|depth|width|height|severity|difficulty|rating|score|stars|rank|` +
 		`quality|priority|stage|step|epoch|turn|hop|shot|year|quarter|month|week|day|hour|floor|distance|speed|blur|noise|occlusion|people|person|object|word|token|item|retrie|attempt)s?($|[_ .-])`)
 
-// isClassIDs reports whether a column's few integers are treated as class IDs: they are consecutive from 0 or 1,
+// looksLikeClassRange reports whether a column's few integers are class IDs: they are consecutive from 0 or 1,
 // and nothing suggests a quantity. This is the safer mistake: single levels of a quantity are still found, whereas a
 // range of classes is meaningless.
-func (p *profile) isClassIDs(values int) bool {
+func (p *profile) looksLikeClassRange(values int) bool {
 	return p.family == integerFamily && !p.quantity && values > 2 && (p.low == 0 || p.low == 1) &&
 		int(p.high-p.low)+1 == values && !quantityName.MatchString(p.Name)
 }
@@ -386,7 +395,7 @@ func levelsFromValues(c codedColumn, p *profile, values []valueCount) (codedColu
 	}
 	c.condition = p.levelCondition(c.factor.Levels, values)
 	c.enum = "ENUM (" + humanize.List(quoted) + ")"
-	c.code = "enum_code(TRY_CAST((" + p.value + ")::VARCHAR AS %s))"
+	c.code = "enum_code(TRY_CAST((" + p.valueSQL + ")::VARCHAR AS " + enumNameSlot + "))"
 	return c, "", nil
 }
 
@@ -413,28 +422,34 @@ func (t *LoadedTable) calendarSQL(p *profile) string {
 		{30.4 * 86400, 24, "month", "%Y-%m"},
 	} {
 		if span/u.seconds <= u.maxLevels {
-			return fmt.Sprintf("strftime(date_trunc('%s', %s), '%s')", u.unit, p.value, u.text)
+			return fmt.Sprintf("strftime(date_trunc('%s', %s), '%s')", u.unit, p.valueSQL, u.text)
 		}
 	}
 
 	if span/(91*86400) <= 24 {
-		return fmt.Sprintf("strftime(%s, '%%Y') || ' Q' || quarter(%[1]s)", p.value)
+		return fmt.Sprintf("strftime(%s, '%%Y') || ' Q' || quarter(%[1]s)", p.valueSQL)
 	}
-	return fmt.Sprintf("strftime(%s, '%%Y')", p.value)
+	return fmt.Sprintf("strftime(%s, '%%Y')", p.valueSQL)
 }
 
-// levelsFromBins bins a numeric column at its quantiles, with rounded edges. A value that many rows share, such as
-// 0, gets its own bin.
+// quantileSteps is the number of equal steps between the minimum and the maximum. Every number of bins divides it.
+const quantileSteps = 32
+
+// levelsFromBins bins a numeric column at its quantiles, with rounded edges.
+//
+// A value that many rows share gets its own bin. If 60% of 1,000 rows are 0, then 20 of the 33 quantiles are 0, which
+// is more than the 4 of one bin in 8. The other rows' share, about 3/8, earns them 3 bins and one to spare: 8 is halved
+// until it is at most 4. Their edges are the quartiles of the rows that are not 0.
 func (t *LoadedTable) levelsFromBins(
 	ctx context.Context, relation string, c codedColumn, p *profile,
 ) (codedColumn, string, error) {
-	// quantiles returns points+1 evenly spaced quantiles, from the minimum to the maximum. It leaves out the rows with
-	// the value omitted, unless that is nil, and returns nothing if no row remains. Every number of bins divides
-	// points.
-	const points = 32
-	probabilities := lists.Tabulate(points+1, func(i int) string { return fmt.Sprint(float64(i) / points) })
+	// quantiles returns quantileSteps+1 quantiles. It leaves out the rows with the value omitted, unless that is nil,
+	// and returns nothing if no row remains.
+	probabilities := lists.Tabulate(quantileSteps+1, func(i int) string {
+		return fmt.Sprint(float64(i) / quantileSteps)
+	})
 	quantiles := func(omitted *float64) ([]float64, error) {
-		query := queries.Text("quantiles", p.value, relation, humanize.List(probabilities), omitted)
+		query := queries.Text("quantiles", p.valueSQL, relation, humanize.List(probabilities), omitted)
 		quantile, err := sqlfile.Scan[float64](t.conn.QueryContext(ctx, query))
 		if err != nil {
 			return nil, fmt.Errorf("quantiles of %s: %w", p.Name, err)
@@ -452,17 +467,17 @@ func (t *LoadedTable) levelsFromBins(
 		bins /= 2
 	}
 
-	// The mode is the value at the most consecutive quantiles. It has about modeRun/points of the rows.
+	// The mode is the value at the most consecutive quantiles. It has about modeRun/quantileSteps of the rows.
 	mode, modeRun := longestEqualRun(quantile)
 
 	var edges []float64
 
 	// A mode that has more than one bin's share of the rows gets its own bin. The other values get fewer bins, roughly
 	// in proportion to their share, at their own quantiles.
-	if modeRun > points/bins {
+	if modeRun > quantileSteps/bins {
 		// The mode's bin ends at a round number up to the next larger value, if there is one.
 		var above sql.NullFloat64
-		query := queries.Text("nextValue", p.value, relation, mode)
+		query := queries.Text("nextValue", p.valueSQL, relation, mode)
 		if err := t.conn.QueryRowContext(ctx, query).Scan(&above); err != nil {
 			return c, "", fmt.Errorf("bins of %s: %w", p.Name, err)
 		}
@@ -472,7 +487,7 @@ func (t *LoadedTable) levelsFromBins(
 			edges = append(edges, roundBetween(mode, above.Float64))
 		}
 
-		otherShare := 1 - float64(modeRun)/points
+		otherShare := 1 - float64(modeRun)/quantileSteps
 		for bins > 1 && float64(bins) > 8*otherShare+1 {
 			bins /= 2
 		}
@@ -482,17 +497,10 @@ func (t *LoadedTable) levelsFromBins(
 		}
 	}
 
-	// Put the inner edges at the quantiles, each rounded by up to a quarter of the distance to its nearer neighbour.
-	low := p.low
-	high := p.high
-	if len(quantile) == points+1 {
-		for i := 1; i < bins; i++ {
-			here := quantile[i*points/bins]
-			before := quantile[(i-1)*points/bins]
-			after := quantile[(i+1)*points/bins]
-			edges = append(edges, roundNear(here, min(positiveOrInf(here-before), positiveOrInf(after-here))/4))
-		}
+	if rowsRemain := len(quantile) == quantileSteps+1; rowsRemain {
+		edges = append(edges, quantileEdges(quantile, bins)...)
 	}
+	low, high := p.low, p.high
 
 	// Drop the edges that repeat, or that have no value on one side.
 	slices.Sort(edges)
@@ -509,7 +517,7 @@ func (t *LoadedTable) levelsFromBins(
 
 	// A value's code is the number of inner edges that it reaches.
 	var code strings.Builder
-	code.WriteString("CASE WHEN " + p.value + " IS NOT NULL THEN 0")
+	code.WriteString("CASE WHEN " + p.valueSQL + " IS NOT NULL THEN 0")
 	for i := range len(edges) - 1 {
 		c.factor.Levels = append(c.factor.Levels, loop.Level{
 			Name: "[" + humanize.Edge(edges[i]) + "," + humanize.Edge(edges[i+1]) + ")",
@@ -517,13 +525,25 @@ func (t *LoadedTable) levelsFromBins(
 			High: edges[i+1],
 		})
 		if i > 0 {
-			fmt.Fprintf(&code, " + (%s >= %s)::UTINYINT", p.value, double(edges[i]))
+			fmt.Fprintf(&code, " + (%s >= %s)::UTINYINT", p.valueSQL, double(edges[i]))
 		}
 	}
 
 	c.code = code.String() + " END"
 	c.condition = p.binCondition(edges)
 	return c, "", nil
+}
+
+// quantileEdges returns the inner edges of equally full bins. It rounds each by up to a quarter of the distance to its
+// nearer neighbour.
+func quantileEdges(quantile []float64, bins int) (edges []float64) {
+	for i := 1; i < bins; i++ {
+		here := quantile[i*quantileSteps/bins]
+		before := quantile[(i-1)*quantileSteps/bins]
+		after := quantile[(i+1)*quantileSteps/bins]
+		edges = append(edges, roundNear(here, min(positiveOrInf(here-before), positiveOrInf(after-here))/4))
+	}
+	return edges
 }
 
 // longestEqualRun returns the value and the length of the first longest run of equal consecutive values.

@@ -102,12 +102,12 @@ func (f *TableFile) addTag(list *FileColumn, tag string) *FileColumn {
 
 	has := "list_contains(" + list.list + ", " + literal(tag) + ")"
 	f.tags = append(f.tags, FileColumn{
-		Name:       name,
-		Kind:       KindYesNo,
-		storedType: "BOOLEAN",
-		tagOf:      list.Name,
-		tag:        tag,
-		value:      value{sql: has, text: has + "::VARCHAR"},
+		Name:         name,
+		Kind:         KindYesNo,
+		storedType:   "BOOLEAN",
+		tagOf:        list.Name,
+		tag:          tag,
+		columnReader: columnReader{sql: has, text: has + "::VARCHAR"},
 	})
 	return &f.tags[len(f.tags)-1]
 }
