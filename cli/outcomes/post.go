@@ -65,8 +65,8 @@ func (t *OutcomeTable) PostScores(
 	})
 }
 
-// PostObservations is Post for a table of observations. If o has neither a key nor a time window, which serves as one,
-// the idempotency key is a digest of the table.
+// PostObservations is Post for a table of observations. If o has neither a key nor a time window, the table's digest
+// takes the place of the caller's key. A table with only a window is keyed like any without a key: see batchKey.
 func (t *OutcomeTable) PostObservations(
 	ctx context.Context, client *api.Client, o api.ObservationsOptions, progress func(rows int64),
 ) (api.Posted, error) {
@@ -85,11 +85,10 @@ func (t *OutcomeTable) PostObservations(
 	})
 }
 
-// post sends the batches, and returns the sum of their results. baseKey is the caller's idempotency key, or "".
-// bodyIsKey is set if the post names a run. The client then uses the body itself as the key (see
-// [api.OutcomesOptions]), so no content key is needed.
+// post sends the batches, and returns the sum of their results. baseKey and clientDerivesKey choose the idempotency
+// keys: see batchKey.
 func (t *OutcomeTable) post(
-	baseKey string, bodyIsKey bool, progress func(rows int64),
+	baseKey string, clientDerivesKey bool, progress func(rows int64),
 	send func(key string, body io.Reader) (api.Posted, error),
 ) (api.Posted, error) {
 	if t.Rows == 0 {
@@ -116,9 +115,7 @@ func (t *OutcomeTable) post(
 		}
 
 		body := io.NewSectionReader(t.NDJSON, offset, size)
-
-		keyByContent := multiBatch && !bodyIsKey
-		key, err := batchKey(baseKey, batch, body, keyByContent)
+		key, err := batchKey(baseKey, batch, body, multiBatch && !clientDerivesKey)
 		if err != nil {
 			return total, fmt.Errorf("read %s: %w", t.Name, err)
 		}
@@ -163,9 +160,13 @@ func (t *OutcomeTable) post(
 	return total, nil
 }
 
-// batchKey returns a batch's idempotency key. The first batch keeps the caller's key, and later ones add their number
-// to it. Without a caller's key, the result is a digest of the body if byContent is set, and otherwise "", which leaves
-// the choice to the client.
+// batchKey returns a batch's idempotency key, or "" to leave the choice to the client. If the post names a run, the
+// client derives a key from the body (see [api.OutcomesOptions]).
+//
+//	the post has   only batch   first of several   batch N of several
+//	the key K      K            K                  K/N
+//	a run          ""           ""                 ""
+//	neither        ""           DIGEST/1           DIGEST/N            (byContent)
 func batchKey(baseKey string, batch int, body *io.SectionReader, byContent bool) (string, error) {
 	switch {
 	case baseKey != "" && batch > 1:

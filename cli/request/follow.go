@@ -46,7 +46,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 	defer tick.Stop()
 
 	reported := "" // the latest message, which is not repeated while it holds
-	lastProgress := time.Now()
+	lastUnstalled := time.Now()
 	for {
 		c, err := f.Server.Campaign(ctx, name)
 		if err != nil {
@@ -55,7 +55,7 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 
 		f.Progress(int64(c.Committed))
 		message := f.blocker(ctx, &c)
-		if message != reported && !f.alreadyReported(message) {
+		if message != reported && f.admit(message) {
 			reported = message
 			if message != "" {
 				f.Note(message)
@@ -66,13 +66,13 @@ func (f *Follower) Follow(ctx context.Context, name string) (api.Campaign, error
 			return c, err
 		}
 
-		// c.Halt says why the campaign is stalled, if it is. Unlike for a halted campaign, the server keeps trying.
-		if c.Halt == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
-			lastProgress = time.Now()
-		} else if time.Since(lastProgress) >= maxStall {
+		stallReason := c.Halt // despite the field's name, the campaign is not halted: the server keeps trying
+		if stallReason == "" || strings.HasPrefix(c.Waiting, api.WaitsForWorker) {
+			lastUnstalled = time.Now()
+		} else if time.Since(lastUnstalled) >= maxStall {
 			return c, loop.Conflict("",
 				"campaign %s is stalled: %s\nThe server keeps trying. Repeat the command to follow it again, or end it: hone campaign close %[1]s",
-				c.Name, c.Halt)
+				c.Name, stallReason)
 		}
 
 		if !wait.For(ctx, tick.C) {
@@ -116,33 +116,40 @@ func (f *Follower) blocker(ctx context.Context, c *api.Campaign) string {
 		return fmt.Sprintf(unitFailed+" (hone campaign close %s would end that): %s", c.Name, problem)
 	case c.Halt != "" && c.Waiting == "":
 		return "Stalled: " + c.Halt + "."
-	case strings.HasPrefix(c.Waiting, "a sealed version of model line "+encoderLinePrefix):
+	case strings.HasPrefix(c.Waiting, waitsForEncoder):
 		return "" // hone make --encoder is itself computing that model's scores
-	// The campaign's ordinary waits, before and after a round, are not worth reporting.
-	case c.Waiting != "" && c.Waiting != "its first round" &&
-		c.Waiting != fmt.Sprintf("round %d to be published", max(1, c.Round)) &&
-		c.Waiting != fmt.Sprintf("the evidence of round %d", c.Round):
+	case c.Waiting != "" && !isOrdinaryWait(c):
 		return "Waiting for " + c.Waiting + "."
 	}
 
 	return ""
 }
 
+// waitsForEncoder starts the server's phrase for a campaign that lacks an encoder's scores.
+const waitsForEncoder = "a sealed version of model line " + encoderLinePrefix
+
+// isOrdinaryWait reports whether the campaign waits for something that precedes or follows any round.
+func isOrdinaryWait(c *api.Campaign) bool {
+	return c.Waiting == "its first round" ||
+		c.Waiting == fmt.Sprintf("round %d to be published", max(1, c.Round)) ||
+		c.Waiting == fmt.Sprintf("the evidence of round %d", c.Round)
+}
+
 // unitFailed is the prefix of a blocker that reports a failed unit.
 const unitFailed = "A unit failed and is being retried"
 
-// alreadyReported reports whether blocker repeats an earlier unit failure, and remembers it otherwise. Failures are
-// compared by their last line, which names the error.
-func (f *Follower) alreadyReported(blocker string) bool {
+// admit decides whether to show a message of blocker, and records the unit failures that it admits. It refuses only a
+// failure with the same last line, which names the error, as an earlier one.
+func (f *Follower) admit(blocker string) bool {
 	if !strings.HasPrefix(blocker, unitFailed) {
-		return false
+		return true
 	}
 	last := blocker[strings.LastIndexByte(strings.TrimSpace(blocker), '\n')+1:]
 	seen := slices.Contains(f.failures, last)
 	if !seen {
 		f.failures = append(f.failures, last)
 	}
-	return seen
+	return !seen
 }
 
 // suggestGenerator suggests a generator that the connected workers have, in case the name was mistyped.

@@ -42,8 +42,9 @@ type Options struct {
 	Settings loop.Settings
 	Seed     *uint64
 	Gates    []string
-	// GateSetups holds the gates' parameters, and FalseRejections their budget.
-	GateSetups      loop.GateSetups
+	// GateSetups holds the gates' parameters.
+	GateSetups loop.GateSetups
+	// FalseRejections, QuotaBy and UnitSize become the document's keys false_rejections, quota_by and unit_size.
 	FalseRejections float64
 	QuotaBy         string
 	UnitSize        int
@@ -92,14 +93,20 @@ type makeEntry struct {
 }
 
 // A tilted request has growing rounds, because the first is not tilted, and early scores improve all later rounds. The
-// first has a twentieth of the samples, but at least minFirstSamples.
+// first has a twentieth of the samples, but at least minFirstSamples. There are only as many rounds as can each be as
+// large as the first:
+//
+//	samples   first round, rounds   the same for likeness
+//	    200   100, 2                 40, 5
+//	    600   100, 6                 60, 8
+//	 10,000   500, 8                500, 8
 const (
 	// tiltedRounds is the most rounds of a tilted request.
 	tiltedRounds = 8
 	// minFirstSamples is the size of first round that the statistical test of the scores needs.
 	minFirstSamples = 100
-	// minComparedSamples replaces minFirstSamples in a small request for likeness, which has several scores per sample.
-	minComparedSamples = 40
+	// minLikenessSamples is the minimum in a small request for likeness, which has several scores per sample.
+	minLikenessSamples = 40
 	// MinTilted is the fewest samples of a tilted request.
 	MinTilted = 2 * minFirstSamples
 	// MinSearch is the fewest samples of a search.
@@ -110,6 +117,8 @@ const (
 
 // New builds a request for the given number of samples in each slice. It returns a *loop.Error for anything that the
 // server would reject.
+//
+// With TiltBy, the caller must pass exactly one entry, which has at least MinTilted samples unless there is a search.
 func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error) {
 	doc := document{
 		Name:            o.Name,
@@ -132,15 +141,13 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 
 	doc.Make = lists.Map(samples, func(s loop.Request) makeEntry { return makeEntry{space.Names(s.Slice), s.Count} })
 
-	// A tilted request holds its one slice fixed, instead of listing it. It has only as many rounds as can each be as
-	// large as the first.
+	// A tilted request holds its one slice fixed, instead of listing it.
 	if o.TiltBy != "" {
 		doc.TiltBy = o.TiltBy
 		doc.Hold = doc.Make[0].Where
 		doc.Samples = doc.Make[0].Count
 		doc.Make = nil
-		doc.FirstSamples = max(minFirstSamples, doc.Samples/20)
-		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
+		doc.planRounds(max(minFirstSamples, doc.Samples/20))
 	}
 
 	// A search takes the place of the small first round.
@@ -166,9 +173,9 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 
 	// Shrink the first round of a small request for likeness. This comes after the name is derived, so that a request
 	// that an earlier release began keeps its name. The round gets a tenth of the samples, within the two limits.
-	if doc.FirstSamples == minFirstSamples && doc.TiltBy == loop.LikenessGate {
-		doc.FirstSamples = min(minFirstSamples, max(minComparedSamples, doc.Samples/10))
-		doc.Rounds = int(min(tiltedRounds, doc.Samples/doc.FirstSamples))
+	isSmall := doc.FirstSamples == minFirstSamples // up to about 2,000 samples, and no search
+	if isSmall && doc.TiltBy == loop.LikenessGate {
+		doc.planRounds(min(minFirstSamples, max(minLikenessSamples, doc.Samples/10)))
 	}
 
 	// These too are set after the name is derived, so that changing them finds the same campaign.
@@ -189,7 +196,14 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	return r, err
 }
 
-// Is reports whether a campaign document equals the request's, ignoring priority, deadline and the rounds.
+// planRounds sets the size of the first round, and the number of rounds that follows from it.
+func (d *document) planRounds(firstSamples uint64) {
+	d.FirstSamples = firstSamples
+	d.Rounds = int(min(tiltedRounds, d.Samples/firstSamples))
+}
+
+// Is reports whether a campaign document is the request's. It ignores the keys that New may set after deriving the
+// name, in which two requests for the same campaign can therefore differ.
 func (r *Request) Is(text string) bool {
 	var requested, existing map[string]json.RawMessage
 	if json.Unmarshal(r.Document, &requested) != nil || json.Unmarshal([]byte(text), &existing) != nil {

@@ -75,10 +75,17 @@ Examples:
 	}
 }
 
-// arguments parses [list|show] [CAMPAIGN] [SAMPLE...].
+// arguments parses [list|show] [CAMPAIGN] [SAMPLE...]. The verbs are synonyms: the samples decide what is printed.
 //
 // Scripts for released versions give no verb and always a campaign, which may itself be called list or show. If such a
 // word is followed by a sample or by nothing, it is therefore a verb only if no campaign has that name.
+//
+//	arguments            campaign                                     --verdict
+//	loop [SAMPLE...]     loop                                         allowed
+//	list loop [...]      loop                                         an error
+//	list [SAMPLE...]     list, if there is a campaign of that name    allowed
+//	list [SAMPLE...]     otherwise the server's only campaign         an error
+//	none                 the server's only campaign                   an error
 func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 	first := c.Args().First()
 	rest := c.Args().Tail()
@@ -86,16 +93,14 @@ func arguments(c *cli.Context) (campaign string, samples []string, err error) {
 		return first, rest, nil
 	}
 
-	// From here on the first argument is list, show or missing. Unless it names a campaign, --verdict is an error.
 	verdictErr := cmdutil.RejectFlags(c, " needs CAMPAIGN SAMPLE..., without list or show", "verdict")
 
-	// "list CAMPAIGN ...": the second argument is not a sample's name, so the first is a verb.
 	_, keyErr := loop.ParseKey(strings.TrimPrefix(c.Args().Get(1), first+"/"))
-	if len(rest) > 0 && keyErr != nil {
+	if secondIsCampaign := len(rest) > 0 && keyErr != nil; secondIsCampaign {
 		return rest[0], rest[1:], verdictErr
 	}
 
-	// The command line names no other campaign: use the one called list or show if it exists, or else the only one.
+	// If the look-up fails for another reason, keep the name: the command's own request will report the failure.
 	if first != "" {
 		if _, err := cmdutil.NewClient(c).Campaign(c.Context, first); !errors.Is(err, loop.ErrNotFound) {
 			return first, rest, nil

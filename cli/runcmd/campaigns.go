@@ -24,34 +24,34 @@ const author = "hone run"
 
 // campaignsOf returns the campaigns of an experiment: the control, and then the arm that Hone steers. Without a
 // training command (Train) there is nothing to compare, and so only one campaign.
-func (p *project) campaignsOf(name string) []string {
+func (p *project) campaignsOf(experiment string) []string {
 	if p.Train == "" {
-		return []string{name}
+		return []string{experiment}
 	}
-	pair := comparison.SeedPair(name, 0) // name has its seed's suffix already, and 0 adds none
+	pair := comparison.SeedPair(experiment, 0) // the name has its seed's suffix already, and 0 adds none
 	return []string{pair.Control, pair.Campaign}
 }
 
 // documents returns the documents of the campaigns that campaignsOf names. Each arm learns from the model line of its
 // own name, and never from an evaluation set that the project does not name: any other set is held out. seed numbers
-// the repetitions of the experiment from 0, and r.base is the project's parsed campaign file.
+// the repetitions of the experiment from 0.
 func (r *run) documents(name string, seed int) ([][]byte, error) {
-	base := r.base
+	base := r.baseCampaign
 	base.Seed += uint64(seed)
 	keys := []yaml.MapItem{{Key: "name", Value: name}, {Key: "seed", Value: base.Seed}}
-	if r.generator != "" {
-		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.generator})
+	if r.pinnedGenerator != "" {
+		keys = append(keys, yaml.MapItem{Key: "generator", Value: r.pinnedGenerator})
 	}
 
 	const replaceExisting = true
-	text, err := withKeys(r.campaign.text, replaceExisting, keys...)
+	text, err := withKeys(r.campaignFile.text, replaceExisting, keys...)
 	if err != nil || r.Train == "" {
 		return [][]byte{text}, err
 	}
 
 	// Edit a copy of the key learn_from, with one entry if the project has none.
-	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.base.LearnFrom)))
-	copy(base.LearnFrom, r.base.LearnFrom)
+	base.LearnFrom = make([]loop.LearnFrom, max(1, len(r.baseCampaign.LearnFrom)))
+	copy(base.LearnFrom, r.baseCampaign.LearnFrom)
 	for i := range base.LearnFrom {
 		from := &base.LearnFrom[i]
 		from.ModelLine = name
@@ -95,10 +95,10 @@ func (r *run) setUp(ctx context.Context) error {
 
 	if _, err := r.client.PutSpace(ctx, r.space.text); err != nil {
 		err = cmdutil.InFile(r.path(r.space.name), err)
-		if _, showErr := r.client.ShowSpace(ctx, r.base.Space, 0); showErr == nil {
+		if _, showErr := r.client.ShowSpace(ctx, r.baseCampaign.Space, 0); showErr == nil {
 			return fmt.Errorf(
 				"%w\nThe server has an earlier version of this space. For a change that it refuses, give the space a new name in %s and %s",
-				err, r.space.name, r.campaign.name)
+				err, r.space.name, r.campaignFile.name)
 		}
 		return err
 	}
@@ -111,7 +111,7 @@ func (r *run) setUp(ctx context.Context) error {
 	if r.Train == "" {
 		return nil
 	}
-	return r.putPolicies(ctx)
+	return r.putArmPolicies(ctx)
 }
 
 // createCampaigns creates the campaigns of one seed, and resumes those that an earlier run has left paused.
@@ -127,18 +127,12 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 			return err
 		}
 
-		// On the embedded server only the project's generator runs, so an unfinished campaign that needs another
-		// version of it could never finish. The needed version is the campaign's or, failing that, the document's.
-		// r.version is that of the project's generator, or "" if it is unknown. c is zero unless it was found.
-		needed := cmp.Or(c.GeneratorVersion, r.base.GeneratorVersion, r.version)
-		needsOtherVersion := r.version != "" && needed != r.version
-		isEmbedded := r.remote == ""
-		pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
+		if err := r.checkGeneratorVersion(campaign, &c); err != nil {
+			return err
+		}
 
+		pausedByRun := c.State == api.CampaignPaused && c.Steered != nil && c.Steered.Author == author
 		switch {
-		case needsOtherVersion && isEmbedded && !c.Ended():
-			return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
-				campaign, needed, r.version)
 		case !found:
 			if err := r.setUp(ctx); err != nil {
 				return err
@@ -157,10 +151,22 @@ func (r *run) createCampaigns(ctx context.Context, name string, seed int) error 
 	return nil
 }
 
+// checkGeneratorVersion rejects an unfinished campaign that needs another version of the generator than the project's
+// program has. It could never finish on the embedded server, which has no other worker. c is zero if the campaign does
+// not exist yet; the version that it will need is then the one in the project's campaign file.
+func (r *run) checkGeneratorVersion(name string, c *api.Campaign) error {
+	needed := cmp.Or(c.GeneratorVersion, r.baseCampaign.GeneratorVersion, r.programVersion)
+	if r.programVersion != "" && needed != r.programVersion && r.isEmbedded() && !c.Ended() {
+		return loop.Conflict("", "campaign %s needs version %s of the generator, but the project's has version %s",
+			name, needed, r.programVersion)
+	}
+	return nil
+}
+
 // explainCreateError explains why the server has not created a campaign.
 func (r *run) explainCreateError(err error) error {
-	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaign.name), err)
-	if flags := r.gateFlags(); r.remote != "" && len(flags) > 0 {
+	err = fmt.Errorf("the server refused %s: %w", r.path(r.campaignFile.name), err)
+	if flags := r.gateFlags(); !r.isEmbedded() && len(flags) > 0 {
 		return fmt.Errorf(
 			"%w\nWith --server, the server or a gate machine must run the project's gates, as with --gate-cmd %s",
 			err, humanize.ShellQuote(flags[0]))

@@ -76,15 +76,15 @@ Examples:
 	}
 }
 
-// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and base, the
-// project's own campaign document, from which the run derives its campaigns.
+// run is one execution of `hone run`. The embedded project supplies the commands (Generator, Train), and the
+// campaign file from which the run derives its campaigns.
 type run struct {
 	*project
 
 	// Options.
-	remote        string // the URL of --server without a password; empty for the embedded server
+	remoteURL     string // the URL of --server without a password; empty for the embedded server
 	listen        string
-	address       string // the server for the worker and child processes; unlike remote, it may have a password
+	serverURL     string // for the worker and child processes; may have a password; startServer sets it too
 	seeds         int
 	allSeeds      bool // set without --seeds: every finished seed counts
 	resume, fresh bool
@@ -107,9 +107,9 @@ type run struct {
 	sources *sources
 	// invocation identifies this run in the history.
 	invocation string
-	// generator is the one that the campaigns name, as NAME or NAME@VERSION. version is that of the project's own
-	// program.
-	generator, version string
+	// startWorker sets these two if the project has a generator command.
+	pinnedGenerator string // as the campaigns name it: NAME or NAME@VERSION
+	programVersion  string // empty if the program reports none
 	// These record whether this run has run the project's setup, created a campaign, and run a training job.
 	setupDone, created, trained bool
 	warnings                    []string
@@ -127,13 +127,16 @@ func (w *syncWriter) Write(p []byte) (int, error) {
 	return w.out.Write(p)
 }
 
+// isEmbedded reports whether the run starts a server of its own.
+func (r *run) isEmbedded() bool { return r.remoteURL == "" }
+
 func (r *run) notef(format string, args ...any) { fmt.Fprintf(r.stderr, format+"\n", args...) }
 
 // action validates the flags, opens the project, and runs it.
 func action(c *cli.Context) (err error) {
 	r := &run{
-		remote:     c.String("server"),
-		address:    c.String("server"),
+		remoteURL:  c.String("server"),
+		serverURL:  c.String("server"),
 		listen:     c.String("listen"),
 		seeds:      c.Int("seeds"),
 		resume:     c.Bool("resume"),
@@ -152,19 +155,19 @@ func action(c *cli.Context) (err error) {
 		return usage.Errorf("run takes one folder, got %d arguments; quote a path that has spaces", c.NArg())
 	case r.seeds < 1 || r.seeds > comparison.MaxSeeds:
 		return usage.Errorf("--seeds %d: 1 to %d", r.seeds, comparison.MaxSeeds)
-	case r.remote != "" && r.listen != "":
+	case !r.isEmbedded() && r.listen != "":
 		return usage.Errorf(
 			"--listen is for the server that hone run starts, but --server or HONE_SERVER names another")
 	}
 
 	binary := binaryPath() // before the working directory changes
-	if r.remote != "" {
+	if !r.isEmbedded() {
 		r.client = cmdutil.NewClient(c)
 		if _, err := r.client.Status(c.Context); err != nil {
 			return err
 		}
-		r.client.Patience = time.Minute      // the server has responded, so retry for longer if it is interrupted
-		r.remote = r.client.Servers.String() // this form of the address has no password
+		r.client.Patience = time.Minute         // the server has responded, so retry for longer if it is interrupted
+		r.remoteURL = r.client.Servers.String() // this form of the address has no password
 	}
 
 	r.project, err = openProject(c, cmp.Or(c.Args().First(), "."))
@@ -185,7 +188,9 @@ func action(c *cli.Context) (err error) {
 	show := func(result *Result) error {
 		return cmdutil.Show(c, result, func(w io.Writer) { writeResult(w, result) })
 	}
-	return r.execute(c.Context, binary, func(ctx context.Context) error { return r.run(ctx, show, c.Bool("keep")) })
+	return r.withProjectLocked(c.Context, binary, func(ctx context.Context) error {
+		return r.runExperiment(ctx, show, c.Bool("keep"))
+	})
 }
 
 // binaryPath returns this program's absolute path if it was started by a path, and otherwise its name.
@@ -197,11 +202,11 @@ func binaryPath() string {
 	return binary
 }
 
-// execute locks the project, prepares the environment and the log, runs body, and turns the way in which it ended into
-// an error. binary is the result of binaryPath.
-func (r *run) execute(parent context.Context, binary string, body func(context.Context) error) error {
+// withProjectLocked prepares the environment and the log, runs body, and turns the way in which it ended into an
+// error. binary is the result of binaryPath.
+func (r *run) withProjectLocked(parent context.Context, binary string, body func(context.Context) error) error {
 	// Without a command of its own, a project needs a shared server's workers or the built-in generator.
-	if r.Generator == "" && r.remote == "" && r.base.Generator != shapes.GeneratorName {
+	if r.Generator == "" && r.isEmbedded() && r.baseCampaign.Generator != shapes.GeneratorName {
 		return fmt.Errorf("there is no generator: write %s, or give its command as generator in hone.yaml",
 			r.path("generator.py"))
 	}
@@ -250,9 +255,15 @@ func (r *run) execute(parent context.Context, binary string, body func(context.C
 	return r.withRemedy(cmp.Or(context.Cause(ctx), err))
 }
 
-// run starts the services, completes the campaigns, and shows the result.
-func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
-	if r.remote == "" {
+// runExperiment starts the services, completes the campaigns, and shows the result. Each step needs the earlier ones:
+//
+//	startServer   sets client and serverURL
+//	chooseEntry   sets entry, with a provisional name, and previous
+//	setUp         runs the project's setup, which the generator may need
+//	startWorker   sets pinnedGenerator, which is part of the campaigns' documents
+//	settleName    compares those documents with the previous run's, and makes the name final
+func (r *run) runExperiment(ctx context.Context, show func(*Result) error, keep bool) (failure error) {
+	if r.isEmbedded() {
 		isFirstRun := !exists(serverDir) && !exists(historyFile)
 		stop, err := r.startServer(ctx)
 		if err != nil {
@@ -268,11 +279,10 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 			}
 		}()
 	}
-	if err := os.Setenv("HONE_SERVER", r.address); err != nil {
+	if err := os.Setenv("HONE_SERVER", r.serverURL); err != nil {
 		return err
 	}
 
-	// Choose a provisional name for the campaigns. settleName confirms it once the generator's version is known.
 	if err := r.chooseEntry(ctx); err != nil {
 		return err
 	}
@@ -280,7 +290,7 @@ func (r *run) run(ctx context.Context, show func(*Result) error, keep bool) (fai
 	// If the first campaign does not exist yet, this run is not resuming, and the project's setup command is due.
 	_, started, err := r.findCampaign(ctx, r.campaignsOf(r.entry.Name)[0])
 	if err == nil && !started {
-		err = r.setUp(ctx) // before the worker, whose generator may need the setup
+		err = r.setUp(ctx)
 	}
 	if err != nil {
 		return err

@@ -144,10 +144,10 @@ func (r *run) train(ctx context.Context, campaign, arm string, seed int) error {
 	defer stop()
 
 	j := job{
-		Server:   cmp.Or(r.remote, r.address),
+		Server:   cmp.Or(r.remoteURL, r.serverURL),
 		Campaign: campaign,
 		Arm:      arm,
-		Seed:     fmt.Sprint((r.base.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
+		Seed:     fmt.Sprint((r.baseCampaign.Seed + uint64(seed)) % (1 << 31)), // many libraries accept only 31 bits
 	}
 	switch {
 	case r.trainsByScript(): // one command for each round

@@ -50,10 +50,10 @@ type historyEntry struct {
 	// Suffix makes the generator's name unique on a shared server, where other projects' workers may have the same
 	// name.
 	Suffix string `json:"suffix"`
-	// Mixed is set once other sources have continued the campaigns.
-	Mixed bool `json:"mixed,omitempty"`
-	// Appeared names a file that may have changed the configuration during a run.
-	Appeared string `json:"appeared,omitempty"`
+	// EditedMidway is set once other sources have continued the campaigns.
+	EditedMidway bool `json:"mixed,omitempty"`
+	// SuspectConfigFile names a file that may have changed the configuration during a run.
+	SuspectConfigFile string `json:"appeared,omitempty"`
 	// Invocations lists, by campaign, the IDs of the executions of hone run whose training job may have contributed to
 	// its models.
 	Invocations map[string][]string `json:"invocations,omitempty"`
@@ -79,8 +79,11 @@ func writeState(name string, value any) error {
 	return renameio.WriteFile(name, text, 0o644)
 }
 
-// chooseEntry finds or adds the entry for the project's sources. If they were edited, it pauses the campaigns of the
-// previous run, which the edited generator must not continue.
+// chooseEntry finds or adds the run's entry in the history. The first line that applies decides:
+//
+//	--resume, and the server has an entry     the server's last entry
+//	no --fresh, and an entry has the sources  the last such entry
+//	otherwise                                 a new entry, with an unused name
 func (r *run) chooseEntry(ctx context.Context) (err error) {
 	if err := r.readState(historyFile, &r.history); err != nil {
 		return err
@@ -89,25 +92,24 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	// Find the last entry for this server (previous), and the last with the same sources (r.entry). If no entry has
 	// the same sources, r.entry stays a new entry without a name.
 	var previous historyEntry
-	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remote, Suffix: strings.ToLower(rand.Text()[:6])}
+	r.entry = historyEntry{Files: r.sources.digests(), Server: r.remoteURL, Suffix: strings.ToLower(rand.Text()[:6])}
 	for _, entry := range r.history {
-		if entry.Server != r.remote { // r.remote is "" for the embedded server too
+		if entry.Server != r.remoteURL { // r.remoteURL is "" for the embedded server too
 			continue
 		}
 		if entry.Files == nil && r.matchesEarlierRelease(&entry) {
 			entry.Files = r.sources.digests()
 		}
 		previous = entry
-		if !r.fresh && r.sources.difference(entry.Files) == "" { // no file differs, and --fresh is not set
+		if !r.fresh && r.sources.firstChangedFile(entry.Files) == "" {
 			r.entry = entry
 		}
 	}
 
-	// --resume continues the previous entry whatever the sources are. Otherwise new sources get a new name.
 	switch {
 	case r.resume && previous.Name != "" && previous.Name != r.entry.Name:
 		r.entry = previous
-		r.entry.Mixed = true
+		r.entry.EditedMidway = true
 	case r.entry.Name == "":
 		r.entry.Name, err = r.unusedName(ctx)
 		if err != nil {
@@ -116,7 +118,7 @@ func (r *run) chooseEntry(ctx context.Context) (err error) {
 	}
 
 	if previous.Name != "" && previous.Name != r.entry.Name {
-		// The project has moved to another entry, so retire the previous run's work.
+		// Retire the previous run's work: an edited generator must not continue its campaigns.
 		r.previous = previous
 		if err := r.pause(ctx, previous.Name); err != nil {
 			return err
@@ -172,12 +174,12 @@ func (r *run) settleName(ctx context.Context) error {
 		return err
 	}
 	if reusable && !started {
-		r.history = r.history[:len(r.history)-1] // the entry under its provisional name
+		r.history = r.history[:len(r.history)-1] // chooseEntry saved the entry last, under its provisional name
 		r.entry.Name = r.previous.Name
 		return r.saveEntry()
 	}
 
-	if changed := r.sources.difference(r.previous.Files); changed != "" && r.previous.Files != nil {
+	if changed := r.sources.firstChangedFile(r.previous.Files); changed != "" && r.previous.Files != nil {
 		r.notef("The project has changed: %s.", humanize.Printable(r.path(changed)))
 	}
 	r.notef("It runs as %s. The data of %s are kept.", r.entry.Name, r.previous.Name)
@@ -185,7 +187,7 @@ func (r *run) settleName(ctx context.Context) error {
 }
 
 // canReuse reports whether each campaign of an experiment is missing, or has no samples and is what this run would
-// create.
+// create. The first seed suffices: a later one starts only after the first has been trained.
 func (r *run) canReuse(ctx context.Context, name string) (bool, error) {
 	documents, err := r.documents(name, 0) // of the first seed, in the order of campaignsOf
 	if err != nil {
@@ -236,7 +238,8 @@ func (r *run) recordJob(campaign string, fromScratch bool) error {
 	return r.saveEntry()
 }
 
-// trainedTogether reports whether one run has trained both arms of a seed, as far as the history tells.
+// trainedTogether reports whether one run has trained both arms of a seed, as far as the history tells. A history
+// that lists no invocation for either arm counts as yes.
 func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
 	control := e.Invocations[pair.Control]
 	return len(control) <= 1 && slices.Equal(control, e.Invocations[pair.Campaign])
@@ -245,7 +248,7 @@ func (e *historyEntry) trainedTogether(pair comparison.Pair) bool {
 // saveEntry stores the run's entry as the most recent one.
 func (r *run) saveEntry() error {
 	r.history = slices.DeleteFunc(r.history, func(e historyEntry) bool {
-		return e.Server == r.remote && e.Name == r.entry.Name
+		return e.Server == r.remoteURL && e.Name == r.entry.Name
 	})
 	r.history = append(r.history, r.entry)
 	return writeState(historyFile, r.history)
@@ -258,7 +261,7 @@ func (r *run) checkSources() error {
 	case name == "":
 		return nil
 	case r.resume:
-		r.entry.Mixed = true
+		r.entry.EditedMidway = true
 		return r.saveEntry()
 	default:
 		return loop.Conflict("",
@@ -269,10 +272,10 @@ func (r *run) checkSources() error {
 
 // unusedName returns the campaign's name, with a number if this project or anyone else has used it on the server.
 func (r *run) unusedName(ctx context.Context) (string, error) {
-	name := r.base.Name
+	name := r.baseCampaign.Name
 	for next := 2; ; next++ {
 		used := slices.ContainsFunc(r.history, func(e historyEntry) bool {
-			return e.Server == r.remote && e.Name == name
+			return e.Server == r.remoteURL && e.Name == name
 		})
 		for _, campaign := range r.campaignsOf(name) {
 			_, found, err := r.findCampaign(ctx, campaign)
@@ -286,7 +289,7 @@ func (r *run) unusedName(ctx context.Context) (string, error) {
 		if !used {
 			return name, nil
 		}
-		name = fmt.Sprintf("%s-%d", r.base.Name, next)
+		name = fmt.Sprintf("%s-%d", r.baseCampaign.Name, next)
 	}
 }
 

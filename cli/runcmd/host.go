@@ -32,14 +32,14 @@ func serve(c *cli.Context, action func(*run) error) error {
 		return err
 	}
 
-	return r.execute(c.Context, binaryPath(), func(ctx context.Context) error {
+	return r.withProjectLocked(c.Context, binaryPath(), func(ctx context.Context) error {
 		stopServer, err := r.startServer(ctx)
 		if err != nil {
 			return err
 		}
 		defer stopServer()
 
-		if err := cmp.Or(os.Setenv("HONE_SERVER", r.address), c.Set("server", r.address)); err != nil {
+		if err := cmp.Or(os.Setenv("HONE_SERVER", r.serverURL), c.Set("server", r.serverURL)); err != nil {
 			return err
 		}
 		c.Context = ctx
@@ -54,7 +54,7 @@ func serve(c *cli.Context, action func(*run) error) error {
 // That name changes with each edit of the project, so no campaign mixes or reuses the samples of other sources.
 func Host(c *cli.Context, action func(project *loop.Campaign, generator string) error) error {
 	return serve(c, func(r *run) error {
-		r.notef("Using the project in this folder. Web UI: %s", r.address)
+		r.notef("Using the project in this folder. Web UI: %s", r.serverURL)
 		if err := r.chooseEntry(c.Context); err != nil {
 			return err
 		}
@@ -67,11 +67,11 @@ func Host(c *cli.Context, action func(project *loop.Campaign, generator string) 
 		}
 		defer stopWorker()
 
-		pinned := r.base.GeneratorVersion
-		if pinned != "" && r.version != "" && pinned != r.version {
+		pinned := r.baseCampaign.GeneratorVersion
+		if pinned != "" && r.programVersion != "" && pinned != r.programVersion {
 			return loop.Conflict("", "%s pins version %s of the generator, but the project's has version %s: "+
-				"change one of them", r.campaign.name, pinned, r.version)
+				"change one of them", r.campaignFile.name, pinned, r.programVersion)
 		}
-		return action(&r.base, cmp.Or(r.generator, r.base.Generator))
+		return action(&r.baseCampaign, cmp.Or(r.pinnedGenerator, r.baseCampaign.Generator))
 	})
 }

@@ -21,7 +21,7 @@ func hasEvenTarget(s *loop.Space) bool {
 
 // ownPolicy returns the name of a policy that the run submits itself. On a shared server it is unique to the project.
 func (r *run) ownPolicy(name string) string {
-	if r.remote == "" {
+	if r.remoteURL == "" {
 		return "run." + name
 	}
 	return "run." + name + "." + r.entry.Suffix
@@ -34,18 +34,18 @@ func (r *run) controlPolicy() string { return r.ownPolicy(loop.StrategyTarget) }
 // is 0 unless the policy sets it.
 func (r *run) honePolicy() string {
 	if r.evenTarget {
-		return r.base.Policy
+		return r.baseCampaign.Policy
 	}
 	return r.ownPolicy(loop.StrategyHone)
 }
 
-// putPolicies submits the run's own policies.
-func (r *run) putPolicies(ctx context.Context) error {
+// putArmPolicies submits the run's own policies.
+func (r *run) putArmPolicies(ctx context.Context) error {
 	// put submits a policy document under another name, and with the campaign's owner.
 	put := func(name, document string) error {
 		keys := []yaml.MapItem{{Key: "name", Value: name}}
-		if r.base.Owner != "" {
-			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.base.Owner})
+		if r.baseCampaign.Owner != "" {
+			keys = append(keys, yaml.MapItem{Key: "owner", Value: r.baseCampaign.Owner})
 		}
 
 		text, err := withKeys([]byte(document), true, keys...)
@@ -61,12 +61,12 @@ func (r *run) putPolicies(ctx context.Context) error {
 	if err := put(r.controlPolicy(), "strategy: "+loop.StrategyTarget); err != nil {
 		return err
 	}
-	if r.honePolicy() == r.base.Policy {
+	if r.honePolicy() == r.baseCampaign.Policy {
 		return nil
 	}
 
 	// Hone's arm needs the copy that honePolicy describes.
-	original, err := r.client.ShowPolicy(ctx, r.base.Policy, 0)
+	original, err := r.client.ShowPolicy(ctx, r.baseCampaign.Policy, 0)
 	if err != nil {
 		return err
 	}

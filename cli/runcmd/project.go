@@ -43,11 +43,11 @@ type document struct {
 // project is a project folder, which is the working directory.
 type project struct {
 	commands
-	dir                     string // as the user wrote it, for messages
-	space, policy, campaign document
-	base                    loop.Campaign // the parsed campaign
-	parsedSpace             loop.Space
-	evenTarget              bool // whether the space's target gives all levels of a factor the same share
+	dir                         string // as the user wrote it, for messages
+	space, policy, campaignFile document
+	baseCampaign                loop.Campaign // the parsed campaign
+	parsedSpace                 loop.Space
+	evenTarget                  bool // whether the space's target gives all levels of a factor the same share
 }
 
 // openProject makes dir the working directory, and reads and validates the project in it.
@@ -62,7 +62,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 	documents := map[string]*document{
 		"space":    &p.space,
 		"policy":   &p.policy,
-		"campaign": &p.campaign,
+		"campaign": &p.campaignFile,
 		"hone":     &settings,
 	}
 	for name, doc := range documents {
@@ -78,7 +78,7 @@ func openProject(c *cli.Context, dir string) (*project, error) {
 		doc.text = bytes.TrimPrefix(doc.text, []byte("\uFEFF")) // a byte order mark
 	}
 
-	for _, required := range []document{p.campaign, p.space} {
+	for _, required := range []document{p.campaignFile, p.space} {
 		if required.text == nil {
 			return nil, loop.NotFound("",
 				"there is no %s: a project needs campaign.yaml and space.yaml; hone init DIR creates one",
@@ -125,23 +125,23 @@ func (p *project) parse() error {
 	p.parsedSpace = space
 	p.evenTarget = hasEvenTarget(&space)
 
-	campaign := p.path(p.campaign.name)
+	campaign := p.path(p.campaignFile.name)
 	lookup := func(name string) (*loop.Space, error) {
 		if name != space.Name {
 			return nil, invalid.Errorf("", "%s defines the space %q, not %q", p.space.name, space.Name, name)
 		}
 		return &space, nil
 	}
-	p.base, err = spec.ParseCampaign(p.campaign.text, lookup)
+	p.baseCampaign, err = spec.ParseCampaign(p.campaignFile.text, lookup)
 	if problem, ok := invalid.As(err); ok && slices.Contains([]string{"learn_from", "search"}, problem.Field) {
 		// A campaign with several rounds or a search must name a model line under learn_from. A project may omit it,
 		// because the run names the lines itself. So parse again with a placeholder, unless the key is there already.
-		text, editErr := withKeys(p.campaign.text, false, yaml.MapItem{
+		text, editErr := withKeys(p.campaignFile.text, false, yaml.MapItem{
 			Key:   "learn_from",
 			Value: []map[string]string{{"model_line": "model"}},
 		})
 		if editErr == nil {
-			p.base, err = spec.ParseCampaign(text, lookup)
+			p.baseCampaign, err = spec.ParseCampaign(text, lookup)
 		}
 	}
 	if err != nil {
@@ -153,7 +153,7 @@ func (p *project) parse() error {
 		if err != nil {
 			return cmdutil.InFile(p.path(p.policy.name), err)
 		}
-		if policy.Name != p.base.Policy {
+		if policy.Name != p.baseCampaign.Policy {
 			return fmt.Errorf("%s does not use the policy in %s: add the line \"policy: %s\", or remove that file",
 				campaign, p.policy.name, policy.Name)
 		}
@@ -163,9 +163,9 @@ func (p *project) parse() error {
 
 // checkTraining checks that the campaign fits the training job, or the lack of one.
 func (p *project) checkTraining() error {
-	campaign := p.path(p.campaign.name)
+	campaign := p.path(p.campaignFile.name)
 	modelLines := map[string]bool{}
-	for _, from := range p.base.LearnFrom {
+	for _, from := range p.baseCampaign.LearnFrom {
 		modelLines[from.ModelLine] = true
 	}
 
@@ -173,7 +173,7 @@ func (p *project) checkTraining() error {
 	case p.Train == "" && len(modelLines) > 0:
 		return fmt.Errorf("there is no training job: write %s, or give its command as train in hone.yaml",
 			p.path("train.py"))
-	case p.Train != "" && len(p.base.Make) > 0:
+	case p.Train != "" && len(p.baseCampaign.Make) > 0:
 		return fmt.Errorf(
 			"%s lists its samples under make, so there is nothing to compare: give samples and rounds instead, or remove the training job",
 			campaign)

@@ -60,7 +60,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	}
 
 	// Collect all warnings before writing the report, which shows those of the comparison.
-	if err := r.warnOfEdits(); err != nil {
+	if err := r.recordEdits(); err != nil {
 		return nil, err
 	}
 	if err := r.warnOfShortfalls(ctx, name); err != nil {
@@ -75,7 +75,7 @@ func (r *run) complete(ctx context.Context, name string) (*Result, error) {
 	}
 
 	result.Warnings = cmdutil.OrEmpty(r.warnings)
-	if result.Result != nil {
+	if result.Result != nil { // the report reads the comparison's own list
 		result.Result.Warnings = result.Warnings
 	}
 
@@ -113,7 +113,7 @@ func (r *run) generate(ctx context.Context, name string) (*Result, error) {
 // compare trains both arms of every seed, and computes the verdict.
 func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 	// Without --seeds, the verdict includes every seed that an earlier run has finished. Seeds are numbered from 0, so
-	// r.seeds is the first that is not included yet.
+	// r.seeds is the first that is not included yet. Later steps, such as warnOfShortfalls, use the raised count.
 	for r.allSeeds && r.isFinished(ctx, comparison.SeedPair(name, r.seeds)) {
 		r.seeds++
 	}
@@ -135,7 +135,7 @@ func (r *run) compare(ctx context.Context, name string) (*Result, error) {
 		}
 	}
 
-	verdict, err := comparison.Campaigns(ctx, r.client, pairs, "")
+	verdict, err := comparison.Campaigns(ctx, r.client, pairs, "") // "" lets it choose the evaluation set
 	if err == nil {
 		err = verdict.Explain(ctx)
 	}
@@ -177,7 +177,7 @@ func (r *run) trainPair(ctx context.Context, pair comparison.Pair, seed int) err
 	if err := r.train(ctx, pair.Campaign, comparison.ArmHone, seed); err != nil {
 		return err
 	}
-	if r.seeds == 1 || !r.trained {
+	if r.seeds == 1 || !r.trained { // a single seed's figures, or reused ones, can wait for the final result
 		return nil
 	}
 
@@ -203,24 +203,21 @@ func noVerdictError(err error) error {
 		`run.log(outcomes, eval_set="held-out")`, problem.Problem)
 }
 
-// warnOfEdits warns if the campaigns may stem from several versions of the project's files. It saves the cause in the
-// history, so that later runs repeat the warning: Appeared names a file that appeared during a training job, and Mixed
-// records an edit after the campaigns began.
-func (r *run) warnOfEdits() error {
-	r.entry.Appeared = cmp.Or(r.entry.Appeared, r.sources.appearedDuringJobs())
-	if r.entry.Appeared != "" {
+// recordEdits notes in the history whether the campaigns may stem from several versions of the project's files. It
+// warns of what this run or an earlier one has noted.
+func (r *run) recordEdits() error {
+	r.entry.SuspectConfigFile = cmp.Or(r.entry.SuspectConfigFile, r.sources.appearedDuringJobs())
+	if r.entry.SuspectConfigFile != "" {
 		r.warnf("%s appeared during the run. If the job reads it but did not write it, the arms are not comparable: "+
-			"run again with --fresh.", r.path(r.entry.Appeared))
+			"run again with --fresh.", r.path(r.entry.SuspectConfigFile))
 	}
 
 	r.sources.forgetUnreadEdits(r.entry.Files)
 	if name := r.sources.editedDuringJobs(); name != "" {
 		r.warnf("%s changed during the run, so the arms may not be comparable. If the job writes that file, list it "+
 			"under ignore in hone.yaml.", r.path(name))
-		r.entry.Mixed = true
-		return r.saveEntry()
-	}
-	if r.entry.Mixed {
+		r.entry.EditedMidway = true
+	} else if r.entry.EditedMidway {
 		r.warnf("The project was edited after these campaigns began, so the models may differ for that reason too. " +
 			"The campaigns keep their first documents.")
 	}
@@ -246,7 +243,7 @@ func (r *run) warnOfUnequalStarts(ctx context.Context, pair comparison.Pair) err
 	withinOnePoint := func(a, b float64) bool { return math.Abs(a-b) < 0.01 }
 	if !slices.EqualFunc(shares[0], shares[1], withinOnePoint) {
 		r.warnf(`The arms differ from their first round on, so the gain is not that of steering alone. `+
-			`With "floor: 0" in the policy %s, both start from the space's target.`, r.base.Policy)
+			`With "floor: 0" in the policy %s, both start from the space's target.`, r.baseCampaign.Policy)
 	}
 	return nil
 }

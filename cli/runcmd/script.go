@@ -67,7 +67,7 @@ func (r *run) runScript(ctx context.Context, j job) error {
 	folder := &export.Folder{
 		Dir:         filepath.Join(dir, "data"),
 		Format:      r.Script.Format,
-		ClassFactor: cmp.Or(r.base.QuotaBy, "label"), // the campaign's quota_by is taken to be the class
+		ClassFactor: cmp.Or(r.baseCampaign.QuotaBy, "label"), // the campaign's quota_by is taken to be the class
 	}
 	if r.Script.Validation != "" {
 		folder.Validation, _ = filepath.Abs(r.Script.Validation) // the working directory was found above
@@ -124,11 +124,11 @@ func (r *run) trainRound(ctx context.Context, j job, round int, dataset string, 
 	}
 
 	outputs := scriptResults{
-		run:     r,
-		dir:     dir,
-		folder:  folder,
-		line:    j.Campaign,
-		version: strconv.Itoa(round),
+		run:          r,
+		resultsDir:   dir,
+		dataFolder:   folder,
+		modelLine:    j.Campaign,
+		modelVersion: strconv.Itoa(round),
 	}
 	return outputs.post(ctx, dataset)
 }

@@ -29,11 +29,10 @@ const (
 // placeholder {data} is the folder of exported samples to train on, and {results} the folder to write tables to.
 type scriptResults struct {
 	*run
-	dir    string         // {results}
-	folder *export.Folder // {data}
-	// line and version name the model.
-	line, version string
-	// examples counts the outcomes that were posted.
+	resultsDir              string         // {results}
+	dataFolder              *export.Folder // {data}
+	modelLine, modelVersion string
+	// examples counts the distinct examples that were posted: see countExamples.
 	examples int64
 }
 
@@ -48,7 +47,7 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 		paths := s.find(tables[set])
 		if len(paths) != 1 {
 			return fmt.Errorf("the training command left %d files that match %s in %s: name the table of its results "+
-				"in hone.yaml, as in outcomes: {held-out: predictions.csv}", len(paths), tables[set], s.dir)
+				"in hone.yaml, as in outcomes: {held-out: predictions.csv}", len(paths), tables[set], s.resultsDir)
 		}
 		if err := s.postTable(ctx, paths[0], set); err != nil {
 			return err
@@ -66,37 +65,40 @@ func (s *scriptResults) post(ctx context.Context, dataset string) error {
 	// Scores rate training samples, and steer the campaign. If neither they nor tilt_by do, say so once, for the first
 	// model.
 	scores := s.find("scores.*")
-	if scores == nil && s.base.TiltBy == "" && s.version == "1" {
-		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.dir, embeddingsFile)
+	if scores == nil && s.baseCampaign.TiltBy == "" && s.modelVersion == "1" {
+		s.notef("%s has neither scores.* nor %s, so no scores steer the campaign.", s.resultsDir, embeddingsFile)
 	}
 	for _, path := range scores {
-		if err := s.postTable(ctx, path, ""); err != nil {
+		if err := s.postTable(ctx, path, asScores); err != nil {
 			return err
 		}
 	}
 
-	if _, err := s.client.NoteTraining(ctx, s.line, s.version, dataset); err != nil {
+	if _, err := s.client.NoteTraining(ctx, s.modelLine, s.modelVersion, dataset); err != nil {
 		return err
 	}
 
 	// Sealing declares the model's outcomes complete. Given the number of distinct examples, the server keeps only the
-	// last row of each. That drops the rows of an interrupted run, and all but the last row without a name (see
-	// countExamples).
-	model, err := s.client.SealModel(ctx, s.line, s.version, s.examples)
+	// last row of each. That drops the rows of an interrupted run. A table with 100 named examples, and an unnamed row
+	// for each of 3 epochs, counts as 101: only the last epoch's row stays.
+	model, err := s.client.SealModel(ctx, s.modelLine, s.modelVersion, s.examples)
 	s.printWarning(model.Warning)
 	return err
 }
 
 // find returns the files in the folder that match a pattern.
 func (s *scriptResults) find(pattern string) (paths []string) {
-	names, _ := fs.Glob(os.DirFS(s.dir), pattern) // a malformed pattern matches nothing
+	names, _ := fs.Glob(os.DirFS(s.resultsDir), pattern) // a malformed pattern matches nothing
 	for _, name := range names {
-		paths = append(paths, filepath.Join(s.dir, name))
+		paths = append(paths, filepath.Join(s.resultsDir, name))
 	}
 	return paths
 }
 
-// postTable posts a table as the outcomes on an evaluation set, or as sample scores if the set is "".
+// asScores takes the place of the evaluation set for a table of sample scores, which belongs to none.
+const asScores = ""
+
+// postTable posts a table as the outcomes on an evaluation set, or asScores.
 func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 	// Convert the table to NDJSON in rowsFile.
 	var read tablefile.ReadOptions
@@ -113,7 +115,7 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 		Space:           &s.parsedSpace,
 		Metrics:         s.parsedSpace.Metrics(),
 		IgnoreUnmatched: true,
-		Scored:          set == "",
+		Scored:          set == asScores,
 	}
 	defer os.Remove(rowsFile)
 	fields, err := table.WriteOutcomes(ctx, rowsFile, names)
@@ -122,38 +124,35 @@ func (s *scriptResults) postTable(ctx context.Context, path, set string) error {
 			"%w\nIn place of a flag, use the key rename in hone.yaml, as in rename: {pred: prediction, file: sample}", err)
 	}
 
-	// Check the rows before posting them. For scores, the check also rewrites rowsFile.
-	posts := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
-	post := posts.Post
-	check := s.countExamples
+	converted := outcomes.OutcomeTable{Name: path, Rows: table.Rows, Position: table.Position}
+	send, prepare := converted.Post, s.countExamples
 	if names.Scored {
-		post = posts.PostScores
-		check = s.replaceFileNames
+		send, prepare = converted.PostScores, s.replaceFileNames
 	}
 
 	lines, err := os.ReadFile(rowsFile)
 	if err != nil {
 		return err
 	}
-	if err := check(json.NewDecoder(bytes.NewReader(lines)), table); err != nil {
+	if err := prepare(json.NewDecoder(bytes.NewReader(lines)), table); err != nil {
 		return fmt.Errorf("%s, %w", path, err)
 	}
 	tableinput.PrintFieldNotes(s.stderr, table, fields)
 
-	posts.NDJSON, err = os.Open(rowsFile)
+	converted.NDJSON, err = os.Open(rowsFile)
 	if err != nil {
 		return err
 	}
-	defer posts.NDJSON.Close()
+	defer converted.NDJSON.Close()
 
 	options := api.OutcomesOptions{
-		Space:       s.base.Space,
-		Model:       s.line + "@" + s.version,
+		Space:       s.baseCampaign.Space,
+		Model:       s.modelLine + "@" + s.modelVersion,
 		EvalSet:     set,
 		ContentType: api.NDJSON,
 	}
 
-	posted, err := post(ctx, s.client, options, func(int64) {})
+	posted, err := send(ctx, s.client, options, func(int64) {})
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -193,7 +192,7 @@ func (s *scriptResults) replaceFileNames(rows *json.Decoder, table *tablefile.Ta
 		}
 
 		name := fmt.Sprint(row["sample"])
-		digest, ok := s.folder.Digest(name)
+		digest, ok := s.dataFolder.Digest(name)
 		if !ok {
 			return fmt.Errorf("%s: the sample %q is no file of {data}", table.Position(number+1), name)
 		}

@@ -133,7 +133,7 @@ func (r *run) startServer(ctx context.Context) (stop func(), err error) {
 		if token, _ := filepath.Abs(server.OperatorTokenPath(serverDir)); exists(token) {
 			err = os.Setenv("HONE_TOKEN_FILE", token)
 		}
-		r.address = url
+		r.serverURL = url
 		r.client = api.FromEnv(url)
 		r.client.Patience = time.Minute
 		return stop, err

@@ -23,6 +23,15 @@ const outputsFile = stateDir + "/outputs.json"
 // A run calls openSources at its start, afterSetup and afterJob after the project's commands, and close at its end.
 // Each compares the files' stamps (size and modification time) with the last ones seen. Whether a source was edited is
 // decided by its digest, so touching a file is no edit.
+//
+//	step          file                                                      becomes
+//	openSources   receives the run's standard output or error               an output
+//	              an output that is unchanged since the last run            an output
+//	              not code, and no source of a run that was killed          an output
+//	              not code, empty, and not mentioned                        an output
+//	              any other                                                 a source
+//	afterSetup    new, or a source other than code that the setup wrote     an output
+//	close         new, or a source that the jobs wrote (isWrittenByJobs)    an output
 type sources struct {
 	project *project
 	files   map[string]*source // the sources, by path
@@ -41,9 +50,12 @@ type source struct {
 	writes int    // the number of training jobs during which it was written
 }
 
+// anyStamp is recorded for an output whose later changes do not matter.
+var anyStamp stamp
+
 // outputs is the content of outputsFile.
 type outputs struct {
-	// Stamps has each output's stamp at the end of the last run. A zero stamp matches any: it marks the file that
+	// Stamps has each output's stamp at the end of the last run. anyStamp marks the file that
 	// receives the run's own standard output or error, and so is still written after close.
 	Stamps map[string]stamp `json:"stamps"`
 	// Running lists the sources, sorted, while a run is active; close resets it to nil. If the next run finds it set,
@@ -75,8 +87,8 @@ func (p *project) openSources() (*sources, error) {
 		isOfKilledRun := last.Running != nil && !wasSource && !isCode(name)
 		switch {
 		case isOwnStream(info):
-			s.outputs.Stamps[name] = stamp{}
-		case wasOutput && (recorded == current || recorded == stamp{}): // unchanged since the last run
+			s.outputs.Stamps[name] = anyStamp
+		case wasOutput && (recorded == current || recorded == anyStamp): // unchanged since the last run
 		case isOfKilledRun:
 			s.outputs.Stamps[name] = current
 		default:
@@ -110,22 +122,16 @@ func (s *sources) digests() map[string]string {
 	return digests
 }
 
-// difference names a file in which the sources differ from an earlier version, or returns "".
-func (s *sources) difference(earlier map[string]string) string {
+// firstChangedFile names a file in which the sources differ from an earlier version, or returns "".
+func (s *sources) firstChangedFile(earlier map[string]string) string {
 	// Look first for a file that was edited or removed, and then for one that was added. Any edit counts, but a removal
 	// or an addition only if the code could notice it.
 	folders := map[string]bool{} // those that had sources
 	for _, name := range lists.SortedKeys(earlier) {
 		folders[filepath.Dir(name)] = true
 		file, isSource := s.files[name]
-
-		// A former source that is now an output does not count as removed, unless it was emptied. A zero stamp also has
-		// the size 0, but says nothing about the file.
-		recorded, isOutput := s.outputs.Stamps[name]
-		isEmptied := recorded.Size == 0 && recorded != stamp{}
-		isRemoved := !isSource && (!isOutput || isEmptied)
 		isEdited := isSource && file.digest != earlier[name]
-		if isEdited || (isRemoved && s.mayBeRead(name, folders)) {
+		if isEdited || (!isSource && !s.isFilledOutput(name) && s.mayBeRead(name, folders)) {
 			return name
 		}
 	}
@@ -135,6 +141,13 @@ func (s *sources) difference(earlier map[string]string) string {
 		return !existed && s.mayBeRead(name, folders)
 	})
 	return added
+}
+
+// isFilledOutput reports whether a file is an output that is not known to be empty. A source that has become one does
+// not count as removed.
+func (s *sources) isFilledOutput(name string) bool {
+	recorded, isOutput := s.outputs.Stamps[name]
+	return isOutput && (recorded.Size != 0 || recorded == anyStamp)
 }
 
 // mayBeRead reports whether unchanged code could notice that a file was added or removed. If it could not, as for
@@ -169,8 +182,8 @@ func (s *sources) mentions(text string) bool {
 	return strings.Contains(s.text, text)
 }
 
-// written returns the sources that were written or removed since the last check, and updates their stamps.
-func (s *sources) written() (names []string) {
+// refreshStamps updates the sources' stamps, and returns those that were written or removed since the last call.
+func (s *sources) refreshStamps() (names []string) {
 	for name, file := range s.files {
 		info, _ := os.Stat(name) // nil for a removed file
 		if now := stampOf(info); now != file.stamp {
@@ -184,7 +197,7 @@ func (s *sources) written() (names []string) {
 // afterSetup makes outputs of the files that the setup has written. It first drops the sources that were rewritten,
 // except code, and then records every file that is neither a source nor an output yet.
 func (s *sources) afterSetup() {
-	for _, name := range s.written() {
+	for _, name := range s.refreshStamps() {
 		if !isCode(name) {
 			delete(s.files, name)
 		}
@@ -199,7 +212,7 @@ func (s *sources) afterSetup() {
 // afterJob notes which sources were written during a training job.
 func (s *sources) afterJob() {
 	s.jobs++
-	for _, name := range s.written() {
+	for _, name := range s.refreshStamps() {
 		s.files[name].writes++
 	}
 
@@ -281,7 +294,7 @@ func (s *sources) close() error {
 	for name, info := range s.project.listFiles() {
 		_, isSource := s.files[name]
 		recorded, wasOutput := s.outputs.Stamps[name]
-		matchesAny := wasOutput && recorded == stamp{}
+		matchesAny := wasOutput && recorded == anyStamp
 		if !matchesAny && (!isSource || s.isWrittenByJobs(name)) {
 			s.outputs.Stamps[name] = stampOf(info)
 		}

@@ -65,7 +65,7 @@ func (f *folder) run(jobs ...[]string) *sources {
 
 func (f *folder) expectEdit(since *sources, want string) {
 	f.t.Helper()
-	if got := f.run().difference(since.digests()); got != want {
+	if got := f.run().firstChangedFile(since.digests()); got != want {
 		f.t.Errorf("the edited file is %q, want %q", got, want)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/humanize"
 	"hone/loop"
 	"hone/program"
 )
@@ -27,7 +27,7 @@ const generatorLog = stateDir + "/generator.log"
 
 // needsWorker reports whether the run starts a worker, or leaves all samples to the fleet of a shared server.
 func (r *run) needsWorker(ctx context.Context) (bool, error) {
-	if r.remote == "" { // the embedded server has no other workers
+	if r.isEmbedded() { // the embedded server has no other workers
 		return true, nil
 	}
 	if r.Generator == "" { // the project has no generator command of its own
@@ -35,21 +35,22 @@ func (r *run) needsWorker(ctx context.Context) (bool, error) {
 	}
 
 	// A run needs an operator's token for a worker of its own. With any other role the fleet must have the generator,
-	// in the version that the project's campaign (r.base) pins.
+	// in the version that the project's campaign pins.
 	identity, err := r.client.Whoami(ctx)
 	if err != nil || identity.Role == api.RoleOperator {
 		return true, err
 	}
 
-	if r.base.GeneratorVersion == "" {
+	if r.baseCampaign.GeneratorVersion == "" {
 		return false, fmt.Errorf(
 			"a token with the role %s cannot run a worker: have the fleet offer the generator, and pin its version in %s, as %s@VERSION",
-			identity.Role, r.path(r.campaign.name), r.base.Generator)
+			identity.Role, r.path(r.campaignFile.name), r.baseCampaign.Generator)
 	}
 	return false, nil
 }
 
-// startWorker starts a worker with the project's generator, if the run needs one.
+// startWorker starts a worker with the project's generator, if the run needs one. If that generator is a
+// program, it sets r.pinnedGenerator and r.programVersion.
 func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	needed, err := r.needsWorker(ctx)
 	if !needed || err != nil {
@@ -62,7 +63,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	}
 
 	options := gpuworker.AgentOptions{
-		Server:      r.address,
+		Server:      r.serverURL,
 		Token:       r.client.Token,
 		Name:        "local",
 		Type:        "cpu",
@@ -74,7 +75,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		UnitTimeout: 16 * time.Minute, // a program has its own, shorter limits for starting and for a unit
 	}
 
-	if host, _ := os.Hostname(); r.remote != "" { // the name must be unique on a shared server
+	if host, _ := os.Hostname(); !r.isEmbedded() { // the name must be unique on a shared server
 		digest := sha256.Sum256([]byte(host + dir))
 		options.Name = fmt.Sprintf("run-%x", digest[:4])
 	}
@@ -82,8 +83,9 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 	closeGenerator := func() {}
 	if r.Generator != "" {
 		// A suffix keeps this version of the project apart from other generators of that name: see historyEntry.Suffix.
-		name := r.base.Generator
-		if r.hosting || (r.remote != "" && r.base.GeneratorVersion == "") {
+		name := r.baseCampaign.Generator
+		isUnpinnedOnSharedServer := !r.isEmbedded() && r.baseCampaign.GeneratorVersion == ""
+		if r.hosting || isUnpinnedOnSharedServer {
 			name = fmt.Sprintf("%.55s.%s", name, r.entry.Suffix) // truncated, because a name has at most 63 bytes
 		}
 		if err := os.WriteFile(generatorLog, nil, 0o644); err != nil {
@@ -103,8 +105,8 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 		}
 
 		// Pin the version, so that a worker with an earlier one makes no samples.
-		r.version = generator.Describe().Version
-		r.generator = strings.TrimSuffix(name+"@"+cmp.Or(r.base.GeneratorVersion, r.version), "@")
+		r.programVersion = generator.Describe().Version
+		r.pinnedGenerator = name + humanize.Optional("@%s", cmp.Or(r.baseCampaign.GeneratorVersion, r.programVersion))
 		closeGenerator = func() { _ = generator.Close() } // the run's result does not depend on how the generator exits
 		options.Generators = []gpuworker.Generator{strictGenerator{worker.Program{Generator: generator}, r}}
 	}
@@ -141,14 +143,14 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	})
 
 	isIncomplete := emitted.Load() < int64(len(work.Samples))
-	isLastAttempt := work.Unit.Attempt+1 >= g.run.base.MaxAttempts // attempts are numbered from 0
+	isLastAttempt := work.Unit.Attempt+1 >= g.run.baseCampaign.MaxAttempts // attempts are numbered from 0
 	switch {
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
 	case isIncomplete && isLastAttempt:
 		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s",
-			g.run.base.MaxAttempts, work.Unit.Campaign)))
+			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign)))
 	}
 	return err
 }

@@ -141,7 +141,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	fmt.Fprintf(w, "Deployment compared with the target of %s@%d\n", d.Space, d.Version)
 	if len(d.Sources) > 0 {
 		from := utcDate(d.From, 0) + " to"
-		if d.From == d.Until { // the window has no start
+		if hasNoStart := d.From == d.Until; hasNoStart {
 			from = "until"
 		}
 		fmt.Fprintf(w, "observed by %s, %s %s\n",
@@ -158,7 +158,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 			stable = append(stable, fmt.Sprintf("%s (%s observed)", f.Factor, countText(f.Things)))
 			continue
 		}
-		rows = append(rows, driftRows(f)...)
+		rows = append(rows, factorRows(f)...)
 	}
 
 	if len(rows) > 0 {
@@ -168,7 +168,7 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 
 	writeJointDrift(w, d, all)
 	cmdutil.WriteOptional(w, "No drift detected: %s\n", stable...)
-	unlisted := newValues(d)
+	unlisted := listUnmatchedValues(d)
 	cmdutil.WriteOptional(w, "Values that the space lacks: %s\n", unlisted)
 
 	for _, f := range d.Factors {
@@ -178,14 +178,14 @@ func writeDrift(w io.Writer, d *api.Drift, all bool, retargetCommand string) {
 	}
 	cmdutil.WriteOptional(w, "Not observed, so drift cannot be detected: %s\n", d.Unobserved...)
 
-	wroteNotes := len(stable)+len(d.Unobserved) > 0 || unlisted != ""
-	writeRetargetHint(w, d, retargetCommand, wroteNotes)
+	needsBlankLine := len(stable)+len(d.Unobserved) > 0 || unlisted != ""
+	writeRetargetHint(w, d, retargetCommand, needsBlankLine)
 }
 
 // adviseLevels suggests how to extend a factor if a notable share of observed values matches no level.
 func adviseLevels(f *api.FactorDrift) string {
 	share := lists.SumOf(f.New, func(v api.NewValue) float64 { return v.Things / f.Things })
-	if share <= minNewShare {
+	if share <= minUnmatchedShare {
 		return ""
 	}
 	advice := "Add levels for them to " + f.Factor
@@ -227,13 +227,9 @@ func writeRetargetHint(w io.Writer, d *api.Drift, command string, blankLine bool
 // writeJointDrift prints the drift of factor pairs and of slices.
 func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	var rows [][]string
-	add := func(name string, target, observed float64, u api.Uses) {
-		rows = append(rows, driftRow(target, observed, u, name))
-	}
-
 	for _, p := range d.Pairs {
 		for _, l := range p.Levels {
-			add(l.Name, l.Target, l.Observed, l.Uses)
+			rows = append(rows, driftRow(l.Target, l.Observed, l.Uses, l.Name))
 		}
 	}
 
@@ -246,7 +242,7 @@ func writeJointDrift(w io.Writer, d *api.Drift, all bool) {
 	rows = nil
 	for _, s := range d.Slices {
 		if s.Drifted || all {
-			add(s.Name, s.Target, s.Observed, s.Uses)
+			rows = append(rows, driftRow(s.Target, s.Observed, s.Uses, s.Name))
 		}
 	}
 
@@ -275,11 +271,12 @@ func driftRow(target, observed float64, uses api.Uses, labels ...string) []strin
 		cmdutil.Share(uses.Evaluated))
 }
 
-// minNewShare is the share above which a value that matches no level counts as drift and gets its own row.
-const minNewShare = .01
+// minUnmatchedShare is the share above which values that match no level matter: one such value then gets its own row,
+// and all of a factor's together get advice.
+const minUnmatchedShare = .01
 
-// driftRows returns a factor's table rows, with new values last.
-func driftRows(f *api.FactorDrift) (rows [][]string) {
+// factorRows returns a factor's table rows, with new values last.
+func factorRows(f *api.FactorDrift) (rows [][]string) {
 	name := f.Factor
 	for _, l := range f.Levels {
 		rows = append(rows, driftRow(l.Target, l.Observed, l.Uses, name, l.Level))
@@ -292,7 +289,7 @@ func driftRows(f *api.FactorDrift) (rows [][]string) {
 	}
 	rest := 0.0
 	for _, v := range f.New {
-		if share := v.Things / f.Things; share > minNewShare {
+		if share := v.Things / f.Things; share > minUnmatchedShare {
 			add(v.Value, share)
 		} else {
 			rest += share
@@ -305,8 +302,8 @@ func driftRows(f *api.FactorDrift) (rows [][]string) {
 	return rows
 }
 
-// newValues lists the most frequent values that the space has no level for.
-func newValues(d *api.Drift) string {
+// listUnmatchedValues lists the most frequent values that the space has no level for.
+func listUnmatchedValues(d *api.Drift) string {
 	const maxShown = 5
 	var values []string
 	for _, f := range d.Factors {
@@ -315,7 +312,7 @@ func newValues(d *api.Drift) string {
 				values = append(values, fmt.Sprintf("%d more of %s", len(f.New)-maxShown, f.Factor))
 				break
 			}
-			values = append(values, fmt.Sprintf("%s (%s)", newValue(f.Factor, v.Value), countText(v.Things)))
+			values = append(values, fmt.Sprintf("%s (%s)", describeValue(f.Factor, v.Value), countText(v.Things)))
 		}
 	}
 	return humanize.Printable(humanize.List(values))
@@ -326,7 +323,7 @@ func isOutOfRange(value string) bool {
 	return strings.HasPrefix(value, "above ") || strings.HasPrefix(value, "below ")
 }
 
-func newValue(factor, value string) string {
+func describeValue(factor, value string) string {
 	if isOutOfRange(value) {
 		return factor + " " + value
 	}

@@ -47,7 +47,7 @@ func fieldDrift(c *cli.Context, name string, version int, path string) (drift ap
 	_, err = tableinput.Push(c, space, path, loop.ObservationParts,
 		func(rows *outcomes.OutcomeTable, _ func(int64)) (api.Posted, error) {
 			counts := fieldCounts{space: space, combinations: map[string]float64{}, groups: map[string]*fieldGroup{}}
-			sightings, err := counts.sightings(rows)
+			sightings, err := counts.countRows(rows)
 			if err != nil {
 				return api.Posted{}, err
 			}
@@ -142,9 +142,9 @@ type fieldValue struct {
 	value  string
 }
 
-// sightings reads the rows, and returns the number of observations of each value of each factor. It also fills
-// c.combinations, which pairs and slices use.
-func (c *fieldCounts) sightings(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
+// countRows reads the rows into c.combinations, which pairs and slices use, and returns the number of observations of
+// each value of each factor.
+func (c *fieldCounts) countRows(rows *outcomes.OutcomeTable) ([]loop.Sighting, error) {
 	space := c.space
 	valueCounts := map[fieldValue]float64{}
 	lines := bufio.NewReaderSize(rows.NDJSON, 1<<20)
@@ -271,18 +271,16 @@ func (c *fieldCounts) pairs() (sightings []loop.PairSighting) {
 // slices counts each multi-factor slice among the observations in which all its factors are known.
 func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSighting) {
 	for _, slice := range wanted {
-		// The observations have all the slice's factors with known levels (knownLevel, which includes inside), have
-		// them with some level unknown, or lack one. PresenceAmong turns these into a frequency, Count out of Of.
+		// knownLevel includes inside. PresenceAmong turns these counts into a frequency, Count out of Of.
 		var inside, knownLevel, unknownLevel, absent float64
 		c.forEachCombination(func(codes []loop.Code, n float64) {
-			isAbsent, levelUnknown, known := c.presence(codes, slice)
-			switch {
-			case !known, isAbsent && levelUnknown: // the observation cannot be classified, and is left out
-			case isAbsent:
+			switch c.presence(codes, slice) {
+			case unclassified: // left out
+			case factorAbsent:
 				absent += n
 			case levelUnknown:
 				unknownLevel += n
-			default:
+			case levelsKnown:
 				knownLevel += n
 				if slice.Matches(codes) {
 					inside += n
@@ -299,21 +297,44 @@ func (c *fieldCounts) slices(wanted []loop.Slice) (sightings []loop.SliceSightin
 	return sightings
 }
 
-// presence reports whether an observation lacks a factor of the slice (isAbsent), and whether it has a conditional
-// factor with an unknown level (levelUnknown). known is false if a factor's presence is unknown, or if an unconditional
-// factor has no value.
-func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) (isAbsent, levelUnknown, known bool) {
+// slicePresence is what an observation tells about the factors of a slice. For the slice light=low & rain=heavy, where
+// the factor rain applies only if weather=wet:
+//
+//	light=day, weather=wet, rain=light   levelsKnown
+//	light=day, weather=wet               levelUnknown: rain applies, but has no value
+//	light=day, weather=dry               factorAbsent: rain does not apply
+//	light=day                            unclassified: rain may or may not apply
+//	weather=wet, rain=heavy              unclassified: an unconditional factor has no value
+//
+// An observation with both an absent factor and an unknown level is unclassified too.
+type slicePresence int
+
+const (
+	levelsKnown slicePresence = iota
+	levelUnknown
+	factorAbsent
+	unclassified
+)
+
+// presence classifies an observation, given as the codes of all factors.
+func (c *fieldCounts) presence(codes []loop.Code, slice loop.Slice) slicePresence {
+	result := levelsKnown
 	for _, p := range slice {
 		when := c.space.Factors[p.Factor].When
+		found := levelUnknown
 		switch {
 		case codes[p.Factor] == loop.Absent:
-			isAbsent = true
+			found = factorAbsent
 		case codes[p.Factor] != loop.Unknown: // the level is known
+			continue
 		case when == nil || codes[when.Factor] == loop.Unknown:
-			return false, false, false
-		default:
-			levelUnknown = true
+			return unclassified
 		}
+
+		if result != levelsKnown && result != found {
+			return unclassified
+		}
+		result = found
 	}
-	return isAbsent, levelUnknown, true
+	return result
 }
