@@ -108,14 +108,14 @@ func (t *textLines) next() (line, error) {
 	cells, err := t.csv.Read()
 	if errors.Is(err, io.EOF) {
 		if t.openQuoteLine > 0 && t.last != '"' {
-			return line{}, invalid.Errorf(t.path, "line: %d has an unterminated quote", t.openQuoteLine).
+			return line{}, invalid.Errorf(t.path, "line %d has an unterminated quote", t.openQuoteLine).
 				WithRemedy("close the quote, or double it to write a literal one")
 		}
 		return line{}, err
 	}
 
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
-		return line{}, invalid.Errorf(t.path, "line: %d: %s", parse.Line+t.skippedLines, parse.Err)
+		return line{}, invalid.Errorf(t.path, "line %d: %s", parse.Line+t.skippedLines, parse.Err)
 	}
 	if err != nil {
 		return line{}, err

@@ -313,10 +313,10 @@ func TestTableRefusals(t *testing.T) {
 		want       string
 	}{
 		{"a.csv", "", ReadOptions{}, "the file is empty"},
-		{"a.csv", "light,correct\nday,1\nlow,1,2\nday,0\n", ReadOptions{}, "line: 3 has 3 values, and the header names 2 columns"},
-		{"a.csv", "light,wide,correct\nday,1,1\nlow\nday,1,0\n", ReadOptions{}, "line: 3 has 1 value"},
-		{"a.csv", "light,correct\nday,1\n\"low,1\nday,0\n", ReadOptions{}, "line: 3"},
-		{"a.csv", "correct,light\n1,day\n1,\"low\nday\n", ReadOptions{}, "line: 3 has an unterminated quote"},
+		{"a.csv", "light,correct\nday,1\nlow,1,2\nday,0\n", ReadOptions{}, "line 3 has 3 values, and the header names 2 columns"},
+		{"a.csv", "light,wide,correct\nday,1,1\nlow\nday,1,0\n", ReadOptions{}, "line 3 has 1 value"},
+		{"a.csv", "light,correct\nday,1\n\"low,1\nday,0\n", ReadOptions{}, "line 3"},
+		{"a.csv", "correct,light\n1,day\n1,\"low\nday\n", ReadOptions{}, "line 3 has an unterminated quote"},
 		{"a.csv", "day,1.5,true\nlow,2.5,false\n", ReadOptions{}, "line 1 holds values"},
 		{"a.xls", "\xd0\xcf\x11\xe0\xa1\xb1", ReadOptions{}, "save it as .xlsx"},
 		{"a.pkl", "\x80\x04\x95", ReadOptions{}, "a Python pickle, which cannot be read as a table (write it as Parquet"},

@@ -324,7 +324,7 @@ func (g *grid) checkWidth(r line) error {
 	if len(r.cells) == len(g.names) {
 		return nil
 	}
-	return invalid.Errorf(g.path, "line: %d has %s, and the header names %s",
+	return invalid.Errorf(g.path, "line %d has %s, and the header names %s",
 		r.number, plural(len(r.cells), "value"), plural(len(g.names), "column")).
 		WithRemedy("a value with a separator in it needs quotes around it; or the line was cut off")
 }
