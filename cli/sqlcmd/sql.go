@@ -132,12 +132,13 @@ func writeResult(w io.Writer, t *api.Table) {
 func writeObjects(w io.Writer, t *api.Table) error {
 	// The objects are written by hand, because encoding/json would sort the keys of a map.
 	keys := make([][]byte, len(t.Columns))
-	seen := map[string]int{}
-	for i, name := range t.Columns {
-		seen[name]++
-		if seen[name] > 1 {
-			name = fmt.Sprintf("%s_%d", name, seen[name])
+	taken := map[string]bool{}
+	for i, column := range t.Columns {
+		name := column
+		for n := 2; taken[name]; n++ {
+			name = fmt.Sprintf("%s_%d", column, n)
 		}
+		taken[name] = true
 		key, err := json.Marshal(name)
 		if err != nil {
 			return err
