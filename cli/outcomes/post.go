@@ -71,8 +71,7 @@ func (t *OutcomeTable) PostObservations(
 	ctx context.Context, client *api.Client, o api.ObservationsOptions, progress func(rows int64),
 ) (api.Posted, error) {
 	if o.Key == "" && o.From == "" && o.Until == "" {
-		body := io.NewSectionReader(t.NDJSON, 0, math.MaxInt64)
-		key, err := contentKey(body, 1)
+		key, err := contentKey(io.NewSectionReader(t.NDJSON, 0, math.MaxInt64), 1)
 		if err != nil {
 			return api.Posted{}, fmt.Errorf("read %s: %w", t.Name, err)
 		}

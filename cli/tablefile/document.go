@@ -50,7 +50,7 @@ func membersOf(raw json.RawMessage) []jsonMember {
 		if err != nil {
 			return nil
 		}
-		m := jsonMember{}
+		var m jsonMember
 		m.name, _ = key.(string)
 		if d.Decode(&m.value) != nil {
 			return nil

@@ -358,7 +358,7 @@ func (f *TableFile) asDeclared(ctx context.Context, col *columnScan, candidates 
 		if c.matched > best.matched {
 			best = c
 			ties = 0
-		} else if c.matched == best.matched && c.matched > 0 {
+		} else if c.matched == best.matched {
 			ties++
 		}
 	}

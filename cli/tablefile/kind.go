@@ -396,13 +396,10 @@ func (f *TableFile) setKindAndSQL(ctx context.Context, col *columnScan, c *FileC
 	}
 
 	best, err := f.inferStringColumn(ctx, col)
-	if err != nil {
-		return err
-	}
 	c.Kind = best.kind
 	c.sql = best.sql
 	c.InferenceNote = best.note
-	return nil
+	return err
 }
 
 // missingMarkers returns the set of missing-value markers for a file.

@@ -171,10 +171,9 @@ func numberCandidates(sample []valueCount, col *columnScan, fileUsesComma bool) 
 // toASCIISigns replaces typographic signs and digits with ASCII, and trims the string.
 func toASCIISigns(s string) string {
 	from := []rune(typographicSigns)
-	to := []rune(asciiSigns)
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if i := slices.Index(from, r); i >= 0 {
-			return to[i]
+			return rune(asciiSigns[i])
 		}
 		return r
 	}, s))
