@@ -289,6 +289,7 @@ func TestSlipsAmongNumbers(t *testing.T) {
 func TestJSONWithNaN(t *testing.T) {
 	r := newReader(t)
 	for name, text := range map[string]string{
+		"b.json":   `{"loss":[1.5,NaN,-Infinity,2.25],"at":["NaN and \"I","N","I","x"]}`,
 		"a.json":   `{"loss":[1.5,NaN,Infinity,2.25],"at":["NaN and \"I","N","I","x"]}`,
 		"a.ndjson": `{"loss":1.5,"at":"NaN and \"I"}` + "\n" + `{"loss":NaN,"at":"N"}` + "\n" + `{"loss":Infinity,"at":"I"}` + "\n" + `{"loss":2.25,"at":"x"}`,
 	} {

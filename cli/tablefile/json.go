@@ -44,7 +44,7 @@ func (f *TableFile) loadJSON(ctx context.Context, part, name string, in io.Reade
 	// Several objects are rows; a single object may contain a whole table. consumed keeps the bytes that the decoder
 	// reads, so that they can be read again as rows.
 	var consumed bytes.Buffer
-	values := json.NewDecoder(&nonFiniteFilter{in: io.TeeReader(text, &consumed)})
+	values := json.NewDecoder(&nonFiniteFilter{in: bufio.NewReader(io.TeeReader(text, &consumed))})
 	var first json.RawMessage
 	if err := values.Decode(&first); err != nil || values.More() {
 		return f.loadObjects(ctx, part, name, io.MultiReader(&consumed, text), keepRaw)
@@ -85,7 +85,7 @@ const RawRowColumn = "_row"
 // nonFiniteFilter is a reader that replaces NaN and Infinity, which Python writes although they are invalid JSON, with
 // "". It preserves byte offsets.
 type nonFiniteFilter struct {
-	in              io.Reader
+	in              *bufio.Reader
 	quoted, escaped bool // whether the reader is inside a string, and just after a backslash in it
 	letters         int  // letters of NaN or Infinity seen so far
 }
@@ -102,6 +102,14 @@ func (p *nonFiniteFilter) Read(b []byte) (int, error) {
 			p.escaped = !p.escaped && c == '\\'
 		case c == '"':
 			p.quoted = true
+		case c == '-': // -"" would be invalid, so the sign of -Infinity becomes a space
+			next := b[i+1 : n]
+			if len(next) == 0 {
+				next, _ = p.in.Peek(1) // an error ends the JSON anyway
+			}
+			if len(next) > 0 && next[0] == 'I' {
+				b[i] = ' '
+			}
 		case p.letters == 0 && (c == 'N' || c == 'I'), p.letters == 1:
 			b[i] = '"'
 			p.letters++
