@@ -27,7 +27,7 @@ func (e *Export) cardPath() string {
 // writeCard writes the card: YAML front matter that tells `datasets` how to load the shards, then a page for readers.
 func (e *Export) writeCard(d *Description) error {
 	shards := "*." + e.target.format.ext
-	if e.target.format.table { // the card is in DIR.about, so the path leads back to DIR
+	if e.target.format.table { // the card is in DIR.about, so the path leads back: ../DIR/*.parquet
 		shards = "../" + filepath.Base(strings.TrimSuffix(e.target.metadataDir, aboutSuffix)) + "/" + shards
 	}
 
@@ -37,8 +37,8 @@ func (e *Export) writeCard(d *Description) error {
 		card.WriteString("tags:\n- synthetic\n")
 	}
 
-	// Only formats that consist of shards are loaded by `datasets`. The others, coco and yolo, have a finish step.
-	if e.target.format.finish == nil {
+	// Only formats that consist of shards are loaded by `datasets`.
+	if !e.target.hasFilePerSample() {
 		split := "train"
 		if d.Split == loop.Evaluation.String() {
 			split = "test"
@@ -135,9 +135,7 @@ func escapeMarkdown(text string) string {
 // columns returns the types of all columns, for the card's front matter, and warns of values that `datasets` will
 // change. It returns nil if any type is unknown, so that readers infer the types themselves.
 //
-// A [feature] is a column's type in `datasets`. The fallback type, Json (anyJSON), holds any value but has two flaws.
-// It decodes strings that are valid JSON, so that "17" becomes 17; Encoded marks a column that has such strings. And it
-// rounds numbers to 10 decimal places; Fine marks a column that has more.
+// A [feature] is a column's type in `datasets`; see there for the two flaws of the fallback type Json (anyJSON).
 func (e *Export) columns() (out []column) {
 	if e.target.format.table {
 		return e.tableColumns()
@@ -158,7 +156,7 @@ func (e *Export) columns() (out []column) {
 		inferred := byMember[member]
 		declared := inferred.losslessType(isJSONL, false) // false: a whole column is not inside a tool call
 		switch {
-		case inferred.Type == mixed: // unknown
+		case inferred.Type == unknownType:
 			if slices.ContainsFunc(slices.Collect(maps.Values(byMember)), (*feature).hasJSON) {
 				e.progress.note(
 					"The type of %s is unknown, so `datasets` infers all types from the first samples, and may change JSON members. --format parquet keeps them.",
@@ -169,15 +167,7 @@ func (e *Export) columns() (out []column) {
 			metadata = declared
 			continue
 		case declared == nil:
-			// No type is lossless, and a column has no enclosing list or object that could be declared as Json instead.
-			declared = &feature{Type: anyJSON}
-			if inferred.Encoded {
-				e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+
-					` may change some of them. --format parquet keeps them.`, member)
-			}
-			if inferred.Encoded && inferred.Type == "string" { // Json would decode them, so they stay strings
-				declared = inferred
-			}
+			declared = e.fallbackType(member, inferred)
 		}
 		out = append(out, column{member, declared})
 	}
@@ -186,7 +176,7 @@ func (e *Export) columns() (out []column) {
 	anyHasJSON := metadata.hasJSON() || slices.ContainsFunc(out, column.hasJSON)
 	for _, c := range out {
 		isRounded := c.hasJSON() || (isJSONL && anyHasJSON)
-		if byMember[c.name].Fine && isRounded {
+		if byMember[c.name].HasLongDecimals && isRounded {
 			e.progress.note(
 				"`datasets` will round the numbers of %s to 10 decimal places. The files have all digits, and --format parquet loads them.",
 				c.name)
@@ -200,4 +190,21 @@ func (e *Export) columns() (out []column) {
 	// The WebDataset loader of `datasets` adds the columns __key__ and __url__.
 	text := &feature{Type: "string"}
 	return append(out, column{metadataMember, metadata}, column{"__key__", text}, column{"__url__", text})
+}
+
+// fallbackType returns the type to declare for a column that has no lossless type.
+//
+//	values                                declared  warning
+//	no string that Json would decode      Json      no
+//	only strings, some of them like "17"  string    yes: the strings that look like dates may change
+//	strings like "17", and other types    Json      yes: "17" may become 17
+func (e *Export) fallbackType(member string, inferred *feature) *feature {
+	if inferred.HasJSONStrings {
+		e.progress.note(`%s has strings such as "17" among dates or other types, and `+"`datasets`"+
+			` may change some of them. --format parquet keeps them.`, member)
+		if inferred.Type == "string" {
+			return inferred
+		}
+	}
+	return &feature{Type: anyJSON}
 }

@@ -36,7 +36,7 @@ func TestFeatures(t *testing.T) {
 		{`{"x":{"day":"2027-05-04"}}`, `{"x":{"day":"soon"}}`, "x json"},
 		{`{"x":"2027-05-04 was a Tuesday"}`, `{"x":"17"}`, "x string"},
 		{`{"arguments":{"n":3}}`, `{"arguments":{"n":3.5}}`, "arguments json"},
-		{`{"x":1} 2`, `{"x":1}`, mixed},
+		{`{"x":1} 2`, `{"x":1}`, unknownType},
 	} {
 		for _, order := range [][]string{{c.one, c.other}, {c.other, c.one}} {
 			columns := map[string]*feature{}

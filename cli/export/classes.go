@@ -22,9 +22,9 @@ type classIndex struct {
 	// index in classes.
 	classes []loop.ObjectClass
 	number  map[string]int
-	// keypoints is set if any object has keypoints; polygons if every object but crowds has exactly one polygon and no
-	// keypoints.
-	keypoints, polygons bool
+	// allSinglePolygons means that every object but crowds has exactly one polygon and no keypoints. Only then does yolo
+	// write polygons instead of boxes.
+	anyKeypoints, allSinglePolygons bool
 	// Counts of objects that have a mask or polygons, that are crowds, and that have zero area.
 	segmented, crowds, empty int
 	// Counts of images that have an EXIF orientation, that have no labels, and that are GIFs.
@@ -37,7 +37,7 @@ type classIndex struct {
 // space, so all versions, splits and subsets agree on them, whichever classes they lack. Set clip if the format needs
 // imported labels to be clipped to the image too.
 func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, error) {
-	index := &classIndex{polygons: true}
+	index := &classIndex{allSinglePolygons: true}
 	found := make(map[string]*loop.ObjectClass)
 	images := 0
 	for record, err := range e.target.imageRecords(e.target.shards...) {
@@ -60,9 +60,9 @@ func (e *Export) indexClasses(ctx context.Context, clip bool) (*classIndex, erro
 				found[object.Class] = &loop.ObjectClass{Name: object.Class}
 			}
 			mergeClass(found[object.Class], object)
-			index.keypoints = index.keypoints || len(object.Points) > 0
-			if index.polygons && !object.Crowd {
-				index.polygons = len(object.Points) == 0 && len(object.Polygons()) == 1
+			index.anyKeypoints = index.anyKeypoints || len(object.Points) > 0
+			if index.allSinglePolygons && !object.Crowd {
+				index.allSinglePolygons = len(object.Points) == 0 && len(object.Polygons()) == 1
 			}
 			index.segmented += boolToInt(object.Runs != nil || object.Segmentation != nil) // Runs is a run-length mask
 			index.crowds += boolToInt(object.Crowd)
@@ -125,8 +125,8 @@ func boolToInt(b bool) int {
 // mergeClass merges an object's keypoint names, skeleton (the pairs of keypoints that are joined) and mirror pairs
 // (those that a horizontal flip swaps) into its class.
 func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
-	order := object.Order
-	if order == nil { // the shard was written by an earlier release
+	order := object.Order // the names of its keypoints
+	if order == nil {     // the shard was written by an earlier release
 		order = lists.SortedKeys(object.Points)
 	}
 
@@ -141,7 +141,7 @@ func mergeClass(class *loop.ObjectClass, object *annotation.Object) {
 		}
 	}
 
-	// An object that has all of the class's keypoints determines their order.
+	// An object that has all of the class's keypoints determines their order. It cannot have more, after the merge.
 	if len(order) >= len(class.Keypoints) {
 		class.Keypoints = slices.Clone(order)
 	}

@@ -141,8 +141,7 @@ func finishCOCO(ctx context.Context, e *Export) error {
 	separator = "\n"
 	for i, class := range index.classes {
 		category := cocoCategory{ID: i + 1, Name: class.Name}
-		// index.keypoints is set if any object of the export has keypoints.
-		if index.keypoints && len(class.Keypoints) > 0 {
+		if index.anyKeypoints && len(class.Keypoints) > 0 {
 			category.Keypoints = class.Keypoints
 			category.Skeleton = new(skeleton(&class))
 		}
@@ -192,7 +191,7 @@ func (c *classIndex) toCOCO(id, image int64, record *imageRecord, o *annotation.
 	}
 
 	// Each keypoint of the class is a triple of x, y and visibility, with zeros if the object lacks the keypoint.
-	if names := c.classes[c.number[o.Class]].Keypoints; c.keypoints && names != nil {
+	if names := c.classes[c.number[o.Class]].Keypoints; c.anyKeypoints && names != nil {
 		visible := 0
 		for _, name := range names {
 			if point := o.Points[name]; point != nil {

@@ -115,12 +115,11 @@ func (e *Export) writeCroissant(d *Description) error {
 	}
 
 	// Each shard is a file object. members collects the members of all shards, and the one with a sample's metadata.
-	media := mediaTypes[e.target.format.ext]
 	var shards []croissantID
 	members := []string{metadataMember}
 	for _, shard := range d.Shards {
 		shards = append(shards, croissantID{shard.File})
-		url, err := filepath.Rel(e.target.metadataDir, e.target.absolute(shard.File))
+		url, err := filepath.Rel(e.target.metadataDir, e.target.absoluteShardPath(shard.File))
 		if err != nil {
 			return err
 		}
@@ -131,7 +130,7 @@ func (e *Export) writeCroissant(d *Description) error {
 			Name:   shard.File,
 			URL:    filepath.ToSlash(url),
 			Size:   fmt.Sprintf("%d B", shard.Bytes),
-			Format: media,
+			Format: mediaTypes[e.target.format.ext],
 			SHA256: strings.TrimPrefix(shard.SHA256.String(), "sha256:"),
 		})
 
@@ -140,55 +139,16 @@ func (e *Export) writeCroissant(d *Description) error {
 		}
 	}
 
-	// addFileSet adds the files that match a glob: inside the given archives, or else below croissant.json.
-	addFileSet := func(id, glob, format string, archives []croissantID) {
-		document.Distribution = append(document.Distribution, croissantFiles{
-			Type:        "cr:FileSet",
-			ID:          id,
-			Name:        id,
-			ContainedIn: archives,
-			Format:      format,
-			Includes:    glob,
-		})
-	}
-
-	// Describe the records. COCO and YOLO, the formats that have a finish step, match no case and get no record set.
+	// The other formats get no record set: jsonl has nested values, which only the card describes, and coco and yolo
+	// have a file for each sample.
 	switch {
-	case len(shards) == 0, e.options.Format == "jsonl": // JSON Lines has nested values, which only the card describes
-	case e.target.format.table:
-		// Parquet: one record set with a field per column. The shards are not archives, so they must be linked below
-		// croissant.json.
-		addFileSet("shards", linksDir+"/*."+e.target.format.ext, media, nil)
-		e.linkShards(d.Shards)
-
-		records := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
-		for _, column := range e.tableColumns() {
-			records.Fields = append(records.Fields, fieldOf(records.ID, column.name, column.feature, croissantSource{
-				croissantID{"shards"},
-				map[string]string{"column": column.name},
-			}))
-		}
-		document.RecordSets = append(document.RecordSets, records)
-	case e.target.format.finish == nil:
-		// WebDataset: each member is a set of files inside the tars, with a record set of their names and contents.
+	case len(shards) == 0:
+	case e.options.Format == "parquet":
+		e.linkShards(d.Shards) // the file set of addParquetRecords names the links
+		document.addParquetRecords(e.tableColumns())
+	case e.options.Format == "webdataset":
 		for _, member := range members {
-			format := cmp.Or(mediaTypes[extensionOf(member)], "application/octet-stream")
-			addFileSet("files/"+member, "*."+member, format, shards)
-
-			text := &feature{Type: "string"}
-			field := func(property string, f *feature) croissantField {
-				return fieldOf(member, property, f, croissantSource{
-					croissantID{"files/" + member},
-					map[string]string{"fileProperty": property},
-				})
-			}
-
-			records := croissantRecordSet{Type: "cr:RecordSet", ID: member, Name: member}
-			records.Fields = []croissantField{
-				field("filename", text),
-				field("content", cmp.Or(featureOf(member, nil), text)),
-			}
-			document.RecordSets = append(document.RecordSets, records)
+			document.addMemberRecords(member, shards)
 		}
 	}
 
@@ -199,13 +159,61 @@ func (e *Export) writeCroissant(d *Description) error {
 	return writeAtomic(e.target.metadataPath(croissantFile), append(text, '\n'))
 }
 
+// addFileSet adds the files that match a glob: inside the given archives, or else below croissant.json.
+func (c *croissant) addFileSet(id, glob, format string, archives []croissantID) {
+	c.Distribution = append(c.Distribution, croissantFiles{
+		Type:        "cr:FileSet",
+		ID:          id,
+		Name:        id,
+		ContainedIn: archives,
+		Format:      format,
+		Includes:    glob,
+	})
+}
+
+// addParquetRecords adds one record set with a field per column. The shards are not archives, so they are read through
+// their links in linksDir.
+func (c *croissant) addParquetRecords(columns []column) {
+	c.addFileSet("shards", linksDir+"/*.parquet", mediaTypes["parquet"], nil)
+
+	records := croissantRecordSet{Type: "cr:RecordSet", ID: "samples", Name: "samples"}
+	for _, column := range columns {
+		records.Fields = append(records.Fields, fieldOf(records.ID, column.name, column.feature, croissantSource{
+			croissantID{"shards"},
+			map[string]string{"column": column.name},
+		}))
+	}
+	c.RecordSets = append(c.RecordSets, records)
+}
+
+// addMemberRecords adds a member of a WebDataset: its files inside the tars, and a record set of their names and
+// contents.
+func (c *croissant) addMemberRecords(member string, tars []croissantID) {
+	format := cmp.Or(mediaTypes[extensionOf(member)], "application/octet-stream")
+	c.addFileSet("files/"+member, "*."+member, format, tars)
+
+	field := func(property string, f *feature) croissantField {
+		return fieldOf(member, property, f, croissantSource{
+			croissantID{"files/" + member},
+			map[string]string{"fileProperty": property},
+		})
+	}
+	text := &feature{Type: "string"}
+	records := croissantRecordSet{Type: "cr:RecordSet", ID: member, Name: member}
+	records.Fields = []croissantField{
+		field("filename", text),
+		field("content", cmp.Or(featureOf(member, nil), text)), // without content, the extension decides
+	}
+	c.RecordSets = append(c.RecordSets, records)
+}
+
 // linksDir is a directory next to croissant.json with a link to each shard of a table.
 const linksDir = "shards"
 
 // linkShards makes the shards of a table reachable below croissant.json. The table's own folder
 // cannot hold the description, since readers would take it for a shard.
 func (e *Export) linkShards(shards []Shard) {
-	if e.options.Remote != nil {
+	if e.options.Remote != nil { // a bucket has no links
 		return
 	}
 
@@ -218,9 +226,9 @@ func (e *Export) linkShards(shards []Shard) {
 
 		// Prefer a symbolic link, and fall back to a hard link.
 		var relative string
-		relative, err = filepath.Rel(dir, e.target.absolute(s.File))
+		relative, err = filepath.Rel(dir, e.target.absoluteShardPath(s.File))
 		if err == nil && os.Symlink(relative, filepath.Join(dir, s.File)) != nil {
-			err = os.Link(e.target.path(s.File), filepath.Join(dir, s.File))
+			err = os.Link(e.target.shardPath(s.File), filepath.Join(dir, s.File))
 		}
 	}
 

@@ -73,15 +73,15 @@ func (s *Seed) UnmarshalJSON(text []byte) error {
 // Head identifies an export: the dataset version and the layout options. Exports with equal heads have identical
 // shards.
 type Head struct {
-	Hone         string      `json:"hone"`    // headFormat
-	Dataset      string      `json:"dataset"` // NAME@VERSION
-	Manifest     loop.Digest `json:"manifest_sha256"`
-	Format       string      `json:"format"`
-	Order        string      `json:"order"`
-	OrderSeed    int64       `json:"order_seed"`
-	ShardSamples int         `json:"shard_samples"`
-	ShardBytes   int64       `json:"shard_bytes"`
-	ShardBy      string      `json:"shard_by,omitempty"`
+	LayoutVersion string      `json:"hone"`    // currentLayout
+	Dataset       string      `json:"dataset"` // NAME@VERSION
+	Manifest      loop.Digest `json:"manifest_sha256"`
+	Format        string      `json:"format"`
+	Order         string      `json:"order"`
+	OrderSeed     int64       `json:"order_seed"`
+	ShardSamples  int         `json:"shard_samples"`
+	ShardBytes    int64       `json:"shard_bytes"`
+	ShardBy       string      `json:"shard_by,omitempty"`
 	// Erased counts the rows of the manifest that are left out, because their samples were erased.
 	Erased int64 `json:"erased,omitempty"`
 }
@@ -97,11 +97,11 @@ func (h *Head) describeOrder() string {
 	return order
 }
 
-// headFormat is the format version of Head, Shard and Description. An export in olderFormat can be verified, but not
-// repaired or resumed.
+// currentLayout is the format version of Head, Shard and Description. An export in legacyLayout can be verified, but
+// not repaired or resumed.
 const (
-	headFormat  = "export/2"
-	olderFormat = "export/1"
+	currentLayout = "export/2"
+	legacyLayout  = "export/1"
 )
 
 // Shard describes a complete shard. Each one is a line of the journal, from which an interrupted export resumes.

@@ -151,16 +151,16 @@ func Open(ctx context.Context, client *api.Client, d api.Dataset, o Options) (*E
 	o.Order = cmp.Or(o.Order, OrderShuffled)
 	erased := d.Erased.Rows()
 	head := Head{
-		Hone:         headFormat,
-		Erased:       int64(len(erased)),
-		Dataset:      humanize.Versioned(d.Name, d.Version),
-		Manifest:     d.Manifest,
-		Format:       o.Format,
-		Order:        o.Order,
-		OrderSeed:    o.OrderSeed,
-		ShardSamples: o.ShardSamples,
-		ShardBytes:   o.ShardBytes,
-		ShardBy:      o.ShardBy,
+		LayoutVersion: currentLayout,
+		Erased:        int64(len(erased)),
+		Dataset:       humanize.Versioned(d.Name, d.Version),
+		Manifest:      d.Manifest,
+		Format:        o.Format,
+		Order:         o.Order,
+		OrderSeed:     o.OrderSeed,
+		ShardSamples:  o.ShardSamples,
+		ShardBytes:    o.ShardBytes,
+		ShardBy:       o.ShardBy,
 	}
 
 	var destination *target
@@ -226,7 +226,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	// A complete export in olderFormat can only be verified.
+	// A complete export in legacyLayout can only be verified.
 	if e.target.legacy != nil {
 		if len(damaged) > 0 {
 			return nil, loop.Conflict("--to",
@@ -240,8 +240,9 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 		return nil, err
 	}
 
-	if !e.target.done || len(damaged) > 0 {
-		if err := e.fetchShards(ctx, damaged); err != nil {
+	wasComplete := e.target.done && len(damaged) == 0
+	if !wasComplete {
+		if err := e.completeShards(ctx, damaged); err != nil {
 			return nil, err
 		}
 	}
@@ -261,7 +262,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err := e.writeAttribution(); err != nil {
 		return nil, err
 	}
-	if e.target.done { // an earlier run completed the export, and no shard needed repair
+	if wasComplete {
 		return out, nil
 	}
 
@@ -269,7 +270,7 @@ func (e *Export) run(ctx context.Context) (*Description, error) {
 	if err := errors.Join(e.writeCard(out), e.writeCroissant(out)); err != nil {
 		return nil, err
 	}
-	if err := e.target.finish(out); err != nil {
+	if err := e.target.markComplete(out); err != nil {
 		return nil, err
 	}
 	hasAttribution := len(e.assets) > 0
@@ -304,9 +305,9 @@ func (e *Export) fetchManifest(ctx context.Context) error {
 	return err
 }
 
-// fetchShards rewrites the damaged shards, then writes the missing ones, and finally rewrites any table shards that
+// completeShards rewrites the damaged shards, then writes the missing ones, and finally rewrites any table shards that
 // lack a column because its member first appeared in a later shard, or that store it as another type.
-func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
+func (e *Export) completeShards(ctx context.Context, damaged []int) error {
 	if err := e.target.reopen(ctx); err != nil {
 		return err
 	}
@@ -320,8 +321,46 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 	// w writes one shard after another. w.number is the shard that it writes next, and w.first the position of that
 	// shard's first sample in the export's order.
 	w := &sharder{e: e}
+	if err := e.adoptExistingColumns(w); err != nil {
+		return err
+	}
 
-	// When resuming, take over the columns of the existing shards.
+	// rewrite writes shard i again, with the same samples.
+	rewrite := func(i int) error {
+		w.number = i
+		w.rewriting = true
+		w.first = lists.SumOf(e.target.shards[:i], func(shard Shard) int64 { return shard.Samples })
+		return e.writeRange(ctx, rows, w, w.first+e.target.shards[i].Samples)
+	}
+
+	for _, i := range damaged {
+		e.progress.note("%s is damaged or gone; rewriting it.", e.target.shards[i].File)
+		if err := rewrite(i); err != nil {
+			return err
+		}
+	}
+
+	// Append the missing shards. After that all columns are known, and table shards that differ are rewritten.
+	w.number = len(e.target.shards)
+	w.rewriting = false
+	w.first, _ = e.written()
+	if err := e.writeRange(ctx, rows, w, e.samples()); err != nil {
+		return err
+	}
+
+	for i, shard := range e.target.shards {
+		hasFinalColumns := slices.Equal(shard.Members, w.members) && slices.Equal(shard.Text, e.textMembers(w.members))
+		if e.target.format.table && !hasFinalColumns {
+			if err := rewrite(i); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// adoptExistingColumns makes a resumed export continue with the columns of its existing shards.
+func (e *Export) adoptExistingColumns(w *sharder) error {
 	for _, shard := range e.target.shards {
 		if shard.Space != "" && shard.Space != e.header.Space {
 			return loop.Conflict("--to",
@@ -340,47 +379,15 @@ func (e *Export) fetchShards(ctx context.Context, damaged []int) error {
 			}
 		}
 	}
-
-	// rewrite writes shard i again, with the same samples.
-	rewrite := func(i int) error {
-		w.number = i
-		w.rewriting = true
-		w.first = lists.SumOf(e.target.shards[:i], func(shard Shard) int64 { return shard.Samples })
-		return e.fetch(ctx, rows, w, w.first+e.target.shards[i].Samples)
-	}
-
-	for _, i := range damaged {
-		e.progress.note("%s is damaged or gone; rewriting it.", e.target.shards[i].File)
-		if err := rewrite(i); err != nil {
-			return err
-		}
-	}
-
-	// Append the missing shards. After that all columns are known, and table shards that differ are rewritten.
-	w.number = len(e.target.shards)
-	w.rewriting = false
-	w.first, _ = e.written()
-	if err := e.fetch(ctx, rows, w, e.samples()); err != nil {
-		return err
-	}
-
-	for i, shard := range e.target.shards {
-		hasFinalColumns := slices.Equal(shard.Members, w.members) && slices.Equal(shard.Text, e.textMembers(w.members))
-		if e.target.format.table && !hasFinalColumns {
-			if err := rewrite(i); err != nil {
-				return err
-			}
-		}
-	}
 	return nil
 }
 
-// fetch writes the samples before position until into shards. Each sample's bytes must match its digest in the
+// writeRange writes the samples before position until into shards. Each sample's bytes must match its digest in the
 // manifest.
-func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int64) error {
+func (e *Export) writeRange(ctx context.Context, rows *listing, w *sharder, until int64) error {
 	defer w.discard()
 	for {
-		err := e.fetchFrom(ctx, rows, w, until)
+		err := e.downloadRange(ctx, rows, w, until)
 		if err == nil {
 			err = w.end(ctx)
 		}
@@ -393,9 +400,9 @@ func (e *Export) fetch(ctx context.Context, rows *listing, w *sharder, until int
 	}
 }
 
-// fetchFrom downloads the samples from the first of w's current shard up to position until, in batches, and passes them
-// to w.
-func (e *Export) fetchFrom(ctx context.Context, rows *listing, w *sharder, until int64) error {
+// downloadRange downloads the samples from the first of w's current shard up to position until, in batches, and passes
+// them to w.
+func (e *Export) downloadRange(ctx context.Context, rows *listing, w *sharder, until int64) error {
 	for position := w.first; position < until; {
 		batch := make([]api.Row, min(api.MaxWanted, until-position))
 		numbers := rows.order[position:][:len(batch)] // the batch's row numbers in the manifest

@@ -220,7 +220,7 @@ func TestExportRefusals(t *testing.T) {
 
 	// Two at once.
 	o.Dir = t.TempDir()
-	first, err := openTarget(o.Dir, Head{Hone: headFormat, Dataset: "loop@2", Manifest: s.header.Manifest, Format: o.Format, Order: OrderShuffled, ShardSamples: 10, ShardBytes: 1 << 20})
+	first, err := openTarget(o.Dir, Head{LayoutVersion: currentLayout, Dataset: "loop@2", Manifest: s.header.Manifest, Format: o.Format, Order: OrderShuffled, ShardSamples: 10, ShardBytes: 1 << 20})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,21 +32,21 @@ type feature struct {
 	Item   *feature            `json:"item,omitempty"`
 	Fields map[string]*feature `json:"fields,omitempty"`
 	Names  []string            `json:"names,omitempty"`
-	// Dates is set if some values are strings that Arrow's JSON reader may take for timestamps, and Encoded if some are
-	// strings that the type Json would decode, such as "17".
-	Dates   bool `json:"dates,omitempty"`
-	Encoded bool `json:"encoded,omitempty"`
-	// Whole is set if some values of a float64 are integers.
-	Whole bool `json:"whole,omitempty"`
-	// Nulls is set for a list with a null item, which Arrow's JSON reader may drop.
-	Nulls bool `json:"nulls,omitempty"`
-	// Fine is set for a column in which some number has more than the 10 decimal places that the type Json keeps.
-	Fine bool `json:"fine,omitempty"`
+	// HasDateStrings: Arrow's JSON reader may take them for timestamps.
+	HasDateStrings bool `json:"dates,omitempty"`
+	// HasJSONStrings: the type Json would decode them, so that "17" becomes 17.
+	HasJSONStrings bool `json:"encoded,omitempty"`
+	// HasIntegers: a float64 turns 3 into 3.0.
+	HasIntegers bool `json:"whole,omitempty"`
+	// HasNullItems: Arrow's JSON reader may drop them from a list.
+	HasNullItems bool `json:"nulls,omitempty"`
+	// HasLongDecimals: the type Json rounds them to 10 decimal places. It is set on the column, not on its parts.
+	HasLongDecimals bool `json:"fine,omitempty"`
 }
 
 const (
-	// mixed marks a column whose type is unknown.
-	mixed = "mixed"
+	// unknownType marks a column whose type is unknown.
+	unknownType = "mixed"
 	// anyJSON is the type Json, for values that no Arrow type holds unchanged, such as objects with different keys.
 	anyJSON = "json"
 	// stringOrJSON marks values of several types, of which some are strings.
@@ -84,7 +84,7 @@ func featureOf(member string, content []byte) *feature {
 		return nil // `datasets` may have a special decoder for this extension
 	}
 	f := valueFeature(value)
-	f.Fine = preciseNumber.Match(content)
+	f.HasLongDecimals = preciseNumber.Match(content)
 	return f
 }
 
@@ -96,9 +96,9 @@ func valueFeature(value any) *feature {
 	case string:
 		_, parseErr := strconv.ParseFloat(strings.TrimSpace(value), 64) // the decoder also accepts 007 and NaN
 		return &feature{
-			Type:    "string",
-			Dates:   len(value) < 64 && timestamp.MatchString(`"`+value+`"`),
-			Encoded: parseErr == nil || json.Valid([]byte(value)),
+			Type:           "string",
+			HasDateStrings: len(value) < 64 && timestamp.MatchString(`"`+value+`"`),
+			HasJSONStrings: parseErr == nil || json.Valid([]byte(value)),
 		}
 	case json.Number:
 		if _, err := value.Int64(); err == nil {
@@ -112,7 +112,7 @@ func valueFeature(value any) *feature {
 		f := &feature{Type: "list", Item: &feature{Type: "null"}}
 		for _, item := range value {
 			f.Item = f.Item.merge(valueFeature(item))
-			f.Nulls = f.Nulls || item == nil
+			f.HasNullItems = f.HasNullItems || item == nil
 		}
 		return f
 	case map[string]any:
@@ -129,33 +129,43 @@ func valueFeature(value any) *feature {
 	return &feature{Type: "null"}
 }
 
-// merge returns a type that holds the values of both f and g. The order of merging does not matter.
+// merge returns a type that holds the values of both f and g. The order of merging does not matter. The first row
+// that matches applies:
+//
+//	one type                other type    result
+//	null                    any           the other type
+//	unknownType             any           unknownType
+//	int64                   float64       float64, with HasIntegers
+//	string or stringOrJSON  another type  stringOrJSON
+//	any                     another type  anyJSON; so too for structs with different field names
+//	list or struct          the same      the same, with the items or each field merged
+//	a scalar                the same      the same
 func (f *feature) merge(g *feature) *feature {
 	merged := &feature{
-		Type:    f.Type,
-		Dates:   f.Dates || g.Dates,
-		Encoded: f.Encoded || g.Encoded,
-		Whole:   f.Whole || g.Whole,
-		Nulls:   f.Nulls || g.Nulls,
-		Fine:    f.Fine || g.Fine,
+		Type:            f.Type,
+		HasDateStrings:  f.HasDateStrings || g.HasDateStrings,
+		HasJSONStrings:  f.HasJSONStrings || g.HasJSONStrings,
+		HasIntegers:     f.HasIntegers || g.HasIntegers,
+		HasNullItems:    f.HasNullItems || g.HasNullItems,
+		HasLongDecimals: f.HasLongDecimals || g.HasLongDecimals,
 	}
 
-	// sameKeys is also true if neither type is a struct. No case below applies to two equal scalar types.
-	sameKeys := maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true })
+	// Only the keys are compared. They are also the same if neither type is a struct.
+	sameFieldNames := maps.EqualFunc(f.Fields, g.Fields, func(_, _ *feature) bool { return true })
 	either := func(kind string) bool { return f.Type == kind || g.Type == kind }
 	switch {
 	case f.Type == "null":
 		return g
 	case g.Type == "null":
 		return f
-	case either(mixed):
-		merged.Type = mixed
+	case either(unknownType):
+		merged.Type = unknownType
 	case either("int64") && either("float64"):
 		merged.Type = "float64"
-		merged.Whole = true
+		merged.HasIntegers = true
 	case f.Type != g.Type && (either("string") || either(stringOrJSON)):
 		merged.Type = stringOrJSON
-	case f.Type != g.Type || !sameKeys:
+	case f.Type != g.Type || !sameFieldNames:
 		merged.Type = anyJSON // a struct would give each object the other's keys
 	case f.Type == "list":
 		merged.Item = f.Item.merge(g.Item)
@@ -172,7 +182,7 @@ func (f *feature) merge(g *feature) *feature {
 // mergeColumnType merges a value's type, which is nil if unknown, into the type of its column.
 func mergeColumnType(columns map[string]*feature, name string, f *feature) {
 	if f == nil {
-		f = &feature{Type: mixed}
+		f = &feature{Type: unknownType}
 	}
 	if existing, ok := columns[name]; ok {
 		f = existing.merge(f)
@@ -184,16 +194,19 @@ func mergeColumnType(columns map[string]*feature, name string, f *feature) {
 // or object must be declared as Json instead: declaring a string itself as Json would turn "17" into 17. isJSONL is set
 // for JSON Lines, whose reader changes dates. inToolCall is set within a tool's call or schema, where 3 must not become
 // 3.0.
+//
+// For example, the values {"a": "17"} and {"a": 1} give a struct whose field a is stringOrJSON. That field returns nil,
+// so the struct returns Json, which keeps both objects as they are.
 func (f *feature) losslessType(isJSONL, inToolCall bool) *feature {
 	out := *f
 	switch {
 	case f.Type == stringOrJSON, // no single type holds both the strings and the other values
-		f.Type == "string" && f.Dates && isJSONL, // the reader would turn some strings into timestamps
-		f.Whole && inToolCall:                    // float64 would turn 3 into 3.0
+		f.Type == "string" && f.HasDateStrings && isJSONL, // the reader would turn some strings into timestamps
+		f.HasIntegers && inToolCall:                       // float64 would turn 3 into 3.0
 		return nil
 	case f.Type == "list":
 		out.Item = f.Item.losslessType(isJSONL, inToolCall)
-		if out.Item == nil || (f.Nulls && isJSONL) {
+		if out.Item == nil || (f.HasNullItems && isJSONL) {
 			return &feature{Type: anyJSON}
 		}
 	case f.Type == "struct":
@@ -290,7 +303,19 @@ func writeFeatures(out *strings.Builder, columns []column, indent string) {
 	}
 }
 
-// write writes the type as YAML. key is "dtype" for a column or field, and "list" for the item of a list.
+// write writes the type as YAML. key is "dtype" for a column or field, and "list" for the item of a list. These
+// columns are a string, a list of lists, and a struct:
+//
+//	features:
+//	- name: "caption"
+//	  dtype: "string"
+//	- name: "boxes"
+//	  list:
+//	    list: "int64"
+//	- name: "size"
+//	  struct:
+//	  - name: "width"
+//	    dtype: "int64"
 func (f *feature) write(out *strings.Builder, indent, key string) {
 	switch f.Type {
 	case "class":

@@ -20,12 +20,15 @@ import (
 )
 
 // FolderFormats are the layouts of a [Folder].
-var FolderFormats = []string{"imagefolder", "yolo", "coco", "jsonl"}
+var FolderFormats = []string{imageFolder, "yolo", "coco", "jsonl"}
+
+// imageFolder is the format with a folder of images for each class. It has no format writer and no index.
+const imageFolder = "imagefolder"
 
 // Names within a [Folder].
 const (
 	validationDir = "val"
-	trainingLines = "train.jsonl"
+	indexFile     = "train.jsonl"
 )
 
 // Folder holds the current version of a campaign's dataset as plain files, for a training script. Unlike an [Export],
@@ -37,14 +40,14 @@ type Folder struct {
 	// Validation, if set, is the absolute path of the user's own data, to which the link val leads.
 	Validation string
 
-	// samples has the samples in the folder, by key.
+	// samples has the samples in the folder, by key. It is nil before the first Update or Remove.
 	samples map[string]folderSample
 }
 
 // folderSample is a sample that has been written.
 type folderSample struct {
 	digest loop.Digest
-	// line is the sample's line in the index (trainingLines): its JSON object for jsonl, its [imageRecord] for coco and
+	// line is the sample's line in the index (indexFile): its JSON object for jsonl, its [imageRecord] for coco and
 	// yolo, and empty for imagefolder.
 	line []byte
 }
@@ -88,8 +91,8 @@ func (f *Folder) Update(ctx context.Context, client *api.Client, dataset string,
 		return err
 	}
 
-	// The format writers take an Export, so make one with only the fields that they use. imagefolder is not in formats,
-	// so it gets the zero format, whose begin is nil.
+	// The format writers take an Export. They use its client, header, progress and format, and its target's two
+	// directories and dataset name; writeIndex adds the shards and validation. imageFolder gets the zero format.
 	e := &Export{client: client, header: header, progress: progress, options: Options{Format: f.Format}}
 	e.target = &target{dir: f.Dir, metadataDir: f.Dir + aboutSuffix, format: formats[f.Format]}
 	e.target.head.Dataset = header.Dataset
@@ -146,11 +149,11 @@ func (f *Folder) removeOtherFiles() error {
 
 // download fetches samples and writes their files.
 func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error {
-	// A writer's output for one sample is that sample's line in the index. The format imagefolder has no writer.
+	// A writer's output for one sample is that sample's line in the index.
 	var line bytes.Buffer
 	var writer shardWriter
-	if begin := e.target.format.begin; begin != nil {
-		writer = begin(&line, e)
+	if f.Format != imageFolder {
+		writer = e.target.format.begin(&line, e)
 	}
 
 	digests := lists.Map(rows, func(row api.Row) loop.Digest { return row.Digest })
@@ -162,7 +165,7 @@ func (f *Folder) download(ctx context.Context, e *Export, rows []api.Row) error 
 		rows = rows[1:]
 
 		line.Reset()
-		if writer == nil {
+		if f.Format == imageFolder {
 			err = f.writeByClass(row, sample.Members)
 		} else {
 			err = writer.write([]entry{{row: row, sample: &sample}}, nil)
@@ -206,7 +209,7 @@ func (f *Folder) writeByClass(row *api.Row, members []loop.Member) error {
 
 // writeIndex writes the files that list all samples, shuffled as in an export.
 func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error {
-	if e.target.format.begin == nil { // imagefolder has no index
+	if f.Format == imageFolder {
 		return nil
 	}
 
@@ -214,12 +217,12 @@ func (f *Folder) writeIndex(ctx context.Context, e *Export, keys []string) error
 	for _, i := range shuffled(int64(len(keys)), 0, nil) { // with the seed 0, and no rows that must come first
 		lines = append(lines, f.samples[keys[i]].line...)
 	}
-	if err := writeAtomic(e.target.path(trainingLines), lines); err != nil || e.target.format.finish == nil {
+	if err := writeAtomic(e.target.shardPath(indexFile), lines); err != nil || !e.target.hasFilePerSample() {
 		return err
 	}
 
 	// coco and yolo derive their annotation files from the lines, which serve as the only shard.
-	e.target.shards = []Shard{{File: trainingLines, Samples: int64(len(keys))}}
+	e.target.shards = []Shard{{File: indexFile, Samples: int64(len(keys))}}
 	e.validation = validationDir
 	return e.target.format.finish(ctx, e)
 }

@@ -170,7 +170,7 @@ func (t *target) imagesIntact(shard Shard) (bool, error) {
 func (t *target) imageRecords(shards ...Shard) iter.Seq2[imageRecord, error] {
 	return func(yield func(imageRecord, error) bool) {
 		for _, shard := range shards {
-			file, err := os.Open(t.path(shard.File))
+			file, err := os.Open(t.shardPath(shard.File))
 			if err != nil {
 				yield(imageRecord{}, err)
 				return

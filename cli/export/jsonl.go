@@ -11,6 +11,7 @@ import (
 
 	"hone/api"
 	"hone/internal/chat"
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -49,7 +50,7 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 		}
 
 		for key, value := range values {
-			if repaired := withoutLoneSurrogates(value); repaired != nil {
+			if repaired := withoutLoneSurrogates(value); repaired != nil { // nil if there are none
 				values[key] = repaired
 				w.e.noteSurrogate(item.row.Key, key, "It is written as U+FFFD, because JSON readers reject it")
 			}
@@ -73,17 +74,16 @@ func (w *jsonLines) write(group []entry, _ []string) error {
 
 func (w *jsonLines) end() (Shard, error) { return Shard{Features: w.features}, nil }
 
-// lineOf returns the keys and values for a sample's members. A member's key is its name without the extension, or its
-// whole name if that is taken. A conversation goes under "messages", unless its name has another meaning to trainers.
+// lineOf returns the keys and values for a sample's members. Each member takes the first of its keyChoices whose keys
+// are all free.
 func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 	values := map[string]json.RawMessage{metadataKey: nil} // reserves the key until the end
 
-	// Members named after one of trainerKeys go first, so that no other member takes their key. The sort is descending,
-	// and Index is -1 for the others. A member's whole name, such as prompt.txt, is in its field Ext.
+	// Members named after one of trainerKeys go first, so that no other member takes their key. The others have the
+	// rank -1. Despite its name, the field Ext holds a member's whole name, such as prompt.txt.
+	trainerRank := func(m loop.Member) int { return slices.Index(trainerKeys, lineKey(m.Ext)) }
 	members = slices.Clone(members)
-	slices.SortStableFunc(members, func(a, b loop.Member) int {
-		return slices.Index(trainerKeys, lineKey(b.Ext)) - slices.Index(trainerKeys, lineKey(a.Ext))
-	})
+	slices.SortStableFunc(members, func(a, b loop.Member) int { return trainerRank(b) - trainerRank(a) })
 
 	for _, m := range members {
 		value, err := valueOf(m)
@@ -91,25 +91,10 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 			return nil, err
 		}
 
-		// Use the first of these whose keys are free: a conversation's own keys (or "messages", if it is a bare list),
-		// the member's name without its extension, its whole name.
-		key := lineKey(m.Ext)
-		entries := map[string]json.RawMessage{}
-		if extensionOf(m.Ext) == "json" && chat.Parse(value) != nil {
-			// A conversation is an object, whose keys Unmarshal puts into entries, or a list, for which it fails.
-			isBareList := json.Unmarshal(value, &entries) != nil
-			if isBareList && !slices.Contains(trainerKeys, key) {
-				entries = map[string]json.RawMessage{messagesKey: value}
-			}
-		}
-
-		if len(entries) == 0 || anyKeyIn(entries, values) {
-			entries = map[string]json.RawMessage{key: value}
-		}
-		if anyKeyIn(entries, values) {
-			entries = map[string]json.RawMessage{strings.ReplaceAll(m.Ext, ".", "_"): value}
-		}
-		if anyKeyIn(entries, values) {
+		entries, found := lists.First(keyChoices(m.Ext, value), func(entries map[string]json.RawMessage) bool {
+			return len(entries) > 0 && !anyKeyIn(entries, values)
+		})
+		if !found {
 			return nil, fmt.Errorf("no unused key for member %s: %w", m.Ext, errNameClash)
 		}
 		maps.Copy(values, entries)
@@ -117,6 +102,26 @@ func lineOf(members []loop.Member) (map[string]json.RawMessage, error) {
 
 	delete(values, metadataKey)
 	return values, nil
+}
+
+// keyChoices returns the ways to put a member into a line, best first. Only a conversation has a first choice; for
+// other members it is empty.
+//
+//	member                                         1st            2nd     3rd
+//	chat.json, a conversation that is an object    its own keys   chat    chat_json
+//	chat.json, a conversation that is a list       messages       chat    chat_json
+//	prompt.json, likewise, but one of trainerKeys                 prompt  prompt_json
+//	note.txt                                                      note    note_txt
+func keyChoices(member string, value json.RawMessage) []map[string]json.RawMessage {
+	key := lineKey(member)
+	var conversation map[string]json.RawMessage
+	if extensionOf(member) == "json" && chat.Parse(value) != nil {
+		err := json.Unmarshal(value, &conversation) // takes an object's own keys, and fails for a list
+		if err != nil && !slices.Contains(trainerKeys, key) {
+			conversation = map[string]json.RawMessage{messagesKey: value}
+		}
+	}
+	return []map[string]json.RawMessage{conversation, {key: value}, {strings.ReplaceAll(member, ".", "_"): value}}
 }
 
 func anyKeyIn(a, b map[string]json.RawMessage) bool {
@@ -128,7 +133,8 @@ func anyKeyIn(a, b map[string]json.RawMessage) bool {
 	return false
 }
 
-// lineKey returns a member's name without its extension. An imported file has only an extension.
+// lineKey returns a member's name without its extension. An imported file has only an extension, such as txt, which
+// gets the key text.
 func lineKey(member string) string {
 	if member == "txt" {
 		return "text"
@@ -138,10 +144,11 @@ func lineKey(member string) string {
 
 // valueOf returns a JSON member as it is, and other text as a string.
 func valueOf(m loop.Member) (json.RawMessage, error) {
+	isJSON := extensionOf(m.Ext) == "json"
 	switch {
-	case extensionOf(m.Ext) == "json" && bytes.HasPrefix(m.Bytes, []byte("\ufeff")): // a byte order mark
+	case isJSON && bytes.HasPrefix(m.Bytes, []byte("\ufeff")): // a byte order mark
 		return valueOf(loop.Member{Ext: m.Ext, Bytes: m.Bytes[3:]})
-	case !isValidText(m) && extensionOf(m.Ext) == "json":
+	case !isValidText(m) && isJSON:
 		return nil, &loop.Error{
 			Problem: m.Ext + " is not valid JSON",
 			Remedy:  "--format parquet or webdataset keeps its bytes",
@@ -151,7 +158,7 @@ func valueOf(m loop.Member) (json.RawMessage, error) {
 			Problem: m.Ext + " is not UTF-8 text, and --format jsonl holds only text",
 			Remedy:  "use --format parquet or webdataset",
 		}
-	case extensionOf(m.Ext) == "json":
+	case isJSON:
 		return m.Bytes, nil
 	}
 

@@ -21,7 +21,7 @@ func TestOlderExports(t *testing.T) {
 		}
 
 		// It had everything in one directory, no order, and seeds without a sign.
-		older := strings.NewReplacer(headFormat, olderFormat, `  "order": "shuffled",`+"\n", "", `  "order_seed": 0,`+"\n", "", `"seed": 7`, `"seed": 18446744073709551609`)
+		older := strings.NewReplacer(currentLayout, legacyLayout, `  "order": "shuffled",`+"\n", "", `  "order_seed": 0,`+"\n", "", `"seed": 7`, `"seed": 18446744073709551609`)
 		description := files(t, o.Dir)[descriptionFile]
 		if err := errors.Join(os.RemoveAll(o.Dir+aboutSuffix), os.WriteFile(filepath.Join(o.Dir, descriptionFile), []byte(older.Replace(description)), 0o666)); err != nil {
 			t.Fatal(err)

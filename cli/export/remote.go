@@ -105,7 +105,7 @@ func (t *target) commitShard(ctx context.Context, s Shard) error {
 	if t.remote == nil {
 		return t.add(s)
 	}
-	path := t.path(s.File)
+	path := t.shardPath(s.File)
 	if err := t.remote.Put(ctx, t.remoteName(path), path, s.SHA256); err != nil {
 		return err
 	}
@@ -115,9 +115,9 @@ func (t *target) commitShard(ctx context.Context, s Shard) error {
 // digest returns the current digest of a shard's file.
 func (t *target) digest(ctx context.Context, s Shard) (loop.Digest, error) {
 	if t.remote == nil {
-		return hashFile(t.path(s.File))
+		return hashFile(t.shardPath(s.File))
 	}
-	return t.remote.Digest(ctx, t.remoteName(t.path(s.File)))
+	return t.remote.Digest(ctx, t.remoteName(t.shardPath(s.File)))
 }
 
 // publish uploads the metadata files, and then removes the remote journal. The description goes last, because it marks

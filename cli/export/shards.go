@@ -138,7 +138,7 @@ func (w *sharder) begin(set ShardSet) (err error) {
 	w.samples = 0
 	w.shardMembers = nil
 	w.lateMember = false
-	w.file, err = createPartial(filepath.Split(w.e.target.path(w.e.target.shardName(w.number, set))))
+	w.file, err = createPartial(filepath.Split(w.e.target.shardPath(w.e.target.shardName(w.number, set))))
 	if err == nil {
 		w.buffer = bufio.NewWriterSize(w.file, writeBuffer)
 		w.writer = w.e.target.format.begin(w.buffer, w.e)

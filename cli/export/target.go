@@ -31,6 +31,14 @@ const (
 
 // target is an export's destination directory. A journal lists the completed shards, so that a killed export can resume
 // after them.
+//
+//	state       on disk                         done   legacy  a further run
+//	unfinished  journalFile                     false  nil     resumes; markComplete ends it
+//	complete    descriptionFile                 true   nil     verifies; reopen makes it unfinished, for a repair
+//	legacy      descriptionFile (legacyLayout)  true   set     only verifies
+//
+// Two things are independent of the state: whether the export is remote, and where its metadata is. That is DIR.about,
+// unless an earlier release put it beside the shards.
 type target struct {
 	dir string
 	// displayName is the destination as messages show it.
@@ -38,16 +46,13 @@ type target struct {
 	// remote is nil for a local export. A remote export works in the temporary directory scratch, which close removes.
 	remote  Remote
 	scratch string
-	// metadataDir is the directory of the metadata files. For older exports it equals dir.
+	// metadataDir is the directory of the metadata files.
 	metadataDir string
-	// head identifies the export: its dataset version and layout options. Its field Hone is the version of the layout:
-	// headFormat, or olderFormat in an export by an earlier release.
-	head   Head
-	format format // formats[head.Format]
-	shards []Shard
-	// done is set if the description exists; it then lists the shards.
-	done bool
-	// legacy describes a complete export in olderFormat, which is verified but not repaired.
+	// head identifies the export: its dataset version and layout options.
+	head    Head
+	format  format // formats[head.Format]
+	shards  []Shard
+	done    bool
 	legacy  *Description
 	lock    *os.File
 	journal *os.File
@@ -75,7 +80,7 @@ func openTarget(dir string, head Head) (*target, error) {
 		format:      formats[head.Format],
 	}
 	if exists(filepath.Join(dir, descriptionFile)) || exists(filepath.Join(dir, journalFile)) {
-		t.metadataDir = dir // an older export keeps its metadata beside the shards
+		t.metadataDir = dir // an earlier release put the metadata beside the shards
 	}
 
 	// Check first, so that not even a lock file is created for an unrelated directory.
@@ -145,17 +150,17 @@ func (t *target) rejectForeignDir() error {
 // only list those files.
 func (t *target) hasFilePerSample() bool { return t.format.finish != nil }
 
-// path returns a shard's path. Shards that only list files are stored in the metadata directory.
-func (t *target) path(name string) string {
+// shardPath returns a shard's path. Shards that only list files are stored in the metadata directory.
+func (t *target) shardPath(name string) string {
 	if t.hasFilePerSample() {
 		return t.metadataPath(name)
 	}
 	return filepath.Join(t.dir, name)
 }
 
-// absolute is like path, but returns a path that can be made relative to metadataDir. dir is as the user gave it,
-// whereas metadataDir is normally its absolute path followed by aboutSuffix.
-func (t *target) absolute(name string) string {
+// absoluteShardPath is like shardPath, but returns a path that can be made relative to metadataDir. dir is as the user
+// gave it (out), so it is derived from metadataDir (/home/a/out.about) instead.
+func (t *target) absoluteShardPath(name string) string {
 	if t.hasFilePerSample() {
 		return t.metadataPath(name)
 	}
@@ -189,7 +194,7 @@ func (t *target) checkHead(existing Head) error {
 		return loop.Conflict("--to",
 			"%s may hold samples of %s that were erased since; delete it and %s, and export again",
 			t.displayName, existing.Dataset, t.metadataDir)
-	case existing.Hone == olderFormat:
+	case existing.LayoutVersion == legacyLayout:
 		return loop.Conflict("--to",
 			"%s holds an unfinished export by an older hone with a different shard layout; remove it, or choose another directory",
 			t.displayName)
@@ -213,7 +218,7 @@ func (t *target) readDescription() error {
 
 	var existing Description
 	err = json.Unmarshal(text, &existing)
-	isKnownFormat := existing.Hone == headFormat || existing.Hone == olderFormat
+	isKnownFormat := existing.LayoutVersion == currentLayout || existing.LayoutVersion == legacyLayout
 	if err != nil || !isKnownFormat {
 		return loop.Conflict("--to", "%s in %s was not written by hone export; choose another directory",
 			descriptionFile, t.displayName)
@@ -222,9 +227,9 @@ func (t *target) readDescription() error {
 	t.done = true
 	t.shards = existing.Shards
 
-	// An export in olderFormat is accepted whatever its shard layout, if it has the same samples in the same format.
+	// An export in legacyLayout is accepted whatever its shard layout, if it has the same samples in the same format.
 	sameSamples := existing.Dataset == t.head.Dataset && existing.Manifest == t.head.Manifest && t.head.Erased == 0
-	if existing.Hone == olderFormat && sameSamples && existing.Format == t.head.Format {
+	if existing.LayoutVersion == legacyLayout && sameSamples && existing.Format == t.head.Format {
 		existing.Dir = t.displayName
 		existing.MetadataDir = t.metadataDir
 		t.legacy = &existing
@@ -392,8 +397,8 @@ func (t *target) reopen(ctx context.Context) (err error) {
 	return errors.Join(os.Remove(t.metadataPath(descriptionFile)), fsync.Dir(t.metadataDir))
 }
 
-// finish writes the description, which marks the export as complete, and removes the journal.
-func (t *target) finish(d *Description) error {
+// markComplete writes the description, which marks the export as complete, and removes the journal.
+func (t *target) markComplete(d *Description) error {
 	text, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 // Reading any journal gives an error or shards in order, and records appended after them are read back.
 func FuzzJournal(f *testing.F) {
-	head := Head{Hone: headFormat, Dataset: "d@1", Format: "webdataset", ShardSamples: 1, ShardBytes: 1 << 20}
+	head := Head{LayoutVersion: currentLayout, Dataset: "d@1", Format: "webdataset", ShardSamples: 1, ShardBytes: 1 << 20}
 	line, _ := json.Marshal(head)
 	shard, _ := json.Marshal(Shard{File: "d-000000.tar", Bytes: 3, Samples: 1})
 	f.Add(append(append(line, '\n'), append(shard, '\n')...))

@@ -37,7 +37,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 	var points []string
 	for _, class := range index.classes {
 		for _, name := range class.Keypoints {
-			if index.keypoints && !slices.Contains(points, name) {
+			if index.anyKeypoints && !slices.Contains(points, name) {
 				points = append(points, name)
 			}
 		}
@@ -71,7 +71,7 @@ func finishYOLO(ctx context.Context, e *Export) error {
 func (c *classIndex) warnUnsupportedByYOLO(p Progress) {
 	// segmented counts the objects with a mask or polygons. polygons is set if the export writes polygons instead of
 	// boxes, which requires every object to have exactly one.
-	if c.segmented > 0 && !c.polygons {
+	if c.segmented > 0 && !c.allSinglePolygons {
 		p.note("The masks of %d objects are written as boxes: YOLO holds one polygon for each object, or none. --format coco keeps them.",
 			c.segmented)
 	}
@@ -118,7 +118,7 @@ func (c *classIndex) dataYAML(dataset, validation string, points []string) []byt
 func (c *classIndex) yoloCoordinates(o *annotation.Object, points []string, width, height float64) string {
 	var line strings.Builder
 	clip := func(x, size float64) float64 { return min(max(x, 0), size) / size }
-	if c.polygons {
+	if c.allSinglePolygons {
 		for i, x := range o.Polygons()[0] {
 			size := width
 			if i%2 == 1 { // the coordinates alternate between x and y
