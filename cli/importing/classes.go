@@ -102,10 +102,10 @@ func (i *Import) registerClasses(ctx context.Context) (notes []string) {
 		}
 	}
 
-	// An export numbers a class by its position among all classes of the space, starting at firstClassID.
+	// An export numbers a class by its position among all classes of the space, starting at classNumberBase.
 	for k, class := range s.classes {
 		position := slices.IndexFunc(all, func(c loop.ObjectClass) bool { return c.Name == class.Name })
-		number := strconv.Itoa(s.firstClassID + position)
+		number := strconv.Itoa(s.classNumberBase + position)
 		if number != s.classIDs[k] {
 			return []string{
 				fmt.Sprintf("Exports number classes consecutively and consistently across the space: %s, which is %s here, will be %s.",

@@ -29,8 +29,6 @@ func (s *Source) Count() (n int64, err error) {
 // Examples reads the examples whose name keep accepts, without uploading them. It ends at the first error.
 func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.Seq2[Example, error] {
 	return func(yield func(Example, error) bool) {
-		// This Import never runs. It only converts factor values in the same way as a real import.
-		importer := &Import{Space: space, factors: make([]Factor, len(space.Factors))}
 		for example, err := range s.examples {
 			if err != nil {
 				yield(Example{}, err)
@@ -40,7 +38,8 @@ func (s *Source) Examples(space *loop.Space, keep func(name string) bool) iter.S
 				continue
 			}
 
-			scenario, fieldErrs := api.ReadScenario(space, importer.scenario(example, false))
+			values, _ := example.scenario(space)
+			scenario, fieldErrs := api.ReadScenario(space, values)
 			members, err := s.members(example)
 			if err == nil && len(fieldErrs) > 0 {
 				err = fieldErrs[0]

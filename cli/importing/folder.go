@@ -41,7 +41,7 @@ func (s *Source) openFolder(space *loop.Space, o Options) error {
 	}
 
 	if o.Path != "" || o.ID != "" {
-		return misfitf("--path and --id apply to a table, and %s is a folder without %s",
+		return optionErrorf("--path and --id apply to a table, and %s is a folder without %s",
 			s.name, strings.Join(folder.Metadata, " or "))
 	}
 
@@ -169,7 +169,7 @@ func (s *Source) openCOCO(f *os.File, relativePath string, space *loop.Space, o 
 	s.Notes = append(s.Notes, coco.Notes...)
 	s.classes = coco.Classes
 	s.classIDs = coco.IDs
-	s.firstClassID = 1 // COCO numbers its categories from 1
+	s.classNumberBase = 1 // COCO numbers its categories from 1
 	files, err := folder.Index(s.root.FS())
 	if err != nil {
 		return err

@@ -65,11 +65,13 @@ type Import struct {
 	source  *Source
 
 	latestSamples int64 // samples in the dataset's latest version; 0 if there is none
-	samples       int64
-	bytes         int64 // total size of the files
-	factors       []Factor
-	errs          []error
-	omittedErrs   int // errors beyond maxErrors, which are only counted
+
+	// The results of validate.
+	samples     int64
+	bytes       int64 // total size of the files
+	factors     []Factor
+	errs        []error
+	omittedErrs int // errors beyond maxErrors, which are only counted
 
 	// The unit being assembled. first is the index of its first example, and count the number of examples in it. bundle
 	// holds their members, and rows a JSON line for each.
@@ -134,14 +136,14 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 		return nil, err
 	}
 
-	// The latest version may contain exactly these samples, so first try without uploading. If it does not, the server
-	// reports missing units, and the next attempt uploads them.
-	skipUpload := i.latestSamples == i.samples
+	// If the latest version has as many samples, it may have exactly these. The first attempt then only lists the units,
+	// without uploading them. If the server lacks some, the second attempt is the first upload, and so not a retry.
+	listOnly := i.latestSamples == i.samples
 	for attempt := 1; ; attempt++ {
-		if err := i.send(ctx, skipUpload, progress.Read); err != nil {
+		if err := i.send(ctx, listOnly, progress.Read); err != nil {
 			return nil, err
 		}
-		if !skipUpload {
+		if !listOnly {
 			progress.Packing(i.samples)
 		}
 
@@ -160,10 +162,10 @@ func (i *Import) Run(ctx context.Context, source *Source, progress Progress) (*R
 		if !isMissingUnits(err) || attempt == maxAttempts {
 			return nil, err
 		}
-		if !skipUpload {
+		if !listOnly {
 			progress.Retrying(err)
 		}
-		skipUpload = false
+		listOnly = false
 	}
 }
 
@@ -214,9 +216,9 @@ func (i *Import) validate(ctx context.Context) error {
 
 		size := i.validateExampleFiles(example)
 
-		// This pass tallies the factor values. The upload, which may be repeated, does not.
-
-		if _, fieldErrs := api.ReadScenario(i.Space, i.scenario(example, true)); len(fieldErrs) > 0 {
+		scenario, unlisted := example.scenario(i.Space)
+		i.tally(scenario, unlisted)
+		if _, fieldErrs := api.ReadScenario(i.Space, scenario); len(fieldErrs) > 0 {
 			i.addError(&loop.Error{
 				Field:   example.location + ", column " + fieldErrs[0].Field,
 				Problem: fieldErrs[0].Problem,
@@ -270,13 +272,21 @@ func (i *Import) validateExampleFiles(example *labelledExample) (size int64) {
 	return size
 }
 
-// scenario returns the example's factor values that the space accepts. If tally is set, it also updates the per-factor
-// counts.
-func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
-	scenario := make(map[string]any, len(i.Space.Factors))
-	for f := range i.Space.Factors {
-		factor := &i.Space.Factors[f]
-		value := example.factor(factor)
+// scenario returns the example's factor values that the space accepts, and a description of those that match no level.
+// Both are by the factor's name.
+//
+//	value                             scenario    unlisted
+//	a level, in any spelling          the level
+//	a number within a bin             the number
+//	a number outside the bins         the number  "above 30 (kept without a bin)"
+//	none, or the word "unknown"
+//	anything else                                 the value
+func (x *labelledExample) scenario(space *loop.Space) (scenario map[string]any, unlisted map[string]string) {
+	scenario = map[string]any{}
+	unlisted = map[string]string{}
+	for f := range space.Factors {
+		factor := &space.Factors[f]
+		value := x.factor(factor)
 		if value == nil {
 			continue
 		}
@@ -293,33 +303,39 @@ func (i *Import) scenario(example *labelledExample, tally bool) map[string]any {
 			}
 		}
 
-		// A number outside the factor's range is kept in the scenario, but tallied as unlisted under a description,
-		// such as "above 30".
 		number, err := strconv.ParseFloat(fmt.Sprint(value), 64)
-		if !isLevel && err == nil && factor.Beyond(number) != "" {
-			scenario[factor.Name] = number
-			value = factor.Beyond(number) + " (kept without a bin)"
-		}
-
-		counts := &i.factors[f]
 		switch {
-		case isLevel && code != loop.Unknown:
-			scenario[factor.Name] = value
-			if tally {
-				counts.Known++
+		case isLevel:
+			if code != loop.Unknown {
+				scenario[factor.Name] = value
 			}
-		case !isLevel && tally:
-			if text := fmt.Sprint(value); len(counts.Unlisted) < maxUnlisted || counts.Unlisted[text] > 0 {
-				counts.Unlisted[text]++
-			}
+		case err == nil && factor.Beyond(number) != "":
+			scenario[factor.Name] = number
+			unlisted[factor.Name] = factor.Beyond(number) + " (kept without a bin)"
+		default:
+			unlisted[factor.Name] = fmt.Sprint(value)
 		}
 	}
 
-	return scenario
+	return scenario, unlisted
 }
 
-// send stages all examples, unit by unit. If skipUpload is set, it only computes the list of units.
-func (i *Import) send(ctx context.Context, skipUpload bool, progress func(samples, total int64)) error {
+// tally adds the results of scenario for one example to the counts of each factor.
+func (i *Import) tally(scenario map[string]any, unlisted map[string]string) {
+	for f := range i.factors {
+		counts := &i.factors[f]
+		if text, isUnlisted := unlisted[counts.Name]; isUnlisted {
+			if len(counts.Unlisted) < maxUnlisted || counts.Unlisted[text] > 0 {
+				counts.Unlisted[text]++
+			}
+		} else if scenario[counts.Name] != nil {
+			counts.Known++
+		}
+	}
+}
+
+// send stages all examples, unit by unit. If listOnly is set, it only computes the list of units.
+func (i *Import) send(ctx context.Context, listOnly bool, progress func(samples, total int64)) error {
 	i.first = 0
 	i.count = 0
 	i.request.Units = nil
@@ -330,7 +346,7 @@ func (i *Import) send(ctx context.Context, skipUpload bool, progress func(sample
 			err = i.add(example)
 		}
 		if err == nil && (i.count == loop.MaxUnit || len(i.bundle) >= unitBytes) {
-			err = i.flush(ctx, skipUpload)
+			err = i.flush(ctx, listOnly)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -341,7 +357,7 @@ func (i *Import) send(ctx context.Context, skipUpload bool, progress func(sample
 		progress(int64(i.first)+int64(i.count), i.samples)
 	}
 
-	return i.flush(ctx, skipUpload)
+	return i.flush(ctx, listOnly)
 }
 
 // add appends an example to the current unit.
@@ -361,22 +377,23 @@ func (i *Import) add(example *labelledExample) error {
 	}
 
 	i.count++
+	scenario, _ := example.scenario(i.Space)
 	return json.NewEncoder(&i.rows).Encode(api.ImportRow{
 		Example:  example.id,
-		Scenario: i.scenario(example, false),
+		Scenario: scenario,
 		Digest:   digest,
 		Bytes:    int64(len(i.bundle) - before),
 	})
 }
 
-// flush completes the current unit, if it is not empty, and stages it unless skipUpload is set.
-func (i *Import) flush(ctx context.Context, skipUpload bool) error {
+// flush completes the current unit, if it is not empty, and stages it unless listOnly is set.
+func (i *Import) flush(ctx context.Context, listOnly bool) error {
 	if i.count == 0 {
 		return nil
 	}
 
 	unit := api.ImportedUnit(i.name, i.domain, i.first, i.count)
-	if !skipUpload {
+	if !listOnly {
 		if err := i.stage(ctx, unit, loop.Bundle, i.bundle); err != nil {
 			return err
 		}

@@ -92,7 +92,7 @@ func surveyed(t *testing.T, layout map[string]string, name string, options Optio
 			line += fmt.Sprintf(" %s=%s", m.Ext, m.Bytes)
 		}
 
-		scenario := i.scenario(x, false)
+		scenario, _ := x.scenario(i.Space)
 		for _, f := range slices.Sorted(maps.Keys(scenario)) {
 			line += fmt.Sprintf(" %s:%v", f, scenario[f])
 		}

@@ -76,7 +76,7 @@ type Options struct {
 	// Ignore lists the columns to skip.
 	Ignore []string
 	// Members lists the file name parts that identify a member of an example, such as seg in x.seg.png. If it is nil,
-	// package folder infers them.
+	// package folder infers them; if it is empty but not nil, there are none.
 	Members []string
 	// Rename renames members, for example png to image.png.
 	Rename map[string]string
@@ -109,8 +109,10 @@ func renameMembers(
 	}
 }
 
-// misfitf returns an [OptionError].
-func misfitf(format string, args ...any) error { return &OptionError{fmt.Sprintf(format, args...)} }
+// optionErrorf returns an [OptionError].
+func optionErrorf(format string, args ...any) error {
+	return &OptionError{fmt.Sprintf(format, args...)}
+}
 
 // Source is a folder or table of labelled data.
 type Source struct {
@@ -122,15 +124,14 @@ type Source struct {
 	examples iter.Seq2[*labelledExample, error]
 	// LeftOut lists the folder's files that belong to no example. Notes tell the user about guesses that may be wrong.
 	LeftOut, Notes []string
-	// nameParts collects the parts before the file type in a table's file names, such as seg in x.seg.png. It holds at
-	// most two, which is enough to know that they differ.
-	nameParts map[string]bool
-	// classes are the classes that COCO or YOLO labels declare, and classIDs their IDs in the source. firstClassID is
-	// the ID of the first class in exports of that format.
-	classes      []loop.ObjectClass
-	classIDs     []string
-	firstClassID int
-	tempDir      string // temporary directory for a table's rows; "" for other sources
+	// keepsNamePart is set if all files of a table have the same part before their type, such as seg in x.seg.png.
+	keepsNamePart bool
+	// classes are the classes that COCO or YOLO labels declare, and classIDs their IDs in the source. classNumberBase is
+	// the number from which that format counts its classes: 1 for COCO, 0 for YOLO.
+	classes         []loop.ObjectClass
+	classIDs        []string
+	classNumberBase int
+	tempDir         string // temporary directory for a table's rows; "" for other sources
 }
 
 // Close releases the root and removes temporary files.
@@ -160,7 +161,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 		isDir = info.IsDir()
 	}
 
-	s := &Source{name: name, nameParts: map[string]bool{}}
+	s := &Source{name: name}
 	defer func() {
 		if err != nil {
 			s.Close()
@@ -176,7 +177,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 			}
 		}
 		if o.Root != "" {
-			return nil, misfitf("--root applies to a table, and %s is a folder without %s",
+			return nil, optionErrorf("--root applies to a table, and %s is a folder without %s",
 				name, strings.Join(folder.Metadata, " or "))
 		}
 		root = name
@@ -196,7 +197,7 @@ func Open(ctx context.Context, name string, space *loop.Space, o Options) (_ *So
 	case isDir:
 		err = s.openFolder(space, o)
 	case o.Members != nil:
-		err = misfitf("--members applies to a folder, and %s is a table", name)
+		err = optionErrorf("--members applies to a folder, and %s is a table", name)
 	case coco != nil:
 		err = s.openCOCO(coco, s.relativeToRoot(name), space, o)
 	default:
@@ -291,18 +292,12 @@ func (s *Source) read(name string) ([]byte, error) {
 }
 
 // memberFile assigns a member name to a table's file. All files of a column get the same kind of name: seg.png if all
-// of them end in .seg.png, and otherwise png. It records the name in s.nameParts, so the result is final only after
-// openRecords has scanned the column.
+// of them end in .seg.png, and otherwise png.
 func (s *Source) memberFile(name string) folder.File {
-	// For x.seg.png, Extension is "seg.png", Type is "png", and part is "seg.".
-	f := folder.File{Path: name, Ext: folder.Extension(name)}
-	if part := strings.TrimSuffix(f.Ext, folder.Type(name)); len(s.nameParts) < 2 {
-		s.nameParts[part] = true
+	if s.keepsNamePart {
+		return folder.File{Path: name, Ext: folder.Extension(name)}
 	}
-	if len(s.nameParts) > 1 {
-		f.Ext = folder.Type(name)
-	}
-	return f
+	return folder.File{Path: name, Ext: folder.Type(name)}
 }
 
 // members reads the files of an example.

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"hone/cli/importing/folder"
 	"hone/internal/humanize"
@@ -64,11 +65,30 @@ type record struct {
 	location string
 }
 
+// allShareNamePart reports whether all files in a column have the same part before their type. a.seg.png and b.seg.jpg
+// do; a.seg.png and b.png do not, nor do a.png and b.png, which have none.
+func allShareNamePart(records iter.Seq2[record, error], column string) bool {
+	shared := ""
+	for r, err := range records {
+		file, _ := r.values[column].(string)
+		if err != nil || file == "" {
+			continue
+		}
+		part := strings.TrimSuffix(folder.Extension(file), folder.Type(file))
+		if part == "" || (shared != "" && part != shared) {
+			return false
+		}
+		shared = part
+	}
+	return true
+}
+
 // openRecords picks the ID and path columns, stores them in o, and sets s.examples to yield one example per record. A
 // column that the user did not name with --path or --id is looked up by its conventional names, among the columns that
 // are neither factors nor ignored. records must support repeated iteration.
 func (s *Source) openRecords(columns []string, records iter.Seq2[record, error], space *loop.Space, o *Options) error {
-	// The first record serves as a sample of the table's values. It stays zero if the table is empty.
+	// The first record serves as a sample of the table's values. It stays zero if the table is empty. An error
+	// is ignored here, because s.examples yields it again.
 	var first record
 	for first = range records {
 		break
@@ -118,15 +138,7 @@ func (s *Source) openRecords(columns []string, records iter.Seq2[record, error],
 			"No column names a file or an example, so examples are named by their row: row-1, row-2, ... To use a column: --path or --id")
 	}
 
-	// A name part such as seg in x.seg.png becomes part of the member's name only if all files share it. memberFile
-	// remembers the parts that it has seen, so show it the files before the first example is made. Once a file gets the
-	// plain member name, such as png, all will, and the scan stops.
-	for r, err := range records {
-		file, _ := r.values[o.Path].(string)
-		if o.Path == "" || (err == nil && file != "" && s.memberFile(file).Ext == folder.Type(file)) {
-			break
-		}
-	}
+	s.keepsNamePart = o.Path != "" && allShareNamePart(records, o.Path)
 
 	s.examples = func(yield func(*labelledExample, error) bool) {
 		row := 0
@@ -268,6 +280,7 @@ func (s *Source) newExample(r record, row int, space *loop.Space, o Options) (*l
 	}
 
 	// The remaining columns form the label. An example without a file gets one even if it is empty, as its only member.
+	// The record is not used again, so its map is reduced in place.
 	maps.DeleteFunc(r.values, func(column string, _ any) bool {
 		return column == o.Path || column == o.ID || spec.FactorOf(space, column) != nil ||
 			slices.Contains(o.Ignore, column)

@@ -13,7 +13,8 @@ import (
 )
 
 // The package documentation explains the terms. In short: the file a/x.seg.png has the stem a/x, the word seg and the
-// type png, and becomes the member seg.png of the example a/x.
+// type png, and becomes the member seg.png of the example a/x. All the words of a name together, such as
+// left.seg in x.left.seg.png, are its qualifier.
 
 // File is a file of an example.
 type File struct {
@@ -92,7 +93,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	for _, name := range lists.SortedKeys(examples) {
 		f.Examples = append(f.Examples, Example{name, examples[name]})
 	}
-	f.dropMetadataOnly(files)
+	f.dropAuxiliaryExamples(files)
 	return f, nil
 }
 
@@ -120,24 +121,31 @@ func walk(files fs.FS, visit func(file string) error) error {
 // systemFiles are files that Windows and macOS create automatically.
 var systemFiles = []string{"thumbs.db", "ehthumbs.db", "desktop.ini", "icon\r"}
 
-// group returns the files of each example, by the example's name. For each stem, it decides whether the words belong to
-// the members' names or to the examples' names: x.left.png and x.right.png are either the members left.png and
-// right.png of the example x, or the examples x.left and x.right. explicit is set if the caller listed the words.
+// group returns the files of each example, by the example's name. For each stem, it decides whether the qualifiers
+// belong to the members' names or to the examples' names. If the caller listed the words (explicit), they always belong
+// to the members. Otherwise:
+//
+//	files                                examples              because
+//	x.png x.seg.png                      x                     a file of x has no qualifier
+//	x.left.png x.right.png y.left.png    x, y                  most qualified stems have left
+//	john.smith.png mary.jones.png        john.smith, ...       no qualifier is in most of them
+//	x.image.png x.boxes.json             x                     the only qualified stem, and the types differ
+//	x.left.png x.right.png               x.left, x.right       the only qualified stem, with one type
 func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	stems := map[string][]parsedName{}
 	for _, n := range names {
 		stems[n.stem] = append(stems[n.stem], n)
 	}
 
-	// The number of stems that have each word, and that have any word.
-	stemsPerWord := map[string]int{}
-	stemsWithWords := 0
+	// The number of stems that have each qualifier, and that have any qualifier.
+	stemsPerQualifier := map[string]int{}
+	qualifiedStems := 0
 	for _, sameStem := range stems {
-		words := wordsOf(sameStem)
-		for w := range words {
-			stemsPerWord[w]++
+		qualifiers := qualifiersOf(sameStem)
+		for q := range qualifiers {
+			stemsPerQualifier[q]++
 		}
-		stemsWithWords += min(len(words), 1)
+		qualifiedStems += min(len(qualifiers), 1)
 	}
 
 	examples := map[string][]File{}
@@ -148,18 +156,19 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 		sameStem := stems[key]
 
 		// If x.png exists, then x is an example, and x.seg.png is one of its members.
-		hasWordless := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.words == "" })
+		hasUnqualified := slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.qualifier == "" })
 
-		wordsAreMembers := explicit || hasWordless || wordsNameMembers(sameStem, stemsPerWord, stemsWithWords)
+		areMembers := explicit || hasUnqualified || qualifiersNameMembers(sameStem, stemsPerQualifier, qualifiedStems)
 		for i := range sameStem {
 			n := &sameStem[i]
-			if wordsAreMembers {
-				examples[n.stem] = append(examples[n.stem], File{n.path, n.ext()})
-				if n.words != "" {
+			if areMembers {
+				examples[n.stem] = append(examples[n.stem], File{n.path, n.memberName()})
+				if n.qualifier != "" {
 					firstMember = cmp.Or(firstMember, n)
 				}
 			} else {
-				examples[n.fullStem()] = append(examples[n.fullStem()], File{n.path, strings.ToLower(n.kind)})
+				name := n.qualifiedStem()
+				examples[name] = append(examples[name], File{n.path, strings.ToLower(n.fileType)})
 				firstSeparate = cmp.Or(firstSeparate, n)
 			}
 		}
@@ -168,43 +177,42 @@ func (f *Folder) group(names []parsedName, explicit bool) map[string][]File {
 	if !explicit && firstMember != nil {
 		f.Notes = append(f.Notes, fmt.Sprintf(
 			"%s is treated as member %s of example %s; use --members to list the name parts that identify members.",
-			firstMember.path, firstMember.ext(), firstMember.stem))
+			firstMember.path, firstMember.memberName(), firstMember.stem))
 	}
 
 	if !explicit && firstSeparate != nil {
 		f.Notes = append(f.Notes,
 			fmt.Sprintf("%s is treated as an example named %s; with --members %s it is a member of %s.",
-				firstSeparate.path, firstSeparate.fullStem(), firstSeparate.words, firstSeparate.stem))
+				firstSeparate.path, firstSeparate.qualifiedStem(), firstSeparate.qualifier, firstSeparate.stem))
 	}
 	return examples
 }
 
-// wordsOf returns the set of words in names that share a stem.
-func wordsOf(sameStem []parsedName) map[string]bool {
-	var words map[string]bool // allocated lazily: most stems have no words
+// qualifiersOf returns the set of qualifiers in names that share a stem.
+func qualifiersOf(sameStem []parsedName) map[string]bool {
+	var qualifiers map[string]bool // allocated lazily: most stems have no qualifiers
 	for _, n := range sameStem {
-		if n.words != "" {
-			if words == nil {
-				words = map[string]bool{}
+		if n.qualifier != "" {
+			if qualifiers == nil {
+				qualifiers = map[string]bool{}
 			}
-			words[n.words] = true
+			qualifiers[n.qualifier] = true
 		}
 	}
-	return words
+	return qualifiers
 }
 
-// wordsNameMembers reports whether the words of files that share a stem, and that all have words, are member names.
-// They are if one of the words occurs in most of the stems that have words. If only this stem has words, they are
-// member names if the files differ in type and each has a different word.
-func wordsNameMembers(sameStem []parsedName, stemsPerWord map[string]int, stemsWithWords int) bool {
-	words := wordsOf(sameStem)
-	if stemsWithWords == 1 {
-		return len(words) == len(sameStem) &&
-			slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.kind != sameStem[0].kind })
+// qualifiersNameMembers reports whether the qualifiers of a stem's files, which all have one, are member names. It
+// decides the last four rows of the table at group.
+func qualifiersNameMembers(sameStem []parsedName, stemsPerQualifier map[string]int, qualifiedStems int) bool {
+	qualifiers := qualifiersOf(sameStem)
+	if qualifiedStems == 1 {
+		return len(qualifiers) == len(sameStem) &&
+			slices.ContainsFunc(sameStem, func(n parsedName) bool { return n.fileType != sameStem[0].fileType })
 	}
 
-	for w := range words {
-		if 2*stemsPerWord[w] > stemsWithWords {
+	for q := range qualifiers {
+		if 2*stemsPerQualifier[q] > qualifiedStems {
 			return true
 		}
 	}
@@ -233,60 +241,65 @@ func mergeSiblingDirs(examples map[string][]File) {
 	}
 
 	for _, name := range lists.SortedKeys(examples) {
-		for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
-			// Look for an example with the same relative path in an image folder beside dir. For the name
-			// labels/train/a and the dir labels, rest is /train/a and the target is images/train/a.
-			siblings := imageDirsIn[path.Dir(dir)]
-			if slices.Contains(siblings, dir) {
-				break // the example is itself in an image folder
-			}
-
-			slices.Sort(siblings)
-			rest := strings.TrimPrefix(name, dir)
-			images, ok := lists.First(siblings, func(images string) bool { return examples[images+rest] != nil })
-			if !ok {
-				continue
-			}
-
-			target := images + rest
-			for _, f := range examples[name] {
-				// A metadata file such as labels/a.txt keeps its member name if that is free. Any other file is
-				// prefixed with its folder's name: masks/a.png becomes masks.png.
-				taken := slices.ContainsFunc(examples[target], func(o File) bool { return o.Ext == f.Ext })
-				if taken || !isMetadata(f.Ext) {
-					f.Ext = strings.ToLower(path.Base(dir)) + "." + f.Ext
-				}
-				examples[target] = append(examples[target], f)
-			}
-
-			delete(examples, name)
-			break
+		target, dir := imageExampleFor(name, examples, imageDirsIn)
+		if target == "" {
+			continue
 		}
+		for _, f := range examples[name] {
+			// An auxiliary file such as labels/a.txt keeps its member name if that is free. Any other file is
+			// prefixed with its folder's name: masks/a.png becomes masks.png.
+			taken := slices.ContainsFunc(examples[target], func(o File) bool { return o.Ext == f.Ext })
+			if taken || !isAuxiliary(f.Ext) {
+				f.Ext = strings.ToLower(path.Base(dir)) + "." + f.Ext
+			}
+			examples[target] = append(examples[target], f)
+		}
+
+		delete(examples, name)
 	}
 }
 
-// metadataTypes are the types of files that usually describe other files.
-var metadataTypes = []string{"txt", "json", "jsonl", "ndjson", "yaml", "yml", "toml",
+// imageExampleFor finds the example with the same relative path in an image folder beside one of name's folders. For
+// labels/train/a, target is images/train/a and dir is labels. target is "" if there is none.
+func imageExampleFor(name string, examples map[string][]File, imageDirsIn map[string][]string) (target, dir string) {
+	for dir = path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		siblings := imageDirsIn[path.Dir(dir)]
+		if slices.Contains(siblings, dir) {
+			break // the example is itself in an image folder
+		}
+
+		slices.Sort(siblings)
+		for _, images := range siblings {
+			if target = images + strings.TrimPrefix(name, dir); examples[target] != nil {
+				return target, dir
+			}
+		}
+	}
+	return "", ""
+}
+
+// auxiliaryTypes are the types of files that usually describe other files.
+var auxiliaryTypes = []string{"txt", "json", "jsonl", "ndjson", "yaml", "yml", "toml",
 	"ini", "cfg", "xml", "csv", "tsv", "parquet", "xlsx", "html", "md", "rst", "pdf",
 	"names", "data", "cache", "log", "py", "sh"}
 
-// isMetadata reports whether a member name, such as boxes.json, has one of the metadataTypes. Type needs a whole file
+// isAuxiliary reports whether a member name, such as boxes.json, has one of the auxiliaryTypes. Type needs a whole file
 // name, so any stem is put before it.
-func isMetadata(ext string) bool {
+func isAuxiliary(ext string) bool {
 	first, _, _ := strings.Cut(Type("x."+ext), ".") // txt for txt.gz
-	return slices.Contains(metadataTypes, first)
+	return slices.Contains(auxiliaryTypes, first)
 }
 
-// dropMetadataOnly drops the examples that consist only of metadata files, such as a stray notes.txt. If all examples
-// do, as in a folder of texts, it drops only documentation. It also detects the COCO files among them.
-func (f *Folder) dropMetadataOnly(files fs.FS) {
-	hasOnlyMetadata := func(example Example) bool {
-		return !slices.ContainsFunc(example.Files, func(file File) bool { return !isMetadata(file.Ext) })
+// dropAuxiliaryExamples drops the examples that consist only of auxiliary files, such as a stray notes.txt. If all
+// examples do, as in a folder of texts, it drops only documentation. It also detects the COCO files among them.
+func (f *Folder) dropAuxiliaryExamples(files fs.FS) {
+	isAllAuxiliary := func(example Example) bool {
+		return !slices.ContainsFunc(example.Files, func(file File) bool { return !isAuxiliary(file.Ext) })
 	}
-	allAreMetadata := !slices.ContainsFunc(f.Examples, func(example Example) bool { return !hasOnlyMetadata(example) })
+	isFolderOfTexts := !slices.ContainsFunc(f.Examples, func(example Example) bool { return !isAllAuxiliary(example) })
 	var kept []Example
 	for _, example := range f.Examples {
-		if !hasOnlyMetadata(example) {
+		if !isAllAuxiliary(example) {
 			kept = append(kept, example)
 			continue
 		}
@@ -302,7 +315,7 @@ func (f *Folder) dropMetadataOnly(files fs.FS) {
 		if len(f.COCO) > before {
 			continue
 		}
-		if allAreMetadata && !slices.Contains(docFiles, strings.ToLower(path.Base(example.Name))) {
+		if isFolderOfTexts && !slices.Contains(docFiles, strings.ToLower(path.Base(example.Name))) {
 			kept = append(kept, example)
 			continue
 		}

@@ -12,26 +12,26 @@ type parsedName struct {
 	path string
 	// stem includes the directory.
 	stem string
-	// words are the dot-separated parts between stem and type; often there are none.
-	words string
-	// kind is the file type, such as png, including any compression suffix, as in nii.gz.
-	kind string
+	// qualifier are the dot-separated parts between stem and type; often there are none.
+	qualifier string
+	// fileType is the file type, such as png, including any compression suffix, as in nii.gz.
+	fileType string
 }
 
-// fullStem returns the example's name if the words belong to the stem.
-func (n *parsedName) fullStem() string {
-	if n.words == "" {
+// qualifiedStem returns the example's name if the words belong to the stem.
+func (n *parsedName) qualifiedStem() string {
+	if n.qualifier == "" {
 		return n.stem
 	}
-	return n.stem + "." + n.words
+	return n.stem + "." + n.qualifier
 }
 
-// ext returns the member's name if the words belong to the member.
-func (n *parsedName) ext() string {
-	if n.words == "" {
-		return strings.ToLower(n.kind)
+// memberName returns the member's name if the words belong to the member.
+func (n *parsedName) memberName() string {
+	if n.qualifier == "" {
+		return strings.ToLower(n.fileType)
 	}
-	return strings.ToLower(n.words + "." + n.kind)
+	return strings.ToLower(n.qualifier + "." + n.fileType)
 }
 
 var compressionSuffixes = []string{"gz", "bz2", "xz", "zst", "lz4"}
@@ -52,15 +52,15 @@ func parseName(file string, isMemberWord func(string) bool) (n parsedName, ok bo
 		kind = contentKind + "." + kind
 	}
 
-	// Move words from the end of the stem to n.words, until a part is not a word.
-	n = parsedName{path: file, kind: kind}
+	// Move words from the end of the stem to n.qualifier, until a part is not a word.
+	n = parsedName{path: file, fileType: kind}
 	for {
 		rest, last, ok := cutLast(stem)
 		if !ok || !isMemberWord(last) {
 			break
 		}
 		stem = rest
-		n.words = strings.TrimSuffix(last+"."+n.words, ".")
+		n.qualifier = strings.TrimSuffix(last+"."+n.qualifier, ".")
 	}
 
 	n.stem = dir + stem
@@ -93,12 +93,12 @@ func isWord(s string) bool {
 // Type returns a file's extension in lower case, such as png or nii.gz, or "" if it has none.
 func Type(file string) string {
 	n, _ := parseName(file, func(string) bool { return false })
-	return strings.ToLower(n.kind)
+	return strings.ToLower(n.fileType)
 }
 
 // Extension returns the longest possible member name for a file: seg.png for x.seg.png, but png for frame_0.5.png,
 // since a number is not a word.
 func Extension(file string) string {
 	n, _ := parseName(file, isWord) // a file without an extension has an empty name
-	return n.ext()
+	return n.memberName()
 }
