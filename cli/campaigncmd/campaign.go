@@ -77,10 +77,10 @@ Example:
 					return cmdutil.ShowList(c, list, err, WriteCampaigns)
 				}),
 			},
-			steerCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted",
+			controlCommand("pause", "stop deciding rounds and assigning work; units in flight finish and are counted",
 				(*api.Client).PauseCampaign),
-			steerCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),
-			steerCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up",
+			controlCommand("resume", "resume a paused campaign", (*api.Client).ResumeCampaign),
+			controlCommand("close", "end a campaign permanently; units in flight may still count, the rest is given up",
 				(*api.Client).CloseCampaign),
 			extendCommand(),
 			gatesCommand(),

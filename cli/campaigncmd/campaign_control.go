@@ -20,9 +20,9 @@ import (
 	"hone/spec"
 )
 
-// steerCommand returns the pause, resume or close command.
-func steerCommand(
-	verb, summary string, steer func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error),
+// controlCommand returns the pause, resume or close command.
+func controlCommand(
+	verb, summary string, control func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error),
 ) *cli.Command {
 	return &cli.Command{
 		Name:      verb,
@@ -34,7 +34,7 @@ Example:
    hone campaign %s loop --reason "the GPUs are needed elsewhere"`, verb),
 		Flags: cmdutil.AuditFlags(),
 		Action: cmdutil.OneArg("NAME", func(c *cli.Context, name string) error {
-			campaign, err := steer(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
+			campaign, err := control(cmdutil.NewClient(c), c.Context, name, cmdutil.AuditInfo(c))
 			return cmdutil.ShowResult(c, campaign, err, writeCampaign)
 		}),
 	}
@@ -147,25 +147,24 @@ Example:
 	}
 }
 
-// HaltRemedy explains how to recover a campaign that was paused automatically. c.Steered describes the pause. There are
-// three cases: the privacy audit withheld a dataset version (Withheld); the cause is not the campaign's gates (neither
-// flag); or none of its samples pass its gates (Halt).
+// HaltRemedy explains how to recover a campaign that was paused automatically, whatever the cause. c.Steered records
+// the pause; without that record, the remedy is the one for gates.
 func HaltRemedy(c *api.Campaign) string {
 	campaign := c.Name
-	if c.Steered != nil && c.Steered.Withheld {
+	switch pause := c.Steered; {
+	case pause != nil && pause.Withheld: // the privacy audit withheld a dataset version
 		return fmt.Sprintf(
 			"To audit the version again, change the parameters of gate privacy and resume the campaign; or close it without that version:\n"+
 				"   hone campaign gates %[1]s --gates ...\n   hone campaign resume %[1]s\n   hone campaign close %[1]s",
 			campaign)
-	}
-
-	if c.Steered != nil && !c.Steered.Halt {
+	case pause != nil && !pause.Halt: // the cause is not the campaign's gates
 		return "To continue, remove the cause and resume the campaign:\n   hone campaign resume " + campaign
+	default: // no sample passes the gates
+		return fmt.Sprintf(
+			"To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
+				"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s",
+			campaign, campaign)
 	}
-	return fmt.Sprintf(
-		"To continue, fix the generator and restart its workers, or change the gates; then resume the campaign.\n"+
-			"Every sample's attempts are reset:\n   hone campaign gates %s --gates NAME,...\n   hone campaign resume %s",
-		campaign, campaign)
 }
 
 // applyAdjustment applies a flag's value to current: N replaces it, and +N or -N changes it.
@@ -261,30 +260,29 @@ func WatchLine(at time.Time, c *api.Campaign) string {
 	return humanize.Printable(b.String())
 }
 
-// stateSince formats a campaign's state and, if the latest pause, resume or close set it, the time and author.
+// stateSince formats a campaign's state and, if the latest pause, resume or close set it, the time and author. A
+// running campaign may be shown as "stalled", which no command sets, so that state has neither.
 func stateSince(c *api.Campaign) string {
-	steered := c.Steered
+	lastControl := c.Steered
 	state := humanize.CampaignState(c.State, c.Halt)
-	if steered == nil || steered.To != state {
+	if lastControl == nil || lastControl.To != state {
 		return state
 	}
-	return c.State + " since " + cmdutil.UTC(steered.At) + humanize.Optional(" by %s", steered.Author)
+	return c.State + " since " + cmdutil.UTC(lastControl.At) + humanize.Optional(" by %s", lastControl.Author)
 }
 
 // stateReason returns the reason given for the campaign's state, or the stop condition that ended it early.
-//
-// Two fields are called Halt. c.Halt is a text that says why the campaign cannot proceed. c.Steered.Halt is a flag that
-// says that Hone paused the campaign because no samples pass its gates.
 func stateReason(c *api.Campaign) string {
+	stallReason, lastControl := c.Halt, c.Steered
 	switch {
-	case c.Halt != "" && c.Waiting == "": // stalled, and "waiting for" does not say why
-		return c.Halt
-	case c.Steered != nil && c.Steered.To == c.State: // the latest pause, resume or close still holds
-		if c.Steered.Halt {
+	case stallReason != "" && c.Waiting == "": // "waiting for" does not say why
+		return stallReason
+	case lastControl != nil && lastControl.To == c.State: // the latest pause, resume or close still holds
+		if lastControl.Halt { // paused because no sample passes the gates
 			return "" // shown under "waiting for" instead
 		}
-		return c.Steered.Reason
-	case len(c.Amendments) > 0 && strings.HasPrefix(c.State, api.CampaignDone):
+		return lastControl.Reason
+	case len(c.Amendments) > 0 && strings.HasPrefix(c.State, api.CampaignDone): // done or done_short
 		// A stop condition (the key until) ends a campaign through an amendment whose reason names the condition.
 		if reason := c.Amendments[len(c.Amendments)-1].Reason; strings.HasPrefix(reason, "until[") {
 			return reason
@@ -379,8 +377,9 @@ func writeNextSteps(w io.Writer, c *api.Campaign) {
 		}
 	}
 
-	// Show the deadline only if formatDeadline also says whether it is met, which it appends after a comma.
-	if deadline := formatDeadline(c); strings.Contains(deadline, ",") {
+	// formatDeadline gives "TIME" or "TIME, OUTLOOK", such as "TIME, at risk". The time alone is no news to the user.
+	deadline := formatDeadline(c)
+	if hasOutlook := strings.Contains(deadline, ","); hasOutlook {
 		fmt.Fprintf(w, "Its deadline:  %s\n", deadline)
 	}
 	fmt.Fprintf(w, "Follow it:     hone campaign watch %s\n", c.Name)

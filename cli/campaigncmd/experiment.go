@@ -120,9 +120,8 @@ func listExperiments(c *cli.Context) error {
 type plannedArm struct {
 	spec.Arm
 	spec.Variation
-	policy []byte // the policy document to submit; nil if the policy is given by name
-	// document is the arm's campaign document.
-	document []byte
+	policyDocument   []byte // nil if the policy is given by name
+	campaignDocument []byte
 }
 
 // createExperiment creates one campaign for each arm, from the base campaign document at path.
@@ -162,21 +161,21 @@ func createExperiment(c *cli.Context, path string) error {
 	for i := range arms {
 		// Document gives the base document the arm's names and policy, and Apply adds the arm's variation.
 		arm := &arms[i]
-		arm.document, err = arm.Document(text, &base)
+		arm.campaignDocument, err = arm.Document(text, &base)
 		if err != nil {
 			return err
 		}
 
-		arm.document, err = arm.Apply(arm.document)
+		arm.campaignDocument, err = arm.Apply(arm.campaignDocument)
 		if err != nil {
 			return err
 		}
-		if _, err := spec.ParseCampaign(arm.document, lookup); err != nil {
+		if _, err := spec.ParseCampaign(arm.campaignDocument, lookup); err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
 
 		// A policy that is given by name must exist on the server.
-		if arm.policy == nil {
+		if arm.policyDocument == nil {
 			if _, err := client.ShowPolicy(c.Context, arm.Policy, 0); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
@@ -187,12 +186,12 @@ func createExperiment(c *cli.Context, path string) error {
 	// that it never runs alone.
 	created := make([]api.Put, len(arms))
 	for i, arm := range slices.Backward(arms) {
-		if arm.policy != nil {
-			if _, err := client.PutPolicy(c.Context, arm.policy, api.Because{}); err != nil {
+		if arm.policyDocument != nil {
+			if _, err := client.PutPolicy(c.Context, arm.policyDocument, api.Because{}); err != nil {
 				return fmt.Errorf("arm %s: %w", arm.Name, err)
 			}
 		}
-		created[i], err = client.CreateCampaign(c.Context, arm.document)
+		created[i], err = client.CreateCampaign(c.Context, arm.campaignDocument)
 		if err != nil {
 			return fmt.Errorf("arm %s: %w", arm.Name, err)
 		}
@@ -240,7 +239,7 @@ func planArms(c *cli.Context, base *loop.Campaign) ([]plannedArm, error) {
 			if err != nil {
 				return nil, err
 			}
-			planned.policy = []byte(parsed.text)
+			planned.policyDocument = []byte(parsed.text)
 			planned.Policy = parsed.Name
 		}
 		arms = append(arms, planned)
@@ -254,16 +253,19 @@ func validArmName(name string) bool { return loop.ValidName(name) && !strings.Co
 
 // varyArms reads --set, --hold and --where into the arms' variations. An arm that only they name is added, with the
 // policy of the control, arms[0]. --where is read after --set, which it requires.
+//
+//	--set   ARM:NAME=VALUE  one setting of the generator
+//	--hold  ARM:SLICE       FACTOR=LEVEL, for one or more factors
+//	--where ARM:SLICE       likewise
 func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 	for _, flag := range []string{"set", "hold", "where"} {
-		for _, value := range c.StringSlice(flag) {
-			name, text, _ := strings.Cut(value, ":")
-			key, setting, ok := strings.Cut(text, "=")
+		for _, argument := range c.StringSlice(flag) {
+			name, text, _ := strings.Cut(argument, ":")
 			isReserved := name == "eval" || name == controlArm
-			if !ok || !validArmName(name) || isReserved {
+			if !strings.Contains(text, "=") || !validArmName(name) || isReserved {
 				return nil, usage.Errorf(
 					"--%s %q is not ARM:NAME=VALUE, with an ARM of letters, digits, '_' and '-' other than eval and %s",
-					flag, value, controlArm)
+					flag, argument, controlArm)
 			}
 
 			i := slices.IndexFunc(arms, func(a plannedArm) bool { return a.Name == name })
@@ -275,39 +277,43 @@ func varyArms(c *cli.Context, arms []plannedArm) ([]plannedArm, error) {
 					Policy:     arms[0].Policy,
 				}})
 			}
-
-			// Parse the flag's value into pairs, and choose the map of the arm that they belong in. --set has one
-			// NAME=VALUE; the others have a slice, which may name the levels of several factors.
-			armMap := &arms[i].Settings
-			pairs := map[string]string{key: setting}
-			if flag != "set" {
-				var err error
-				pairs, err = spec.ParsePredicates(text)
-				if err != nil {
-					return nil, usage.Errorf("--%s %q: %v", flag, value, err)
-				}
-				armMap = &arms[i].Where
-				if flag == "hold" {
-					armMap = &arms[i].Hold
-				}
+			if err := arms[i].vary(flag, argument, text); err != nil {
+				return nil, err
 			}
-
-			if flag == "where" && len(arms[i].Settings) == 0 {
-				return nil, usage.Errorf("--where %q limits a setting, but arm %s has no --set", value, name)
-			}
-
-			// Merge them with what earlier flags put there.
-			for key, value := range *armMap {
-				if _, duplicate := pairs[key]; duplicate {
-					return nil, usage.Errorf("--%s gives arm %s two values for %s", flag, name, key)
-				}
-				pairs[key] = value
-			}
-			*armMap = pairs
 		}
 	}
 
 	return arms, nil
+}
+
+// vary adds one argument of --set, --hold or --where to the arm's variation. text is the argument without "ARM:".
+func (a *plannedArm) vary(flag, argument, text string) error {
+	// Parse text into pairs, and choose the map of the arm that they belong in.
+	setting, value, _ := strings.Cut(text, "=")
+	armMap, pairs := &a.Settings, map[string]string{setting: value}
+	if flag != "set" {
+		var err error
+		if pairs, err = spec.ParsePredicates(text); err != nil {
+			return usage.Errorf("--%s %q: %v", flag, argument, err)
+		}
+		armMap = &a.Hold
+	}
+	if flag == "where" {
+		if len(a.Settings) == 0 {
+			return usage.Errorf("--where %q limits a setting, but arm %s has no --set", argument, a.Name)
+		}
+		armMap = &a.Where
+	}
+
+	// Merge them with what earlier arguments put there.
+	for key, earlier := range *armMap {
+		if _, duplicate := pairs[key]; duplicate {
+			return usage.Errorf("--%s gives arm %s two values for %s", flag, a.Name, key)
+		}
+		pairs[key] = earlier
+	}
+	*armMap = pairs
+	return nil
 }
 
 // writeExperiment prints a table of the arms, how each arm differs from the control, and a table of their models.
@@ -329,6 +335,18 @@ func writeExperiment(w io.Writer, experiment *api.Experiment) {
 		}
 	}
 
+	writeArmModels(w, experiment)
+
+	for _, note := range experiment.Notes {
+		cmdutil.NewParagraph(w, note)
+	}
+	for _, imbalance := range experiment.Uneven {
+		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(imbalance))
+	}
+}
+
+// writeArmModels prints a table of the arms' newest models, and the verdict on each.
+func writeArmModels(w io.Writer, experiment *api.Experiment) {
 	var rows [][]string
 	var verdicts string
 	for _, arm := range experiment.Arms {
@@ -365,13 +383,6 @@ func writeExperiment(w io.Writer, experiment *api.Experiment) {
 
 	if verdicts != "" {
 		fmt.Fprintln(w, verdicts)
-	}
-
-	for _, note := range experiment.Notes {
-		cmdutil.NewParagraph(w, note)
-	}
-	for _, imbalance := range experiment.Uneven {
-		fmt.Fprintf(w, "\nNot directly comparable: %s.\n", humanize.Printable(imbalance))
 	}
 }
 

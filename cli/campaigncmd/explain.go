@@ -15,6 +15,17 @@ import (
 // A round's decision is a mixture of components, each with a share and a quota of samples. The base is the component
 // that covers the whole space, and a boost is one that adds training samples of a single slice. If the campaign has a
 // canary, two policy versions each decide a part of the round, which is called an arm.
+//
+// A component has no field for its kind. The first row that matches gives it:
+//
+//	kind        recognised by       its samples
+//	replay      training, Replay    lie near real examples on which the model failed
+//	coverage    training, Rows > 0  are one for each listed combination of levels
+//	curriculum  Over is curriculum  have their free factors drawn from the curriculum's distribution
+//	base        training, no Slice  come from the whole space
+//	evaluation  Domain              are never trained on
+//
+// Independently of that, every training component with a Slice is listed as a boost.
 
 // explain prints a round's decision in prose: the boosted slices and their reasons, the rest of the mixture, and
 // the slices that were damped or quarantined.
@@ -26,15 +37,16 @@ func explain(w io.Writer, r *api.Round) {
 	}
 
 	fmt.Fprintf(w, "Round %d of campaign %s, by strategy %s.\n", r.Round, r.Campaign, decision.Strategy)
+	outcomes := decision.EvidenceRows
 	switch {
-	case decision.Evidence.IsZero() && decision.EvidenceRows == 0:
+	case decision.Evidence.IsZero() && outcomes == 0:
 		fmt.Fprintln(w, "There was no evidence yet, so no slice could be boosted.")
-	case decision.EvidenceRows == 0: // there is evidence, but EvidenceRows counts only outcomes
+	case outcomes == 0:
 		fmt.Fprintf(w, "Decided from the sample scores posted up to log position %d; there were no outcomes.\n",
 			r.Sequence)
 	default:
 		fmt.Fprintf(w, "Decided from %s outcomes%s (all that were posted up to log position %d).\n",
-			humanize.Thousands(decision.EvidenceRows), failureRateClause(decision), r.Sequence)
+			humanize.Thousands(outcomes), failureRateClause(decision), r.Sequence)
 	}
 
 	// The trust region limits how far the shares move from those of the previous round. Step is the part of the full
@@ -47,7 +59,7 @@ func explain(w io.Writer, r *api.Round) {
 
 	if canary := decision.Canary; canary != nil {
 		canaryStep := ""
-		if r.Round > 1 && decision.EvidenceRows > 0 {
+		if r.Round > 1 && outcomes > 0 {
 			canaryStep = fmt.Sprintf("That applies to version %d; the canary's arm moved %s of the way (%.3g nats). ",
 				decision.PolicyVersion, humanize.Percent(canary.Step), canary.KL)
 		}
@@ -91,8 +103,7 @@ func writeBoosts(w io.Writer, d *api.Decision) {
 			humanize.Percent(component.Share), humanize.Thousands(component.Quota), arm)
 		if component.Reason != nil {
 			cmdutil.Paragraph(w, "    ", component.Reason.Sentence)
-			// Value is the strategy's score for the slice. It is 0 for an earlier boost that is only fading out.
-			if component.Reason.Value > 0 {
+			if isFadingOut := component.Reason.Value <= 0; !isFadingOut { // Value is the strategy's score for the slice
 				cmdutil.Paragraph(w, "    ", significance(component.Reason))
 			}
 		}
@@ -173,18 +184,16 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	var sources []string
 	quotas := map[string]uint64{} // evaluation samples by source
 
-	// Total the components by kind. The order of the cases matters: the base is a training component without a slice
-	// that is of none of the earlier kinds.
+	// The cases follow the table at the top of this file.
 	for _, component := range d.Components {
 		isTraining := component.Domain == loop.Train.String()
 		switch {
-		case component.Replay && isTraining: // drawn near real examples on which the model failed
+		case component.Replay && isTraining:
 			replay = component.Reason
 			replayQuota += component.Quota
-		case component.Rows > 0 && isTraining: // only coverage has rows: level combinations that each get a sample
+		case component.Rows > 0 && isTraining:
 			coverage = component.Reason
 		case component.Over == string(loop.OverCurriculum) && component.Reason != nil:
-			// Over names the distribution of the factors that the component does not fix.
 			curriculum = component.Reason
 			curriculumQuota += component.Quota
 		case isTraining && len(component.Slice) == 0:
@@ -232,8 +241,8 @@ func writeOtherComponents(w io.Writer, d *api.Decision) {
 	}
 }
 
-// writeMemory lists the slices that are damped or quarantined. A decision's memory has the slices that were boosted at
-// some time, and only the damped and quarantined ones have a Sentence.
+// writeMemory lists the slices whose boost is reduced (damped) or suspended (quarantined). A decision's memory has all
+// slices that were boosted at some time; one that is not quarantined is damped if it has a Sentence.
 func writeMemory(w io.Writer, heading string, memory []api.Memory) {
 	memory = lists.Filter(memory, func(m api.Memory) bool { return m.Sentence != "" || m.Quarantined })
 	if len(memory) > 0 {

@@ -50,7 +50,7 @@ Examples:
 				return usage.Errorf("%s takes --samples or --money, not both", c.Command.HelpName)
 			case c.IsSet("samples") && (horizon.Samples < 1 || horizon.Samples >= loop.MaxQuota):
 				return usage.Errorf("--samples must be from 1 to %d, not %d", loop.MaxQuota-1, horizon.Samples)
-			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= 1e12):
+			case c.IsSet("money") && !(horizon.Money > 0 && horizon.Money <= loop.MaxMoney):
 				return usage.Errorf("--money must be above 0, not %v", horizon.Money)
 			}
 
@@ -80,7 +80,8 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 	writeUnlearnable(w, f.Slices, math.MaxInt) // the server limits the examples
 }
 
-// horizonText describes how far a forecast looks ahead: the number of further samples and, if known, their cost.
+// horizonText describes how far a forecast looks ahead: the number of further samples and, if known, their cost. The
+// cost is set off by commas on both sides, for the middle of a sentence: "1,000 samples, about COST,".
 func horizonText(f *api.Forecast) string {
 	text := humanize.Thousands(f.More) + " samples"
 	if f.Cost != nil {
@@ -96,8 +97,8 @@ func spentText(spent *api.Spent) string {
 	}
 
 	text := costText(&spent.Cost)
-	if spent.Most > 0 { // the spending limit
-		limit := api.Cost{Money: &spent.Most, Currency: spent.Currency}
+	if moneyLimit := spent.Most; moneyLimit > 0 {
+		limit := api.Cost{Money: &moneyLimit, Currency: spent.Currency}
 		text += " of " + limit.Text()
 	}
 
@@ -109,13 +110,11 @@ func spentText(spent *api.Spent) string {
 
 	text += fmt.Sprintf(" went into %s training and %s evaluation samples",
 		humanize.Thousands(spent.Samples), humanize.Thousands(spent.Evaluation))
-	// Pays is the number of samples that the remaining money buys, and Left the number still requested. Binds names the
-	// limit that the campaign will reach first.
-	if spent.Pays != nil && spent.Left != nil && *spent.Left > 0 {
+	// Binds names the limit that the campaign will reach first.
+	if affordable, requested := spent.Pays, spent.Left; affordable != nil && requested != nil && *requested > 0 {
 		text += fmt.Sprintf(
 			"; the remaining budget pays for about %s more training samples, and the campaign requests %s: %s",
-			humanize.Thousands(*spent.Pays), humanize.Thousands(*spent.Left),
-			map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[spent.Binds])
+			humanize.Thousands(*affordable), humanize.Thousands(*requested), map[string]string{"money": "money is the limit", "samples": "the sample count is the limit"}[spent.Binds])
 	}
 	return text + "."
 }
@@ -146,10 +145,9 @@ func writePlateaus(w io.Writer, list []api.FlatSlice) {
 			text += fmt.Sprintf(" Since round %d, %s samples for this slice have cost %s.",
 				s.Since, humanize.Thousands(s.Samples), s.Cost.Text())
 		}
-		// Most is the slice's largest quota in any round, and Latest its quota in the latest round.
-		if s.Most > s.Latest {
+		if peakQuota, latestQuota := s.Most, s.Latest; peakQuota > latestQuota {
 			text += fmt.Sprintf(" Round %d generated %s and the latest round %s, which saves about %s per round.",
-				s.MostRound, humanize.Thousands(s.Most), humanize.Thousands(s.Latest), s.Saved.Text())
+				s.MostRound, humanize.Thousands(peakQuota), humanize.Thousands(latestQuota), s.Saved.Text())
 		}
 		cmdutil.Paragraph(w, "   ", text)
 	}

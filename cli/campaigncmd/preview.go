@@ -44,13 +44,20 @@ Examples:
 	}
 }
 
-// writePreview prints a round before it opens. Its Standing is "proposed" if this very round awaits approval. Otherwise
-// it is a dry run of what would be decided now, and Proposal, if set, is an earlier proposal for the same round.
+// awaitsApproval reports whether the previewed round is itself a pending proposal, rather than a dry run.
+func awaitsApproval(p *api.Preview) bool { return p.Standing == "proposed" }
+
+// writePreview prints a round before it opens. There are three cases:
+//
+//	awaitsApproval  Proposal             the round shown
+//	yes             the pending one      that proposal
+//	no              an earlier proposal  what would be decided now
+//	no              nil                  what would be decided now
 func writePreview(w io.Writer, preview *api.Preview) {
 	state := "no proposal is pending: this is the round that would be decided now"
 	if preview.Proposal != nil {
 		state = proposalState(preview.Proposal)
-		if preview.Standing != "proposed" {
+		if !awaitsApproval(preview) {
 			state += "; below is the round that would be decided now"
 		}
 	}
@@ -94,7 +101,7 @@ func writePreview(w io.Writer, preview *api.Preview) {
 	}
 
 	writeDetails(w, preview.Decision)
-	if preview.Standing == "proposed" {
+	if awaitsApproval(preview) {
 		fmt.Fprintf(w, "\nApprove it:    hone round approve %s %d --digest %s\n",
 			preview.Campaign, preview.Round, shortDigest(preview.Digest))
 	}
@@ -109,7 +116,7 @@ func writeMixture(w io.Writer, shares []api.ShareChange) {
 
 // proposedBy says when, by whom and why the previewed round was proposed, or returns "" for a dry run.
 func proposedBy(p *api.Preview) string {
-	if p.Standing != "proposed" || p.Proposal == nil {
+	if !awaitsApproval(p) || p.Proposal == nil {
 		return ""
 	}
 	return cmdutil.UTC(p.Proposal.At) + " by " + p.Proposal.Author + humanize.Optional(": %s", p.Proposal.Reason)
@@ -158,6 +165,10 @@ func writeFactors(w io.Writer, factors []api.FactorChange) {
 
 // writeGuards prints the guard rails: the limits that a round's mixture keeps whatever the evidence suggests. The trust
 // region bounds the KL divergence from the previous round's mixture, so the first round has none.
+//
+// For example, with Base 0.5 at least half of the samples come from the whole space. With Floor 0.1, those follow a
+// blend of 90% of the deployment distribution and 10% of the uniform one. Boosted limits the total share of the boosted
+// slices, and Cap the share of each.
 func writeGuards(w io.Writer, round int, guards *api.Guards) {
 	trustRegion := fmt.Sprintf(
 		"%.3g of %.3g nats used; the shares moved %s of the way to those that the evidence suggests; tilt and replay are exempt",

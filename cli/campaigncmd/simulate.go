@@ -67,9 +67,16 @@ Example:
 	}
 }
 
-// writeSimulation compares two policies. In every pair of values below, From is the result of the campaign's current
-// policy, and To that of the candidate; api.Move is such a pair. A yield is the share of a round's samples that the
-// model would get wrong. In the tables, a column WOULD BE has the candidate's value for the column before it.
+// A simulation decides the same rounds with two policies. Its values are pairs, such as [api.Move]:
+//
+//	field  policy                                             column
+//	From   the current one; with --replay, what was decided   any; THEN in the totals of a replay
+//	To     the candidate in FILE                              WOULD BE, after the column of From
+//
+// CHANGE is To minus From: a difference between the policies, not over time. A yield is the share of a round's samples
+// that the model would get wrong.
+
+// writeSimulation compares two policies. A simulation has at least one round.
 func writeSimulation(w io.Writer, s *api.Simulation) {
 	first := s.Rounds[0].Round
 	last := s.Rounds[len(s.Rounds)-1].Round
@@ -319,10 +326,9 @@ func writeYieldBasis(w io.Writer, y *api.SimulatedYield) {
 	text := fmt.Sprintf(
 		"The yield for %s is estimated from %s rows that it was evaluated on, with an effective sample size of %s for the mixture (95%% intervals)",
 		y.ModelLine, humanize.Thousands(y.Rows.Used), cmdutil.FormatRounded(y.To.Effective))
-	// Optimism is the correction for selection bias. A smaller one would print as 0.0 points.
-	if y.To.Optimism > .0005 {
+	if selectionBias := y.To.Optimism; selectionBias > .0005 { // a smaller one would print as 0.0 points
 		text += fmt.Sprintf("; %.1f points are subtracted, because the slices were selected on the same rows",
-			100*y.To.Optimism)
+			100*selectionBias)
 	}
 	cmdutil.Paragraph(w, "", text+".")
 

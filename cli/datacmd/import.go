@@ -98,7 +98,7 @@ func importPathAsDataset(c *cli.Context, path string) error {
 		return err
 	}
 
-	client, progress := cmdutil.OperationClient(c)
+	client, serverProgress := cmdutil.OperationClient(c)
 	job, err := importing.Begin(c.Context, client, c.String("name"), request)
 	if err != nil {
 		return err
@@ -133,13 +133,14 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	defer source.Close()
 
 	cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-	result, err := runImport(c, job, source, progress)
+	result, err := runImport(c, job, source, serverProgress)
 	if err != nil {
 		return err
 	}
 
 	// Look for samples that are also in the other split, which would leak training data into evaluation.
-	provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, true)
+	const findShared = true
+	provenance, err := cmdutil.ProvenanceOf(c, &result.Dataset, findShared)
 	if err != nil {
 		cmdutil.Notef(c, "It was not compared with the other split (hone dataset verify does): %v", err)
 	}
@@ -151,16 +152,16 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	})
 }
 
-// runImport runs an import and shows its progress: a bar of its own while samples are read and sent, and then progress,
-// which follows the server's operation. A retry starts again with a new bar.
+// runImport runs an import and shows its two phases, one at a time: uploadBar while samples are read and sent, and then
+// serverProgress while the server packs them. A retry returns to the first phase, with a new uploadBar.
 func runImport(
-	c *cli.Context, job *importing.Import, source *importing.Source, progress *cmdutil.OperationProgress,
+	c *cli.Context, job *importing.Import, source *importing.Source, serverProgress *cmdutil.OperationProgress,
 ) (*importing.Result, error) {
-	var bar *cmdutil.ProgressBar
+	var uploadBar *cmdutil.ProgressBar
 	closeBar := func() {
-		if bar != nil {
-			bar.Close()
-			bar = nil
+		if uploadBar != nil {
+			uploadBar.Close()
+			uploadBar = nil
 		}
 	}
 
@@ -169,12 +170,12 @@ func runImport(
 	packing := false
 	out, err := job.Run(c.Context, source, importing.Progress{
 		Read: func(samples, total int64) {
-			if bar == nil {
-				progress.Stop()
-				bar = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total)
+			if uploadBar == nil {
+				serverProgress.Stop()
+				uploadBar = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total)
 				packing = false
 			}
-			bar.Set(samples)
+			uploadBar.Set(samples)
 		},
 		Packing: func(samples int64) {
 			closeBar()
@@ -189,7 +190,7 @@ func runImport(
 
 	closeBar()
 	if packing {
-		progress.Close()
+		serverProgress.Close()
 	} else if c.Context.Err() != nil {
 		cmdutil.Notef(c,
 			"Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
@@ -208,7 +209,8 @@ func ExampleTable(
 
 		options.Name = "stdin"
 		options.Ignore = tableinput.Ignored(c)
-		// Rows of JSON are passed on as they were written, in the one column RawRowColumn, unless columns are renamed.
+		// Ask for raw rows: rows of JSON as they were written, in the one column RawRowColumn. Their keys cannot be
+		// changed, so --rename (of columns; --as renames members) rules them out. Other formats are never raw.
 		options.RawRows = len(options.Rename) == 0
 		file, err := tableinput.OpenRows(ctx, name, c.App.Reader, dir, space, options)
 		if err != nil {
@@ -245,7 +247,8 @@ func ExampleTable(
 	}
 }
 
-// memberWords returns the words of --members: nil if the flag is unset, and an empty slice for "".
+// memberWords returns the words of --members. Without the flag it returns nil, which asks the importer to infer them.
+// For an empty flag it returns an empty slice: there are no such words.
 func memberWords(c *cli.Context) []string {
 	if !c.IsSet("members") {
 		return nil

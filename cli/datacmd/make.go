@@ -189,25 +189,25 @@ func (m *makeRun) execute(c *cli.Context) error {
 		return err
 	}
 
-	confirmed, err := m.prepare(c)
+	confirmed, err := m.confirm(c)
 	if err != nil || !confirmed {
 		return err
 	}
 
 	// From here on, the run outlasts a restart of the server.
 	m.client = cmdutil.RetryingClient(c)
-	return m.run(c, options)
+	return m.generate(c, options)
 }
 
-// prepare prints the request and its estimate, and asks for confirmation. An existing campaign resumes without a
-// prompt.
-func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
+// confirm prints the request and its estimate, and asks for confirmation. If the campaign exists, there is no
+// prompt: confirm then applies the new priority and deadline to it and, in a project, resumes it if it was halted.
+func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 	name := m.request.Campaign.Name
 	remaining := m.request.Campaign.Samples
 
 	existing, err := m.client.Campaign(c.Context, name)
 	switch {
-	case err == nil && !m.request.Is(existing.Document):
+	case err == nil && !m.request.Is(existing.Document): // Is ignores priority, deadline and the rounds
 		return false, loop.Conflict("--name", "a different campaign %q already exists; choose another name", name)
 	case err != nil && !errors.Is(err, loop.ErrNotFound):
 		return false, err
@@ -255,7 +255,8 @@ func (m *makeRun) prepare(c *cli.Context) (start bool, err error) {
 	return Confirmed(c.App.Reader, m.stderr)
 }
 
-// updateExisting applies the requested priority and deadline to an existing campaign.
+// updateExisting applies the requested priority and deadline to an existing campaign, and replaces the request's
+// document by the stored one.
 func (m *makeRun) updateExisting(c *cli.Context, existing *api.Campaign) error {
 	unchanged := string(m.request.Document) == existing.Document
 
@@ -296,7 +297,7 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	// A resumed campaign with --like exists already. Its real images may have been erased or deleted since, and must
 	// not be imported again. Any other campaign is submitted again, which has no effect if it exists.
-	if m.resuming && m.real.dataset != "" {
+	if m.resuming && m.real.dataset != "" { // only --like sets m.real
 		return nil
 	}
 	if err := m.importReal(c, exportDir); err != nil {
@@ -311,9 +312,9 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	return err
 }
 
-// run creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It fails
-// if some samples were abandoned.
-func (m *makeRun) run(c *cli.Context, options export.Options) error {
+// generate creates the campaign, follows it to its end, exports its dataset if --to is set, and prints the result. It
+// fails if some samples were abandoned.
+func (m *makeRun) generate(c *cli.Context, options export.Options) error {
 	// With --encoder, a Python process scores the samples of each round.
 	var scorer *encoder
 	if encoderName(c) != "" {
@@ -332,7 +333,7 @@ func (m *makeRun) run(c *cli.Context, options export.Options) error {
 	if created, err := m.client.Campaign(c.Context, campaign.Name); err == nil {
 		fmt.Fprint(m.stderr, campaigncmd.DeadlineWarning(&created))
 	}
-	if err := m.followWithEncoder(c.Context, scorer); err != nil {
+	if err := m.followWithEncoder(c.Context, scorer); err != nil { // calls follow; scorer may be nil
 		return err
 	}
 
@@ -407,7 +408,7 @@ func (m *makeRun) follow(ctx context.Context) error {
 		return err
 	case campaign.State == api.CampaignClosed:
 		return closedError(&campaign)
-	case request.Halted(&campaign) && m.inProject: // the server paused it; prepare resumes it in the next run
+	case request.Halted(&campaign) && m.inProject: // the server paused it; confirm resumes it in the next run
 		return loop.Conflict("", "%s cannot go on: %s\nFix the cause, and repeat the command.",
 			campaign.Name, campaign.Steered.Reason)
 	case request.Halted(&campaign):

@@ -27,7 +27,7 @@ import (
 
 // makeRequest builds the campaign request from the flags.
 func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
-	samples, err := requestedSamples(c, space)
+	wanted, err := requestedSamples(c, space)
 	if err != nil {
 		return nil, err
 	}
@@ -66,21 +66,8 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 		options.TiltBy = loop.LikenessGate
 	}
 
-	// Check that the request can be tilted. Without --scenarios, samples has exactly one element. A predicate's Run is
-	// the number of further levels that it matches.
-	switch {
-	case options.Search > 0 && options.TiltBy == "":
-		return nil, usage.Errorf("nothing steers --search; add --like or --tilt-by")
-	case options.Search > 0 && options.Search < request.MinSearch:
-		return nil, usage.Errorf("--search is a number of samples, and must be at least %d", request.MinSearch)
-	case options.TiltBy == "": // the remaining cases apply only to a tilt
-	case c.IsSet("scenarios"):
-		return nil, usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
-	case options.Search == 0 && samples[0].Count < request.MinTilted:
-		return nil, usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d",
-			request.MinTilted)
-	case slices.ContainsFunc(samples[0].Slice, func(p loop.Predicate) bool { return p.Run > 0 }):
-		return nil, usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
+	if err := checkTilt(c, &options, wanted); err != nil {
+		return nil, err
 	}
 
 	for _, set := range c.StringSlice("set") {
@@ -97,10 +84,40 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 	if c.IsSet("seed") {
 		options.Seed = new(c.Uint64("seed"))
 	}
-	return request.New(space, samples, options)
+	return request.New(space, wanted, options)
 }
 
-// separateSearch reduces the campaign's counts to those of its dataset, which omits the samples of a search.
+// checkTilt checks that a search has a tilt, and that the wanted samples can be tilted.
+func checkTilt(c *cli.Context, options *request.Options, wanted []loop.Request) error {
+	switch {
+	case options.Search > 0 && options.TiltBy == "":
+		return usage.Errorf("nothing steers --search; add --like or --tilt-by")
+	case options.Search > 0 && options.Search < request.MinSearch:
+		return usage.Errorf("--search is a number of samples, and must be at least %d", request.MinSearch)
+	case options.TiltBy == "":
+		return nil
+	case c.IsSet("scenarios"):
+		return usage.Errorf("--like and --tilt-by choose the scenarios; omit --scenarios, and pass -n")
+	}
+
+	only := wanted[0] // without --scenarios, there is just the request of --where and -n
+	if options.Search == 0 && only.Count < request.MinTilted {
+		return usage.Errorf("--like and --tilt-by learn from earlier samples, so -n must be at least %d",
+			request.MinTilted)
+	}
+	isRange := func(p loop.Predicate) bool { return p.Run > 0 }
+	if slices.ContainsFunc(only.Slice, isRange) {
+		return usage.Errorf("with --like or --tilt-by, each condition of --where must name one level, not a range")
+	}
+	return nil
+}
+
+// separateSearch reduces the campaign's counts to those of its dataset, which omits the samples of a search. With
+// -n 100 and --search 50, if 145 samples were committed and the dataset has 98:
+//
+//	        Requested  Committed  Searched  Abandoned
+//	before  150        145
+//	after   100        98         47        2
 func (m *MakeResult) separateSearch(searchSamples, datasetSamples uint64) {
 	if searchSamples == 0 {
 		return

@@ -16,15 +16,15 @@ const maxInlineWidth = 110
 // one of its levels.
 type writer struct {
 	strings.Builder
-	*Draft
+	*Draft // the input: the rows, the names of their files and columns, and the name of the space
 	// inferred has what the rows suggest: conditional factors, associations, and combinations that never occur.
 	inferred loop.Draft
 	// names and levels hold the names for the document, by factor and level.
 	names  []string
 	levels [][]string
-	// tree gives each factor's dependence on its parent, the one factor on whose level its shares depend. It is nil
-	// for an independent factor.
-	tree []*loop.Dependence
+	// dependences gives each factor's dependence on its parent, the one factor on whose level its shares depend. It is
+	// nil for an independent factor.
+	dependences []*loop.Dependence
 	// order lists the factors in the order in which they are written.
 	order []int
 }
@@ -73,11 +73,11 @@ func (w *writer) write() {
 		if i > 0 {
 			w.line("")
 		}
-		w.factor(f)
+		w.writeFactor(f)
 	}
 
-	w.constraints()
-	w.associations()
+	w.writeConstraints()
+	w.writeAssociations()
 	if len(w.LeftOut) > 0 {
 		w.line("")
 		w.line("# Columns that are not factors:")
@@ -87,9 +87,9 @@ func (w *writer) write() {
 	}
 }
 
-// factor writes one entry of the list of factors: comments on what was inferred, the name and kind, and then the bins
-// or levels with their shares.
-func (w *writer) factor(f int) {
+// writeFactor writes one entry of the list of factors: comments on what was inferred, the name and kind, and then the
+// bins or levels with their shares.
+func (w *writer) writeFactor(f int) {
 	factor := &w.Rows.Space.Factors[f]
 	if w.names[f] != w.Columns[f] {
 		w.line("  # column %q: a factor's name is a letter, then letters, digits or '_'", w.Columns[f])
@@ -99,7 +99,7 @@ func (w *writer) factor(f int) {
 		w.line("  # unknown in %s of the rows", humanize.Percent(unknown))
 	}
 
-	dependence := w.tree[f]
+	dependence := w.dependences[f]
 	if dependence != nil {
 		w.line("  # given %s: mutual information %.2g nats in %d rows",
 			w.names[dependence.On], dependence.Information, dependence.Counted)
@@ -118,17 +118,17 @@ func (w *writer) factor(f int) {
 	w.line("  - name: %s", humanize.YAMLText(w.names[f]))
 	w.line("    kind: %s", factor.Kind)
 	if when := w.inferred.When[f]; when != nil {
-		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.set(*when))
+		w.line("    when: {%s: %s}", humanize.YAMLText(w.names[when.Factor]), w.formatLevelSet(*when))
 	}
 
-	w.levelsAndShares(f, shares)
+	w.writeLevelsAndShares(f, shares)
 }
 
-// levelsAndShares writes a factor's bins or levels, and their shares. A dependent factor gets its conditional shares
-// instead.
-func (w *writer) levelsAndShares(f int, shares []float64) {
+// writeLevelsAndShares writes a factor's bins or levels, and their shares. A dependent factor gets its conditional
+// shares instead.
+func (w *writer) writeLevelsAndShares(f int, shares []float64) {
 	factor := &w.Rows.Space.Factors[f]
-	dependence := w.tree[f]
+	dependence := w.dependences[f]
 	if factor.Kind == loop.Numeric {
 		edges := []string{humanize.Edge(factor.Levels[0].Low)}
 		for _, l := range factor.Levels {
@@ -137,7 +137,7 @@ func (w *writer) levelsAndShares(f int, shares []float64) {
 
 		w.line("    edges: [%s]", humanize.List(edges))
 		if dependence != nil {
-			w.given(f)
+			w.writeGiven(f)
 		} else if shares != nil {
 			w.line("    target: [%s]", humanize.List(shareTexts(shares)))
 		}
@@ -148,7 +148,7 @@ func (w *writer) levelsAndShares(f int, shares []float64) {
 	if len(texts) == 0 || dependence != nil { // list the levels without shares
 		w.line("    levels: [%s]", humanize.List(lists.Map(w.levels[f], humanize.YAMLText)))
 		if dependence != nil {
-			w.given(f)
+			w.writeGiven(f)
 		}
 		return
 	}
@@ -171,19 +171,24 @@ func (w *writer) levelsAndShares(f int, shares []float64) {
 	}
 }
 
-// given writes a factor's conditional shares for each level of its parent factor.
-func (w *writer) given(f int) {
-	dependence := w.tree[f]
+// writeGiven writes a factor's conditional shares for each level of its parent factor, for example:
+//
+//	given:
+//	  weather:
+//	    clear: {dry: 0.9, wet: 0.1}
+//	    rain: {dry: 0.2, wet: 0.8}
+func (w *writer) writeGiven(f int) {
+	parent, sharesByParentLevel := w.dependences[f].On, w.dependences[f].Rows
 	w.line("    given:")
-	w.line("      %s:", humanize.YAMLText(w.names[dependence.On]))
+	w.line("      %s:", humanize.YAMLText(w.names[parent]))
 
-	for parentLevel, row := range dependence.Rows {
-		if row == nil {
+	for parentLevel, shares := range sharesByParentLevel {
+		if shares == nil { // the factor is absent at this level of the parent
 			continue
 		}
 
 		// Write a bare list of shares, or name the levels if they have names and the line stays short.
-		texts := shareTexts(row)
+		texts := shareTexts(shares)
 		text := "[" + humanize.List(texts) + "]"
 		if w.Rows.Space.Factors[f].Kind != loop.Numeric {
 			for l, name := range w.levels[f] {
@@ -193,18 +198,18 @@ func (w *writer) given(f int) {
 				text = named
 			}
 		}
-		w.line("        %s: %s", w.level(dependence.On, parentLevel), text)
+		w.line("        %s: %s", w.formatLevel(parent, parentLevel), text)
 	}
 }
 
-// set formats a set of levels as a YAML list.
-func (w *writer) set(s loop.LevelSet) string {
-	names := lists.Map(s.Levels, func(l int) string { return w.level(s.Factor, l) })
+// formatLevelSet formats a set of levels as a YAML list.
+func (w *writer) formatLevelSet(s loop.LevelSet) string {
+	names := lists.Map(s.Levels, func(l int) string { return w.formatLevel(s.Factor, l) })
 	return "[" + humanize.List(names) + "]"
 }
 
-// level formats a level's name. Package spec names a bin by its edges.
-func (w *writer) level(f, l int) string {
+// formatLevel formats a level's name. Package spec names a bin by its edges.
+func (w *writer) formatLevel(f, l int) string {
 	if w.Rows.Space.Factors[f].Kind == loop.Numeric {
 		bin := w.Rows.Space.Factors[f].Levels[l]
 		return humanize.YAMLText("[" + humanize.Edge(bin.Low) + "," + humanize.Edge(bin.High) + ")")
@@ -212,8 +217,8 @@ func (w *writer) level(f, l int) string {
 	return humanize.YAMLText(w.levels[f][l])
 }
 
-// constraints suggests, as comments, a constraint for each pair of levels that never occurs.
-func (w *writer) constraints() {
+// writeConstraints suggests, as comments, a constraint for each pair of levels that never occurs.
+func (w *writer) writeConstraints() {
 	if len(w.inferred.Gaps) == 0 {
 		return
 	}
@@ -227,13 +232,13 @@ func (w *writer) constraints() {
 		a := g.Slice[0]
 		b := g.Slice[1]
 		w.line("#  - forbid: {%s: %s, %s: %s} # in %.0f rows",
-			humanize.YAMLText(w.names[a.Factor]), w.level(a.Factor, a.Level),
-			humanize.YAMLText(w.names[b.Factor]), w.level(b.Factor, b.Level), g.Expected)
+			humanize.YAMLText(w.names[a.Factor]), w.formatLevel(a.Factor, a.Level),
+			humanize.YAMLText(w.names[b.Factor]), w.formatLevel(b.Factor, b.Level), g.Expected)
 	}
 }
 
-// associations lists, as comments, the correlated factors whose dependence the document does not declare.
-func (w *writer) associations() {
+// writeAssociations lists, as comments, the correlated factors whose dependence the document does not declare.
+func (w *writer) writeAssociations() {
 	undeclared := lists.Filter(w.inferred.Associations, func(a loop.Association) bool {
 		return w.root(a.A) != w.root(a.B)
 	})
@@ -254,8 +259,8 @@ func (w *writer) associations() {
 // root returns the root of f's tree of declared dependences. Factors with the same root are already sampled
 // dependently, so their association needs no comment.
 func (w *writer) root(f int) int {
-	for w.tree[f] != nil {
-		f = w.tree[f].On
+	for w.dependences[f] != nil {
+		f = w.dependences[f].On
 	}
 	return f
 }

@@ -143,9 +143,9 @@ func (d *Draft) Document() (string, error) {
 	// With Dependence, it is fitted to the deployment rows, or else to the evaluation rows, and also decides the order
 	// of the factors.
 	w.order = w.inferred.Order
-	w.tree = make([]*loop.Dependence, len(d.Columns))
+	w.dependences = make([]*loop.Dependence, len(d.Columns))
 	if d.Dependence {
-		w.tree, w.order = cmp.Or(d.DeploymentRows, d.Rows).Tree(&w.inferred)
+		w.dependences, w.order = cmp.Or(d.DeploymentRows, d.Rows).Tree(&w.inferred)
 	}
 
 	w.write()

@@ -152,7 +152,7 @@ func writeFleetCampaigns(b *strings.Builder, campaigns []api.Campaign, sampleSec
 		b.WriteString("}\n")
 	}
 
-	if unfinished == 0 {
+	if unfinished == 0 { // sampleSeconds is not empty: there is a worker, and every worker offers a generator
 		fmt.Fprintf(b, "  - {name: next, generator: %s, samples: 100000}   # no campaign is running\n",
 			slices.Min(slices.Collect(maps.Keys(sampleSeconds))))
 	}

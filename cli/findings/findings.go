@@ -110,16 +110,18 @@ func Search(t *Table, search loop.Search) (Result, error) {
 	}
 
 	leaked := slices.Clone(result.Findings)
-	result.Survey, err = result.add(t, result.Searched, search, Failing, nil)
+	result.Survey, err = result.searchAndAppend(t, result.Searched, search, Failing, nil)
 	if err != nil {
 		return result, err
 	}
 
-	// If a leak is the true cause, its failures hide the smaller slices of the other rows. So search those rows alone.
+	// If a leak is the true cause, its failures raise the rate with which other slices are compared: one that fails in
+	// 10% of its rows stands out against 2% elsewhere, but not against 30%. So search the rows outside the leaks alone.
 	if len(leaked) > 0 {
 		conditions := lists.Map(leaked, func(f Finding) string { return f.SQL })
-		_, err := result.add(t, result.Searched.Where(outside), search, Failing, func(f *Finding) {
+		_, err := result.searchAndAppend(t, result.Searched.Where(outside), search, Failing, func(f *Finding) {
 			f.Sentence += " Rows of the findings with a warning are not counted."
+			// Unlike NOT, IS NOT TRUE keeps the rows in which a condition is NULL.
 			f.SQL += " AND (" + strings.Join(conditions, " OR ") + ") IS NOT TRUE"
 		})
 		if err != nil {
@@ -137,10 +139,10 @@ func Search(t *Table, search loop.Search) (Result, error) {
 	return result, nil
 }
 
-// add runs slice discovery on rows and appends the slices that are not yet listed. edit, if not nil, adjusts each
-// first.
-func (result *Result) add(
-	t *Table, rows *loop.Rows, search loop.Search, kind Kind, edit func(*Finding),
+// searchAndAppend runs slice discovery on rows and appends the slices that are not yet listed. onNew, if not nil,
+// is called with each of them first, and may change it.
+func (result *Result) searchAndAppend(
+	t *Table, rows *loop.Rows, search loop.Search, kind Kind, onNew func(*Finding),
 ) (loop.Survey, error) {
 	rows.Listed = len(result.Findings) // sentences refer to other findings by number, and these come before
 	survey, err := rows.Survey(search)
@@ -158,8 +160,8 @@ func (result *Result) add(
 			continue
 		}
 
-		if edit != nil {
-			edit(&finding)
+		if onNew != nil {
+			onNew(&finding)
 		}
 
 		if i < len(survey.Findings) {
@@ -182,8 +184,11 @@ func (t *Table) finding(space *loop.Space, f loop.Finding, kind Kind) Finding {
 	}
 }
 
-// maxSlicesPerLeak limits the slices reported for one leak.
-const maxSlicesPerLeak = 3
+// Limits on the search of one leak.
+const (
+	maxSlicesPerLeak = 3
+	leakRangeLevels  = 8 // adjacent levels that one condition may span; wide ranges cover the leak with fewer slices
+)
 
 // reportLeaks adds the failing slices of each leak, and returns a mask of the rows outside all of them.
 func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Search) (outside []bool, err error) {
@@ -192,11 +197,11 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 	}
 
 	for _, leak := range leaks {
-		// Search the leak's columns alone. Without uses only the map's keys.
+		// Search the leak's columns alone. excluded maps each other factor to a reason, which is not shown.
 		excluded := make(map[int]string)
 		for f := range t.Rows.Codes {
 			if !slices.Contains(leak.Factors, f) {
-				excluded[f] = ""
+				excluded[f] = "not in the leak"
 			}
 		}
 
@@ -205,14 +210,12 @@ func (result *Result) reportLeaks(t *Table, leaks []loop.Leak, search loop.Searc
 		search.Order = len(leak.Factors) // a slice may have a condition on each of them
 		search.Slices = maxSlicesPerLeak
 
-		// Runs is the most adjacent levels that one condition may span. Unless such ranges are disabled, allow wide
-		// ones, so that fewer slices cover the leak.
-		if search.Runs > 1 {
-			search.Runs = max(search.Runs, 8)
+		if rangesAllowed := search.Runs > 1; rangesAllowed {
+			search.Runs = max(search.Runs, leakRangeLevels)
 		}
 
 		warning := " " + Warning(names, leak)
-		_, err := result.add(t, rows, search, Leakage, func(f *Finding) {
+		_, err := result.searchAndAppend(t, rows, search, Leakage, func(f *Finding) {
 			f.Sentence += warning
 
 			// The leak's columns are now reported, so they no longer count as left out.
@@ -264,7 +267,7 @@ func (result *Result) reportUnknown(t *Table, search loop.Search) error {
 
 	// In t.All a row "fails" if its error is unknown, so the usual search finds these slices.
 	t.All.Each = t.Rows.Each
-	_, err := result.add(t, t.All, search, Unknown, func(f *Finding) {
+	_, err := result.searchAndAppend(t, t.All, search, Unknown, func(f *Finding) {
 		f.Sentence = fmt.Sprintf("%s has no %s in %.0f of %d rows (%s), against %s elsewhere.",
 			f.Name, missing, f.Failures, f.Rows, humanize.Percent(f.Rate), humanize.Percent(f.Elsewhere))
 	})

@@ -149,7 +149,7 @@ func simulateFleets(c *cli.Context, f *spec.Fleet) (results []fleet.Result, err 
 	names := []string{"as it is"}
 	for i := range f.WhatIf {
 		changed, err := f.With(&f.WhatIf[i])
-		if fieldErr, ok := invalid.As(err); ok {
+		if fieldErr, ok := invalid.As(err); ok { // With returns no other kind of error
 			return nil, usage.Errorf("--more %s: %s", f.WhatIf[i].Name, fieldErr.Problem)
 		}
 		fleets = append(fleets, changed)
