@@ -21,8 +21,8 @@ import (
 //
 //  1. withStatement parses the query, and waits until the view has applied the requested sequence.
 //  2. runAdmitted waits for a slot of the queryLimiter.
-//  3. runOnce acquires a replica, which is a frozen copy of the view. A stale replica is refreshed first.
-//  4. queryChild opens the replica in a sandboxed process, and returns the rows (see child.go).
+//  3. runOnce acquires queryFiles: one frozen copy of the view, or two (see union.go). It refreshes a stale one.
+//  4. queryChild opens the copy in a sandboxed process, and returns the rows (see child.go).
 
 // Result holds the rows of an analyst's query.
 type Result struct {
@@ -44,66 +44,69 @@ type Column struct {
 	Type string
 }
 
-// analyst runs untrusted SQL in child processes, on read-only, locked-down DuckDB instances. It double-buffers two
+// copyManager maintains the frozen copies on which child processes run untrusted SQL. It double-buffers two
 // files. The current file serves queries, and any number of processes may open it read-only. The other file is closed,
 // or is catching up to become current; a query that still runs on it keeps the old contents (see reclaim).
 //
 // A [Scope] limits a reader to some spaces; nil means all. It has a public part and may have a private one. Each part
-// has its own analyst, with only one file, to save disk. All analysts share one limiter.
-type analyst struct {
+// has its own manager, with only one file, to save disk. All managers share one limiter.
+type copyManager struct {
 	v *View
 	// refreshLock is a semaphore that admits one refresh at a time.
 	refreshLock chan struct{}
 	// followers are opened and closed only by the goroutine that holds refreshLock.
 	followers [2]*follower
-	// union is used if the analyst has the private part of a scope.
+	// union is used if the manager has the private part of a scope.
 	union unionFile
 
 	mu sync.Mutex
-	// replicas is indexed by file, with nil for a file that has no replica. current serves queries. The other replica
+	// copies is indexed by file, with nil for a file that has no copy. current serves queries. The other copy
 	// is retired: the next refresh updates its file once it is drained.
-	replicas [2]*replica
-	current  *replica
+	copies  [2]*frozenCopy
+	current *frozenCopy
 }
 
-// replica is one of the view's copies (not a Raft replica): a database file that its follower has closed, frozen at one
-// sequence.
-type replica struct {
-	file      int // the index in analyst.followers and analyst.replicas
+// frozenCopy is a database file that its follower has closed at one sequence. It goes through these states:
+//
+//	current  new queries use it
+//	retired  by retireCurrent or markDamaged; it takes no new queries, so users only falls
+//	drained  retired, and without users; a refresh may change its file
+type frozenCopy struct {
+	file      int // the index in copyManager.followers and copyManager.copies
 	sequence  uint64
 	createdAt time.Time
 	scope     *Scope
 	spaces    map[string]*layout
-	// users counts the running queries. A retired replica takes no new queries. A damaged replica failed to open.
-	// shared means that some query has no hard link of its own, so the file must not change until the queries end.
-	users   int
-	retired bool
-	damaged bool
-	shared  bool
-	drained chan struct{} // closed once the replica is retired and has no users
+	// users counts the running queries. A damaged copy failed to open. If some query has no hard link of its own
+	// (hasUnlinkedUsers), the file must not change until the queries end.
+	users            int
+	retired          bool
+	damaged          bool
+	hasUnlinkedUsers bool
+	drained          chan struct{} // closed once the copy is retired and has no users
 	// commented is set if the SQL comments on tables and columns have been written.
 	commented bool
 }
 
-// replicaRef is one query's reference to a replica, valid until release.
-type replicaRef struct {
-	*replica
-	analyst *analyst
+// copyRef is one query's reference to a copy, valid until release.
+type copyRef struct {
+	*frozenCopy
+	manager *copyManager
 	// path is the query's own hard link if linked is set.
 	path    string
 	linked  bool
 	cleanup func()
 }
 
-// analyst returns the analyst that serves a part of a scope, and creates it on first use. For nil, it returns that of
+// copiesFor returns the manager that serves a part of a scope, and creates it on first use. For nil, it returns that of
 // the readers who see all spaces.
-func (v *View) analyst(scope *Scope) *analyst {
+func (v *View) copiesFor(scope *Scope) *copyManager {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
 	suffix := scope.suffix()
-	if v.analysts[suffix] == nil {
-		a := &analyst{v: v, refreshLock: make(chan struct{}, 1)}
+	if v.copyManagers[suffix] == nil {
+		a := &copyManager{v: v, refreshLock: make(chan struct{}, 1)}
 		names := []string{"0", "1"}
 		if scope != nil {
 			names = []string{suffix}
@@ -115,10 +118,10 @@ func (v *View) analyst(scope *Scope) *analyst {
 		if scope != nil && scope.private {
 			a.followers[0].settings += "&" + smallBlocks
 		}
-		v.analysts[suffix] = a
+		v.copyManagers[suffix] = a
 	}
 
-	return v.analysts[suffix]
+	return v.copyManagers[suffix]
 }
 
 // Query runs one SQL query on a copy of the view that has applied atLeast and is at most QueryLimits.Lag
@@ -186,15 +189,15 @@ func (v *View) query(ctx context.Context, s statement, atLeast uint64, limit int
 	return result, nil
 }
 
-// attemptFunc runs a query's child process once, on a replica at the given sequence.
+// attemptFunc runs a query's child process once, on a copy at the given sequence.
 type attemptFunc func(ctx context.Context, ticket *ticket, q request, sequence uint64) error
 
 // runAdmitted runs a query once the limiter admits it. It retries after every preemption, and once if
-// the replica is damaged.
+// the copy is damaged.
 func (v *View) runAdmitted(
 	ctx context.Context, s statement, atLeast uint64, timeout time.Duration, run attemptFunc,
 ) error {
-	ticket := v.queries.enqueue()
+	ticket := v.limiter.enqueue()
 	defer ticket.release()
 
 	for retried := false; ; {
@@ -214,7 +217,7 @@ func (v *View) runAdmitted(
 	}
 }
 
-// runOnce makes one attempt: it acquires a replica, calls run, and turns a timeout or a crash into a *loop.Error.
+// runOnce makes one attempt: it acquires a copy, calls run, and turns a timeout or a crash into a *loop.Error.
 func (v *View) runOnce(
 	ctx context.Context, ticket *ticket, s statement, atLeast uint64, timeout time.Duration, run attemptFunc,
 ) error {
@@ -271,28 +274,28 @@ func (v *View) runOnce(
 	return err
 }
 
-// newRef returns a reference to the replica for one query. The query gets a hard link in a private directory, for two
+// newRef returns a reference to the copy for one query. The query gets a hard link in a private directory, for two
 // reasons: DuckDB names and removes spill files beside the database as if it were the only process, and the query must
 // not be affected if the file is replaced. The caller holds a.mu.
-func (a *analyst) newRef(r *replica) (*replicaRef, error) {
+func (a *copyManager) newRef(r *frozenCopy) (*copyRef, error) {
 	path := a.followers[r.file].path
 	dir, err := os.MkdirTemp(filepath.Dir(path), queryDir)
 	if err != nil {
 		return nil, err
 	}
 
-	ref := &replicaRef{
-		replica: r,
-		analyst: a,
-		path:    filepath.Join(dir, Catalog+".duckdb"),
-		linked:  true,
-		cleanup: func() { _ = os.RemoveAll(dir) }, // if this fails, the next start removes the directory
+	ref := &copyRef{
+		frozenCopy: r,
+		manager:    a,
+		path:       filepath.Join(dir, Catalog+".duckdb"),
+		linked:     true,
+		cleanup:    func() { _ = os.RemoveAll(dir) }, // if this fails, the next start removes the directory
 	}
 	if os.Link(path, ref.path) != nil {
 		ref.cleanup()
 		if _, err := os.Stat(path); err != nil {
 			a.markDamagedLocked(r)
-			r.drain()
+			r.signalIfDrained()
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
 
@@ -300,7 +303,7 @@ func (a *analyst) newRef(r *replica) (*replicaRef, error) {
 		ref.path = path
 		ref.linked = false
 		ref.cleanup = func() {}
-		r.shared = true
+		r.hasUnlinkedUsers = true
 	}
 
 	r.users++
@@ -313,9 +316,9 @@ const queryDir = "query-"
 // Catalog is the SQL name of the database that queries see. DuckDB takes it from the file name.
 const Catalog = "hone"
 
-// acquire returns a replica that is recent enough, with SQL comments if requested, and refreshes one if necessary. The
+// acquire returns a copy that is recent enough, with SQL comments if requested, and refreshes one if necessary. The
 // caller must call release.
-func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
+func (a *copyManager) acquire(ctx context.Context, scope *Scope, atLeast uint64, comments bool) (*copyRef, error) {
 	if ref, err := a.refCurrent(scope, atLeast, comments); ref != nil || err != nil {
 		return ref, err
 	}
@@ -327,9 +330,9 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 		return nil, ctx.Err()
 	}
 
-	// During the wait for the lock, the scope may have changed, and another query may have refreshed the replica. Read
+	// During the wait for the lock, the scope may have changed, and another query may have refreshed the copy. Read
 	// both again: an outdated scope would rebuild the file.
-	for _, current := range a.v.scope(ctx).parts() {
+	for _, current := range a.v.scope(ctx).subscopes() {
 		if current.suffix() == scope.suffix() {
 			scope = current
 		}
@@ -340,11 +343,15 @@ func (a *analyst) acquire(ctx context.Context, scope *Scope, atLeast uint64, com
 	return a.refresh(ctx, scope, max(atLeast, a.v.highestSequence()), comments)
 }
 
-// refCurrent returns a reference to the current replica if it has applied atLeast and is up to date or within
-// QueryLimits.Lag. No lag is allowed behind a deletion (C35). Otherwise it returns nil.
-func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*replicaRef, error) {
+// refCurrent returns a reference to the current copy if it has applied atLeast and is up to date or within
+// QueryLimits.Lag. Otherwise it returns nil.
+func (a *copyManager) refCurrent(scope *Scope, atLeast uint64, comments bool) (*copyRef, error) {
 	latest := a.v.highestSequence()
-	atLeast = max(atLeast, min(latest, a.v.follower.lastDeletion.Load()))
+
+	// No lag is allowed behind a deletion (C35). The follower records a deletion before it applies it, so lastDeletion
+	// may be ahead of the view; a copy need not be.
+	appliedDeletion := min(latest, a.v.follower.lastDeletion.Load())
+	atLeast = max(atLeast, appliedDeletion)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
@@ -364,24 +371,24 @@ func (a *analyst) refCurrent(scope *Scope, atLeast uint64, comments bool) (*repl
 	return a.newRef(r)
 }
 
-// release ends a query's use of its replica.
-func (a *analyst) release(ref *replicaRef) {
+// release ends a query's use of its copy.
+func (a *copyManager) release(ref *copyRef) {
 	ref.cleanup()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	ref.users--
-	ref.drain()
+	ref.signalIfDrained()
 }
 
-// markDamaged takes a replica that failed to open out of service.
-func (a *analyst) markDamaged(r *replica) {
+// markDamaged takes a copy that failed to open out of service.
+func (a *copyManager) markDamaged(r *frozenCopy) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.markDamagedLocked(r)
 }
 
 // markDamagedLocked is markDamaged for a caller that holds a.mu.
-func (a *analyst) markDamagedLocked(r *replica) {
+func (a *copyManager) markDamagedLocked(r *frozenCopy) {
 	if a.current == r {
 		a.current = nil
 		r.retired = true
@@ -389,8 +396,8 @@ func (a *analyst) markDamagedLocked(r *replica) {
 	}
 }
 
-// drain closes r.drained if the replica is retired and has no users left. The caller holds the analyst's mu.
-func (r *replica) drain() {
+// signalIfDrained closes r.drained if the copy is retired and has no users left. The caller holds the manager's mu.
+func (r *frozenCopy) signalIfDrained() {
 	if r.retired && r.users == 0 {
 		close(r.drained)
 	}
@@ -398,17 +405,17 @@ func (r *replica) drain() {
 
 // refresh brings the standby file, which is the one that serves no new queries, up to the sequence and makes it
 // current. The caller holds a.refreshLock, and must release the result.
-func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*replicaRef, error) {
+func (a *copyManager) refresh(ctx context.Context, scope *Scope, sequence uint64, comments bool) (*copyRef, error) {
 	// Pick the standby file, and check that the disk has room for it to grow to the size of the view's own file.
 	a.mu.Lock()
 	file := 0
-	if scope != nil { // a scoped analyst has only one file
+	if scope != nil { // the manager of a scope has only one file
 		a.retireCurrent()
 	} else if a.current != nil {
 		file = 1 - a.current.file
 	}
 
-	retired := a.replicas[file]
+	retired := a.copies[file]
 	standby := a.followers[file]
 	growth := fileSize(a.v.follower.path)
 	if retired == nil || retired.users == 0 { // otherwise the running queries keep the old file
@@ -424,13 +431,13 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 			growth/mebibyte+1, free/mebibyte)
 	}
 
-	// Take the file back from the retired replica.
+	// Take the file back from the retired copy.
 	if retired != nil {
 		if err := a.reclaim(ctx, retired, standby); err != nil {
 			return nil, fmt.Errorf("update the view's copy: %w", err)
 		}
 		a.mu.Lock()
-		a.replicas[file] = nil
+		a.copies[file] = nil
 		a.mu.Unlock()
 	}
 
@@ -443,35 +450,13 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 			"file", filepath.Base(standby.path), "reason", err)
 	}
 
-	// Catch up, and close the file so that query processes can open it. A file that was built for another scope is
-	// rebuilt from the first change.
-	var reached uint64
-	var spaces map[string]*layout
-	var err error
-	atLowPriority(func() { // posts and decisions have priority
-		reached, err = a.v.follow(ctx, standby, sequence)
-		if err == nil && !scope.matches(standby.store) {
-			err = standby.rebuild(ctx, errScope)
-			if err == nil {
-				reached, err = a.v.follow(ctx, standby, sequence)
-			}
-		}
-
-		if err == nil && comments {
-			err = standby.store.writeComments(ctx)
-		}
-		if err == nil {
-			spaces = standby.store.spaces
-		}
-		err = errors.Join(err, standby.close())
-	})
-
+	reached, spaces, err := a.v.catchUpAndClose(ctx, standby, sequence, comments)
 	if err != nil {
 		return nil, fmt.Errorf("update the view's copy: %w", err)
 	}
 
-	// Make the file current, and retire the previous replica.
-	next := &replica{
+	// Make the file current, and retire the previous copy.
+	next := &frozenCopy{
 		file:      file,
 		sequence:  reached,
 		createdAt: time.Now(),
@@ -485,16 +470,41 @@ func (a *analyst) refresh(ctx context.Context, scope *Scope, sequence uint64, co
 	defer a.mu.Unlock()
 
 	a.retireCurrent()
-	a.replicas[file] = next
+	a.copies[file] = next
 	a.current = next
 	return a.newRef(next)
 }
 
-// retireCurrent takes the current replica, if any, out of service. The caller holds a.mu.
-func (a *analyst) retireCurrent() {
+// catchUpAndClose brings a file up to the sequence, and closes it so that query processes can open it. A file that was
+// built for another scope is rebuilt from the first change.
+func (v *View) catchUpAndClose(
+	ctx context.Context, standby *follower, sequence uint64, comments bool,
+) (reached uint64, spaces map[string]*layout, err error) {
+	atLowPriority(func() { // posts and decisions have priority
+		reached, err = v.follow(ctx, standby, sequence)
+		if err == nil && !standby.scope.matches(standby.store) {
+			err = standby.rebuild(ctx, errScope)
+			if err == nil {
+				reached, err = v.follow(ctx, standby, sequence)
+			}
+		}
+
+		if err == nil && comments {
+			err = standby.store.writeComments(ctx)
+		}
+		if err == nil {
+			spaces = standby.store.spaces
+		}
+		err = errors.Join(err, standby.close())
+	})
+	return reached, spaces, err
+}
+
+// retireCurrent takes the current copy, if any, out of service. The caller holds a.mu.
+func (a *copyManager) retireCurrent() {
 	if a.current != nil {
 		a.current.retired = true
-		a.current.drain()
+		a.current.signalIfDrained()
 		a.current = nil
 	}
 }

@@ -66,7 +66,7 @@ func TestLockDown(t *testing.T) {
 		"INSERT INTO shapes.samples(digest) VALUES ('x')", "DELETE FROM shapes.samples", "UPDATE shapes.samples SET digest = 'x'", "CREATE TABLE x(i INT)",
 		"CREATE TEMP TABLE x(i INT)", "DROP TABLE shapes.samples", "ALTER TABLE shapes.samples RENAME TO x", "TRUNCATE shapes.samples", "CREATE MACRO f() AS 1",
 		"WITH x AS (SELECT 1) INSERT INTO shapes.samples(digest) SELECT 'x'", "EXPLAIN ANALYZE DELETE FROM shapes.samples",
-		"EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE /* x */ COPY (SELECT 1) TO '" + v.analyst(nil).followers[0].path + "' (FORMAT csv, USE_TMP_FILE false)",
+		"EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE /* x */ COPY (SELECT 1) TO '" + v.copiesFor(nil).followers[0].path + "' (FORMAT csv, USE_TMP_FILE false)",
 		"EXPLAIN COPY (SELECT 1) TO '" + out + "'", "EXPLAIN (ANALYZE) COPY (SELECT 1) TO '" + out + "'", "EXPLAIN ANALYZE EXPLAIN ANALYZE COPY (SELECT 1) TO '" + out + "'", "EXPLAIN", "EXPLAIN ANALYZE",
 		// Leaving the instance.
 		"ATTACH '" + filepath.Join(dir, "_view.duckdb") + "' AS v", "ATTACH ':memory:' AS m", "DETACH shapes", "USE shapes", "INSTALL httpfs", "LOAD httpfs", "LOAD '" + out + "'",
@@ -238,7 +238,7 @@ func TestOrphan(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	endless := request{Path: v.analyst(nil).followers[0].path, Text: "SELECT count(*) FROM range(1000000000000) a, range(1000) b", First: "select", Limit: 1, Limits: v.o.Queries}
+	endless := request{Path: v.copiesFor(nil).followers[0].path, Text: "SELECT count(*) FROM range(1000000000000) a, range(1000) b", First: "select", Limit: 1, Limits: v.o.Queries}
 	if err := json.NewEncoder(stdin).Encode(endless); err != nil {
 		t.Fatal(err)
 	}
@@ -354,11 +354,11 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 	dir := t.TempDir()
 
 	v := w.run(dir, func(o *Options) { o.Queries.AtOnce = 4 }).latest(w)
-	var slow []*replicaRef
+	var slow []*copyRef
 	for i := range uint64(6) {
 		at := w.addPart(loop.SampleParts, s.Name, w.samples(s, sample("c", loop.Name{Round: 1, Index: i}, 0, 0, 0, loop.Absent)))
 		if i < 3 {
-			l, err := v.analyst(nil).acquire(t.Context(), nil, at, false)
+			l, err := v.copiesFor(nil).acquire(t.Context(), nil, at, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -375,7 +375,7 @@ func TestSlowQueriesKeepTheirCopy(t *testing.T) {
 		if err != nil || fmt.Sprint(a.Rows) != fmt.Sprintf("[[%d]]", i+1) {
 			t.Errorf("slow query %d: %+v: %v", i, a, err)
 		}
-		v.analyst(nil).release(l)
+		v.copiesFor(nil).release(l)
 	}
 
 	if left, _ := filepath.Glob(filepath.Join(dir, queryDir+"*")); len(left) > 0 {
@@ -411,14 +411,14 @@ func TestCopiesAreRebuilt(t *testing.T) {
 	v = w.run(dir).latest(w)
 	ask(v, 2)
 	ask(v, w.add(loop.Change{Space: s}))
-	r, err := v.analyst(nil).acquire(t.Context(), nil, 3, false)
+	r, err := v.copiesFor(nil).acquire(t.Context(), nil, 3, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	v.analyst(nil).markDamaged(r.replica)
+	v.copiesFor(nil).markDamaged(r.frozenCopy)
 	ask(v, 3) // on the other file, while the first is still in use
-	v.analyst(nil).release(r)
+	v.copiesFor(nil).release(r)
 	ask(v, w.add(loop.Change{Space: s}))
 	ask(v, w.add(loop.Change{Space: s}))
 }

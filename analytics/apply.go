@@ -78,8 +78,8 @@ func (s *store) apply(ctx context.Context, parts Parts, scope *Scope, changes []
 	s.completeAt = completeAt
 	s.purged = changes[0].Purged
 
-	// Readers use the map of layouts without a lock of its own. They are excluded only while a space changes, so the
-	// map must not be replaced at any other time.
+	// Readers use the map of layouts without a lock of its own. follower.apply excludes them, by follower.mu, only
+	// while a space changes, so the map must not be replaced at any other time.
 	if !maps.Equal(spaces, s.spaces) {
 		s.spaces = spaces
 	}
@@ -180,9 +180,11 @@ func (b *batch) applySpace(ctx context.Context, c *loop.Change) error {
 // migrate creates the tables of the next layout and copies the rows of the old layout into them. For a new space, the
 // old layout has no versions and no tables.
 func (b *batch) migrate(ctx context.Context, old, next *layout) error {
+	isNewSpace := len(old.versions) == 0
+
 	// If the space has tables already, keep them when their columns are unchanged. Otherwise drop the macro and the
 	// views that read them; they are created again at the end.
-	if len(old.versions) > 0 {
+	if !isNewSpace {
 		if old.sameShape(next) {
 			if old.gapsDDL() == next.gapsDDL() {
 				return nil
@@ -199,6 +201,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 			return err
 		}
 
+		// These must be all the views that viewsDDL creates.
 		views := []string{"gaps", "_things", "drift", "observed", "lineage", "sample_assets", "judged", "examined"}
 		for _, view := range views {
 			if err := b.exec(ctx, "DROP VIEW "+old.table(view)); err != nil {
@@ -211,7 +214,7 @@ func (b *batch) migrate(ctx context.Context, old, next *layout) error {
 	for _, kind := range partKinds {
 		table := string(kind)
 		statements := []string{next.createSQL(kind, table)}
-		if len(old.versions) > 0 {
+		if !isNewSpace {
 			statements = []string{
 				next.createSQL(kind, "_next"),
 				old.migrateSQL(kind, next, "_next"),
@@ -314,6 +317,31 @@ func (b *batch) applyRound(ctx context.Context, c *loop.Change) error {
 	return nil
 }
 
+// insertTilts stores how the tilt of a round moves the share of each level.
+func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Space) error {
+	if r.Tilt == nil {
+		return nil
+	}
+
+	var factors, levels, strata []string
+	var from, to []float64
+	for _, l := range r.Tilt.Levels(space, r.Base) {
+		f := &space.Factors[l.Factor]
+		stratum := loop.Slice(nil)
+		if l.Stratum >= 0 {
+			stratum = loop.Slice{{Factor: *r.Tilt.By, Level: l.Stratum}}
+		}
+		factors = append(factors, f.Name)
+		levels = append(levels, f.Levels[l.Level].Name)
+		strata = append(strata, space.Describe(stratum))
+		from = append(from, l.From)
+		to = append(to, l.To)
+	}
+
+	return b.exec(ctx, queries.Text("insert_tilts"),
+		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
+}
+
 // componentRow is a row of the table components. A component is one part of a round's mixture, with a quota of samples.
 // The columns from rows to sentence give the reason why its slice is boosted. They are NULL for a component without a
 // reason, such as the base, which draws from the whole space.
@@ -403,11 +431,13 @@ func (b *batch) applyReplace(ctx context.Context, c *loop.Change) error {
 	}
 
 	// A complete file has exactly the rows of the replaced parts, so only their references change.
-	if c.Sequence > b.completeAt {
+	wasComplete := c.Sequence > b.completeAt // before c: the change at completeAt is itself needed to complete the file
+	if wasComplete {
 		return b.renumber(ctx, l.table(string(r.Part.Kind)), c)
 	}
 
-	// The file may have some, all or none of the rows, so delete them by the sequence that first added them.
+	// The file may have some, all or none of the rows, so delete them by the sequence that first added them. For
+	// example, a file that was at 5 when the parts 4 to 9 were merged has the rows of parts 4 and 5 only.
 	if err := b.removeAdded(ctx, l, r.Part.Kind, r.First, r.Last); err != nil {
 		return err
 	}
@@ -426,8 +456,11 @@ func (b *batch) renumber(ctx context.Context, table string, c *loop.Change) erro
 		return fmt.Errorf("part %s: it has %d rows, but the parts that it replaces have %d: %w",
 			r.Part.Object.Key, r.Part.Object.Rows, n, errors.Join(errPart, err))
 	}
-	return b.exec(ctx, "INSERT INTO parts VALUES "+partsRow(c, &r.Part, r.First))
+	return b.exec(ctx, "INSERT INTO parts VALUES "+partsTableValues(c, &r.Part, r.First))
 }
+
+// The signs for batch.tally.
+const addRows, subtractRows = 1, -1
 
 // applyVoid deletes the voided rows of a part, if they are still present.
 func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
@@ -445,11 +478,11 @@ func (b *batch) applyVoid(ctx context.Context, v *loop.Void) error {
 		return err
 	}
 
-	voided := queries.Text("is_voided")
-	if err := b.tally(ctx, l, part.Kind, -1, voided, v.Reference, v.Rows); err != nil {
+	isVoidedSQL := queries.Text("is_voided")
+	if err := b.tally(ctx, l, part.Kind, subtractRows, isVoidedSQL, v.Reference, v.Rows); err != nil {
 		return err
 	}
-	return b.exec(ctx, `DELETE FROM `+l.table(string(part.Kind))+` WHERE `+voided, v.Reference, v.Rows)
+	return b.exec(ctx, `DELETE FROM `+l.table(string(part.Kind))+` WHERE `+isVoidedSQL, v.Reference, v.Rows)
 }
 
 // applyDeletion removes the rows that a deletion has taken out of the catalogue, if they are present (C35).

@@ -29,22 +29,22 @@ var assetColumns = []sqlColumn{
 	varcharColumn("file", "The file that generators open."),
 	integerColumn("files", "The number of files, including those that it refers to."),
 	bigintColumn("bytes", "The size of its content."),
-	{name: "tags", kind: "VARCHAR[]", source: "coalesce(tags, [])", comment: "Its tags: 'glass' IN tags."},
+	{name: "tags", sqlType: "VARCHAR[]", selectExpr: "coalesce(tags, [])", comment: "Its tags: 'glass' IN tags."},
 	{
-		name:    "attributes",
-		kind:    "MAP(VARCHAR, VARCHAR)",
-		source:  "coalesce(attributes, MAP {})",
-		comment: "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE.",
+		name:       "attributes",
+		sqlType:    "MAP(VARCHAR, VARCHAR)",
+		selectExpr: "coalesce(attributes, MAP {})",
+		comment:    "What the import was told and has measured: attributes['material'], attributes['extent']::DOUBLE.",
 	},
 	varcharColumn("source", "Where it came from; NULL if unknown."),
 	varcharColumn("license", "Its licence, as an SPDX expression."),
 	varcharColumn("attribution", "The credit that exports carry; NULL without one."),
 	timestampColumn("imported_at", "When it was imported.").from("make_timestamptz($2::BIGINT)"),
 	{
-		name:    "_fingerprint",
-		kind:    "BLOB",
-		source:  "from_base64(fingerprint)",
-		comment: "Internal: what finds near duplicates of an image or a text.",
+		name:       "_fingerprint",
+		sqlType:    "BLOB",
+		selectExpr: "from_base64(fingerprint)",
+		comment:    "Internal: what finds near duplicates of an image or a text.",
 	},
 }
 
@@ -56,8 +56,8 @@ var assetVersionsTable = sqlTable{
 	comment: "Every content that an asset's name has had, with its latest description.",
 	columns: slices.Concat(assetColumns, []sqlColumn{
 		booleanColumn("replaced", "Whether a later import has given the name other content.").from("false"),
-		{name: "_content", kind: addressType, source: "content", comment: "Internal: where the content lies."},
-		{name: "_thumbnail", kind: addressType, source: "thumbnail", comment: "Internal: where the thumbnail lies."},
+		{name: "_content", sqlType: addressType, selectExpr: "content", comment: "Internal: where the content lies."},
+		{name: "_thumbnail", sqlType: addressType, selectExpr: "thumbnail", comment: "Internal: where the thumbnail lies."},
 	}),
 }
 
@@ -127,8 +127,8 @@ func (b *batch) applyAssets(ctx context.Context, c *loop.Change) error {
 	var m columnMapping
 	types := "content: " + literal(addressType) + ", thumbnail: " + literal(addressType) + ", fingerprint: 'VARCHAR'"
 	for _, column := range assetVersionsTable.columns {
-		m.add(column.name, cmp.Or(column.source, ident(column.name)))
-		types += ", " + literal(column.name) + ": " + literal(column.kind)
+		m.add(column.name, cmp.Or(column.selectExpr, ident(column.name)))
+		types += ", " + literal(column.name) + ": " + literal(column.sqlType)
 	}
 
 	list := "read_json($1, format = 'newline_delimited', columns = {" + types + "})"

@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// This file manages the files of the copies that analysts query (see analyst): it takes a file back from the queries
-// that still read it, deletes the copies after a purge, and clones the view's own file into a copy.
+// This file manages the files of the copies that analysts query (see copyManager): it takes a file back from the
+// queries that still read it, deletes the copies after a purge, and clones the view's own file into a copy.
 //
-// A replica is a copy that is frozen at one sequence for queries. Once retired it takes no new queries, and it is
+// A copy is frozen at one sequence for queries. Once retired it takes no new queries, and it is
 // drained when the last one has ended. A refresh reopens its file, and applies the newer changes. Each query normally
 // opens the file through a hard link of its own, so the file's path can be given to another file meanwhile.
 
@@ -25,14 +25,14 @@ import (
 // queries finish sooner than a copy would.
 const reclaimAfter = 200 * time.Millisecond
 
-// reclaim makes the file of a retired replica writable again. Long-running queries keep the old contents
+// reclaim makes the file of a retired copy writable again. Long-running queries keep the old contents
 // through their hard links, and the path gets a copy. Each such query thus costs the disk space of one file,
 // and the number of files never exceeds the number of queries plus two. If the copy fails, as on a full disk,
 // the refresh waits for the queries.
-func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error {
+func (a *copyManager) reclaim(ctx context.Context, old *frozenCopy, f *follower) error {
 	a.mu.Lock()
 	damaged := old.damaged
-	shared := old.shared
+	shared := old.hasUnlinkedUsers
 	a.mu.Unlock()
 
 	// Queries with their own hard links are not affected when a damaged file is deleted, so they need not be detached.
@@ -51,7 +51,7 @@ func (a *analyst) reclaim(ctx context.Context, old *replica, f *follower) error 
 
 // detachQueries blocks until no query uses the file at path. It waits briefly for the queries to end, and then replaces
 // the file with a copy. If shared is set, some query has no hard link of its own, so it can only wait.
-func (a *analyst) detachQueries(ctx context.Context, old *replica, path string, shared bool) error {
+func (a *copyManager) detachQueries(ctx context.Context, old *frozenCopy, path string, shared bool) error {
 	timeout := time.NewTimer(reclaimAfter)
 	defer timeout.Stop()
 
@@ -121,7 +121,7 @@ func copyFile(ctx context.Context, source, path string, drained <-chan struct{})
 // files until they end, and the next query builds a new copy.
 func (v *View) discardCopies(ctx context.Context) error {
 	v.mu.Lock()
-	analysts := maps.Clone(v.analysts)
+	analysts := maps.Clone(v.copyManagers)
 	v.mu.Unlock()
 
 	// Hold every refresh lock until the files are gone, so that no refresh writes a copy meanwhile.
@@ -134,7 +134,7 @@ func (v *View) discardCopies(ctx context.Context) error {
 		}
 		a.mu.Lock()
 		a.current = nil
-		a.replicas = [2]*replica{}
+		a.copies = [2]*frozenCopy{}
 		a.mu.Unlock()
 	}
 
@@ -155,7 +155,7 @@ const (
 )
 
 // cloneIfCheaper replaces a copy by the view's own file, unless it is cheaper to apply the changes that the copy lacks.
-// The copy must have all spaces. The caller holds the analyst's refreshLock, so a purge deletes the result (see
+// The copy must have all spaces. The caller holds the manager's refreshLock, so a purge deletes the result (see
 // discardCopies).
 func (v *View) cloneIfCheaper(ctx context.Context, f *follower) error {
 	copySequence := uint64(0) // stays 0 if there is no copy yet

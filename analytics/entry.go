@@ -21,11 +21,20 @@ import (
 //
 // The queries in entry.sql pass these computed columns to each other:
 //
+//	_age       the outcome's age
+//	_drawn     the index of its source in evidenceSources
 //	_wrong     the opposite of the posted column correct
 //	_measured  the value of the entry's metric, as posted
 //	_value     _measured, clamped so that its sums cannot overflow
 //	_failed    whether the outcome is a failure
 //	_severity  how bad the outcome is, from 0 to 1 in micro-units (millionths)
+//
+// An entry judges outcomes in one of three ways:
+//
+//	the entry has                          _failed               loss    _severity
+//	no metric                              _wrong                loss    1 if failed
+//	a metric with a threshold (Fail)       beyond the threshold  _value  1 if failed
+//	a metric without one: it is "graded"   _wrong, if posted     _value  from 0 at Best to 1 at Cap
 
 // evidenceEntry is one learn_from entry of an evidence query: the models whose outcomes count, and the measure of
 // failure.
@@ -45,8 +54,8 @@ type entryStats struct {
 	rows int
 	// isMajority is set if the entry has most of the space's outcomes, so that filtering would skip little.
 	isMajority bool
-	// noLoss is set if no outcome has a loss.
-	noLoss bool
+	// omitLossColumn is set if the entry has no metric, and no outcome has a loss.
+	omitLossColumn bool
 	// preaggregate is set if outcomes far outnumber scenarios. Many are then identical, and DuckDB merges them first.
 	preaggregate bool
 }
@@ -84,7 +93,7 @@ func (r *evidenceReader) newEntry(from *loop.LearnFrom) (evidenceEntry, error) {
 				r.space.Version, r.space.Name, from.Metric)
 		}
 		e.metric = &metrics[i]
-		e.value = ident(r.layout.metric(from.Metric).base)
+		e.value = ident(r.layout.metric(from.Metric).sqlName)
 	}
 
 	e.learned.Unit = e.metric.Unit
@@ -180,7 +189,7 @@ func (e *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 
 	// Among the newest model's outcomes, the best value is the percentile at the good end (at most 0 if lower is
 	// better). The cap is the percentile at the bad end of the values that are worse than that. Percentiles ignore
-	// outliers.
+	// outliers. For losses of 1, 2, ... 100, the best value is 0 and the cap 99.
 	best := "least(0, quantile_disc(_value, 0.01))"
 	worse := ">"
 	quantile := "0.99"
@@ -191,7 +200,8 @@ func (e *evidenceEntry) findMetricRange(ctx context.Context, r *evidenceReader) 
 	}
 
 	var found struct{ Best, Cap sql.NullFloat64 }
-	query := queries.Text("metric_range", e.outcomesQuery(r, "1"), best, quantile, worse)
+	const noColumns = "1" // a select list cannot be empty
+	query := queries.Text("metric_range", e.outcomesQuery(r, noColumns), best, quantile, worse)
 	err := sqlfile.ScanRow(ctx, r.conn, &found, query)
 
 	e.learned.Best = found.Best.Float64
@@ -213,13 +223,23 @@ func (e *evidenceEntry) loadStats(ctx context.Context, r *evidenceReader) error 
 	}
 	e.rows = counts.Rows
 	e.isMajority = e.rows > counts.SpaceRows/2
-	e.noLoss = counts.Losses == 0 && e.metric == nil
+	e.omitLossColumn = counts.Losses == 0 && e.metric == nil
 	e.preaggregate = float64(e.rows) > r.preaggregateRatio*scenarios
 	return nil
 }
 
-// rowsQuery builds the query for the entry's evidence rows. Its columns are the packed codes, the group, the sums
-// (failures and, where needed, loss, severity, squared severity and row count), and age, source, origin and weight.
+// rowsQuery builds the query for the entry's evidence rows. evidenceReader.readOutcomes reads its columns by position:
+//
+//	column                      type              present
+//	packed codes                UBIGINT per word  always
+//	group's hash                UBIGINT           unless preaggregate
+//	group's number              UINTEGER          if preaggregate
+//	failures                    BIGINT            always
+//	loss                        BIGINT            unless omitLossColumn
+//	severity, and its square    BIGINT each       if r.graded
+//	number of outcomes          BIGINT            if preaggregate
+//	age, source, origin         UTINYINT each     always
+//	weight                      BIGINT            always
 func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) {
 	columns := ""
 	for f := range r.space.Factors {
@@ -241,7 +261,7 @@ func (e *evidenceEntry) rowsQuery(r *evidenceReader) (query string, args []any) 
 
 	// The summed values are integers, in micro-units, so that their sums do not depend on the order of rows.
 	values := []string{"coalesce(_failed, false)::BIGINT"}
-	if !e.noLoss {
+	if !e.omitLossColumn {
 		values = append(values, fmt.Sprintf("coalesce(round(%s * %d), 0)::BIGINT", loss, loop.MicroUnits))
 	}
 	if r.graded {

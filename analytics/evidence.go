@@ -45,7 +45,8 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 		}
 
 		// Change the thread count through the pool, because conn can run no statement after an error.
-		defer v.follower.threads.useAll(ctx, v.follower.store.db)()
+		restoreThreads := v.follower.threads.useAll(ctx, v.follower.store.db)
+		defer restoreThreads()
 
 		r := evidenceReader{
 			conn:              conn,
@@ -56,7 +57,7 @@ func (v *View) Evidence(ctx context.Context, q loop.EvidenceQuery) (loop.Evidenc
 			positions:         q.Accumulate || q.Objective != "",
 		}
 
-		read := r.read
+		read := r.readEntries
 		if len(q.Models) == 0 {
 			read = r.readGenerationStats
 		}
@@ -100,8 +101,8 @@ func (r *evidenceReader) levelColumn(factor int) string {
 	return ident(r.layout.storageColumn(r.space.Factors[factor].Name).levelColumn())
 }
 
-// read fills r.evidence with the query's outcomes, its scores if requested, and the generation statistics.
-func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error {
+// readEntries fills r.evidence with the query's outcomes, its scores if requested, and the generation statistics.
+func (r *evidenceReader) readEntries(ctx context.Context, q *loop.EvidenceQuery) error {
 	// Make an entry for each learn_from, or a default one if there is none, and give each its models.
 	learn := q.Learn
 	if len(learn) == 0 {
@@ -137,14 +138,14 @@ func (r *evidenceReader) read(ctx context.Context, q *loop.EvidenceQuery) error 
 	}
 
 	// Collect the rows of all entries, then aggregate them.
-	r.codes = packCodes(r.layout, r.space)
+	r.codes = planPacking(r.layout, r.space)
 	r.rows = loop.EvidenceRows{
 		Codes:   make([][]uint64, r.codes.numWords),
 		Places:  r.codes.places,
 		Sources: evidenceSources,
 		Origins: evidenceOrigins,
 	}
-	if r.graded {
+	if r.graded { // these columns are nil unless the evidence is graded
 		r.rows.Severity = []int64{}
 		r.rows.Squares = []int64{}
 	}
@@ -222,7 +223,7 @@ func (r *evidenceReader) readOutcomes(ctx context.Context, from uint8, entry *ev
 		// Earlier entries may have had no groups: pad their rows with 0.
 		out := &r.rows
 		earlierRows := len(out.Kinds) - len(groupHashes)
-		out.Group = append(out.Group, make([]uint32, earlierRows-len(out.Group))...)
+		out.Group = padTo(out.Group, earlierRows, 0)
 		out.Group = append(out.Group, groups...)
 	}
 	return err
@@ -245,15 +246,15 @@ func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) 
 	}
 
 	if entry.preaggregate {
-		out.Group = append(out.Group, make([]uint32, existing-len(out.Group))...)
+		out.Group = padTo(out.Group, existing, 0)
 		all = append(all, columnAppender(&out.Group, reserve, (*array.Uint32).Uint32Values))
 	} else {
 		all = append(all, columnAppender(groupHashes, reserve, (*array.Uint64).Uint64Values))
 	}
 
 	numbers := []*[]int64{&out.Failures}
-	if !entry.noLoss {
-		out.Loss = append(out.Loss, make([]int64, existing-len(out.Loss))...)
+	if !entry.omitLossColumn {
+		out.Loss = padTo(out.Loss, existing, 0)
 		numbers = append(numbers, &out.Loss)
 	}
 	if r.graded {
@@ -261,15 +262,19 @@ func (r *evidenceReader) appenders(entry *evidenceEntry, groupHashes *[]uint64) 
 	}
 
 	if entry.preaggregate {
-		for range existing - len(out.Rows) {
-			out.Rows = append(out.Rows, 1)
-		}
+		out.Rows = padTo(out.Rows, existing, 1)
 		numbers = append(numbers, &out.Rows)
 	}
 	for _, column := range numbers {
 		all = append(all, columnAppender(column, reserve, (*array.Int64).Int64Values))
 	}
 	return all
+}
+
+// padTo extends an optional column to length with its default value. A column that ends early has that value in the
+// remaining rows, so it is padded only before more is appended.
+func padTo[T any](column []T, length int, value T) []T {
+	return append(column, slices.Repeat([]T{value}, length-len(column))...)
 }
 
 // columnAppender reserves capacity for extra more values in *to, and returns a function that appends a column's values
@@ -332,13 +337,19 @@ type packedCodes struct {
 	numWords int // words per row; places has each factor's word and bit field
 	// nulls has, per factor, the number that encodes NULL. It follows the ENUM's values.
 	nulls []int
-	// recoded maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
-	recoded [][]uint64
+	// numberByEnumIndex maps, per factor, ENUM indices to the numbers of the space's codes; nil if they are equal.
+	numberByEnumIndex [][]uint64
 }
 
-// packCodes plans the packing. The numbers of a factor's codes are its levels' indices, followed by one for absent and
-// one for unknown. A factor's bit field must fit both these numbers and the ENUM indices that it holds before recode.
-func packCodes(l *layout, space *loop.Space) packedCodes {
+// planPacking plans the packing. The numbers of a factor's codes are its levels' indices, followed by one for absent
+// and one for unknown. A factor's bit field must fit both these numbers and the ENUM indices that it holds before
+// recode. For a version with the levels a and c, whose ENUM also has the dropped level b:
+//
+//	stored      a  c  b        absent  NULL
+//	ENUM index  0  1  2        3       4
+//	code        0  1  Unknown  Absent  Unknown
+//	number      0  1  3        2       3
+func planPacking(l *layout, space *loop.Space) packedCodes {
 	var p packedCodes
 	valueCounts := make([]int, len(space.Factors))
 	for f, factor := range space.Factors {
@@ -361,7 +372,7 @@ func packCodes(l *layout, space *loop.Space) packedCodes {
 		}
 		valueCounts[f] = max(len(codes), levels+2)
 		p.nulls = append(p.nulls, len(codes)-1)
-		p.recoded = append(p.recoded, recoded)
+		p.numberByEnumIndex = append(p.numberByEnumIndex, recoded)
 	}
 
 	p.places, p.numWords = loop.PlaceCodes(valueCounts)
@@ -390,7 +401,7 @@ func (p *packedCodes) selectWords(name func(factor int) string) string {
 
 // recode replaces the ENUM indices in packed words with the numbers of the space's codes.
 func (p *packedCodes) recode(words [][]uint64) {
-	for f, recoded := range p.recoded {
+	for f, recoded := range p.numberByEnumIndex {
 		if recoded == nil {
 			continue
 		}

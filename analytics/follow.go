@@ -61,13 +61,17 @@ type follower struct {
 	// lastDeletion is the sequence of the latest deletion that the follower has read.
 	lastDeletion atomic.Uint64
 
-	// The last failed batch covered the sequences (good, suspect]. In that range changes are applied one at a time, to
-	// get as far as possible. failures counts the failures at the same change. rebuilt is set if a failure at failedAt
-	// has already caused a rebuild.
-	good, suspect uint64
-	failures      int
-	rebuilt       bool
-	failedAt      uint64
+	// The remaining fields control the recovery from a failed batch. What happens depends on the file's sequence:
+	//
+	//	below appliedThrough  the file was rebuilt, and repeats in batches what has succeeded before
+	//	below isolateThrough  the failed batch is retried one change at a time, to get as far as possible
+	//	otherwise             whole batches are applied
+	appliedThrough, isolateThrough uint64
+	// failures counts the failures at the same change. After maxAttempts the file is rebuilt, which sets rebuilt until
+	// the file is past failedAt.
+	failures int
+	rebuilt  bool
+	failedAt uint64
 }
 
 // open opens the file if it is not open.
@@ -103,7 +107,7 @@ func (f *follower) close() error {
 
 // behind reports whether the file is known to lack changes.
 func (f *follower) behind() bool {
-	return f.store != nil && f.store.sequence < max(f.good, f.suspect)
+	return f.store != nil && f.store.sequence < max(f.appliedThrough, f.isolateThrough)
 }
 
 // maxAttempts is how often a failing change is tried before the view is rebuilt, unless the error is fatal. A missing
@@ -125,9 +129,9 @@ func (f *follower) advance(ctx context.Context) error {
 	after := f.store.sequence
 	limit := f.batchSize
 	switch {
-	case after < f.good:
-		limit = int(min(uint64(limit), f.good-after))
-	case after < f.suspect:
+	case after < f.appliedThrough:
+		limit = int(min(uint64(limit), f.appliedThrough-after))
+	case after < f.isolateThrough:
 		limit = 1
 	}
 
@@ -146,22 +150,11 @@ func (f *follower) advance(ctx context.Context) error {
 		return fmt.Errorf("changes after %d: %w", after, err)
 	}
 
-	// Each change carries, in Purged, the sequence of the catalogue's last purge. One that the file does not know of
-	// taints it, unless the file is empty.
-	if len(changes) > 0 && changes[0].Purged != f.store.purged {
-		f.store.tainted.Store(after > 0)
-		if f.beforePurge != nil {
-			if err := f.beforePurge(ctx); err != nil {
-				return err
-			}
-		}
+	mustRebuild, err := f.notePurge(ctx, changes)
+	if err != nil {
+		return err
 	}
-
-	// A purge takes the notices of deleted rows out of the catalogue, so a file that has missed one cannot continue.
-	// It may have missed one if there is a gap before the purge.
-	followsPurgedGap := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
-	callerReplacesFile := f.beforePurge != nil
-	if f.store.tainted.Load() && (!callerReplacesFile || slices.ContainsFunc(changes, followsPurgedGap)) {
+	if mustRebuild {
 		return f.rebuild(ctx, errPurged)
 	}
 
@@ -182,12 +175,33 @@ func (f *follower) advance(ctx context.Context) error {
 	}
 
 	// The batch succeeded. Once past the change that caused a rebuild, a later failure may cause another.
-	f.good = max(f.good, f.store.sequence)
+	f.appliedThrough = max(f.appliedThrough, f.store.sequence)
 	f.failures = 0
 	if f.rebuilt && f.store.sequence > f.failedAt {
 		f.rebuilt = false
 	}
 	return nil
+}
+
+// notePurge taints the file if the changes reveal a new purge, and reports whether the follower must rebuild it now.
+func (f *follower) notePurge(ctx context.Context, changes []loop.Change) (mustRebuild bool, err error) {
+	// Each change carries, in Purged, the sequence of the catalogue's last purge. One that the file does not know of
+	// taints it, unless the file is empty.
+	if len(changes) > 0 && changes[0].Purged != f.store.purged {
+		f.store.tainted.Store(f.store.sequence > 0)
+		if f.beforePurge != nil {
+			if err := f.beforePurge(ctx); err != nil {
+				return false, err
+			}
+		}
+	}
+
+	// A purge removes deletions from the catalogue, so a file that has missed one cannot continue. Suppose that the
+	// file is at 5, change 7 deleted rows, and the purge was at 10. If the next change is 9, the file would keep those
+	// rows. Only a change that follows a gap has Whole.
+	followsPurgedGap := func(c loop.Change) bool { return c.Whole != 0 && c.Sequence <= c.Purged }
+	callerReplacesFile := f.beforePurge != nil
+	return f.store.tainted.Load() && (!callerReplacesFile || slices.ContainsFunc(changes, followsPurgedGap)), nil
 }
 
 // DuckDB commits to its write-ahead log (WAL), and later checkpoints the WAL into the tables. A checkpoint blocks
@@ -304,8 +318,8 @@ func (f *follower) handleFailure(ctx context.Context, err error, changes []loop.
 
 	// Any change of the batch may be the cause. advance retries them one at a time.
 	if len(changes) > 1 && !isFatal(err) {
-		f.good = position
-		f.suspect = changes[len(changes)-1].Sequence
+		f.appliedThrough = position
+		f.isolateThrough = changes[len(changes)-1].Sequence
 		return err
 	}
 
@@ -337,11 +351,12 @@ func (f *follower) rebuild(ctx context.Context, reason error) error {
 	f.logger.Warn("rebuilding the view", "file", filepath.Base(f.path), "at", f.store.sequence, "reason", reason)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.reopen(ctx, func() error { return nil })
+	return f.replaceFile(ctx, func() error { return nil })
 }
 
-// reopen deletes the file, calls install, and opens the file that is then in its place. The caller holds mu.
-func (f *follower) reopen(ctx context.Context, install func() error) error {
+// replaceFile deletes the file, calls install, which may put another in its place, and opens that or an empty one. The
+// caller holds mu.
+func (f *follower) replaceFile(ctx context.Context, install func() error) error {
 	// Delete the file even if it does not close cleanly.
 	_ = f.store.db.Close()
 	f.store = nil
@@ -362,7 +377,7 @@ func (f *follower) reopen(ctx context.Context, install func() error) error {
 
 // discardFile deletes a closed file that may be corrupt.
 func (f *follower) discardFile() error {
-	if err := os.Remove(f.path + ".opening"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(f.path + crashMarkerSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return removeFile(f.path)

@@ -107,7 +107,7 @@ func (l *layout) gapsDDL() string {
 	// The view reads outcomes through the view judged. Give its columns their names in the table outcomes again.
 	var judged []string
 	for _, c := range l.outcomeColumnsAfter(examinedView.columns) {
-		judged = append(judged, ident(c.name)+" AS "+ident(c.source))
+		judged = append(judged, ident(c.name)+" AS "+ident(c.selectExpr))
 	}
 
 	return queries.Text("create_gaps",

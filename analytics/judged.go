@@ -43,11 +43,11 @@ func (l *layout) examinedDDL() string {
 	// Each metric is a column of outcomes. metricValue selects the one that the model's learn_from entry names.
 	metricValue := "CASE models.metric WHEN " + literal(loop.MetricLoss) + " THEN outcomes.loss"
 	for _, metric := range l.metrics {
-		metricValue += " WHEN " + literal(metric.name) + " THEN outcomes." + ident(metric.base)
+		metricValue += " WHEN " + literal(metric.name) + " THEN outcomes." + ident(metric.sqlName)
 	}
 	metricValue += " END"
 	outcomeColumns := lists.Map(l.outcomeColumnsAfter(examinedView.columns), func(c sqlColumn) string {
-		return "outcomes." + ident(c.source) + " AS " + ident(c.name)
+		return "outcomes." + ident(c.selectExpr) + " AS " + ident(c.name)
 	})
 	return queries.Text("create_examined",
 		l.schema, loop.Lower, metricValue, countedSources, sqlList(outcomeColumns), l.space)
@@ -58,19 +58,19 @@ func (l *layout) examinedDDL() string {
 // the table.
 func (l *layout) outcomeColumnsAfter(leading []sqlColumn) []sqlColumn {
 	columns := l.tableColumns(loop.OutcomeParts)
-	taken := names{}
+	taken := usedNames{}
 	for _, c := range columns {
 		taken[strings.ToLower(c.name)] = true
 	}
 
 	for i := range columns {
 		c := &columns[i]
-		c.source = c.name
+		c.selectExpr = c.name
 		if !slices.ContainsFunc(leading, func(other sqlColumn) bool { return strings.EqualFold(other.name, c.name) }) {
 			continue
 		}
 		for n := 1; taken[strings.ToLower(c.name)]; n++ {
-			c.name = c.source + "_" + strconv.Itoa(n)
+			c.name = c.selectExpr + "_" + strconv.Itoa(n)
 		}
 		taken[strings.ToLower(c.name)] = true
 	}

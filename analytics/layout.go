@@ -53,8 +53,8 @@ type layout struct {
 // because old rows use them.
 type column struct {
 	name string
-	// base is the factor's name in tables. A dropped factor is renamed if the current version reuses its name.
-	base    string
+	// sqlName is the factor's name in tables. A dropped factor is renamed if the current version reuses its name.
+	sqlName string
 	numeric bool
 	// hasValues is set if the factor is or was numeric, so that its rows have values.
 	hasValues bool
@@ -64,22 +64,22 @@ type column struct {
 }
 
 // metric is one metric over all versions, a column of the outcomes.
-type metric struct{ name, base string }
+type metric struct{ name, sqlName string }
 
 // levelColumn is the name of the column that holds the level.
 func (c *column) levelColumn() string {
 	if c.numeric {
-		return c.base + levelSuffix
+		return c.sqlName + levelSuffix
 	}
-	return c.base
+	return c.sqlName
 }
 
 // valueColumn is the name of the column that holds the values of a factor that is or was numeric.
 func (c *column) valueColumn() string {
 	if c.numeric {
-		return c.base
+		return c.sqlName
 	}
-	return c.base + valueSuffix
+	return c.sqlName + valueSuffix
 }
 
 // enumType is the SQL type of the column that holds the level.
@@ -97,36 +97,22 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 
 	next.versions[s.Version] = s
 
-	// Each factor keeps the levels that it had before, under this name or a former one.
 	for _, c := range s.Columns() {
-		merged := column{
+		next.columns = append(next.columns, l.mergedFactor(column{
 			name:      c.Name,
 			numeric:   c.Kind == loop.Numeric,
 			hasValues: c.Kind == loop.Numeric,
 			levels:    slices.Clone(c.Levels),
-		}
-		if old := l.column(c.Name); old != nil {
-			merged.merge(old)
-		}
-		if was := s.Factors[c.Factor].Was; was != "" && !slices.Contains(merged.formerNames, was) {
-			merged.formerNames = append(merged.formerNames, was)
-		}
-
-		for _, name := range merged.formerNames {
-			if old := l.column(name); old != nil {
-				merged.merge(old)
-			}
-		}
-		next.columns = append(next.columns, merged)
+		}, s.Factors[c.Factor].Was))
 	}
 
 	for _, m := range s.Metrics() {
 		next.metrics = append(next.metrics, metric{name: m.Name})
 	}
 
-	// Append the factors and metrics that this version dropped. The counts mark where they begin.
-	factors := len(next.columns)
-	metrics := len(next.metrics)
+	// Append the factors and metrics that this version dropped.
+	numCurrentFactors := len(next.columns)
+	numCurrentMetrics := len(next.metrics)
 	for _, c := range l.columns {
 		if next.column(c.name) == nil {
 			next.columns = append(next.columns, c)
@@ -140,21 +126,42 @@ func (l *layout) withVersion(s *loop.Space) *layout {
 	}
 
 	// The current version's columns get their names first; dropped columns get names that are still free.
-	names := newNames()
-	names.nameFactors(next.columns[:factors])
-	names.nameMetrics(next.metrics[:metrics])
+	names := newUsedNames()
+	names.nameFactors(next.columns[:numCurrentFactors])
+	names.nameMetrics(next.metrics[:numCurrentMetrics])
 	next.addDerivedLabels(names)
 	next.nameBuiltins(names)
-	names.nameFactors(next.columns[factors:])
-	names.nameMetrics(next.metrics[metrics:])
+	names.nameFactors(next.columns[numCurrentFactors:])
+	names.nameMetrics(next.metrics[numCurrentMetrics:])
 	return next
+}
+
+// mergedFactor adds to a new version's factor the levels that it had in l, under its name or a former one. was is the
+// former name that the version gives, or "".
+//
+// If "sky" is renamed to "weather", the new layout has both: weather, with the levels of sky and the former name sky,
+// and sky as a dropped factor. storageColumn therefore tries former names first.
+func (l *layout) mergedFactor(merged column, was string) column {
+	if old := l.column(merged.name); old != nil {
+		merged.merge(old)
+	}
+	if was != "" && !slices.Contains(merged.formerNames, was) {
+		merged.formerNames = append(merged.formerNames, was)
+	}
+
+	for _, name := range merged.formerNames {
+		if old := l.column(name); old != nil {
+			merged.merge(old)
+		}
+	}
+	return merged
 }
 
 // merge adds the levels and former names of an earlier column of the same factor to c.
 func (c *column) merge(old *column) {
 	c.hasValues = c.hasValues || old.hasValues
-	c.levels = append(c.levels, difference(c.levels, old.levels)...)
-	c.formerNames = append(c.formerNames, difference(c.formerNames, old.formerNames)...)
+	c.levels = append(c.levels, without(old.levels, c.levels)...)
+	c.formerNames = append(c.formerNames, without(old.formerNames, c.formerNames)...)
 }
 
 // storageColumn returns the column that stores a factor of any version, following renames.
@@ -201,14 +208,14 @@ func (l *layout) levelRenames(f *loop.Factor) map[string]string {
 				}
 				break
 			}
-			queue = append(queue, difference(queue, aliases[queue[i]])...)
+			queue = append(queue, without(aliases[queue[i]], queue)...)
 		}
 	}
 	return names
 }
 
 // nameBuiltins names the renamable built-in columns: each keeps its name unless the space uses it.
-func (l *layout) nameBuiltins(n names) {
+func (l *layout) nameBuiltins(n usedNames) {
 	l.builtinNames = map[string]string{}
 	for _, kind := range partKinds {
 		for _, c := range partTables[kind].columns {
@@ -219,18 +226,19 @@ func (l *layout) nameBuiltins(n names) {
 	}
 }
 
-// difference returns names without the elements of others. Note the order: the list to subtract comes first.
-func difference(others, names []string) []string {
+// without returns the names that are not among others.
+func without(names, others []string) []string {
 	excluded := lists.Set(others)
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return excluded[name] })
 }
 
-// names is the set of column names in use in a table, in lower case.
-type names map[string]bool
+// usedNames is the set of column names in use in a table, in lower case.
+type usedNames map[string]bool
 
-// newNames returns the names that a space cannot take: those of the internal and the non-renamable built-in columns.
-func newNames() names {
-	n := names{}
+// newUsedNames returns the names that a space cannot take: those of the internal and the non-renamable built-in
+// columns.
+func newUsedNames() usedNames {
+	n := usedNames{}
 	for _, c := range internalColumns {
 		n[c.name] = true
 	}
@@ -247,7 +255,7 @@ func newNames() names {
 
 // reserve reserves the column names that columnsOf derives from a base name, and returns that base. It appends a number
 // to name if any of them is in use.
-func (n names) reserve(name string, columnsOf func(base string) []string) string {
+func (n usedNames) reserve(name string, columnsOf func(base string) []string) string {
 	base := name
 	for i := 2; slices.ContainsFunc(columnsOf(base), func(s string) bool { return n[strings.ToLower(s)] }); i++ {
 		base = name + "_" + strconv.Itoa(i)
@@ -258,12 +266,12 @@ func (n names) reserve(name string, columnsOf func(base string) []string) string
 	return base
 }
 
-// nameFactors sets the base of each factor, so that its level column and its value column, if any, have free names.
-func (n names) nameFactors(columns []column) {
+// nameFactors sets the sqlName of each factor, so that its level column and its value column, if any, have free names.
+func (n usedNames) nameFactors(columns []column) {
 	for i := range columns {
 		c := &columns[i]
-		c.base = n.reserve(c.name, func(base string) []string {
-			renamed := column{base: base, numeric: c.numeric}
+		c.sqlName = n.reserve(c.name, func(base string) []string {
+			renamed := column{sqlName: base, numeric: c.numeric}
 			if c.hasValues {
 				return []string{renamed.levelColumn(), renamed.valueColumn()}
 			}
@@ -272,9 +280,9 @@ func (n names) nameFactors(columns []column) {
 	}
 }
 
-func (n names) nameMetrics(metrics []metric) {
+func (n usedNames) nameMetrics(metrics []metric) {
 	for i := range metrics {
-		metrics[i].base = n.reserve(metrics[i].name, singleColumn)
+		metrics[i].sqlName = n.reserve(metrics[i].name, singleColumn)
 	}
 }
 
@@ -294,7 +302,7 @@ func (l *layout) metric(name string) *metric {
 // sameShape reports whether both layouts have the same tables.
 func (l *layout) sameShape(other *layout) bool {
 	sameColumn := func(a, b column) bool {
-		return a.name == b.name && a.base == b.base && a.numeric == b.numeric && a.hasValues == b.hasValues &&
+		return a.name == b.name && a.sqlName == b.sqlName && a.numeric == b.numeric && a.hasValues == b.hasValues &&
 			slices.Equal(a.levels, b.levels) && slices.Equal(a.formerNames, b.formerNames)
 	}
 	return slices.EqualFunc(l.columns, other.columns, sameColumn) &&
@@ -400,7 +408,7 @@ func (l *layout) codes(s *loop.Space, factor int) []loop.Code {
 type derived struct{ name, base, definition string }
 
 // addDerivedLabels adds the derived labels of the current version.
-func (l *layout) addDerivedLabels(n names) {
+func (l *layout) addDerivedLabels(n usedNames) {
 	budget := maxLabelBytes
 	for i := range l.current.Derived {
 		d := &l.current.Derived[i]
@@ -436,14 +444,21 @@ func (l *layout) labelSize(d *loop.Derived) int {
 	return bytes
 }
 
-// conditionCopies is how many times labelSQL writes each condition into its expression.
+// conditionCopies is how many times labelSQL writes each condition into its expression: twice in the CASE, once in
+// mayMatch, and once in each of the two uses of upTo.
 const conditionCopies = 5
 
 // labelSQL returns loop.Space.Derive as an SQL expression, in which NULL plays the role of Unknown.
 //
 // Usually all factors are known, and the first matching rule gives the level. If an earlier rule is undecided, the
 // candidates are the levels of all rules that may match, up to the first that certainly does. Differing candidates are
-// joined into a string that is not a level, and so is cast to NULL.
+// joined into a string that is not a level, and so is cast to NULL. With the rules A → x and B → y, and the default x:
+//
+//	A      B      candidates  result
+//	true   any                x
+//	false  true               y
+//	NULL   false  x, x        x
+//	NULL   true   x, y        NULL
 func (l *layout) labelSQL(d *loop.Derived) string {
 	var firstMatch strings.Builder
 	var levels, mayMatch, mustMatch []string

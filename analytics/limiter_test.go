@@ -178,7 +178,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 		})
 	}
 
-	for v.queries.queued() < 2 {
+	for v.limiter.queued() < 2 {
 		runtime.Gosched()
 	}
 
@@ -188,7 +188,7 @@ func TestQueriesBesideSlowOnes(t *testing.T) {
 		}
 	})
 
-	for v.queries.queued() < 3 {
+	for v.limiter.queued() < 3 {
 		runtime.Gosched()
 	}
 

@@ -23,7 +23,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 	addColumns := func(alias string, from []sqlColumn, names ...string) {
 		for _, name := range names {
 			c := from[slices.IndexFunc(from, func(c sqlColumn) bool { return c.name == name })]
-			c.source = alias + "." + ident(name)
+			c.selectExpr = alias + "." + ident(name)
 			columns = append(columns, c)
 		}
 	}
@@ -40,7 +40,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 
 	// A sample's settings are those of its round, overridden by the rules for its split and slice.
 	settings := &columns[slices.IndexFunc(columns, func(c sqlColumn) bool { return c.name == "settings" })]
-	settings.source = queries.Text("sample_settings", l.inSliceSQL("_rule", "samples"))
+	settings.selectExpr = queries.Text("sample_settings", l.inSliceSQL("_rule", "samples"))
 	settings.comment = "The sample's generator settings: settings['fidelity']."
 
 	addColumns("components", sharedColumns("components"), "slice", "share", "sentence")
@@ -50,7 +50,7 @@ func (l *layout) lineageColumns() []sqlColumn {
 		if c.name == "sample" || c.name == "importance_weight" || strings.HasPrefix(c.name, "_") {
 			continue
 		}
-		c.source = "outcomes." + ident(l.builtinName(c.name))
+		c.selectExpr = "outcomes." + ident(l.builtinName(c.name))
 		columns = append(columns, c)
 		if c.name == "model_version" {
 			addColumns("outcomes", sharedColumns("evidence_models"), "age")
@@ -61,14 +61,14 @@ func (l *layout) lineageColumns() []sqlColumn {
 
 // lineageQuery selects the columns of lineage for a table of samples (I10).
 func (l *layout) lineageQuery(samples string) string {
-	columns := lists.Map(l.lineageColumns(), func(c sqlColumn) string { return c.source + " AS " + ident(c.name) })
+	columns := lists.Map(l.lineageColumns(), func(c sqlColumn) string { return c.selectExpr + " AS " + ident(c.name) })
 	onWantedSet := api.OnEvalSet("outcomes.eval_set", "_entry.eval_set")
 
 	// An outcome counts only if it has a value of the metric that the round's evidence used, if any.
 	hasWantedMetric := "_entry.metric = ''"
 	hasWantedMetric += " OR _entry.metric = " + literal(loop.MetricLoss) + " AND outcomes.loss IS NOT NULL"
 	for _, m := range l.metrics {
-		hasWantedMetric += " OR _entry.metric = " + literal(m.name) + " AND outcomes." + ident(m.base) + " IS NOT NULL"
+		hasWantedMetric += " OR _entry.metric = " + literal(m.name) + " AND outcomes." + ident(m.sqlName) + " IS NOT NULL"
 	}
 
 	return queries.Text("lineage", sqlList(columns), samples, l.space, l.schema,

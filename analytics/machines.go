@@ -57,13 +57,13 @@ var (
 		comment: "Telemetry of the workers' GPUs (hone work --gpus): one reading per GPU and minute, and one whenever a GPU is throttled or has errors. The leader keeps the latest 32,768 since its election; other servers have none.",
 		columns: []sqlColumn{
 			varcharColumn("worker", "The worker that has the GPU."),
-			{name: "card", kind: "VARCHAR", source: "p.id", part: "id", comment: "The GPU's UUID."},
+			{name: "card", sqlType: "VARCHAR", selectExpr: "p.id", partColumn: "id", comment: "The GPU's UUID."},
 			{
-				name:    "model",
-				kind:    "VARCHAR",
-				source:  "p.name",
-				part:    "name",
-				comment: "The GPU model, such as NVIDIA L4.",
+				name:       "model",
+				sqlType:    "VARCHAR",
+				selectExpr: "p.name",
+				partColumn: "name",
+				comment:    "The GPU model, such as NVIDIA L4.",
 			},
 			timestampColumn("read_at", "The time of the reading."),
 			integerColumn("busy",
@@ -246,9 +246,9 @@ func (t *sqlTable) insertSQL() string {
 	var m columnMapping
 	var fields []string
 	for _, c := range t.columns {
-		field := cmp.Or(c.part, c.name)
-		m.add(c.name, cmp.Or(c.source, "p."+ident(field)))
-		fields = append(fields, fmt.Sprintf("%q: %q", field, c.kind))
+		field := cmp.Or(c.partColumn, c.name)
+		m.add(c.name, cmp.Or(c.selectExpr, "p."+ident(field)))
+		fields = append(fields, fmt.Sprintf("%q: %q", field, c.sqlType))
 	}
 	return m.insertSQL(t.name, queries.Text("json_rows", "[{"+sqlList(fields)+"}]"))
 }

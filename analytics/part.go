@@ -21,14 +21,14 @@ import (
 // This file loads parts (Parquet files of the lake) into the view's tables. batch.addPart fetches and checks each part,
 // and batch.flush inserts all pending parts, with one statement per group of parts that have the same columns.
 
-// pendingPart is a part whose rows await insertion. first is the earliest sequence at which any of its rows was added.
-// columns maps each lower-case column name to its Parquet physical type.
+// pendingPart is a part whose rows await insertion. firstSequence is the earliest sequence at which any of its rows was
+// added. columns maps each lower-case column name to its Parquet physical type.
 type pendingPart struct {
-	change  *loop.Change
-	part    *loop.Part
-	first   uint64
-	path    string
-	columns map[string]string
+	change        *loop.Change
+	part          *loop.Part
+	firstSequence uint64
+	path          string
+	columns       map[string]string
 }
 
 // hidesVirtualColumns reports whether a factor or a metric has the name of a column that DuckDB's read_parquet adds to
@@ -40,7 +40,8 @@ func (p *pendingPart) hidesVirtualColumns() bool {
 // errPart means that a part's file does not have the rows or columns that the catalogue records.
 var errPart = errors.New("the part does not match its reference")
 
-// addPart fetches a part and checks it against the catalogue; flush inserts its rows. first is as in pendingPart.
+// addPart fetches a part and checks it against the catalogue; flush inserts its rows. first becomes
+// pendingPart.firstSequence.
 func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, first uint64) error {
 	// An injected bug, which only tests enable, to check that they detect it.
 	if fault.Planted("skip the void bitmap") {
@@ -71,11 +72,11 @@ func (b *batch) addPart(ctx context.Context, c *loop.Change, part *loop.Part, fi
 	}
 
 	b.pending = append(b.pending, pendingPart{
-		change:  c,
-		part:    part,
-		first:   first,
-		path:    path,
-		columns: columns,
+		change:        c,
+		part:          part,
+		firstSequence: first,
+		path:          path,
+		columns:       columns,
 	})
 	return nil
 }
@@ -134,7 +135,7 @@ func (b *batch) flush(ctx context.Context) error {
 
 	// Put each part into the first group that accepts it, or into a new one.
 	var groups []*insertGroup
-	partsRows := make([]string, len(b.pending))
+	partsTableRows := make([]string, len(b.pending))
 	for i, pending := range b.pending {
 		n := slices.IndexFunc(groups, func(group *insertGroup) bool { return group.accepts(&pending) })
 		if n < 0 {
@@ -143,7 +144,7 @@ func (b *batch) flush(ctx context.Context) error {
 		}
 		groups[n].parts = append(groups[n].parts, pending)
 		groups[n].rows += pending.part.Object.Rows
-		partsRows[i] = partsRow(pending.change, pending.part, pending.first)
+		partsTableRows[i] = partsTableValues(pending.change, pending.part, pending.firstSequence)
 	}
 
 	firstReference := b.pending[0].change.Sequence
@@ -158,10 +159,10 @@ func (b *batch) flush(ctx context.Context) error {
 		partByTable[part.Space+"."+string(part.Kind)] = part
 	}
 
-	// Add (sign 1) the new rows to the summaries of those tables. They are the rows whose _reference, the sequence of
+	// Add the new rows to the summaries of those tables. They are the rows whose _reference, the sequence of
 	// the change that added their part, is firstReference or later.
 	for _, part := range partByTable {
-		err := b.tally(ctx, b.spaces[part.Space], part.Kind, 1, "_reference >= ?::UBIGINT", firstReference)
+		err := b.tally(ctx, b.spaces[part.Space], part.Kind, addRows, "_reference >= ?::UBIGINT", firstReference)
 		if err == nil && part.Kind == loop.OutcomeParts {
 			err = b.recordEvaluations(ctx, b.spaces[part.Space], firstReference)
 		}
@@ -171,11 +172,11 @@ func (b *batch) flush(ctx context.Context) error {
 	}
 
 	b.release()
-	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(partsRows))
+	return b.exec(ctx, "INSERT INTO parts VALUES "+sqlList(partsTableRows))
 }
 
-// partsRow returns the row of the table parts for a part that a change added.
-func partsRow(c *loop.Change, part *loop.Part, first uint64) string {
+// partsTableValues returns the row of the table parts for a part that a change added.
+func partsTableValues(c *loop.Change, part *loop.Part, first uint64) string {
 	o := part.Object
 	return fmt.Sprintf("(%d, %s, %s, %s, %s, %d, make_timestamptz(%d::BIGINT), %d)",
 		c.Sequence, literal(string(part.Kind)),
@@ -272,26 +273,28 @@ func (group *insertGroup) insertSQL(l *layout) (string, error) {
 			// has a second column, of its bins.
 			name := strings.ToLower(metric.name)
 			if columnTypes[name] == "DOUBLE" && columnTypes[name+levelSuffix] == "" {
-				m.add(metric.base, "p."+ident(name))
+				m.add(metric.sqlName, "p."+ident(name))
 			}
 		}
 	}
 
+	// A built-in column holds the time of the change, or is computed from a column of the part, which must exist unless
+	// it is optional.
 	for _, c := range partTables[kind].columns {
-		if c.source == changeTime {
+		if c.selectExpr == changeTime {
 			m.add(l.builtinName(c.name),
 				fmt.Sprintf("make_timestamptz(%s)", columnOr(atColumn, perFile(times, "BIGINT"))))
 			continue
 		}
 
-		required := cmp.Or(c.part, c.name)
+		required := cmp.Or(c.partColumn, c.name)
 		if columnTypes[required] == "" {
 			if c.optional {
 				continue
 			}
 			return "", fmt.Errorf("column %q is missing: %w", required, errPart)
 		}
-		m.add(l.builtinName(c.name), cmp.Or(c.source, "p."+ident(c.name)))
+		m.add(l.builtinName(c.name), cmp.Or(c.selectExpr, "p."+ident(c.name)))
 	}
 
 	m.add("_reference", reference)

@@ -202,3 +202,39 @@ func (v *View) CountUnposted(ctx context.Context, post *loop.PostRows, atLeast u
 	}
 	return n, nil
 }
+
+// postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
+// score of the same sample replaces.
+func (l *layout) postedScores(
+	ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void,
+) error {
+	scoresSQL := queries.Text("version_scores", l.schema)
+	args := []any{line, version}
+
+	// Only if some digest has several rows can a sample have been rescored, and only if some pair of digest and example
+	// has several is there anything to void.
+	var counts struct{ Rows, Pairs, Digests int64 }
+	err := sqlfile.ScanRow(ctx, conn, &counts, queries.Text("count_posted_scores", scoresSQL), args...)
+	posted.Scores += counts.Pairs
+	if err != nil || counts.Rows == counts.Digests {
+		return err
+	}
+
+	var rescored int64
+	query := queries.Text("count_rescored", scoresSQL, l.builtinName("score"))
+	err = conn.QueryRowContext(ctx, query, args...).Scan(&rescored)
+	posted.Rescored += rescored
+	if err != nil || counts.Rows == counts.Pairs {
+		return err
+	}
+	return voidSuperseded(ctx, conn, scoresSQL, "_digest, md5_number(example)", args, voids)
+}
+
+// countUnscored is how many samples of a post have no score of its model version.
+func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
+	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
+	scoresSQL := queries.Text("version_scores", l.schema)
+	query := queries.Text("count_unposted", "unnest(?::VARCHAR[]) AS sample", "sample", scoresSQL, "sample")
+	err = conn.QueryRowContext(ctx, query, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
+	return n, err
+}

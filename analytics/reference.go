@@ -10,17 +10,17 @@ import (
 // The definitions in this file create the SQL tables, provide their comments in DuckDB, and generate docs/sql.md.
 
 // sqlColumn is a column of a table or view. Most rows are copied from parts (Parquet files in the lake) by an
-// INSERT ... SELECT in which the part is named p. The fields source, part and optional describe that copy.
+// INSERT ... SELECT in which the part is named p. selectExpr, partColumn and optional describe that copy.
 type sqlColumn struct {
 	name string
-	// kind is the type, or the whole column definition after the name.
-	kind    string
+	// sqlType is the type, or the whole column definition after the name.
+	sqlType string
 	comment string
-	// source is the expression that computes the value from a row p of a part. Empty means the part's
+	// selectExpr is the expression that computes the value from a row p of a part. Empty means the part's
 	// column of the same name.
-	source string
-	// part is the part's column that source reads. Empty means the column of the same name.
-	part string
+	selectExpr string
+	// partColumn is the part's column that selectExpr reads. Empty means the column of the same name.
+	partColumn string
 	// optional columns are NULL for the rows of a part that lacks them.
 	optional bool
 	// renamable means that the column is renamed if the space uses its name for a factor, label or metric.
@@ -61,19 +61,22 @@ var (
 
 func columnOfType(kind string) func(name, comment string) sqlColumn {
 	return func(name, comment string) sqlColumn {
-		return sqlColumn{name: name, kind: kind, comment: comment}
+		return sqlColumn{name: name, sqlType: kind, comment: comment}
 	}
 }
 
-// orNull returns the column as an optional one.
-func (c sqlColumn) orNull() sqlColumn {
+// optionalInPart returns the column as an optional one.
+func (c sqlColumn) optionalInPart() sqlColumn {
 	c.optional = true
 	return c
 }
 
+// nullIfEmpty returns the column with NULL in place of an empty text.
+func (c sqlColumn) nullIfEmpty() sqlColumn { return c.from("nullif(p." + c.name + ", '')") }
+
 // from returns the column with an expression that computes its value from a row p of a part.
 func (c sqlColumn) from(source string) sqlColumn {
-	c.source = source
+	c.selectExpr = source
 	return c
 }
 
@@ -90,7 +93,7 @@ type sqlTable struct {
 
 // createSQL returns the CREATE TABLE statement.
 func (t *sqlTable) createSQL() string {
-	columns := lists.Map(t.columns, func(c sqlColumn) string { return ident(c.name) + " " + c.kind })
+	columns := lists.Map(t.columns, func(c sqlColumn) string { return ident(c.name) + " " + c.sqlType })
 	if t.constraint != "" {
 		columns = append(columns, t.constraint)
 	}
@@ -105,7 +108,8 @@ func (t *sqlTable) createSQL() string {
 // scattered lookups several times slower.
 const uncompressed = " USING COMPRESSION uncompressed"
 
-// changeTime is the source of a column that holds the time of the change that added the row.
+// changeTime is not SQL. It stands in for the selectExpr of a column that holds the time of the change that added
+// the row.
 const changeTime = "$at"
 
 // Columns that several tables have.
@@ -113,44 +117,44 @@ var (
 	campaignColumn = varcharColumn("campaign", "The campaign.")
 	roundColumn    = integerColumn("round", "The campaign's round, from 1.")
 	splitColumn    = sqlColumn{
-		name:    "split",
-		kind:    "VARCHAR",
-		source:  "p.domain",
-		part:    "domain",
-		comment: "The split: train or evaluation.",
+		name:       "split",
+		sqlType:    "VARCHAR",
+		selectExpr: "p.domain",
+		partColumn: "domain",
+		comment:    "The split: train or evaluation.",
 	}
 	componentColumn = integerColumn("component", "The component of the round's mixture, from 0 in each split.")
 	indexColumn     = ubigintColumn("index", "The sample's index in its component, from 0. It determines the scenario.")
 	workerColumn    = varcharColumn("worker", "The worker that made it.")
 	generatorColumn = varcharColumn("generator", "The generator that made it, as NAME@VERSION.")
 	scoresColumn    = sqlColumn{
-		name:     "scores",
-		kind:     "JSON",
-		source:   "try_cast(p.scores AS JSON)",
-		optional: true,
-		comment:  "The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none.",
+		name:       "scores",
+		sqlType:    "JSON",
+		selectExpr: "try_cast(p.scores AS JSON)",
+		optional:   true,
+		comment:    "The gates' measurements, keyed by gate.score: scores->>'sharp.variance'. NULL if there are none.",
 	}
 )
 
 // groupHash replaces the group name when outcomes are counted. Names are long: reading ten million takes as long as
 // reading the codes of twenty factors.
 var groupHash = sqlColumn{
-	name:    "_group",
-	kind:    "UBIGINT",
-	part:    "group",
-	source:  `hash(p."group")`,
-	comment: "Internal: a hash of the group's name.",
+	name:       "_group",
+	sqlType:    "UBIGINT",
+	partColumn: "group",
+	selectExpr: `hash(p."group")`,
+	comment:    "Internal: a hash of the group's name.",
 }
 
 // digestPrefix returns the lookup column for samples, computed from the part's digest column. Characters 8 to 23 of a
 // digest are the 16 hexadecimal digits after "sha256:".
 func digestPrefix(digest string) sqlColumn {
 	return sqlColumn{
-		name:    "_digest",
-		kind:    "UBIGINT",
-		part:    digest,
-		source:  "('0x' || p." + digest + "[8:23])::UBIGINT",
-		comment: "Internal: the first 64 bits of the digest, for lookups that are ten times faster.",
+		name:       "_digest",
+		sqlType:    "UBIGINT",
+		partColumn: digest,
+		selectExpr: "('0x' || p." + digest + "[8:23])::UBIGINT",
+		comment:    "Internal: the first 64 bits of the digest, for lookups that are ten times faster.",
 	}
 }
 
@@ -178,7 +182,7 @@ var (
 		columns: []sqlColumn{
 			{
 				name:    "digest",
-				kind:    "VARCHAR" + uncompressed,
+				sqlType: "VARCHAR" + uncompressed,
 				comment: "The digest of the sample's bytes: sha256: and 64 hexadecimal digits.",
 			},
 			varcharColumn("campaign", "The campaign that it was made for; for an imported sample, the dataset."),
@@ -192,36 +196,36 @@ var (
 			timestampColumn("committed_at", "When it was committed.").from(changeTime),
 			varcharColumn("pack", "The tar object in the lake that holds its bytes."),
 			bigintColumn("offset", "The sample's byte offset in the pack."),
-			{name: "length", kind: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
-			doubleColumn("millis", "Generation time, in milliseconds.").orNull(),
+			{name: "length", sqlType: "BIGINT", renamable: true, comment: "The sample's length in bytes."},
+			doubleColumn("millis", "Generation time, in milliseconds.").optionalInPart(),
 			scoresColumn,
-			varcharColumn("example", "The name of an imported sample; NULL for a generated one.").orNull(),
+			varcharColumn("example", "The name of an imported sample; NULL for a generated one.").optionalInPart(),
 			varcharColumn("origin", "Whether an imported sample is real or synthetic; NULL for a generated one.").
-				orNull(),
+				optionalInPart(),
 			{
-				name:      "gates",
-				kind:      "VARCHAR",
-				part:      "_gates",
-				source:    "p._gates",
-				optional:  true,
-				renamable: true,
-				comment:   "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.",
+				name:       "gates",
+				sqlType:    "VARCHAR",
+				partColumn: "_gates",
+				selectExpr: "p._gates",
+				optional:   true,
+				renamable:  true,
+				comment:    "The gates that it passed, as NAME@VERSION joined by commas; NULL without gates, and for samples of releases that did not store them.",
 			},
 			judgeColumn,
 			varcharColumn("_content", "Internal: the digest of an imported sample's input, without its labels.").
-				orNull(),
+				optionalInPart(),
 			{
 				name:     "_fingerprint",
-				kind:     "BLOB" + uncompressed,
+				sqlType:  "BLOB" + uncompressed,
 				optional: true,
 				comment:  "Internal: what the gate duplicates compares; NULL without that gate.",
 			},
 			{
-				name:     "_assets",
-				kind:     "INTEGER[]",
-				source:   "string_split(p._assets, ',')::INTEGER[]",
-				optional: true,
-				comment:  "Internal: the positions of its assets in its space's list.",
+				name:       "_assets",
+				sqlType:    "INTEGER[]",
+				selectExpr: "string_split(p._assets, ',')::INTEGER[]",
+				optional:   true,
+				comment:    "Internal: the positions of its assets in its space's list.",
 			},
 			digestPrefix("digest"), lengthCopy,
 		},
@@ -235,45 +239,52 @@ var (
 			splitColumn, workerColumn, generatorColumn,
 			varcharColumn("gate", "The gate that rejected it."),
 			varcharColumn("reason", "The reason that the gate gave."),
-			doubleColumn("millis", "Generation time, in milliseconds; NULL if unknown.").orNull(),
+			doubleColumn("millis", "Generation time, in milliseconds; NULL if unknown.").optionalInPart(),
 			scoresColumn,
 			judgeColumn,
 			varcharColumn("digest", "The digest of the attempt's bytes if they are kept for review; otherwise NULL.").
-				orNull(),
+				optionalInPart(),
 			varcharColumn("pack",
-				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").orNull(),
-			bigintColumn("offset", "The byte offset of the kept bytes in the pack.").orNull(),
-			{name: "length", kind: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
-			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").orNull(),
+				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").optionalInPart(),
+			bigintColumn("offset", "The byte offset of the kept bytes in the pack.").optionalInPart(),
+			{name: "length", sqlType: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
+			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").optionalInPart(),
 			timestampColumn("judged_at", "When the rejection was recorded.").from(changeTime),
 			lengthCopy,
 		},
 	}
 )
 
+// A space may give a factor the name of a renamable built-in column, which then gets another name in the table. The
+// built-in value is found as follows:
+//
+//	column  in a part  in the table
+//	gates   _gates     under layout.builtinName("gates"); judge is alike
+//	length  length     under layout.builtinName("length"), and always as the copy _length
+
 // copyOf returns an internal copy of a column whose name a factor may take (see [loop.SharedColumn]). Hone's own
 // queries read the copy, whose name is the same in every space.
 func copyOf(c sqlColumn) sqlColumn {
 	return sqlColumn{
-		name:     "_" + c.name,
-		kind:     c.kind,
-		part:     c.name,
-		source:   c.source,
-		optional: c.optional,
-		comment:  "Internal: the built-in column " + c.name + ", even if a factor has its name.",
+		name:       "_" + c.name,
+		sqlType:    c.sqlType,
+		partColumn: c.name,
+		selectExpr: c.selectExpr,
+		optional:   c.optional,
+		comment:    "Internal: the built-in column " + c.name + ", even if a factor has its name.",
 	}
 }
 
-var lengthCopy = copyOf(sqlColumn{name: "length", kind: "BIGINT", source: "p.length", optional: true})
+var lengthCopy = copyOf(sqlColumn{name: "length", sqlType: "BIGINT", selectExpr: "p.length", optional: true})
 
 var judgeColumn = sqlColumn{
-	name:      "judge",
-	kind:      "VARCHAR",
-	part:      "_judge",
-	source:    "p._judge",
-	optional:  true,
-	renamable: true,
-	comment:   "The gate machine that judged it; NULL if the server did.",
+	name:       "judge",
+	sqlType:    "VARCHAR",
+	partColumn: "_judge",
+	selectExpr: "p._judge",
+	optional:   true,
+	renamable:  true,
+	comment:    "The gate machine that judged it; NULL if the server did.",
 }
 
 // partTables are the tables that the rows of parts go into, by the kind of part.
@@ -297,7 +308,7 @@ var partKinds = []loop.PartKind{
 // internalColumns are the last columns of each table in partTables.
 var internalColumns = []sqlColumn{
 	ubigintColumn("_reference", "Internal: the sequence of the change that added the row's part."),
-	{name: "_row", kind: "UINTEGER", comment: "Internal: the row's position in its part."},
+	{name: "_row", sqlType: "UINTEGER", comment: "Internal: the row's position in its part."},
 	ubigintColumn(loop.SequenceColumn, "Internal: the sequence of the change that first added the row."),
 }
 
@@ -311,36 +322,36 @@ func toSQLColumns(list []loop.OutcomeColumn) []sqlColumn {
 		}
 
 		c := sqlColumn{
-			name:      from.Name,
-			comment:   from.Doc,
-			part:      from.PartName(),
-			optional:  from.Optional,
-			renamable: from.Yields(),
+			name:       from.Name,
+			comment:    from.Doc,
+			partColumn: from.PartName(),
+			optional:   from.Optional,
+			renamable:  from.Yields(),
 		}
-		c.source = "p." + ident(c.part)
+		c.selectExpr = "p." + ident(c.partColumn)
 		switch from.Type {
 		case loop.OutcomeText:
-			c.kind = "VARCHAR"
+			c.sqlType = "VARCHAR"
 			if from.Optional {
-				c.source = "nullif(" + c.source + ", '')"
+				c.selectExpr = "nullif(" + c.selectExpr + ", '')"
 			}
 		case loop.OutcomeTruth:
-			c.kind = "BOOLEAN"
+			c.sqlType = "BOOLEAN"
 		case loop.OutcomeNumber:
-			c.kind = "DOUBLE"
+			c.sqlType = "DOUBLE"
 		case loop.OutcomeExact:
 			// A part stores such a number as an integer of millionths. Dividing here, then multiplying and rounding for
 			// evidence, restores the same integers: the columns' bounds are well within the precision of a DOUBLE.
-			c.kind = "DOUBLE"
-			c.source += "::DOUBLE / 1000000"
+			c.sqlType = "DOUBLE"
+			c.selectExpr += "::DOUBLE / 1000000"
 		case loop.OutcomeWhole:
-			c.kind = "BIGINT"
+			c.sqlType = "BIGINT"
 		case loop.OutcomeTime:
-			c.kind = "TIMESTAMPTZ"
-			c.source = "make_timestamptz(" + c.source + ")"
+			c.sqlType = "TIMESTAMPTZ"
+			c.selectExpr = "make_timestamptz(" + c.selectExpr + ")"
 		case loop.OutcomeMoment: // the time of the change, not a value of the part
-			c.kind = "TIMESTAMPTZ"
-			c.source = changeTime
+			c.sqlType = "TIMESTAMPTZ"
+			c.selectExpr = changeTime
 		}
 
 		if loop.SharedColumn(c.name) {
@@ -377,7 +388,7 @@ var sharedTables = append([]sqlTable{
 			versionColumn,
 			varcharColumn("schema",
 				"The schema of the space's tables: the space's name, unless that name is already taken in SQL."),
-			{name: "document", kind: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
+			{name: "document", sqlType: "JSON", comment: "The version's definition: factors, levels, constraints, tasks."},
 			ubigintColumn("sequence", "The change that added the version."),
 		},
 	},
@@ -406,12 +417,12 @@ var sharedTables = append([]sqlTable{
 			varcharColumn("strategy", "The strategy that the policy names."),
 			{
 				name:    "settings",
-				kind:    "MAP(VARCHAR, VARCHAR)",
+				sqlType: "MAP(VARCHAR, VARCHAR)",
 				comment: "The campaign's generator settings: settings['fidelity'].",
 			},
 			{
 				name:    "settings_for",
-				kind:    settingsRulesType,
+				sqlType: settingsRulesType,
 				comment: "The campaign's other settings for some splits and slices, in order. The view lineage applies them to each sample.",
 			},
 			varcharColumn("evidence", "The digest of the evidence, NULL for a round without any."),
@@ -449,12 +460,12 @@ var sharedTables = append([]sqlTable{
 			varcharColumn("sentence", "The reason, in one sentence."),
 			{
 				name:    "fixed",
-				kind:    "MAP(VARCHAR, VARCHAR)",
+				sqlType: "MAP(VARCHAR, VARCHAR)",
 				comment: "The level, or range of levels, by factor: fixed['light'].",
 			},
 			{
 				name:    "levels",
-				kind:    "MAP(VARCHAR, VARCHAR[])",
+				sqlType: "MAP(VARCHAR, VARCHAR[])",
 				comment: "The levels that the samples may have, by factor; a factor that is not listed may have any level.",
 			},
 		},
@@ -477,7 +488,7 @@ var sharedTables = append([]sqlTable{
 			campaignColumn, roundColumn,
 			{
 				name:    "models",
-				kind:    "VARCHAR[]",
+				sqlType: "VARCHAR[]",
 				comment: "The model versions whose scores were used, as LINE@VERSION: their rows are in the table scores. Also the campaign's tilt_by, if it has one.",
 			},
 			varcharColumn("stratum",
@@ -495,7 +506,7 @@ var sharedTables = append([]sqlTable{
 			campaignColumn, roundColumn,
 			modelLineColumn,
 			modelVersionColumn,
-			{name: "age", kind: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
+			{name: "age", sqlType: "UTINYINT", comment: "The number of later versions; 0 is the newest."},
 			varcharColumn("eval_set",
 				"Only outcomes on this evaluation set count, in any of its versions; empty for all sets."),
 			varcharColumn("task", "Only outcomes of this task count; empty for all tasks."),
@@ -592,7 +603,7 @@ var (
 		name:    "judged",
 		view:    true,
 		comment: "The outcomes by which each campaign is judged, as decisions, forecasts and reports count them.",
-		columns: examinedView.columns[:5], // without the column counts
+		columns: examinedView.columns[:len(examinedView.columns)-1], // without the last column, counts
 	}
 	lineageView = sqlTable{
 		name: "lineage",
@@ -601,6 +612,3 @@ var (
 			"For a component that fixes no factor, these are all outcomes of the round's evidence. lineage_of(DIGEST) returns the rows of one sample, and is faster.",
 	}
 )
-
-// nullIfEmpty returns the column with NULL in place of an empty text.
-func (c sqlColumn) nullIfEmpty() sqlColumn { return c.from("nullif(p." + c.name + ", '')") }

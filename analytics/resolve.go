@@ -42,66 +42,76 @@ func (v *View) Resolve(
 	set, version, _ := strings.Cut(evalSet, "@")
 	evaluatedCampaign := loop.EvaluatedCampaign(evalSet) // "" unless the set is CAMPAIGN.eval
 
-	// lookup resolves the remaining digests among the samples that match an SQL condition.
-	lookup := func(condition string, args ...any) error {
-		unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
-			_, ok := resolved[d]
-			return ok
-		})
-		if len(unresolved) == 0 {
-			return nil
-		}
-
-		found := make(map[loop.Digest]loop.Resolved, len(unresolved))
-		var campaignOf map[loop.Digest]string
-		reset := func() {
-			clear(found)
-			campaignOf = make(map[loop.Digest]string, len(unresolved))
-		}
-
-		// Samples arrive in order of preference, so the first with a digest wins. A later sample makes the result
-		// ambiguous only if it is equally preferable.
-		onSample := func(sample *loop.Resolved, campaign string) {
-			first, ok := found[sample.Digest]
-			if !ok {
-				found[sample.Digest] = *sample
-				campaignOf[sample.Digest] = campaign
-				return
-			}
-
-			sameSplit := (sample.Domain == loop.Train) == (first.Domain == loop.Train)
-			sameVersion := sample.Example == "" || sample.Place.Round == first.Place.Round // matters for imports only
-			if campaign == campaignOf[sample.Digest] && sameSplit && sameVersion {
-				found[sample.Digest] = mergeAmbiguous(first, sample)
-			}
-		}
-
-		samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
-		args = append(args, digestPrefixes(unresolved), digestStrings(unresolved))
-		args = append(args, preferSetArgs(evalSet)...)
-		err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args, onSample, reset)
-		maps.Copy(resolved, found)
-		return err
-	}
-
 	// Try the set's round first: lookups within one round take the same time, regardless of the table's size.
 	if round, err := strconv.Atoi(version); err == nil {
 		// The first line matches an import or a campaign's training samples, and the second its evaluation samples.
 		const inSet = `round = ? AND (campaign = ? AND (example IS NOT NULL OR split = 'train')
 			OR campaign = ? AND split = 'evaluation')`
-		if err := lookup(inSet, round, set, evaluatedCampaign); err != nil {
+		err := v.resolveRemaining(ctx, space, evalSet, digests, resolved, inSet, round, set, evaluatedCampaign)
+		if err != nil {
 			return nil, fmt.Errorf("resolve: %w", err)
 		}
 	}
 
-	if err := lookup("true"); err != nil {
+	if err := v.resolveRemaining(ctx, space, evalSet, digests, resolved, "true"); err != nil {
 		return nil, fmt.Errorf("resolve: %w", err)
 	}
 	return resolved, nil
 }
 
-// preferSetArgs returns the arguments of the fragment prefer_set, which sorts an evaluation set's samples first: the
-// campaign whose samples come first, the campaign whose training samples come next, and whether those of any do.
+// resolveRemaining looks up the digests that are not in resolved among the samples that match an SQL condition, and
+// adds those that it finds.
+func (v *View) resolveRemaining(
+	ctx context.Context, space, evalSet string, digests []loop.Digest, resolved map[loop.Digest]loop.Resolved,
+	condition string, args ...any,
+) error {
+	unresolved := slices.DeleteFunc(slices.Clone(digests), func(d loop.Digest) bool {
+		_, ok := resolved[d]
+		return ok
+	})
+	if len(unresolved) == 0 {
+		return nil
+	}
+
+	found := make(map[loop.Digest]loop.Resolved, len(unresolved))
+	var campaignOf map[loop.Digest]string
+	reset := func() {
+		clear(found)
+		campaignOf = make(map[loop.Digest]string, len(unresolved))
+	}
+
+	// Samples arrive in order of preference, so the first with a digest wins.
+	onSample := func(sample *loop.Resolved, campaign string) {
+		first, ok := found[sample.Digest]
+		if !ok {
+			found[sample.Digest] = *sample
+			campaignOf[sample.Digest] = campaign
+		} else if campaign == campaignOf[sample.Digest] && sameSplitAndVersion(sample, &first) {
+			found[sample.Digest] = mergeAmbiguous(first, sample)
+		}
+	}
+
+	samples := func(schema string) string { return queries.Text("samples_with_digests", schema, condition) }
+	args = append(args, digestPrefixes(unresolved), digestStrings(unresolved))
+	args = append(args, preferSetArgs(evalSet)...)
+	err := v.resolve(ctx, space, samples, queries.Text("prefer_set"), args, onSample, reset)
+	maps.Copy(resolved, found)
+	return err
+}
+
+// sameSplitAndVersion reports whether two samples of one campaign or dataset are equally preferable.
+func sameSplitAndVersion(a, b *loop.Resolved) bool {
+	sameSplit := (a.Domain == loop.Train) == (b.Domain == loop.Train)
+	isImported := a.Example != ""
+	return sameSplit && (!isImported || a.Place.Round == b.Place.Round)
+}
+
+// preferSetArgs returns the arguments of the fragment prefer_set, which sorts an evaluation set's samples first:
+//
+//	evaluation set  sorted first
+//	c.eval@2        the samples of campaign c (first argument)
+//	c@2             the training samples of campaign c (second argument)
+//	AnyTrainingSet  the training samples of any campaign (third argument)
 func preferSetArgs(evalSet string) []any {
 	set, _, _ := strings.Cut(evalSet, "@")
 	return []any{loop.EvaluatedCampaign(evalSet), set, evalSet == loop.AnyTrainingSet}
@@ -171,16 +181,16 @@ func (v *View) ResolveExamples(
 	return resolved, nil
 }
 
-// resolve calls onSample with the rows of the query that samples returns for the space's schema, sorted by order and
-// then by name. It calls begin first, and again if the read is retried.
+// resolve calls onSample with the rows of the query that queryFor returns for the space's schema, sorted by order and
+// then by name. It calls reset first, and again if the read is retried.
 func (v *View) resolve(
-	ctx context.Context, space string, samples func(schema string) string, order string, args []any,
-	onSample func(sample *loop.Resolved, campaign string), begin func(),
+	ctx context.Context, space string, queryFor func(schema string) string, order string, args []any,
+	onSample func(sample *loop.Resolved, campaign string), reset func(),
 ) error {
 	_, err := v.readSpace(ctx, space, 0, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		r := newResolver(l)
-		begin()
-		return eachRow(ctx, conn, r.query(samples(l.schema), order), args, func(rows *sql.Rows) error {
+		reset()
+		return eachRow(ctx, conn, r.query(queryFor(l.schema), order), args, func(rows *sql.Rows) error {
 			sample, err := r.scan(rows)
 			if err == nil {
 				onSample(&sample, r.campaign)
@@ -276,8 +286,9 @@ func (r *resolver) scan(rows *sql.Rows) (loop.Resolved, error) {
 		},
 	}
 
-	// A factor's code comes from its value if it has one, and otherwise from its stored level. Only an imported sample
-	// (one with an example name) also reports its exact values, with NaN for none.
+	// A factor's code comes from its value if it has one, and otherwise from its stored level. Its fraction is the
+	// value's position in its bin. Only an imported sample (one with an example name) also reports its exact values,
+	// with NaN for none.
 	for f := range r.codes {
 		sample.Scenario.Codes[f] = loop.Unknown
 		if r.levels[f].Valid {

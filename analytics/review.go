@@ -32,10 +32,10 @@ var reviewsTable = sqlTable{
 		varcharColumn("author", "The reviewer."),
 		varcharColumn("reason", "The reviewer's reason.").nullIfEmpty(),
 		{
-			name:    "queues",
-			kind:    "VARCHAR[]",
-			source:  "coalesce(p.queues, [])",
-			comment: "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it.",
+			name:       "queues",
+			sqlType:    "VARCHAR[]",
+			selectExpr: "coalesce(p.queues, [])",
+			comment:    "Why it was queued: slice, tilt, uncalibrated, suspected_label or rejected. Empty if the reviewer chose it.",
 		},
 		varcharColumn("rejected_by", "The gate that had rejected it; NULL for a committed sample.").
 			nullIfEmpty(),
@@ -48,9 +48,14 @@ var reviewsTable = sqlTable{
 // ReviewRows returns the rows from which a campaign's review queue is derived, from one snapshot (C32). The score
 // of each flag must be GATE.review or GATE.suspected_label.
 //
-// The review queue lists the samples that a person should look at. Its rows come from three queries: the samples that
-// q.Places names, the samples that gates flagged by giving them such a score, and the rejected attempts whose bytes
-// were kept. q.Only asks about the named samples alone, and so lets the last two queries read less.
+// The review queue lists the samples that a person should look at. A gate flags a sample by giving it such a score with
+// the value 1. Of each stratum's flagged samples, only the first PerStratum by round and index are queued. The rows
+// come from three queries; q.Only asks about the samples that q.Places names, and so lets the last two read less:
+//
+//	query            without Only                     with Only
+//	named samples    all                              all
+//	flagged samples  if the campaign has any flag     if a named sample has the flag; up to the last named one
+//	kept rejections  all, if q.Rejected               the named ones, if q.Rejected
 func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop.ReviewRow, err error) {
 	_, err = v.readSpace(ctx, q.Space, q.AtLeast, func(ctx context.Context, conn *sql.Conn, l *layout) error {
 		found = nil // the read may be retried
@@ -71,9 +76,9 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		gates := l.builtinName("gates")
 		columns := queries.Text("review_columns", gates)
 
-		// First, the committed samples that the query names. Flagged samples are ranked below by round and index. With
-		// q.Only, only the named samples' ranks matter, which no later sample can affect, so rankFilter excludes those.
-		placeJoin := ""
+		// First, the named samples. No later sample can change whether one of them is among the first of its stratum,
+		// so with q.Only, rankFilter excludes the later ones from the second query.
+		joinNamedSQL := ""
 		rankFilter := ""
 		if len(q.Places) > 0 {
 			last := slices.MaxFunc(q.Places, func(a, b loop.Name) int {
@@ -82,12 +87,12 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			places := lists.Map(q.Places, func(n loop.Name) string {
 				return valuesRow(n.Round, n.Domain.String(), n.Component, n.Index)
 			})
-			placeJoin = queries.Text("place_join", sqlList(places))
+			joinNamedSQL = queries.Text("place_join", sqlList(places))
 			if q.Only { // the first condition lets DuckDB skip row groups
 				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`,
 					last.Round, last.Index)
 			}
-			if err := read(noFlag, queries.Text("named_samples", columns, l.schema, placeJoin), q.Campaign); err != nil {
+			if err := read(noFlag, queries.Text("named_samples", columns, l.schema, joinNamedSQL), q.Campaign); err != nil {
 				return err
 			}
 		}
@@ -95,9 +100,10 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 		// Second, the samples that gates have flagged. Skip the scan if the tallies show no flag in the campaign or,
 		// with q.Only, if no named sample has the flag.
 		namedRows := found
-		mayHaveFlags := q.Only
+		campaignHasFlags := false
 		if len(q.Flags) > 0 && !q.Only {
-			if err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&mayHaveFlags); err != nil {
+			err := conn.QueryRowContext(ctx, queries.Text("has_flags"), q.Campaign).Scan(&campaignHasFlags)
+			if err != nil {
 				return err
 			}
 		}
@@ -106,7 +112,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			hasFlag := func(r loop.ReviewRow) bool {
 				return slices.Contains(r.Scores, loop.Score{Name: f.Score, Value: 1})
 			}
-			if !mayHaveFlags || (q.Only && !slices.ContainsFunc(namedRows, hasFlag)) {
+			shouldScan := campaignHasFlags || (q.Only && slices.ContainsFunc(namedRows, hasFlag))
+			if !shouldScan {
 				continue
 			}
 
@@ -116,14 +123,14 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				return err
 			}
 
-			name, err := json.Marshal(f.Score)
+			jsonKey, err := json.Marshal(f.Score) // a sample's scores are stored as JSON
 			if err != nil {
 				return err
 			}
 
 			query := queries.Text("flagged_samples",
 				columns, l.schema, strata, rankFilter, gates, f.PerStratum, f.Total)
-			if err := read(i, query, q.Campaign, string(name), f.Gate); err != nil {
+			if err := read(i, query, q.Campaign, string(jsonKey), f.Gate); err != nil {
 				return err
 			}
 		}
@@ -133,10 +140,10 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 			return nil
 		}
 		if !q.Only {
-			placeJoin = "" // all of them, not only the named ones
+			joinNamedSQL = "" // all of them, not only the named ones
 		}
 		columns = queries.Text("review_columns", "_gates")
-		return read(noFlag, queries.Text("kept_rejections", columns, l.schema, placeJoin), q.Campaign)
+		return read(noFlag, queries.Text("kept_rejections", columns, l.schema, joinNamedSQL), q.Campaign)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the review queue: %w", err)

@@ -46,7 +46,7 @@ func (v *View) replaceTainted(ctx context.Context) error {
 	default:
 		f.lockExclusive(ctx)
 		defer f.mu.Unlock()
-		return f.reopen(ctx, func() error { return os.Rename(next, f.path) })
+		return f.replaceFile(ctx, func() error { return os.Rename(next, f.path) })
 	}
 }
 

@@ -34,7 +34,7 @@ func fingerprint(formatRevision int) int32 {
 		space:   "space",
 		schema:  "space",
 		current: &loop.Space{Factors: []loop.Factor{{Name: "factor"}}},
-		columns: []column{{name: "factor", base: "factor"}},
+		columns: []column{{name: "factor", sqlName: "factor"}},
 	}
 	fmt.Fprintln(h, formatRevision, viewTable.createSQL(), sharedViewsDDL(), l.viewsDDL())
 	for i := range sharedTables {
@@ -44,7 +44,7 @@ func fingerprint(formatRevision int) int32 {
 	for _, kind := range partKinds {
 		fmt.Fprintln(h, l.createSQL(kind, string(kind)))
 		for _, c := range partTables[kind].columns {
-			fmt.Fprintln(h, c.source, c.part, c.optional, c.renamable)
+			fmt.Fprintln(h, c.selectExpr, c.partColumn, c.optional, c.renamable)
 		}
 	}
 	return int32(h.Sum32())
@@ -93,8 +93,8 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 			columns = append(columns,
 				doubleColumn(c.valueColumn(), "The factor "+c.name+": its value, NULL where it is not known."),
 				sqlColumn{
-					name: c.levelColumn(),
-					kind: levels,
+					name:    c.levelColumn(),
+					sqlType: levels,
 					comment: "The bin that the value of " + c.name +
 						" lies in; absent where the scenario has no such factor, NULL where it is not known.",
 				})
@@ -102,8 +102,8 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 		}
 
 		columns = append(columns, sqlColumn{
-			name: c.levelColumn(),
-			kind: levels,
+			name:    c.levelColumn(),
+			sqlType: levels,
 			comment: "The factor " + c.name +
 				": its level; absent where the scenario has no such factor, NULL where it is not known.",
 		})
@@ -115,8 +115,8 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 
 	for _, d := range l.derived {
 		columns = append(columns, sqlColumn{
-			name: d.base,
-			kind: d.definition,
+			name:    d.base,
+			sqlType: d.definition,
 			comment: "The derived label " + d.name +
 				", by the rules of the space's newest version; NULL where it is not known.",
 		})
@@ -124,7 +124,7 @@ func (l *layout) tableColumns(kind loop.PartKind) []sqlColumn {
 
 	if kind == loop.OutcomeParts {
 		for _, m := range l.metrics {
-			columns = append(columns, doubleColumn(m.base, "The metric "+m.name+"; NULL where it was not posted."))
+			columns = append(columns, doubleColumn(m.sqlName, "The metric "+m.name+"; NULL where it was not posted."))
 		}
 	}
 
@@ -206,7 +206,7 @@ func (l *layout) migrateSQL(kind loop.PartKind, next *layout, table string) stri
 	if kind == loop.OutcomeParts {
 		for _, n := range next.metrics {
 			if old := l.metric(n.name); old != nil {
-				m.add(n.base, ident(old.base))
+				m.add(n.sqlName, ident(old.sqlName))
 			}
 		}
 	}

@@ -40,8 +40,8 @@ type Scope struct {
 // preparedLag is how far [View.Prepare] lets a copy fall behind.
 const preparedLag = time.Minute
 
-// parts returns the scopes of the copies that a query reads: one, or the public and then the private one.
-func (s *Scope) parts() []*Scope {
+// subscopes returns the scopes of the copies that a query reads: one, or the public and then the private one.
+func (s *Scope) subscopes() []*Scope {
 	if s == nil || len(s.Public) == 0 {
 		return []*Scope{s}
 	}
@@ -49,7 +49,7 @@ func (s *Scope) parts() []*Scope {
 	public := &Scope{Spaces: s.Public, Sequence: s.Sequence, lag: s.lag}
 	private := &Scope{
 		Audience: s.Audience,
-		Spaces:   difference(s.Public, s.Spaces),
+		Spaces:   without(s.Spaces, s.Public),
 		Sequence: s.Sequence,
 		lag:      s.lag,
 		private:  true,
@@ -60,7 +60,7 @@ func (s *Scope) parts() []*Scope {
 
 	// Each copy names its schemas by itself. If two would get the same name, one copy must have all spaces.
 	// Each space has one schema, so a shorter difference means that a name occurs in both.
-	if len(difference(public.schemas(), private.schemas())) < len(private.Spaces) {
+	if len(without(private.schemas(), public.schemas())) < len(private.Spaces) {
 		return []*Scope{s}
 	}
 	return []*Scope{public, private}

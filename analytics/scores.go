@@ -4,7 +4,6 @@ package analytics
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"math"
 	"slices"
@@ -78,7 +77,7 @@ func (r *evidenceReader) readScores(
 
 	limit, maxDigest := r.subsample(s.Scored)
 	score := r.layout.builtinName("score")
-	query = queries.Text("latest_scores", score, r.levelCodes(), scores, maxDigest, trainingSamples, schema, limit)
+	query = queries.Text("latest_scores", score, r.factorColumnsSQL(), scores, maxDigest, trainingSamples, schema, limit)
 	return r.scanScores(ctx, s, query, args...)
 }
 
@@ -110,7 +109,7 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 	}
 
 	limit, maxDigest := r.subsample(s.Scored)
-	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.levelCodes(), trainingSamples, maxDigest, limit))
+	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.factorColumnsSQL(), trainingSamples, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
@@ -126,9 +125,9 @@ func (r *evidenceReader) subsample(scored int64) (limit int64, maxDigest uint64)
 	return limit, maxDigest
 }
 
-// levelCodes returns a select list, with a leading comma, as scanScores reads it: the ENUM code of each factor (-1 if
-// unknown), and then the value of each of positionedFactors (NaN if unknown).
-func (r *evidenceReader) levelCodes() string {
+// factorColumnsSQL returns a select list, with a leading comma, as scanScores reads it: the ENUM code of each factor
+// (-1 if unknown), and then the value of each of positionedFactors (NaN if unknown).
+func (r *evidenceReader) factorColumnsSQL() string {
 	var levels strings.Builder
 	for f := range r.space.Factors {
 		fmt.Fprintf(&levels, ", coalesce(enum_code(%s)::INTEGER, -1) AS _%d", r.layout.levelSQL(&r.space.Factors[f]), f)
@@ -162,18 +161,19 @@ func (r *evidenceReader) setPositions(s *loop.SampleScores, values [][]float64) 
 	}
 }
 
-// scanScores fills s from a query whose columns are a digest, a score and levelCodes.
+// scanScores fills s from a query whose columns are a digest, a score and factorColumnsSQL.
 func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, query string, args ...any) error {
 	s.Codes = make([][]loop.Code, len(r.space.Factors))
+	const scoreColumn, firstCodeColumn = 1, 2
 	positioned := r.positionedFactors()
 	values := make([][]float64, len(r.space.Factors))
 	err := duck.ReadArrow(ctx, r.conn, query, args, func(b arrow.RecordBatch) error {
-		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(1)) {
+		if !columnAppender(&s.Values, 0, (*array.Float64).Float64Values)(b.Column(scoreColumn)) {
 			return unexpectedTypes(b)
 		}
 
 		for f := range s.Codes {
-			column, ok := b.Column(2 + f).(*array.Int32)
+			column, ok := b.Column(firstCodeColumn + f).(*array.Int32)
 			if !ok {
 				return unexpectedTypes(b)
 			}
@@ -185,7 +185,8 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 		}
 
 		for i, f := range positioned {
-			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(b.Column(2 + len(s.Codes) + i)) {
+			column := b.Column(firstCodeColumn + len(s.Codes) + i)
+			if !columnAppender(&values[f], 0, (*array.Float64).Float64Values)(column) {
 				return unexpectedTypes(b)
 			}
 		}
@@ -198,74 +199,15 @@ func (r *evidenceReader) scanScores(ctx context.Context, s *loop.SampleScores, q
 	if len(positioned) > 0 {
 		r.setPositions(s, values)
 	}
-	if s.View != evidence.Measured { // readMeasured reads several lists, whose rows must stay aligned
+	rowsMustStayAligned := s.View == evidence.Measured // see readMeasured
+	if !rowsMustStayAligned {
 		s.Sort()
 	}
 	return nil
 }
 
-// postedScores adds the counts of a model version's scores to posted, and to voids the rows that a later
-// score of the same sample replaces.
-func (l *layout) postedScores(
-	ctx context.Context, conn *sql.Conn, line, version string, posted *loop.Posted, voids map[uint64]*loop.Void,
-) error {
-	scores := queries.Text("version_scores", l.schema)
-	args := []any{line, version}
-
-	// Only if some digest has several rows can a sample have been rescored, and only if some pair of digest and example
-	// has several is there anything to void.
-	var counts struct{ Rows, Pairs, Digests int64 }
-	err := sqlfile.ScanRow(ctx, conn, &counts, queries.Text("count_posted_scores", scores), args...)
-	posted.Scores += counts.Pairs
-	if err != nil || counts.Rows == counts.Digests {
-		return err
-	}
-
-	var rescored int64
-	query := queries.Text("count_rescored", scores, l.builtinName("score"))
-	err = conn.QueryRowContext(ctx, query, args...).Scan(&rescored)
-	posted.Rescored += rescored
-	if err != nil || counts.Rows == counts.Pairs {
-		return err
-	}
-	return voidSuperseded(ctx, conn, scores, "_digest, md5_number(example)", args, voids)
-}
-
-// countUnscored is how many samples of a post have no score of its model version.
-func (l *layout) countUnscored(ctx context.Context, conn *sql.Conn, post *loop.PostRows) (n int, err error) {
-	digests := lists.Tabulate(len(post.Rows), func(i int) string { return post.Rows[i].Sample.String() })
-	scores := queries.Text("version_scores", l.schema)
-	query := queries.Text("count_unposted", "unnest(?::VARCHAR[]) AS sample", "sample", scores, "sample")
-	err = conn.QueryRowContext(ctx, query, digests, post.Post.ModelLine, post.Post.Version).Scan(&n)
-	return n, err
-}
-
-// insertTilts stores how the tilt of a round moves the share of each level.
-func (b *batch) insertTilts(ctx context.Context, r *loop.Round, space *loop.Space) error {
-	if r.Tilt == nil {
-		return nil
-	}
-
-	var factors, levels, strata []string
-	var from, to []float64
-	for _, l := range r.Tilt.Levels(space, r.Base) {
-		f := &space.Factors[l.Factor]
-		stratum := loop.Slice(nil)
-		if l.Stratum >= 0 {
-			stratum = loop.Slice{{Factor: *r.Tilt.By, Level: l.Stratum}}
-		}
-		factors = append(factors, f.Name)
-		levels = append(levels, f.Levels[l.Level].Name)
-		strata = append(strata, space.Describe(stratum))
-		from = append(from, l.From)
-		to = append(to, l.To)
-	}
-
-	return b.exec(ctx, queries.Text("insert_tilts"),
-		r.Campaign, r.Number, r.Tilt.Models, strata, factors, levels, from, to)
-}
-
-// readMeasured adds an entry's rewards or losses, as [evidence.Measured] describes.
+// readMeasured adds an entry's rewards or losses to the evidence, as four lists of scores with one row per example, in
+// the same order: the mean, the deviation, the weight and the age. See [evidence.Measured].
 func (r *evidenceReader) readMeasured(ctx context.Context, objective string, entry evidenceEntry) error {
 	// Choose the SQL for the value. It is negated if the entry's metric improves in the other direction.
 	value := "loss"
@@ -275,7 +217,7 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 		// If the space has a metric of that name, rows set it instead of the built-in column.
 		value = ident(r.layout.builtinName("reward"))
 		if metric := r.layout.metric("reward"); metric != nil {
-			value = ident(metric.base)
+			value = ident(metric.sqlName)
 		}
 		value = "coalesce(" + value + ", correct::DOUBLE)"
 		better = loop.Higher
@@ -293,7 +235,7 @@ func (r *evidenceReader) readMeasured(ctx context.Context, objective string, ent
 	entry.value = value
 	entry.metric = &loop.Metric{}
 	columns := "example AS _example, " + spread + "::DOUBLE AS _spread, coalesce(importance_weight, 1) AS _w"
-	outcomes := entry.outcomesQuery(r, columns+r.levelCodes())
+	outcomes := entry.outcomesQuery(r, columns+r.factorColumnsSQL())
 
 	// Each statistic of the examples is passed on as a list of scores of its own.
 	for _, column := range [evidence.MeasuredColumns]string{"_mean", "_deviation", "_weight", "_age"} {

@@ -72,7 +72,7 @@ var errDamaged = errors.New("the file is damaged, or of another format or cluste
 func openStore(ctx context.Context, path, settings, cluster string) (s *store, rebuildReason error, err error) {
 	// A damaged file may make DuckDB crash the process. The marker survives the crash, and the next
 	// start discards the file.
-	marker := path + ".opening"
+	marker := path + crashMarkerSuffix
 	if _, err := os.Stat(marker); err == nil {
 		rebuildReason = fmt.Errorf("an earlier attempt to open it did not finish: %w", errDamaged)
 		if err := removeFile(path); err != nil {
@@ -327,3 +327,6 @@ func lockDir(dir string) (*os.File, error) {
 func unexpectedTypes(b arrow.RecordBatch) error {
 	return fmt.Errorf("columns of unexpected types: %s", b.Schema())
 }
+
+// crashMarkerSuffix names the file that exists beside a database while openStore opens it.
+const crashMarkerSuffix = ".opening"

@@ -15,14 +15,14 @@ import (
 	"hone/internal/duck"
 )
 
-// A team's query reads two copies: that of the public spaces, which all teams share, and that of its private spaces.
+// A query in a scope with private spaces reads two copies: theirs, and that of the public spaces, which scopes share.
 // The query's process attaches both as hidden databases, and opens a union file. That file has no rows, but a view in
 // place of each table.
 
 // attachedNames are the SQL names of the two copies.
 var attachedNames = [2]string{"_public", "_private"}
 
-// smallBlocks is the DuckDB setting for files that each team has. With the default, an empty file takes megabytes.
+// smallBlocks is the DuckDB setting for files that each scope has. With the default, an empty file takes megabytes.
 const smallBlocks = "default_block_size=16384"
 
 // attachSQL returns the statements that attach the copies at paths.
@@ -37,7 +37,7 @@ func attachSQL(paths []string) (statements []string) {
 // queryFiles are the files of one query, until release.
 type queryFiles struct {
 	// refs keep the copies in use: one, or the public and then the private one.
-	refs []*replicaRef
+	refs []*copyRef
 	// request has the fields that name the files.
 	request request
 	// sequence is the last change that all of them have.
@@ -48,7 +48,7 @@ type queryFiles struct {
 
 func (f *queryFiles) release() {
 	for _, ref := range f.refs {
-		ref.analyst.release(ref)
+		ref.manager.release(ref)
 	}
 	_ = os.RemoveAll(f.unionDir) // or else at the next start
 }
@@ -56,11 +56,11 @@ func (f *queryFiles) release() {
 // acquire gets the files for a query in a scope. If comments is set, the file that the query opens gets its SQL
 // comments: that is the union file, or else the only copy. The caller must call release, even after an error.
 func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast uint64, comments bool) (err error) {
-	parts := scope.parts()
+	subscopes := scope.subscopes() // one, or the public and then the private one
+	needsUnion := len(subscopes) > 1
 	var paths []string
-	for _, part := range parts {
-		// An analyst maintains the copies of one scope.
-		ref, err := v.analyst(part).acquire(ctx, part, atLeast, comments && len(parts) == 1)
+	for _, subscope := range subscopes {
+		ref, err := v.copiesFor(subscope).acquire(ctx, subscope, atLeast, comments && !needsUnion)
 		if err != nil {
 			return err
 		}
@@ -71,23 +71,25 @@ func (f *queryFiles) acquire(ctx context.Context, v *View, scope *Scope, atLeast
 		}
 	}
 
-	last := f.refs[len(parts)-1]
-	f.sequence = min(f.refs[0].sequence, last.sequence)
-	if len(parts) == 1 {
-		f.request.Path = last.path
+	f.sequence = f.refs[0].sequence
+	if !needsUnion {
+		f.request.Path = paths[0]
 		return nil
 	}
 
+	// The manager of the private copy caches the union file.
+	private := f.refs[1]
+	f.sequence = min(f.sequence, private.sequence)
 	f.unionDir, err = os.MkdirTemp(v.o.Dir, queryDir)
 	if err != nil {
 		return err
 	}
 	f.request.Path = filepath.Join(f.unionDir, Catalog+".duckdb")
 	f.request.Attach = paths
-	return last.analyst.union.write(ctx, f, comments)
+	return private.manager.union.write(ctx, f, comments)
 }
 
-// unionFile caches an audience's union file, which changes only with the versions of its spaces.
+// unionFile caches a scope's union file, which changes only with the versions of its spaces.
 type unionFile struct {
 	mu sync.Mutex
 	// versions is the cache key: it lists the spaces and versions for which content was built.
@@ -96,7 +98,7 @@ type unionFile struct {
 	content   []byte
 }
 
-// write writes the union file of a query.
+// write writes the union file of a query to f.request.Path. f.request.Attach must have the paths of the copies.
 func (u *unionFile) write(ctx context.Context, f *queryFiles, comments bool) error {
 	var versions strings.Builder
 	for i, ref := range f.refs {
@@ -123,7 +125,7 @@ func (u *unionFile) write(ctx context.Context, f *queryFiles, comments bool) err
 
 func (f *queryFiles) markDamaged() {
 	for _, ref := range f.refs {
-		ref.analyst.markDamaged(ref.replica)
+		ref.manager.markDamaged(ref.frozenCopy)
 	}
 }
 
@@ -149,7 +151,7 @@ func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, er
 		}
 	}
 
-	// Under its final name, the database would be confused with the schema of a space of that name.
+	// Under its final name, hone.duckdb, the database would be confused with the schema of a space called hone.
 	path := filepath.Join(f.unionDir, "_union.duckdb")
 	db, err := duck.Open(path,
 		"threads=1&storage_compatibility_version=latest&"+smallBlocks, attachSQL(f.request.Attach)...)
@@ -172,8 +174,8 @@ func (f *queryFiles) createUnion(ctx context.Context, comments bool) ([]byte, er
 	return os.ReadFile(path)
 }
 
-// Prepare builds the files that queries in a scope need, so that a team's first query does not wait for them. It
-// leaves files that are less than preparedLag behind.
+// Prepare builds the files that queries in a scope need, so that its first query does not wait for them. It
+// does not refresh a copy that is less than preparedLag behind.
 func (v *View) Prepare(ctx context.Context, scope Scope) error {
 	scope.lag = preparedLag
 	return v.whenReached(ctx, scope.Sequence, func(ctx context.Context) error {

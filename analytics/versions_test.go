@@ -166,7 +166,7 @@ func read(t *rapid.T, db *sql.DB, l *layout, example string) posted {
 	}
 
 	for _, m := range l.metrics {
-		columns, take = append(columns, ident(m.base)+"::VARCHAR"), append(take, number(got.scores, m.name))
+		columns, take = append(columns, ident(m.sqlName)+"::VARCHAR"), append(take, number(got.scores, m.name))
 	}
 
 	cells, into := make([]sql.NullString, len(columns)), make([]any, len(columns))

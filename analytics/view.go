@@ -90,7 +90,7 @@ var ErrClosed = fmt.Errorf("analytics: the view is closed: %w", loop.ErrUnavaila
 type View struct {
 	o        Options
 	follower *follower
-	queries  queryLimiter
+	limiter  queryLimiter
 	// ownQueryLock is a semaphore that admits one TrustedQuery at a time.
 	ownQueryLock chan struct{}
 	// rewrite is set while the file's replacement is built. Only Run's goroutine uses it.
@@ -102,20 +102,23 @@ type View struct {
 	stop     context.CancelCauseFunc
 
 	mu sync.Mutex
-	// analysts are indexed by the suffix of their files.
-	analysts map[string]*analyst
+	// copyManagers are indexed by the suffix of their files.
+	copyManagers map[string]*copyManager
 	// sequence is the file's sequence, and highest its high-water mark in this process. During a rebuild,
 	// reads wait for highest.
 	sequence uint64
 	highest  uint64
 	advanced chan struct{} // closed and replaced when sequence changes
-	lastErr  error         // the last failure to advance, nil after a success
+
+	// The view's health.
+	lastErr error // the last failure to advance, nil after a success
 	// failingSince is when the view first failed after it last reached a new sequence, or zero.
 	failingSince time.Time
 	// copyErr is why the last query could not get a copy, at copyFailedAt; nil after a success.
 	copyErr      error
 	copyFailedAt time.Time
-	interrupt    func() // interrupts the wait for changes
+
+	interrupt func() // interrupts the wait for changes
 	// waiting counts the readers that wait for a sequence; waiterAdded is signalled when a reader starts to wait.
 	waiting     int
 	waiterAdded chan struct{}
@@ -170,11 +173,11 @@ func New(o Options) (*View, error) {
 		hungAfter:         time.Minute,
 		waiterAdded:       make(chan struct{}, 1),
 		ownQueryLock:      make(chan struct{}, 1),
-		analysts:          map[string]*analyst{},
+		copyManagers:      map[string]*copyManager{},
 	}
 	v.lifetime, v.stop = context.WithCancelCause(context.Background())
 	v.follower = v.newFollower("_view.duckdb", o.Memory, o.Threads)
-	v.queries.concurrency = q.AtOnce
+	v.limiter.concurrency = q.AtOnce
 	v.follower.beforePurge = v.discardCopies
 	return v, nil
 }
@@ -316,8 +319,12 @@ func (o *Options) batchDelay(lastDelay, elapsed time.Duration, changes uint64, r
 // errReadFatal interrupts the wait for changes after a reader hit a fatal error.
 var errReadFatal = errors.New("a read hit a fatal error in the view")
 
-// advance runs one step of the follower. A reader that hits a fatal error interrupts the wait, and the file is rebuilt.
-// The end of a rewrite interrupts it too.
+// errRewriteEnded interrupts the wait for changes, so that the next step installs the rewritten file.
+var errRewriteEnded = errors.New("the rewrite has ended")
+
+// advance runs one step of the follower. Two events interrupt it:
+//   - A reader hits a fatal error. The file is then rebuilt: emptied, and filled again while readers wait.
+//   - A rewrite ends. A rewrite builds the replacement of a tainted file while that file still serves readers.
 func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	// If a rewrite has replaced the file, return so that Run publishes its sequence.
 	before := v.follower.store
@@ -328,9 +335,8 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 	stepCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	// The cause of stepCtx tells why the step was interrupted: errPurged here, and errReadFatal below.
 	if v.rewrite != nil {
-		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errPurged) })()
+		defer context.AfterFunc(v.rewrite.ended, func() { cancel(errRewriteEnded) })()
 	}
 
 	v.mu.Lock()
@@ -346,7 +352,7 @@ func (v *View) advance(ctx context.Context, delay time.Duration) error {
 		v.publish(0, errReadFatal)
 		return v.follower.rebuild(ctx, errReadFatal)
 	}
-	if errors.Is(context.Cause(stepCtx), errPurged) { // the rewrite has ended; the next step installs its file
+	if errors.Is(context.Cause(stepCtx), errRewriteEnded) {
 		return nil
 	}
 	return err
@@ -376,7 +382,8 @@ func (v *View) sleepForBatch(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// publish records the view's sequence and its last error, and wakes waiting readers.
+// publish records the view's sequence and its last error, and wakes waiting readers. The sequence is 0 while the file
+// is closed, incomplete or about to be rebuilt.
 func (v *View) publish(sequence uint64, lastErr error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -451,18 +458,20 @@ func (v *View) wait(ctx context.Context, sequence uint64) (uint64, error) {
 		advanced := v.advanced
 		closed := v.closed
 		lastErr := v.lastErr
-		timeout := v.o.Queries.Hold - time.Since(v.failingSince)
+		timeout := v.hungAfter
+		if lastErr != nil {
+			timeout = v.o.Queries.Hold - time.Since(v.failingSince)
+		}
 		v.mu.Unlock()
 
-		// A healthy view gets hungAfter to make progress. A failing one gets the rest of QueryLimits.Hold.
+		// A healthy view gets hungAfter to make progress. A failing one gets the rest of QueryLimits.Hold, and is
+		// then stalled.
 		switch {
 		case closed:
 			return 0, ErrClosed
 		case reached >= want:
 			return reached, nil
-		case lastErr == nil:
-			timeout = v.hungAfter
-		case timeout <= 0:
+		case lastErr != nil && timeout <= 0:
 			return 0, &StalledError{lastErr}
 		}
 

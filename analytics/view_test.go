@@ -486,7 +486,7 @@ func TestClose(t *testing.T) {
 		_, err := v.Query(context.Background(), `SELECT count(*) FROM range(100000000000) a, range(1000) b`, 0, 0)
 		slow <- err
 	}()
-	for v.queries.queued() == 0 {
+	for v.limiter.queued() == 0 {
 		runtime.Gosched()
 	}
 

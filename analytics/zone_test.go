@@ -28,7 +28,7 @@ func TestTimeZone(t *testing.T) {
 	}
 
 	for _, zone := range []string{"UTC", "Asia/Tokyo", "America/New_York"} {
-		q := request{Path: v.analyst(nil).followers[0].path, First: "select", Limit: 1, Limits: v.o.Queries, Text: `SELECT committed_at, committed_at::VARCHAR,
+		q := request{Path: v.copiesFor(nil).followers[0].path, First: "select", Limit: 1, Limits: v.o.Queries, Text: `SELECT committed_at, committed_at::VARCHAR,
 			committed_at::DATE, '2024-07-01 12:00'::TIMESTAMPTZ FROM shapes.samples WHERE committed_at BETWEEN '2023-11-14 22:13' AND '2023-11-14 22:14'`}
 		text, err := json.Marshal(q)
 		if err != nil {
