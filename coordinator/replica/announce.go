@@ -66,8 +66,8 @@ func (n *Node) announce(ctx context.Context) error {
 
 	lastLogged := ""
 	for {
-		const admitted = true
-		err := n.register(ctx, admitted)
+		const skipOtherClusters = true
+		err := n.register(ctx, skipOtherClusters)
 		if errors.Is(err, loop.ErrConflict) {
 			return fmt.Errorf("join: %w", err)
 		}
@@ -95,8 +95,8 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 
 	lastLogged := ""
 	for {
-		const admitted = false
-		err := n.register(ctx, admitted)
+		const skipOtherClusters = false
+		err := n.register(ctx, skipOtherClusters)
 		if err == nil {
 			return nil
 		}
@@ -113,46 +113,45 @@ func (n *Node) awaitAdmission(ctx context.Context) error {
 	}
 }
 
-// register sends this node's metadata to the leader, unless it is already registered. admitted is true once raft is
-// running on this node: nodes of other clusters in --join are then skipped instead of causing a conflict.
-func (n *Node) register(ctx context.Context, admitted bool) error {
-	// Read this node's stored registration, and the URLs of the other nodes.
+// register sends this node's metadata to the leader, unless it is already registered. If skipOtherClusters is false, a
+// node of another cluster in --join causes a conflict.
+//
+// awaitAdmission calls it before raft starts. The state is then empty, so no registration is stored, and --join is not
+// empty. On a node with a peer listener, only an accepted request can then return nil.
+func (n *Node) register(ctx context.Context, skipOtherClusters bool) error {
 	self := n.metadata()
 	var stored state.Node
-	var urls []string
+	var peerURLs []string
 	n.View(func(s *state.State) {
 		stored, _ = s.Node(self.Name)
 		for _, other := range s.Nodes() {
 			if other.Name != self.Name && other.URL != "" {
-				urls = append(urls, other.URL)
+				peerURLs = append(peerURLs, other.URL)
 			}
 		}
 	})
 
-	if n.Leading() {
-		// A new leader registers itself before it starts serving. If nodes have swapped addresses, another node's
-		// concurrent admission may then overwrite the leader's address in the configuration.
-		if stored.Name == "" || n.addressInConfiguration(self.Address) {
-			return nil
+	isRegistered := stored == self
+	switch {
+	case n.Leading():
+		// A new leader registers itself before it starts serving, so it is not done here. If nodes have swapped
+		// addresses, another node's concurrent admission may then overwrite the leader's address in the configuration.
+		if stored.Name != "" && n.configurationHasStaleAddress(self.Address) {
+			return n.Admit(ctx, n.Cluster(), self)
 		}
-		return n.Admit(ctx, n.Cluster(), self)
-	}
-
-	// The registration is current, and a leader still sends heartbeats, so this node has not been removed.
-	if stored == self &&
-		time.Since(n.raft.LastContact()) < leaderSilenceLimit &&
-		n.addressInConfiguration(self.Address) {
 		return nil
-	}
-	if !n.o.clustered() {
+	case isRegistered && // so raft is running
+		time.Since(n.raft.LastContact()) < leaderSilenceLimit &&
+		!n.configurationHasStaleAddress(self.Address):
+		return nil // a leader still sends heartbeats, so this node has not been removed
+	case !n.o.clustered():
 		return nil // a single node is about to become leader
 	}
 
-	// Try the leader first, then the URLs in --join, then the other known nodes, until one accepts or reports a
-	// conflict.
-	urls = append(slices.Clone(n.o.Join), urls...)
+	// Ask the leader, the nodes in --join and the known peers once each, until one accepts or reports a conflict.
+	urls := slices.Concat(n.o.Join, peerURLs)
 	if leader, ok := n.Leader(); ok && leader.URL != "" {
-		urls = append([]string{leader.URL}, urls...)
+		urls = slices.Insert(urls, 0, leader.URL)
 	}
 
 	var problems []string
@@ -161,44 +160,48 @@ func (n *Node) register(ctx context.Context, admitted bool) error {
 			continue
 		}
 
-		reqCtx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
-		err := n.o.Hooks.PeerAPI.Join(reqCtx, url, api.Join{
-			Cluster: n.Cluster(),
-			Node: api.Node{
-				Name:     self.Name,
-				Instance: self.Instance,
-				URL:      self.URL,
-				Address:  self.Address,
-				Version:  self.Version,
-				Build:    self.Build,
-			},
-		})
-		cancel()
-
+		err := n.requestJoin(ctx, url, &self)
 		rejection, _ := invalid.As(err)
-		otherCluster := admitted && rejection != nil && rejection.Field == "cluster"
-		if err == nil || (errors.Is(err, loop.ErrConflict) && !otherCluster) {
+		isOtherCluster := rejection != nil && rejection.Field == "cluster"
+		skip := skipOtherClusters && isOtherCluster
+		if err == nil || (errors.Is(err, loop.ErrConflict) && !skip) {
 			return err
 		}
 		problems = append(problems, fmt.Sprintf("%s: %v", url, err))
 	}
 
 	n.discoverPeers(ctx, urls)
-	if len(problems) == 0 || stored == self {
-		return nil // no node to ask, or this node is already registered
+	if len(urls) == 0 || isRegistered {
+		return nil
 	}
 	return errors.New(strings.Join(problems, "; "))
 }
 
-// addressInConfiguration reports whether raft's configuration also has this node's current address. It is false only if
-// there is a wrong address to correct, so it is true if the configuration is unavailable or lacks the node.
-func (n *Node) addressInConfiguration(address string) bool {
+// requestJoin asks the node at url to have this node admitted.
+func (n *Node) requestJoin(ctx context.Context, url string, self *state.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, peerRequestTimeout)
+	defer cancel()
+	return n.o.Hooks.PeerAPI.Join(ctx, url, api.Join{
+		Cluster: n.Cluster(),
+		Node: api.Node{
+			Name:     self.Name,
+			Instance: self.Instance,
+			URL:      self.URL,
+			Address:  self.Address,
+			Version:  self.Version,
+			Build:    self.Build,
+		},
+	})
+}
+
+// configurationHasStaleAddress reports whether raft's configuration is known to have this node at another address.
+func (n *Node) configurationHasStaleAddress(address string) bool {
 	servers, err := n.configuration()
 	if err != nil || address == "" {
-		return true
+		return false
 	}
 	member, ok := memberOf(servers, n.o.Name)
-	return !ok || string(member.Address) == address
+	return ok && string(member.Address) != address
 }
 
 // discoverPeers asks other nodes for their peer addresses while there is no leader. If a majority has moved at once,

@@ -356,22 +356,30 @@ func (l *nodeLog) StoreLogs(entries []*raft.Log) error {
 // DeleteRange removes entries from the head or the tail of the log.
 //
 // After installing the leader's snapshot, raft asks a store like this one to delete everything, whether or not it
-// conflicts with the snapshot (hashicorp/raft #697). If the log contains the snapshot's last entry, the entries after
-// it are kept, because this node may have acknowledged them. If the log has a conflicting entry at that index, raft
-// keeps its old last index, rejects the leader's appends and is sent the snapshot again, forever; the node must then be
-// restarted.
+// conflicts with the snapshot (hashicorp/raft #697). This node may have acknowledged the entries after the snapshot, so
+// what is deleted depends on the snapshot's last entry:
+//
+//	before the log                  nothing
+//	in the log, with the same term  the entries up to it
+//	in the log, with another term   everything, and the node must be restarted
+//	beyond the log                  everything
+//
+// Without that restart, raft would keep its old last index, reject the leader's appends and be sent the snapshot again,
+// forever. An installation is recognised by the order of raft's calls:
+//
+//	installation         snapshots.Open (sets justOpened), DeleteRange
+//	ordinary truncation  GetLog (clears justOpened), DeleteRange
 func (l *nodeLog) DeleteRange(from, to uint64) error {
 	first, last, err := l.bounds()
 	if err != nil {
 		return err
 	}
 
-	// Detect a snapshot installation: raft has just opened the snapshot and read no entry since. Before an ordinary
-	// truncation of conflicting entries, it reads one.
 	snapshot := l.snapshots.opened.Load()
 	wholeLog := from <= first && to >= last
 	conflict := false
-	if snapshot != nil && l.snapshots.justOpened.Load() && wholeLog {
+	isInstalling := snapshot != nil && l.snapshots.justOpened.Load() && wholeLog
+	if isInstalling {
 		index := snapshot.Index
 		if index < first {
 			return nil // the whole log follows the snapshot

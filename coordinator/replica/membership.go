@@ -88,15 +88,16 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 
 	// A node is recorded in two places: the replicated state has its metadata (stored), and raft's configuration has
 	// its vote and address (member). The state is updated first.
-	stored, _ := n.registered(node.Name)
-	if isPeer && stored != node {
+	stored, isRegistered := n.registered(node.Name)
+	metadataChanged := stored != node
+	if isPeer && metadataChanged {
 		if err := n.checkReachable(ctx, &node); err != nil {
 			return err
 		}
 	}
 
 	member, isMember := memberOf(servers, node.Name)
-	if isPeer && isMember && stored == (state.Node{}) {
+	if isPeer && isMember && !isRegistered {
 		// A node of this name was deregistered, but its removal from raft did not finish. Its replacement has an empty
 		// log, and must not inherit its vote.
 		removal := n.raft.RemoveServer(member.ID, 0, n.o.ProposeTimeout)
@@ -106,8 +107,8 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 		isMember = false
 	}
 
-	if stored != node {
-		if err := n.takeOverAddress(ctx, &node); err != nil {
+	if metadataChanged {
+		if err := n.freeAddressInState(ctx, &node); err != nil {
 			return err
 		}
 		if _, err := n.Propose(ctx, state.Command{RegisterNode: &state.RegisterNode{Node: node}}); err != nil {
@@ -120,12 +121,16 @@ func (n *Node) Admit(ctx context.Context, cluster string, node state.Node) error
 		return nil
 	}
 
-	// The membership may have changed in the meantime.
-	servers, err = n.configuration()
+	return n.addToRaft(&node)
+}
+
+// addToRaft adds a node to raft's configuration as a non-voter, or updates its address.
+func (n *Node) addToRaft(node *state.Node) error {
+	servers, err := n.configuration()
 	if err != nil {
 		return err
 	}
-	if err := n.freeAddress(servers, node.Address, len(servers)); err != nil {
+	if err := n.freeAddressInRaft(servers, node.Address, len(servers)); err != nil {
 		return err
 	}
 
@@ -154,9 +159,10 @@ func (n *Node) checkReachable(ctx context.Context, node *state.Node) error {
 	return nil
 }
 
-// takeOverAddress clears the registered address of any other node that used this node's address before, as happens with
-// containers, unless the other node confirms that it is still there. The state does not allow two nodes at one address.
-func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
+// freeAddressInState clears the registered address of any other node that used this node's address before, as happens
+// with containers. The state does not allow two nodes at one address. If the other node confirms that it is still
+// there, nothing is cleared and the result is nil: the registration that follows then fails with a conflict.
+func (n *Node) freeAddressInState(ctx context.Context, node *state.Node) error {
 	if node.Address == "" {
 		return nil
 	}
@@ -167,9 +173,10 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 		}
 
 		status, err := n.fetchStatus(ctx, other.URL)
-		if err == nil && status.Name == other.Name && status.Instance == other.Instance &&
-			status.Address == other.Address {
-			return nil // the state machine will report the conflict
+		isStillThere := err == nil &&
+			status.Name == other.Name && status.Instance == other.Instance && status.Address == other.Address
+		if isStillThere {
+			return nil
 		}
 
 		// The other node does not respond, but may still be alive: it responded recently, or this leader has not
@@ -200,29 +207,31 @@ func (n *Node) takeOverAddress(ctx context.Context, node *state.Node) error {
 	return nil
 }
 
-// freeAddress frees an address that a member no longer uses; raft keeps the address that each member joined with, and
-// rejects duplicates. It recurses, because the member's new address may be another member's old one. A member without a
-// known address gets its name as a placeholder. depth bounds the recursion, since addresses may form a cycle.
-func (n *Node) freeAddress(servers []raft.Server, address string, depth int) error {
-	for _, s := range servers {
-		current, known := n.registered(string(s.ID))
+// freeAddressInRaft frees an address that a member no longer uses; raft keeps the address that each member joined with,
+// and rejects duplicates. A member without a known address gets its name as a placeholder.
+//
+// Suppose that A has moved from x to y, B from y to z, and C wants x. Freeing x moves A to y, which first needs B moved
+// to z. Addresses may form a cycle, so depth bounds the recursion; raft then rejects the duplicate.
+func (n *Node) freeAddressInRaft(servers []raft.Server, address string, depth int) error {
+	for _, member := range servers {
+		stored, known := n.registered(string(member.ID))
 
 		// Do not re-add a node that is being removed.
-		hasMovedAway := string(s.Address) == address && current.Address != address
+		hasMovedAway := string(member.Address) == address && stored.Address != address
 		if !hasMovedAway || !known {
 			continue
 		}
 
-		current.Address = cmp.Or(current.Address, string(s.ID))
+		stored.Address = cmp.Or(stored.Address, string(member.ID))
 		if depth > 0 {
-			if err := n.freeAddress(servers, current.Address, depth-1); err != nil {
+			if err := n.freeAddressInRaft(servers, stored.Address, depth-1); err != nil {
 				return err
 			}
 		}
 
 		// For an existing member this only updates the address.
-		err := n.awaitChange("move "+current.Name,
-			n.raft.AddNonvoter(s.ID, raft.ServerAddress(current.Address), 0, n.o.ProposeTimeout))
+		err := n.awaitChange("move "+stored.Name,
+			n.raft.AddNonvoter(member.ID, raft.ServerAddress(stored.Address), 0, n.o.ProposeTimeout))
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,8 @@ func (m *logMeta) Load(dir string) (types.PersistentState, error) {
 	m.path = filepath.Join(dir, "meta")
 	content, err := os.ReadFile(m.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return m.current.Log, m.initialise(dir)
+		err := m.initialise(dir) // sets m.current
+		return m.current.Log, err
 	}
 	if err != nil {
 		return m.current.Log, err

@@ -153,7 +153,7 @@ func TestAllNodesMove(t *testing.T) {
 		return leader.raft.AddNonvoter(raft.ServerID(leader.o.Name), raft.ServerAddress(leader.o.Name), 0, time.Second).Error() == nil
 	})
 
-	await("the leader's address in the configuration", func() bool { return leader.addressInConfiguration(leader.address()) })
+	await("the leader's address in the configuration", func() bool { return !leader.configurationHasStaleAddress(leader.address()) })
 	for _, n := range nodes {
 		n.stop()
 	}
