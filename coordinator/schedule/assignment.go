@@ -24,8 +24,7 @@ type assignment struct {
 }
 
 // assignment returns the assignment of the worker's hardware type to g, creating it if needed. All workers of a type
-// share one map of assignments. A worker's current is that of its newest lease, and its loaded those of the generators
-// in its memory, least recently used first.
+// share one map of assignments.
 func (w *worker) assignment(g *generator) *assignment {
 	assigned := w.assignments[g.name]
 	if assigned == nil {
@@ -88,7 +87,7 @@ func (w *worker) switchTo(g *generator) {
 		evicted := w.loaded[0]
 		used -= w.needs[evicted.gen.name].Memory
 		evicted.warm -= w.slots
-		delete(w.warm, evicted.gen)
+		delete(w.warmSlots, evicted.gen)
 		w.loaded = slices.Delete(w.loaded, 0, 1)
 	}
 }
@@ -114,33 +113,17 @@ func (s *Schedule) fromPlan(w *worker) (*queue, uint64) {
 		return nil, 0
 	}
 
-	// The worker stays unless its generator would still have its planned slots without it.
+	// The worker stays if its generator would lack planned slots without it.
 	canStay := w.current != nil && w.currentEligible && w.current.gen.backlog != nil
-	isNeeded := canStay && w.current.active-w.current.target < w.slots
+	isNeeded := canStay && w.current.active-w.slots < w.current.target
 	if isNeeded {
 		if q, size := s.pickFromBacklog(w.current.gen, w); q != nil {
 			return q, size
 		}
-		canStay = false
+		canStay = false // it has no work for w
 	}
 
-	// A switch must fill a deficit of at least half the worker's slots. Among equal deficits the first wins.
-	var neediest *generator
-	maxDeficit := (w.slots + 1) / 2
-	for _, assigned := range s.targets[w.hwType] {
-		g := assigned.gen
-		deficit := assigned.target - assigned.active
-		isNeedier := deficit > maxDeficit || (deficit == maxDeficit && neediest == nil)
-		if !isNeedier || g.backlog == nil || assigned == w.current {
-			continue
-		}
-		if w.eligible.has(g) && s.worthLoading(w, g) {
-			neediest = g
-			maxDeficit = deficit
-		}
-	}
-
-	if neediest != nil {
+	if neediest := s.neediestGenerator(w); neediest != nil {
 		if q, size := s.pickFromBacklog(neediest, w); q != nil {
 			return q, size
 		}
@@ -266,4 +249,22 @@ func (s *Schedule) drainOrder(hwType string) []*generator {
 type drainOrderCache struct {
 	at     time.Time
 	byType map[string][]*generator
+}
+
+// neediestGenerator returns the other generator that w could switch to with the largest deficit of slots, or nil. A
+// switch must fill a deficit of at least half the worker's slots. Among equal deficits the first wins.
+func (s *Schedule) neediestGenerator(w *worker) (neediest *generator) {
+	minDeficit := (w.slots + 1) / 2
+	for _, assigned := range s.targets[w.hwType] {
+		g := assigned.gen
+		deficit := assigned.target - assigned.active
+		if deficit < minDeficit || g.backlog == nil || assigned == w.current {
+			continue
+		}
+		if w.eligible.has(g) && s.worthLoading(w, g) {
+			neediest = g
+			minDeficit = deficit + 1
+		}
+	}
+	return neediest
 }

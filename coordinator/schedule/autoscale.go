@@ -30,9 +30,9 @@ type AutoscaleProblem struct {
 	// ends are the interval ends, in milliseconds from now.
 	ends    []float64
 	demands []demand
-	// eligible lists, per generator with work, the pools that can run it. Each such generator gets at least one
-	// machine, so that its rate is measured.
-	eligible [][]bool
+	// needsOneMachine lists, per generator with work, the pools that can run it. Each such generator gets at least one
+	// machine, so that its rate is measured. It is not parallel to demands.
+	needsOneMachine [][]bool
 }
 
 // demand is one generator's work, and its speed in each pool.
@@ -82,7 +82,7 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 
 		// Without a rate the work cannot be sized. The generator only gets one machine, which measures it.
 		if _, ok := s.rates.mean(c.gen.name); !ok {
-			problem.eligible = append(problem.eligible, s.eligiblePools(c.gen.name, pools))
+			problem.needsOneMachine = append(problem.needsOneMachine, s.eligiblePools(c.gen.name, pools))
 			continue
 		}
 
@@ -103,12 +103,7 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 
 	// Group the due times into intervals, each of which ends at the earliest due time of its group.
 	slices.SortStableFunc(requests, func(a, b request) int { return cmp.Compare(a.at, b.at) })
-	dues := make([]due, len(requests))
-	for i := range requests {
-		dues[i].at = requests[i].at
-	}
-
-	problem.ends = starts(dues)
+	problem.ends = groupDueTimes(lists.Map(requests, func(r request) float64 { return r.at }))
 
 	// Sum the requests into one demand per generator.
 	perSample := s.rates.predictor()
@@ -119,14 +114,15 @@ func (s *Schedule) AutoscaleProblem(pools []Pool, horizon time.Duration, now tim
 			i = len(problem.demands)
 			demandIndex[req.generator] = i
 			eligible := s.eligiblePools(req.generator, pools)
-			problem.eligible = append(problem.eligible, eligible)
+			problem.needsOneMachine = append(problem.needsOneMachine, eligible)
 			empty := s.demand(req.generator, pools, eligible, perSample, len(problem.ends))
 			problem.demands = append(problem.demands, empty)
 		}
 
 		for k, end := range problem.ends {
 			// A request is due in the last interval that ends no later than req.at, and in all intervals after it.
-			if k == len(problem.ends)-1 || problem.ends[k+1] > req.at {
+			isDue := k == len(problem.ends)-1 || req.at < problem.ends[k+1]
+			if isDue {
 				problem.demands[i].due[k] += req.samples
 			}
 			problem.demands[i].steady[k] += req.samples * math.Min(1, end/req.at)
@@ -186,9 +182,9 @@ func (s *Schedule) hasWorkerOfType(hwType string) bool {
 func (r *AutoscaleProblem) Solve() (machines []int) {
 	machines = make([]int, len(r.pools))
 	if len(r.demands) > 0 {
-		r.solve(machines)
+		r.sizeByProgramme(machines)
 	}
-	for _, eligible := range r.eligible {
+	for _, eligible := range r.needsOneMachine {
 		r.ensureOne(eligible, machines)
 	}
 	return machines

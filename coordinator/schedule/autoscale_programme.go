@@ -11,8 +11,8 @@ import (
 // generator's work: due[k] samples must be done by the end of interval k, and steady[k] would be at a constant pace.
 // perSample[pool] is its time per sample on one slot, or 0 if the pool cannot run it. Prices are per slot.
 
-// solve sets the size of each pool so that the work finishes on time at the lowest cost.
-func (r *AutoscaleProblem) solve(machines []int) {
+// sizeByProgramme sets the size of each pool so that the work finishes on time at the lowest cost.
+func (r *AutoscaleProblem) sizeByProgramme(machines []int) {
 	lp := rentalProgramme{AutoscaleProblem: r, price: r.prices()}
 	for _, d := range r.demands {
 		allSamples := d.due[len(r.ends)-1]

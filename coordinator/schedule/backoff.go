@@ -31,7 +31,7 @@ func (s *Schedule) recordFailure(w *worker, l *lease) {
 		// The delay doubles with each failure (the shift is capped against overflow). It is at least long enough to
 		// keep the time spent on the failed unit within 1/failingShare, up to FirstLease.
 		delay := min(s.options.MaxDelay, s.options.MinDelay<<min(b.failures-freeFailures-1, 20))
-		if !l.startedAt.IsZero() {
+		if l.hasStarted() {
 			delay = max(delay, min((failingShare-1)*s.now.Sub(l.startedAt), s.options.FirstLease))
 		}
 		b.until = s.now.Add(delay)

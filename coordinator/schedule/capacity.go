@@ -54,7 +54,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 			if ok {
 				capacity.Rate += 1000 * float64(w.slots) / perSample // perSample is in milliseconds
 			}
-			if w.warm[gen] == 0 { // it has not delivered a unit of the generator
+			if w.warmSlots[gen] == 0 { // it has not delivered a unit of the generator
 				capacity.ColdShare += float64(w.slots)
 			}
 
@@ -79,7 +79,7 @@ func (s *Schedule) Capacities() map[string]Capacity {
 	groupSlots := make(map[string]int)
 	for _, w := range s.joined {
 		for _, name := range w.generators {
-			if !w.barred[name] {
+			if !w.blocked[name] {
 				groupSlots[root(name)] += w.slots
 				break
 			}

@@ -11,7 +11,7 @@ import (
 //
 // Ending a lease takes two steps. release removes the lease itself, but leaves its indices in flight. takeBack, or
 // reopen, which puts them at the front of the queue, then makes them available again. A released lease stays readable
-// until the next one is created.
+// until the next one is created, by grant or Staged.
 
 // Staged records that a worker has delivered a unit and that its bytes are safely queued. From now on the unit is not
 // requeued when the worker leaves, but only by Requeue or Failed, or after StagedLease. millis, measured by the worker,
@@ -20,15 +20,15 @@ import (
 func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time.Time) {
 	s.advance(now)
 	t := s.track(PlaceOf(u), u.Attempt)
-	if w := s.workers[workerName]; w != nil && t.gen != nil {
+	if w := s.workers[workerName]; w != nil && t.isOffered() {
 		s.learn(w, t, u.Count, millis)
 
 		// One more of the worker's slots has the model loaded.
-		if w.warm == nil {
-			w.warm = make(map[*generator]int)
+		if w.warmSlots == nil {
+			w.warmSlots = make(map[*generator]int)
 		}
-		if n := w.warm[t.gen]; n < w.slots {
-			w.warm[t.gen] = n + 1
+		if n := w.warmSlots[t.gen]; n < w.slots {
+			w.warmSlots[t.gen] = n + 1
 		}
 
 		// A delivery shows that both the worker and the generator are healthy.
@@ -38,7 +38,7 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 	}
 
 	// Replace the worker's leases, and any earlier staged lease of the unit, with one staged lease.
-	l := s.lease()
+	l := s.newLease()
 	l.unit = u
 	l.track = t
 	l.workerName = workerName
@@ -52,8 +52,11 @@ func (s *Schedule) Staged(u loop.Unit, workerName string, millis int64, now time
 		s.release(old)
 	}
 
-	// Claim the unit's indices, except those that only a later attempt has: for them the delivery is stale, which the
-	// state machine handles. claimable returns a word of 64 bits, one per index.
+	// Claim the unit's indices. claimable returns a word of 64 bits, one per index:
+	//
+	//	known at this attempt          claimed
+	//	known only at a later attempt  not claimed: the delivery is stale, which the state machine handles
+	//	unknown                        claimed
 	claimable := func(word uint64) uint64 { return ^s.knownAtOrAfter(t, word) | t.knownWord(word) }
 	claimed := false
 	eachRun(u.First, l.end(), claimable, func(from, to uint64) {
@@ -103,7 +106,7 @@ const minSplit = 8
 func (s *Schedule) Failed(u loop.Unit, name string, now time.Time) {
 	s.advance(now)
 	leases := s.leasesOf(u, name)
-	if len(leases) > 0 && leases[0].worker != nil {
+	if len(leases) > 0 && !leases[0].isStaged() {
 		s.recordFailure(leases[0].worker, leases[0])
 	}
 
@@ -193,7 +196,7 @@ func (s *Schedule) Returned(u loop.Unit, name string, now time.Time) {
 
 // allowReload gives a worker time to reload a generator, and extends each of its leases of that generator once.
 func (s *Schedule) allowReload(w *worker, g *generator) {
-	delete(w.warm, g)
+	delete(w.warmSlots, g)
 	for _, l := range w.leases {
 		until := s.now.Add(s.options.FirstLease)
 		if l.track.gen == g && !l.extended && l.deadline.Before(until) {
@@ -263,7 +266,7 @@ func (s *Schedule) Expire(now time.Time) []Grant {
 
 		// A staged lease has no worker. Its unit was generated, so the expiry does not count as a failure of the unit.
 		report := true
-		if l.worker == nil {
+		if l.isStaged() {
 			report = s.reopen(l, l.workerName)
 		} else {
 			s.requeueUnfinished(l, l.workerName)

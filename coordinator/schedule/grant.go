@@ -12,10 +12,6 @@ import (
 
 // This file has the request path: workers join and leave, and Next chooses a queue for a worker, cuts a unit from it
 // and grants the lease.
-//
-// An assignment counts the workers and slots of one hardware type for one generator. Schedule.seq is a counter that
-// orders leases and turns of queues. Clearing allPolled tells the caller that idle workers may now find work. A track's
-// gen is nil if workers have announced its units, but its place has not been offered yet.
 
 // Join records that a worker has connected or reconnected. The units that it announces are leased to it unless they
 // are in flight elsewhere. The caller omits units that state knows to be settled.
@@ -123,42 +119,43 @@ func (s *Schedule) Leave(name string, now time.Time) {
 
 	s.replan()
 	s.fleetView.speeds = nil // invalidates the view, which refers to released leases
-	s.allPolled = false
+	s.allPolled = false      // idle workers may now find work
 }
 
 // SetBlocked stops or resumes leasing a generator's units to a joined worker. Its current leases are unaffected.
-func (s *Schedule) SetBlocked(name, generator string, barred bool) {
+func (s *Schedule) SetBlocked(name, generator string, blocked bool) {
 	w := s.workers[name]
-	if w == nil || w.barred[generator] == barred || !slices.Contains(w.generators, generator) {
+	if w == nil || w.blocked[generator] == blocked || !slices.Contains(w.generators, generator) {
 		return
 	}
 
-	s.allPolled = false
+	s.allPolled = false // idle workers may now find work
 	g := s.generators[generator]
 
 	delta := 1
-	if barred {
+	if blocked {
 		delta = -1
-		if w.barred == nil {
-			w.barred = make(map[string]bool)
+		if w.blocked == nil {
+			w.blocked = make(map[string]bool)
 		}
-		w.barred[generator] = true
+		w.blocked[generator] = true
 	} else {
-		delete(w.barred, generator)
+		delete(w.blocked, generator)
 	}
 
-	w.eligible.put(g, !barred)
+	w.eligible.put(g, !blocked)
 	g.eligible += delta
 	w.assignment(g).eligible += delta
 	if w.isRunning(g) {
-		w.currentEligible = !barred
+		w.currentEligible = !blocked
 	}
 }
 
-// Eligible reports whether a worker that has joined may be leased units of a generator.
+// Eligible reports whether a worker has joined and is not blocked for a generator. It does not check that the worker
+// has the generator.
 func (s *Schedule) Eligible(name, generator string) bool {
 	w := s.workers[name]
-	return w != nil && !w.barred[generator]
+	return w != nil && !w.blocked[generator]
 }
 
 // HasUndelivered reports whether a worker has a unit that it has yet to deliver or redeliver.
@@ -183,7 +180,7 @@ func (s *Schedule) Next(name string, free int, now time.Time) []loop.Lease {
 
 	leases := s.leaseBuffer(free)
 	for len(leases) < free {
-		q, size := s.best(w)
+		q, size := s.bestQueue(w)
 
 		// Helping a straggler may be more useful than the best pending work.
 		if l := s.maybeSpeculate(w, q); l != nil {
@@ -230,9 +227,9 @@ func (s *Schedule) leaseBuffer(count int) []loop.Lease {
 	return s.leaseBuf[used : used : used+max(count, 0)]
 }
 
-// best returns the queue that serves w and the maximum unit size: the plan's choice, unless an unplanned campaign
+// bestQueue returns the queue that serves w and the maximum unit size: the plan's choice, unless an unplanned campaign
 // comes before it.
-func (s *Schedule) best(w *worker) (best *queue, size uint64) {
+func (s *Schedule) bestQueue(w *worker) (best *queue, size uint64) {
 	best, size = s.fromPlan(w)
 	for _, l := range s.unplanned {
 		if best != nil && !l.campaign.before(best.track.campaign) {
@@ -252,17 +249,17 @@ func (s *Schedule) SetSmallUnits(name, generator string, small bool) {
 	w := s.workers[name]
 	g := s.generators[generator]
 	if w != nil && g != nil {
-		w.watched.put(g, small)
+		w.smallUnits.put(g, small)
 	}
 }
 
 // untriedDivisor divides the unit size while a plan waits for the first timings.
 const untriedDivisor = 4
 
-// size returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the campaign's
-// unit size. If the generator works in batches and a batch fits the campaign's unit size, the result is a whole number
-// of batches, because a partial batch takes just as long.
-func (s *Schedule) size(w *worker, t *track) uint64 {
+// unitSizeFor returns the unit size for a worker and track: what the worker makes in Options.UnitTime, up to the
+// campaign's unit size. If the generator works in batches and a batch fits the campaign's unit size, the result is a
+// whole number of batches, because a partial batch takes just as long.
+func (s *Schedule) unitSizeFor(w *worker, t *track) uint64 {
 	size := t.unitSize
 	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		size = min(t.unitSize, max(1, uint64(float64(s.options.UnitTime.Milliseconds())/perSample)))
@@ -271,7 +268,7 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 	}
 
 	// See SetSmallUnits: an eighth of the size, but at least four samples.
-	if w.watched.has(t.gen) {
+	if w.smallUnits.has(t.gen) {
 		size = min(size, max(size/8, 4))
 	}
 	if batch := w.minUnitSize(t.gen); batch > 1 && batch <= t.unitSize {
@@ -283,38 +280,11 @@ func (s *Schedule) size(w *worker, t *track) uint64 {
 // grant leases the indices in [from, to), which must not be in flight, to a worker. fails is the number of times in a
 // row that the unit has failed before.
 func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease {
-	duration := s.options.FirstLease
-
-	// The lease lasts a multiple of the expected duration if that is known, plus time to load the model on cold slots.
-	if perSample, ok := s.perSample(w, t.rateKey); ok {
-		// The worker finishes its earlier leases first.
-		turns := 1 + len(w.leases)/w.slots
-		count := to - from
-		if t.gen != nil {
-			count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
-		}
-		duration = fromMillis(s.options.LeaseFactor * perSample * float64(count) * float64(turns))
-		if w.warm[t.gen] < w.slots {
-			duration += s.options.FirstLease
-		}
-	}
-
-	// Release any earlier lease of the same unit that would be confused with the new one.
+	duration := s.leaseDuration(w, t, to-from)
 	u := t.unit(from, to)
-	if len(s.staged) > 0 {
-		if old := s.staged[u]; old != nil {
-			s.release(old) // it was settled elsewhere, or it would still be in flight
-		}
-	}
+	s.releaseStaleLeases(w, u)
 
-	for _, old := range w.appendWithin(&u, nil) {
-		if old.unit == u {
-			s.release(old) // likewise, or other workers ran it speculatively meanwhile
-			break
-		}
-	}
-
-	l := s.lease()
+	l := s.newLease()
 	l.unit = u
 	l.track = t
 	l.workerName = w.name
@@ -322,21 +292,58 @@ func (s *Schedule) grant(w *worker, t *track, from, to uint64, fails int) *lease
 	l.fails = fails
 	l.deadline = s.now.Add(max(duration, s.options.MinLease))
 	l.reservation = s.reservationFor(w, t, to-from)
-	if t.gen != nil {
+	if t.isOffered() {
 		l.deliveredAtGrant = t.gen.delivered
 	}
 
 	w.addLease(l, s.now)
 	w.switchTo(t.gen)
-	t.campaign.deferredAt = time.Time{} // its samples no longer wait for a faster worker; see starved
+	t.campaign.deferredAt = time.Time{} // its samples no longer wait for a faster worker; see deferUnlessStarved
 	t.markInFlight(from, to, l.seq)
 	s.deadlines.add(l)
 	s.reserve(t.campaign, l.reservation)
 	return l
 }
 
-// lease returns a zeroed lease. It may reuse a released one, so released leases must not be read after the next grant.
-func (s *Schedule) lease() (l *lease) {
+// leaseDuration returns the time that a worker gets for count samples: a multiple of the expected duration if that is
+// known, plus time to load the model on cold slots.
+func (s *Schedule) leaseDuration(w *worker, t *track, count uint64) time.Duration {
+	perSample, ok := s.perSample(w, t.rateKey)
+	if !ok {
+		return s.options.FirstLease
+	}
+
+	turns := 1 + len(w.leases)/w.slots // the worker finishes its earlier leases first
+	if t.isOffered() {
+		count = max(count, w.minUnitSize(t.gen)) // a partial batch takes as long as a whole one
+	}
+	duration := fromMillis(s.options.LeaseFactor * perSample * float64(count) * float64(turns))
+	if w.warmSlots[t.gen] < w.slots {
+		duration += s.options.FirstLease
+	}
+	return duration
+}
+
+// releaseStaleLeases releases the staged lease of a unit, and w's own, before the unit is granted to w. Leases are
+// looked up by unit, so they would be mistaken for the new one. Such a lease has outlived its indices: for example, a
+// backup took them over, failed, and made them pending again.
+func (s *Schedule) releaseStaleLeases(w *worker, u loop.Unit) {
+	if len(s.staged) > 0 {
+		if old := s.staged[u]; old != nil {
+			s.release(old)
+		}
+	}
+	for _, old := range w.appendWithin(&u, nil) {
+		if old.unit == u {
+			s.release(old)
+			break
+		}
+	}
+}
+
+// newLease returns a zeroed lease. It may reuse a released one, so released leases must not be read after the next
+// grant.
+func (s *Schedule) newLease() (l *lease) {
 	if last := len(s.freeLeases) - 1; last >= 0 {
 		l = s.freeLeases[last]
 		s.freeLeases = s.freeLeases[:last]
@@ -353,13 +360,12 @@ func (s *Schedule) lease() (l *lease) {
 func (s *Schedule) release(l *lease) {
 	heap.Remove(&s.deadlines, l.heapIndex)
 	s.freeLeases = append(s.freeLeases, l)
-	w := l.worker
-	if w == nil { // the unit is staged, and has no reservation any more
+	if l.isStaged() { // it has no reservation any more
 		delete(s.staged, l.unit)
 		return
 	}
 	s.reserve(l.track.campaign, -l.reservation)
-	w.removeLease(l, s.now)
+	l.worker.removeLease(l, s.now)
 }
 
 // reopen requeues the rest of a released lease at the front of its track, and reports whether any index was left.
@@ -379,7 +385,7 @@ func (s *Schedule) takeBack(l *lease, put func(span)) (found bool) {
 	l.eachRunInFlight(func(from, to uint64) {
 		found = true
 		t.clear(from, to)
-		if t.gen != nil {
+		if t.isOffered() {
 			put(span{from: from, to: to, wasUnit: true})
 		}
 	})

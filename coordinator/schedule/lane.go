@@ -110,7 +110,7 @@ func (q *queue) setIndex(to int)            { q.heapIndex = to }
 
 // enqueue adds a span of pending indices at the front or the back of the track's queue that avoids the given worker.
 func (s *Schedule) enqueue(t *track, sp span, avoid string, atFront bool) {
-	if t.gen == nil { // its place has not been offered yet
+	if !t.isOffered() {
 		return
 	}
 

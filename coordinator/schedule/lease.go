@@ -10,9 +10,11 @@ import (
 
 // worker is the scheduler's state for a joined worker.
 type worker struct {
-	name       string
-	hwType     string // hardware type
-	slots      int
+	name   string
+	hwType string // hardware type
+	slots  int
+
+	// What it announced that it can do.
 	generators []string                // sorted
 	needs      map[string]loop.Need    // batch size and GPU memory, by generator
 	settings   map[string]loop.Choices // the settings that it supports, by generator
@@ -24,17 +26,17 @@ type worker struct {
 	drawsShapes   bool // it supports tilts within numeric bins
 	fetchesAssets bool
 	reportsUsage  bool
+
 	// leaseSet holds its leases.
 	leaseSet
-	// eligible is the set of generators whose units it may be leased.
-	eligible generatorSet
-	// warm counts its deliveries per generator since that generator's last failure, capped at slots: each slot may run
-	// its own process, which must load the model first.
-	warm map[*generator]int
+	// warmSlots counts its deliveries per generator since that generator's last failure, capped at slots: each slot may
+	// run its own process, which must load the model first.
+	warmSlots map[*generator]int
 	// uploadingUntil is the time until which it is assumed to be uploading finished work.
 	uploadingUntil time.Time
 	// joinedIndex is its index in Schedule.joined.
 	joinedIndex int
+
 	// slowdown is relative to its hardware type, and slowdownUnits the number of units behind that estimate.
 	slowdown      float64
 	slowdownUnits int
@@ -46,12 +48,14 @@ type worker struct {
 	cachedBatchGen *generator
 	// reported holds its self-reported rates until its first delivery.
 	reported []reported
+
+	// eligible is the set of generators whose units it may be leased: those that it has, less the blocked ones.
+	eligible generatorSet
+	blocked  map[string]bool
+	// smallUnits are the generators for which it gets small units.
+	smallUnits generatorSet
 	// backoffs has an entry for each campaign whose last unit it failed.
 	backoffs map[string]backoff
-	// barred are the generators for which it gets no leases.
-	barred map[string]bool
-	// watched are the generators for which it gets small units.
-	watched generatorSet
 
 	// An [assignment] tracks the slots that one hardware type devotes to one generator. assignments has one per
 	// generator name, and is shared by all workers of the hardware type.
@@ -69,6 +73,8 @@ type worker struct {
 // lease is a unit that a worker is generating or, if worker is nil, has staged. The track records which indices are
 // still in flight under the lease, since some may have been settled elsewhere. A lease with no indices left remains
 // until it is done or expires, and then requeues nothing.
+//
+// A lease is queued on its worker, then started (hasStarted), perhaps redelivering, and finally staged (isStaged).
 type lease struct {
 	unit       loop.Unit
 	track      *track
@@ -77,10 +83,10 @@ type lease struct {
 	seq        uint64 // grant sequence number, to break ties
 	// startedAt is the earliest time at which the worker can have started it; zero while it is queued.
 	startedAt time.Time
-	// straggler names the worker whose lease this one duplicates speculatively; empty for a normal lease.
-	straggler string
-	// speculated means that all its remaining indices run speculatively elsewhere.
-	speculated bool
+	// backupFor names the worker whose lease this one duplicates speculatively; empty for a normal lease.
+	backupFor string
+	// hasNothingLeft means that a search for backups found none of its indices still in flight under it.
+	hasNothingLeft bool
 	// redelivering means that the unit is finished and will be delivered again.
 	redelivering bool
 	deadline     time.Time
@@ -104,24 +110,29 @@ func (w *worker) supports(t *track) bool {
 	}
 
 	rules := t.campaign.rules
-	if len(rules) > 0 && (!w.supportsRules || rules.AllowedBy(w.settings[t.gen.name], t.gen.name) != nil) {
-		return false
+	if len(rules) > 0 {
+		if !w.supportsRules {
+			return false
+		}
+		if err := rules.AllowedBy(w.settings[t.gen.name], t.gen.name); err != nil {
+			return false
+		}
 	}
 
 	lacksFeature := (t.shaped && !w.drawsShapes) ||
 		(t.tilted && !w.supportsTilts) ||
-		(t.assets && !w.fetchesAssets) ||
-		(t.usage && !w.reportsUsage)
+		(t.needsAssets && !w.fetchesAssets) ||
+		(t.needsUsage && !w.reportsUsage)
 	if lacksFeature {
 		return false
 	}
 	return len(t.campaign.settings) == 0 || w.settings[t.gen.name].Have(t.campaign.settings)
 }
 
-// serves reports whether a worker may be leased units of a generator.
+// serves is w.eligible.has for a generator's name.
 func (w *worker) serves(generator string) bool {
 	_, ok := slices.BinarySearch(w.generators, generator)
-	return ok && !w.barred[generator]
+	return ok && !w.blocked[generator]
 }
 
 // minUnitSize returns the worker's minimum unit size for a generator: one batch.
@@ -132,6 +143,9 @@ func (w *worker) minUnitSize(g *generator) uint64 {
 	}
 	return w.cachedBatch
 }
+
+func (l *lease) hasStarted() bool { return !l.startedAt.IsZero() }
+func (l *lease) isStaged() bool   { return l.worker == nil }
 
 // end returns the index after the unit's last one.
 func (l *lease) end() uint64 { return l.unit.First + uint64(l.unit.Count) }
@@ -149,7 +163,7 @@ func (l *lease) eachRunInFlight(f func(from, to uint64)) {
 }
 
 // isSpeculative reports whether the lease has been duplicated by speculative execution, or is itself a duplicate.
-func (l *lease) isSpeculative() bool { return l.speculated || l.straggler != "" }
+func (l *lease) isSpeculative() bool { return l.hasNothingLeft || l.backupFor != "" }
 
 // leaseHeap orders leases by deadline. Entries carry a copy of the deadline, so that sifting rarely reads the leases.
 type leaseHeap []deadlineEntry

@@ -69,7 +69,7 @@ func (w *worker) removeLease(l *lease, now time.Time) {
 	last.setIndex = l.setIndex
 	w.leases = w.leases[:len(w.leases)-1]
 
-	if l.startedAt.IsZero() {
+	if !l.hasStarted() {
 		w.unlink(l)
 	} else {
 		w.running--

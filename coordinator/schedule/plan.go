@@ -12,7 +12,7 @@ import (
 // This file decides when to plan, and what. Planning has three steps, so that the slow one runs off the request path:
 //
 //  1. [Schedule.Problem] gives each campaign a due time (dues), groups the due times into at most maxIntervals
-//     intervals (starts), and copies the capacity and the rates.
+//     intervals (groupDueTimes), and copies the capacity and the rates.
 //  2. [Problem.Solve] divides each hardware type's slots among the generators (plan_programme.go).
 //  3. [Schedule.ApplyPlan] rounds the result to whole slots, which become the targets of the assignments
 //     (assignment.go).
@@ -27,17 +27,17 @@ type Problem struct {
 	hwTypes []string
 	slots   []float64
 	// models are the generators with pending work.
-	models []model
+	models []generatorDemand
 	// ends are the interval ends, in milliseconds from now; the last interval is unbounded.
 	ends []float64
 	// campaigns are the campaigns that the problem covers.
 	campaigns []string
 }
 
-// model is the planner's view of a generator.
-type model struct {
-	generator string
-	loading   float64 // milliseconds
+// generatorDemand is the planner's view of a generator.
+type generatorDemand struct {
+	generator  string
+	loadMillis float64
 	// perSample is the time per sample by hardware type, in milliseconds; 0 if the generator cannot run there. warm is
 	// the number of slots of the type that have it loaded.
 	perSample, warm []float64
@@ -68,13 +68,6 @@ const (
 	softWeight = 1.0
 	// explorationShare is the fraction of a type's slots that may explore a generator measured only on other types.
 	explorationShare = 0.01
-	// stayReward is the reward, in horizons, for keeping workers on their loaded generators. makespanStayReward
-	// replaces it if only the makespan matters: a larger reward would keep workers from the generators that suit them.
-	stayReward         = 0.5
-	makespanStayReward = 0.02
-	// maxTrackedPairs is the largest generators × types for which the plan also tracks loaded models in later
-	// intervals.
-	maxTrackedPairs = 100
 	// minPlannedBacklog is the backlog, in slot milliseconds, below which a generator with no active slots is left out
 	// of the plan, because its share would round to zero. Examples are a campaign's last samples and retries of
 	// rejected ones. They go to the next free worker.
@@ -177,7 +170,7 @@ func (s *Schedule) Problem(now time.Time) *Problem {
 		g := d.campaign.gen.name
 		if _, known := modelIndex[g]; !known {
 			modelIndex[g] = len(p.models)
-			p.models = append(p.models, model{generator: g, loading: s.rates.loadMillis(g)})
+			p.models = append(p.models, generatorDemand{generator: g, loadMillis: s.rates.loadMillis(g)})
 		}
 	}
 
@@ -240,24 +233,24 @@ func (s *Schedule) describeHardware(p *Problem) {
 // describeDueWork divides a problem's time into intervals. It adds each campaign's samples to the interval in which
 // they are due and, since model.due is cumulative, to all later ones. modelIndex maps generators to p.models.
 func (s *Schedule) describeDueWork(p *Problem, dues []due, modelIndex map[string]int) {
-	intervalStarts := starts(dues)
+	groupTimes := groupDueTimes(lists.Map(dues, func(d due) float64 { return d.at }))
 	// Work must be done by the earliest due time of its group, so the start of a group ends the problem's interval. The
 	// last interval is unbounded.
-	p.ends = intervalStarts[:len(intervalStarts)-1]
+	p.ends = groupTimes[:len(groupTimes)-1]
 	for _, d := range dues {
 		m := &p.models[modelIndex[d.campaign.gen.name]]
 		if m.due == nil {
-			m.due = make([]float64, len(intervalStarts))
-			m.hardDue = make([]float64, len(intervalStarts))
+			m.due = make([]float64, len(groupTimes))
+			m.hardDue = make([]float64, len(groupTimes))
 		}
 
 		// Find the campaign's interval k: that of the last group that starts at or before its due time.
-		k := len(intervalStarts) - 1
-		for k > 0 && intervalStarts[k] > d.at {
+		k := len(groupTimes) - 1
+		for k > 0 && groupTimes[k] > d.at {
 			k--
 		}
 
-		for ; k < len(intervalStarts); k++ {
+		for ; k < len(groupTimes); k++ {
 			m.due[k] += d.samples
 			if !d.campaign.terms.Deadline.IsZero() {
 				m.hardDue[k] += d.samples
@@ -269,7 +262,7 @@ func (s *Schedule) describeDueWork(p *Problem, dues []due, modelIndex map[string
 }
 
 // isMeasuring reports whether any worker runs a generator whose rate is unknown for its hardware type.
-func (s *Schedule) isMeasuring(models []model) bool {
+func (s *Schedule) isMeasuring(models []generatorDemand) bool {
 	for _, hwType := range s.hwTypes {
 		for i := range models {
 			if assigned := s.assignments[hwType][models[i].generator]; assigned != nil && assigned.active > 0 {
@@ -299,11 +292,11 @@ func (s *Schedule) PlannedFinish(campaign string) time.Time {
 
 // planCanHelp reports whether there are enough slots to divide, and either the hardware is heterogeneous or a model's
 // load time is long or unknown.
-func (s *Schedule) planCanHelp(models []model) bool {
+func (s *Schedule) planCanHelp(models []generatorDemand) bool {
 	if len(models) < 2 || s.slots < 2*len(models) {
 		return false
 	}
-	return len(s.hwTypes) > 1 || slices.ContainsFunc(models, func(m model) bool {
+	return len(s.hwTypes) > 1 || slices.ContainsFunc(models, func(m generatorDemand) bool {
 		loading := s.rates.loadMillis(m.generator)
 		return loading == 0 || loading >= 5000 // unknown, or at least five seconds
 	})
@@ -436,6 +429,7 @@ func (s *Schedule) dues() []due {
 			cmp.Compare(work(a), work(b)), cmp.Compare(a.campaign.name, b.campaign.name))
 	})
 
+	// Example: two campaigns of one priority with 10 and 30 minutes of work finish after 20 and 40 minutes.
 	begin := 0.0 // start time of this priority
 	for i := 0; i < len(all); {
 		end := i
@@ -454,8 +448,8 @@ func (s *Schedule) dues() []due {
 			served = work(*d)
 			d.at = at
 			if deadline := d.campaign.terms.Deadline; !deadline.IsZero() {
-				remaining := float64(deadline.Sub(s.now).Milliseconds())
-				d.at = math.Max(s.withMargin(remaining, planMargin), minIntervalMillis)
+				untilDeadline := float64(deadline.Sub(s.now).Milliseconds())
+				d.at = math.Max(s.withMargin(untilDeadline, planMargin), minIntervalMillis)
 			}
 		}
 		begin = at
@@ -475,12 +469,12 @@ func (s *Schedule) withMargin(due, margin float64) float64 {
 // not added to the plan.
 const minIntervalMillis = 1.2e5
 
-// starts groups similar due times, which must be sorted, and returns the earliest of each group. Each group becomes an
-// interval of the problem.
-func starts(dues []due) (starts []float64) {
-	for _, d := range dues {
-		if len(starts) == 0 || d.at > starts[len(starts)-1]*(1+intervalTolerance) {
-			starts = append(starts, d.at)
+// groupDueTimes groups similar due times, which must be sorted, and returns the earliest of each group. Each group
+// becomes an interval of the problem. For example, 10, 12, 30, 35 and 100 give 10, 30 and 100.
+func groupDueTimes(times []float64) (starts []float64) {
+	for _, at := range times {
+		if len(starts) == 0 || at > starts[len(starts)-1]*(1+intervalTolerance) {
+			starts = append(starts, at)
 		}
 	}
 

@@ -7,13 +7,25 @@ import (
 	"hone/coordinator/schedule/simplex"
 )
 
+const (
+	// stayReward is the reward, in horizons, for keeping workers on their loaded generators. makespanStayReward
+	// replaces it if only the makespan matters: a larger reward would keep workers from the generators that suit them.
+	stayReward         = 0.5
+	makespanStayReward = 0.02
+	// maxTrackedPairs is the largest generators × types for which the plan also tracks loaded models in later
+	// intervals.
+	maxTrackedPairs = 100
+)
+
 // Solve assigns workers so that as much work as possible is done when due, and then minimises the makespan. It solves
 // the linear program below. The times at which work falls due divide the future into intervals k. The last interval is
 // open-ended, so its length stands for the makespan.
 //
 //	max Σ weight of k · fraction done of the work due by k - length of the last interval
+//	  + stay reward · share of all slots' time that is spent on warm slots in the first interval
 //	    Σ work on a generator up to interval k ≥ fraction(k) · its work due by k
 //	    Σ time of a type in interval k ≤ its slots · length of k
+//	    warm time of a type and generator in k ≤ the slots that had it loaded before k · length of k
 //
 // Work is due by its deadline ("hard") or, without one, by its finish time under equal sharing ("soft"). Hard work has
 // a separate fraction with a far higher weight.
@@ -21,7 +33,7 @@ import (
 // Work on cold slots also pays the load time, and work on warm slots is limited by the number of slots that had the
 // generator loaded before. While no rate is known, every type tries every generator.
 func (p *Problem) Solve() Plan {
-	if !slices.ContainsFunc(p.models, func(m model) bool { return slices.Contains(m.measured, true) }) {
+	if !slices.ContainsFunc(p.models, func(m generatorDemand) bool { return slices.Contains(m.measured, true) }) {
 		return p.spread()
 	}
 
@@ -91,7 +103,7 @@ type workTime struct {
 // loadOverhead returns the relative overhead on slots that must load model m first, in interval k. The load time is
 // spread over the interval, or over paybackMillis, within which a load must pay off, if that is shorter.
 func (p *planProgramme) loadOverhead(m, k int) float64 {
-	return p.models[m].loading / math.Min(p.lengths[k], paybackMillis)
+	return p.models[m].loadMillis / math.Min(p.lengths[k], paybackMillis)
 }
 
 // addObjective adds the fractions of the due work that are done, and the length of the last interval.
@@ -108,10 +120,10 @@ func (p *planProgramme) addObjective() {
 			softGain = finalGain
 		}
 
-		if slices.ContainsFunc(p.models, func(m model) bool { return m.hardDue[k] > 0 }) {
+		if slices.ContainsFunc(p.models, func(m generatorDemand) bool { return m.hardDue[k] > 0 }) {
 			p.fractions[k].hard = p.AddVariable(hardGain, 1)
 		}
-		if slices.ContainsFunc(p.models, func(m model) bool { return m.due[k] > m.hardDue[k] }) {
+		if slices.ContainsFunc(p.models, func(m generatorDemand) bool { return m.due[k] > m.hardDue[k] }) {
 			p.fractions[k].soft = p.AddVariable(softGain, 1)
 		}
 	}
@@ -131,7 +143,11 @@ func (p *planProgramme) addWorkTimes() {
 	}
 }
 
-// addWorkTimesOf adds the variables for one hardware type and model.
+// addWorkTimesOf adds the variables for one hardware type and model:
+//
+//	interval  time on warm slots                                           time on cold slots
+//	first     if some have it loaded; rewarded; limited to those           always
+//	later     always; if tracksLoads, limited by the previous interval     if tracksLoads
 func (p *planProgramme) addWorkTimesOf(t, m int) {
 	mod := &p.models[m]
 	for k := range p.last + 1 {
@@ -243,6 +259,8 @@ func (p *planProgramme) limitWarmSlots() {
 		warm := p.models[work.model].warm[work.hwType]
 		switch {
 		case work.interval > 0: // bounded by the slots that ran it in the previous interval
+			// Time is in horizons, so time · horizon / length is a number of slots. The last interval's length is a
+			// variable; its estimate stands in for it, to keep the row linear.
 			row := p.AddRow(0)
 			row[work.variable] = p.horizon / p.lengths[work.interval]
 			for _, previous := range p.workTimes {

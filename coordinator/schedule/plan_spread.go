@@ -6,7 +6,7 @@ import "hone/internal/lists"
 // measured early, and workers switch models once rather than several times. If a type cannot run a generator, the
 // other types compensate (iterative proportional fitting).
 func (p *Problem) spread() Plan {
-	due := lists.SumOf(p.models, func(m model) float64 { return m.due[0] })
+	due := lists.SumOf(p.models, func(m generatorDemand) float64 { return m.due[0] })
 	slots := make([][]float64, len(p.hwTypes))
 	for t := range p.hwTypes {
 		slots[t] = make([]float64, len(p.models))

@@ -88,7 +88,7 @@ func (s *Schedule) shouldBisect(l *lease) bool {
 
 // endBisection allows the next bisection once the poison sample is isolated, even if the caller does not give it up.
 func (s *Schedule) endBisection(l *lease) {
-	if l.unit.Count == 1 && l.fails+1 >= poisonFails && l.track.gen != nil {
+	if l.unit.Count == 1 && l.fails+1 >= poisonFails && l.track.isOffered() {
 		l.track.gen.bisecting = loop.Unit{}
 	}
 }

@@ -14,14 +14,20 @@ import (
 //
 // where a rate key names a generator and its settings. Both factors are moving averages of delivered units. A new
 // leader has measured nothing, so it starts from the rates that joining workers report, and discards a report that the
-// first measurement contradicts. A parameter named generator below may be any rate key.
+// first measurement contradicts.
+//
+// A delivery updates the estimates of up to three keys:
+//
+//	track.rateKey          the generator with the settings of one component; sizes and times units
+//	campaignState.rateKey  the generator with the campaign's settings; gives the campaign's relativeCost
+//	the generator's name   the average over all settings
 
 // rates holds throughput estimates, as time per sample, for each (hardware type, generator and settings).
 type rates struct {
 	learningRate float64
-	byGenerator  map[string]map[string]*estimate // by generator, then type
+	byKey        map[string]map[string]*estimate // by rate key, then type
 	loadTimes    map[string]*estimate            // by generator
-	// largestUnit is the largest unit size seen per generator.
+	// largestUnit is the largest unit size seen per rate key.
 	largestUnit map[string]int
 }
 
@@ -62,26 +68,26 @@ func fromMillis(millis float64) time.Duration {
 
 // weight returns the weight of a measurement, between 0 and 1. Small units, such as retries of a single sample, have
 // more overhead per sample and weigh less.
-func (r *rates) weight(generator string, count int) float64 {
+func (r *rates) weight(key string, count int) float64 {
 	if r.largestUnit == nil {
 		r.largestUnit = make(map[string]int)
 	}
-	r.largestUnit[generator] = max(r.largestUnit[generator], count)
-	return float64(count) / float64(r.largestUnit[generator])
+	r.largestUnit[key] = max(r.largestUnit[key], count)
+	return float64(count) / float64(r.largestUnit[key])
 }
 
 // outlierFactor caps a measurement at this multiple of the estimate, so that one straggler cannot dominate it.
 const outlierFactor = 2.5
 
-// estimate returns the estimate for a hardware type and generator, creating it if needed.
-func (r *rates) estimate(hwType, generator string) *estimate {
-	byType := r.byGenerator[generator]
+// estimate returns the estimate for a hardware type and rate key, creating it if needed.
+func (r *rates) estimate(hwType, key string) *estimate {
+	byType := r.byKey[key]
 	if byType == nil {
-		if r.byGenerator == nil {
-			r.byGenerator = make(map[string]map[string]*estimate)
+		if r.byKey == nil {
+			r.byKey = make(map[string]map[string]*estimate)
 		}
 		byType = make(map[string]*estimate)
-		r.byGenerator[generator] = byType
+		r.byKey[key] = byType
 	}
 
 	if byType[hwType] == nil {
@@ -92,15 +98,15 @@ func (r *rates) estimate(hwType, generator string) *estimate {
 
 // observe records that a unit of count samples took millis. The learning rate is divided by the number of workers that
 // run the generator; otherwise the estimate would follow the last worker to report.
-func (r *rates) observe(hwType, generator string, count int, millis int64, workers int) {
+func (r *rates) observe(hwType, key string, count int, millis int64, workers int) {
 	if millis <= 0 || count <= 0 {
 		return
 	}
 
 	// A unit counts as taking at most a day, whatever its worker claims.
 	measured := math.Min(float64(millis), float64((24*time.Hour).Milliseconds())) / float64(count)
-	e := r.estimate(hwType, generator)
-	weight := r.weight(generator, count)
+	e := r.estimate(hwType, key)
+	weight := r.weight(key, count)
 	e.measurements++
 	if e.millis == 0 {
 		e.millis = measured
@@ -108,6 +114,8 @@ func (r *rates) observe(hwType, generator string, count int, millis int64, worke
 	}
 
 	// The first measurements are averaged (1/n, at most the learning rate), until the divided learning rate is larger.
+	// With a learning rate of 0.2 and one worker, every weight is 0.2. With 100 workers it is 0.2 at first,
+	// and then falls as 1/n to 0.002.
 	dividedRate := r.learningRate / float64(max(workers, 1))
 	averagingRate := math.Min(r.learningRate, 1/float64(e.measurements))
 	weight *= math.Max(dividedRate, averagingRate)
@@ -131,17 +139,17 @@ func (s *Schedule) learn(w *worker, t *track, count int, millis int64) {
 		w.slowdown += weight * (math.Max(0.1, measured/typical) - w.slowdown)
 	}
 
-	workers := 0
+	activeSlots := 0
 	if assigned := w.assignments[t.gen.name]; assigned != nil {
-		workers = assigned.active
+		activeSlots = assigned.active
 	}
 
-	s.rates.observe(w.hwType, t.rateKey, count, millis, workers)
+	s.rates.observe(w.hwType, t.rateKey, count, millis, activeSlots)
 	if t.campaign.rateKey != t.rateKey { // the campaign's components differ in their settings
-		s.rates.observe(w.hwType, t.campaign.rateKey, count, millis, workers)
+		s.rates.observe(w.hwType, t.campaign.rateKey, count, millis, activeSlots)
 	}
 	if t.rateKey != t.gen.name { // for lookups without settings
-		s.rates.observe(w.hwType, t.gen.name, count, millis, workers)
+		s.rates.observe(w.hwType, t.gen.name, count, millis, activeSlots)
 	}
 }
 
@@ -182,7 +190,8 @@ func (s *Schedule) estimateSlowdown(w *worker) {
 	w.slowdown = math.Exp(sumOfLogs / float64(len(w.reported)))
 }
 
-// verifyReported discards reported rates that the first measurement contradicts.
+// verifyReported discards reported rates that the first measurement contradicts. It may leave empty estimates,
+// which the caller must fill at once: mean and predictor cannot handle them.
 func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 	if expected, ok := s.perSample(w, t.rateKey); ok && len(w.reported) > 0 {
 		// A confirmed report counts as one unit of evidence for the slowdown. A contradicted one resets it.
@@ -205,7 +214,7 @@ func (s *Schedule) verifyReported(w *worker, t *track, measured float64) {
 func (s *Schedule) perSample(w *worker, key string) (float64, bool) {
 	if w.cachedEstimate == nil || w.cachedKey != key {
 		w.cachedKey = key
-		w.cachedEstimate = s.rates.byGenerator[key][w.hwType]
+		w.cachedEstimate = s.rates.byKey[key][w.hwType]
 		if w.cachedEstimate == nil {
 			return 0, false
 		}
@@ -273,24 +282,24 @@ func (r *rates) loadMillis(generator string) float64 {
 }
 
 // perSample is the expected milliseconds per sample.
-func (r *rates) perSample(hwType, generator string) (float64, bool) {
-	if e := r.byGenerator[generator][hwType]; e != nil && e.millis > 0 {
+func (r *rates) perSample(hwType, key string) (float64, bool) {
+	if e := r.byKey[key][hwType]; e != nil && e.millis > 0 {
 		return e.millis, true
 	}
 	return 0, false
 }
 
 // slowest is the expected milliseconds per sample of the slowest type.
-func (r *rates) slowest(generator string) (millis float64, ok bool) {
-	for _, e := range r.byGenerator[generator] { // a maximum does not depend on the order
+func (r *rates) slowest(key string) (millis float64, ok bool) {
+	for _, e := range r.byKey[key] { // a maximum does not depend on the order
 		millis = math.Max(millis, e.millis)
 	}
 	return millis, millis > 0
 }
 
 // mean is the expected milliseconds per sample over the types that have been seen.
-func (r *rates) mean(generator string) (float64, bool) {
-	byType := r.byGenerator[generator]
+func (r *rates) mean(key string) (float64, bool) {
+	byType := r.byKey[key]
 	if len(byType) == 0 {
 		return 0, false
 	}
@@ -316,18 +325,18 @@ func (r *rates) relativeCost(c *campaignState) float64 {
 //
 // An unknown generator gets the mean effect of the generators, and an unknown type the effect 0.
 func (r *rates) predictor() func(hwType, generator string) float64 {
-	generators := lists.SortedKeys(r.byGenerator)
+	generators := lists.SortedKeys(r.byKey)
 	typeEffects := make(map[string]float64)
 	generatorEffects := make(map[string]float64)
 	for range 4 { // alternating least squares on the logarithms
 		sums := make(map[string]float64)
 		counts := make(map[string]float64)
 		for _, g := range generators {
-			sum := lists.SumOf(lists.SortedKeys(r.byGenerator[g]), func(hwType string) float64 {
-				return math.Log(r.byGenerator[g][hwType].millis) - typeEffects[hwType]
+			sum := lists.SumOf(lists.SortedKeys(r.byKey[g]), func(hwType string) float64 {
+				return math.Log(r.byKey[g][hwType].millis) - typeEffects[hwType]
 			})
-			generatorEffects[g] = sum / float64(len(r.byGenerator[g]))
-			for hwType, e := range r.byGenerator[g] {
+			generatorEffects[g] = sum / float64(len(r.byKey[g]))
+			for hwType, e := range r.byKey[g] {
 				sums[hwType] += math.Log(e.millis) - generatorEffects[g]
 				counts[hwType]++
 			}

@@ -78,7 +78,7 @@ func TestSenselessMemories(t *testing.T) {
 	w := maker("w", "H100", "g")
 	w.Paces = loop.Paces{{Generator: "g"}, {Generator: "g", Samples: 1, Millis: -5}, {Generator: "gone", Samples: 1, Millis: 5}}
 	s.Join(w, start)
-	if len(s.rates.byGenerator) > 0 {
-		t.Errorf("learned %v", s.rates.byGenerator)
+	if len(s.rates.byKey) > 0 {
+		t.Errorf("learned %v", s.rates.byKey)
 	}
 }

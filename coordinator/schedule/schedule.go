@@ -178,10 +178,10 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.gen = gen
 		old.rateKey = key
 		old.tilted = r.Tilted
-		old.assets = r.Assets
+		old.needsAssets = r.Assets
 		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version = r.Version
-		old.usage = r.Usage
+		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)

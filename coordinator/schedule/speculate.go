@@ -9,44 +9,35 @@ import (
 	"hone/loop"
 )
 
-// speculate implements speculative execution. It leases w samples that a straggler is late with or has not started,
-// from a campaign with no pending samples, split evenly over the idle workers. The first delivery wins, because state
-// accepts each sample name once (C10). A sample is leased to at most two workers, and the original lease is not
-// revoked. If rival is not nil, w could serve that campaign instead, and only overdue units of campaigns ordered before
-// it qualify.
+// This file implements speculative execution. A helper is leased a backup of samples that a straggler is late with or
+// has not started, from a campaign in its tail (one with no pending samples). The first delivery wins, because state
+// accepts each sample name once (C10). The original lease is not revoked, but the backup's indices are in flight under
+// the backup from then on, so a sample is leased to at most two workers. There are two policies:
 //
-// The search uses the fleet view, a cached summary of the leases in flight. It has a lagging group for each generator
-// and settings, whose candidates are the leases worth helping, those that will finish last first. A campaign is in its
-// tail when it has no pending samples.
-func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
-	if fault.Planted("wait for ever for who is slow") {
-		return nil
-	}
+//	policy           speculateIdle        speculateInsteadOf
+//	the helper has   no other work        work for a rival campaign
+//	it helps with    any candidate        overdue ones, of campaigns ordered before the rival
+//	loads a model    if nobody else can   never
+//	shared among     the idle slots       the workers that are on time
+//	smallest piece   minUnitMillis        minHelpMillis
+//
+// The candidates come from the fleetView (see tail.go), a cached summary of the leases in flight.
 
+// speculateIdle grants a backup to a worker that has no other work, or returns nil.
+func (s *Schedule) speculateIdle(w *worker) *lease {
 	view := s.viewFleet()
-
-	// A worker that has other work does not load a model to help.
-	if rival != nil {
-		for _, i := range view.withOverdue {
-			group := &view.lagging[i]
-			if w.eligible.has(group.gen) && !group.needsLoadOn(w) {
-				if l := s.speculateOn(w, group, rival); l != nil {
-					return l
-				}
-			}
-		}
-		return nil
-	}
-
-	for i := range view.lagging {
-		group := &view.lagging[i]
+	for i := range view.groups {
+		group := &view.groups[i]
 		if !w.eligible.has(group.gen) {
 			continue
 		}
 
-		// An idle worker loads a model to help only if no worker is running it on time, and no idle one has it loaded.
-		if group.needsLoadOn(w) && len(view.speeds[group.rateKey])+view.idleSlots(group.gen).ready > 0 {
-			continue
+		if group.needsLoadOn(w) {
+			idleWorkerHasItLoaded := view.idleSlots(group.gen).ready > 0
+			someoneRunsItOnTime := len(view.speeds[group.rateKey]) > 0
+			if idleWorkerHasItLoaded || someoneRunsItOnTime {
+				continue
+			}
 		}
 		if l := s.speculateOn(w, group, nil); l != nil {
 			return l
@@ -55,13 +46,27 @@ func (s *Schedule) speculate(w *worker, rival *campaignState) *lease {
 	return nil
 }
 
+// speculateInsteadOf grants a backup to a worker that could serve rival, or returns nil.
+func (s *Schedule) speculateInsteadOf(w *worker, rival *campaignState) *lease {
+	view := s.viewFleet()
+	for _, i := range view.withOverdue {
+		group := &view.groups[i]
+		if w.eligible.has(group.gen) && !group.needsLoadOn(w) {
+			if l := s.speculateOn(w, group, rival); l != nil {
+				return l
+			}
+		}
+	}
+	return nil
+}
+
 // needsLoadOn reports whether w would have to spend time loading the group's generator.
-func (g *lagging) needsLoadOn(w *worker) bool {
+func (g *candidateGroup) needsLoadOn(w *worker) bool {
 	return g.hasLoadTime && !w.hasLoaded(g.gen)
 }
 
-// speculateOn is speculate for one generator and its settings.
-func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) *lease {
+// speculateOn searches one group for a lease that w can help with. rival is nil for speculateIdle.
+func (s *Schedule) speculateOn(w *worker, group *candidateGroup, rival *campaignState) *lease {
 	candidates := &group.candidates
 	if rival != nil {
 		candidates = &group.overdue
@@ -103,20 +108,10 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			break // later entries finish even sooner
 		}
 
-		// Skip leases that need no help from w.
-		if candidate.isObsolete() || l.worker == w || l.redelivering || l.worker.uploadingUntil.After(s.now) {
+		if candidate.isObsolete() || !s.canHelp(w, l, rival) {
 			continue
 		}
-
-		// Skip campaigns that are not in their tail, that w may not serve, or that do not come before the rival.
 		t := l.track
-		if t.campaign.pending > 0 || !w.supports(t) || t.campaign.suspended() {
-			continue
-		}
-		if rival != nil && !t.campaign.before(rival) {
-			continue
-		}
-
 		tries++
 
 		// Count the samples that are still in flight under the lease, and find the first.
@@ -130,11 +125,11 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 		})
 
 		// If none is left, later searches can skip the lease. Nor does w help with a range that it already has.
-		l.speculated = inFlight == 0
+		l.hasNothingLeft = inFlight == 0
 		overlaps := func(own *lease) bool {
 			return own.track == t && own.unit.First < l.end() && l.unit.First < own.end()
 		}
-		if l.speculated || slices.ContainsFunc(w.leases, overlaps) {
+		if l.hasNothingLeft || slices.ContainsFunc(w.leases, overlaps) {
 			continue
 		}
 
@@ -144,26 +139,39 @@ func (s *Schedule) speculateOn(w *worker, group *lagging, rival *campaignState) 
 			continue
 		}
 
-		// Cut the piece from the first of them, and end it where an index belongs to another lease.
-		_, end, _ := t.inFlight.nextRun(first, l.end(), piece)
-		for i := first; i < end; i++ {
-			if !l.holds(i) {
-				end = i
-			}
-		}
-		// The backup inherits the failure count of the lease.
-		backup := s.grant(w, t, first, end, l.fails)
-		backup.straggler = l.workerName
-		return backup
+		return s.grantBackup(w, l, first, piece)
 	}
 
 	return nil
 }
 
+// canHelp reports whether w may run a backup of a lease: another worker is still generating it, and its campaign is in
+// its tail, may be served by w, and comes before the rival, if there is one.
+func (s *Schedule) canHelp(w *worker, l *lease, rival *campaignState) bool {
+	if l.worker == w || l.redelivering || l.worker.uploadingUntil.After(s.now) {
+		return false
+	}
+	c := l.track.campaign
+	return c.pending == 0 && w.supports(l.track) && !c.suspended() && (rival == nil || c.before(rival))
+}
+
+// grantBackup leases w up to count consecutive indices of l, from first until one belongs to another lease. The backup
+// inherits l's failure count.
+func (s *Schedule) grantBackup(w *worker, l *lease, first, count uint64) *lease {
+	_, limit, _ := l.track.inFlight.nextRun(first, l.end(), count)
+	end := first
+	for end < limit && l.holds(end) {
+		end++
+	}
+	backup := s.grant(w, l.track, first, end, l.fails)
+	backup.backupFor = l.workerName
+	return backup
+}
+
 // maybeSpeculate grants w a speculative lease if that is better than serving q, which is nil if there is no other
 // work. It also schedules the next poll of idle workers.
 func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
-	if s.options.NoSpeculation {
+	if s.options.NoSpeculation || fault.Planted("wait for ever for who is slow") {
 		return nil
 	}
 
@@ -172,10 +180,10 @@ func (s *Schedule) maybeSpeculate(w *worker, q *queue) *lease {
 		if len(s.campaigns) == 1 || !s.inTail || len(s.viewFleet().withOverdue) == 0 {
 			return nil
 		}
-		return s.speculate(w, q.track.campaign)
+		return s.speculateInsteadOf(w, q.track.campaign)
 	}
 
-	l := s.speculate(w, nil)
+	l := s.speculateIdle(w)
 	if l == nil && s.fleetView.busy {
 		s.wakeAt(s.now.Add(max(minPollInterval, time.Duration(len(s.joined))*pollPerWorker)))
 	}
@@ -187,7 +195,7 @@ func (s *Schedule) busyTime(w *worker) (remaining time.Duration) {
 	for _, l := range w.leases {
 		if perSample, ok := s.perSample(w, l.track.rateKey); ok {
 			duration := fromMillis(perSample * float64(l.unit.Count))
-			if !l.startedAt.IsZero() {
+			if l.hasStarted() {
 				duration = max(0, duration-s.now.Sub(l.startedAt))
 			}
 			remaining += duration
@@ -210,7 +218,7 @@ const (
 // Straggler returns the straggler whose unit the worker is executing speculatively, or "" for a normal lease.
 func (s *Schedule) Straggler(u loop.Unit, worker string) string {
 	for _, l := range s.leasesOf(u, worker) {
-		return l.straggler
+		return l.backupFor
 	}
 	return ""
 }

@@ -20,20 +20,20 @@ type fleetView struct {
 	speeds map[string][]speed
 	// idle lists the workers without leases, and idleByGen caches their slot counts per generator.
 	idle      []*worker
-	idleByGen map[*generator]idle
-	// lagging lists the candidates for speculative execution, the leases of campaigns with no pending samples, by
+	idleByGen map[*generator]idleSlotCount
+	// groups lists the candidates for speculative execution, the leases of campaigns with no pending samples, by
 	// generator and settings.
-	lagging []lagging
-	// withOverdue has the indices of the entries of lagging that have overdue leases.
+	groups []candidateGroup
+	// withOverdue has the indices of the groups that have overdue leases.
 	withOverdue []int
-	// firstCampaign is, per generator, the first campaign in scheduling order that has a lease in lagging.
+	// firstCampaign is, per generator, the first campaign in scheduling order that has a lease in groups.
 	firstCampaign map[*generator]*campaignState
 	// busy means that some worker has a lease.
 	busy bool
 }
 
-// lagging holds one generator's candidates for speculative execution, longest expected remaining time first.
-type lagging struct {
+// candidateGroup holds one generator's candidates for speculative execution, longest expected remaining time first.
+type candidateGroup struct {
 	rateKey     string
 	gen         *generator
 	hasLoadTime bool
@@ -42,8 +42,8 @@ type lagging struct {
 	overdue []candidate
 }
 
-// idle counts idle slots, and those of them that have a generator loaded (ready).
-type idle struct{ slots, ready int }
+// idleSlotCount counts idle slots, and those of them that have a generator loaded (ready).
+type idleSlotCount struct{ slots, ready int }
 
 // speed is a worker's milliseconds per sample. rate is the total throughput, in samples per millisecond, of all
 // workers at least as fast.
@@ -60,7 +60,7 @@ func longestFirst(a, b candidate) int { return cmp.Compare(b.remaining, a.remain
 
 // isObsolete reports whether the lease has ended or been duplicated since the snapshot.
 func (c *candidate) isObsolete() bool {
-	ended := c.lease.seq != c.seq || c.lease.worker == nil
+	ended := c.lease.seq != c.seq || c.lease.isStaged()
 	return ended || c.lease.isSpeculative()
 }
 
@@ -69,8 +69,8 @@ const (
 	minUnitMillis = 1000
 	// shrinkFactor divides the unit size when workers may soon be needed for stragglers.
 	shrinkFactor = 3
-	// overdue is the multiple of its expected duration after which a unit is a straggler.
-	overdue = 1.25
+	// overdueFactor is the multiple of its expected duration after which a unit is a straggler.
+	overdueFactor = 1.25
 	// crowdedRatio is the number of campaigns per worker from which tails are not split.
 	crowdedRatio = 2
 	// starvationDelay is the minimum time for which samples are deferred to faster workers.
@@ -102,7 +102,7 @@ func (s *Schedule) viewFleet() *fleetView {
 		seq:           s.seq,
 		speeds:        make(map[string][]speed),
 		idle:          view.idle[:0],
-		idleByGen:     make(map[*generator]idle),
+		idleByGen:     make(map[*generator]idleSlotCount),
 		withOverdue:   view.withOverdue[:0],
 		firstCampaign: make(map[*generator]*campaignState),
 	}
@@ -125,18 +125,17 @@ func (s *Schedule) viewFleet() *fleetView {
 }
 
 // viewWorker adds a busy worker to the view: its speed, unless it is overdue, and its candidates for speculative
-// execution with their remaining times. groupIndex maps rate keys to the entries of view.lagging.
+// execution with their remaining times. groupIndex maps rate keys to the entries of view.groups.
 func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]int) {
-	key := "" // the rate key of a lease that the worker has started
-	onTime := true
+	key := ""                      // the rate key of a lease that the worker has started; without one, it has no speed
+	onTime := true                 // once one lease is overdue, all that are visited after it count as overdue
 	startedEnd := time.Duration(0) // time until its started leases end
 
 	// Started leases come first, because a queued lease begins only when they end.
 	for _, started := range []bool{true, false} {
 		for _, l := range w.leases {
 			perSample, ok := s.perSample(w, l.track.rateKey)
-			hasStarted := !l.startedAt.IsZero()
-			if !ok || hasStarted != started {
+			if !ok || l.hasStarted() != started {
 				continue
 			}
 
@@ -149,7 +148,7 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 
 				// An overdue unit is assumed to need its whole duration again, or half its time so far if that is
 				// longer.
-				if float64(elapsed) > overdue*float64(duration) {
+				if float64(elapsed) > overdueFactor*float64(duration) {
 					onTime = false
 					remaining = max(duration, elapsed/2)
 				}
@@ -165,9 +164,9 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 
 			at, known := groupIndex[t.rateKey]
 			if !known {
-				at = len(view.lagging)
+				at = len(view.groups)
 				groupIndex[t.rateKey] = at
-				view.lagging = append(view.lagging, lagging{
+				view.groups = append(view.groups, candidateGroup{
 					rateKey:     t.rateKey,
 					gen:         t.gen,
 					hasLoadTime: s.rates.loadMillis(t.gen.name) > 0,
@@ -178,7 +177,7 @@ func (s *Schedule) viewWorker(view *fleetView, w *worker, groupIndex map[string]
 				view.firstCampaign[t.gen] = t.campaign
 			}
 
-			group := &view.lagging[at]
+			group := &view.groups[at]
 			entry := candidate{lease: l, seq: l.seq, remaining: remaining}
 			group.candidates = append(group.candidates, entry)
 			if !onTime {
@@ -204,8 +203,8 @@ func (v *fleetView) sort() {
 		}
 	}
 
-	slices.SortFunc(v.lagging, func(a, b lagging) int { return cmp.Compare(a.rateKey, b.rateKey) })
-	for i, group := range v.lagging {
+	slices.SortFunc(v.groups, func(a, b candidateGroup) int { return cmp.Compare(a.rateKey, b.rateKey) })
+	for i, group := range v.groups {
 		slices.SortStableFunc(group.candidates, longestFirst)
 		slices.SortStableFunc(group.overdue, longestFirst)
 		if len(group.overdue) > 0 {
@@ -215,7 +214,7 @@ func (v *fleetView) sort() {
 }
 
 // idleSlots counts the idle slots that are eligible for a generator, and how many of them have it loaded.
-func (v *fleetView) idleSlots(g *generator) idle {
+func (v *fleetView) idleSlots(g *generator) idleSlotCount {
 	count, known := v.idleByGen[g]
 	if !known {
 		for _, w := range v.idle {
@@ -248,81 +247,42 @@ func (v *fleetView) rate(key string, perSample float64) float64 {
 // sooner. With far more campaigns than workers, each worker serves a different campaign and splitting does not pay.
 func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	t := q.track
-	pending := t.campaign.pending
-	workers := uint64(t.gen.eligible)
-
-	// Tails are not split if speculation is off, if there is no other worker, or if the generator is crowded.
-
-	if s.options.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
+	if !s.splitsTail(t, size) {
 		return size
-	}
-
-	// The campaign is not in its tail while there are two full units for every worker, or for every planned slot.
-	if pending >= 2*size*workers || (t.campaign.planned && pending >= 2*size*t.gen.plannedSlots()) {
-		return size
-	}
-
-	perSample, hasEstimate := s.perSample(w, t.rateKey)
-
-	// Count the samples of this campaign that the worker has yet to generate.
-	unfinished := uint64(0)
-	for _, l := range w.leases {
-		if l.track.campaign == t.campaign {
-			count := uint64(l.unit.Count)
-			unfinished += count
-			if hasEstimate && !l.startedAt.IsZero() {
-				elapsedMillis := float64(s.now.Sub(l.startedAt).Milliseconds())
-				unfinished -= min(count, uint64(elapsedMillis/perSample))
-			}
-		}
 	}
 
 	// share is the worker's part of the campaign's remaining samples, and minSamples its smallest worthwhile unit.
 	minSamples := w.minUnitSize(t.gen)
 	share := uint64(0)
-	if !hasEstimate { // split evenly, rounding up
-		share = (pending + t.campaign.inFlight + workers - 1) / workers
-	} else {
-		view := s.viewFleet()
+	if perSample, ok := s.perSample(w, t.rateKey); ok {
 		minSamples = max(minSamples, uint64(math.Ceil(minUnitMillis/perSample)))
-		loading := s.loadMillis(w, t.gen)
+		view := s.viewFleet()
 
+		// If w must load the model, only the idle slots that have it loaded compete with it.
 		free := s.idleSlotsForQueue(view, q)
 		idleSlots := free.slots
-
-		// fasterRate is the throughput of the workers that beat w by 5%, counting w's load time. If w must load the
-		// model, the idle slots that have it loaded are faster too.
-		fasterRate := view.rate(t.rateKey, 0.95*(perSample+loading/float64(size)))
-		fastest := perSample
-		if loading > 0 {
+		if s.loadMillis(w, t.gen) > 0 {
 			idleSlots = free.ready
-			fasterRate += float64(idleSlots) / perSample
 		}
-		if speeds := view.speeds[t.rateKey]; len(speeds) > 0 {
-			fastest = speeds[0].perSample
-		}
-
-		// Defer to the faster workers if they would finish all pending samples before w finishes its smallest unit.
-		// They are busy now, so their time includes one more unit of the fastest worker, at its longest before it is
-		// overdue.
-		if fasterRate > 0 {
-			othersMillis := float64(pending)/fasterRate + overdue*fastest*float64(min(t.unitSize, pending))
-			ownMillis := loading + perSample*float64(min(size, minSamples))
-			if ownMillis > othersMillis && !s.starved(t.campaign, othersMillis) {
-				return 0
-			}
+		idleRate := float64(idleSlots) / perSample
+		if s.defersToFaster(w, t, size, minSamples, perSample, idleRate) {
+			return 0
 		}
 
-		// The worker's share is proportional to its throughput. Samples in flight count as half done.
-		totalRate := view.rate(t.rateKey, math.Inf(1)) + float64(idleSlots)/perSample
-		remaining := float64(pending) + float64(t.campaign.inFlight)/2
+		// The share is proportional to throughput: of 90 samples, a worker gets 60 if the only other is half as fast.
+		// Samples in flight count as half done.
+		totalRate := view.rate(t.rateKey, math.Inf(1)) + idleRate
+		remaining := float64(t.campaign.pending) + float64(t.campaign.inFlight)/2
 		finishMillis := remaining / totalRate // if all workers finish together
 		share = uint64(finishMillis / perSample * float64(w.slots))
+	} else { // split evenly, rounding up
+		workers := uint64(t.gen.eligible)
+		share = (t.campaign.pending + t.campaign.inFlight + workers - 1) / workers
 	}
 
 	// Top the worker up to its share. If that is less than a minimum unit, it gets one only if it has nothing else of
 	// the campaign to do.
-	switch {
+	switch unfinished := s.unfinishedSamples(w, t); {
 	case share >= unfinished+minSamples:
 		return min(size, share-unfinished)
 	case unfinished > 0:
@@ -331,8 +291,63 @@ func (s *Schedule) tailUnitSize(w *worker, q *queue, size uint64) uint64 {
 	return min(size, minSamples)
 }
 
+// splitsTail reports whether a track's campaign is in its tail, for units of this size, and the tail is to be split.
+func (s *Schedule) splitsTail(t *track, size uint64) bool {
+	workers := uint64(t.gen.eligible)
+	if s.options.NoSpeculation || workers <= 1 || uint64(t.gen.backlog.count()) >= crowdedRatio*workers {
+		return false
+	}
+
+	// The tail begins when there are no longer two full units for every worker, nor for every planned slot.
+	pending := t.campaign.pending
+	return pending < 2*size*workers && (!t.campaign.planned || pending < 2*size*t.gen.plannedSlots())
+}
+
+// unfinishedSamples estimates how many leased samples of a track's campaign the worker has yet to generate.
+func (s *Schedule) unfinishedSamples(w *worker, t *track) (unfinished uint64) {
+	perSample, hasEstimate := s.perSample(w, t.rateKey)
+	for _, l := range w.leases {
+		if l.track.campaign == t.campaign {
+			count := uint64(l.unit.Count)
+			unfinished += count
+			if hasEstimate && l.hasStarted() {
+				elapsedMillis := float64(s.now.Sub(l.startedAt).Milliseconds())
+				unfinished -= min(count, uint64(elapsedMillis/perSample))
+			}
+		}
+	}
+	return unfinished
+}
+
+// defersToFaster reports whether w leaves the pending samples to faster workers, because they would finish all of them
+// before w finishes its smallest unit. idleRate is the throughput of the competing idle slots. s.fleetView must be
+// fresh.
+func (s *Schedule) defersToFaster(w *worker, t *track, size, minSamples uint64, perSample, idleRate float64) bool {
+	// Faster workers beat w by 5%, counting w's load time. If w must load the model, the idle slots are faster too.
+	loading := s.loadMillis(w, t.gen)
+	fasterRate := s.fleetView.rate(t.rateKey, 0.95*(perSample+loading/float64(size)))
+	if loading > 0 {
+		fasterRate += idleRate
+	}
+	if fasterRate == 0 {
+		return false
+	}
+
+	fastest := perSample
+	if speeds := s.fleetView.speeds[t.rateKey]; len(speeds) > 0 {
+		fastest = speeds[0].perSample
+	}
+
+	// They are busy now, so their time includes one more unit of the fastest worker, at its longest before it is
+	// overdue.
+	pending := t.campaign.pending
+	othersMillis := float64(pending)/fasterRate + overdueFactor*fastest*float64(min(t.unitSize, pending))
+	ownMillis := loading + perSample*float64(min(size, minSamples))
+	return ownMillis > othersMillis && s.deferUnlessStarved(t.campaign, othersMillis)
+}
+
 // idleSlotsForQueue counts the idle slots that could take a queue's samples: not those of the worker that it avoids.
-func (s *Schedule) idleSlotsForQueue(view *fleetView, q *queue) idle {
+func (s *Schedule) idleSlotsForQueue(view *fleetView, q *queue) idleSlotCount {
 	gen := q.track.gen
 	free := view.idleSlots(gen)
 	avoided := s.workers[q.avoid]
@@ -359,16 +374,16 @@ func (s *Schedule) shrinkUnit(w *worker, t *track, size uint64) uint64 {
 	return size
 }
 
-// starved reports whether a campaign's samples were deferred to faster workers that have not taken them in ample time.
-// othersMillis is the time that those workers need. The first call since the campaign's last lease starts the clock.
-func (s *Schedule) starved(c *campaignState, othersMillis float64) bool {
+// deferUnlessStarved defers a campaign's samples to faster workers, who need othersMillis for them. It returns false
+// instead if they have not taken them in ample time. The first call since the campaign's last lease starts the clock.
+func (s *Schedule) deferUnlessStarved(c *campaignState, othersMillis float64) bool {
 	if c.deferredAt.IsZero() {
 		c.deferredAt = s.now
 	}
 	until := c.deferredAt.Add(starvationDelay + fromMillis(2*othersMillis))
 	if until.After(s.now) {
 		s.wakeAt(until) // all workers may be idle by then, with no other event to poll them
-		return false
+		return true
 	}
-	return true
+	return false
 }

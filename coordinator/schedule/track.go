@@ -39,11 +39,11 @@ type track struct {
 	// version is the generator version that the campaign pins; empty for any.
 	version string
 	// The next fields name features of the round that a worker of an earlier release may lack (C25).
-	tilted   bool // requires a worker that supports tilts, which reweight the distributions of factors
-	shaped   bool // requires a worker that draws the shapes of tilts
-	assets   bool // requires a worker that fetches assets
-	usage    bool // requires a worker that reports usage
-	unitSize uint64
+	tilted      bool // requires a worker that supports tilts, which reweight the distributions of factors
+	shaped      bool // requires a worker that draws the shapes of tilts
+	needsAssets bool // requires a worker that fetches assets
+	needsUsage  bool // requires a worker that reports usage
+	unitSize    uint64
 	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some
 	// queue, every paused one in a timer's span, and every index in flight in a lease.
 	pending, paused, inFlight indexSet
@@ -223,3 +223,6 @@ func (d *deque) push(s span, atFront bool) {
 	d.ring[at%len(d.ring)] = s
 	d.n++
 }
+
+// isOffered reports whether the track's place has been offered, so that its generator is known.
+func (t *track) isOffered() bool { return t.gen != nil }
