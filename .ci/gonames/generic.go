@@ -16,27 +16,27 @@ import (
 // accepted.
 type instance struct {
 	name string // such as api.QueryRows[T]
-	kind types.Type
+	typ  types.Type
 	// parameters are the declarations, such as "T any", and arguments their names. Both are empty if it is not generic.
 	parameters, arguments []string
 }
 
 // instantiate returns the instance of an exported name. It fails if other packages cannot write a constraint.
 func (u *uses) instantiate(object types.Object) (inst instance, err error) {
-	inst = instance{name: u.pkg.Name() + "." + object.Name(), kind: object.Type()}
+	inst = instance{name: u.pkg.Name() + "." + object.Name(), typ: object.Type()}
 	switch object.(type) {
 	case *types.Const, *types.Var: // the type may be an instance, which reports the parameters of its origin
 		return inst, nil
 	}
 
-	generic, ok := inst.kind.(interface{ TypeParams() *types.TypeParamList })
+	generic, ok := inst.typ.(interface{ TypeParams() *types.TypeParamList })
 	if !ok || generic.TypeParams().Len() == 0 {
 		return inst, nil
 	}
 
 	var arguments []types.Type
 	for p := range generic.TypeParams().TypeParams() {
-		constraint := u.text(expanded(p.Constraint()))
+		constraint := u.typeText(expanded(p.Constraint()))
 		if constraint == unnameable {
 			return inst, fmt.Errorf(
 				"%s: other packages cannot write the constraint %s, so it cannot be recorded: export it",
@@ -53,7 +53,7 @@ func (u *uses) instantiate(object types.Object) (inst instance, err error) {
 	}
 
 	inst.name += bracketed(inst.arguments)
-	inst.kind, err = types.Instantiate(nil, inst.kind, arguments, false)
+	inst.typ, err = types.Instantiate(nil, inst.typ, arguments, false)
 	return inst, err
 }
 
@@ -90,8 +90,8 @@ func bracketed(list []string) string {
 	return "[" + strings.Join(list, ", ") + "]"
 }
 
-// within calls emit where the instance's type parameters are in scope.
-func (u *uses) within(inst instance, emit func()) {
+// withTypeParams calls emit where the instance's type parameters are in scope.
+func (u *uses) withTypeParams(inst instance, emit func()) {
 	if len(inst.parameters) > 0 {
 		u.line("func _%s() {", bracketed(inst.parameters))
 		defer u.line("}")
@@ -113,11 +113,11 @@ func (inst instance) parametersWith(constraint string) string {
 	return bracketed(slices.Concat(inst.parameters, []string{inst.unused() + " " + constraint}))
 }
 
-// requirement emits a type with a constrained parameter. It returns a declaration that compiles only if argument
+// satisfiesDecl emits a type with a constrained parameter. It returns a declaration that compiles only if argument
 // satisfies the constraint.
-func (u *uses) requirement(inst instance, constraint, argument string) string {
-	u.kinds++
-	typeName := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.kinds)
+func (u *uses) satisfiesDecl(inst instance, constraint, argument string) string {
+	u.helperTypeCount++
+	typeName := fmt.Sprintf("%sKind%d", u.pkg.Name(), u.helperTypeCount)
 	u.line("type %s%s struct{}", typeName, inst.parametersWith(constraint))
 	return "var _ " + typeName + bracketed(slices.Concat(inst.arguments, []string{argument}))
 }
@@ -127,6 +127,6 @@ func (u *uses) requirement(inst instance, constraint, argument string) string {
 //	type apiKind1[T Other] struct{}
 //	func _[T One]() { var _ apiKind1[T] }
 func (u *uses) implies(inst instance, one, other string) {
-	satisfies := u.requirement(inst, other, inst.unused())
+	satisfies := u.satisfiesDecl(inst, other, inst.unused())
 	u.line("func _%s() { %s }", inst.parametersWith(one), satisfies)
 }

@@ -18,17 +18,17 @@ import (
 //	var _ func(string) *api.Client = api.New
 //
 // To support generic names, it uses these helpers:
-//   - An instance is an exported name as the program writes it, such as api.QueryRows[T], with its type in kind.
-//   - within emits declarations where an instance's type parameters are in scope.
+//   - An instance is an exported name as the program writes it, such as api.QueryRows[T], with its type.
+//   - withTypeParams emits declarations where an instance's type parameters are in scope.
 //   - implies(inst, a, b) emits an assertion that every type that satisfies the constraint a also satisfies b.
-//   - requirement returns a declaration that compiles only if a type satisfies a constraint.
+//   - satisfiesDecl returns a declaration that compiles only if a type satisfies a constraint.
 //   - expanded replaces the unexported interfaces in an interface by their definitions.
 type uses struct {
-	pkg     *types.Package
-	facades map[string]*types.Package // see facadesOf
-	imports map[string]string         // import paths by local name
-	body    bytes.Buffer
-	kinds   int // numbers the helper types that requirement emits
+	pkg             *types.Package
+	facades         map[string]*types.Package // by subpackage path: the public package with aliases of its types
+	imports         map[string]string         // import paths by local name
+	body            bytes.Buffer
+	helperTypeCount int // numbers the helper types that satisfiesDecl emits
 }
 
 func newUses(pkg *types.Package, facades map[string]*types.Package) *uses {
@@ -50,15 +50,15 @@ func (u *uses) source() ([]byte, error) {
 
 		switch object := object.(type) {
 		case *types.Const:
-			u.constant(inst.name, object)
+			u.assertConstant(inst.name, object)
 		case *types.Var:
-			u.has("*"+u.text(inst.kind), "&"+inst.name)
+			u.assertAssignable("*"+u.typeText(inst.typ), "&"+inst.name)
 		case *types.Func:
-			u.within(inst, func() { u.has(u.text(inst.kind), inst.name) })
+			u.withTypeParams(inst, func() { u.assertAssignable(u.typeText(inst.typ), inst.name) })
 		case *types.TypeName:
-			u.typeName(inst)
-			if alias, ok := inst.kind.(*types.Alias); ok {
-				u.identical(inst, alias)
+			u.assertType(inst)
+			if alias, ok := inst.typ.(*types.Alias); ok {
+				u.assertSameType(inst, alias)
 			}
 		}
 	}
@@ -84,8 +84,8 @@ import (
 
 func (u *uses) line(form string, args ...any) { fmt.Fprintf(&u.body, form+"\n", args...) }
 
-// has emits an assertion that a value has exactly this type. The type is omitted if only its own package can name it.
-func (u *uses) has(typeText, value string) {
+// assertAssignable emits an assertion that a value is assignable to a type. An unnameable type is omitted.
+func (u *uses) assertAssignable(typeText, value string) {
 	if strings.Contains(typeText, unnameable) {
 		typeText = ""
 	}
@@ -95,8 +95,8 @@ func (u *uses) has(typeText, value string) {
 // unnameable stands for a type that only its own package can name.
 const unnameable = "?"
 
-// text returns a type as it is written in the generated program, and records the imports that it needs.
-func (u *uses) text(t types.Type) string {
+// typeText returns a type as it is written in the generated program, and records the imports that it needs.
+func (u *uses) typeText(t types.Type) string {
 	if hidden(t, map[types.Type]bool{}) {
 		return unnameable
 	}
@@ -170,81 +170,93 @@ func hidden(t types.Type, seen map[types.Type]bool) bool {
 	return false
 }
 
-// constant emits assertions that a constant keeps its type and its value. The value is checked by a map literal, since
-// duplicate keys do not compile.
-func (u *uses) constant(name string, c *types.Const) {
+// assertConstant emits assertions that a constant keeps its type and its value. The value is checked by a map literal,
+// since duplicate keys do not compile.
+func (u *uses) assertConstant(name string, c *types.Const) {
 	if basic, ok := c.Type().(*types.Basic); !ok || basic.Info()&types.IsUntyped == 0 {
-		u.has(u.text(c.Type()), name)
+		u.assertAssignable(u.typeText(c.Type()), name)
 	}
 	if c.Val().Kind() != constant.Float {
 		u.line("var _ = map[bool]int{false: 0, %s == %s: 1}", name, c.Val().ExactString())
 	}
 }
 
-// typeName emits assertions of a type's definition, according to its underlying type, and of its methods.
-func (u *uses) typeName(inst instance) {
+// assertType emits assertions of a type's definition, according to its underlying type, and of its methods.
+func (u *uses) assertType(inst instance) {
 	name := inst.name
-	t := inst.kind
+	t := inst.typ
 	switch under := t.Underlying().(type) {
 	case *types.Interface:
-		// Callers must still find every method, and existing implementations must still satisfy the interface.
-		typeText := u.text(expanded(under))
-		switch {
-		case typeText == unnameable: // its definition cannot be repeated
-		case under.IsMethodSet():
-			u.within(inst, func() {
-				u.line("var _ %s = %s(nil)", typeText, name)
-				u.line("var _ %s = (%s)(nil)", name, typeText)
-			})
-			return
-		default: // a constraint has no values
-			u.implies(inst, typeText, name)
-			u.implies(inst, name, typeText)
-			return
-		}
-
-		if !under.IsMethodSet() { // only its name can be used
-			u.implies(inst, name, "any")
+		if complete := u.assertInterface(inst, under); complete {
 			return
 		}
 	case *types.Struct:
-		// Assert each exported field's type through its address, since pointers to different types are not assignable.
-		var fields []string
-		for f := range under.Fields() {
-			if f.Exported() {
-				typeText := u.text(f.Type())
-				if typeText == unnameable {
-					typeText = ""
-				} else {
-					typeText = "*" + typeText
-				}
-				fields = append(fields, fmt.Sprintf("var _ %s = &x.%s", typeText, f.Name()))
-			}
-		}
-
-		if len(fields) > 0 {
-			u.line("func _%s(x %s) {\n%s\n}", bracketed(inst.parameters), name, strings.Join(fields, "\n"))
-		}
+		u.assertFields(inst, under)
 	default:
 		// Any other type must keep its underlying type.
-		if typeText := u.text(under); typeText != unnameable {
-			satisfies := u.requirement(inst, "interface{ ~"+typeText+" }", name)
-			u.within(inst, func() { u.line("%s", satisfies) })
+		if typeText := u.typeText(under); typeText != unnameable {
+			satisfies := u.satisfiesDecl(inst, "interface{ ~"+typeText+" }", name)
+			u.withTypeParams(inst, func() { u.line("%s", satisfies) })
 		}
 	}
 
-	u.within(inst, func() {
+	u.withTypeParams(inst, func() {
 		if len(inst.parameters) > 0 { // the type's constraints, even if it has neither fields nor methods
 			u.line("var _ %s", name)
 		}
-		u.methods(name, t)
+		u.assertMethods(name, t)
 	})
 }
 
-// identical emits an assertion that an alias and the type that it names stay the same type, if that type is in a
+// assertInterface emits assertions that callers still find every method of an interface, and that existing
+// implementations still satisfy it. It reports whether these cover the interface's methods too.
+func (u *uses) assertInterface(inst instance, iface *types.Interface) (complete bool) {
+	name := inst.name
+	definition := u.typeText(expanded(iface))
+	isNameable := definition != unnameable
+	isConstraint := !iface.IsMethodSet() // a constraint has no values
+	switch {
+	case isNameable && isConstraint:
+		u.implies(inst, definition, name)
+		u.implies(inst, name, definition)
+	case isNameable:
+		u.withTypeParams(inst, func() {
+			u.line("var _ %s = %s(nil)", definition, name)
+			u.line("var _ %s = (%s)(nil)", name, definition)
+		})
+	case isConstraint: // only its name can be used
+		u.implies(inst, name, "any")
+	default: // its methods must be asserted one by one
+		return false
+	}
+	return true
+}
+
+// assertFields asserts each exported field's type through its address, since pointers to different types are not
+// assignable.
+func (u *uses) assertFields(inst instance, under *types.Struct) {
+	var fields []string
+	for f := range under.Fields() {
+		if f.Exported() {
+			typeText := u.typeText(f.Type())
+			if typeText == unnameable {
+				typeText = ""
+			} else {
+				typeText = "*" + typeText
+			}
+			fields = append(fields, fmt.Sprintf("var _ %s = &x.%s", typeText, f.Name()))
+		}
+	}
+
+	if len(fields) > 0 {
+		u.line("func _%s(x %s) {\n%s\n}", bracketed(inst.parameters), inst.name, strings.Join(fields, "\n"))
+	}
+}
+
+// assertSameType emits an assertion that an alias and the type that it names stay the same type, if that type is in a
 // promised package: one with a compatibility guarantee. A program may mix the two, such as the old and the new name of
 // a renamed type.
-func (u *uses) identical(inst instance, alias *types.Alias) {
+func (u *uses) assertSameType(inst instance, alias *types.Alias) {
 	target, ok := alias.Rhs().(interface{ Obj() *types.TypeName })
 	if !ok || target.Obj().Pkg() == nil {
 		return
@@ -257,11 +269,11 @@ func (u *uses) identical(inst instance, alias *types.Alias) {
 	if isOnlyConstraint || !isPromised {
 		return
 	}
-	u.within(inst, func() { u.has("*"+u.text(alias.Rhs()), "(*"+inst.name+")(nil)") })
+	u.withTypeParams(inst, func() { u.assertAssignable("*"+u.typeText(alias.Rhs()), "(*"+inst.name+")(nil)") })
 }
 
-// methods emits assertions of a type's methods, and that it is still comparable.
-func (u *uses) methods(name string, t types.Type) {
+// assertMethods emits assertions of a type's methods, and that it is still comparable.
+func (u *uses) assertMethods(name string, t types.Type) {
 	if types.Comparable(t) {
 		u.line("var _ map[%s]bool", name)
 	}
@@ -288,6 +300,6 @@ func (u *uses) methods(name string, t types.Type) {
 		}
 		expression := types.NewSignatureType(nil, nil, nil, types.NewTuple(parameters...),
 			signature.Results(), signature.Variadic())
-		u.has(u.text(expression), receiverText+"."+method.Name())
+		u.assertAssignable(u.typeText(expression), receiverText+"."+method.Name())
 	}
 }
