@@ -357,9 +357,15 @@ func (s *Schedule) track(p Place, attempt int) *track {
 
 	if len(tracks) > 0 {
 		// All attempts at a place share these.
-		t.gen = tracks[0].gen
-		t.rateKey = tracks[0].rateKey
-		t.unitSize = tracks[0].unitSize
+		other := tracks[0]
+		t.gen = other.gen
+		t.rateKey = other.rateKey
+		t.unitSize = other.unitSize
+		t.version = other.version
+		t.tilted = other.tilted
+		t.shaped = other.shaped
+		t.needsAssets = other.needsAssets
+		t.needsUsage = other.needsUsage
 	}
 	s.tracks[p] = slices.Insert(tracks, i, t)
 	return t

@@ -166,6 +166,19 @@ func TestTiltedRoundsGoToWorkersThatDrawTilts(t *testing.T) {
 	wantIDs(t, s.Next("current", 9, at(0)), "tilted.1-t0-0-0-25")
 }
 
+// C25: an attempt that the schedule learns of from a worker has the requirements of its place.
+func TestAnnouncedAttemptKeepsRequirements(t *testing.T) {
+	s := New(Options{})
+	current, tilted := maker("current", "H100", "g"), run("tilted", 1, 0, 50)
+	current.Tilts, tilted.Tilted = true, true
+	current.Holds = []loop.Unit{{Campaign: "tilted", Round: 1, Attempt: 1, Count: 50}}
+	s.Offer(tilted, at(0))
+	s.Join(current, at(0))
+	s.Leave("current", at(1))
+	s.Join(maker("old", "H100", "g"), at(1))
+	wantIDs(t, s.Next("old", 9, at(1)))
+}
+
 // C25: a worker that draws tilts but no shapes would make other values under the same names.
 func TestShapedRoundsGoToWorkersThatDrawShapes(t *testing.T) {
 	s := New(Options{})
