@@ -149,7 +149,7 @@ func TestRestoreSnapshotAgain(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "cluster")); err == nil {
 		t.Error("what was refused founded a cluster")
 	}
-	if err := os.RemoveAll(dir); err != nil {
+	if err := os.Remove(filepath.Join(dir, "something")); err != nil { // an empty directory is accepted
 		t.Fatal(err)
 	}
 

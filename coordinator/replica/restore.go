@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -164,6 +165,11 @@ func installRestored(ctx context.Context, restored *state.State, name, dir, fina
 	}
 	if err := replaceFile(filepath.Join(dir, "cluster"), []byte(restored.Cluster()+"\n")); err != nil {
 		return err
+	}
+
+	// finalDir may exist, empty, and os.Rename does not replace a directory.
+	if err := syscall.Rmdir(finalDir); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("replace %s: %w", finalDir, err)
 	}
 
 	// Transfer the lake first: a node directory without the lake could neither start nor be restored again.
