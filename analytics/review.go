@@ -92,7 +92,8 @@ func (v *View) ReviewRows(ctx context.Context, q loop.ReviewQuery) (found []loop
 				rankFilter = fmt.Sprintf(` AND round <= %d AND (round < %[1]d OR "index" <= %d)`,
 					last.Round, last.Index)
 			}
-			if err := read(noFlag, queries.Text("named_samples", columns, l.schema, joinNamedSQL), q.Campaign); err != nil {
+			if err := read(noFlag,
+				queries.Text("named_samples", columns, l.schema, joinNamedSQL), q.Campaign); err != nil {
 				return err
 			}
 		}
