@@ -245,10 +245,12 @@ var (
 			varcharColumn("digest", "The digest of the attempt's bytes if they are kept for review; otherwise NULL.").
 				optionalInPart(),
 			varcharColumn("pack",
-				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").optionalInPart(),
+				"The tar object in the lake that holds the kept bytes. It holds only rejected attempts.").
+				optionalInPart(),
 			bigintColumn("offset", "The byte offset of the kept bytes in the pack.").optionalInPart(),
 			{name: "length", sqlType: "BIGINT", optional: true, renamable: true, comment: "The length of the kept bytes."},
-			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").optionalInPart(),
+			varcharColumn("_gates", "Internal: the versions of the campaign's gates, for a kept attempt.").
+				optionalInPart(),
 			timestampColumn("judged_at", "When the rejection was recorded.").from(changeTime),
 			lengthCopy,
 		},

@@ -77,7 +77,8 @@ func (r *evidenceReader) readScores(
 
 	limit, maxDigest := r.subsample(s.Scored)
 	score := r.layout.builtinName("score")
-	query = queries.Text("latest_scores", score, r.factorColumnsSQL(), scores, maxDigest, trainingSamples, schema, limit)
+	query = queries.Text("latest_scores",
+		score, r.factorColumnsSQL(), scores, maxDigest, trainingSamples, schema, limit)
 	return r.scanScores(ctx, s, query, args...)
 }
 
@@ -109,7 +110,8 @@ func (r *evidenceReader) readGateScores(ctx context.Context, q *loop.EvidenceQue
 	}
 
 	limit, maxDigest := r.subsample(s.Scored)
-	err := r.scanScores(ctx, &s, queries.Text("gate_scores", value, r.factorColumnsSQL(), trainingSamples, maxDigest, limit))
+	err := r.scanScores(ctx, &s,
+		queries.Text("gate_scores", value, r.factorColumnsSQL(), trainingSamples, maxDigest, limit))
 	r.evidence.Scores = append(r.evidence.Scores, s)
 	return err
 }
