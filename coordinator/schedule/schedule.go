@@ -178,10 +178,10 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.gen = gen
 		old.rateKey = key
 		old.tilted = r.Tilted
-		old.assets = r.Assets
+		old.needsAssets = r.Assets
 		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version = r.Version
-		old.usage = r.Usage
+		old.needsUsage = r.Usage
 		old.shaped = r.Shaped
 		if old.attempt < r.Attempt {
 			old.clear(r.First, end)
@@ -357,9 +357,15 @@ func (s *Schedule) track(p Place, attempt int) *track {
 
 	if len(tracks) > 0 {
 		// All attempts at a place share these.
-		t.gen = tracks[0].gen
-		t.rateKey = tracks[0].rateKey
-		t.unitSize = tracks[0].unitSize
+		other := tracks[0]
+		t.gen = other.gen
+		t.rateKey = other.rateKey
+		t.unitSize = other.unitSize
+		t.version = other.version
+		t.tilted = other.tilted
+		t.shaped = other.shaped
+		t.needsAssets = other.needsAssets
+		t.needsUsage = other.needsUsage
 	}
 	s.tracks[p] = slices.Insert(tracks, i, t)
 	return t
