@@ -30,8 +30,7 @@ func Where(slice map[string]string) (where []string) {
 	return where
 }
 
-// query encodes the selection and further parameters, which are given as for withOptional. Routes without a selection
-// call it on the zero Selection, which adds nothing of its own.
+// query encodes the selection and further parameters, which are given as for withOptional.
 func (s Selection) query(pairs ...any) url.Values {
 	query := url.Values{}
 	for _, predicate := range s.Where {
@@ -126,6 +125,9 @@ type Coverage struct {
 }
 
 // Covered is a cell of a coverage map. It counts the samples of one pair of levels.
+//
+// Suppose that a pair's Target is 100, but the rounds have asked for only 80, because they boost other slices. If 60 of
+// those are Made, 15 Pending and 5 abandoned (Short), then Remaining is 100 - 60 = 40.
 type Covered struct {
 	Target    int64   `json:"target" doc:"The pair's part of all requested training samples if no slice were boosted, estimated from 20,000 scenarios"`
 	Made      int64   `json:"made" doc:"The committed training samples"`
@@ -138,7 +140,8 @@ type Covered struct {
 // Coverage returns a campaign's coverage map.
 func (c *Client) Coverage(ctx context.Context, campaign string, o CoverageOptions) (Coverage, error) {
 	return get[Coverage](ctx, c, campaignPath(campaign, "coverage"),
-		Selection{AtLeast: o.AtLeast}.query("rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page))
+		withOptional(url.Values{},
+			"rows", o.Rows, "columns", o.Columns, "find", o.Find, "page", o.Page, "at_least", o.AtLeast))
 }
 
 // None is the value of [AccuracyOptions].Control or Exam that turns the default off.
@@ -154,19 +157,26 @@ type AccuracyOptions struct {
 // Accuracy has the accuracy of a campaign's model versions, overall and by slice. The exam is the evaluation set on
 // which they are measured, and the control is the campaign that they are compared with.
 type Accuracy struct {
-	Control    string        `json:"control,omitempty"`
-	Exam       string        `json:"exam,omitempty"`
-	Verdict    string        `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
-	Conclusion string        `json:"conclusion,omitempty" enum:"better,worse,undecided" doc:"What the verdict shows about the campaign"`
-	Metric     string        `json:"metric,omitempty" doc:"The figure that the verdict compares" example:"mean dice"`
-	Runs       []PairedRun   `json:"runs,omitempty" doc:"The verdict's figures for each training seed"`
-	Compared   []string      `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
-	Notes      []string      `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
-	Controls   []string      `json:"controls" doc:"Campaigns that can be the control; at most 50"`
-	Exams      []string      `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
-	Slices     []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
-	Model      string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
-	Sequence   uint64        `json:"sequence"`
+	// What is compared.
+	Control string `json:"control,omitempty"`
+	Exam    string `json:"exam,omitempty"`
+
+	// The result of the comparison.
+	Verdict    string      `json:"verdict,omitempty" doc:"The paired comparison of the newest sealed model versions over the whole space, as a sentence"`
+	Conclusion string      `json:"conclusion,omitempty" enum:"better,worse,undecided" doc:"What the verdict shows about the campaign"`
+	Metric     string      `json:"metric,omitempty" doc:"The figure that the verdict compares" example:"mean dice"`
+	Runs       []PairedRun `json:"runs,omitempty" doc:"The verdict's figures for each training seed"`
+	Compared   []string    `json:"compared,omitempty" doc:"The model versions that the verdict compares, as LINE@VERSION: the campaign's, then the control's"`
+	Notes      []string    `json:"notes,omitempty" doc:"The evaluation set, what the verdict's interval covers, and caveats"`
+
+	// The other choices for Control and Exam.
+	Controls []string `json:"controls" doc:"Campaigns that can be the control; at most 50"`
+	Exams    []string `json:"exams" doc:"Evaluation sets that can be the exam; at most 50"`
+
+	// The curves. Model is the version that [SliceCurves].Real and Synthetic describe.
+	Slices   []SliceCurves `json:"slices" doc:"Overall first; then the requested slice, or else up to twelve that the exam pins or the campaign has boosted"`
+	Model    string        `json:"model,omitempty" doc:"The newest model version with outcomes on real examples, which real and synthetic refer to"`
+	Sequence uint64        `json:"sequence"`
 }
 
 // PairedRun compares a campaign's model with its control's, for one training seed.
@@ -295,7 +305,7 @@ type PreviewTurn struct {
 // attempt that this campaign kept for review.
 func (c *Client) PreviewSample(ctx context.Context, digest loop.Digest, campaign string) (SamplePreview, error) {
 	return get[SamplePreview](ctx, c, v1Path("samples", digest.String(), "preview"),
-		Selection{}.query("campaign", campaign))
+		withOptional(url.Values{}, "campaign", campaign))
 }
 
 // ThumbnailOptions says how to draw a thumbnail.
@@ -310,7 +320,7 @@ type ThumbnailOptions struct {
 
 // Values encodes the options as the route's query.
 func (o ThumbnailOptions) Values() url.Values {
-	return Selection{}.query("campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window,
+	return withOptional(url.Values{}, "campaign", o.Campaign, "size", o.Size, "labels", o.Labels, "window", o.Window,
 		"level", o.Level, "missed", o.Missed)
 }
 

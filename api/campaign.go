@@ -37,54 +37,78 @@ type Counts struct {
 // Campaign is the status of a campaign, as `campaign show` prints it. The embedded Counts cover training samples;
 // evaluation samples are counted separately. If the campaign requests no training samples, the embedded Counts cover
 // its evaluation samples instead.
+//
+// Several fields say why a campaign makes no progress:
+//
+//	State            field         meaning
+//	running          Waiting       it needs something, such as a worker
+//	running          Halt          it is stalled: it cannot proceed, although no user paused it
+//	paused, closed   Steered       who did that, and why. With Steered.Halt, it was Hone: no samples pass the gates
+//	done_short       Reasons       why samples were abandoned
 type Campaign struct {
 	Name  string `json:"name" example:"loop"`
 	State string `json:"state" enum:"running,paused,done,done_short,closed" doc:"done: every quota is committed. done_short: some samples were abandoned, see reasons. paused: no round is decided and no unit is leased until it is resumed. closed: a user ended it"`
 	Counts
-	Round             int               `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
-	Rounds            int               `json:"rounds" doc:"Total number of rounds"`
-	FirstSamples      uint64            `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
-	SearchSamples     uint64            `json:"search_samples,omitempty" doc:"Training samples in the search. The counts include them, but later dataset versions do not"`
-	SearchRounds      int               `json:"search_rounds,omitempty" doc:"How many of the rounds, from the first, are the search"`
-	Evaluation        *Counts           `json:"evaluation,omitempty" doc:"Counts of evaluation samples, if the campaign generates any"`
-	Space             string            `json:"space" doc:"The space and its version, NAME@VERSION"`
-	Policy            string            `json:"policy" doc:"The policy and its version, NAME@VERSION. Empty for a campaign that lists its samples explicitly"`
-	Canary            *Canary           `json:"canary,omitempty" doc:"The canary policy version that runs alongside the stable one"`
-	Generator         string            `json:"generator"`
-	GeneratorVersion  string            `json:"generator_version,omitempty" doc:"The pinned generator version. If omitted, any version is accepted"`
-	Settings          map[string]string `json:"settings,omitempty" doc:"Generator settings. Those not listed have their defaults"`
-	SettingsFor       []string          `json:"settings_for,omitempty" doc:"Other settings for some splits and slices, in the order in which they apply" example:"[\"fidelity=final for evaluation\"]"`
-	Hold              string            `json:"hold,omitempty" doc:"The levels that all training samples have" example:"light=day"`
-	Classes           []string          `json:"classes,omitempty" doc:"The levels of the factor quota_by"`
-	ModelLines        []string          `json:"model_lines,omitempty" doc:"The model line of each entry of learn_from"`
-	Gates             []string          `json:"gates,omitempty" doc:"The gates that every sample must pass. GET /v1/gates lists their requirements"`
-	GateSetups        []GateSetup       `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that have any"`
-	FalseRejections   float64           `json:"false_rejections,omitempty" doc:"The false-rejection budget of the calibrated gates. Omitted if it is the default, 0.001"`
-	GateStatus        []GateStatus      `json:"gate_status,omitempty" doc:"The state of the gates that load references or are calibrated"`
-	RetiredReferences []string          `json:"retired_references,omitempty" doc:"The gates' references that were retired after they were pinned. The gates keep using them"`
-	Owner             string            `json:"owner,omitempty"`
-	Seed              uint64            `json:"seed"`
-	Spent             float64           `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
-	Loading           float64           `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
-	Cost              *Cost             `json:"cost,omitempty" doc:"The generator time and its cost, priced usage included. Omitted until workers have reported some"`
-	Halt              string            `json:"halt,omitempty" doc:"Why the campaign cannot proceed although no user paused it. Commands and pages call a running campaign with this field stalled"`
-	Usage             []Usage           `json:"usage,omitempty" doc:"What its generators and gates report to have used, including for rejected samples and failed units"`
-	Waiting           string            `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
-	Staging           *Staging          `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`
-	Reasons           []string          `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
-	Proposal          *Proposal         `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`
-	Steered           *Steered          `json:"steered,omitempty" doc:"The latest pause, resume or close"`
-	Samples           uint64            `json:"samples,omitempty" doc:"Total training samples requested by the campaign's latest version"`
-	Money             float64           `json:"money,omitempty" doc:"The spending limit in the campaign's latest version. Omitted if unlimited"`
-	Priority          string            `json:"priority,omitempty" enum:"low,normal,high" doc:"Scheduling priority"`
-	Deadline          string            `json:"deadline,omitempty" format:"date-time" doc:"When all samples are due. Omitted if there is no deadline"`
-	Completion        *Completion       `json:"completion,omitempty" doc:"Estimated completion time. Omitted if the campaign is not generating, or if the node is not the leader"`
-	Version           int               `json:"version,omitempty" doc:"Version of the campaign's specification, from 1. Every change increments it"`
-	Amendments        []Amendment       `json:"amendments,omitempty" doc:"Changes to the campaign, from version 2 on"`
-	Document          string            `json:"document,omitempty" doc:"The campaign's source text"`
-	Sequence          uint64            `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
-	Verdicts          int               `json:"verdicts,omitempty" doc:"The number of verdicts that reviewers have recorded. An acceptance does not advance the sequence"`
-	Partial           string            `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
+
+	// Progress. The search is the first SearchRounds rounds, whose samples later dataset versions leave out.
+	Round         int     `json:"round" doc:"The latest round, from 1; 0 before the first is decided"`
+	Rounds        int     `json:"rounds" doc:"Total number of rounds"`
+	FirstSamples  uint64  `json:"first_samples,omitempty" doc:"Training samples in the first round, if rounds grow in size. Omitted if all rounds have the same size"`
+	SearchSamples uint64  `json:"search_samples,omitempty" doc:"Training samples in the search. The counts include them, but later dataset versions do not"`
+	SearchRounds  int     `json:"search_rounds,omitempty" doc:"How many of the rounds, from the first, are the search"`
+	Evaluation    *Counts `json:"evaluation,omitempty" doc:"Counts of evaluation samples, if the campaign generates any"`
+
+	// Definition.
+	Space            string            `json:"space" doc:"The space and its version, NAME@VERSION"`
+	Policy           string            `json:"policy" doc:"The policy and its version, NAME@VERSION. Empty for a campaign that lists its samples explicitly"`
+	Canary           *Canary           `json:"canary,omitempty" doc:"The canary policy version that runs alongside the stable one"`
+	Generator        string            `json:"generator"`
+	GeneratorVersion string            `json:"generator_version,omitempty" doc:"The pinned generator version. If omitted, any version is accepted"`
+	Settings         map[string]string `json:"settings,omitempty" doc:"Generator settings. Those not listed have their defaults"`
+	SettingsFor      []string          `json:"settings_for,omitempty" doc:"Other settings for some splits and slices, in the order in which they apply" example:"[\"fidelity=final for evaluation\"]"`
+	Hold             string            `json:"hold,omitempty" doc:"The levels that all training samples have" example:"light=day"`
+	Classes          []string          `json:"classes,omitempty" doc:"The levels of the factor quota_by"`
+	ModelLines       []string          `json:"model_lines,omitempty" doc:"The model line of each entry of learn_from"`
+
+	// Gates.
+	Gates             []string     `json:"gates,omitempty" doc:"The gates that every sample must pass. GET /v1/gates lists their requirements"`
+	GateSetups        []GateSetup  `json:"gate_setups,omitempty" doc:"The parameters and references of the gates that have any"`
+	FalseRejections   float64      `json:"false_rejections,omitempty" doc:"The false-rejection budget of the calibrated gates. Omitted if it is the default, 0.001"`
+	GateStatus        []GateStatus `json:"gate_status,omitempty" doc:"The state of the gates that load references or are calibrated"`
+	RetiredReferences []string     `json:"retired_references,omitempty" doc:"The gates' references that were retired after they were pinned. The gates keep using them"`
+
+	// Origin.
+	Owner string `json:"owner,omitempty"`
+	Seed  uint64 `json:"seed"`
+
+	// What it has used, and what holds it up (see the table above).
+	Spent    float64   `json:"generator_seconds,omitempty" doc:"Generator time used, summed over all slots, as measured by the workers"`
+	Loading  float64   `json:"loading_seconds,omitempty" doc:"The part of generator_seconds spent loading generators"`
+	Cost     *Cost     `json:"cost,omitempty" doc:"The generator time and its cost, priced usage included. Omitted until workers have reported some"`
+	Halt     string    `json:"halt,omitempty" doc:"Why the campaign cannot proceed although no user paused it. Commands and pages call a running campaign with this field stalled"`
+	Usage    []Usage   `json:"usage,omitempty" doc:"What its generators and gates report to have used, including for rejected samples and failed units"`
+	Waiting  string    `json:"waiting,omitempty" example:"a worker with generator shapes" doc:"What the campaign is waiting for, if anything"`
+	Staging  *Staging  `json:"staging,omitempty" doc:"Use of staging space. Omitted if the campaign uses none, or if the node is not the leader"`
+	Reasons  []string  `json:"reasons,omitempty" doc:"Why samples were abandoned or the campaign stopped"`
+	Proposal *Proposal `json:"proposal,omitempty" doc:"The latest proposal for the next round, if rounds require approval"`
+	Steered  *Steered  `json:"steered,omitempty" doc:"The latest pause, resume or close"`
+
+	// Limits and schedule, which amendments change.
+	Samples    uint64      `json:"samples,omitempty" doc:"Total training samples requested by the campaign's latest version"`
+	Money      float64     `json:"money,omitempty" doc:"The spending limit in the campaign's latest version. Omitted if unlimited"`
+	Priority   string      `json:"priority,omitempty" enum:"low,normal,high" doc:"Scheduling priority"`
+	Deadline   string      `json:"deadline,omitempty" format:"date-time" doc:"When all samples are due. Omitted if there is no deadline"`
+	Completion *Completion `json:"completion,omitempty" doc:"Estimated completion time. Omitted if the campaign is not generating, or if the node is not the leader"`
+
+	// History.
+	Version    int         `json:"version,omitempty" doc:"Version of the campaign's specification, from 1. Every change increments it"`
+	Amendments []Amendment `json:"amendments,omitempty" doc:"Changes to the campaign, from version 2 on"`
+	Document   string      `json:"document,omitempty" doc:"The campaign's source text"`
+
+	// How current and complete this status is.
+	Sequence uint64 `json:"sequence,omitempty" doc:"The sequence up to which the counts are current"`
+	Verdicts int    `json:"verdicts,omitempty" doc:"The number of verdicts that reviewers have recorded. An acceptance does not advance the sequence"`
+	Partial  string `json:"partial,omitempty" doc:"The newest model versions that the campaign learns from and that were evaluated on only part of their evaluation set"`
 }
 
 // Staging is a campaign's use of staging space. No unit is leased while Staged and Leased together reach Limit.

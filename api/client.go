@@ -21,7 +21,8 @@ import (
 
 // A request passes through these layers, from the outside in:
 //
-//	call         decodes the JSON response, and repeats the request if the response is truncated
+//	call         decodes the JSON response
+//	readResuming repeats the request if the response is truncated (stream.go)
 //	retry        repeats passes over the servers, with backoff, within the retry budget
 //	tryServers   makes one pass: it tries each server once, and follows redirects to the leader
 //	sendWatched  abandons a silent server once another node leads
@@ -63,11 +64,12 @@ type Client struct {
 	parseErr error
 	// probes counts leader probes, to rotate them among the nodes.
 	probes *atomic.Uint64
-	// pins are the token's CA pins. public lists the hosts that may have a public certificate instead, and pinned is
-	// the transport that checks both.
-	pins   []CAPin
-	public []string
-	pinned http.RoundTripper
+	// caPins are the token's CA pins.
+	caPins []CAPin
+	// publicHosts lists the hosts that may have a public certificate instead of a pinned one.
+	publicHosts []string
+	// pinnedTransport is the transport that checks both.
+	pinnedTransport http.RoundTripper
 }
 
 // New returns a client for one server, e.g. "http://127.0.0.1:7070", or for a comma-separated list of cluster
@@ -224,6 +226,8 @@ type serverFailure struct {
 	err    error
 	// responded is true if the server responded, although it could not serve the request.
 	responded bool
+	// leader, if set, is the node to try next: the server redirected to it, or another node reported it meanwhile.
+	leader string
 }
 
 // tryServers tries each server at most once, following redirects, until one gives a response that is not retryable.
@@ -242,56 +246,67 @@ func (c *Client) tryServers(ctx context.Context, r request) (*http.Response, err
 		r.query.Set("consistency", "stale")
 	}
 
-	// Turn lists the servers, starting with the one that responded last. The inner loop follows the chain of redirects
-	// that starts at each.
 	var failures []serverFailure
-	for _, server := range c.Servers.Turn() {
+	for _, first := range c.Servers.Turn() { // starts with the one that responded last
+		// Follow the chain of redirects from first.
+		server := first
 		for hops := 0; server != ""; hops++ {
 			if slices.ContainsFunc(failures, func(failure serverFailure) bool { return failure.server == server }) {
 				break // already tried
 			}
 
-			// next is the leader, if this server redirects to it or another node reports it during the wait.
-			var next string
-			resp, err := c.sendWatched(ctx, r, server)
-			if err == nil {
-				next, err = Redirected(resp, server, r.target())
-			}
-			if changed, ok := errors.AsType[*leaderChangedError](err); ok {
-				next = changed.to
-			}
-
-			// Return a final response. A redirect counts as a failure of this server, and gets an error that says so.
-			switch {
-			case ctx.Err() != nil:
-				return nil, ctx.Err()
-			case next != "" && hops == maxHops:
-				err = fmt.Errorf("redirected to %s after %d other redirects", next, hops)
-				next = ""
-			case next != "" && err == nil:
-				err = fmt.Errorf("it names %s as the leader", next)
-			case err == nil && !retryable(resp.StatusCode):
-				return c.finalResponse(resp, server)
-			}
-
-			// This server has not served the request. Record why, and go on to next, or else to the next in the list.
-			failure := serverFailure{server: server, err: err, responded: resp != nil}
-			if resp != nil {
-				if err == nil { // a retryable status
-					failure.err = ReadProblem(resp)
-				}
-				resp.Body.Close()
-			} else if !isNoResponse(err) {
-				return nil, err // the request could not be built, which another server would not change
+			resp, failure, err := c.tryServer(ctx, r, server, hops) //nolint:bodyclose // the caller closes it
+			if failure == nil {
+				return resp, err
 			}
 
 			c.Servers.Failed(server)
-			failures = append(failures, failure)
-			server = next
+			failures = append(failures, *failure)
+			server = failure.leader
 		}
 	}
 
 	return nil, combineFailures(failures)
+}
+
+// tryServer makes one attempt on a server that was reached after hops redirects. It returns exactly one of:
+//
+//	a response  the server has served the request
+//	a failure   another server may serve it: this one is silent or unavailable, or it redirects
+//	an error    no other server would help: the request was refused or could not be built, or ctx has ended
+func (c *Client) tryServer(
+	ctx context.Context, r request, server string, hops int,
+) (*http.Response, *serverFailure, error) {
+	var leader string
+	resp, err := c.sendWatched(ctx, r, server)
+	if err == nil {
+		leader, err = Redirected(resp, server, r.target())
+	}
+	if changed, ok := errors.AsType[*leaderChangedError](err); ok {
+		leader = changed.to
+	}
+
+	switch {
+	case ctx.Err() != nil:
+		return nil, nil, ctx.Err()
+	case leader != "" && hops == maxHops:
+		err = fmt.Errorf("redirected to %s after %d other redirects", leader, hops)
+		leader = ""
+	case leader != "" && err == nil:
+		err = fmt.Errorf("it names %s as the leader", leader)
+	case err == nil && retryable(resp.StatusCode):
+		err = ReadProblem(resp)
+	case err == nil:
+		resp, err = c.finalResponse(resp, server)
+		return resp, nil, err
+	}
+
+	if resp != nil {
+		resp.Body.Close()
+	} else if !isNoResponse(err) {
+		return nil, nil, err // the request could not be built
+	}
+	return nil, &serverFailure{server: server, err: err, responded: resp != nil, leader: leader}, nil
 }
 
 // finalResponse handles a final response: it remembers the server, and turns errors and HTML pages into Go errors.

@@ -11,7 +11,7 @@ import (
 
 // Terms in this file: the target is the distribution that a space expects in deployment. A share is a fraction from 0
 // to 1. Things and Evidence mean the same in every type, and are described in [FactorDrift]: the number of independent
-// observations, and how strongly they contradict the target.
+// observations, and an e-value, which grows as they contradict the target.
 
 // Drift is the response to GET /v1/spaces/NAME/drift. It compares the observed deployment distribution with the
 // target.
@@ -26,6 +26,27 @@ type Drift struct {
 	Unobserved []string      `json:"unobserved,omitempty" doc:"Factors without observations, whose drift is unknown"`
 	Pairs      []PairDrift   `json:"pairs,omitempty" doc:"Factor pairs whose dependence differs from the target, regardless of their marginal shares"`
 	Slices     []SliceDrift  `json:"slices,omitempty" doc:"The space's risk slices and protected slices, and the slices that its campaigns boost"`
+}
+
+// FactorDrift compares a factor.
+type FactorDrift struct {
+	Factor   string       `json:"factor" example:"light"`
+	Drifted  bool         `json:"drifted"`
+	OnlyNew  bool         `json:"only_new,omitempty" doc:"Whether the drift is due only to values that the space lacks, so that retargeting would change nothing"`
+	Things   float64      `json:"things" doc:"The number of items in which the factor was observed. A group of rows counts as one item"`
+	Effect   float64      `json:"effect" example:"0.12" doc:"The population stability index"`
+	Evidence float64      `json:"evidence" example:"340" doc:"Anytime-valid evidence of drift: if the target is correct, the probability that any factor ever reaches a value E is at most 1/E. The factor has drifted at 25 or more"`
+	Levels   []LevelDrift `json:"levels"`
+	New      []NewValue   `json:"new,omitempty" doc:"Values that match no level of the space, most frequent first. Numbers are grouped as below or above the bin edges"`
+}
+
+// LevelDrift compares the share of a level.
+type LevelDrift struct {
+	Level    string  `json:"level" example:"low"`
+	Target   float64 `json:"target"`
+	Observed float64 `json:"observed" doc:"The level's share of all items in which the factor was observed, including those with new values"`
+	Next     float64 `json:"next" doc:"The share after retargeting: the observed share, shrunk towards the old target when observations are few"`
+	Uses
 }
 
 // Uses holds the shares of a level or slice in the training and evaluation data. A field is nil if there is no such
@@ -113,34 +134,14 @@ func (d Drift) Any() bool {
 		slices.ContainsFunc(d.Slices, func(s SliceDrift) bool { return s.Drifted })
 }
 
-// FactorDrift compares a factor.
-type FactorDrift struct {
-	Factor   string       `json:"factor" example:"light"`
-	Drifted  bool         `json:"drifted"`
-	OnlyNew  bool         `json:"only_new,omitempty" doc:"Whether the drift is due only to values that the space lacks, so that retargeting would change nothing"`
-	Things   float64      `json:"things" doc:"The number of items in which the factor was observed. A group of rows counts as one item"`
-	Effect   float64      `json:"effect" example:"0.12" doc:"The population stability index"`
-	Evidence float64      `json:"evidence" example:"340" doc:"Anytime-valid evidence of drift: if the target is correct, the probability that any factor ever reaches a value E is at most 1/E. The factor has drifted at 25 or more"`
-	Levels   []LevelDrift `json:"levels"`
-	New      []NewValue   `json:"new,omitempty" doc:"Values that match no level of the space, most frequent first. Numbers are grouped as below or above the bin edges"`
-}
-
-// LevelDrift compares the share of a level.
-type LevelDrift struct {
-	Level    string  `json:"level" example:"low"`
-	Target   float64 `json:"target"`
-	Observed float64 `json:"observed" doc:"The level's share of all items in which the factor was observed, including those with new values"`
-	Next     float64 `json:"next" doc:"The share after retargeting: the observed share, shrunk towards the old target when observations are few"`
-	Uses
-}
-
 // NewValue is a value that the space has no level for.
 type NewValue struct {
 	Value  string  `json:"value" example:"fog"`
 	Things float64 `json:"things"`
 }
 
-// DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it.
+// DriftOf converts a loop.Drift to its API form. Infinite evidence is capped, because JSON cannot represent it. The
+// caller sets Sources, From, Until and the Uses, and adds Pairs and Slices with [Drift.AddTogether].
 func DriftOf(space *loop.Space, d *loop.Drift) Drift {
 	out := Drift{
 		Space:   space.Name,

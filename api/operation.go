@@ -47,7 +47,14 @@ type Operation struct {
 	Problem *Problem        `json:"problem,omitempty" doc:"The error, with the HTTP status that a synchronous request would get"`
 }
 
-// OperationResult holds the result in the field that matches the operation's kind.
+// OperationResult holds the result in one field, which depends on the operation:
+//
+//	operation                       Kind     field
+//	publication of a dataset        publish  Published
+//	import                          import   Imported
+//	garbage collection of the lake  collect  Collected
+//	deletion                        collect  Deleted
+//	withdrawal of assets            collect  Withdrawn
 type OperationResult struct {
 	Published *Published `json:"published,omitempty"`
 	Imported  *Imported  `json:"imported,omitempty"`
@@ -76,7 +83,12 @@ const pollInterval = time.Second
 // Operate starts an operation, or joins an identical running one, and waits for it to finish. The server continues
 // if ctx ends. After a leader change, Operate restarts the operation on the new leader.
 func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error) {
-	return c.operate(ctx, operationsPath, o, nil)
+	start, err := jsonRequest(operationsPath, o)
+	if err != nil {
+		return OperationResult{}, err
+	}
+	start.query = url.Values{"wait": {pollInterval.String()}}
+	return c.runWithRestarts(ctx, start, new(json.RawMessage)) // this route has no immediate result
 }
 
 // postLong is postJSON for a route that runs as an operation. The server either responds with the result at once, or
@@ -84,47 +96,37 @@ func (c *Client) Operate(ctx context.Context, o Operate) (OperationResult, error
 func postLong[T any](
 	ctx context.Context, c *Client, path string, body any, field func(OperationResult) *T,
 ) (out T, err error) {
-	result, err := c.operate(ctx, path, body, &out)
+	start, err := jsonRequest(path, body)
+	if err != nil {
+		return out, err
+	}
+	start.header.Set("Prefer", "respond-async") // allows the server to respond with an operation
+
+	result, err := c.runWithRestarts(ctx, start, &out)
 	if polled := field(result); polled != nil {
 		out = *polled
 	}
 	return out, err
 }
 
-// operate posts a request that starts an operation, and waits for its end. If the route responds with the result and
-// not with an operation, operate decodes the result into syncResult.
-func (c *Client) operate(ctx context.Context, path string, body, syncResult any) (OperationResult, error) {
-	start, err := jsonRequest(path, body)
-	if err != nil {
-		return OperationResult{}, err
-	}
-
-	// syncResult is nil only for POST /v1/operations, which always responds with an operation. The other routes do so
-	// only if the header Prefer allows it.
-	if syncResult == nil {
-		start.query = url.Values{"wait": {pollInterval.String()}}
-	} else {
-		start.header.Set("Prefer", "respond-async")
-	}
-
-	// If the operation itself fails with a retryable problem, start it again. A failed request is kept from c.retry,
-	// because follow has already retried it.
+// runWithRestarts calls startAndPoll, and calls it again if the operation fails with a retryable problem.
+func (c *Client) runWithRestarts(ctx context.Context, start request, immediateResult any) (OperationResult, error) {
+	// Only the operation's own problem goes to c.retry. A request that failed has used up its retry budget already.
 	var op Operation
 	var requestErr error
-	err = c.retry(ctx, func() error {
-		op, requestErr = c.follow(ctx, start, syncResult)
+	operationErr := c.retry(ctx, func() error {
+		op, requestErr = c.startAndPoll(ctx, start, immediateResult)
 		if op.Problem != nil {
 			return op.Problem
 		}
 		return nil
 	})
-	return op.Result, cmp.Or(requestErr, err)
+	return op.Result, cmp.Or(requestErr, operationErr)
 }
 
-// follow starts or joins an operation and polls until it ends. The outer loop repeats only if the operation was lost in
-// a leader change. If the route responds with its result at once, follow decodes that into syncResult, and the
-// operation that it returns has no state.
-func (c *Client) follow(ctx context.Context, start request, syncResult any) (Operation, error) {
+// startAndPoll starts or joins an operation and polls until it ends. The outer loop repeats only if the operation was
+// lost in a leader change. If the route responds with its result at once, that is decoded into immediateResult.
+func (c *Client) startAndPoll(ctx context.Context, start request, immediateResult any) (Operation, error) {
 	wait := url.Values{"wait": {pollInterval.String()}}
 	for {
 		var op Operation
@@ -133,9 +135,9 @@ func (c *Client) follow(ctx context.Context, start request, syncResult any) (Ope
 			err = json.Unmarshal(response, &op)
 		}
 
-		// A response without a state is not an operation, but the result itself.
-		if err == nil && op.State == "" && syncResult != nil {
-			err = json.Unmarshal(response, syncResult)
+		isImmediate := op.State == "" // every operation has a state
+		if err == nil && isImmediate {
+			err = json.Unmarshal(response, immediateResult)
 		}
 		if err != nil {
 			return op, err

@@ -37,6 +37,10 @@ type RoundList struct {
 
 // Decision says which samples a round requests, and why. It is a loop.Round with factor and level names in place of
 // codes. Shares are fractions.
+//
+// A round draws from a mixture of components. The base covers the whole space, and a [Tilt] may reweight it. A boost
+// covers one slice, and a replay draws near real examples on which the model failed. The mixture moves only a part of
+// the way (the step) from the previous round's towards the one that the evidence calls for.
 type Decision struct {
 	Strategy      string       `json:"strategy" example:"hone"`
 	SpaceVersion  int          `json:"space_version"`
@@ -72,7 +76,25 @@ type CanaryArm struct {
 	Notes         []string `json:"notes,omitempty"`
 }
 
+// Twin compares a slice that fails on real examples with synthetic samples of the same slice.
+type Twin struct {
+	Name          string  `json:"name" example:"digit=2 ∧ width=wide"`
+	Of            string  `json:"of,omitempty" doc:"The learn_from entry, if the campaign has several"`
+	RealRows      float64 `json:"real_rows" doc:"Effective rows; those of older model versions count less"`
+	RealRate      float64 `json:"real_rate" doc:"The failure rate, or the mean severity of a graded metric"`
+	SyntheticRows float64 `json:"synthetic_rows"`
+	SyntheticRate float64 `json:"synthetic_rate"`
+	Verdict       string  `json:"verdict" enum:"untested,reproduced,not reproduced" doc:"Whether the generator reproduces the failure; a slice is not boosted if it does not"`
+}
+
 // Component is one part of a mixture. Its domain says what the samples are for, and its quota is their number.
+//
+//	kind        Name            other fields
+//	base        "everything"    Slice is empty
+//	slice       the slice       Reason, if it is a boost
+//	replay      [ReplayName]    Replay
+//	curriculum  "curriculum"    Over is "curriculum", and Reason is set
+//	coverage    "coverage"      Rows
 type Component struct {
 	Domain   string            `json:"domain" enum:"train,probe,evaluation"`
 	Number   int               `json:"number" doc:"The component's index within its domain, from 0"`
@@ -124,7 +146,7 @@ const shareScale = 1 << 32
 
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
 func NewDecision(space *loop.Space, round *loop.Round) *Decision {
-	d := &Decision{
+	return &Decision{
 		Strategy:      round.Strategy,
 		SpaceVersion:  round.SpaceVersion,
 		PolicyVersion: round.PolicyVersion,
@@ -134,15 +156,24 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		Step:          round.Step,
 		KL:            round.KL,
 		Effective:     round.Effective,
-		Components:    []Component{},
+		Components:    newComponents(space, round),
 		Notes:         round.Notes,
+		Base:          newMarginals(space, round),
+		Memory:        newMemory(space, round.Memory.Slices),
+		Tilt:          newTilt(space, round),
+		Twins:         newTwins(space, round.Twins),
+		Advice:        newAdvice(space, round),
+		Canary:        newCanaryArm(space, round),
 	}
+}
 
+func newComponents(space *loop.Space, round *loop.Round) []Component {
 	var sampler *loop.Sampler
 	if len(space.Constraints) > 0 {
 		sampler, _ = loop.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
 	}
 
+	components := []Component{}
 	for _, c := range round.Components {
 		out := Component{
 			Domain: c.Domain.String(),
@@ -175,9 +206,13 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 		if c.By != nil {
 			out.By = space.Names(loop.Slice{*c.By})
 		}
-		d.Components = append(d.Components, out)
+		components = append(components, out)
 	}
+	return components
+}
 
+// newMarginals compares the base with the target, factor by factor.
+func newMarginals(space *loop.Space, round *loop.Round) (marginals []Marginal) {
 	// Both are indexed by factor, then by level. Each is nil if the round has no valid marginals for it.
 	base := space.Shares(round.Base)
 	target := space.Shares(round.Target)
@@ -190,29 +225,45 @@ func NewDecision(space *loop.Space, round *loop.Round) *Decision {
 			}
 			m.Levels = append(m.Levels, level)
 		}
-		d.Base = append(d.Base, m)
+		marginals = append(marginals, m)
+	}
+	return marginals
+}
+
+// newCanaryArm returns nil if the round has no canary.
+func newCanaryArm(space *loop.Space, round *loop.Round) *CanaryArm {
+	canary := round.Canary
+	if canary == nil {
+		return nil
 	}
 
-	d.Memory = newMemory(space, round.Memory.Slices)
-	d.Tilt = newTilt(space, round)
-	d.Twins = newTwins(space, round.Twins)
-	d.Advice = newAdvice(space, round)
-
-	if canary := round.Canary; canary != nil {
-		canaryArm := round.Arm(true) // the canary's components as a round of their own
-		d.Canary = &CanaryArm{
-			PolicyVersion: canary.PolicyVersion,
-			Strategy:      canary.Strategy,
-			Share:         float64(canary.Share) / loop.MicroUnits,
-			Quota:         canaryArm.Quota(loop.Train),
-			Step:          canary.Step,
-			KL:            canary.KL,
-			Memory:        newMemory(space, canary.Memory.Slices),
-			Notes:         canary.Notes,
-			Tilt:          newTilt(space, canaryArm),
-		}
+	canaryArm := round.Arm(true) // the canary's components as a round of their own
+	return &CanaryArm{
+		PolicyVersion: canary.PolicyVersion,
+		Strategy:      canary.Strategy,
+		Share:         float64(canary.Share) / loop.MicroUnits, // in millionths, unlike a component's share
+		Quota:         canaryArm.Quota(loop.Train),
+		Step:          canary.Step,
+		KL:            canary.KL,
+		Memory:        newMemory(space, canary.Memory.Slices),
+		Notes:         canary.Notes,
+		Tilt:          newTilt(space, canaryArm),
 	}
-	return d
+}
+
+func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
+	for _, t := range twins {
+		out = append(out, Twin{
+			Name:          space.Describe(t.Slice),
+			Of:            t.Of,
+			RealRows:      t.RealRows,
+			RealRate:      t.RealRate,
+			SyntheticRows: t.SyntheticRows,
+			SyntheticRate: t.SyntheticRate,
+			Verdict:       string(t.Verdict),
+		})
+	}
+	return out
 }
 
 // newMemory converts the remembered slices of a round or of its canary to their API form.

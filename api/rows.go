@@ -63,7 +63,7 @@ type Described struct {
 }
 
 // DescribeImported is like Describe for an imported sample. It uses the sample's own values, and null for unknown
-// factors.
+// factors. In s.Values, NaN means that the sample has no value of its own. An absent factor stays omitted.
 func DescribeImported(space *loop.Space, s *loop.ImportedSample) Described {
 	d := Describe(space, s.Scenario)
 	for f, code := range s.Scenario.Codes {
@@ -123,62 +123,69 @@ func (c *Client) Rows(
 ) (RowsHeader, iter.Seq2[Row, error], error) {
 	fail := func(err error) error { return fmt.Errorf("rows of %s@%d: %w", name, version, err) }
 
-	// Open the download now, to return its header. readResuming calls its function again after a truncated response.
-	// The function reports whether it made progress, which renews the retry budget.
-	var body *rowStream
-	var header RowsHeader
-	err := c.readResuming(ctx, func() (_ bool, err error) {
-		body, header, err = c.openRows(ctx, name, version, from)
+	// Open the download now, to return its header.
+	d := rowDownload{client: c, name: name, version: version, nextRow: from}
+	err := c.readResuming(ctx, func() (progressed bool, err error) {
+		d.stream, d.header, err = c.openRows(ctx, name, version, from)
 		return false, err
 	})
 	if err != nil {
 		return RowsHeader{}, nil, fail(err)
 	}
 
-	return header, func(yield func(Row, error) bool) {
-		next := from
-		err := c.readResuming(ctx, func() (progressed bool, err error) {
-			// The first attempt uses the download that is already open. Each later one opens another, from row next.
-			if body == nil {
-				var resumed RowsHeader
-				body, resumed, err = c.openRows(ctx, name, version, next)
-				if err != nil {
-					return false, err
-				}
-				// The remaining rows would not match the header that the caller has. The error skips the loop below,
-				// and is returned after the body is closed.
-				if resumed.Space != header.Space {
-					err = fmt.Errorf("the space is now %s, but was %s when the download started: restart the download",
-						resumed.Space, header.Space)
-				}
-			}
-
-			defer func() {
-				_ = body.close()
-				body = nil
-			}()
-
-			for err == nil && next < header.Samples {
-				var row Row
-				row, err = body.next()
-				if err != nil {
-					break
-				}
-				next++
-				progressed = true
-				if !yield(row, nil) {
-					err = errStopped
-				}
-			}
-			return progressed, err
-		})
+	return d.header, func(yield func(Row, error) bool) {
+		err := c.readResuming(ctx, func() (progressed bool, err error) { return d.yieldRows(ctx, yield) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(Row{}, fail(err))
 		}
 	}, nil
 }
 
-// rowStream is one download of rows.
+// rowDownload reads the rows of a dataset version, over as many responses as it takes.
+type rowDownload struct {
+	client  *Client
+	name    string
+	version int
+	header  RowsHeader // of the first response
+	nextRow int64
+	stream  *rowStream // nil between responses
+}
+
+// yieldRows yields the rows of one response: the open one, or else a new one that starts at nextRow. It reports whether
+// it yielded any, which renews the retry budget.
+func (d *rowDownload) yieldRows(ctx context.Context, yield func(Row, error) bool) (progressed bool, err error) {
+	header := d.header
+	if d.stream == nil {
+		d.stream, header, err = d.client.openRows(ctx, d.name, d.version, d.nextRow)
+		if err != nil {
+			return false, err
+		}
+	}
+	defer func() {
+		_ = d.stream.close()
+		d.stream = nil
+	}()
+
+	if header.Space != d.header.Space { // the remaining rows would not match the header that the caller has
+		return false, fmt.Errorf("the space is now %s, but was %s when the download started: restart the download",
+			header.Space, d.header.Space)
+	}
+
+	for d.nextRow < d.header.Samples {
+		row, err := d.stream.next()
+		if err != nil {
+			return progressed, err
+		}
+		d.nextRow++
+		progressed = true
+		if !yield(row, nil) {
+			return true, errStopped
+		}
+	}
+	return progressed, nil
+}
+
+// rowStream is one response with rows.
 type rowStream struct {
 	lines *bufio.Reader
 	close func() error

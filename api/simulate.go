@@ -143,6 +143,7 @@ func (c *Client) Simulate(ctx context.Context, campaign string, what Simulate) (
 
 // NewSimulation converts a simulation to its API form. price is the campaign's price of generator time, learned has
 // the model line, task and metric of each of its learn_from entries, and last is the candidate's last round.
+// The caller sets Campaign, Candidate, Current, Evidence, Rows, Models and Unpredicted.
 func NewSimulation(
 	space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round,
 ) (Simulation, error) {
@@ -183,7 +184,9 @@ func NewSimulation(
 	return out, nil
 }
 
-func newMove[T int | uint64 | float64](from, to T) Move { return Move{float64(from), float64(to)} }
+func newMove[T int | uint64 | float64](current, candidate T) Move {
+	return Move{From: float64(current), To: float64(candidate)}
+}
 
 func newSimulatedRound(
 	space *loop.Space, price loop.Price, r *loop.SimulatedRound, learned []loop.Learned,
@@ -209,9 +212,8 @@ func newSimulatedRound(
 			Difference: y.Above, // how far the candidate's rate is above the current policy's
 		}
 
-		// Unlike the From of the API's types, y.From is the index of a learn_from entry.
-		if y.From < len(learned) {
-			l := &learned[y.From]
+		if entryIndex := y.From; entryIndex < len(learned) {
+			l := &learned[entryIndex]
 			yield.ModelLine = l.ModelLine
 			yield.Task = l.Task
 			yield.Metric = l.Metric
@@ -272,8 +274,8 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		}
 		seconds = &Move{from, to}
 		if price.Known() {
-			// Of takes milliseconds.
-			money = &Move{price.Of(1000 * from), price.Of(1000 * to)}
+			const millisPerSecond = 1000
+			money = &Move{price.Of(millisPerSecond * from), price.Of(millisPerSecond * to)}
 		}
 		return seconds, money
 	}

@@ -94,24 +94,26 @@ func levelNames(f *loop.Factor, p loop.Predicate) string {
 	return "(" + strings.Join(names, ", ") + ")"
 }
 
-// JudgedBy builds queries for the outcomes that a campaign learns from.
+// JudgedBy builds queries for the outcomes that a campaign learns from. Exam and AnySet choose others:
+//
+//	Exam   AnySet   view              outcomes
+//	""     false    SCHEMA.judged     those that the campaign learns from
+//	""     true     SCHEMA.examined   those on all evaluation sets
+//	set    ignored  SCHEMA.examined   those on that set, whether or not the campaign learns from them
 type JudgedBy struct {
 	Schema   string
 	Campaign *loop.Campaign
 	// Entry is an index into the campaign's learn_from. Each entry has its own outcomes and definition of failure.
-	Entry int
-	// Exam, if set, selects the outcomes on that evaluation set instead, whether or not the campaign learns from
-	// them.
-	Exam string
-	// AnySet selects the outcomes on all evaluation sets instead, unless Exam is set.
+	Entry  int
+	Exam   string
 	AnySet bool
-	// Where is an SQL condition on the outcomes.
+	// Where is an SQL condition on the outcomes. It is joined to others with AND, so it must not be empty, and an OR
+	// in it needs parentheses.
 	Where string
 }
 
-// Query selects the outcomes. They come from the view SCHEMA.judged, which has those that the campaign learns from, or,
-// if Exam or AnySet is set, from SCHEMA.examined, which has those on all evaluation sets. Query adds the column _fixed,
-// which maps factors to the levels fixed by the component that generated the evaluated sample.
+// Query selects the outcomes. It adds the column _fixed, which maps factors to the levels fixed by the component that
+// generated the evaluated sample.
 func (j *JudgedBy) Query() string {
 	// generatedBy is the campaign whose evaluation samples the outcomes refer to. An exam may be another campaign's.
 	view := "judged"
@@ -140,7 +142,13 @@ func PlaceOf(samples string) string {
 
 // SamplesByPlace is a query for the samples of one campaign and split that a condition selects, for a
 // join with outcomes by [OfSample]. Its columns are digest, round, component and place. Each sample
-// has a row with its place; the first sample of each digest has another with an empty one.
+// has a row with its place; the first sample of each digest has another with an empty one. Two samples with the same
+// bytes give three rows:
+//
+//	digest  round  component  place
+//	ab12    1      0          r1-c0-i5
+//	ab12    2      3          r2-c3-i9
+//	ab12    1      0          ''
 func SamplesByPlace(schema, where string) string {
 	return queries.Text("samples_by_place", PlaceOf("samples"), schema, where)
 }
@@ -150,13 +158,18 @@ func SamplesByPlace(schema, where string) string {
 // tables. A campaign's evaluation set is recognised by the suffix of its name, which is loop.EvaluationSet(""), and its
 // examples are named by their places. Any other outcome joins the row that has the empty place.
 func OfSample(outcomes, samples string) string {
-	return fmt.Sprintf(
-		`%[2]s.digest = %[1]s.sample AND %[2]s.place = CASE WHEN contains(%[1]s.eval_set || '@', '%[3]s@') AND regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+') THEN %[1]s.example ELSE '' END`,
+	const (
+		// The set is NAME or NAME@VERSION. With an @ appended, the suffix is followed by one in both cases.
+		isCampaignSet  = `contains(%[1]s.eval_set || '@', '%[3]s@')`
+		isNamedByPlace = `regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+')`
+		place          = `CASE WHEN ` + isCampaignSet + ` AND ` + isNamedByPlace + ` THEN %[1]s.example ELSE '' END`
+	)
+	return fmt.Sprintf(`%[2]s.digest = %[1]s.sample AND %[2]s.place = `+place,
 		outcomes, samples, loop.EvaluationSet(""))
 }
 
-// Versions returns a query for the model versions that match Where and that the campaign learns from, or that took
-// its exam, with the time of their first_post.
+// Versions returns a query for the model versions that the campaign has for Entry and that match Where, with the time
+// of their first_post. Exam and AnySet do not affect it.
 func (j *JudgedBy) Versions() string {
 	return queries.Text("model_versions", j.Campaign.Name, j.Entry, j.Where)
 }
@@ -183,8 +196,8 @@ func StandsFor(space *loop.Space, slice loop.Slice, quotaBy string) string {
 	for _, p := range slice {
 		f := &space.Factors[p.Factor]
 		factors = append(factors, f.Name)
-		// The predicate is a range of levels. If the component fixes this factor, it must allow the whole range.
-		if p.Run > 0 {
+		// If the component fixes this factor, it must allow the whole range.
+		if isRange := p.Run > 0; isRange {
 			rangeConditions = append(rangeConditions, fmt.Sprintf(
 				" AND coalesce(list_has_all(_fixed[%s], list_value%s), true)", SQLText(f.Name), levelNames(f, p)))
 		}

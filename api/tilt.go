@@ -53,17 +53,6 @@ type WideRange struct {
 	Share       float64 `json:"share" doc:"The share of the tilted values in the suggested range, without the floor"`
 }
 
-// Twin compares a slice that fails on real examples with synthetic samples of the same slice.
-type Twin struct {
-	Name          string  `json:"name" example:"digit=2 ∧ width=wide"`
-	Of            string  `json:"of,omitempty" doc:"The learn_from entry, if the campaign has several"`
-	RealRows      float64 `json:"real_rows" doc:"Effective rows; those of older model versions count less"`
-	RealRate      float64 `json:"real_rate" doc:"The failure rate, or the mean severity of a graded metric"`
-	SyntheticRows float64 `json:"synthetic_rows"`
-	SyntheticRate float64 `json:"synthetic_rate"`
-	Verdict       string  `json:"verdict" enum:"untested,reproduced,not reproduced" doc:"Whether the generator reproduces the failure; a slice is not boosted if it does not"`
-}
-
 // maxTiltedLevels bounds Tilt.Levels and Tilt.Within.
 const maxTiltedLevels = 200
 
@@ -80,64 +69,78 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		out.By = space.Factors[*t.By].Name
 		within = " within each level of " + out.By
 	}
-	out.Sentence = fmt.Sprintf(
-		"%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
-		t.Scores, humanize.List(t.Models), within, 100*t.Explained)
-	if t.Steps > 0 { // only a tilt that accumulates over the rounds counts steps
+	if accumulates := t.Steps > 0; accumulates {
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
 			"and is at step %d.", t.Scores, humanize.List(t.Models), within, t.Steps)
+	} else {
+		out.Sentence = fmt.Sprintf(
+			"%d sample scores of %s tilt the base%s. The factors explain %.0f%% of the variance of their ranks, and pass the permutation test.",
+			t.Scores, humanize.List(t.Models), within, 100*t.Explained)
 	}
 
-	out.addLevels(space, round)
+	levels := t.Levels(space, round.Base)
+	baseShares := out.setWholeBaseLevels(space, t, levels)
+	out.setLargestExcessPerStratum(space, t, levels, baseShares)
 	return out
 }
 
-// addLevels sets Levels and Within from a round that has a tilt.
-func (t *Tilt) addLevels(space *loop.Space, round *loop.Round) {
-	// By factor and level: the mean rank of the scores, and the tilted share in the whole base.
+// isOfWholeBase reports whether an entry describes the whole base, rather than one stratum.
+func isOfWholeBase(l loop.TiltedLevel) bool { return l.Stratum < 0 }
+
+func newTiltedLevel(space *loop.Space, l loop.TiltedLevel) TiltedLevel {
+	factor := &space.Factors[l.Factor]
+	return TiltedLevel{Factor: factor.Name, Level: factor.Levels[l.Level].Name, From: l.From, To: l.To}
+}
+
+// setWholeBaseLevels sets Levels. It returns the tilted shares in the whole base, by factor and level.
+func (t *Tilt) setWholeBaseLevels(space *loop.Space, tilt *loop.Tilt, levels []loop.TiltedLevel) [][]float64 {
 	ranks := make([][]float64, len(space.Factors))
-	baseShares := make([][]float64, len(space.Factors))
-	for _, f := range round.Tilt.Factors {
+	for _, f := range tilt.Factors {
 		ranks[f.Factor] = f.Ranks
 	}
 
-	var excesses []float64   // by how much the share of each entry of Within exceeds that in the whole base
-	entryOf := map[int]int{} // the index into Within of each stratum
-
-	// The entries for the whole base come first, in the order of the levels. They have a negative Stratum, and go to
-	// Levels. Of each stratum's entries, Within keeps the one with the largest excess.
-	for _, l := range round.Tilt.Levels(space, round.Base) {
-		level := TiltedLevel{
-			Factor: space.Factors[l.Factor].Name,
-			Level:  space.Factors[l.Factor].Levels[l.Level].Name,
-			From:   l.From,
-			To:     l.To,
-		}
-
-		if l.Stratum < 0 {
+	baseShares := make([][]float64, len(space.Factors))
+	for _, l := range levels {
+		if isOfWholeBase(l) {
+			level := newTiltedLevel(space, l)
 			level.Rank = ranks[l.Factor][l.Level]
 			t.Levels = append(t.Levels, level)
-			baseShares[l.Factor] = append(baseShares[l.Factor], l.To)
-			continue
-		}
-
-		level.Stratum = space.Describe(loop.Slice{{Factor: *round.Tilt.By, Level: l.Stratum}})
-		excess := l.To - baseShares[l.Factor][l.Level]
-		if i, known := entryOf[l.Stratum]; !known {
-			entryOf[l.Stratum] = len(excesses)
-			t.Within = append(t.Within, level)
-			excesses = append(excesses, excess)
-		} else if excess > excesses[i] {
-			t.Within[i] = level
-			excesses[i] = excess
+			baseShares[l.Factor] = append(baseShares[l.Factor], l.To) // a factor's levels come in order
 		}
 	}
-	t.Within = lists.Head(t.Within, maxTiltedLevels)
 
 	// Keep the levels that change most in either direction, then order them from the largest rise to the largest fall.
 	lists.SortByDescending(t.Levels, func(l TiltedLevel) float64 { return math.Abs(l.To - l.From) })
 	t.Levels = lists.Head(t.Levels, maxTiltedLevels)
 	lists.SortByDescending(t.Levels, func(l TiltedLevel) float64 { return l.To - l.From })
+	return baseShares
+}
+
+// setLargestExcessPerStratum sets Within: for each stratum, the level whose share most exceeds that in the whole base.
+// Only rises count: of two levels at +0.1 and -0.2, it keeps the first.
+func (t *Tilt) setLargestExcessPerStratum(
+	space *loop.Space, tilt *loop.Tilt, levels []loop.TiltedLevel, baseShares [][]float64,
+) {
+	excess := func(l loop.TiltedLevel) float64 { return l.To - baseShares[l.Factor][l.Level] }
+	var largest []loop.TiltedLevel // one for each stratum
+	indexOfStratum := map[int]int{}
+	for _, l := range levels {
+		if isOfWholeBase(l) {
+			continue
+		}
+		if i, known := indexOfStratum[l.Stratum]; !known {
+			indexOfStratum[l.Stratum] = len(largest)
+			largest = append(largest, l)
+		} else if excess(l) > excess(largest[i]) {
+			largest[i] = l
+		}
+	}
+
+	for _, l := range lists.Head(largest, maxTiltedLevels) {
+		level := newTiltedLevel(space, l)
+		level.Stratum = space.Describe(loop.Slice{{Factor: *tilt.By, Level: l.Stratum}})
+		t.Within = append(t.Within, level)
+	}
 }
 
 // Extremes returns the n levels whose shares rise most and the n whose shares fall most, by descending change.
@@ -181,16 +184,15 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	return advice
 }
 
-// shiftAdvice returns a sentence that reconciles two pieces of advice on one factor: narrow says that its range is too
-// narrow and gives the extended edges, and wide says that it is too wide. It returns "" unless they concern different
-// ends.
-func shiftAdvice(narrow *loop.NarrowRange, wide WideRange) string {
+// shiftAdvice returns a sentence that reconciles two pieces of advice on one factor, or "" unless they concern
+// different ends. If the range is 0 to 10, tooNarrow suggests 0 to 15 and tooWide 4 to 10, the sentence gives 4 to 15.
+func shiftAdvice(tooNarrow *loop.NarrowRange, tooWide WideRange) string {
 	const sentence = " Only its %s end is too wide: narrowing that afterwards gives %g to %g."
 	switch {
-	case narrow.High > wide.PresentHigh && wide.High == wide.PresentHigh: // the upper end is extended, and not cut
-		return fmt.Sprintf(sentence, "lower", wide.Low, narrow.High)
-	case narrow.Low < wide.PresentLow && wide.Low == wide.PresentLow: // the lower end is extended, and not cut
-		return fmt.Sprintf(sentence, "upper", narrow.Low, wide.High)
+	case tooNarrow.High > tooWide.PresentHigh && tooWide.High == tooWide.PresentHigh: // the upper end is extended, and not cut
+		return fmt.Sprintf(sentence, "lower", tooWide.Low, tooNarrow.High)
+	case tooNarrow.Low < tooWide.PresentLow && tooWide.Low == tooWide.PresentLow: // the lower end is extended, and not cut
+		return fmt.Sprintf(sentence, "upper", tooNarrow.Low, tooWide.High)
 	}
 	return ""
 }
@@ -210,21 +212,6 @@ func wideRanges(space *loop.Space, round *loop.Round) (out []WideRange) {
 				Share:       math.Round(100*f.Tilted.Mass(low.Position, high.Position)) / 100,
 			})
 		}
-	}
-	return out
-}
-
-func newTwins(space *loop.Space, twins []loop.Twin) (out []Twin) {
-	for _, t := range twins {
-		out = append(out, Twin{
-			Name:          space.Describe(t.Slice),
-			Of:            t.Of,
-			RealRows:      t.RealRows,
-			RealRate:      t.RealRate,
-			SyntheticRows: t.SyntheticRows,
-			SyntheticRate: t.SyntheticRate,
-			Verdict:       string(t.Verdict),
-		})
 	}
 	return out
 }

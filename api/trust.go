@@ -132,8 +132,8 @@ func NewWithToken(servers, token string) *Client {
 	}
 
 	if len(t.Pins) > 0 {
-		c.pins = t.Pins
-		c.public = public
+		c.caPins = t.Pins
+		c.publicHosts = public
 		c.SetTransport(c.HTTP.Transport.(*http.Transport)) // replaces it with a copy that checks the pins
 	}
 	return c
@@ -144,7 +144,7 @@ func (c *Client) Err() error { return c.parseErr }
 
 // TLSConfig returns a new TLS configuration that trusts what the client trusts, or nil if the client has no pin.
 func (c *Client) TLSConfig() *tls.Config {
-	if len(c.pins) == 0 {
+	if len(c.caPins) == 0 {
 		return nil
 	}
 	return &tls.Config{
@@ -157,12 +157,12 @@ func (c *Client) TLSConfig() *tls.Config {
 
 // verify accepts a certificate from a pinned CA, or a public one for a host that the user named.
 func (c *Client) verify(s tls.ConnectionState) error {
-	err := VerifyPinned(s.PeerCertificates, c.pins, time.Now())
+	err := VerifyPinned(s.PeerCertificates, c.caPins, time.Now())
 	if err == nil {
 		return nil
 	}
 
-	for _, host := range c.public {
+	for _, host := range c.publicHosts {
 		// Skip the hosts that this connection is not for. ServerName is "" for an IP address, which may be any of them.
 		if s.ServerName != "" && !strings.EqualFold(s.ServerName, strings.TrimSuffix(host, ".")) {
 			continue
@@ -195,7 +195,7 @@ func (c *Client) SetTransport(t *http.Transport) {
 		t.TLSNextProto = nil
 		// With the default of 2, concurrent requests would repeat handshakes.
 		t.MaxIdleConnsPerHost = cmp.Or(t.MaxIdleConnsPerHost, 64)
-		c.pinned = t
+		c.pinnedTransport = t
 	}
 	c.HTTP = &http.Client{Transport: t}
 }
@@ -217,7 +217,7 @@ func (c *Client) fetchCA(ctx context.Context) (text []byte, direct bool, err err
 	}
 	defer resp.Body.Close()
 	text, err = io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-	direct = len(c.pins) > 0 && resp.TLS != nil && VerifyPinned(resp.TLS.PeerCertificates, c.pins, time.Now()) == nil
+	direct = len(c.caPins) > 0 && resp.TLS != nil && VerifyPinned(resp.TLS.PeerCertificates, c.caPins, time.Now()) == nil
 	return text, direct, err
 }
 
