@@ -16,7 +16,8 @@ import (
 // accuracy), and its samples with their previews and thumbnails. The doc tags describe the fields.
 
 // Selection is the part of a request that all summaries of a campaign share. The server caches a summary, and computes
-// it again at most every ten seconds unless AtLeast requires it.
+// it again at most every 10 seconds; if that takes over a second, less often, down to every 40 seconds. Meanwhile it
+// serves the previous result, unless AtLeast requires a newer one.
 type Selection struct {
 	Where   []string `query:"where,explode" maxItems:"64" example:"light=low" doc:"Only this slice: FACTOR=LEVEL, once per factor. A level may be a range, FIRST..LAST"`
 	AtLeast uint64   `query:"at_least" doc:"Wait until the result reflects this sequence. Otherwise it may be 40 seconds old, or older if its query takes over a second"`

@@ -105,7 +105,8 @@ func (c *Client) Credentials(server string) string {
 	}
 
 	// c.pinned is the transport that checks the pin. The caller may have replaced it, and plain HTTP checks nothing.
-	checksPin := c.pinnedTransport != nil && c.HTTP.Transport == c.pinnedTransport && strings.HasPrefix(server, "https://")
+	checksPin := c.pinnedTransport != nil && c.HTTP.Transport == c.pinnedTransport &&
+		strings.HasPrefix(server, "https://")
 	token := strings.TrimSpace(c.Token)
 	if token != "" && (checksPin || slices.Contains(c.Servers.configured, server)) {
 		return "Bearer " + token

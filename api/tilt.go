@@ -189,9 +189,11 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 func shiftAdvice(tooNarrow *loop.NarrowRange, tooWide WideRange) string {
 	const sentence = " Only its %s end is too wide: narrowing that afterwards gives %g to %g."
 	switch {
-	case tooNarrow.High > tooWide.PresentHigh && tooWide.High == tooWide.PresentHigh: // the upper end is extended, and not cut
+	case tooNarrow.High > tooWide.PresentHigh && tooWide.High == tooWide.PresentHigh:
+		// The upper end is extended, and not cut.
 		return fmt.Sprintf(sentence, "lower", tooWide.Low, tooNarrow.High)
-	case tooNarrow.Low < tooWide.PresentLow && tooWide.Low == tooWide.PresentLow: // the lower end is extended, and not cut
+	case tooNarrow.Low < tooWide.PresentLow && tooWide.Low == tooWide.PresentLow:
+		// The lower end is extended, and not cut.
 		return fmt.Sprintf(sentence, "upper", tooNarrow.Low, tooWide.High)
 	}
 	return ""
