@@ -210,7 +210,7 @@ func (b *analyticsBench) stop() {
 	_ = b.server.process.Wait() // it was interrupted above
 }
 
-// measureAnalytics runs all measurements on one server. plain is the baseline: DuckDB without Hone. Here and below,
+// measureAnalytics runs all measurements on one server. The baseline is DuckDB without Hone. Here and below,
 // measure.OrQuick chooses its second, smaller argument in a quick run.
 func measureAnalytics(
 	ctx context.Context, binary string, duration time.Duration, storedRows int,
@@ -237,94 +237,124 @@ func measureAnalytics(
 			measure.Measure{Name: "memory/server", Value: peak, Unit: "MiB"}.WithGoal(peak < 2048, "below 2048"))
 	}()
 
-	plain, err := openPlain(ctx, filepath.Join(dir, "plain.duckdb"))
+	baselineDB, err := openPlain(ctx, filepath.Join(dir, "plain.duckdb"))
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, plain.close()) }()
+	defer func() { err = errors.Join(err, baselineDB.close()) }()
 
 	// Ingest throughput, by batch size. The size that has a goal comes first, because after small batches the server
 	// merges their parts for a while, which would disturb that measure.
 	for _, rows := range []int{10_000, 100, measure.OrQuick(100_000, 1000)} {
-		measures, err := b.compareIngest(ctx, plain, rows)
+		measures, err := b.compareIngest(ctx, baselineDB, rows)
 		if err != nil {
 			return all, err
 		}
 		all = append(all, measures...)
 	}
 
-	// Latency of single-row posts.
+	for _, step := range []func(context.Context) ([]measure.Measure, error){
+		b.smallPostMeasures,
+		func(ctx context.Context) ([]measure.Measure, error) { return b.growthMeasures(ctx, storedRows) },
+		func(ctx context.Context) ([]measure.Measure, error) { return b.streamMeasures(ctx, baselineDB) },
+		b.roundMeasures,
+	} {
+		measures, err := step(ctx)
+		if err != nil {
+			return all, err
+		}
+		all = append(all, measures...)
+	}
+	return all, nil
+}
+
+// smallPostMeasures measures the latency of single-row posts.
+func (b *analyticsBench) smallPostMeasures(ctx context.Context) ([]measure.Measure, error) {
 	alone, withQueries, err := b.compareSmall(ctx)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 
-	all = append(all, measure.Measure{
-		Name:  "small/p99",
-		Value: alone,
-		Unit:  "ms",
-		Note:  "1,000 single-row posts a second; median of five runs",
-	}.WithGoal(alone < 50, "below 50"),
+	return []measure.Measure{
+		measure.Measure{
+			Name:  "small/p99",
+			Value: alone,
+			Unit:  "ms",
+			Note:  "1,000 single-row posts a second; median of five runs",
+		}.WithGoal(alone < 50, "below 50"),
 		measure.Measure{
 			Name:  "small/p99/analysts",
 			Value: withQueries,
 			Unit:  "ms",
 			Note:  "the same during two long-running queries",
-		}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"))
+		}.Against(alone).WithGoal(withQueries < 1.2*alone, "below 1.2 times that without"),
+	}, nil
+}
 
-	// Whether ingest gets more expensive as the tables grow.
-	costWhenEmpty, costWhenFull, err := b.fillTo(ctx, storedRows)
+// growthMeasures measures whether ingest gets more expensive as the tables grow.
+func (b *analyticsBench) growthMeasures(ctx context.Context, storedRows int) ([]measure.Measure, error) {
+	costAtStart, costWhenFull, err := b.fillTo(ctx, storedRows)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 
-	all = append(all, measure.Measure{
-		Name:  "held/processors",
-		Value: costWhenFull,
-		Unit:  "µs/row",
-		Note: fmt.Sprintf("the last tenth of %s rows; the baseline is the first tenth",
-			humanize.Thousands(storedRows)),
-	}.Against(costWhenEmpty).WithGoal(costWhenFull < 1.2*costWhenEmpty, "below 1.2 times that"))
+	return []measure.Measure{
+		measure.Measure{
+			Name:  "held/processors",
+			Value: costWhenFull,
+			Unit:  "µs/row",
+			Note: fmt.Sprintf("the last tenth of %s rows; the baseline is the first tenth",
+				humanize.Thousands(storedRows)),
+		}.Against(costAtStart).WithGoal(costWhenFull < 1.2*costAtStart, "below 1.2 times that"),
+	}, nil
+}
 
-	// Throughput of reading all rows back.
+// streamMeasures measures the throughput of reading all rows back.
+func (b *analyticsBench) streamMeasures(ctx context.Context, baselineDB *plainDuckDB) ([]measure.Measure, error) {
 	honeRate, err := b.stream(ctx)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
-	plainRate, err := plain.stream(ctx)
+	baselineRate, err := baselineDB.stream(ctx)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 
-	all = append(all, measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(plainRate).
-		WithGoal(honeRate >= 2.5e6, "at least 2.5 million"))
+	return []measure.Measure{
+		measure.Measure{Name: "stream/arrow", Value: honeRate, Unit: "rows/s"}.Against(baselineRate).
+			WithGoal(honeRate >= 2.5e6, "at least 2.5 million"),
+	}, nil
+}
 
-	// Time and CPU from new outcomes to the next round.
+// roundMeasures measures the time and CPU from new outcomes to the next round.
+func (b *analyticsBench) roundMeasures(ctx context.Context) ([]measure.Measure, error) {
 	before, err := b.server.usage()
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 	latencies, err := b.measureRoundLatency(ctx, measure.OrQuick(20, 2), 10_000)
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 
 	after, err := b.server.usage()
 	if err != nil {
-		return all, err
+		return nil, err
 	}
 
-	all = append(all, measure.Measure{
-		Name:  "round/processors",
-		Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)),
-		Unit:  "ms",
-		Note:  "server CPU time per round, from its outcomes to its samples",
-	},
+	all := []measure.Measure{
+		measure.Measure{
+			Name:  "round/processors",
+			Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)),
+			Unit:  "ms",
+			Note:  "server CPU time per round, from its outcomes to its samples",
+		},
 		measure.Measure{
 			Name:  "round/median",
 			Value: milliseconds(latencies[len(latencies)/2]),
 			Unit:  "ms",
-		})
+		},
+	}
 
 	p99 := milliseconds(latencies[len(latencies)*99/100])
 	return append(all, measure.Measure{
@@ -340,28 +370,30 @@ func measureAnalytics(
 func (b *analyticsBench) fillTo(ctx context.Context, rows int) (first, last float64, err error) {
 	large := measure.OrQuick(100_000, 1000)
 	tenth := max(rows/10, large)
-	_, first, err = b.ingest(ctx, large, tenth)
+	_, first, err = b.ingestRows(ctx, large, tenth)
 	if err != nil {
 		return 0, 0, err
 	}
 
 	if between := rows - tenth - b.nextRow; between > 0 {
-		_, _, err = b.ingest(ctx, large, between)
+		_, _, err = b.ingestRows(ctx, large, between)
 		if err != nil {
 			return 0, 0, err
 		}
 	}
-	_, last, err = b.ingest(ctx, large, tenth)
+	_, last, err = b.ingestRows(ctx, large, tenth)
 	return first, last, err
 }
 
 // compareIngest compares ingest throughput at a batch size with DuckDB's appender. The two alternate, because
 // background load changes from second to second.
-func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, rows int) ([]measure.Measure, error) {
+func (b *analyticsBench) compareIngest(
+	ctx context.Context, baselineDB *plainDuckDB, rows int,
+) ([]measure.Measure, error) {
 	runs := measure.OrQuick(6.0, 1)
-	var honeRate, honeCost, plainRate, plainCost float64
+	var honeRate, honeCost, baselineRate, baselineCost float64
 	for range int(runs) {
-		speed, cpuPerRow, err := b.ingest(ctx, rows, 0)
+		speed, cpuPerRow, err := b.ingestForDuration(ctx, rows)
 		if err != nil {
 			return nil, err
 		}
@@ -370,20 +402,20 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 		honeCost += cpuPerRow / runs
 
 		cpuBefore := measure.ProcessorTime()
-		first := plain.nextRow
-		speed, err = plain.ingest(rows, b.duration)
+		first := baselineDB.nextRow
+		speed, err = baselineDB.ingest(rows, b.duration)
 		if err != nil {
 			return nil, err
 		}
 
 		cpuMicros := float64((measure.ProcessorTime() - cpuBefore).Microseconds())
-		plainRate += speed / runs
-		plainCost += cpuMicros / float64(plain.nextRow-first) / runs
+		baselineRate += speed / runs
+		baselineCost += cpuMicros / float64(baselineDB.nextRow-first) / runs
 	}
 
-	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: honeRate, Unit: "rows/s"}.Against(plainRate)
+	m := measure.Measure{Name: fmt.Sprintf("ingest/%d", rows), Value: honeRate, Unit: "rows/s"}.Against(baselineRate)
 	if rows == 10_000 {
-		m = m.WithGoal(honeRate >= .8*plainRate, "at least 0.8 of DuckDB's appender")
+		m = m.WithGoal(honeRate >= .8*baselineRate, "at least 0.8 of DuckDB's appender")
 	}
 
 	return []measure.Measure{m, measure.Measure{
@@ -391,7 +423,7 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 		Value: honeCost,
 		Unit:  "µs/row",
 		Note:  "server CPU time until queries see the rows; the baseline is DuckDB's appender, in process",
-	}.Against(plainCost)}, nil
+	}.Against(baselineCost)}, nil
 }
 
 // compareSmall returns the p99 latency of small posts in milliseconds, alternately alone and during two expensive
@@ -399,54 +431,74 @@ func (b *analyticsBench) compareIngest(ctx context.Context, plain *plainDuckDB, 
 func (b *analyticsBench) compareSmall(ctx context.Context) (alone, withQueries float64, err error) {
 	// The p99 of each run. The median is reported, because a disk stall can dominate a run.
 	var p99sAlone, p99sWithQueries []float64
-	for i := range measure.OrQuick(10, 2) {
-		hasQueries := i%2 == 1
-		queryCtx, stop := context.WithCancel(ctx)
-		var analysts sync.WaitGroup
-
-		// Odd runs have two analysts, and even runs none.
-		for range 2 * (i % 2) {
-			analysts.Go(func() {
-				for queryCtx.Err() == nil { // the query fails with a time or resource limit
-					_, _ = b.client.SQL(queryCtx,
-						"SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
-				}
-			})
-		}
-
-		var err error
-		if hasQueries { // a new query counts as interactive and yields less CPU, so wait until both are older
-			err = waitUntil(ctx, startTimeout, "both queries are under way", func() bool {
-				return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= 2
-			})
-		}
-
-		var posts []time.Duration
-		if err == nil {
-			posts, err = b.postSingleRows(ctx)
-		}
-
-		stop()
-		analysts.Wait()
+	for range measure.OrQuick(5, 1) {
+		p99, err := b.p99OfPosts(ctx, 0)
 		if err != nil {
 			return 0, 0, err
 		}
+		p99sAlone = append(p99sAlone, p99)
 
-		slices.Sort(posts)
-		p99 := milliseconds(posts[len(posts)*99/100])
-		if hasQueries {
-			p99sWithQueries = append(p99sWithQueries, p99)
-		} else {
-			p99sAlone = append(p99sAlone, p99)
+		p99, err = b.p99OfPosts(ctx, 2)
+		if err != nil {
+			return 0, 0, err
 		}
+		p99sWithQueries = append(p99sWithQueries, p99)
 	}
 
 	return median(p99sAlone), median(p99sWithQueries), nil
 }
 
-// ingest posts batches of rows from four clients: totalRows rows or, if that is 0, for b.duration. It returns the rows
-// per second and the server's CPU microseconds per row.
-func (b *analyticsBench) ingest(ctx context.Context, batchRows, totalRows int) (speed, cost float64, err error) {
+// p99OfPosts returns the p99 latency of small posts in milliseconds, while each analyst repeats an expensive query.
+func (b *analyticsBench) p99OfPosts(ctx context.Context, analysts int) (float64, error) {
+	queryCtx, stop := context.WithCancel(ctx)
+	var querying sync.WaitGroup
+	defer querying.Wait()
+	defer stop()
+
+	for range analysts {
+		querying.Go(func() {
+			for queryCtx.Err() == nil { // the query fails with a time or resource limit
+				_, _ = b.client.SQL(queryCtx,
+					"SELECT sum(a.loss * b.loss) FROM bench.outcomes a, bench.outcomes b WHERE a.f0 = b.f0", 0)
+			}
+		})
+	}
+
+	// The server runs SQL in child processes. A new query counts as interactive and yields less CPU, so wait until all
+	// are older.
+	if analysts > 0 {
+		err := waitUntil(ctx, startTimeout, "both queries are under way", func() bool {
+			return b.server.busyChildren(measure.OrQuick(time.Second, 0)) >= analysts
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+
+	posts, err := b.postSingleRows(ctx)
+	if err != nil {
+		return 0, err
+	}
+	slices.Sort(posts)
+	return milliseconds(posts[len(posts)*99/100]), nil
+}
+
+// ingestForDuration is ingestWhile for b.duration.
+func (b *analyticsBench) ingestForDuration(ctx context.Context, batchRows int) (speed, cost float64, err error) {
+	return b.ingestWhile(ctx, batchRows, func(began time.Time) bool { return time.Since(began) < b.duration })
+}
+
+// ingestRows is ingestWhile for totalRows rows.
+func (b *analyticsBench) ingestRows(ctx context.Context, batchRows, totalRows int) (speed, cost float64, err error) {
+	end := b.nextRow + totalRows
+	return b.ingestWhile(ctx, batchRows, func(time.Time) bool { return b.nextRow < end })
+}
+
+// ingestWhile posts batches of rows from four clients, as long as needsMore returns true. It returns the rows per
+// second and the server's CPU microseconds per row.
+func (b *analyticsBench) ingestWhile(
+	ctx context.Context, batchRows int, needsMore func(began time.Time) bool,
+) (speed, cost float64, err error) {
 	const clients = 4
 	batches := make(chan []byte, clients)
 	before, err := b.server.usage()
@@ -459,7 +511,6 @@ func (b *analyticsBench) ingest(ctx context.Context, batchRows, totalRows int) (
 	var postErr error
 	var posting sync.WaitGroup
 	began := time.Now()
-	first := b.nextRow
 
 	for range clients {
 		posting.Go(func() {
@@ -481,13 +532,7 @@ func (b *analyticsBench) ingest(ctx context.Context, batchRows, totalRows int) (
 	}
 
 	// Encode batches on this goroutine while the clients post.
-	needsMore := func() bool {
-		if totalRows == 0 {
-			return time.Since(began) < b.duration
-		}
-		return b.nextRow-first < totalRows
-	}
-	for err == nil && ctx.Err() == nil && needsMore() {
+	for err == nil && ctx.Err() == nil && needsMore(began) {
 		var body []byte
 		body, err = outcomeBatch(b.nextRow, batchRows)
 		if err == nil {

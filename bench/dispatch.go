@@ -22,7 +22,12 @@ type dispatchPart interface {
 	run(ctx context.Context, o *dispatchOptions) ([]measure.Measure, error)
 }
 
-// dispatchParts are run in this order.
+// dispatchParts are run in this order. --part selects them by name:
+//
+//	gate      pacedPart     latency at a fixed rate of units (unrelated to the gates that check samples)
+//	peak      peakPart      the highest throughput
+//	failover  failoverPart  the time to recover after the leader is killed
+//	idle      idlePart      the memory and CPU time that idle workers cost
 var dispatchParts = []dispatchPart{pacedPart{}, peakPart{}, failoverPart{}, idlePart{}}
 
 // dispatchOptions are shared by all parts.
@@ -32,9 +37,9 @@ type dispatchOptions struct {
 	dir string
 	// hone is the product's binary.
 	hone string
-	// cycles are the variants of the server to measure: product, core or secure. The command's description has them.
-	cycles []cycle
-	// nodes is the size of a cluster; 0 means three.
+	// variants of the server to measure (--cycle): product, core or secure. The command's description has them.
+	variants []cycle
+	// nodes is the size of a cluster; 0 means three. The part failover sets it to each of clusterSizes in turn.
 	nodes int
 	// unitSize is the number of samples per unit, and payload the bytes per sample.
 	unitSize, payload int
@@ -49,9 +54,9 @@ type dispatchOptions struct {
 	idle         int // the number of workers in the part idle
 	// idleFor is how long workers idle before memory is read, and how long CPU time is then measured.
 	idleFor time.Duration
-	// peers is the binary of bench/peers, and peerKinds are the queues to compare with.
-	peers     string
-	peerKinds []string
+	// competitorBinary is the binary of bench/peers, and competitors are the other job queues that it runs.
+	competitorBinary string
+	competitors      []string
 	// profile is a directory for a CPU profile of each core node, and of this process;
 	// empty for none.
 	profile string
@@ -185,23 +190,23 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 	}
 
 	o := &dispatchOptions{
-		log:          os.Stderr,
-		dir:          c.String("dir"),
-		hone:         c.String("hone"),
-		unitSize:     c.Int("unit-size"),
-		payload:      c.Int("payload"),
-		duration:     c.Duration("seconds"),
-		rate:         c.Int("rate"),
-		connections:  c.IntSlice("connections"),
-		window:       c.Int("window"),
-		repeat:       c.Int("repeat"),
-		failovers:    c.Int("times"),
-		idle:         c.Int("idle"),
-		idleFor:      c.Duration("idle-for"),
-		profile:      c.String("profile"),
-		peers:        c.String("peers"),
-		peerKinds:    c.StringSlice("peer"),
-		clusterSizes: c.IntSlice("nodes"),
+		log:              os.Stderr,
+		dir:              c.String("dir"),
+		hone:             c.String("hone"),
+		unitSize:         c.Int("unit-size"),
+		payload:          c.Int("payload"),
+		duration:         c.Duration("seconds"),
+		rate:             c.Int("rate"),
+		connections:      c.IntSlice("connections"),
+		window:           c.Int("window"),
+		repeat:           c.Int("repeat"),
+		failovers:        c.Int("times"),
+		idle:             c.Int("idle"),
+		idleFor:          c.Duration("idle-for"),
+		profile:          c.String("profile"),
+		competitorBinary: c.String("peers"),
+		competitors:      c.StringSlice("peer"),
+		clusterSizes:     c.IntSlice("nodes"),
 	}
 
 	names, err := measure.ChosenOf("cycle", c.StringSlice("cycle"), []string{
@@ -215,7 +220,7 @@ func readDispatch(c *cli.Context) (*dispatchOptions, []dispatchPart, error) {
 	}
 
 	for _, name := range names {
-		o.cycles = append(o.cycles, cycle(name))
+		o.variants = append(o.variants, cycle(name))
 	}
 
 	names, err = measure.ChosenOf("part", c.StringSlice("part"), dispatchNames())
@@ -247,7 +252,7 @@ func dispatch(c *cli.Context, o *dispatchOptions, chosen []dispatchPart) (err er
 	}
 
 	// Core nodes run from this binary, so the parts peak and gate may not need the product's.
-	cycleNeedsProduct := slices.Contains(o.cycles, product) || slices.Contains(o.cycles, secure)
+	cycleNeedsProduct := slices.Contains(o.variants, product) || slices.Contains(o.variants, secure)
 	partNeedsProduct := slices.ContainsFunc(chosen, func(p dispatchPart) bool {
 		return p != peakPart{} && p != pacedPart{}
 	})

@@ -58,64 +58,18 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		return nil, err
 	}
 
-	// Start real workers. Their logs tell when they connect and when a unit is acknowledged.
 	acks := &acknowledgements{units: make(map[string]bool), startedAt: make(map[string]time.Time)}
 	workCtx, stopWorkers := context.WithCancel(ctx)
 	defer stopWorkers()
 
-	var agents errgroup.Group
-	var servers []string
-	for _, n := range cluster.nodes {
-		servers = append(servers, n.url)
-	}
-
-	for i := range failoverWorkers {
-		name := fmt.Sprintf("w%d", i)
-		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
-			Server:     strings.Join(servers, ","),
-			Name:       name,
-			Slots:      failoverSlots,
-			Type:       "bench",
-			Dir:        filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", size, name)),
-			Generators: []gpuworker.Generator{slowGenerator{o.payload, acks}},
-			Logger:     slog.New(ackLogHandler{acks: acks}),
-		})
-		if err != nil {
-			return nil, err
-		}
-		agents.Go(func() error { return agent.Run(workCtx) })
-	}
-
-	if _, _, err := acks.await(ctx); err != nil {
+	agents, err := startFailoverWorkers(workCtx, &sized, cluster, acks)
+	if err != nil {
 		return nil, err
 	}
 
-	// Kill the leader, time the recovery, and restart the killed node, over and over.
-	var gaps, leased []time.Duration // from each kill until any unit, and until a newly leased unit, is acknowledged
-	resumed := time.Now()
-	for i := range o.failovers {
-		time.Sleep(minSteadyTime - time.Since(resumed))
-		leader, err := cluster.leader(ctx)
-		if err != nil {
-			return nil, err
-		}
-
-		killed := acks.reset()
-		leader.kill()
-		var first time.Time
-		first, resumed, err = acks.await(ctx)
-		if err != nil {
-			return nil, fmt.Errorf("after %s was killed: %w", leader.name, err)
-		}
-
-		gaps = append(gaps, first.Sub(killed))
-		leased = append(leased, resumed.Sub(killed))
-		fmt.Fprintf(o.log,
-			"%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
-			size, i+1, o.failovers, gaps[i].Round(time.Millisecond), leased[i].Round(time.Millisecond))
-		if err := cluster.restart(ctx, leader); err != nil {
-			return nil, err
-		}
+	untilAnyAck, untilNewLeaseAck, err := killLeaders(ctx, &sized, cluster, acks)
+	if err != nil {
+		return nil, err
 	}
 
 	// Check that the cluster counts every sample that was acknowledged.
@@ -133,7 +87,7 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 	name := fmt.Sprintf("failover/%d nodes/", size)
 	measures := []measure.Measure{{
 		Name:  name + "times",
-		Value: float64(len(gaps)),
+		Value: float64(len(untilAnyAck)),
 		Unit:  "leaders",
 		Note: fmt.Sprintf("kill -9 of the leader; %d workers of %d slots, units of %v; defaults as shipped",
 			failoverWorkers, failoverSlots, failoverUnit),
@@ -146,13 +100,83 @@ func (failoverPart) runOn(ctx context.Context, o *dispatchOptions, size int) (_ 
 		}.WithGoal(lost == 0, "0"),
 		{
 			Name:  name + "again",
-			Value: float64(deliveries-units) / float64(len(gaps)),
+			Value: float64(deliveries-units) / float64(len(untilAnyAck)),
 			Unit:  "units per leader",
 			Note:  "made twice, and counted once",
 		}}
 
-	return slices.Concat(measures, failoverTimes(name+"gap", gaps, "until a unit is acknowledged"),
-		failoverTimes(name+"leased", leased, "until a unit of the new leader is leased, made and acknowledged")), nil
+	return slices.Concat(measures, failoverTimes(name+"gap", untilAnyAck, "until a unit is acknowledged"),
+		failoverTimes(name+"leased", untilNewLeaseAck,
+			"until a unit of the new leader is leased, made and acknowledged")), nil
+}
+
+// startFailoverWorkers starts real workers, which report to acks through their logs.
+func startFailoverWorkers(
+	ctx context.Context, o *dispatchOptions, cluster *cluster, acks *acknowledgements,
+) (*errgroup.Group, error) {
+	var agents errgroup.Group
+	var servers []string
+	for _, n := range cluster.nodes {
+		servers = append(servers, n.url)
+	}
+
+	for i := range failoverWorkers {
+		name := fmt.Sprintf("w%d", i)
+		agent, err := gpuworker.NewAgent(gpuworker.AgentOptions{
+			Server:     strings.Join(servers, ","),
+			Name:       name,
+			Slots:      failoverSlots,
+			Type:       "bench",
+			Dir:        filepath.Join(o.dir, fmt.Sprintf("failover-%d-%s", o.nodes, name)),
+			Generators: []gpuworker.Generator{slowGenerator{o.payload, acks}},
+			Logger:     slog.New(ackLogHandler{acks: acks}),
+		})
+		if err != nil {
+			return nil, err
+		}
+		agents.Go(func() error { return agent.Run(ctx) })
+	}
+
+	return &agents, nil
+}
+
+// killLeaders kills the leader, times the recovery and restarts the killed node, o.failovers times. It returns the
+// times from each kill until any unit, and until a newly leased unit, is acknowledged.
+func killLeaders(
+	ctx context.Context, o *dispatchOptions, cluster *cluster, acks *acknowledgements,
+) (untilAnyAck, untilNewLeaseAck []time.Duration, err error) {
+	if _, _, err := acks.await(ctx); err != nil {
+		return nil, nil, err
+	}
+
+	resumedAt := time.Now()
+	for i := range o.failovers {
+		time.Sleep(minSteadyTime - time.Since(resumedAt))
+		leader, err := cluster.leader(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+
+		killed := acks.reset()
+		leader.kill()
+		var firstAckAt time.Time
+		firstAckAt, resumedAt, err = acks.await(ctx)
+		if err != nil {
+			return nil, nil, fmt.Errorf("after %s was killed: %w", leader.name, err)
+		}
+
+		untilAnyAck = append(untilAnyAck, firstAckAt.Sub(killed))
+		untilNewLeaseAck = append(untilNewLeaseAck, resumedAt.Sub(killed))
+		fmt.Fprintf(o.log,
+			"%d nodes, failover %d of %d: a unit is acknowledged after %v, a newly leased one after %v\n",
+			o.nodes, i+1, o.failovers,
+			untilAnyAck[i].Round(time.Millisecond), untilNewLeaseAck[i].Round(time.Millisecond))
+		if err := cluster.restart(ctx, leader); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	return untilAnyAck, untilNewLeaseAck, nil
 }
 
 // failoverTimes summarises the times from the kills until an event.
@@ -183,13 +207,13 @@ func (c *cluster) restart(ctx context.Context, n *node) error {
 		return err
 	}
 
-	leader, err := c.client.Cluster(ctx)
+	status, err := c.client.Cluster(ctx)
 	if err != nil {
 		return err
 	}
 	return waitUntil(ctx, startTimeout, n.name+" has applied the log", func() bool {
 		info, err := c.node(ctx, n)
-		return err == nil && info.Sequence >= leader.Sequence
+		return err == nil && info.Sequence >= status.Sequence
 	})
 }
 
@@ -200,10 +224,13 @@ type acknowledgements struct {
 	units      map[string]bool
 	// startedAt is when the generation of each unacknowledged unit began.
 	startedAt map[string]time.Time
-	// These are the times of three events since reset: connected is when the first worker connected, first is the first
-	// acknowledgement after that, and leased is the first acknowledgement of a unit whose generation began after that.
-	// Such a unit is from the new leader, because workers finish the lost leader's units long before the election.
-	connected, first, leased time.Time
+
+	// Each of these times is zero from reset until its event.
+	reconnectedAt time.Time // the first worker connected
+	firstAckAt    time.Time // the first acknowledgement after reconnectedAt
+	// firstNewLeaseAckAt is the first acknowledgement of a unit whose generation began after reconnectedAt. Such a unit
+	// is from the new leader, because workers finish the lost leader's units long before the election.
+	firstNewLeaseAckAt time.Time
 }
 
 // ackLogHandler is a slog.Handler that turns a worker's log into acknowledgements. unit is the logger's attribute of
@@ -231,16 +258,16 @@ func (l ackLogHandler) Handle(_ context.Context, r slog.Record) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 
-	switch r.Message {
+	switch r.Message { // as logged by gpuworker.Agent
 	case "connected":
-		a.connected = cmp.Or(a.connected, r.Time)
+		a.reconnectedAt = cmp.Or(a.reconnectedAt, r.Time)
 	case "committed":
 		a.deliveries++
 		a.units[l.unit] = true
-		if !a.connected.IsZero() {
-			a.first = cmp.Or(a.first, r.Time)
-			if a.startedAt[l.unit].After(a.connected) {
-				a.leased = cmp.Or(a.leased, r.Time)
+		if !a.reconnectedAt.IsZero() {
+			a.firstAckAt = cmp.Or(a.firstAckAt, r.Time)
+			if a.startedAt[l.unit].After(a.reconnectedAt) {
+				a.firstNewLeaseAckAt = cmp.Or(a.firstNewLeaseAckAt, r.Time)
 			}
 		}
 		delete(a.startedAt, l.unit)
@@ -261,9 +288,9 @@ func (a *acknowledgements) count() (deliveries, units int) {
 func (a *acknowledgements) reset() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.connected = time.Time{}
-	a.first = time.Time{}
-	a.leased = time.Time{}
+	a.reconnectedAt = time.Time{}
+	a.firstAckAt = time.Time{}
+	a.firstNewLeaseAckAt = time.Time{}
 	return time.Now()
 }
 
@@ -272,8 +299,8 @@ func (a *acknowledgements) await(ctx context.Context) (first, leased time.Time, 
 	err = waitUntil(ctx, startTimeout, "units are leased and acknowledged", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		first = a.first
-		leased = a.leased
+		first = a.firstAckAt
+		leased = a.firstNewLeaseAckAt
 		return !leased.IsZero()
 	})
 	return first, leased, err

@@ -15,7 +15,7 @@ type idlePart struct{}
 func (idlePart) name() string { return "idle" }
 
 func (idlePart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
-	for _, mode := range o.cycles {
+	for _, mode := range o.variants {
 		found, err := o.measureIdle(ctx, mode)
 		measures = append(measures, found...)
 		if err != nil {

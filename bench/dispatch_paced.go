@@ -19,7 +19,7 @@ func (pacedPart) name() string { return "gate" }
 const pacedWorkers = 16
 
 func (p pacedPart) run(ctx context.Context, o *dispatchOptions) (measures []measure.Measure, err error) {
-	for _, mode := range o.cycles {
+	for _, mode := range o.variants {
 		found, err := p.cycle(ctx, o, mode)
 		measures = append(measures, found...)
 		if err != nil {

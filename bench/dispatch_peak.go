@@ -42,7 +42,7 @@ func (p peakPart) run(ctx context.Context, o *dispatchOptions) (measures []measu
 		}
 	}()
 
-	for _, mode := range o.cycles {
+	for _, mode := range o.variants {
 		c, err := o.startHone(ctx, mode)
 		if err != nil {
 			return nil, err

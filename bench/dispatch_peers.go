@@ -22,15 +22,15 @@ type peer struct {
 
 // peerContenders returns the requested peers, or all that are installed.
 func (o *dispatchOptions) peerContenders(ctx context.Context) ([]contender, error) {
-	if o.peers == "" {
+	if o.competitorBinary == "" {
 		return nil, nil
 	}
 
-	out, err := exec.CommandContext(ctx, o.peers, "--peer", "list").Output()
+	out, err := exec.CommandContext(ctx, o.competitorBinary, "--peer", "list").Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", o.peers, err)
+		return nil, fmt.Errorf("%s: %w", o.competitorBinary, err)
 	}
-	kinds, err := measure.ChosenOf("peer", o.peerKinds, strings.Fields(string(out)))
+	kinds, err := measure.ChosenOf("peer", o.competitors, strings.Fields(string(out)))
 	if err != nil {
 		return nil, err
 	}
@@ -48,20 +48,20 @@ func (p *peer) close() error { return nil }
 
 func (p *peer) runOnce(ctx context.Context, connections int) (r runResult, err error) {
 	window := max(connections, p.o.window)
-	command := exec.CommandContext(ctx, p.o.peers, "--peer", p.kind, "--connections",
+	command := exec.CommandContext(ctx, p.o.competitorBinary, "--peer", p.kind, "--connections",
 		strconv.Itoa(connections), "--window", strconv.Itoa(window),
 		"--payload", strconv.Itoa(p.o.payload), "--seconds", p.o.duration.String(), "--dir", p.o.dir)
 	var stderr bytes.Buffer
 	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
-		return r, fmt.Errorf("%s: %w\n%s", p.o.peers, err, stderr.String())
+		return r, fmt.Errorf("%s: %w\n%s", p.o.competitorBinary, err, stderr.String())
 	}
 
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
 		var m measure.Measure
 		if err := decoder.Decode(&m); err != nil {
-			return r, fmt.Errorf("%s: %w", p.o.peers, err)
+			return r, fmt.Errorf("%s: %w", p.o.competitorBinary, err)
 		}
 		r.measures = append(r.measures, m)
 	}

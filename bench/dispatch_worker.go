@@ -26,6 +26,13 @@ import (
 // of samples), and the worker delivers the unit. In a closed loop it answers each lease with a delivery immediately.
 // Otherwise it sends the delivery with its next request, as an agent does. A real agent spools to disk and runs
 // generators, and with a thousand agents on one machine that work would dominate the measurement.
+//
+// Messages collect in the buffer of tcp, and reach the network only when that is flushed:
+//
+//	event                      what is sent
+//	before each read           the buffer, then the pending credits (sendCreditsAndFlush)
+//	requestUnits               the buffer, the pending credits, then the pending deliveries
+//	a staged upload has ended  the buffer, which in a closed loop has its delivery
 type worker struct {
 	name string
 	load *loadGenerator
@@ -34,6 +41,7 @@ type worker struct {
 	// maxInline is the maximum size of a bundle that is sent inline with its delivery.
 	maxInline int
 
+	// mu guards the fields below, and serialises writes to conn.
 	mu sync.Mutex
 	// A credit tells the server that the worker can take one more unit. creditTimes holds the send times of the credits
 	// that no lease has answered yet, oldest first.
@@ -136,10 +144,11 @@ func (w *worker) connect(ctx context.Context, server string, slots int) error {
 	}
 
 	w.maxInline = f.Welcome.MaxInline
-	w.tcp.beforeRead = w.flush // from now on, also send the pending credits
+	w.tcp.beforeRead = w.sendCreditsAndFlush
 	return nil
 }
 
+// send writes a frame to the buffer. After the handshake, the caller holds the lock.
 func (w *worker) send(f wire.Frame) error {
 	return w.conn.WriteMessage(websocket.BinaryMessage, wire.Encode(f))
 }
@@ -177,8 +186,8 @@ func (w *worker) requestUnits(units int) {
 	_ = w.tcp.flush()
 }
 
-// flush writes the buffered data. The reader reports connection errors.
-func (w *worker) flush() {
+// sendCreditsAndFlush runs before each read. The reader reports connection errors.
+func (w *worker) sendCreditsAndFlush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sendCredits()
@@ -249,26 +258,29 @@ func (w *worker) handleLeases(ctx context.Context, leases []wire.Lease) {
 		samples, bundle := w.load.generate(unit)
 		if len(bundle) <= w.maxInline {
 			if len(batch.samples)+len(samples) > loop.MaxUnit {
-				batch.send()
+				batch.sendOrQueue()
 			}
 			batch.add(l.Unit, samples, bundle)
 			continue
 		}
 
-		w.load.running.Go(func() {
-			if err := w.load.stage(ctx, w.name, unit, bundle); err != nil {
-				if ctx.Err() == nil {
-					w.load.fail(err)
-				}
-				return
-			}
-			single := w.delivery()
-			single.add(l.Unit, samples, nil)
-			single.send()
-			_ = w.tcp.flush()
-		})
+		w.load.running.Go(func() { w.stageAndDeliver(ctx, l.Unit, unit, samples, bundle) })
 	}
-	batch.send()
+	batch.sendOrQueue()
+}
+
+// stageAndDeliver uploads a unit's bundle, and then delivers the unit alone.
+func (w *worker) stageAndDeliver(ctx context.Context, id string, unit loop.Unit, samples []loop.Staged, bundle []byte) {
+	if err := w.load.stage(ctx, w.name, unit, bundle); err != nil {
+		if ctx.Err() == nil {
+			w.load.fail(err)
+		}
+		return
+	}
+	single := w.delivery()
+	single.add(id, samples, nil)
+	single.sendOrQueue()
+	_ = w.tcp.flush()
 }
 
 // deliveryBatch is a batch of units in one delivery.
@@ -286,8 +298,8 @@ func (batch *deliveryBatch) add(unitID string, samples []loop.Staged, bundle []b
 	batch.samples = append(batch.samples, samples...)
 }
 
-// send delivers the added units.
-func (batch *deliveryBatch) send() {
+// sendOrQueue empties the batch. In a closed loop it sends the delivery; otherwise that waits for requestUnits.
+func (batch *deliveryBatch) sendOrQueue() {
 	if len(batch.units) == 0 {
 		return
 	}
@@ -337,7 +349,7 @@ func (w *worker) handleResponses(responses []wire.UnitStatus, count *uint64) {
 		delete(w.deliveredAt, responses[i].Unit)
 		w.load.loadStats.recordResponse(count, now, now.Sub(deliveredAt))
 		if w.load.closedLoop {
-			w.pendingCredits++
+			w.pendingCredits++ // sent before the next read
 		}
 	}
 }

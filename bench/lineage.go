@@ -232,7 +232,8 @@ func (c *sampleCommitter) run(ctx context.Context) error {
 		return err
 	}
 
-	// Reserve the indices of every component, and then commit rows for those of the training components.
+	// Propose what the coordinator would: reserve the indices of every component, commit rows for those of the training
+	// components, and publish them as a dataset version.
 	var reserve state.Commit
 	for i := range round.Decided.Round.Components {
 		component := &round.Decided.Round.Components[i]
@@ -273,6 +274,7 @@ func (c *sampleCommitter) commit(
 	ctx context.Context, space *loop.Space, sampler *loop.Sampler, component int, first, n uint64,
 ) error {
 	const unitSize = 512
+	const fakeWorkers = 100
 	const sampleBytes = 16 << 10 // only claimed: the pack has no such bytes
 	rows := make([]loop.SampleRow, n)
 	for i := range rows {
@@ -290,7 +292,7 @@ func (c *sampleCommitter) commit(
 			Weight:    1,
 			Digest:    tracedDigest(component, name.Index),
 			Address:   loop.Address{Key: placeholderPack, Offset: int64(i%unitSize) * sampleBytes, Length: sampleBytes},
-			Worker:    fmt.Sprint("gpu-", i/unitSize%100),
+			Worker:    fmt.Sprint("gpu-", i/unitSize%fakeWorkers),
 			Generator: "none@1",
 			Millis:    250,
 		}
@@ -355,6 +357,43 @@ func (c *sampleCommitter) publish(ctx context.Context) error {
 	return err
 }
 
+// queryTimer times lineage queries, and collects the measures.
+type queryTimer struct {
+	samples  uint64
+	measures []measure.Measure
+}
+
+// noGoal is the goal of a query whose latency is only reported.
+const noGoal = 0
+
+// add adds the median latency of a query over different samples. goal is in milliseconds.
+func (t *queryTimer) add(name string, times int, goal float64, query func(loop.Digest) error) error {
+	var latencies []float64
+	for i := range times {
+		// Spread the indices over a quarter of the samples, so that the base component, the largest, has them all.
+		digest := tracedDigest(0, uint64(i)*t.samples/uint64(4*times))
+		began := time.Now()
+		if err := query(digest); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		latencies = append(latencies, milliseconds(time.Since(began)))
+	}
+
+	slices.Sort(latencies)
+	m := measure.Measure{
+		Name:  "lineage/" + name,
+		Value: latencies[len(latencies)/2],
+		Unit:  "ms",
+		Note:  fmt.Sprintf("the median of %d; %.0f to %.0f", times, latencies[0], latencies[len(latencies)-1]),
+	}
+	if goal != noGoal {
+		m = m.WithGoal(m.Value < goal, "below %.0f", goal)
+	}
+
+	t.measures = append(t.measures, m)
+	return nil
+}
+
 // traceSamples times lineage queries through the API, the command line and SQL.
 func traceSamples(
 	ctx context.Context, binary string, client *api.Client, server *os.Process, samples uint64,
@@ -376,34 +415,7 @@ func traceSamples(
 		return nil, err
 	}
 
-	// timeQuery adds the median latency of a query over different samples. A goal of 0 means none.
-	timeQuery := func(name string, times int, goal float64, query func(loop.Digest) error) error {
-		var latencies []float64
-		for i := range times {
-			// Spread the indices over a quarter of the samples, so that the base component, the largest, has them all.
-			digest := tracedDigest(0, uint64(i)*samples/uint64(4*times))
-			began := time.Now()
-			if err := query(digest); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			latencies = append(latencies, milliseconds(time.Since(began)))
-		}
-
-		slices.Sort(latencies)
-		m := measure.Measure{
-			Name:  "lineage/" + name,
-			Value: latencies[len(latencies)/2],
-			Unit:  "ms",
-			Note:  fmt.Sprintf("the median of %d; %.0f to %.0f", times, latencies[0], latencies[len(latencies)-1]),
-		}
-		if goal > 0 {
-			m = m.WithGoal(m.Value < goal, "below %.0f", goal)
-		}
-
-		all = append(all, m)
-		return nil
-	}
-
+	timer := queryTimer{samples: samples, measures: all}
 	command := func(args ...string) error {
 		if out, err := exec.CommandContext(ctx, binary, args...).CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, out)
@@ -428,30 +440,32 @@ func traceSamples(
 		return nil, err
 	}
 
-	err = timeQuery("why", queryCount, 100, func(d loop.Digest) error {
+	err = timer.add("why", queryCount, 100, func(d loop.Digest) error {
 		_, err := client.Why(ctx, d)
 		return err
 	})
 	after, usageErr := usageOf(server)
 	if err = errors.Join(err, usageErr); err != nil {
-		return all, err
+		return timer.measures, err
 	}
 
-	all = append(all, measure.Measure{
+	timer.measures = append(timer.measures, measure.Measure{
 		Name:  "lineage/why/cpu",
 		Value: 1000 * (after.cpu - before.cpu).Seconds() / float64(queryCount),
 		Unit:  "ms",
 		Note:  "server CPU time per query: the latency on an idle machine",
 	})
-	return all, errors.Join(
-		timeQuery("command", measure.OrQuick(20, 1), 0, func(d loop.Digest) error {
+	err = errors.Join(
+		timer.add("command", measure.OrQuick(20, 1), noGoal, func(d loop.Digest) error {
 			return command("sample", "why", d.String(), "--server", client.Servers.Turn()[0])
 		}),
 		// hone version makes no request, so it shows how much of the figure above is the start of the process.
-		timeQuery("command/version", measure.OrQuick(20, 1), 0, func(loop.Digest) error { return command("version") }),
-		timeQuery("sql/literal", measure.OrQuick(5, 1), 0, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
+		timer.add("command/version", measure.OrQuick(20, 1), noGoal,
+			func(loop.Digest) error { return command("version") }),
+		timer.add("sql/literal", measure.OrQuick(5, 1), noGoal, sql("SELECT count(*) FROM %s.lineage_of('%s')")),
 		// Here the digest is not a literal. The last condition only uses up the format's second argument.
-		timeQuery("sql/subselect", measure.OrQuick(5, 1), 0,
+		timer.add("sql/subselect", measure.OrQuick(5, 1), noGoal,
 			sql("SELECT count(*) FROM %[1]s.lineage_of((SELECT any_value(digest) FROM %[1]s.samples WHERE component = 0 AND \"index\" = 7 AND '%[2]s' <> ''))")),
 	)
+	return timer.measures, err
 }

@@ -21,6 +21,12 @@ import (
 	"hone/bench/measure"
 )
 
+// loader is the script that reads. It is called in three ways:
+//
+//	loader.py DATASET FOLDER TURNS WORKERS            reads from the server, and the tars in FOLDER
+//	loader.py bucket|bucket-batches FOLDER URL SEED   reads from a bucket, once
+//	loader.py generate                                serves the generator of the bucket's samples
+//
 //go:embed loader.py
 var loader []byte
 
@@ -116,9 +122,15 @@ delays each download by 30 ms. One process reads the bytes: by iterating (bucket
 type loaderBench struct {
 	dir, python, hone string
 	bucket            bool
+
+	// read sets these.
+	server     *node
+	script     string // the path of loader.py
+	shards     string // the folder of the exported tars
+	pythonPath string // PYTHONPATH=...
 }
 
-// loaderRun is one output line of loader.py.
+// loaderRun is one output line of loader.py, such as ["samples", 1200, 900].
 type loaderRun struct {
 	name                   string
 	honeRate, baselineRate float64 // samples a second
@@ -129,8 +141,8 @@ func (t *loaderRun) UnmarshalJSON(line []byte) error {
 }
 
 // read starts a server, has a worker generate a dataset, exports it as tar files (shards), and runs loader.py on both
-// forms. runs is the number of alternating runs, and workers that of a DataLoader's processes.
-func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ []loaderRun, err error) {
+// forms. In each turn both loaders read once. workers is the number of a DataLoader's processes.
+func (l *loaderBench) read(ctx context.Context, samples, turns, workers int) (_ []loaderRun, err error) {
 	address, _, err := freePorts()
 	if err != nil {
 		return nil, err
@@ -141,22 +153,22 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	}
 	defer log.Close()
 
-	server := &node{
+	l.server = &node{
 		name:    "the server",
 		url:     "http://" + address,
 		log:     log,
 		command: []string{l.hone, "serve", "--data", filepath.Join(l.dir, "data"), "--listen", address},
 	}
-	script := filepath.Join(l.dir, "loader.py")
-	if err := os.WriteFile(script, loader, 0o600); err != nil {
+	l.script = filepath.Join(l.dir, "loader.py")
+	if err := os.WriteFile(l.script, loader, 0o600); err != nil {
 		return nil, err
 	}
 
 	// With --bucket, the lake is in S3, and loader.py also generates the samples, which are large.
 	var bucketURL string
 	generator := "shapes"
-	shards := filepath.Join(l.dir, "s3", "hone", "shards")
-	work := []string{"work", "--server", server.url, "--data", filepath.Join(l.dir, "shelf")}
+	l.shards = filepath.Join(l.dir, "s3", "hone", "shards")
+	work := []string{"work", "--server", l.server.url, "--data", filepath.Join(l.dir, "shelf")}
 	if l.bucket {
 		var stop func()
 		bucketURL, stop, err = startBucket(ctx, filepath.Join(l.dir, "s3"), log)
@@ -164,13 +176,13 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 			return nil, err
 		}
 		defer stop()
-		server.command = append(server.command, "--lake", "s3://hone/lake", "--no-direct-uploads")
+		l.server.command = append(l.server.command, "--lake", "s3://hone/lake", "--no-direct-uploads")
 		generator = "noise"
-		work = append(work, "--generator-cmd", fmt.Sprintf("noise=%s %s generate", l.python, script))
+		work = append(work, "--generator-cmd", fmt.Sprintf("noise=%s %s generate", l.python, l.script))
 	}
 
-	defer (&cluster{nodes: []*node{server}}).stop()
-	if err := server.start(ctx); err != nil {
+	defer (&cluster{nodes: []*node{l.server}}).stop()
+	if err := l.server.start(ctx); err != nil {
 		return nil, err
 	}
 
@@ -178,59 +190,70 @@ func (l *loaderBench) read(ctx context.Context, samples, runs, workers int) (_ [
 	if err != nil {
 		return nil, err
 	}
-	pythonPath := "PYTHONPATH=" + source
-	// run runs a client of the server, and returns its standard output.
-	run := func(program string, args ...string) ([]byte, error) {
-		c := exec.CommandContext(ctx, program, args...)
-		c.Env = append(os.Environ(), "HONE_SERVER="+server.url, pythonPath)
-		var stderr bytes.Buffer
-		c.Stderr = &stderr
-		out, err := c.Output()
-		if err != nil {
-			err = fmt.Errorf("%s %s: %w\n%s", filepath.Base(program), args[0], err, stderr.Bytes())
-		}
-		return out, err
+	l.pythonPath = "PYTHONPATH=" + source
+	if err := l.generateAndExport(ctx, log, work, generator, samples); err != nil {
+		return nil, err
 	}
 
-	// Generate the dataset, and export it to shards.
-	if _, err := run(l.hone, "space", "put", "examples/shapes/space.yaml"); err != nil {
-		return nil, err
+	var out []byte
+	if l.bucket {
+		out, err = l.readFromBucket(ctx, bucketURL, turns)
+	} else {
+		out, err = l.runClient(ctx, l.python, l.script, "made@1", l.shards, strconv.Itoa(turns), strconv.Itoa(workers))
 	}
-	worker := exec.CommandContext(ctx, l.hone, work...)
-	worker.Env = append(os.Environ(), pythonPath)
-	worker.Stdout = log
-	worker.Stderr = log
-	if err := worker.Start(); err != nil {
-		return nil, err
-	}
-	_, err = run(l.hone, "make", "--space", "shapes", "--generator", generator,
-		"--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", shards)
-	_ = worker.Process.Signal(os.Interrupt) // free the CPUs for the readers
-	_ = worker.Wait()
 	if err != nil {
 		return nil, err
 	}
+	return parseLoaderRuns(out)
+}
 
-	// Read it. A run on the bucket needs a cold server, so each is a separate call of loader.py.
-	var out []byte
-	if l.bucket {
-		for turn, name := range slices.Repeat([]string{"bucket", "bucket-batches"}, runs) {
-			if err := restartCold(ctx, server, filepath.Join(l.dir, "data")); err != nil {
-				return nil, err
-			}
-			line, err := run(l.python, script, name, shards, bucketURL+"/shards", strconv.Itoa(turn))
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, line...)
+// runClient runs a client of the server, and returns its standard output.
+func (l *loaderBench) runClient(ctx context.Context, program string, args ...string) ([]byte, error) {
+	c := exec.CommandContext(ctx, program, args...)
+	c.Env = append(os.Environ(), "HONE_SERVER="+l.server.url, l.pythonPath)
+	var stderr bytes.Buffer
+	c.Stderr = &stderr
+	out, err := c.Output()
+	if err != nil {
+		err = fmt.Errorf("%s %s: %w\n%s", filepath.Base(program), args[0], err, stderr.Bytes())
+	}
+	return out, err
+}
+
+// generateAndExport has a worker generate the dataset made@1, and exports it to l.shards.
+func (l *loaderBench) generateAndExport(
+	ctx context.Context, log *os.File, workerArgs []string, generator string, samples int,
+) error {
+	if _, err := l.runClient(ctx, l.hone, "space", "put", "examples/shapes/space.yaml"); err != nil {
+		return err
+	}
+	worker := exec.CommandContext(ctx, l.hone, workerArgs...)
+	worker.Env = append(os.Environ(), l.pythonPath)
+	worker.Stdout = log
+	worker.Stderr = log
+	if err := worker.Start(); err != nil {
+		return err
+	}
+	_, err := l.runClient(ctx, l.hone, "make", "--space", "shapes", "--generator", generator,
+		"--name", "made", "-n", strconv.Itoa(samples), "--yes", "--to", l.shards)
+	_ = worker.Process.Signal(os.Interrupt) // free the CPUs for the readers
+	_ = worker.Wait()
+	return err
+}
+
+// readFromBucket returns the output of loader.py. Each case of each turn needs a cold server, so it is a separate call.
+func (l *loaderBench) readFromBucket(ctx context.Context, bucketURL string, turns int) (out []byte, err error) {
+	for seed, name := range slices.Repeat([]string{"bucket", "bucket-batches"}, turns) {
+		if err := restartCold(ctx, l.server, filepath.Join(l.dir, "data")); err != nil {
+			return nil, err
 		}
-	} else {
-		out, err = run(l.python, script, "made@1", shards, strconv.Itoa(runs), strconv.Itoa(workers))
+		line, err := l.runClient(ctx, l.python, l.script, name, l.shards, bucketURL+"/shards", strconv.Itoa(seed))
 		if err != nil {
 			return nil, err
 		}
+		out = append(out, line...)
 	}
-	return parseLoaderRuns(out)
+	return out, nil
 }
 
 func parseLoaderRuns(out []byte) ([]loaderRun, error) {

@@ -145,7 +145,7 @@ type curvePoint struct {
 func (c realCurves) points(arms []string, counts []int) (points []curvePoint) {
 	for _, arm := range arms {
 		for _, labels := range counts {
-			if values := c.values(arm, "", labels); len(values) > 0 {
+			if values := c.accuracies(arm, labels); len(values) > 0 {
 				mean, lower, upper := measure.Interval(values)
 				points = append(points, curvePoint{labels: labels, mean: mean, lower: lower, upper: upper})
 			}

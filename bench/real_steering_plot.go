@@ -54,7 +54,7 @@ func (c realCurves) bars(b *strings.Builder, task realTask) {
 	labels := task.labels["uniform"][0]
 	writeText(b, 0, barTop-50, "panel", task.title)
 	writeText(b, 0, barTop-32, "soft", task.conditions)
-	uniform := c.values("uniform", "", labels)
+	uniform := c.accuracies("uniform", labels)
 	if len(uniform) == 0 {
 		return
 	}
@@ -64,7 +64,7 @@ func (c realCurves) bars(b *strings.Builder, task realTask) {
 	low := 0.0
 	high := 1.0
 	for _, arm := range barArms {
-		if gains := c.values(arm, "uniform", labels); len(gains) > 0 {
+		if gains := c.gains(arm, "uniform", labels); len(gains) > 0 {
 			_, lower, upper := measure.Interval(gains)
 			low = min(low, lower)
 			high = max(high, upper)
@@ -75,7 +75,7 @@ func (c realCurves) bars(b *strings.Builder, task realTask) {
 
 	for row, arm := range barArms {
 		y := barTop + barRow*(float64(row)+0.5)
-		gains := c.values(arm, "uniform", labels)
+		gains := c.gains(arm, "uniform", labels)
 		if len(gains) == 0 {
 			writeText(b, x(0)+6, y+4, "soft", "not run")
 			continue

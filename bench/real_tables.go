@@ -43,10 +43,10 @@ func seedsSentence(results []realResult) string {
 	return "Means of " + seeds + " seeds, with 95 % confidence intervals."
 }
 
-// counts are the numbers of labels at which an arm was measured, ascending.
-func (c realCurves) counts(arm string) (counts []int) {
+// labelCounts are the numbers of labels at which an arm was measured, ascending.
+func (c realCurves) labelCounts(arm string) (counts []int) {
 	for _, r := range c {
-		if r.Arm == arm && len(c.values(arm, "", r.Labels)) > 0 {
+		if r.Arm == arm && len(c.accuracies(arm, r.Labels)) > 0 {
 			counts = append(counts, r.Labels)
 		}
 	}
@@ -54,80 +54,94 @@ func (c realCurves) counts(arm string) (counts []int) {
 	return slices.Compact(counts)
 }
 
-// values returns an arm's accuracy for each seed. If reference names an arm, its accuracy with the same seed is
-// subtracted. A single seed has no confidence interval, and counts as not measured.
-func (c realCurves) values(arm, reference string, labels int) (values []float64) {
+// accuracies returns an arm's accuracy for each seed, or nil if it counts as not measured.
+func (c realCurves) accuracies(arm string, labels int) (values []float64) {
+	for _, r := range c {
+		if r.Arm == arm && r.Labels == labels {
+			values = append(values, r.Accuracy)
+		}
+	}
+	return ifSeveralSeeds(values)
+}
+
+// gains is pairedGains for two arms with the same number of labels.
+func (c realCurves) gains(arm, reference string, labels int) []float64 {
+	return c.pairedGains(arm, labels, reference, labels)
+}
+
+// pairedGains returns, for each seed that both have, an arm's accuracy minus that of a reference arm.
+func (c realCurves) pairedGains(arm string, labels int, reference string, referenceLabels int) (values []float64) {
 	for _, r := range c {
 		if r.Arm != arm || r.Labels != labels {
 			continue
 		}
-		if reference == "" {
-			values = append(values, r.Accuracy)
-			continue
-		}
-
 		paired := slices.IndexFunc(c, func(other realResult) bool {
-			return other.Arm == reference && other.Labels == labels && other.Seed == r.Seed
+			return other.Arm == reference && other.Labels == referenceLabels && other.Seed == r.Seed
 		})
 		if paired >= 0 {
 			values = append(values, r.Accuracy-c[paired].Accuracy)
 		}
 	}
+	return ifSeveralSeeds(values)
+}
 
+// ifSeveralSeeds returns nil for a single seed, which has no confidence interval and counts as not measured.
+func ifSeveralSeeds(values []float64) []float64 {
 	if len(values) < 2 {
 		return nil
 	}
 	return values
 }
 
-// cell formats the mean of values, with the half-width of its 95 % confidence interval.
-func (c realCurves) cell(arm, reference string, labels int) string {
-	values := c.values(arm, reference, labels)
+func accuracyCell(accuracies []float64) string { return intervalCell("%.1f ± %.1f", accuracies) }
+func gainCell(gains []float64) string          { return intervalCell("%+.1f ± %.1f", gains) }
+
+// intervalCell formats the mean of values, with the half-width of its 95 % confidence interval.
+func intervalCell(format string, values []float64) string {
 	if len(values) == 0 {
 		return ""
 	}
 	mean, _, upper := measure.Interval(values)
-	if reference == "" {
-		return fmt.Sprintf("%.1f ± %.1f", mean, upper-mean)
-	}
-	return fmt.Sprintf("%+.1f ± %.1f", mean, upper-mean)
+	return fmt.Sprintf(format, mean, upper-mean)
 }
 
 // labelsFor is how many labels the baseline needs for an accuracy. It interpolates the baseline's means linearly in
-// the logarithm of the labels, and never extrapolates: outside the measured range it returns "≤ N" or "> N".
-func (c realCurves) labelsFor(baseline string, accuracy float64) string {
+// the logarithm of the labels, and never extrapolates. With 80 % at 100 labels and 90 % at 400, it returns "≤ 100" for
+// 75 %, "200" for 85 %, and "> 400" for 95 %. Only the last is out of reach.
+func (c realCurves) labelsFor(baseline string, accuracy float64) (text string, isOutOfReach bool) {
 	var previousMean, previousLabels float64
-	for _, labels := range slices.DeleteFunc(c.counts(baseline), func(n int) bool { return n == 0 }) {
-		mean := stat.Mean(c.values(baseline, "", labels), nil)
+	for i, labels := range slices.DeleteFunc(c.labelCounts(baseline), func(n int) bool { return n == 0 }) {
+		mean := stat.Mean(c.accuracies(baseline, labels), nil)
 		switch {
-		case mean >= accuracy && previousLabels == 0:
-			return fmt.Sprintf("≤ %d", labels)
+		case mean >= accuracy && i == 0:
+			return fmt.Sprintf("≤ %d", labels), false
 		case mean >= accuracy:
 			fraction := (accuracy - previousMean) / (mean - previousMean)
-			return fmt.Sprintf("%.0f", previousLabels*math.Pow(float64(labels)/previousLabels, fraction))
+			return fmt.Sprintf("%.0f", previousLabels*math.Pow(float64(labels)/previousLabels, fraction)), false
 		}
 		previousMean = mean
 		previousLabels = float64(labels)
 	}
-	return fmt.Sprintf("> %.0f", previousLabels)
+	return fmt.Sprintf("> %.0f", previousLabels), true
 }
 
 // equivalentLabels is how many labels the baseline needs to match Hone's mean accuracy, and both ends of its confidence
 // interval.
 func (c realCurves) equivalentLabels(baseline string, labels int) string {
-	gains := c.values("hone", baseline, labels)
+	gains := c.gains("hone", baseline, labels)
 	if labels == 0 || len(gains) == 0 {
 		return ""
 	}
 
-	accuracy := stat.Mean(c.values(baseline, "", labels), nil)
+	accuracy := stat.Mean(c.accuracies(baseline, labels), nil)
 	gain, lower, upper := measure.Interval(gains)
-	fewest := c.labelsFor(baseline, accuracy+lower)
-	if strings.HasPrefix(fewest, ">") { // the whole interval is beyond the measured range
+	fewest, isOutOfReach := c.labelsFor(baseline, accuracy+lower)
+	if isOutOfReach { // so is the rest of the interval
 		return fewest
 	}
-	most := c.labelsFor(baseline, accuracy+upper)
-	return fmt.Sprintf("%s (%s to %s)", c.labelsFor(baseline, accuracy+gain), fewest, most)
+	expected, _ := c.labelsFor(baseline, accuracy+gain)
+	most, _ := c.labelsFor(baseline, accuracy+upper)
+	return fmt.Sprintf("%s (%s to %s)", expected, fewest, most)
 }
 
 // labellingTitle names the way in which a baseline chooses its labels.
@@ -170,17 +184,18 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 			rows = append(rows, row)
 		}
 	}
-	// compare adds a row of an arm's gains over a reference arm or, without one, of its accuracies.
+	// compare adds a row of an arm's gains over a reference arm.
 	compare := func(title, arm, reference string) {
-		add(title, func(labels int) string { return c.cell(arm, reference, labels) })
+		add(title, func(labels int) string { return gainCell(c.gains(arm, reference, labels)) })
 	}
 
-	add("real labels", strconv.Itoa)
+	add("real labels", strconv.Itoa) // the header
 	for _, arm := range realArms {
 		switch arm.name {
 		case "uniform":
-			compare("uniform samples, random labels, %", arm.name, "")
-		case "eye-noise", "eye-like":
+			add("uniform samples, random labels, %",
+				func(n int) string { return accuracyCell(c.accuracies(arm.name, n)) })
+		case "eye-noise", "eye-like": // they differ from eye-rounds only in the tilt
 			compare(arm.title+", over untilted rounds", arm.name, "eye-rounds")
 		case "weights": // has its own table
 		default:
@@ -202,20 +217,13 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 
 // weightRows compares the arm weights, which trains on none of its labels, with Hone's arm without labels.
 func (c realCurves) weightRows(task realTask) (rows [][]string) {
-	for _, labels := range c.counts("weights") {
-		// values pairs results with equal numbers of labels, so give both arms the same number.
-		var pairs realCurves
-		for _, r := range c {
-			isWeighted := r.Arm == "weights" && r.Labels == labels
-			isUnweighted := r.Arm == "hone" && r.Labels == 0
-			if isWeighted || isUnweighted {
-				r.Labels = 0
-				pairs = append(pairs, r)
-			}
-		}
-
-		gain := pairs.cell("weights", "hone", 0)
-		rows = append(rows, []string{task.title, strconv.Itoa(labels), pairs.cell("hone", "", 0), gain})
+	for _, labels := range c.labelCounts("weights") {
+		rows = append(rows, []string{
+			task.title,
+			strconv.Itoa(labels),
+			accuracyCell(c.accuracies("hone", 0)),
+			gainCell(c.pairedGains("weights", labels, "hone", 0)),
+		})
 	}
 
 	return rows

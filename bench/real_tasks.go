@@ -14,7 +14,15 @@ type realArm struct {
 	tilted bool
 }
 
-// realArms are in the order of the tables' rows, and run in that order.
+// realArms are in the order of the tables' rows, and run in that order. Terms in their titles:
+//
+//	3× generated  the arm generates three times as many samples as uniform
+//	filtered      keeps the third of each class that is nearest to the real examples
+//	by eye        a person narrowed the ranges, from a contact sheet of real images beside samples
+//	likeness      the score of the gate of --like
+//	appended      real examples are added to the samples, each as frequent in a batch as any sample
+//
+// eye-rounds, eye-noise and eye-like start from the ranges of eye, and check that the tilt does no harm.
 var realArms = []realArm{
 	{name: "uniform", title: "uniform samples"},
 	{name: "clue", title: "CLUE"},
@@ -40,7 +48,8 @@ func realArmNamed(name string) realArm {
 	return realArms[slices.IndexFunc(realArms, func(arm realArm) bool { return arm.name == name })]
 }
 
-// selectRealArms returns the arms that the values of --arm name, or all arms if there are no values.
+// selectRealArms returns the arms that the values of --arm name, or all arms if there are no values. "none"
+// names no arm.
 func selectRealArms(values []string) (selected []string, err error) {
 	valid := []string{"tilted", "untilted", "none"}
 	for _, arm := range realArms {
@@ -85,21 +94,21 @@ var realTasks = []realTask{
 		title:      "Traffic signs (GTSRB)",
 		folder:     "gtsrb",
 		conditions: "2,150 samples, 22 ranges, no labels",
-		labels:     steeringArms([]int{0, 100}, "like-encoder", "eye-rounds", "eye-noise", "eye-like"),
+		labels:     steeringLabelCounts([]int{0, 100}, "like-encoder", "eye-rounds", "eye-noise", "eye-like"),
 	},
 	{
 		name:       "mnist-wide",
 		title:      "Handwriting (MNIST)",
 		folder:     "mnist",
 		conditions: "2,000 samples, 12 ranges, no labels",
-		labels:     steeringArms([]int{0, 100}),
+		labels:     steeringLabelCounts([]int{0, 100}),
 	},
 	{
 		name:       "bccd-wide",
 		title:      "Blood cells (BCCD, mAP)",
 		folder:     "bccd",
 		conditions: "320 samples, 10 ranges, 4 labelled images",
-		labels:     steeringArms([]int{4}),
+		labels:     steeringLabelCounts([]int{4}),
 	},
 	{
 		name:     "mnist",
@@ -171,13 +180,14 @@ func realTaskNames() (names []string) {
 	return names
 }
 
-// steeringArms returns the arms that every task with wide ranges has, and further ones that run only without labels.
-func steeringArms(labels []int, further ...string) map[string][]int {
+// steeringLabelCounts returns the label counts of the arms that every task with wide ranges has, and of further
+// arms that run only without labels.
+func steeringLabelCounts(labels []int, unlabelledOnly ...string) map[string][]int {
 	arms := map[string][]int{}
 	for _, arm := range []string{"uniform", "like", "usefulness", "like-search", "optuna", "filtered", "eye"} {
 		arms[arm] = labels
 	}
-	for _, arm := range further {
+	for _, arm := range unlabelledOnly {
 		arms[arm] = []int{0}
 	}
 	return arms

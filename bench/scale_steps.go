@@ -102,6 +102,7 @@ var scaleSteps = []scaleStep{
 			return r.revise(ctx, "review", "c", rejectedSample, "--verdict", "reject", "--reason", "benchmark")
 		},
 	},
+	// This step scores r.digests, in which "reject" has left only the rejected sample. It must come directly after.
 	{name: "withdrawn", operation: "a score for a withdrawn sample", needs: "reject", do: (*scaleRun).postScores},
 	{
 		name:      "erase",
@@ -171,7 +172,7 @@ func (r *scaleRun) generate(ctx context.Context) error {
 		}
 
 		r.rounds++
-		if err := r.waitForVersion(ctx, "c", r.rounds); err != nil {
+		if err := r.waitAndRecordSize(ctx, "c", r.rounds); err != nil {
 			return err
 		}
 		fmt.Fprintf(r.log, "%d samples: round %d is published\n", r.size, r.rounds)
@@ -251,15 +252,15 @@ func (r *scaleRun) restart(ctx context.Context) error {
 		}
 	}
 
-	r.servers.reset()
+	r.servers.reset() // forgets only the peak memory, so that the peak is that of the restart
 	if err := r.startAgain(ctx, leader); err != nil {
 		return err
 	}
 	return r.query(ctx)
 }
 
-// waitForVersion waits for a version, and notes its size.
-func (r *scaleRun) waitForVersion(ctx context.Context, name string, version int) error {
+// waitAndRecordSize waits for a dataset version, and sets r.samples to its size, which later steps read.
+func (r *scaleRun) waitAndRecordSize(ctx context.Context, name string, version int) error {
 	return r.retry(ctx, fmt.Sprintf("%s@%d is not published", name, version), func() error {
 		d, err := r.client.Dataset(ctx, name, version)
 		if err == nil {
@@ -357,7 +358,7 @@ func (r *scaleRun) runExtraRound(ctx context.Context) error {
 		return err
 	}
 	r.rounds++
-	return r.waitForVersion(ctx, "c", r.rounds)
+	return r.waitAndRecordSize(ctx, "c", r.rounds)
 }
 
 // revise runs a command that withdraws a sample, and waits for the version with its replacement.
@@ -366,7 +367,7 @@ func (r *scaleRun) revise(ctx context.Context, args ...string) error {
 		return err
 	}
 	r.revisions++
-	return r.waitForVersion(ctx, "c.revised", r.revisions)
+	return r.waitAndRecordSize(ctx, "c.revised", r.revisions)
 }
 
 // lookUpSample returns a preparation that finds a sample's digest.
@@ -391,7 +392,7 @@ func (r *scaleRun) listSamples(ctx context.Context) error {
 
 // postScores posts a score for each of r.digests, 50,000 at a time, for a model that the campaign does not learn from.
 func (r *scaleRun) postScores(ctx context.Context) error {
-	model := fmt.Sprintf("posted@%d", len(r.digests))
+	model := fmt.Sprintf("posted@%d", len(r.digests)) // so steps of different sizes post for different versions
 	for digests := range slices.Chunk(r.digests, 50_000) {
 		var body []byte
 		for i, d := range digests {

@@ -108,7 +108,7 @@ func measureSecureAnalytics(
 		name := fmt.Sprint("ingest/", rows)
 		err = errors.Join(err, compare([]string{name, name + "/processors"},
 			[]string{"rows/s", "µs/row"}, func(b *analyticsBench) ([]float64, error) {
-				speed, cost, err := b.ingest(ctx, rows, 0)
+				speed, cost, err := b.ingestForDuration(ctx, rows)
 				return []float64{speed, cost}, err
 			}))
 	}

@@ -215,7 +215,7 @@ func (c *loadGenerator) reportGPUs() {
 		w.mu.Lock()
 		_ = w.send(wire.Frame{GPUs: cards}) // the reader reports connection errors
 		w.mu.Unlock()
-		w.flush()
+		w.sendCreditsAndFlush()
 	}
 }
 

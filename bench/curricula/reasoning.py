@@ -1,7 +1,8 @@
 """Measures how many uniform problems a steered problem is worth to a GRPO learner. See bench/CURRICULA.md.
 
 A cell is a combination of a task's levels. An arm is a way to choose the cells to train on. Its gain is the multiple of
-its budget of problems that uniform sampling needs to reach the same accuracy.
+its budget of problems that uniform sampling needs to reach the same accuracy. GRPO (group relative policy
+optimisation) samples several answers to a problem, called rollouts, and learns from their differences in reward.
 
 PYTHONPATH=python/src:examples/reasoning python3 bench/curricula/reasoning.py --hone ./hone
 """
@@ -26,9 +27,13 @@ from scipy import stats
 import hone
 
 MULTIPLES = (0.25, 0.5, 1, 2, 4)  # of the budget, at which the uniform arm is tested
-# The arm "table" is a baseline without Hone, "reward" is Hone's built-in policy, and STRATEGIES are policy strategies.
+# The arms, besides uniform:
+#   table       a baseline without Hone, which keeps a table of each cell's success rate
+#   reward      Hone's built-in policy of that name, which reads the rewards
+#   STRATEGIES  a policy with that strategy, which reads only whether an answer was right
 STRATEGIES = ("failure", "doremi", "odm")
 ARMS = ("table", "reward", *STRATEGIES)
+DISCOUNT = 0.7  # per round, of the counts of the arm table
 
 
 class Trial:
@@ -38,6 +43,7 @@ class Trial:
         self.name = name
         self.seed = seed
         self.samples: int = options.samples
+        self.test_problems = self.samples // 2
         self.rounds: int = options.rounds
         self.task = TASKS[name]
         self.cells = self.task.cells()
@@ -45,7 +51,7 @@ class Trial:
         self.rng = np.random.default_rng(seed)
 
     def accuracy(self) -> float:
-        return self.task.accuracy(self.model, self.samples // 2)
+        return self.task.accuracy(self.model, self.test_problems)
 
     def train(self, cell: int) -> float:
         """Trains on a new problem, and returns its mean reward."""
@@ -62,7 +68,7 @@ class Trial:
             curve.append(self.accuracy())
         return curve
 
-    def table(self) -> float:
+    def success_rate_baseline(self) -> float:
         """Draws 90 % of each round in proportion to p(1-p), where p is a cell's discounted success rate."""
         successes = np.zeros(len(self.cells))
         counts = np.zeros(len(self.cells))
@@ -73,8 +79,8 @@ class Trial:
             shares = 0.1 / len(odds) + 0.9 * odds / odds.sum()
 
             # Discount earlier rounds, because the model has learned since.
-            successes *= 0.7
-            counts *= 0.7
+            successes *= DISCOUNT
+            counts *= DISCOUNT
             for cell in self.rng.choice(len(shares), self.samples // self.rounds, p=shares):
                 successes[cell] += self.train(cell)
                 counts[cell] += 1
@@ -106,7 +112,10 @@ class Trial:
         return self.accuracy()
 
     def follow_rounds(self, client: hone.Client, campaign: str) -> None:
-        """Posts whether each problem's first rollout was right, because the strategies read no rewards."""
+        """Posts whether each problem's first rollout was right, because the strategies read no rewards.
+
+        The outcome is marked as unseen, because the rollout precedes the training step on that problem.
+        """
         previous = None
         for round in client.rounds(campaign):
             data = hone.dataset(round.dataset, client=client)
@@ -143,7 +152,10 @@ def start_cluster(binary: str, stack: ExitStack) -> hone.Client:
 
 
 def measure(options: argparse.Namespace, stack: ExitStack) -> dict[str, Any]:
-    """Returns the result of each "TASK ARM SEED". It runs the trials that the store lacks."""
+    """Returns the result of each "TASK ARM SEED". It runs the trials that the store lacks.
+
+    The result of uniform is its accuracy at each of MULTIPLES, and that of any other arm is one accuracy.
+    """
     resumes = options.store and options.store.exists()
     results: dict[str, Any] = json.loads(options.store.read_text()) if resumes else {}
     client = None
@@ -158,7 +170,7 @@ def measure(options: argparse.Namespace, stack: ExitStack) -> dict[str, Any]:
                 if arm == "uniform":
                     results[key] = trial.uniform()
                 elif arm == "table":
-                    results[key] = trial.table()
+                    results[key] = trial.success_rate_baseline()
                 else:
                     client = client or start_cluster(options.hone, stack)
                     results[key] = trial.campaign(client, arm)
@@ -196,22 +208,24 @@ def report(results: dict[str, Any], options: argparse.Namespace) -> None:
 
     print_row("sampler", *TASKS, "geometric mean")
     print_row(*["---"] * (len(TASKS) + 2))
-    curves = by_task_and_seed("uniform")
+    curves = by_task_and_seed("uniform")  # (task, seed, multiple)
     for multiple in (1, 2, 4):
-        means = curves.mean(1)[:, MULTIPLES.index(multiple)]
+        means = curves.mean(axis=1)[:, MULTIPLES.index(multiple)]
         print_row(f"uniform, {multiple * options.samples:,}", *(f"{100 * mean:.0f} %" for mean in means), "")
 
     # gains[arm] has the logarithms of the gains, by task and seed.
     gains = {}
     for arm in options.arms:
-        accuracies = by_task_and_seed(arm)
-        gains[arm] = np.array([list(map(log_gain, *of_task)) for of_task in zip(accuracies, curves)])
-        cells = [f"{100 * mean:.0f} %, {interval(logs)}" for mean, logs in zip(accuracies.mean(1), gains[arm])]
-        print_row(arm, *cells, interval(gains[arm].mean(0)))
+        accuracies = by_task_and_seed(arm)  # (task, seed)
+        gains[arm] = np.empty_like(accuracies)
+        for task, seed in np.ndindex(accuracies.shape):
+            gains[arm][task, seed] = log_gain(accuracies[task, seed], curves[task, seed])
+        cells = [f"{100 * mean:.0f} %, {interval(logs)}" for mean, logs in zip(accuracies.mean(axis=1), gains[arm])]
+        print_row(arm, *cells, interval(gains[arm].mean(axis=0)))
 
     if {"reward", "table"} <= gains.keys():
         lead = gains["reward"] - gains["table"]
-        print_row("reward / table", *map(interval, lead), interval(lead.mean(0)))
+        print_row("reward / table", *map(interval, lead), interval(lead.mean(axis=0)))
 
 
 def main() -> None:

@@ -25,6 +25,10 @@ import hone
 # The uniform arms, and the multiple of the budget of samples that each gets.
 MULTIPLES = {"uniform": 1, "uniform, 2 times": 2, "uniform, 4 times": 4}
 CANDIDATES_PER_SAMPLE = 50
+# These keep random streams apart: the test points from the training points, and SBAL's second model from its first.
+TRAINING_STREAM = 1
+TEST_STREAM = 2
+SECOND_MODEL_OFFSET = 2**16
 
 
 class Task:
@@ -34,7 +38,7 @@ class Task:
         self.name = name
         self.simulator = SIMULATORS[name]
         self.factors = len(self.simulator.ranges)
-        self.test_points = np.random.default_rng([0, 2]).random((test_size, self.factors))
+        self.test_points = np.random.default_rng([0, TEST_STREAM]).random((test_size, self.factors))
         outputs = self.simulator(self.test_points)
         self.mean = outputs.mean(axis=0)
         self.deviation = outputs.std(axis=0)
@@ -66,7 +70,7 @@ class Trial:
 
     @cached_property
     def _uniform_data(self) -> tuple[Array, Array]:
-        rng = np.random.default_rng([self.seed, 1])
+        rng = np.random.default_rng([self.seed, TRAINING_STREAM])
         points = rng.random((max(MULTIPLES.values()) * self.samples, self.task.factors))
         return points, self.task.simulate(points)
 
@@ -82,6 +86,7 @@ class Trial:
         return self._without_feedback(points, self.task.simulate(points))
 
     def _without_feedback(self, points: Array, outputs: Array) -> Model:
+        """Trains in rounds like the other arms, so that every arm gets the same number of steps."""
         model = self.task.new_model(self.seed)
         for number in range(1, self.rounds + 1):
             end = len(points) * number // self.rounds
@@ -90,8 +95,8 @@ class Trial:
 
     def sbal(self) -> Model:
         """Stochastic batch active learning: draws candidates in proportion to the variance between two models."""
-        rng = np.random.default_rng([self.seed, 1])
-        models = [self.task.new_model(self.seed), self.task.new_model(self.seed + 2**16)]
+        rng = np.random.default_rng([self.seed, TRAINING_STREAM])
+        models = [self.task.new_model(self.seed), self.task.new_model(self.seed + SECOND_MODEL_OFFSET)]
         size = self.samples // self.rounds
         points: list[Array] = []
         outputs = []
@@ -109,7 +114,10 @@ class Trial:
         return models[0]
 
     def tail(self, server: Service) -> Model:
-        """Follows a campaign with the built-in policy, and tests each sample before it trains on it."""
+        """Follows a campaign with the built-in policy tail, which targets the largest errors.
+
+        It tests each sample before it trains on it.
+        """
         model = self.task.new_model(self.seed)
         for round in server.client.rounds(self._create_campaign(server)):
             samples = list(hone.dataset(round.dataset, client=server.client))
@@ -120,7 +128,9 @@ class Trial:
             # The dataset is cumulative. Report the errors on this round's samples, which the tested model has not seen.
             tested = model
             unseen = np.flatnonzero([sample.round == round.number for sample in samples])
-            if round.number == 1:  # half of the round trains a temporary model, so that this arm gets no extra steps
+            if round.number == 1:
+                # No trained model exists yet. Half of the round trains one, which is then discarded, so that this arm
+                # gets no extra steps.
                 seen, unseen = np.array_split(unseen, 2)
                 tested = self.task.new_model(self.seed)
                 tested.train(points[seen], outputs[seen])
@@ -163,38 +173,50 @@ def log_gains(log_errors: Array) -> Array:
 
     They define a curve of log error over log multiple, which is interpolated linearly and inverted. Beyond its ends,
     the curve continues with its mean slope. If it does not fall, there are no gains.
+
+    With uniform errors of 0.4, 0.2 and 0.1 at 1, 2 and 4 times, an error of 0.2 is a gain of 2, and 0.05 one of 8.
     """
-    sizes = np.log(list(MULTIPLES.values()))
-    curve = log_errors[: len(sizes)]
+    log_multiples = np.log(list(MULTIPLES.values()))
+    curve = log_errors[: len(log_multiples)]
     if np.any(np.diff(curve) >= 0):
         return np.full_like(log_errors, np.nan)
 
-    slope = (curve[-1] - curve[0]) / sizes[-1]
-    inside = log_errors.clip(curve[-1], curve[0])
+    slope = (curve[-1] - curve[0]) / log_multiples[-1]
+    clipped = log_errors.clip(curve[-1], curve[0])
     # np.interp needs ascending values, so the errors are negated. The second term extrapolates.
-    return np.asarray(np.interp(-inside, -curve, sizes) + (log_errors - inside) / slope)
+    return np.asarray(np.interp(-clipped, -curve, log_multiples) + (log_errors - clipped) / slope)
+
+
+def mean_log_gains(log_errors: Array) -> Array:
+    """Reduces log errors by (task, seed, arm, statistic) to log gains by (arm, statistic)."""
+    over_seeds = log_errors.mean(axis=1)  # (task, arm, statistic)
+    by_task = np.apply_along_axis(log_gains, 1, over_seeds)  # along the arms; the same shape
+    return np.asarray(by_task.mean(axis=0))
+
+
+def jackknife_factors(log_errors: Array) -> Array:
+    """Returns f by (arm, statistic), such that a gain's 95 % interval is gain / f to gain * f.
+
+    The standard error is sqrt(seeds - 1) times the deviation of the estimates that each leave out one seed.
+    """
+    seeds = log_errors.shape[1]
+    replicates = [mean_log_gains(np.delete(log_errors, seed, axis=1)) for seed in range(seeds)]
+    return np.asarray(np.exp(stats.t.ppf(0.975, seeds - 1) * np.std(replicates, axis=0) * np.sqrt(seeds - 1)))
 
 
 def print_table(title: str, arms: list[str], errors: Array) -> None:
-    """Prints geometric means, with intervals from a jackknife over the seeds. The axes are task, seed, arm, figure."""
-
-    def estimate(logs: Array) -> Array:
-        """The log gains by arm and figure: of the mean over seeds, and then averaged over tasks."""
-        return np.asarray(np.apply_along_axis(log_gains, 1, logs.mean(axis=1)).mean(axis=0))
-
+    """Prints geometric means. The axes of errors are task, seed, arm and statistic (the p99, then the mean)."""
     logs = np.log(errors)
-    seeds = logs.shape[1]
-    replicates = [estimate(np.delete(logs, seed, axis=1)) for seed in range(seeds)]
-    margins = np.exp(stats.t.ppf(0.975, seeds - 1) * np.std(replicates, axis=0) * np.sqrt(seeds - 1))
-    gains = np.exp(estimate(logs))
+    interval_factors = jackknife_factors(logs)
+    gains = np.exp(mean_log_gains(logs))
     means = np.exp(logs.mean(axis=(0, 1)))
 
     print(f"\n| {title} | p99 error | gain | mean error | gain |\n| --- | --- | --- | --- | --- |")
     for index, arm in enumerate(arms):
         cells = [arm]
-        for mean, gain, margin in zip(means[index], gains[index], margins[index]):
+        for mean, gain, factor in zip(means[index], gains[index], interval_factors[index]):
             cells.append(f"{mean:#.3g}")
-            cells.append("" if arm in MULTIPLES else f"{gain:.2f} ({gain / margin:.2f} to {gain * margin:.2f})")
+            cells.append("" if arm in MULTIPLES else f"{gain:.2f} ({gain / factor:.2f} to {gain * factor:.2f})")
         print("|", " | ".join(cells), "|", flush=True)
 
 

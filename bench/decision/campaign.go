@@ -34,29 +34,32 @@ type settings struct {
 	Null     bool   `json:"null,omitempty"`
 	Strategy string `json:"strategy"`
 	Seed     uint64 `json:"seed"`
-	// Rounds is the number of rounds that always run. The campaign continues for up to Long rounds, until the worst
+	// Rounds is the number of rounds that always run. The campaign continues for up to MaxRounds, until the worst
 	// slice reaches targetAccuracy.
-	Rounds  int    `json:"rounds"`
-	Long    int    `json:"long"`
-	Samples uint64 `json:"samples"`
-	// First is the size of the first round if rounds grow. Samples is then the mean size of the first Rounds rounds,
+	Rounds    int    `json:"rounds"`
+	MaxRounds int    `json:"long"`
+	Samples   uint64 `json:"samples"`
+	// FirstRoundSamples is set if rounds grow. Samples is then the mean size of the first Rounds rounds,
 	// and the size of each later one.
-	First uint64 `json:"first,omitempty"`
-	// Evaluation is the number of evaluation samples per round. If it is 0, the evidence comes from testing each
-	// training sample before the learner trains on it.
+	FirstRoundSamples uint64 `json:"first,omitempty"`
+	// Evaluation is the number of evaluation samples per round.
 	Evaluation uint64 `json:"evaluation"`
 	// Steps is the number of training steps per round.
 	Steps int `json:"steps"`
-	// Temper is the exponent that the learner applies to importance weights.
-	Temper float64 `json:"temper"`
+	// WeightExponent is what the learner applies to importance weights.
+	WeightExponent float64 `json:"temper"`
 }
 
-// campaign is the result of running an arm.
-type campaign struct {
+// testsBeforeTraining reports whether the evidence comes from testing each training sample before the learner trains
+// on it, rather than from evaluation samples.
+func (s settings) testsBeforeTraining() bool { return s.Evaluation == 0 }
+
+// campaignResult is the result of running an arm.
+type campaignResult struct {
 	settings
 	Points []point `json:"points"`
-	// Noise is the fraction of the first Rounds rounds' training samples that lie in the unlearnable slice.
-	Noise float64 `json:"noise"`
+	// UnlearnableShare is the share of the first Rounds rounds' training samples in the unlearnable slice.
+	UnlearnableShare float64 `json:"noise"`
 	// Seconds is the wall time; it is not part of the result.
 	Seconds float64 `json:"seconds"`
 }
@@ -69,9 +72,9 @@ type point struct {
 	// Mean is the accuracy in deployment, and Slices the accuracy of each learnable slice.
 	Mean   float64   `json:"mean"`
 	Slices []float64 `json:"slices"`
-	// Move and Turn are the total variation distances (0 to 1) to the mixtures of one and two rounds earlier.
-	Move float64 `json:"move"`
-	Turn float64 `json:"turn"`
+	// The total variation distances (0 to 1) between this mixture and earlier ones.
+	DistanceToPrevious       float64 `json:"move"`
+	DistanceToSecondPrevious float64 `json:"turn"`
 }
 
 func (p *point) worst() float64 { return slices.Min(p.Slices) }
@@ -79,12 +82,14 @@ func (p *point) worst() float64 { return slices.Min(p.Slices) }
 // targetAccuracy is the worst-slice accuracy at which sample efficiency is measured.
 const targetAccuracy = .35
 
-// last returns the state after Rounds rounds.
-func (c *campaign) last() *point { return &c.Points[min(c.Rounds, len(c.Points))-1] }
+// afterPlannedRounds returns the state after Rounds rounds.
+func (c *campaignResult) afterPlannedRounds() *point {
+	return &c.Points[min(c.Rounds, len(c.Points))-1]
+}
 
 // firstAtTarget returns the first state in which the worst slice reaches targetAccuracy, or else the final state and
 // false.
-func (c *campaign) firstAtTarget() (*point, bool) {
+func (c *campaignResult) firstAtTarget() (*point, bool) {
 	for i := range c.Points {
 		if c.Points[i].worst() >= targetAccuracy {
 			return &c.Points[i], true
@@ -94,25 +99,15 @@ func (c *campaign) firstAtTarget() (*point, bool) {
 }
 
 // run repeats the loop: decide a round, generate its samples, train on them, and evaluate the new model.
-func (a *arm) run(ctx context.Context) (*campaign, error) {
-	a.policy = loop.DefaultPolicy()
-	a.policy.Name = a.Strategy
-	a.policy.Version = 1
-	a.policy.Strategy = a.Strategy
-	if a.Evaluation == 0 {
-		// A round then yields only as many outcomes as it has training samples, so the policy must act on fewer.
-		a.policy.MinimumRows = shapes.MinimumRows
-		a.policy.Search.MinimumSupport = shapes.MinimumSupport
-	}
-
-	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.Temper})
-	result := &campaign{settings: a.settings}
+func (a *arm) run(ctx context.Context) (*campaignResult, error) {
+	a.policy = a.newPolicy()
+	a.learner = shapes.NewLearner(shapes.LearnerOptions{Seed: a.Seed, Steps: a.Steps, Temper: a.WeightExponent})
+	result := &campaignResult{settings: a.settings}
 
 	var previous *loop.Round
 	evaluationRows := 0
 	unlearnableSamples := 0
-	spec := loop.Campaign{Samples: a.Samples * uint64(a.Rounds), Rounds: a.Rounds, FirstSamples: a.First}
-	for number := 1; number <= a.Rounds || number <= a.Long; number++ {
+	for number := 1; number <= a.Rounds || number <= a.MaxRounds; number++ {
 		// Extra rounds run only until the worst slice reaches the target.
 		if number > a.Rounds {
 			if _, ok := result.firstAtTarget(); ok {
@@ -120,18 +115,7 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			}
 		}
 
-		budget := loop.Budget{
-			Campaign:   "loop",
-			Number:     number,
-			Train:      a.Samples,
-			Evaluation: evaluationPlan(a.Evaluation),
-			Revision:   loop.LatestRevision,
-		}
-		if number <= a.Rounds {
-			budget.Train = spec.RoundSamples(number)
-		}
-
-		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), budget, a.Seed)
+		round, err := loop.Decide(a.world.space, &a.policy, previous, a.evidence(), a.budgetFor(number), a.Seed)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", number, err)
 		}
@@ -157,26 +141,27 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 			return nil, err
 		}
 		if number == a.Rounds {
-			result.Noise = float64(unlearnableSamples) / float64(a.learner.Len())
+			result.UnlearnableShare = float64(unlearnableSamples) / float64(a.learner.Len())
 		}
 
 		p := point{Samples: a.learner.Len()}
-		p.Move, p.Turn, err = a.mixtureDistances(&round, drawn)
+		p.DistanceToPrevious, p.DistanceToSecondPrevious, err = a.mixtureDistances(&round, drawn)
 		if err != nil {
 			return nil, err
 		}
 
 		// The next decision sees the outcomes on the evaluation samples, and on the training samples if those were
 		// tested.
-		trainEvidence := &loop.Evidence{}
+		evidence := &loop.Evidence{}
 		for _, t := range tested {
-			trainEvidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
+			evidence.Append(outcome(drawn[t.At], loop.SourceMixture, samples[t.At].Weight, t.Judgement))
 		}
-		evaluated, err := a.evaluate(&round, trainEvidence)
+		evaluated, err := a.evaluate(&round, evidence)
 		if err != nil {
 			return nil, err
 		}
 
+		a.rememberEvidence(evidence)
 		evaluationRows += evaluated
 
 		// The test set only measures progress. No decision sees it.
@@ -187,16 +172,50 @@ func (a *arm) run(ctx context.Context) (*campaign, error) {
 		result.Points = append(result.Points, p)
 		if a.log != nil {
 			fmt.Fprintf(a.log, "%s seed %d %s round %d: mean %.4f slices %.3f move %.3f\n",
-				a.World, a.Seed, a.Strategy, number, p.Mean, p.Slices, p.Move)
+				a.World, a.Seed, a.Strategy, number, p.Mean, p.Slices, p.DistanceToPrevious)
 		}
 	}
 
 	return result, nil
 }
 
+// newPolicy returns the default policy, with the strategy of the settings.
+func (a *arm) newPolicy() loop.Policy {
+	policy := loop.DefaultPolicy()
+	policy.Name = a.Strategy
+	policy.Version = 1
+	policy.Strategy = a.Strategy
+	if a.testsBeforeTraining() {
+		// A round then yields only as many outcomes as it has training samples, so the policy must act on fewer.
+		policy.MinimumRows = shapes.MinimumRows
+		policy.Search.MinimumSupport = shapes.MinimumSupport
+	}
+	return policy
+}
+
+// budgetFor returns the numbers of samples of a round.
+func (a *arm) budgetFor(number int) loop.Budget {
+	budget := loop.Budget{
+		Campaign:   "loop",
+		Number:     number,
+		Train:      a.Samples,
+		Evaluation: evaluationPlan(a.Evaluation),
+		Revision:   loop.LatestRevision,
+	}
+	if number <= a.Rounds {
+		planned := loop.Campaign{
+			Samples:      a.Samples * uint64(a.Rounds),
+			Rounds:       a.Rounds,
+			FirstSamples: a.FirstRoundSamples,
+		}
+		budget.Train = planned.RoundSamples(number)
+	}
+	return budget
+}
+
 // train trains on a round. Without evaluation samples, it tests the training samples first.
 func (a *arm) train(ctx context.Context, samples []shapes.Sample) ([]shapes.Tested, error) {
-	if a.Evaluation == 0 {
+	if a.testsBeforeTraining() {
 		return a.learner.TestThenTrain(ctx, samples)
 	}
 	for i := range samples {
@@ -231,9 +250,13 @@ func (a *arm) evaluate(round *loop.Round, e *loop.Evidence) (rows int, err error
 		s := &samples[i]
 		e.Append(outcome(s.codes, s.component.Source, s.weight, judgement))
 	}
+	return len(samples), nil
+}
+
+// rememberEvidence adds the newest model version's evidence, and forgets what has left the policy's window.
+func (a *arm) rememberEvidence(e *loop.Evidence) {
 	a.recent = append([]*loop.Evidence{e}, a.recent...)
 	a.recent = a.recent[:min(len(a.recent), a.policy.Window)]
-	return len(samples), nil
 }
 
 // outcome returns the evidence line for one synthetic sample.
@@ -285,7 +308,7 @@ func (a *arm) evidence() *loop.Evidence {
 }
 
 // mixtureDistances returns the total variation distance from the round's mixture to each of the two previous ones, or 0
-// for a missing one. drawn holds the round's training scenarios.
+// for a missing one. drawn holds the round's training scenarios. It adds the round to a.samplers.
 func (a *arm) mixtureDistances(round *loop.Round, drawn [][]loop.Code) (move, turn float64, err error) {
 	sampler, err := loop.NewSampler(a.world.space, round)
 	if err != nil {

@@ -42,12 +42,14 @@ func TestCampaigns(t *testing.T) {
 			t.Errorf("%s: %d rounds, want %d", c.title(), len(c.Points), rounds)
 		}
 
-		last := c.last()
+		last := c.afterPlannedRounds()
 		if last.Samples < 590 || last.Samples > 600 || last.Rows < 1150 || len(last.Slices) != 4 {
 			t.Errorf("%s ends with %+v, want 600 samples, or just less where some were abandoned", c.title(), last)
 		}
-		if c.Strategy == loop.StrategyUniform && (c.Noise < .02 || c.Noise > .06 || c.meanMove() != 0) {
-			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v", c.title(), c.Noise, c.meanMove())
+		if c.Strategy == loop.StrategyUniform &&
+			(c.UnlearnableShare < .02 || c.UnlearnableShare > .06 || c.meanMove() != 0) {
+			t.Errorf("%s: %.3f spent on the unlearnable slice, want about .04; moved %v",
+				c.title(), c.UnlearnableShare, c.meanMove())
 		}
 	}
 
@@ -100,7 +102,7 @@ func TestGrowing(t *testing.T) {
 
 	for _, c := range campaigns {
 		want := []int{50, 193, 600, 800} // 50, 143 and 407, and an even one
-		if c.First == 0 {
+		if c.FirstRoundSamples == 0 {
 			want = []int{200, 400, 600, 800}
 		}
 		for i, p := range c.Points {
@@ -122,7 +124,7 @@ func TestGrowing(t *testing.T) {
 	}
 }
 
-func line(t *testing.T, c *campaign) []byte {
+func line(t *testing.T, c *campaignResult) []byte {
 	t.Helper()
 	b, err := json.Marshal(c)
 	if err != nil {
@@ -133,8 +135,8 @@ func line(t *testing.T, c *campaign) []byte {
 
 // TestComparison works out the figures of two seeds by hand.
 func TestComparison(t *testing.T) {
-	arm := func(strategy string, mean, noise float64, worst ...float64) *campaign {
-		c := &campaign{settings: settings{Strategy: strategy, Rounds: 2}, Noise: noise}
+	arm := func(strategy string, mean, noise float64, worst ...float64) *campaignResult {
+		c := &campaignResult{settings: settings{Strategy: strategy, Rounds: 2}, UnlearnableShare: noise}
 		for i, w := range worst {
 			c.Points = append(c.Points, point{Samples: 100 * (i + 1), Rows: 200 * (i + 1), Mean: mean, Slices: []float64{.9, w}})
 		}
@@ -142,8 +144,8 @@ func TestComparison(t *testing.T) {
 	}
 
 	c := comparison{seeds: []uint64{0, 1}, deploymentMass: .02, goals: true,
-		treatment: []*campaign{arm("hone", .94, .03, .4, .6), arm("hone", .95, .05, .3, .8)},
-		uniform:   []*campaign{arm("uniform", .95, .02, .1, .2, .3, .5), arm("uniform", .95, .02, .1, .2, .3, .3)}}
+		treatment: []*campaignResult{arm("hone", .94, .03, .4, .6), arm("hone", .95, .05, .3, .8)},
+		uniform:   []*campaignResult{arm("uniform", .95, .02, .1, .2, .3, .5), arm("uniform", .95, .02, .1, .2, .3, .3)}}
 	for i, want := range []struct{ value, ratio float64 }{
 		{.7, 3.5}, {.5, 0}, {.04, 2}, {150, .353553}, {450, 1.06066},
 	} {
@@ -163,8 +165,13 @@ func near(got, want float64) bool { return got > want-1e-5 && got < want+1e-5 }
 // TestOscillation: a mixture that goes on has none, one that comes back is all
 // oscillation.
 func TestOscillation(t *testing.T) {
-	path := func(turn float64) *campaign {
-		return &campaign{Points: []point{{}, {Move: .1}, {Move: .1, Turn: turn}, {Move: .1, Turn: turn}}}
+	path := func(turn float64) *campaignResult {
+		return &campaignResult{Points: []point{
+			{},
+			{DistanceToPrevious: .1},
+			{DistanceToPrevious: .1, DistanceToSecondPrevious: turn},
+			{DistanceToPrevious: .1, DistanceToSecondPrevious: turn},
+		}}
 	}
 	if got := path(.2).oscillation(); !near(got, 0) {
 		t.Errorf("straight on: %v", got)
@@ -172,7 +179,7 @@ func TestOscillation(t *testing.T) {
 	if got := path(0).oscillation(); got != 1 {
 		t.Errorf("back and forth: %v", got)
 	}
-	if got := (&campaign{Points: []point{{}, {}, {}}}).oscillation(); got != 0 {
+	if got := (&campaignResult{Points: []point{{}, {}, {}}}).oscillation(); got != 0 {
 		t.Errorf("at rest: %v", got)
 	}
 }

@@ -31,9 +31,9 @@ func (growing) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 			return nil, err
 		}
 
-		var uniform, equalRounds []*campaign
+		var uniform, equalRounds []*campaignResult
 		for _, c := range campaignsOf(campaigns, name, false, loop.StrategyUniform) {
-			if c.First > 0 {
+			if c.FirstRoundSamples > 0 {
 				uniform = append(uniform, c)
 			} else {
 				equalRounds = append(equalRounds, c)
@@ -72,7 +72,7 @@ func (o *options) growingSettings() []settings {
 			for _, null := range []bool{false, true} {
 				for _, strategy := range []string{loop.StrategyHone, loop.StrategyUniform} {
 					s := o.settings(world, strategy, seed, null)
-					s.First = o.firstSamples
+					s.FirstRoundSamples = o.firstSamples
 					out = append(out, s)
 				}
 			}

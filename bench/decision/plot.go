@@ -99,7 +99,7 @@ func (p *plot) legend(strategies []string) {
 }
 
 // panel draws the axes and lines of one world, with its left edge at x = left.
-func (p *plot) panel(left float64, world string, campaigns []*campaign, strategies []string) {
+func (p *plot) panel(left float64, world string, campaigns []*campaignResult, strategies []string) {
 	fmt.Fprintf(&p.b, `<g transform="translate(%.0f)"><text x="%.0f" y="%.0f" class="panel">%s</text>`,
 		left, plotLeft, plotTop-12, world)
 	for _, v := range []float64{0, .2, .4, .6, .8, 1} {
@@ -139,7 +139,7 @@ func (p *plot) panel(left float64, world string, campaigns []*campaign, strategi
 
 // line draws the mean of one strategy's campaigns. A campaign that stopped early, at targetAccuracy, keeps its last
 // value.
-func (p *plot) line(campaigns []*campaign, strategy string) {
+func (p *plot) line(campaigns []*campaignResult, strategy string) {
 	rounds := 0
 	for _, c := range campaigns {
 		rounds = max(rounds, len(c.Points))
@@ -148,7 +148,7 @@ func (p *plot) line(campaigns []*campaign, strategy string) {
 	var path, upperBand, lowerBand strings.Builder
 	var x, lower, upper float64 // after the loop, those of the last round, where the whisker is drawn
 	for round := range rounds {
-		worst := mapCampaigns(campaigns, func(c *campaign) float64 {
+		worst := mapCampaigns(campaigns, func(c *campaignResult) float64 {
 			return c.Points[min(round, len(c.Points)-1)].worst()
 		})
 		for _, c := range campaigns {

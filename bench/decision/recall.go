@@ -15,7 +15,7 @@ import (
 
 // recall measures slice discovery on tables with known ground truth: either no slice, or four slices of .5 to 2 % of
 // the rows that fail at .35 against a base rate of .08. A slice is recalled if it is found exactly. A finding is false
-// unless it equals, contains or lies within a planted slice.
+// unless it equals, contains or lies within a planted slice or, where ranges are planted, overlaps one by half.
 type recall struct{}
 
 func (recall) name() string { return "recall" }
@@ -45,13 +45,23 @@ type trial struct {
 	// levels is the number of levels per factor (nil means tableLevels). The first ordinal factors are ordered.
 	levels  []int
 	ordinal int
-	// runs plants ranges of adjacent levels; longestRun is the longest range that the search considers.
-	runs       bool
-	longestRun int
+	// plantRanges plants ranges of adjacent levels.
+	plantRanges bool
+	// longestRange is the longest range that the search considers; 0 keeps its default.
+	longestRange int
 	// find is the search method.
 	find func(t *table) ([]loop.Slice, error)
 
-	recall, maxFalseSlices float64 // goals; 0: none
+	minRecall, maxFalseSlices float64 // goals; 0: none
+}
+
+// nullOf returns the same trial without planted slices.
+func nullOf(t trial) trial {
+	t.name += "-null"
+	t.null = true
+	t.minRecall = 0
+	t.maxFalseSlices = .05
+	return t
 }
 
 // trials are all configurations. survey runs slice discovery alone, and decide takes the slices that a round boosts.
@@ -61,63 +71,28 @@ var trials = func() []trial {
 		name string
 		find func(t *table) ([]loop.Slice, error)
 	}{{"survey", (*table).survey}, {"decide", (*table).decide}} {
-		for _, rows := range []int{3000, 10_000, 30_000} {
-			planted := trial{name: fmt.Sprintf("%s/%dk", finder.name, rows/1000), rows: rows, find: finder.find}
-			if rows == 10_000 {
-				planted.recall = .95
-			}
-			null := planted
-			null.name = planted.name + "-null"
-			null.null = true
-			null.recall = 0
-			null.maxFalseSlices = .05
-			all = append(all, planted, null)
+		for _, t := range []trial{
+			{name: "3k", rows: 3000},
+			{name: "10k", rows: 10_000, minRecall: .95},
+			{name: "30k", rows: 30_000},
+			{name: "10k-half-missing", rows: 10_000, missing: .5},
+		} {
+			t.name = finder.name + "/" + t.name
+			t.find = finder.find
+			all = append(all, t, nullOf(t))
 		}
 
-		base := trial{rows: 10_000, find: finder.find}
-		missing := base
-		missing.name = finder.name + "/10k-half-missing"
-		missing.missing = .5
-
-		missingNull := missing
-		missingNull.name += "-null"
-
-		missingNull.null = true
-		missingNull.maxFalseSlices = .05
-		all = append(all, missing, missingNull)
-
 		for _, correlation := range []float64{.05, .2} {
-			t := base
-			t.name = fmt.Sprintf("%s/8k-clips-%g-null", finder.name, correlation)
-			t.rows = 8000
-			t.clip = 40
-			t.correlation = correlation
-			t.null = true
-			t.maxFalseSlices = .05
-			all = append(all, t)
+			name := fmt.Sprintf("%s/8k-clips-%g", finder.name, correlation)
+			all = append(all,
+				nullOf(trial{name: name, rows: 8000, clip: 40, correlation: correlation, find: finder.find}))
 		}
 	}
 
-	all = append(all,
-		trial{name: "decide/3k-probes", rows: 3000, find: (*table).probe, recall: .5},
-		trial{
-			name:           "decide/3k-probes-null",
-			rows:           3000,
-			find:           (*table).probe,
-			null:           true,
-			maxFalseSlices: .05,
-		},
-		trial{name: "survey/10k-loss", rows: 10_000, find: (*table).survey, loss: true},
-		trial{
-			name:           "survey/10k-loss-null",
-			rows:           10_000,
-			find:           (*table).survey,
-			loss:           true,
-			null:           true,
-			maxFalseSlices: .05,
-		})
-
-	return append(all, runTrials()...)
+	probes := trial{name: "decide/3k-probes", rows: 3000, find: (*table).probe, minRecall: .5}
+	loss := trial{name: "survey/10k-loss", rows: 10_000, find: (*table).survey, loss: true}
+	all = append(all, probes, nullOf(probes), loss, nullOf(loss))
+	return append(all, rangeTrials()...)
 }()
 
 func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
@@ -127,70 +102,72 @@ func (recall) run(ctx context.Context, o *options) ([]measure.Measure, error) {
 		trial.rows = measure.OrQuick(trial.rows, 1000)
 		fmt.Fprintf(o.log, "recall: %d of %d, %s\n", i+1, len(trials), trial.name)
 
-		// Search several tables per seed, and score each.
-		var recalled, falseRates, falseCounts []float64
-		var kinds recalledKinds
-		for _, seed := range o.seedList() {
-			for n := range measure.OrQuick[uint64](tablesPerSeed, 1) {
-				if err := ctx.Err(); err != nil {
-					return nil, err
-				}
-
-				table := trial.table(seed, n)
-				found, err := trial.find(table)
-				if err != nil {
-					return nil, fmt.Errorf("%s, seed %d: %w", trial.name, seed, err)
-				}
-
-				hits, wrong := table.score(found)
-				recalled = append(recalled, float64(hits)/plantedSlices)
-				kinds.record(table, found)
-				falseCounts = append(falseCounts, float64(wrong))
-				falseRates = append(falseRates, float64(wrong)/float64(max(1, len(found))))
-			}
+		scores, err := trial.scoreTables(ctx, o.seedList())
+		if err != nil {
+			return nil, err
 		}
-
-		// A null table has nothing to recall, so only its false findings count.
-		note := fmt.Sprintf("%d tables", len(recalled))
-		if trial.null {
-			m, lower, upper := measure.Interval(falseCounts)
-			out = append(out, measure.Measure{
-				Name:  "recall/" + trial.name,
-				Value: m,
-				Unit:  "false slices a run",
-				Seeds: o.seedList(),
-				Note:  note,
-			}.
-				Within(max(0, lower), upper).WithGoal(m <= trial.maxFalseSlices, "<= %v", trial.maxFalseSlices))
-			continue
-		}
-
-		m, lower, upper := measure.Interval(recalled)
-		found := measure.Measure{
-			Name:  "recall/" + trial.name,
-			Value: m,
-			Unit:  "recall",
-			Seeds: o.seedList(),
-			Note:  note,
-		}.Share(lower, upper)
-
-		m, lower, upper = measure.Interval(falseRates)
-		wrong := measure.Measure{
-			Name:  "recall/" + trial.name + "-fdr",
-			Value: m,
-			Unit:  "false discovery rate",
-			Seeds: o.seedList(),
-			Note:  note,
-		}.Share(lower, upper)
-		if trial.recall > 0 {
-			found = found.WithGoal(found.Value >= trial.recall, ">= %v", trial.recall)
-			wrong = wrong.WithGoal(m <= .05, "<= 0.05")
-		}
-		out = append(out, found, wrong)
-		out = append(out, kinds.measures(trial, o.seedList(), note)...)
+		out = append(out, scores.measures(trial, o.seedList())...)
 	}
 
 	return out, nil
+}
+
+// trialScores has an element for each table that a trial has searched.
+type trialScores struct {
+	recalled, falseRates, falseCounts []float64
+	kinds                             recalledKinds
+}
+
+// scoreTables searches several tables per seed, and scores each.
+func (t *trial) scoreTables(ctx context.Context, seeds []uint64) (*trialScores, error) {
+	var s trialScores
+	for _, seed := range seeds {
+		for n := range measure.OrQuick[uint64](tablesPerSeed, 1) {
+			if err := ctx.Err(); err != nil {
+				return nil, err
+			}
+
+			table := t.table(seed, n)
+			found, err := t.find(table)
+			if err != nil {
+				return nil, fmt.Errorf("%s, seed %d: %w", t.name, seed, err)
+			}
+
+			hits, wrong := table.score(found)
+			s.recalled = append(s.recalled, float64(hits)/plantedSlices)
+			s.kinds.record(table, found)
+			s.falseCounts = append(s.falseCounts, float64(wrong))
+			s.falseRates = append(s.falseRates, float64(wrong)/float64(max(1, len(found))))
+		}
+	}
+
+	return &s, nil
+}
+
+func (s *trialScores) measures(t *trial, seeds []uint64) []measure.Measure {
+	note := fmt.Sprintf("%d tables", len(s.recalled))
+	meanOf := func(values []float64, suffix, unit string) (m measure.Measure, lower, upper float64) {
+		m = measure.Measure{Name: "recall/" + t.name + suffix, Unit: unit, Seeds: seeds, Note: note}
+		m.Value, lower, upper = measure.Interval(values)
+		return m, lower, upper
+	}
+
+	if t.null { // there is nothing to recall, so only the false findings count
+		m, lower, upper := meanOf(s.falseCounts, "", "false slices a run")
+		return []measure.Measure{
+			m.Within(max(0, lower), upper).WithGoal(m.Value <= t.maxFalseSlices, "<= %v", t.maxFalseSlices),
+		}
+	}
+
+	recalled, lower, upper := meanOf(s.recalled, "", "recall")
+	recalled = recalled.Share(lower, upper)
+	falseRate, lower, upper := meanOf(s.falseRates, "-fdr", "false discovery rate")
+	falseRate = falseRate.Share(lower, upper)
+	if t.minRecall > 0 {
+		recalled = recalled.WithGoal(recalled.Value >= t.minRecall, ">= %v", t.minRecall)
+		falseRate = falseRate.WithGoal(falseRate.Value <= .05, "<= 0.05")
+	}
+	return append([]measure.Measure{recalled, falseRate}, s.kinds.measures(t, seeds, note)...)
 }
 
 // table is a random table and its planted slices.
@@ -229,7 +206,7 @@ func (t *trial) table(seed, n uint64) *table {
 		out.space.Factors = append(out.space.Factors, factor)
 	}
 
-	if !t.null && t.runs {
+	if !t.null && t.plantRanges {
 		out.plantRuns()
 	} else if !t.null {
 		out.plant()
@@ -343,7 +320,7 @@ func (t *table) score(found []loop.Slice) (hits, wrong int) {
 		// A finding that is close to a planted slice is neither a hit nor false.
 		isClose := func(planted loop.Slice) bool {
 			isNested := slice.Within(planted) || planted.Within(slice)
-			return isNested || (t.runs && t.overlap(planted, slice) >= .5)
+			return isNested || (t.plantRanges && t.overlap(planted, slice) >= .5)
 		}
 		if !slices.ContainsFunc(t.planted, isClose) {
 			wrong++
@@ -356,8 +333,8 @@ func (t *table) score(found []loop.Slice) (hits, wrong int) {
 func (t *table) survey() ([]loop.Slice, error) {
 	rows := &loop.Rows{Space: t.space, Codes: t.codes, Error: t.errors, Group: t.groups}
 	search := loop.DefaultSearch()
-	if t.levels != nil {
-		search.Runs = t.longestRun
+	if t.longestRange > 0 {
+		search.Runs = t.longestRange
 	}
 
 	found, err := rows.Survey(search)
@@ -374,11 +351,11 @@ func (t *table) survey() ([]loop.Slice, error) {
 
 // decide returns the slices that the strategy hone boosts on this table.
 func (t *table) decide() ([]loop.Slice, error) {
-	round, err := t.round(t.evidence())
+	round, err := t.decideFirstRound(t.evidence())
 	if err != nil {
 		return nil, err
 	}
-	return boosted(round), nil
+	return boostedSlices(round), nil
 }
 
 // probe decides on the first nine tenths of the rows, spends the last tenth on the requested probes, and decides again.
@@ -387,7 +364,7 @@ func (t *table) probe() ([]loop.Slice, error) {
 	probes := len(t.errors) / 10
 	t.truncate(len(t.errors) - probes)
 	e := t.evidence()
-	round, err := t.next(e, nil, uint64(probes))
+	round, err := t.decideRound(e, nil, uint64(probes))
 	if err != nil {
 		return nil, err
 	}
@@ -421,11 +398,11 @@ func (t *table) probe() ([]loop.Slice, error) {
 	}
 
 	e.Sort()
-	round, err = t.next(e, round, 0)
+	round, err = t.decideRound(e, round, 0)
 	if err != nil {
 		return nil, err
 	}
-	return boosted(round), nil
+	return boostedSlices(round), nil
 }
 
 // truncate keeps the first rows.
@@ -436,8 +413,8 @@ func (t *table) truncate(rows int) {
 	}
 }
 
-// boosted returns the slices that a round oversamples for training.
-func boosted(round *loop.Round) []loop.Slice {
+// boostedSlices returns the slices that a round oversamples for training.
+func boostedSlices(round *loop.Round) []loop.Slice {
 	var out []loop.Slice
 	for i := range round.Components {
 		c := &round.Components[i]
@@ -466,16 +443,18 @@ func (t *table) evidence() *loop.Evidence {
 	return e
 }
 
-// round decides a first round, without probes.
-func (t *table) round(e *loop.Evidence) (*loop.Round, error) { return t.next(e, nil, 0) }
+// decideFirstRound decides a first round, without probes.
+func (t *table) decideFirstRound(e *loop.Evidence) (*loop.Round, error) {
+	return t.decideRound(e, nil, 0)
+}
 
-// next decides the round that follows previous, which may be nil, with a budget of probes.
-func (t *table) next(e *loop.Evidence, previous *loop.Round, probes uint64) (*loop.Round, error) {
+// decideRound decides the round that follows previous, which may be nil, with a budget of probes.
+func (t *table) decideRound(e *loop.Evidence, previous *loop.Round, probes uint64) (*loop.Round, error) {
 	policy := loop.DefaultPolicy()
 	policy.Name = "recall"
 	policy.Version = 1
-	if t.levels != nil {
-		policy.Search.Runs = t.longestRun
+	if t.longestRange > 0 {
+		policy.Search.Runs = t.longestRange
 	}
 
 	// Boost every finding, however small its value.

@@ -13,18 +13,33 @@ import (
 // ordinal factor. A trial plants slices with a raised failure rate in random tables, whose other rows fail at
 // tableRate, and searches them. A null table has no planted slice, so whatever is found there is false.
 
-// orderedLevels are the level counts of tables for runs (ranges of adjacent levels), and longLevels those of tables
-// with longer factors. The first orderedFactors factors are ordinal.
+// The level counts of the factors in tables for runs, and in tables with longer factors.
 var (
-	orderedLevels  = []int{10, 10, 6, 6, 5, 5, 4, 4}
-	longLevels     = []int{20, 20, 10, 6, 5, 5, 4, 4}
-	orderedFactors = 3
-	searchedRun    = 4 // the longest run that the search considers
-	plantedZScore  = 7.
+	orderedLevels = []int{10, 10, 6, 6, 5, 5, 4, 4}
+	longLevels    = []int{20, 20, 10, 6, 5, 5, 4, 4}
 )
 
-// runTrials are tables of ordinal factors, each searched with runs and without.
-func runTrials() []trial {
+const (
+	orderedFactors = 3    // how many factors, from the first, are ordinal
+	searchedRun    = 4    // the longest run that the search considers
+	plantedZScore  = 7.   // of each planted slice, at 10,000 rows
+	minPlantedMass = .002 // the smallest share of the rows in a planted slice
+	maxPlantedRate = .9   // the highest failure rate of a planted slice
+)
+
+// The kinds of planted slice, which are indices of kindNames.
+const (
+	kindRun         = iota // a run
+	kindRunAndLevel        // a run, and a level of another factor
+	kindLevels             // a level of each of two factors
+)
+
+// plantedKinds are the kinds of the slices that plantRuns plants, in order.
+var plantedKinds = [plantedSlices]int{kindRun, kindRunAndLevel, kindRunAndLevel, kindLevels}
+
+// rangeTrials are tables of ordinal factors, each searched with runs and without. A name says first what is planted,
+// then what is searched for: "planted-runs-levels" plants runs, and searches for single levels.
+func rangeTrials() []trial {
 	var all []trial
 	for _, variant := range []struct {
 		name    string
@@ -34,7 +49,7 @@ func runTrials() []trial {
 		add := func(t trial) {
 			t.name = t.name + "-" + variant.name
 			t.ordinal = orderedFactors
-			t.longestRun = variant.longest
+			t.longestRange = variant.longest
 			all = append(all, t)
 		}
 
@@ -42,11 +57,11 @@ func runTrials() []trial {
 		for _, rows := range []int{3000, 10_000, 30_000} {
 			k := fmt.Sprintf("%dk", rows/1000)
 			add(trial{
-				name:   "survey/" + k + "-planted-runs",
-				rows:   rows,
-				find:   (*table).survey,
-				levels: orderedLevels,
-				runs:   true,
+				name:        "survey/" + k + "-planted-runs",
+				rows:        rows,
+				find:        (*table).survey,
+				levels:      orderedLevels,
+				plantRanges: true,
 			})
 
 			add(trial{name: "survey/" + k + "-planted-levels", rows: rows, find: (*table).survey, levels: tableLevels})
@@ -70,11 +85,11 @@ func runTrials() []trial {
 		}
 
 		add(trial{
-			name:   "decide/10k-planted-runs",
-			rows:   10_000,
-			find:   (*table).decide,
-			levels: orderedLevels,
-			runs:   true,
+			name:        "decide/10k-planted-runs",
+			rows:        10_000,
+			find:        (*table).decide,
+			levels:      orderedLevels,
+			plantRanges: true,
 		})
 
 		add(trial{name: "decide/10k-planted-levels", rows: 10_000, find: (*table).decide, levels: tableLevels})
@@ -114,18 +129,24 @@ func (t *trial) factorLevels() []int {
 
 // plantRuns plants four slices that share no level: a run of 2 to 4 levels of an ordinal factor, two such runs each
 // combined with a level of another factor, and a pair of levels. Each slice's failure rate gives it an expected z-score
-// of plantedZScore at 10,000 rows, whatever its size. A single level of a run has at most .7 of that score.
+// of plantedZScore at 10,000 rows, whatever its size. A single level of a run has at most 1/√2 of that score,
+// if it has half of the rows or fewer.
 func (t *table) plantRuns() {
 	for len(t.planted) < plantedSlices {
-		// Draw a candidate. The first slice has one predicate, and the others two.
-		predicates := min(2, 1+len(t.planted))
+		kind := plantedKinds[len(t.planted)]
+		predicates := 2
+		if kind == kindRun {
+			predicates = 1
+		}
+
+		// Draw a candidate of single levels.
 		var slice loop.Slice
 		for _, f := range t.random.Perm(len(t.space.Factors))[:predicates] {
 			slice = slice.With(loop.Predicate{Factor: f, Level: t.random.IntN(len(t.space.Factors[f].Levels))})
 		}
 
-		// In the first three slices, replace the last predicate with a run on one of the first two factors.
-		if len(t.planted) < 3 {
+		// Replace the last predicate with a run on one of the first two factors.
+		if kind != kindLevels {
 			f := t.random.IntN(2)
 			n := 2 + t.random.IntN(3)
 			slice = slice[:len(slice)-1].With(loop.Predicate{
@@ -144,7 +165,7 @@ func (t *table) plantRuns() {
 		})
 
 		// Draw again if it overlaps, if the run has replaced the other predicate too, or if it has too few rows.
-		if !sharesLevel && len(slice) == predicates && mass > .002 {
+		if !sharesLevel && len(slice) == predicates && mass > minPlantedMass {
 			t.planted = append(t.planted, slice)
 			t.rates = append(t.rates, tableRate)
 		}
@@ -157,7 +178,8 @@ func (t *table) plantRuns() {
 			overall += t.mass(slice) * (t.rates[i] - tableRate)
 		}
 		for i, slice := range t.planted {
-			t.rates[i] = min(.9, overall+plantedZScore*math.Sqrt(overall*(1-overall)/(10_000*t.mass(slice))))
+			t.rates[i] = min(maxPlantedRate,
+				overall+plantedZScore*math.Sqrt(overall*(1-overall)/(10_000*t.mass(slice))))
 		}
 	}
 }
@@ -200,19 +222,25 @@ type recalledKinds struct{ exact, near [3][]float64 }
 
 var kindNames = [3]string{"run", "run-and-level", "levels"}
 
+func kindOf(planted loop.Slice) int {
+	switch {
+	case !slices.ContainsFunc(planted, func(p loop.Predicate) bool { return p.Run > 0 }):
+		return kindLevels
+	case len(planted) == 1:
+		return kindRun
+	default:
+		return kindRunAndLevel
+	}
+}
+
 // record notes, as 1 or 0, whether each planted slice of a table with runs is among those found.
 func (k *recalledKinds) record(t *table, found []loop.Slice) {
-	if !t.runs {
+	if !t.plantRanges {
 		return
 	}
 
 	for _, planted := range t.planted {
-		// kind is an index of kindNames.
-		kind := 2
-		if slices.ContainsFunc(planted, func(p loop.Predicate) bool { return p.Run > 0 }) {
-			kind = len(planted) - 1
-		}
-
+		kind := kindOf(planted)
 		exact := 0.
 		near := 0.
 		for _, slice := range found {

@@ -10,7 +10,7 @@ import (
 // Planted runs have the rows and the failures that they are said to have, and their
 // standard score whatever their size.
 func TestPlantedRuns(t *testing.T) {
-	kind := trial{rows: 100_000, levels: orderedLevels, ordinal: orderedFactors, runs: true}
+	kind := trial{rows: 100_000, levels: orderedLevels, ordinal: orderedFactors, plantRanges: true}
 	table := kind.table(1, 1)
 	if len(table.planted) != plantedSlices || table.space.Factors[2].Kind != loop.Ordinal || table.space.Factors[3].Kind != loop.Categorical {
 		t.Fatalf("%d planted in %+v", len(table.planted), table.space)
@@ -49,7 +49,7 @@ func TestPlantedRuns(t *testing.T) {
 
 func TestOverlap(t *testing.T) {
 	factor := loop.Factor{Name: "f", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "a", Target: .1}, {Name: "b", Target: .2}, {Name: "c", Target: .3}, {Name: "d", Target: .4}}}
-	table := table{trial: &trial{runs: true}, space: &loop.Space{Factors: []loop.Factor{factor, factor}}}
+	table := table{trial: &trial{plantRanges: true}, space: &loop.Space{Factors: []loop.Factor{factor, factor}}}
 	planted := loop.Slice{{Factor: 0, Level: 1, Run: 1}}
 	for _, c := range []struct {
 		other loop.Slice

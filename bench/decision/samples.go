@@ -11,13 +11,13 @@ import (
 )
 
 // samples compares the sample efficiency of strategies on the same seeds, test sets and numbers of evaluation rows. The
-// "charged" measures also count evaluation rows, for the strategies that use them.
+// measures whose names end in -charged also count evaluation rows, for the strategies that use them.
 //
 // A world is a synthetic learning task with planted slices, on which the model fails: some it learns from extra
 // samples, and one is unlearnable. The null variant of a world has no planted slices, so steering can only lose there.
 type samples struct{}
 
-// These name the two values of a world's parameter null.
+// The values of the parameter null, which is true for a null world.
 const withPlantedSlices, withoutPlantedSlices = false, true
 
 func (samples) name() string { return "samples" }
@@ -91,30 +91,30 @@ func (o *options) samplesSettings() []settings {
 	return out
 }
 
-// separateTemper is the exponent of the importance weights in campaigns that generate separate evaluation samples.
-const separateTemper = .5
+// weightExponent is the exponent of the importance weights in campaigns that generate separate evaluation samples.
+const weightExponent = .5
 
 func (o *options) settings(world, strategy string, seed uint64, null bool) settings {
 	s := settings{
-		World:      world,
-		Null:       null,
-		Strategy:   strategy,
-		Seed:       seed,
-		Rounds:     o.rounds,
-		Long:       o.rounds,
-		Samples:    o.samples,
-		Evaluation: o.evaluation,
-		Steps:      o.steps,
-		Temper:     separateTemper,
+		World:          world,
+		Null:           null,
+		Strategy:       strategy,
+		Seed:           seed,
+		Rounds:         o.rounds,
+		MaxRounds:      o.rounds,
+		Samples:        o.samples,
+		Evaluation:     o.evaluation,
+		Steps:          o.steps,
+		WeightExponent: weightExponent,
 	}
 	if strategy == loop.StrategyUniform && !null {
-		s.Long = o.maxRounds // uniform goes on until its worst slice reaches targetAccuracy, or for this many rounds
+		s.MaxRounds = o.maxRounds // uniform goes on until its worst slice reaches targetAccuracy, or for this many rounds
 	}
 	return s
 }
 
-func campaignsOf(campaigns []*campaign, world string, null bool, strategy string) []*campaign {
-	var out []*campaign
+func campaignsOf(campaigns []*campaignResult, world string, null bool, strategy string) []*campaignResult {
+	var out []*campaignResult
 	for _, c := range campaigns {
 		if c.World == world && c.Null == null && c.Strategy == strategy {
 			out = append(out, c)
@@ -127,15 +127,18 @@ func campaignsOf(campaigns []*campaign, world string, null bool, strategy string
 type comparison struct {
 	name               string
 	seeds              []uint64
-	treatment, uniform []*campaign
+	treatment, uniform []*campaignResult
 	deploymentMass     float64 // the unlearnable slice's mass in deployment
 	goals              bool    // whether the measures get regression thresholds
 }
 
 func (c *comparison) measures() []measure.Measure {
-	const uncharged, charged = false, true
 	out := []measure.Measure{
-		c.worst(), c.accuracyLost(), c.noise(), c.samplesToTarget(uncharged), c.samplesToTarget(charged),
+		c.worstSliceMeasure(),
+		c.accuracyLostMeasure(),
+		c.unlearnableShareMeasure(),
+		c.trainingSamplesToTarget(),
+		c.allSamplesToTarget(),
 	}
 	for i := range out {
 		out[i].Seeds = c.seeds
@@ -146,7 +149,7 @@ func (c *comparison) measures() []measure.Measure {
 // nonAdaptive lists the strategies that use no evidence.
 var nonAdaptive = []string{loop.StrategyUniform, loop.StrategyTarget, loop.StrategyStratified}
 
-func mapCampaigns(campaigns []*campaign, f func(*campaign) float64) []float64 {
+func mapCampaigns(campaigns []*campaignResult, f func(*campaignResult) float64) []float64 {
 	out := make([]float64, len(campaigns))
 	for i, c := range campaigns {
 		out[i] = f(c)
@@ -159,9 +162,9 @@ func mean(values []float64) float64 {
 	return m
 }
 
-// worst is the accuracy of the worst slice after the campaign's rounds.
-func (c *comparison) worst() measure.Measure {
-	worst := func(c *campaign) float64 { return c.last().worst() }
+// worstSliceMeasure is the accuracy of the worst slice after the campaign's rounds.
+func (c *comparison) worstSliceMeasure() measure.Measure {
+	worst := func(r *campaignResult) float64 { return r.afterPlannedRounds().worst() }
 	treatment := mapCampaigns(c.treatment, worst)
 	uniform := mapCampaigns(c.uniform, worst)
 	ratios := make([]float64, len(treatment))
@@ -180,16 +183,16 @@ func (c *comparison) worst() measure.Measure {
 }
 
 // accuracyLost returns uniform's advantage in deployment accuracy, in points per seed.
-func accuracyLost(treatment, uniform []*campaign) []float64 {
+func accuracyLost(treatment, uniform []*campaignResult) []float64 {
 	out := make([]float64, len(treatment))
 	for i := range out {
-		out[i] = 100 * (uniform[i].last().Mean - treatment[i].last().Mean)
+		out[i] = 100 * (uniform[i].afterPlannedRounds().Mean - treatment[i].afterPlannedRounds().Mean)
 	}
 	return out
 }
 
 // nullWorldLoss measures the accuracy that hone loses in a world without planted slices.
-func nullWorldLoss(name string, seeds []uint64, hone, uniform []*campaign) measure.Measure {
+func nullWorldLoss(name string, seeds []uint64, hone, uniform []*campaignResult) measure.Measure {
 	m, lower, upper := measure.Interval(accuracyLost(hone, uniform))
 	return measure.Measure{
 		Name:  name + "-null/hone/mean-lost",
@@ -201,14 +204,14 @@ func nullWorldLoss(name string, seeds []uint64, hone, uniform []*campaign) measu
 		Within(lower, upper).WithGoal(m <= .5, "<= 0.5")
 }
 
-func (c *comparison) accuracyLost() measure.Measure {
+func (c *comparison) accuracyLostMeasure() measure.Measure {
 	value, lower, upper := measure.Interval(accuracyLost(c.treatment, c.uniform))
 	m := measure.Measure{
 		Name:  c.name + "/mean-lost",
 		Value: value,
 		Unit:  "points",
 		Note: fmt.Sprintf("deployment accuracy lost against uniform, which reaches %.4f",
-			mean(mapCampaigns(c.uniform, func(c *campaign) float64 { return c.last().Mean }))),
+			mean(mapCampaigns(c.uniform, func(r *campaignResult) float64 { return r.afterPlannedRounds().Mean }))),
 	}.
 		Within(lower, upper)
 	if c.goals {
@@ -217,10 +220,10 @@ func (c *comparison) accuracyLost() measure.Measure {
 	return m
 }
 
-// noise measures the share of training samples spent on the unlearnable slice.
-func (c *comparison) noise() measure.Measure {
-	shares := mapCampaigns(c.treatment, func(c *campaign) float64 { return c.Noise })
-	ratios := mapCampaigns(c.treatment, func(x *campaign) float64 { return x.Noise / c.deploymentMass })
+// unlearnableShareMeasure measures the share of training samples spent on the unlearnable slice.
+func (c *comparison) unlearnableShareMeasure() measure.Measure {
+	shares := mapCampaigns(c.treatment, func(r *campaignResult) float64 { return r.UnlearnableShare })
+	ratios := mapCampaigns(c.treatment, func(r *campaignResult) float64 { return r.UnlearnableShare / c.deploymentMass })
 	ratio, lower, upper := measure.Interval(ratios)
 	m := measure.Measure{
 		Name:  c.name + "/noise",
@@ -235,19 +238,25 @@ func (c *comparison) noise() measure.Measure {
 	return m
 }
 
-// samplesToTarget measures the samples needed until the worst slice reaches targetAccuracy; with charged, evaluation
-// rows count too. A campaign that never reaches it is censored: it is counted at its end. That overstates the ratio if
-// the campaign is uniform's and understates it otherwise; the note says so.
-func (c *comparison) samplesToTarget(charged bool) measure.Measure {
-	name := c.name + "/to-mark"
-	goal := 1.0 / 12 // the highest ratio to uniform's samples that passes the regression check
-	count := func(treatmentPoint *point) float64 { return float64(treatmentPoint.Samples) }
-	if charged {
-		name += "-charged"
-		goal = 1.0 / 5
-		count = func(treatmentPoint *point) float64 { return float64(treatmentPoint.Samples + treatmentPoint.Rows) }
-	}
+func (c *comparison) trainingSamplesToTarget() measure.Measure {
+	return c.samplesToTarget("to-mark", 1.0/12, func(_ *campaignResult, p *point) float64 { return float64(p.Samples) })
+}
 
+// allSamplesToTarget also counts the evaluation rows, if the strategy needs them.
+func (c *comparison) allSamplesToTarget() measure.Measure {
+	return c.samplesToTarget("to-mark-charged", 1.0/5, func(r *campaignResult, p *point) float64 {
+		if slices.Contains(nonAdaptive, r.Strategy) {
+			return float64(p.Samples)
+		}
+		return float64(p.Samples + p.Rows)
+	})
+}
+
+// samplesToTarget measures the cost until the worst slice reaches targetAccuracy ("the mark" in the output). goal is
+// the highest ratio to uniform's training samples that passes the regression check.
+func (c *comparison) samplesToTarget(
+	name string, goal float64, cost func(*campaignResult, *point) float64,
+) measure.Measure {
 	censored := 0
 	uniformCensored := 0
 	var treatment, uniform, logRatios []float64
@@ -262,10 +271,7 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 			uniformCensored++
 		}
 
-		spent := count(treatmentPoint)
-		if slices.Contains(nonAdaptive, c.treatment[i].Strategy) { // it needs no evaluation rows
-			spent = float64(treatmentPoint.Samples)
-		}
+		spent := cost(c.treatment[i], treatmentPoint)
 		treatment = append(treatment, spent)
 		uniform = append(uniform, float64(uniformPoint.Samples))
 		logRatios = append(logRatios, math.Log(spent/float64(uniformPoint.Samples)))
@@ -274,13 +280,23 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 	// The ratio is the geometric mean of the seeds' ratios.
 	meanLogRatio, lower, upper := measure.Interval(logRatios)
 	ratio := math.Exp(meanLogRatio)
-	m := measure.Measure{Name: name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
+	m := measure.Measure{Name: c.name + "/" + name, Value: mean(treatment), Unit: "samples"}.Against(mean(uniform)).
 		Within(math.Exp(lower), math.Exp(upper))
 	m.Ratio = &ratio
 	if c.treatment[0].Strategy == loop.StrategyUniform { // both sides are the same campaigns, so report them once
 		uniformCensored = 0
 	}
 
+	noteCensoring(&m, len(treatment), censored, uniformCensored)
+	if c.goals {
+		m = m.WithGoal(ratio <= goal && censored == 0, "ratio <= 1/%.0f", 1/goal)
+	}
+	return m
+}
+
+// noteCensoring sets a ratio's bound and note. A campaign that never reaches the target is censored: it is counted at
+// its end. That overstates the ratio if the campaign is uniform's, and understates it otherwise.
+func noteCensoring(m *measure.Measure, runs, censored, uniformCensored int) {
 	switch {
 	case censored > 0 && uniformCensored > 0:
 		m.Bound = measure.Unbounded
@@ -292,7 +308,7 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 
 	if censored > 0 {
 		m.Note = fmt.Sprintf("%d of %d runs never reached %.2f and are counted at their last round",
-			censored, len(treatment), targetAccuracy)
+			censored, runs, targetAccuracy)
 	}
 
 	if uniformCensored > 0 {
@@ -302,9 +318,4 @@ func (c *comparison) samplesToTarget(charged bool) measure.Measure {
 		m.Note += fmt.Sprintf("%d uniform runs never reached the mark and are counted at their last round",
 			uniformCensored)
 	}
-
-	if c.goals {
-		m = m.WithGoal(ratio <= goal && censored == 0, "ratio <= 1/%.0f", 1/goal)
-	}
-	return m
 }

@@ -58,7 +58,7 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 					name = fmt.Sprintf("stability/%s-null/%s", world, strategy)
 				}
 
-				m, lower, upper := measure.Interval(mapCampaigns(found, (*campaign).meanMove))
+				m, lower, upper := measure.Interval(mapCampaigns(found, (*campaignResult).meanMove))
 				move := measure.Measure{
 					Name:  name + "/move",
 					Value: m,
@@ -67,7 +67,7 @@ func (stability) run(ctx context.Context, o *options) ([]measure.Measure, error)
 					Note:  "mean distance between the mixtures of consecutive rounds",
 				}.Within(lower, upper)
 
-				m, lower, upper = measure.Interval(mapCampaigns(found, (*campaign).oscillation))
+				m, lower, upper = measure.Interval(mapCampaigns(found, (*campaignResult).oscillation))
 				out = append(out, move, measure.Measure{
 					Name:  name + "/oscillation",
 					Value: m,
@@ -166,13 +166,13 @@ func (w *world) variation(a, b *loop.Round) (float64, error) {
 }
 
 // meanMove is the mean total variation between consecutive mixtures.
-func (c *campaign) meanMove() float64 {
+func (c *campaignResult) meanMove() float64 {
 	if len(c.Points) < 2 {
 		return 0
 	}
 	sum := 0.0
 	for i := range c.Points[1:] {
-		sum += c.Points[i+1].Move
+		sum += c.Points[i+1].DistanceToPrevious
 	}
 	return sum / float64(len(c.Points)-1)
 }
@@ -180,13 +180,13 @@ func (c *campaign) meanMove() float64 {
 // oscillation compares the distance over two rounds with the path length: 1 - Σ TV(q_t, q_t+2) / Σ (TV(q_t, q_t+1) +
 // TV(q_t+1, q_t+2)). By the triangle inequality it lies in [0, 1], up to estimation error. It is 0 for a constant
 // mixture.
-func (c *campaign) oscillation() float64 {
+func (c *campaignResult) oscillation() float64 {
 	pathLength := 0.0
 	directDistance := 0.0
 	// A point's Move is the distance to the previous round's mixture, and its Turn that to the one before.
 	for i := 2; i < len(c.Points); i++ {
-		pathLength += c.Points[i-1].Move + c.Points[i].Move
-		directDistance += c.Points[i].Turn
+		pathLength += c.Points[i-1].DistanceToPrevious + c.Points[i].DistanceToPrevious
+		directDistance += c.Points[i].DistanceToSecondPrevious
 	}
 	if pathLength == 0 {
 		return 0

@@ -17,7 +17,7 @@ import (
 // store caches finished campaigns in a file, one JSON line each.
 type store struct {
 	path string
-	done []*campaign
+	done []*campaignResult
 }
 
 func openStore(path string) (*store, error) {
@@ -34,7 +34,7 @@ func openStore(path string) (*store, error) {
 	scanner := bufio.NewScanner(file)
 	scanner.Buffer(nil, 1<<20)
 	for scanner.Scan() {
-		c := &campaign{}
+		c := &campaignResult{}
 		if err := json.Unmarshal(scanner.Bytes(), c); err != nil || len(c.Points) == 0 {
 			return nil, fmt.Errorf("%s: line %d is not a campaign; delete the line to run it again",
 				path, len(s.done)+1)
@@ -45,7 +45,7 @@ func openStore(path string) (*store, error) {
 }
 
 // find returns the stored campaign with these settings, or nil.
-func (s *store) find(wanted settings) *campaign {
+func (s *store) find(wanted settings) *campaignResult {
 	for _, c := range s.done {
 		if c.settings == wanted {
 			return c
@@ -54,7 +54,7 @@ func (s *store) find(wanted settings) *campaign {
 	return nil
 }
 
-func (s *store) add(c *campaign) error {
+func (s *store) add(c *campaignResult) error {
 	s.done = append(s.done, c)
 	file, err := os.OpenFile(s.path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *store) add(c *campaign) error {
 
 // campaigns returns the results for the settings, in order. It runs those missing from the store, o.concurrency at a
 // time.
-func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign, error) {
+func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaignResult, error) {
 	s, err := openStore(o.store)
 	if err != nil {
 		return nil, err
@@ -102,8 +102,8 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 			finished++
 			remaining := time.Since(start) / time.Duration(finished) * time.Duration(len(missing)-finished)
 			fmt.Fprintf(o.log, "campaign %d of %d: %s, worst slice %.3f, mean %.4f, %.0f s; about %s left\n",
-				finished, len(missing), w.title(), c.last().worst(),
-				c.last().Mean, c.Seconds, remaining.Round(time.Second))
+				finished, len(missing), w.title(), c.afterPlannedRounds().worst(),
+				c.afterPlannedRounds().Mean, c.Seconds, remaining.Round(time.Second))
 			return s.add(c)
 		})
 	}
@@ -112,7 +112,7 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 		return nil, err
 	}
 
-	out := make([]*campaign, len(wanted))
+	out := make([]*campaignResult, len(wanted))
 	for i, w := range wanted {
 		out[i] = s.find(w)
 	}
@@ -125,14 +125,14 @@ func (w settings) title() string {
 		null = " (null)"
 	}
 	growing := ""
-	if w.First > 0 {
-		growing = fmt.Sprintf(" from %d", w.First)
+	if w.FirstRoundSamples > 0 {
+		growing = fmt.Sprintf(" from %d", w.FirstRoundSamples)
 	}
 	return fmt.Sprintf("%s%s %s%s seed %d", w.World, null, w.Strategy, growing, w.Seed)
 }
 
 // campaign runs one campaign.
-func (o *options) campaign(ctx context.Context, w settings) (*campaign, error) {
+func (o *options) campaign(ctx context.Context, w settings) (*campaignResult, error) {
 	start := time.Now()
 	world, err := newWorld(w.World, w.Null)
 	if err != nil {

@@ -21,16 +21,16 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 	halfSeeds := seeds[:max(min(2, len(seeds)), len(seeds)/2)]
 
 	// run keeps its first error in err, and does nothing after that.
-	run := func(world, strategy string, seeds []uint64, null bool, temper float64) []*campaign {
+	run := func(world, strategy string, seeds []uint64, null bool, temper float64) []*campaignResult {
 		var wanted []settings
 		for _, seed := range seeds {
 			s := o.settings(world, strategy, seed, null)
 			s.Evaluation = 0
-			s.Temper = temper
+			s.WeightExponent = temper
 			wanted = append(wanted, s)
 		}
 
-		var campaigns []*campaign
+		var campaigns []*campaignResult
 		if err == nil {
 			campaigns, err = o.campaigns(ctx, wanted)
 		}
@@ -61,12 +61,12 @@ func (unseen) run(ctx context.Context, o *options) (out []measure.Measure, err e
 
 		for _, c := range compared {
 			c.uniform = uniform[:len(c.treatment)]
-			toTarget := c.samplesToTarget(false)
-			if c.treatment[0].Temper == shapes.Temper {
+			toTarget := c.trainingSamplesToTarget()
+			if c.treatment[0].WeightExponent == shapes.Temper {
 				honeReachedTarget := toTarget.Bound != measure.AtLeast && toTarget.Bound != measure.Unbounded
 				toTarget = toTarget.WithGoal(*toTarget.Ratio <= .25 && honeReachedTarget, "ratio <= 1/4")
 			}
-			for _, m := range []measure.Measure{c.worst(), c.accuracyLost(), toTarget} {
+			for _, m := range []measure.Measure{c.worstSliceMeasure(), c.accuracyLostMeasure(), toTarget} {
 				m.Seeds = c.seeds
 				out = append(out, m)
 			}
