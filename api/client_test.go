@@ -418,3 +418,20 @@ func TestOwnSQLOnOlderServer(t *testing.T) {
 		t.Errorf("a query that takes too long: %v", err)
 	}
 }
+
+func TestReviewFilesRetriesUnavailableServer(t *testing.T) {
+	var tries atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if tries.Add(1) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		w.WriteHeader(http.StatusNotFound)
+	}))
+	defer server.Close()
+
+	_, err := quick(server.URL).ReviewFiles(t.Context(), "c", &ReviewItem{})
+	if tries.Load() != 2 {
+		t.Errorf("%d tries, want 2: %v", tries.Load(), err)
+	}
+}

@@ -131,7 +131,7 @@ func (c *Client) ReviewItem(ctx context.Context, campaign, sample string) (Revie
 
 // ReviewFiles downloads an item's members, and verifies them against its digest.
 func (c *Client) ReviewFiles(ctx context.Context, campaign string, item *ReviewItem) ([]loop.Member, error) {
-	resp, err := c.tryServers(ctx, request{
+	resp, err := c.send(ctx, request{
 		method: http.MethodGet,
 		path:   campaignPath(campaign, "review", item.Sample, "files"),
 	})
