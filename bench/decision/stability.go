@@ -183,7 +183,6 @@ func (c *campaignResult) meanMove() float64 {
 func (c *campaignResult) oscillation() float64 {
 	pathLength := 0.0
 	directDistance := 0.0
-	// A point's Move is the distance to the previous round's mixture, and its Turn that to the one before.
 	for i := 2; i < len(c.Points); i++ {
 		pathLength += c.Points[i-1].DistanceToPrevious + c.Points[i].DistanceToPrevious
 		directDistance += c.Points[i].DistanceToSecondPrevious
