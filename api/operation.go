@@ -135,8 +135,7 @@ func (c *Client) startAndPoll(ctx context.Context, start request, immediateResul
 			err = json.Unmarshal(response, &op)
 		}
 
-		isImmediate := op.State == "" // every operation has a state
-		if err == nil && isImmediate {
+		if err == nil && op.State == "" { // every operation has a state, so this is the result itself
 			err = json.Unmarshal(response, immediateResult)
 		}
 		if err != nil {

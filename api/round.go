@@ -146,28 +146,6 @@ const shareScale = 1 << 32
 
 // NewDecision converts a round to its API form. space must be the version that the round was decided for.
 func NewDecision(space *loop.Space, round *loop.Round) *Decision {
-	return &Decision{
-		Strategy:      round.Strategy,
-		SpaceVersion:  round.SpaceVersion,
-		PolicyVersion: round.PolicyVersion,
-		Evidence:      round.Evidence,
-		EvidenceRows:  round.EvidenceRows,
-		FailureRate:   round.FailureRate,
-		Step:          round.Step,
-		KL:            round.KL,
-		Effective:     round.Effective,
-		Components:    newComponents(space, round),
-		Notes:         round.Notes,
-		Base:          newMarginals(space, round),
-		Memory:        newMemory(space, round.Memory.Slices),
-		Tilt:          newTilt(space, round),
-		Twins:         newTwins(space, round.Twins),
-		Advice:        newAdvice(space, round),
-		Canary:        newCanaryArm(space, round),
-	}
-}
-
-func newComponents(space *loop.Space, round *loop.Round) []Component {
 	var sampler *loop.Sampler
 	if len(space.Constraints) > 0 {
 		sampler, _ = loop.NewSampler(space, round) // a decided round has a valid sampler; otherwise Accepted is omitted
@@ -208,7 +186,26 @@ func newComponents(space *loop.Space, round *loop.Round) []Component {
 		}
 		components = append(components, out)
 	}
-	return components
+
+	return &Decision{
+		Strategy:      round.Strategy,
+		SpaceVersion:  round.SpaceVersion,
+		PolicyVersion: round.PolicyVersion,
+		Evidence:      round.Evidence,
+		EvidenceRows:  round.EvidenceRows,
+		FailureRate:   round.FailureRate,
+		Step:          round.Step,
+		KL:            round.KL,
+		Effective:     round.Effective,
+		Components:    components,
+		Notes:         round.Notes,
+		Base:          newMarginals(space, round),
+		Memory:        newMemory(space, round.Memory.Slices),
+		Tilt:          newTilt(space, round),
+		Twins:         newTwins(space, round.Twins),
+		Advice:        newAdvice(space, round),
+		Canary:        newCanaryArm(space, round),
+	}
 }
 
 // newMarginals compares the base with the target, factor by factor.

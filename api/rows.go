@@ -134,7 +134,7 @@ func (c *Client) Rows(
 	}
 
 	return d.header, func(yield func(Row, error) bool) {
-		err := c.readResuming(ctx, func() (progressed bool, err error) { return d.yieldRows(ctx, yield) })
+		err := c.readResuming(ctx, func() (bool, error) { return d.yieldRows(ctx, yield) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(Row{}, fail(err))
 		}
@@ -172,8 +172,8 @@ func (d *rowDownload) yieldRows(ctx context.Context, yield func(Row, error) bool
 	}
 
 	for d.nextRow < d.header.Samples {
-		row, err := d.stream.next()
-		if err != nil {
+		var row Row
+		if err := d.stream.decode(&row); err != nil {
 			return progressed, err
 		}
 		d.nextRow++
@@ -218,11 +218,6 @@ func (c *Client) openRows(ctx context.Context, name string, version int, from in
 
 // maxRow bounds a row, in bytes: a space may have 256 factors.
 const maxRow = 1 << 20
-
-func (s *rowStream) next() (row Row, err error) {
-	err = s.decode(&row)
-	return row, err
-}
 
 // decode reads one line of JSON. The header says how many rows to expect, so the end of the stream is a truncation.
 func (s *rowStream) decode(to any) error {

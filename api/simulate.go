@@ -185,7 +185,7 @@ func NewSimulation(
 }
 
 func newMove[T int | uint64 | float64](current, candidate T) Move {
-	return Move{From: float64(current), To: float64(candidate)}
+	return Move{float64(current), float64(candidate)}
 }
 
 func newSimulatedRound(
@@ -274,8 +274,7 @@ func newSimulatedTotal(space *loop.Space, price loop.Price, from, to loop.Profil
 		}
 		seconds = &Move{from, to}
 		if price.Known() {
-			const millisPerSecond = 1000
-			money = &Move{price.Of(millisPerSecond * from), price.Of(millisPerSecond * to)}
+			money = &Move{price.Of(1000 * from), price.Of(1000 * to)} // Of takes milliseconds
 		}
 		return seconds, money
 	}

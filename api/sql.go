@@ -162,9 +162,9 @@ func OfSample(outcomes, samples string) string {
 		// The set is NAME or NAME@VERSION. With an @ appended, the suffix is followed by one in both cases.
 		isCampaignSet  = `contains(%[1]s.eval_set || '@', '%[3]s@')`
 		isNamedByPlace = `regexp_full_match(%[1]s.example, 'r\d+-c\d+-i\d+')`
-		place          = `CASE WHEN ` + isCampaignSet + ` AND ` + isNamedByPlace + ` THEN %[1]s.example ELSE '' END`
 	)
-	return fmt.Sprintf(`%[2]s.digest = %[1]s.sample AND %[2]s.place = `+place,
+	return fmt.Sprintf(`%[2]s.digest = %[1]s.sample AND %[2]s.place = `+
+		`CASE WHEN `+isCampaignSet+` AND `+isNamedByPlace+` THEN %[1]s.example ELSE '' END`,
 		outcomes, samples, loop.EvaluationSet(""))
 }
 

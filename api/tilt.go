@@ -69,7 +69,7 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 		out.By = space.Factors[*t.By].Name
 		within = " within each level of " + out.By
 	}
-	if accumulates := t.Steps > 0; accumulates {
+	if t.Steps > 0 { // only a tilt that accumulates over the rounds counts steps
 		out.Sentence = fmt.Sprintf("%d sample scores of %s tilt the base%s. The tilt accumulates over the rounds, "+
 			"and is at step %d.", t.Scores, humanize.List(t.Models), within, t.Steps)
 	} else {
@@ -84,8 +84,8 @@ func newTilt(space *loop.Space, round *loop.Round) *Tilt {
 	return out
 }
 
-// isOfWholeBase reports whether an entry describes the whole base, rather than one stratum.
-func isOfWholeBase(l loop.TiltedLevel) bool { return l.Stratum < 0 }
+// wholeBase is the Stratum of a loop.TiltedLevel that describes the whole base.
+const wholeBase = -1
 
 func newTiltedLevel(space *loop.Space, l loop.TiltedLevel) TiltedLevel {
 	factor := &space.Factors[l.Factor]
@@ -101,7 +101,7 @@ func (t *Tilt) setWholeBaseLevels(space *loop.Space, tilt *loop.Tilt, levels []l
 
 	baseShares := make([][]float64, len(space.Factors))
 	for _, l := range levels {
-		if isOfWholeBase(l) {
+		if l.Stratum == wholeBase {
 			level := newTiltedLevel(space, l)
 			level.Rank = ranks[l.Factor][l.Level]
 			t.Levels = append(t.Levels, level)
@@ -125,7 +125,7 @@ func (t *Tilt) setLargestExcessPerStratum(
 	var largest []loop.TiltedLevel // one for each stratum
 	indexOfStratum := map[int]int{}
 	for _, l := range levels {
-		if isOfWholeBase(l) {
+		if l.Stratum == wholeBase {
 			continue
 		}
 		if i, known := indexOfStratum[l.Stratum]; !known {
