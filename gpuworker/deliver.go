@@ -54,7 +54,7 @@ type spooledUnit struct {
 }
 
 // isInLake reports whether the bundle was staged by a direct upload.
-func (s *spooledUnit) isInLake() bool { return !s.directSince.IsZero() }
+func (u *spooledUnit) isInLake() bool { return !u.directSince.IsZero() }
 
 // deliver stages and delivers a unit, retrying across connections until it has a final response (C9). A bundle
 // staged through an earlier leader is staged again, because that leader may have kept it on its own disk.
