@@ -134,6 +134,7 @@ func (c *Client) Rows(
 	}
 
 	return d.header, func(yield func(Row, error) bool) {
+		d.nextRow = from // a second iteration starts over
 		err := c.readResuming(ctx, func() (bool, error) { return d.yieldRows(ctx, yield) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(Row{}, fail(err))

@@ -248,7 +248,7 @@ def _nearest(names: list[Names], label: Path) -> Names | None:
     """The class names that share the longest path with a label file; YAML is preferred to text."""
 
     def rank(candidate: Names) -> tuple[int, bool]:
-        is_yaml = candidate.source.suffix in (".yaml", ".yml")
+        is_yaml = candidate.source.suffix.lower() in (".yaml", ".yml")
         return len(set(candidate.source.parents) & set(label.parents)), is_yaml
 
     return max(names, key=rank, default=None)
