@@ -268,6 +268,7 @@ func (p *process) next(ctx context.Context, awaited map[string]any) (kind string
 					return "", RuleMessages.violated(`"more" with samples, 1 at least`, quoted(line))
 				}
 				p.onMore(request.Samples)
+				request = more{} // so that a later message without a count does not repeat this one
 				continue
 			}
 			return kind, nil

@@ -151,11 +151,8 @@ func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
 		return nil, err
 	}
 
-	values := map[string]any{"dir": dir, "seed": scriptSeed(sample.Seed)}
+	values := map[string]any{}
 	for _, column := range u.Space.Columns() {
-		if values[column.Name] != nil { // "dir" or "seed"
-			return nil, fmt.Errorf("the factor %s has the name of a placeholder: rename it", column.Name)
-		}
 		values[column.Name] = c.Scenario[column.Name]
 	}
 	for name, label := range c.Labels {
@@ -164,6 +161,14 @@ func scriptValues(u *Unit, row int, dir string) (map[string]any, error) {
 	for name, asset := range sample.Assets {
 		values[name] = asset.Path // in place of the factor's level
 	}
+
+	for _, name := range []string{"dir", "seed"} {
+		if _, taken := values[name]; taken {
+			return nil, fmt.Errorf("the factor or label %s has the name of a placeholder: rename it", name)
+		}
+	}
+	values["dir"] = dir
+	values["seed"] = scriptSeed(sample.Seed)
 	return values, nil
 }
 

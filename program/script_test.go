@@ -127,10 +127,16 @@ func TestScriptThatFailsOneSampleMakesTheOthers(t *testing.T) {
 }
 
 func TestFactorMayNotHideAPlaceholder(t *testing.T) {
-	u := scriptUnit()
-	u.Space.Factors[2].Name = "dir"
-	if _, err := makeUnit(t.Context(), openScript(t, `: > {dir}/a.txt`), u); err == nil || !strings.Contains(err.Error(), "rename it") {
-		t.Error(err)
+	withFactor := scriptUnit()
+	withFactor.Space.Factors[2].Name = "dir"
+	withLabel := scriptUnit()
+	withLabel.Space.Derived[0].Name = "seed"
+
+	for _, u := range []Unit{withFactor, withLabel} {
+		_, err := makeUnit(t.Context(), openScript(t, `: > {dir}/a.txt`), u)
+		if err == nil || !strings.Contains(err.Error(), "rename it") {
+			t.Error(err)
+		}
 	}
 }
 
