@@ -129,7 +129,11 @@ func (q *querier) fetchThumbnails(
 		}
 	}
 
-	if len(digests) == 0 || *budget <= 0 {
+	if len(digests) == 0 {
+		return nil
+	}
+	if *budget <= 0 {
+		gallery.Missing = "the report has reached its size limit"
 		return nil
 	}
 
