@@ -45,9 +45,12 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 	}
 }
 
-// followDeletions removes a process's copies of deleted data (C35): the references that its gates have loaded, and
-// after each purge its cache of a bucket, because only the collecting node knows which objects were deleted. That
-// includes a purge that happened while the process was down.
+// followDeletions polls the list of deletions, and removes this process's copies of deleted data (C35). A deletion first
+// hides the data; later, the garbage collector on one node purges it, which removes the bytes from the lake.
+//
+//   - After a deletion, the gates forget the datasets that they had loaded as references.
+//   - After a purge, the whole local cache of the bucket is emptied, because only the node that purged knows which
+//     objects it removed. That includes a purge that happened while this process was down.
 func followDeletions(
 	ctx context.Context,
 	interval time.Duration,
@@ -57,15 +60,18 @@ func followDeletions(
 	logger *slog.Logger,
 ) error {
 	// handled counts the deletions whose datasets the gates have been told to forget.
-	for handled, failing := 0, false; ; {
+	handled := 0
+	failing := false
+	for {
+		// If the list fails, it is empty: generation stays 0, for which PurgeCache does nothing.
 		all, err := list(ctx)
 
-		// purges identifies the set of purged deletions for PurgeCache. It is the sum of their numbers, which grows
-		// with each purge even if deletions are purged out of order.
-		purges := 0
+		// generation changes with each purge, even if deletions are purged out of order: it is the sum of their numbers.
+		// Deleting a seal only reopens a model version, and removes no bytes.
+		generation := 0
 		for i, deletion := range all {
 			if deletion.Purged && deletion.Kind != string(state.DeleteSeal) {
-				purges += deletion.Number
+				generation += deletion.Number
 			}
 			if i >= handled {
 				for _, dataset := range deletion.Datasets {
@@ -78,7 +84,7 @@ func followDeletions(
 			handled = max(handled, len(all))
 		}
 
-		err = errors.Join(err, store.PurgeCache(uint64(purges)))
+		err = errors.Join(err, store.PurgeCache(uint64(generation)))
 		if err != nil && !failing && ctx.Err() == nil {
 			logger.Warn("cannot drop the local copies of deleted data; retrying", "error", err)
 		}

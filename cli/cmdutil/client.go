@@ -18,12 +18,16 @@ import (
 // but waits long enough for a cluster to elect a leader.
 func NewClient(c *cli.Context) *api.Client {
 	client := worker.Client(c)
+
+	// Patience limits the retries after a failed connection, and Election the wait for a leader. With several servers
+	// (Turn lists them), a failed connection may mean that the leader has just died.
 	client.Patience = 2 * time.Second
 	client.Election = 10 * time.Second
 	if len(client.Servers.Turn()) > 1 {
 		client.Patience = client.Election
 	}
 
+	// Labelled is called for each stale response, and Waiting while the client retries.
 	client.Stale = c.Bool("stale")
 	var once sync.Once
 	client.Labelled = func(sequence string) {
@@ -37,7 +41,9 @@ func NewClient(c *cli.Context) *api.Client {
 
 // NamesServer reports whether a flag, a variable or a token says which server to use.
 func NamesServer(c *cli.Context) bool {
-	return worker.Servers(c) != "" || worker.Client(c).Servers.String() != api.New("").Servers.String()
+	// A token can list its cluster's servers, which then replace the default address.
+	defaultServers := api.New("").Servers.String()
+	return worker.Servers(c) != "" || worker.Client(c).Servers.String() != defaultServers
 }
 
 // warnWaiting returns a callback that prints one warning per outage. It stays silent for the first seconds, which

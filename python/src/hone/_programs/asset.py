@@ -23,7 +23,7 @@ class Asset:
     name: str
     """The asset's name in the catalogue."""
     path: Path
-    """Its file, whose references lead to its others. They are read-only, and may be evicted once the sample is made."""
+    """The main file, which may refer to the asset's other files. All are read-only, and valid for one sample."""
     digest: str = ""
     """The digest of its content: the key under which to keep what you have loaded."""
     attributes: Mapping[str, str] = field(default_factory=dict)
