@@ -19,12 +19,12 @@ var seesEverything = map[string]string{
 	"server/tls_peers.go":            "serves no request",
 	"server/purge.go":                "serves no request",
 
-	"server/httpapi/cluster/metrics.go:Collect":        "totals; labels come from the caller's view",
-	"server/httpapi/cluster/probes.go:demand":          "a total, for autoscalers",
-	"server/httpapi/campaigns/campaigns.go:applyPrice": "a hidden budget still sets the price",
-	"server/httpapi/deletions/routes.go:delete":        "a request's ID must differ from those of all deletions",
-	"server/httpapi/deletions/erase.go":                "only operators erase",
-	"server/httpapi/deletions/condition.go":            "only operators erase",
+	"server/httpapi/cluster/metrics.go:collectCampaigns": "totals; labels come from the caller's view",
+	"server/httpapi/cluster/probes.go:demand":            "a total, for autoscalers",
+	"server/httpapi/campaigns/campaigns.go:applyPrice":   "a hidden budget still sets the price",
+	"server/httpapi/deletions/routes.go:delete":          "a request's ID must differ from those of all deletions",
+	"server/httpapi/deletions/erase.go":                  "only operators erase",
+	"server/httpapi/deletions/condition.go":              "only operators erase",
 
 	"server/httpapi/deletions/rows.go:schemaOf": "SQL on a space from the caller's view",
 	"server/httpapi/campaigns/forecast.go":      "SQL on a campaign from the caller's view",

@@ -76,8 +76,7 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 		return api.Put{}, err
 	}
 
-	// The campaign gets the price of its owner's budget, even if the caller may not see that budget.
-	c.Node.View(func(s *state.State) { budget.ApplyPrice(s, &campaign) })
+	c.applyPrice(&campaign)
 
 	var policy initialPolicy
 	err = campaign.Validate(space)             // only now is the price known
@@ -275,6 +274,11 @@ func (c *routes) checkLearnFrom(ctx context.Context, campaign *loop.Campaign) er
 		}
 	}
 	return nil
+}
+
+// applyPrice gives a campaign the price of its owner's budget, even if the caller may not see that budget.
+func (c *routes) applyPrice(campaign *loop.Campaign) {
+	c.Node.View(func(s *state.State) { budget.ApplyPrice(s, campaign) })
 }
 
 // campaignExists reports whether the campaign exists. A request to create it is then a retry, which skips the admission
