@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"hone/loop/internal/looptest"
 	"hone/loop/space"
 )
 
@@ -78,8 +79,9 @@ func TestAddedRowsAreCounted(t *testing.T) {
 		}
 	}
 
-	for range 10 { // one check may draw no rows that can be added incrementally
-		if rapid.Check(t, property); quick > 0 {
+	for repetition := range 10 { // one check may draw no rows that can be added incrementally
+		looptest.CheckAgain(t, repetition, property)
+		if quick > 0 {
 			return
 		}
 	}

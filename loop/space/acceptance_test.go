@@ -15,8 +15,8 @@ import (
 
 // Acceptance and masses equal those of an enumeration of the joint.
 func TestAcceptanceEqualsItsTwin(t *testing.T) {
-	for range 20 { // cheap, and rare combinations matter
-		rapid.Check(t, func(t *rapid.T) {
+	for repetition := range 20 { // cheap, and rare combinations matter
+		looptest.CheckAgain(t, repetition, func(t *rapid.T) {
 			s := looptest.DrawSpace(t, 6, 4)
 			marginals := space.BaseMarginals(s, rapid.SampledFrom([]float64{0, .2, 1}).Draw(t, "floor"))
 			slice := looptest.DrawSlice(t, s, 3)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
 // Effort returns the size of a test with random data: short in an ordinary test run, and long in the long form (the
@@ -34,4 +36,16 @@ func Together(n int, do func(i int)) {
 		wg.Go(func() { do(i) })
 	}
 	wg.Wait()
+}
+
+// CheckAgain is rapid.Check for a property that a test checks several times. All checks start from the same seed, so
+// each repetition first discards that many draws, and thereby gets other cases.
+func CheckAgain(t *testing.T, repetition int, property func(*rapid.T)) {
+	t.Helper()
+	rapid.Check(t, func(t *rapid.T) {
+		for range repetition {
+			rapid.Uint64().Draw(t, "discarded")
+		}
+		property(t)
+	})
 }
