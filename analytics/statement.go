@@ -69,7 +69,7 @@ func parseStatement(text string) (statement, error) {
 		return invalid("", "it is not valid UTF-8 text")
 	}
 
-	// Scan the tokens for the first word, the word after EXPLAIN or EXPLAIN ANALYZE, and the position of the first
+	// Scan the tokens for the first word, the word after EXPLAIN and its option, and the position of the first
 	// semicolon (end), which only more semicolons may follow. A blank token is white space or a comment.
 	s := statement{text: text}
 	end := -1

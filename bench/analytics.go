@@ -343,13 +343,13 @@ func (b *analyticsBench) roundMeasures(ctx context.Context) ([]measure.Measure, 
 	}
 
 	all := []measure.Measure{
-		measure.Measure{
+		{
 			Name:  "round/processors",
 			Value: float64((after.cpu - before.cpu).Milliseconds()) / float64(len(latencies)),
 			Unit:  "ms",
 			Note:  "server CPU time per round, from its outcomes to its samples",
 		},
-		measure.Measure{
+		{
 			Name:  "round/median",
 			Value: milliseconds(latencies[len(latencies)/2]),
 			Unit:  "ms",

@@ -119,16 +119,16 @@ func (o *options) campaigns(ctx context.Context, wanted []settings) ([]*campaign
 	return out, nil
 }
 
-func (w settings) title() string {
+func (s settings) title() string {
 	null := ""
-	if w.Null {
+	if s.Null {
 		null = " (null)"
 	}
 	growing := ""
-	if w.FirstRoundSamples > 0 {
-		growing = fmt.Sprintf(" from %d", w.FirstRoundSamples)
+	if s.FirstRoundSamples > 0 {
+		growing = fmt.Sprintf(" from %d", s.FirstRoundSamples)
 	}
-	return fmt.Sprintf("%s%s %s%s seed %d", w.World, null, w.Strategy, growing, w.Seed)
+	return fmt.Sprintf("%s%s %s%s seed %d", s.World, null, s.Strategy, growing, s.Seed)
 }
 
 // campaign runs one campaign.

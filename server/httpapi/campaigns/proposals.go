@@ -113,7 +113,8 @@ func latestProposal(s *state.State, name string) *api.Proposal {
 		return nil
 	}
 	campaign, _ := s.Campaign(name)
-	return new(proposalResponse(name, s.CampaignSpace(&campaign).Space, &p))
+	response := proposalResponse(name, s.CampaignSpace(&campaign).Space, &p)
+	return &response
 }
 
 func (c *routes) listProposals(ctx context.Context, in *route.Named) (out api.ProposalList, err error) {
