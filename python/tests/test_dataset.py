@@ -16,8 +16,8 @@ import pytest
 
 import hone
 from hone._data.bundle import Torn, sample_digest
-from hone._data.dataset import BATCH
 from hone._data.manifest import read_manifest
+from hone.dataset import BATCH
 from proxy import proxy
 from servers import Server
 

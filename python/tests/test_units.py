@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from hone._programs.pipeline import Units, write
-from hone._programs.program import Draft
+from hone.program import Draft
 
 
 class Engine:

@@ -35,9 +35,9 @@ The package needs only the standard library, plus numpy for functions on arrays.
 Import every name from ``hone`` itself. The source is organised as follows:
 
 - ``_campaigns``: the client, rounds, label requests, streams of problems, and projects
-- ``_outcomes``: runs, which post outcomes and scores, and slice discovery
-- ``_data``: datasets, samples and batches
-- ``_programs``: generators and gates
+- ``_outcomes``: runs, which log outcomes and scores, and slice discovery; ``posting`` uploads a run's rows
+- ``dataset``, ``collate`` and ``_data``: datasets, samples and batches
+- ``program`` and ``_programs``: generators and gates; ``blame`` locates their errors in the user's code
 - ``_scores``: scores and weights of samples, and the choice of examples to label
 - ``_detection``: outcomes and targets from boxes, keypoints and masks
 - ``_http``: requests, retries and tokens
@@ -51,8 +51,6 @@ from ._campaigns.client import Client, Round
 from ._campaigns.problems import Problems
 from ._campaigns.project import Project
 from ._data.batches import mixed_batches
-from ._data.collate import collate
-from ._data.dataset import Dataset, Sample, dataset
 from ._data.manifest import Row
 from ._detection.detection import MaskMatches, Matches, match_boxes, match_keypoints, match_masks
 from ._detection.target_comparison import TargetComparison, compare_targets
@@ -60,11 +58,13 @@ from ._outcomes.rows import Outcome
 from ._outcomes.run import Run
 from ._outcomes.slices import Finding, Findings, slices
 from ._programs.asset import Asset
-from ._programs.program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 from ._programs.ratelimit import RateLimited
 from ._scores.labelling import to_label
 from ._scores.scores import ScoreCheck, check_scores, sample_weights, usefulness
+from .collate import collate
+from .dataset import Dataset, Sample, dataset
 from .errors import HoneError, Mistake, Unavailable
+from .program import Candidate, Check, Draft, Gate, Generator, Reference, Verdict, gate, generator, serve
 
 # isort: split
 # The modules of earlier releases, under their old names. See _compat.
@@ -82,7 +82,6 @@ from ._outcomes import (
     run,
     score_rows,
     slices as findings,
-    uploader as posting,
 )
 from ._programs import (
     asset,
@@ -91,10 +90,8 @@ from ._programs import (
     normalize as returns,
     notices,
     pipeline as units,
-    program,
     ratelimit,
     requests as questions,
-    tracebacks as blame,
 )
 from ._scores import labelling, scores
 from ._utils import keys as known, prefetch as ahead, ranks, spool

@@ -45,9 +45,5 @@ def register_old_names(package: dict[str, Any]) -> None:
         if isinstance(value, ModuleType):
             sys.modules[f"hone.{name}"] = value
 
-    # In the package's namespace, these two names belong to functions.
-    for name in ("collate", "dataset"):
-        sys.modules[f"hone.{name}"] = sys.modules[f"hone._data.{name}"]
-
     importer: Any = _LazyModuleImporter()
     sys.meta_path.append(importer)

@@ -24,9 +24,9 @@ from typing import Any
 
 import numpy as np
 
-from ._programs.program import Candidate, Check, Gate, Reference, Verdict, gate, serve
 from ._scores.arrays import Floats, unit
 from .errors import HoneError
+from .program import Candidate, Check, Gate, Reference, Verdict, gate, serve
 from .tag.encoder import DEFAULT
 from .tag.folder import FORMAT, Folder, views
 from .tag.pictures import DEPTHS, Picture, brightest, decoded, picture_of

@@ -18,10 +18,10 @@ from itertools import chain, cycle, islice
 from threading import Lock, Thread
 from typing import Any
 
-from .._data.dataset import Dataset, Sample
 from .._data.manifest import Row, Rows
 from .._outcomes.run import TABLE_ROWS_PER_POST, Run
 from .._utils.ranks import process
+from ..dataset import Dataset, Sample
 from ..errors import HoneError, log
 from .client import Client
 

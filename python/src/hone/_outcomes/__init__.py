@@ -1,1 +1,1 @@
-"""Evaluation outcomes and sample scores: their encoding, their upload, and slice discovery."""
+"""Evaluation outcomes and sample scores: their encoding, the runs that log them, and slice discovery."""

@@ -15,18 +15,18 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from .._data.dataset import versions_of
 from .._data.provenance import TrainedOn, lessons, named, record_training_data
 from .._http.transport import Transport
 from .._utils.ranks import Ranks, group, process
 from .._utils.spool import Spool
+from ..dataset import versions_of
 from ..errors import HoneError, Mistake, Unavailable, log
+from ..posting import Batch, Posting
 from .frame import lines
 from .model_names import check_version
 from .process_group import Siblings
 from .rows import encode, is_frame
 from .score_rows import Scored, score_chunks, score_line
-from .uploader import Batch, Posting
 
 if TYPE_CHECKING:
     from .._campaigns.client import Client
@@ -40,7 +40,7 @@ TABLE_ROWS_PER_POST = 10_000
 SCORES_PER_POST = 50_000  # many, because the server looks their samples up in one scan
 
 
-# Posting (uploader.py) owns the queue, its lock _changed, _closed, and the state of errors and rejections.
+# Posting (hone.posting) owns the queue, its lock _changed, _closed, and the state of errors and rejections.
 class Run(Posting):
     """The outcomes and sample scores of one model version, posted in the background.
 

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 from typing import Any
 
-from .._data.dataset import Dataset
 from .._data.manifest import CHUNK, Row
 from .._data.sample import Sample
+from ..dataset import Dataset
 from ..errors import HoneError
 from .rows import plain
 

@@ -16,11 +16,11 @@ from dataclasses import dataclass, field, replace
 from threading import Thread
 from typing import Any
 
+from ..blame import Blamed, blaming, explained
 from . import ratelimit
 from .notices import Send, report_waiting
 from .ratelimit import Backoff, requested_delay
 from .requests import Questions
-from .tracebacks import Blamed, blaming, explained
 
 
 @dataclass(eq=False)

@@ -24,9 +24,9 @@ from threading import Condition, Thread
 from typing import Any
 
 from .._data.serialize import writer
+from ..blame import Blamed, Misshapen, blaming, explained, explained_sample
 from .notices import Send, supported
 from .ratelimit import StillLimited
-from .tracebacks import Blamed, Misshapen, blaming, explained, explained_sample
 
 WRITERS = min(8, os.cpu_count() or 1)
 """How many threads write a generator's files."""

@@ -13,9 +13,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
+from ..blame import Blamed
 from ..errors import _retry_after
 from .notices import report_waiting
-from .tracebacks import Blamed
 
 RATE_LIMIT_STATUSES = (429, 503, 529)
 """Too Many Requests, Service Unavailable, and Anthropic's Overloaded."""

@@ -106,18 +106,14 @@ class Examples:
 
         return probabilities
 
-    def warn_of_one_class(self, predicted_classes: Indices) -> None:
+    def warn_of_one_class(self, predicted: Indices) -> None:
         """Warns if the model gives many examples all the same class."""
-        if (
-            self.probabilities
-            and len(predicted_classes) >= MIN_ROWS_TO_WARN
-            and (predicted_classes == predicted_classes[0]).all()
-        ):
+        if self.probabilities and len(predicted) >= MIN_ROWS_TO_WARN and (predicted == predicted[0]).all():
             log.warning(
                 "the model predicts the one class %d for all %d rows of %s, so they say little: unless the other "
                 "classes are that rare, check the model and its inputs, or pass None instead",
-                predicted_classes[0],
-                len(predicted_classes),
+                predicted[0],
+                len(predicted),
                 self.probabilities.name,
             )
 
@@ -147,19 +143,19 @@ def read_pair(embeddings: Any, probabilities: Any, real_embeddings: Any, real_pr
     ]
 
 
-def number_classes(synthetic: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
+def number_classes(made: Examples, real: Examples, labels: Any, real_labels: Any) -> list[Any]:
     """Validates both sets, sets their ``labels`` to class numbers, and returns the names of the classes."""
-    if synthetic.width != real.width:
+    if made.width != real.width:
         raise ValueError(
-            f"embeddings have {synthetic.width} columns and real_embeddings {real.width}: "
+            f"embeddings have {made.width} columns and real_embeddings {real.width}: "
             "compute both with the same layer of the same model"
         )
 
-    widths = {side.probabilities.width for side in (synthetic, real) if side.probabilities}
+    widths = {side.probabilities.width for side in (made, real) if side.probabilities}
     if len(widths) > 1:
         raise ValueError(f"probabilities and real_probabilities have different numbers of classes: {sorted(widths)}")
 
-    for side in (synthetic, real):
+    for side in (made, real):
         side.centre()  # raises for identical embeddings
         if side.probabilities:  # raises for logits and regression outputs
             predicted = [side.predicted(rows).argmax(axis=1) for rows in side.chunks(np.arange(side.rows))]
@@ -168,16 +164,16 @@ def number_classes(synthetic: Examples, real: Examples, labels: Any, real_labels
     if labels is None:
         if real_labels is not None:
             raise ValueError("real_labels need labels of the training samples, too")
-        if synthetic.probabilities or real.probabilities:
+        if made.probabilities or real.probabilities:
             log.warning("probabilities are not used without the samples' labels: pass labels too, or None for both")
 
         # Without labels, all examples form one class.
-        synthetic.labels[:] = 0
+        made.labels[:] = 0
         real.labels[:] = 0
-        synthetic.probabilities = None  # turns influence off, which needs those of both sides
+        made.probabilities = None  # turns influence off, which needs those of both sides
         return ["all"]
 
-    return _number_labels(synthetic, real, labels, real_labels, max(widths, default=0))
+    return _number_labels(made, real, labels, real_labels, max(widths, default=0))
 
 
 def _number_labels(synthetic: Examples, real: Examples, labels: Any, real_labels: Any, columns: int) -> list[Any]:
@@ -215,12 +211,12 @@ def _number_labels(synthetic: Examples, real: Examples, labels: Any, real_labels
     return list(known)
 
 
-def guess_classes(synthetic: Examples, real: Examples, class_count: int) -> None:
+def guess_classes(made: Examples, real: Examples, count: int) -> None:
     """Gives unlabelled real examples the model's prediction or, without one, the class with the nearest centroid."""
     missing = np.flatnonzero(real.labels < 0)
     if len(missing):
-        affinity = class_affinity(synthetic, real, class_count)
-        for rows in real.chunks(missing, class_count):
+        affinity = class_affinity(made, real, count)
+        for rows in real.chunks(missing, count):
             real.labels[rows] = affinity(rows).argmax(axis=1)
 
 

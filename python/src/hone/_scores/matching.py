@@ -22,17 +22,17 @@ class Kernel:
     Each feature is first standardised by its mean and spread among the samples.
     """
 
-    def __init__(self, synthetic: Floats, real: Floats, *, same_unit: bool = True) -> None:
-        """``synthetic`` has a row per sample, and ``real`` one per real example.
+    def __init__(self, made: Floats, real: Floats, *, same_unit: bool = True) -> None:
+        """``made`` has a row per sample, and ``real`` one per real example.
 
         ``same_unit`` says that all columns have one unit, as in an embedding, so that they can share a floor on their
         spread. Without it, a column's floor is at most its own spread, so one with large numbers does not damp others.
         """
-        self._rows = np.concatenate([synthetic, real])
-        self._centre = synthetic.mean(axis=0)
+        self._rows = np.concatenate([made, real])
+        self._centre = made.mean(axis=0)
 
         # A constant column gets a spread of exactly 0, whatever the rounding error of its standard deviation.
-        spread = np.ptp(synthetic, axis=0).astype(bool) * synthetic.std(axis=0)
+        spread = np.ptp(made, axis=0).astype(bool) * made.std(axis=0)
 
         # The floor keeps a nearly constant column from dominating the distances.
         floor = FLOOR * spread.mean() or 1
@@ -44,7 +44,7 @@ class Kernel:
         self._norms = np.square(self._points).sum(axis=1)
 
         # The bandwidth comes from the distances between some of the samples and all of them.
-        distances = self._distances(synthetic[:: 1 + len(synthetic) // MAX_PROBES])[:, : len(synthetic)]
+        distances = self._distances(made[:: 1 + len(made) // MAX_PROBES])[:, : len(made)]
         nonzero = distances[distances > 1e-3]  # duplicates must not make the bandwidth 0
         self._scale = BANDWIDTH * float(np.median(nonzero)) if len(nonzero) else 1
 
@@ -77,7 +77,7 @@ class Kernel:
 def witness(
     read: Callable[[Indices], Floats],
     rows: Indices,
-    subsample_positions: Indices,
+    fitted: Indices,
     real: Floats,
     *,
     same_unit: bool = True,
@@ -91,10 +91,10 @@ def witness(
     Far from the real examples, the first term vanishes, and the second would favour every edge of the samples, also the
     farthest one. The value is then the logarithm of the first term.
     """
-    synthetic = read(rows[subsample_positions])
-    subsample_size = len(subsample_positions)
+    synthetic = read(rows[fitted])
+    subsample_size = len(fitted)
     kernel = Kernel(synthetic, real, same_unit=same_unit)
-    in_subsample = np.isin(np.arange(len(rows)), subsample_positions)
+    in_subsample = np.isin(np.arange(len(rows)), fitted)
 
     # The kernel's first columns are the subsample, and the others the real examples.
     # The two are disjoint if the samples are much less similar to the real examples than to each other.

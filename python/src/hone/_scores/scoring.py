@@ -38,7 +38,7 @@ BORROWED_SHARE = 0.25  # the least number of real examples of a class, relative 
 
 
 def score(
-    synthetic: Examples,
+    made: Examples,
     real: Examples,
     labels: Any,
     real_labels: Any,
@@ -47,26 +47,26 @@ def score(
     targets: Targets | None = None,
 ) -> Floats:
     """See :func:`hone.usefulness`."""
-    names = number_classes(synthetic, real, labels, real_labels)
+    names = number_classes(made, real, labels, real_labels)
     random = np.random.default_rng(0)
     labelled = np.flatnonzero(real.labels >= 0)  # before the other labels are guessed
     influence = None
-    if synthetic.probabilities and real.probabilities and len(labelled):
-        influence = _influence(synthetic, real, labelled)
+    if made.probabilities and real.probabilities and len(labelled):
+        influence = _influence(made, real, labelled)
     influence_weight = 2 * (len(labelled) / real.rows) ** 0.5  # lower if few real examples are labelled
 
-    real_by_class = _guess_and_group_real(synthetic, real, len(names))
-    pooled = np.zeros(synthetic.rows) if targets else _pooled_ranks(synthetic, real, subsample)
-    empty: Any = np.zeros(synthetic.rows, bool)  # marks the samples without objects
+    real_by_class = _guess_and_group_real(made, real, len(names))
+    pooled = np.zeros(made.rows) if targets else _pooled_ranks(made, real, subsample)
+    empty: Any = np.zeros(made.rows, bool)  # marks the samples without objects
     if targets and targets.made_empty is not None:
         empty = targets.made_empty
 
-    scores = np.full(synthetic.rows, 0.5)
+    scores = np.full(made.rows, 0.5)
     classes_without_real = []
     gaps = []
 
     # Within each class, add up the percentiles of matching, of likeness or the targets' matching, and of influence.
-    for name, rows, real_rows in zip(names, by_class(synthetic.labels, len(names)), real_by_class):
+    for name, rows, real_rows in zip(names, by_class(made.labels, len(names)), real_by_class):
         if not len(rows):
             continue
         if not len(real_rows):
@@ -75,14 +75,14 @@ def score(
 
         fitted = np.sort(random.permutation(len(rows))[:subsample])
         real_embeddings = real.embeddings(np.sort(random.permutation(real_rows)[:subsample]))
-        ranks = percentiles(witness(synthetic.embeddings, rows, fitted, real_embeddings))
+        ranks = percentiles(witness(made.embeddings, rows, fitted, real_embeddings))
 
         if targets:  # likeness would favour crowded images, and miss the size of objects
             matched, target_gap = _match_targets(targets, rows, real_rows, subsample, random)
             ranks += matched
-            gap = max(target_gap, _kernel_gap(synthetic.embeddings(rows[fitted]), real_embeddings))
+            gap = max(target_gap, _kernel_gap(made.embeddings(rows[fitted]), real_embeddings))
         else:
-            likeness, gap = _likeness(synthetic, rows, fitted, unit(real_embeddings))
+            likeness, gap = _likeness(made, rows, fitted, unit(real_embeddings))
             ranks += percentiles(likeness) + pooled[rows]
 
         if len(real_rows) > 1:
@@ -99,7 +99,7 @@ def score(
     has_no_gap = gaps and sum(gaps) < MIN_GAP * len(gaps) ** 0.5 and max(gaps) < MIN_SINGLE_GAP
     if has_no_gap and real.rows >= ENOUGH_REAL:
         log.warning("the training samples are distributed like the real examples, so all score 0.5: a tilt would harm")
-        return np.full(synthetic.rows, 0.5)
+        return np.full(made.rows, 0.5)
 
     if classes_without_real:
         log.warning(

@@ -35,36 +35,36 @@ Evaluate = Callable[[Floats, Indices, Indices], tuple[Floats, float]]
 """
 
 
-def weigh(synthetic: Examples, real: Examples, class_count: int) -> Floats:
+def weigh(made: Examples, real: Examples, count: int) -> Floats:
     """See :func:`hone.sample_weights`."""
     if real.rows < 2:
         raise ValueError("the stopping rule needs at least 2 real examples")
 
     # Note which real examples have true labels, before guess_classes fills in the others.
     labelled = real.labels >= 0
-    guess_classes(synthetic, real, class_count)
+    guess_classes(made, real, count)
     random = np.random.default_rng(0)
-    weights = np.ones(synthetic.rows)
+    weights = np.ones(made.rows)
 
     # Weight each random block of samples on its own: by matching, and then by influence if real labels are known.
-    blocks = max(1, synthetic.rows // max(BLOCK, PER_CLASS * class_count))
-    for block in np.array_split(random.permutation(synthetic.rows), blocks):
+    blocks = max(1, made.rows // max(BLOCK, PER_CLASS * count))
+    for block in np.array_split(random.permutation(made.rows), blocks):
         real_rows = random.permutation(real.rows)
         real_rows = real_rows[np.argsort(~labelled[real_rows], kind="stable")[:MAX_REAL]]  # the labelled ones first
 
-        embeddings = synthetic.embeddings(block)
-        labels = synthetic.labels[block]
+        embeddings = made.embeddings(block)
+        labels = made.labels[block]
         real_embeddings = real.embeddings(real_rows)
         real_labels = real.labels[real_rows]
-        groups = [group for group in by_class(labels, class_count) if len(group)]
+        groups = [group for group in by_class(labels, count) if len(group)]
 
-        matching = _matching(embeddings, labels, real_embeddings, real_labels, class_count)
+        matching = _matching(embeddings, labels, real_embeddings, real_labels, count)
         weights[block] = _fit(matching, weights[block], groups, real_labels, MATCHING)
 
         labelled_count = int(labelled[real_rows].sum())
         if labelled_count >= 2:
             influence = _influence(
-                embeddings, labels, real_embeddings[:labelled_count], real_labels[:labelled_count], class_count
+                embeddings, labels, real_embeddings[:labelled_count], real_labels[:labelled_count], count
             )
             weights[block] = _fit(influence, weights[block], groups, real_labels[:labelled_count], INFLUENCE)
 

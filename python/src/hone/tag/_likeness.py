@@ -14,11 +14,11 @@ import numpy as np
 from PIL import Image
 
 from .._campaigns.client import Client
-from .._data.dataset import Dataset
 from .._data.sample import Sample
 from .._outcomes.run import Run
 from .._scores.arrays import unit
 from .._scores.scores import usefulness
+from ..dataset import Dataset
 from ..errors import HoneError
 from .encoder import Encoder
 from .pictures import EXTENSIONS, brightest, decoded

@@ -15,7 +15,7 @@ import numpy as np
 from PIL import Image
 
 from .._campaigns.client import Client
-from .._data.dataset import Dataset, Sample
+from ..dataset import Dataset, Sample
 from ..errors import HoneError
 from .classifier import Classifier, train
 from .encoder import DEFAULT

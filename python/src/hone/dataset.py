@@ -20,19 +20,19 @@ from itertools import accumulate, islice
 from typing import IO, TYPE_CHECKING, Any, NamedTuple, SupportsIndex, overload
 from urllib.parse import quote
 
-from .._http.retry import patiently, pauses
-from .._http.transport import Transport
-from .._utils.prefetch import ahead
-from .._utils.spool import Spool
-from ..errors import HoneError, Unavailable, log
-from .bundle import Torn, read_samples, sample_digest
+from ._data.bundle import Torn, read_samples, sample_digest
+from ._data.manifest import CHUNK, Row, Rows, lines, read_manifest
+from ._data.provenance import lessons
+from ._data.sample import Sample
+from ._http.retry import patiently, pauses
+from ._http.transport import Transport
+from ._utils.prefetch import ahead
+from ._utils.spool import Spool
 from .collate import collate, introduce
-from .manifest import CHUNK, Row, Rows, lines, read_manifest
-from .provenance import lessons
-from .sample import Sample
+from .errors import HoneError, Unavailable, log
 
 if TYPE_CHECKING:
-    from .._campaigns.client import Client
+    from ._campaigns.client import Client
 
 __all__ = ["Dataset", "Sample", "dataset", "versions_of"]
 

@@ -15,10 +15,10 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import IO
 
-from .._http.retry import pause_after, pauses
-from .._http.transport import Transport
-from .._utils.ranks import Ranks
-from ..errors import HoneError, Mistake, Unavailable, log
+from ._http.retry import pause_after, pauses
+from ._http.transport import Transport
+from ._utils.ranks import Ranks
+from .errors import HoneError, Mistake, Unavailable, log
 
 LOGGED_REJECTIONS = 3  # rejections that are logged
 TOO_LARGE = 413  # from the server, or a proxy in front of it

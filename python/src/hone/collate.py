@@ -8,10 +8,10 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from .serialize import IMAGE_FORMATS
+from ._data.serialize import IMAGE_FORMATS
 
 if TYPE_CHECKING:
-    from .sample import Sample
+    from ._data.sample import Sample
 
 
 def collate(samples: Sequence[Sample]) -> dict[str, Any]:

@@ -15,20 +15,20 @@ from pathlib import Path
 from threading import Lock
 from typing import IO, Any, cast
 
-from .._data.bundle import MAX_MEMBERS, MEMBER_NAME
-from .._data.serialize import kind, single
-from .._utils.keys import Known
-from ..errors import HoneError
-from . import notices
-from .asset import Asset, assets_of
-from .awaitables import Waiter
-from .concurrency import Concurrent, Request
-from .normalize import checked, each
-from .notices import Send
-from .pipeline import Units, members_of, write
-from .ratelimit import Backoff, requested_delay
-from .requests import Questions
-from .tracebacks import Blamed, Misshapen, blaming, explained
+from ._data.bundle import MAX_MEMBERS, MEMBER_NAME
+from ._data.serialize import kind, single
+from ._programs import notices
+from ._programs.asset import Asset, assets_of
+from ._programs.awaitables import Waiter
+from ._programs.concurrency import Concurrent, Request
+from ._programs.normalize import checked, each
+from ._programs.notices import Send
+from ._programs.pipeline import Units, members_of, write
+from ._programs.ratelimit import Backoff, requested_delay
+from ._programs.requests import Questions
+from ._utils.keys import Known
+from .blame import Blamed, Misshapen, blaming, explained
+from .errors import HoneError
 
 __all__ = ["Candidate", "Check", "Draft", "Gate", "Generator", "Reference", "Verdict", "gate", "generator", "serve"]
 
@@ -164,7 +164,7 @@ class Check:
 class _Program:
     """A user function with its protocol description."""
 
-    request_type: str  # the message type of its work requests
+    asked: str  # the message type of its work requests
 
     def __init__(self, fn: Callable[[Any], Any], description: dict[str, Any], concurrency: int = 0) -> None:
         self._fn = fn
@@ -197,7 +197,7 @@ class _Program:
             request: dict[str, Any] = {}
             try:
                 request = _parse_request(line)
-                if request.get("type") == self.request_type:
+                if request.get("type") == self.asked:
                     return self._concurrent_request(request)
                 self._describe(request, send)
             except Exception as error:
@@ -231,7 +231,7 @@ class _Program:
 class Generator(_Program):
     """A function that makes samples; see :func:`generator`. It can still be called directly."""
 
-    request_type = "unit"
+    asked = "unit"
     """The message type of its work requests."""
 
     def __init__(
@@ -283,7 +283,7 @@ class Generator(_Program):
 
                     try:
                         request = _parse_request(line)
-                        if request.get("type") == self.request_type:
+                        if request.get("type") == self.asked:
                             pipeline.add(request["dir"], self._drafts(request))
                         else:
                             self._describe(request, send)
@@ -361,7 +361,7 @@ class Generator(_Program):
 class Gate(_Program):
     """A function that judges samples; see :func:`gate`. It can still be called directly."""
 
-    request_type = "judge"
+    asked = "judge"
     """The message type of its work requests."""
 
     def __init__(
@@ -396,7 +396,7 @@ class Gate(_Program):
         while (line := requests.line()) is not None:
             try:
                 request = _parse_request(line)
-                if request.get("type") == self.request_type:
+                if request.get("type") == self.asked:
                     self._judge_unit(request, send)
                 else:
                     self._describe(request, send)
