@@ -177,7 +177,7 @@ func (t *term) commitBatch(ctx context.Context, batch []*delivery) {
 	}
 
 	// prepare writes the parts and builds the command. ProposePut calls it again if the epoch closes meanwhile, and
-	// each call may drop deliveries from the batch. Whoever drops a delivery responds to it or requeues it, and this
+	// each call may drop deliveries from the batch. A call that drops one responds to it or requeues it, and this
 	// function responds to those that remain.
 	var readings []state.Meter // the meter readings that the last prepared command carries
 	prepare := func(epoch uint64) (state.Command, error) {
@@ -308,7 +308,7 @@ func (t *term) repack(ctx context.Context, epoch uint64, ofOldEpoch []*delivery)
 
 // buildCommit makes the rows of a batch durable under the epoch, and returns the commit command.
 func (t *term) buildCommit(ctx context.Context, epoch uint64, batch []*delivery) (command state.Commit, err error) {
-	if len(batch) == 0 { // all were erased, sent back to the gates, or could not be repacked
+	if len(batch) == 0 { // all were erased, requeued for the gates, or could not be repacked
 		return command, nil
 	}
 

@@ -104,7 +104,7 @@ func (passwordLogin) Handshake(stream flight.FlightService_HandshakeServer) erro
 		_, token, _ = strings.Cut(string(pair), ":")
 	}
 	if _, err := api.ParseToken(token); err != nil {
-		token = "anybody" // a placeholder, so that a password that is not a token is never sent back
+		token = "anybody" // a placeholder, so that a password that is not a token is never echoed
 	}
 	return stream.SendHeader(metadata.Pairs("authorization", "Bearer "+strings.TrimSpace(token)))
 }
