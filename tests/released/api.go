@@ -9,6 +9,7 @@ import (
 	context "context"
 	tls "crypto/tls"
 	x509 "crypto/x509"
+	json "encoding/json"
 	api "hone/api"
 	loop "hone/loop"
 	io "io"
@@ -22,6 +23,9 @@ func _(x api.Accuracy) {
 	var _ *string = &x.Control
 	var _ *string = &x.Exam
 	var _ *string = &x.Verdict
+	var _ *string = &x.Conclusion
+	var _ *string = &x.Metric
+	var _ *[]api.PairedRun = &x.Runs
 	var _ *[]string = &x.Compared
 	var _ *[]string = &x.Notes
 	var _ *[]string = &x.Controls
@@ -70,6 +74,7 @@ var _ map[api.AdoptSpace]bool
 
 func _(x api.Advice) {
 	var _ *[]loop.NarrowRange = &x.Narrow
+	var _ *[]api.WideRange = &x.Wide
 	var _ *string = &x.Apply
 }
 func _(x api.Ahead) {
@@ -137,6 +142,8 @@ func _(x api.Attention) {
 	var _ *string = &x.Campaign
 	var _ *int = &x.Round
 	var _ *string = &x.Worker
+	var _ *string = &x.Space
+	var _ *string = &x.Request
 	var _ *string = &x.Owner
 	var _ *string = &x.Since
 }
@@ -243,6 +250,8 @@ func _(x api.Campaign) {
 	var _ *int = &x.Round
 	var _ *int = &x.Rounds
 	var _ *uint64 = &x.FirstSamples
+	var _ *uint64 = &x.SearchSamples
+	var _ *int = &x.SearchRounds
 	var _ **api.Counts = &x.Evaluation
 	var _ *string = &x.Space
 	var _ *string = &x.Policy
@@ -252,6 +261,8 @@ func _(x api.Campaign) {
 	var _ *map[string]string = &x.Settings
 	var _ *[]string = &x.SettingsFor
 	var _ *string = &x.Hold
+	var _ *[]string = &x.Classes
+	var _ *[]string = &x.ModelLines
 	var _ *[]string = &x.Gates
 	var _ *[]api.GateSetup = &x.GateSetups
 	var _ *float64 = &x.FalseRejections
@@ -483,11 +494,12 @@ var _ func(*api.Client, context.Context, string, []int64, []loop.Digest) iter.Se
 var _ func(*api.Client, context.Context, string, int64, []loop.Digest) iter.Seq2[api.Sample, error] = (*api.Client).DatasetSamples
 var _ func(*api.Client, context.Context, string) ([]api.Dataset, error) = (*api.Client).DatasetVersions
 var _ func(*api.Client, context.Context) ([]api.Dataset, error) = (*api.Client).Datasets
-var _ func(*api.Client, context.Context, string) (out api.BudgetList, err error) = (*api.Client).DeleteBudget
+var _ func(*api.Client, context.Context, string) (api.BudgetList, error) = (*api.Client).DeleteBudget
 var _ func(*api.Client, context.Context, string, api.DeleteCampaign) (api.Deletion, error) = (*api.Client).DeleteCampaign
 var _ func(*api.Client, context.Context, string, api.DeleteDataset) (api.Deletion, error) = (*api.Client).DeleteDataset
 var _ func(*api.Client, context.Context, api.DeleteRows) (api.Deletion, error) = (*api.Client).DeleteRows
-var _ func(*api.Client, context.Context, string) (out api.WebhookList, err error) = (*api.Client).DeleteWebhook
+var _ func(*api.Client, context.Context, string) (api.WebhookList, error) = (*api.Client).DeleteWebhook
+var _ func(*api.Client, context.Context) (api.DeletionList, error) = (*api.Client).DeletionList
 var _ func(*api.Client, context.Context) ([]api.Deletion, error) = (*api.Client).Deletions
 var _ func(*api.Client, context.Context, string, int, string) (api.DatasetDiff, error) = (*api.Client).DiffDatasets
 var _ func(*api.Client, context.Context) (api.Disk, error) = (*api.Client).Disk
@@ -509,6 +521,8 @@ var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) 
 var _ func(*api.Client, context.Context, io.ReadSeeker) (api.AssetsImported, error) = (*api.Client).ImportAssets
 var _ func(*api.Client, context.Context, string, api.Import) (api.Imported, error) = (*api.Client).ImportDataset
 var _ func(*api.Client, context.Context, api.Join) (api.Cluster, error) = (*api.Client).Join
+var _ func(*api.Client, context.Context, string, string) (api.LabelRequest, error) = (*api.Client).LabelRequest
+var _ func(*api.Client, context.Context, string, bool) ([]api.LabelRequest, error) = (*api.Client).LabelRequests
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListPolicies
 var _ func(*api.Client, context.Context, string, api.SampleFilter) (api.SampleList, error) = (*api.Client).ListSamples
 var _ func(*api.Client, context.Context) ([]api.Defined, error) = (*api.Client).ListSpaces
@@ -547,6 +561,7 @@ var _ func(*api.Client, context.Context, []byte, api.Because) (api.PolicyPut, er
 var _ func(*api.Client, context.Context, []byte) (api.Put, error) = (*api.Client).PutSpace
 var _ func(*api.Client, context.Context, string, api.PutWebhook) (api.Webhook, error) = (*api.Client).PutWebhook
 var _ func(*api.Client, context.Context, string, api.RatesOptions) (api.Rates, error) = (*api.Client).Rates
+var _ func(*api.Client, context.Context, string, api.Labels) (api.LabelsRecorded, error) = (*api.Client).RecordLabels
 var _ func(*api.Client, context.Context, string, api.Verdicts) (api.VerdictsRecorded, error) = (*api.Client).RecordVerdicts
 var _ func(*api.Client, context.Context, string) ([]byte, error) = (*api.Client).RedeemNodeToken
 var _ func(*api.Client, context.Context, string, []loop.ObjectClass) ([]loop.ObjectClass, error) = (*api.Client).RegisterClasses
@@ -554,6 +569,7 @@ var _ func(*api.Client, context.Context, string, int, api.Rule) (api.Proposal, e
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Worker, error) = (*api.Client).ReleaseWorker
 var _ func(*api.Client, context.Context, string) (api.Cluster, error) = (*api.Client).RemoveMember
 var _ func(*api.Client, context.Context, string, int) (api.Replay, error) = (*api.Client).ReplayRound
+var _ func(*api.Client, context.Context, string, api.NewLabelRequest) (api.LabelRequest, error) = (*api.Client).RequestLabels
 var _ func(*api.Client, context.Context, string, api.Steer) (api.Campaign, error) = (*api.Client).ResumeCampaign
 var _ func(*api.Client, context.Context, string, api.Retarget) (api.Retargeted, error) = (*api.Client).Retarget
 var _ func(*api.Client, context.Context, string, int, api.Steer) (api.Dataset, error) = (*api.Client).RetireDataset
@@ -931,9 +947,11 @@ func _(x api.Deletion) {
 	var _ *bool = &x.Purged
 	var _ *string = &x.Unexamined
 	var _ *bool = &x.InSnapshots
+	var _ *string = &x.Unfinished
 }
 func _(x api.DeletionList) {
 	var _ *[]api.Deletion = &x.Deletions
+	var _ *[]api.Deletion = &x.Unfinished
 }
 func _(x api.Demand) {
 	var _ *uint64 = &x.Samples
@@ -1225,6 +1243,7 @@ func _(x api.GatePool) {
 	var _ *int = &x.Queued
 	var _ *uint64 = &x.Checked
 	var _ *uint64 = &x.Disputes
+	var _ *float64 = &x.SampleSeconds
 }
 
 var _ = map[bool]int{false: 0, api.GateReady == "ready": 1}
@@ -1351,6 +1370,49 @@ var _ map[api.JudgedBy]bool
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Learned
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Query
 var _ func(*api.JudgedBy) string = (*api.JudgedBy).Versions
+
+func _(x api.Label) {
+	var _ *string = &x.Example
+	var _ *string = &x.Class
+	var _ *bool = &x.None
+	var _ *json.RawMessage = &x.Annotation
+}
+func _(x api.LabelQuestion) {
+	var _ *string = &x.Name
+	var _ *[]string = &x.Classes
+	var _ *string = &x.Campaign
+	var _ *int = &x.Round
+	var _ *string = &x.Dataset
+}
+func _(x api.LabelRequest) {
+	var _ *string = &x.Space
+	var _ *api.LabelQuestion = &x.LabelQuestion
+	var _ *string = &x.At
+	var _ *int = &x.Total
+	var _ *int = &x.Open
+	var _ *int = &x.Erased
+	var _ *[]api.LabelledItem = &x.Examples
+}
+func _(x api.LabelRequestList) {
+	var _ *[]api.LabelRequest = &x.Requests
+}
+func _(x api.LabelledItem) {
+	var _ *api.Label = &x.Label
+	var _ *string = &x.Author
+	var _ *string = &x.At
+}
+func _(x api.Labels) {
+	var _ *[]api.Label = &x.Labels
+	var _ *string = &x.Author
+	var _ *bool = &x.Overrule
+	var _ *string = &x.ID
+}
+func _(x api.LabelsRecorded) {
+	var _ *int = &x.Recorded
+	var _ *int = &x.Duplicates
+}
+
+var _ map[api.LabelsRecorded]bool
 var _ func(*api.LeaderWatch) = (*api.LeaderWatch).End
 var _ func(*api.LeaderWatch) = (*api.LeaderWatch).Heard
 var _ func(*api.LeaderWatch) = (*api.LeaderWatch).Rest
@@ -1561,6 +1623,12 @@ var _ = map[bool]int{false: 0, api.NDJSON == "application/x-ndjson": 1}
 var _ func(servers string) *api.Client = api.New
 var _ func(space *loop.Space, round *loop.Round) *api.Decision = api.NewDecision
 var _ func(setups loop.GateSetups) (all []api.GateSetup) = api.NewGateSetups
+
+func _(x api.NewLabelRequest) {
+	var _ *api.LabelQuestion = &x.LabelQuestion
+	var _ *[]string = &x.Examples
+}
+
 var _ func(status int, detail string, mistakes ...api.Mistake) *api.Problem = api.NewProblem
 var _ func(list string) (*api.Servers, error) = api.NewServers
 var _ func(space *loop.Space, price loop.Price, simulation *loop.Simulation, learned []loop.Learned, last *loop.Round) (api.Simulation, error) = api.NewSimulation
@@ -1699,6 +1767,10 @@ func _(x api.OutcomeRow) {
 	var _ **float64 = &x.Loss
 	var _ *string = &x.Origin
 	var _ *string = &x.URI
+	var _ *string = &x.Label
+	var _ *string = &x.Prediction
+	var _ **float64 = &x.Reward
+	var _ **float64 = &x.RewardSpread
 }
 
 var _ func(api.OutcomeRow) ([]byte, error) = api.OutcomeRow.MarshalJSON
@@ -1753,6 +1825,15 @@ func _(x api.PairLevel) {
 }
 
 var _ map[api.PairLevel]bool
+
+func _(x api.PairedRun) {
+	var _ *string = &x.Campaign
+	var _ *float64 = &x.Value
+	var _ *float64 = &x.Control
+	var _ *float64 = &x.Gain
+}
+
+var _ map[api.PairedRun]bool
 var _ = map[bool]int{false: 0, api.Parquet == "application/vnd.apache.parquet": 1}
 var _ func(text string) (api.Token, error) = api.ParseToken
 
@@ -1964,6 +2045,7 @@ func _(x api.Put) {
 	var _ *int = &x.Version
 	var _ *bool = &x.Created
 	var _ *string = &x.Assets
+	var _ *string = &x.Warning
 }
 
 var _ map[api.Put]bool
@@ -2653,6 +2735,7 @@ func _(x api.ThumbnailOptions) {
 	var _ *string = &x.Labels
 	var _ *int = &x.Window
 	var _ *int = &x.Level
+	var _ *string = &x.Missed
 }
 
 var _ map[api.ThumbnailOptions]bool
@@ -2843,6 +2926,17 @@ func _(x api.Why) {
 	var _ *[]api.Made = &x.Made
 	var _ *[]api.SampleScore = &x.Scores
 }
+func _(x api.WideRange) {
+	var _ *string = &x.Factor
+	var _ *float64 = &x.PresentLow
+	var _ *float64 = &x.PresentHigh
+	var _ *float64 = &x.Low
+	var _ *float64 = &x.High
+	var _ *float64 = &x.Share
+}
+
+var _ map[api.WideRange]bool
+
 func _(x api.Withdraw) {
 	var _ *[]loop.Digest = &x.Digests
 	var _ *[]string = &x.Only

@@ -10,6 +10,8 @@ import (
 	json "encoding/json"
 	api "hone/api"
 	gate "hone/gate"
+	annotation "hone/internal/annotation"
+	neighbours "hone/internal/quality/neighbours"
 	loop "hone/loop"
 	image "image"
 	io "io"
@@ -240,6 +242,7 @@ var _ gate.Slotted = (interface {
 var _ func(text string) (name string, version int, err error) = gate.SplitDataset
 var _ func(*gate.Stage, []string) error = (*gate.Stage).CheckGates
 var _ func(*gate.Stage) = (*gate.Stage).Close
+var _ func(*gate.Stage, context.Context, *loop.Space, *loop.Gating, iter.Seq2[[]byte, error], iter.Seq2[[]byte, error]) (_ []neighbours.Comparison, usable []bool, _ error) = (*gate.Stage).CompareViews
 var _ func(*gate.Stage) map[string]gate.Declaration = (*gate.Stage).Declarations
 var _ func(*gate.Stage, string) (err error) = (*gate.Stage).Forget
 var _ func(*gate.Stage, context.Context, uint64, loop.Delivery) (loop.Judged, error) = (*gate.Stage).Import
@@ -257,6 +260,7 @@ var _ func(*gate.Stage, context.Context, uint64, []loop.Judged) ([]loop.Judged, 
 var _ func(*gate.Stage) map[string]int = (*gate.Stage).Slots
 var _ func(*gate.Stage, *loop.Space, []string, *loop.Gating, bool) (report []api.GateStatus) = (*gate.Stage).Status
 var _ func(*gate.Stage, *loop.Space, []string, *loop.Gating) map[string]loop.GateStrata = (*gate.Stage).Strata
+var _ func(*gate.Stage, context.Context, iter.Seq2[[]byte, error]) ([]annotation.Summary, error) = (*gate.Stage).SummariseLabels
 var _ func(*gate.Stage, *loop.Definition, []string, *loop.Judged) error = (*gate.Stage).Verify
 
 func _(x gate.Threshold) {

@@ -8,6 +8,7 @@ package released
 import (
 	context "context"
 	json "encoding/json"
+	invalid "hone/internal/invalid"
 	loop "hone/loop"
 	iter "iter"
 	time "time"
@@ -189,6 +190,9 @@ func _(x loop.Budget) {
 	var _ *[]loop.Override = &x.Pins
 	var _ *[]loop.Override = &x.Bans
 	var _ *int = &x.Revision
+	var _ *bool = &x.Accumulate
+	var _ *bool = &x.WholeBins
+	var _ *bool = &x.AfterSearch
 }
 
 var _ func(*loop.Budget) bool = (*loop.Budget).Amended
@@ -208,6 +212,8 @@ func _(x loop.Campaign) {
 	var _ *uint64 = &x.Samples
 	var _ *int = &x.Rounds
 	var _ *uint64 = &x.FirstSamples
+	var _ *uint64 = &x.SearchSamples
+	var _ *int = &x.SearchRounds
 	var _ *[]loop.Request = &x.Make
 	var _ *loop.EvaluationPlan = &x.Evaluation
 	var _ *[]loop.LearnFrom = &x.LearnFrom
@@ -233,6 +239,7 @@ func _(x loop.Campaign) {
 
 var _ func(*loop.Campaign, *loop.Progress, loop.Extent) (samples uint64, rounds int, reason string) = (*loop.Campaign).Afford
 var _ func(*loop.Campaign, []string) bool = (*loop.Campaign).CanTilt
+var _ func(*loop.Campaign, int) int = (*loop.Campaign).DatasetStart
 var _ func(*loop.Campaign) *loop.Gating = (*loop.Campaign).Gating
 var _ func(*loop.Campaign, int, uint64) uint64 = (*loop.Campaign).NextSamples
 var _ func(*loop.Campaign, *loop.Progress) (samples uint64, ok bool) = (*loop.Campaign).Pays
@@ -274,6 +281,7 @@ func _(x loop.CanaryArm) {
 	var _ *[]loop.Marginal = &x.Base
 	var _ *[]loop.Marginal = &x.Curriculum
 	var _ **loop.Tilt = &x.Tilt
+	var _ **loop.Focus = &x.Focus
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
 	var _ *loop.Memory = &x.Memory
@@ -435,6 +443,12 @@ func _(x loop.Covered) {
 	var _ *int = &x.Order
 	var _ *[]int = &x.Factors
 	var _ *[]byte = &x.Counts
+}
+func _(x loop.Criterion) {
+	var _ *string = &x.Metric
+	var _ *float64 = &x.Quantile
+	var _ *[]string = &x.WorstOf
+	var _ *bool = &x.WholeSet
 }
 func _(x loop.CurriculumSettings) {
 	var _ *string = &x.Schedule
@@ -645,7 +659,7 @@ func _(x loop.Error) {
 
 var _ map[loop.Error]bool
 var _ func(*loop.Error) string = (*loop.Error).Error
-var _ func(*loop.Error, string, ...any) *loop.Error = (*loop.Error).WithRemedy
+var _ func(*loop.Error, string, ...any) *invalid.Error = (*loop.Error).WithRemedy
 var _ func(evalSet string) string = loop.EvaluatedCampaign
 var _ loop.Domain = loop.Evaluation
 var _ = map[bool]int{false: 0, loop.Evaluation == 2: 1}
@@ -664,6 +678,7 @@ func _(x loop.Evidence) {
 	var _ *[]loop.Learned = &x.Learned
 	var _ *[]loop.Made = &x.Made
 	var _ *[]loop.SampleScores = &x.Scores
+	var _ *[]loop.SampleScores = &x.Labels
 	var _ *[][]loop.Code = &x.Codes
 	var _ *[]uint8 = &x.From
 	var _ *[]uint8 = &x.Age
@@ -719,6 +734,8 @@ func _(x loop.EvidenceQuery) {
 	var _ *bool = &x.Timed
 	var _ *bool = &x.Scores
 	var _ *string = &x.TiltBy
+	var _ *string = &x.Objective
+	var _ *bool = &x.Accumulate
 }
 func _(x loop.EvidenceRows) {
 	var _ *[][]uint64 = &x.Codes
@@ -757,6 +774,7 @@ func _(x loop.Factor) {
 	var _ *loop.Scale = &x.Scale
 	var _ **int = &x.Pin
 	var _ *int = &x.Sticky
+	var _ **bool = &x.Tilt
 	var _ *string = &x.Was
 	var _ **loop.AssetQuery = &x.Assets
 }
@@ -810,7 +828,25 @@ var _ map[loop.FingerprintQuery]bool
 func _(x loop.Fingerprinted) {
 	var _ *loop.Name = &x.Name
 	var _ *[]byte = &x.Fingerprint
+	var _ *loop.Digest = &x.Digest
 }
+func _(x loop.Focus) {
+	var _ *[]loop.FocusTree = &x.Trees
+	var _ *[]uint8 = &x.Keep
+	var _ *[]loop.Slice = &x.Bans
+}
+
+var _ func(*loop.Focus, *loop.Space, loop.Scenario) int = (*loop.Focus).Kept
+var _ func(*loop.Focus, *loop.Space, []uint32) (score int) = (*loop.Focus).Score
+
+func _(x loop.FocusTree) {
+	var _ *[]uint16 = &x.Child
+	var _ *[]uint16 = &x.Factor
+	var _ *[]uint32 = &x.Value
+}
+
+var _ func(*loop.FocusTree, *loop.Space, []uint32) (node uint16) = (*loop.FocusTree).Leaf
+
 func _(x loop.Forecast) {
 	var _ *loop.Outlook = &x.Outlook
 	var _ *loop.Interval = &x.Now
@@ -834,6 +870,7 @@ func _(x loop.GateCapacity) {
 	var _ *string = &x.Team
 	var _ *time.Duration = &x.Interval
 	var _ *string = &x.Missing
+	var _ *bool = &x.WholeBins
 }
 
 var _ map[loop.GateCapacity]bool
@@ -876,6 +913,8 @@ func _(x loop.Gating) {
 	var _ *loop.GateSetups = &x.Setups
 	var _ *float64 = &x.FalseRejections
 	var _ *[]loop.Reviewed = &x.Reviewed
+	var _ *string = &x.Campaign
+	var _ *[]loop.Digest = &x.Digests
 	var _ *int64 = &x.KeepBytes
 }
 
@@ -1349,6 +1388,7 @@ func _(x loop.Outcome) {
 	var _ *[]loop.Code = &x.Scenario
 	var _ *[]float64 = &x.Values
 	var _ *bool = &x.Correct
+	var _ *bool = &x.Unjudged
 	var _ *bool = &x.Unseen
 	var _ *bool = &x.Scored
 	var _ *float64 = &x.Score
@@ -1359,6 +1399,10 @@ func _(x loop.Outcome) {
 	var _ *loop.Source = &x.Source
 	var _ *float64 = &x.Weight
 	var _ *string = &x.URI
+	var _ *string = &x.Label
+	var _ *string = &x.Prediction
+	var _ **float64 = &x.Reward
+	var _ **float64 = &x.RewardSpread
 	var _ **loop.Observation = &x.Observed
 }
 
@@ -1572,6 +1616,7 @@ func _(x loop.Policy) {
 	var _ *int = &x.Version
 	var _ *string = &x.Owner
 	var _ *string = &x.Strategy
+	var _ *string = &x.Objective
 	var _ *float64 = &x.Floor
 	var _ *int = &x.MinimumRows
 	var _ *float64 = &x.Memory
@@ -1849,6 +1894,8 @@ func _(x loop.Records) {
 	var _ *[]loop.PolicyRecord = &x.Policies
 	var _ *[]loop.ReviewRecord = &x.Reviews
 	var _ *func() []loop.AuditLogRecord = &x.AuditLog
+	var _ *func() []map[string]any = &x.LabelRequests
+	var _ *func() []map[string]any = &x.Labels
 }
 func _(x loop.Reference) {
 	var _ *string = &x.Dataset
@@ -2010,6 +2057,7 @@ func _(x loop.Round) {
 	var _ *[]loop.Marginal = &x.Target
 	var _ *[]loop.Marginal = &x.Curriculum
 	var _ **loop.Tilt = &x.Tilt
+	var _ **loop.Focus = &x.Focus
 	var _ *[]loop.Component = &x.Components
 	var _ *float64 = &x.Step
 	var _ *float64 = &x.KL
@@ -2086,6 +2134,9 @@ func _(x loop.SampleScores) {
 	var _ *int64 = &x.Withdrawn
 	var _ *[][]loop.Code = &x.Codes
 	var _ *[]float64 = &x.Values
+	var _ *[][]uint8 = &x.Positions
+	var _ *string = &x.View
+	var _ *float64 = &x.Gap
 }
 
 var _ func(*loop.SampleScores) = (*loop.SampleScores).Sort
@@ -2095,6 +2146,7 @@ var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Density
 var _ func(*loop.Sampler) (float64, error) = (*loop.Sampler).Effective
 var _ func(*loop.Sampler, []loop.Slice) ([]float64, error) = (*loop.Sampler).Requested
 var _ func(*loop.Sampler, loop.Domain, int, uint64) (loop.Scenario, error) = (*loop.Sampler).Scenario
+var _ func(*loop.Sampler, loop.Domain, int, loop.Scenario) float64 = (*loop.Sampler).ScenarioWeight
 var _ func(*loop.Sampler, []loop.Code) float64 = (*loop.Sampler).Target
 var _ func(*loop.Sampler, loop.Domain, int, []loop.Code) float64 = (*loop.Sampler).Weight
 
@@ -2426,6 +2478,7 @@ func _(x loop.Task) {
 	var _ *string = &x.Name
 	var _ *string = &x.Description
 	var _ *[]loop.Metric = &x.Metrics
+	var _ **loop.Criterion = &x.Verdict
 }
 func _(x loop.Tilt) {
 	var _ **int = &x.By
@@ -2434,6 +2487,7 @@ func _(x loop.Tilt) {
 	var _ *[]string = &x.Models
 	var _ *int = &x.Scores
 	var _ *float64 = &x.Explained
+	var _ *int = &x.Steps
 }
 
 var _ func(*loop.Tilt, *loop.Space, []loop.Marginal) []loop.TiltedLevel = (*loop.Tilt).Levels
@@ -2441,6 +2495,7 @@ var _ func(*loop.Tilt, *loop.Space, []loop.Marginal) []loop.TiltedLevel = (*loop
 func _(x loop.TiltedFactor) {
 	var _ *int = &x.Factor
 	var _ *[][]float64 = &x.Odds
+	var _ *[][]float64 = &x.Shape
 	var _ *[]float64 = &x.Ranks
 }
 func _(x loop.TiltedLevel) {
@@ -2605,7 +2660,7 @@ func _(x loop.Void) {
 	var _ *[]uint32 = &x.Rows
 }
 
-var _ func(list []loop.ObjectClass, more []loop.ObjectClass) (all []loop.ObjectClass, changed bool) = loop.WithClasses
+var _ func(classes []loop.ObjectClass, additions []loop.ObjectClass) (all []loop.ObjectClass, changed bool) = loop.WithClasses
 
 func _(x loop.Worker) {
 	var _ *string = &x.Name
@@ -2619,6 +2674,7 @@ func _(x loop.Worker) {
 	var _ *map[string]loop.Need = &x.Needs
 	var _ *map[string]loop.Choices = &x.Settings
 	var _ *bool = &x.Tilts
+	var _ *bool = &x.Shapes
 	var _ *bool = &x.Assets
 	var _ *bool = &x.SettingsFor
 	var _ *bool = &x.Usage

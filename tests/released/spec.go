@@ -42,6 +42,7 @@ var _ specKind1[spec.Errors]
 var _ func(spec.Errors) string = spec.Errors.Error
 var _ func(spec.Errors) []error = spec.Errors.Unwrap
 var _ func(space *loop.Space, column string) *loop.Factor = spec.FactorOf
+var _ func(doc []byte, round *loop.Round) ([]byte, error) = spec.FitSpace
 
 func _(x spec.Fleet) {
 	var _ *[]spec.FleetPool = &x.Pools
