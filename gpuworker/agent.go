@@ -254,6 +254,7 @@ func (a *Agent) hello(instance string) *wire.Hello {
 		Tilts:       true,
 		Shapes:      true,
 		Assets:      true,
+		Camera:      true,
 		Usage:       true,
 		Metered:     true,
 	}

@@ -57,6 +57,8 @@ type Worker struct {
 	Shapes bool `json:"shapes,omitempty"`
 	// Assets is set if the worker's build fetches assets.
 	Assets bool `json:"assets,omitempty"`
+	// Camera is set if the worker's build applies the factors that have Factor.Camera.
+	Camera bool `json:"camera,omitempty"`
 	// SettingsFor is set if the worker's build applies [SettingsRules].
 	SettingsFor bool `json:"settings_for,omitempty"`
 	// Usage is set if the worker's build passes on the [Usage] that its generators report.

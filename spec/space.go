@@ -87,13 +87,14 @@ func (d *document) readWeightedSlice(
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
 	o := d.object(n, field, "name", "kind", "levels", "edges", "range", "target", "when", "given", "scale", "pin",
-		"sticky", "tilt", "was", "retired", "assets")
+		"sticky", "tilt", "was", "retired", "assets", "camera")
 	if !o.present() {
 		return f
 	}
 
 	o.required().text("name", &f.Name)
 	o.text("was", &f.Was)
+	o.text("camera", &f.Camera)
 
 	// Edges or a range make the factor numeric by default.
 	if o.get("edges") != nil || o.get("range") != nil {

@@ -63,6 +63,11 @@ var workerFeatures = []workerFeature{
 		problem:     "its samples contain assets, and all workers that have its generator run a release that cannot fetch them (upgrade them)",
 	},
 	{
+		supportedBy: func(w *loop.Worker) bool { return w.Camera },
+		neededBy:    func(p *place) bool { return p.run.Camera },
+		problem:     "its space has camera factors, and all workers that have its generator run a release without the camera (upgrade them)",
+	},
+	{
 		supportedBy: func(w *loop.Worker) bool { return w.Usage },
 		neededBy:    func(p *place) bool { return p.run.Usage },
 		problem:     "it prices usage, and all workers that have its generator run a release that cannot report it (upgrade them)",

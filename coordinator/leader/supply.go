@@ -223,6 +223,7 @@ func (l *Leader) scanPlace(
 		}}
 		if v, ok := s.Space(campaign.Space, decided.SpaceVersion); ok {
 			p.run.Assets = v.Space.Assets != nil
+			p.run.Camera = space.HasCamera(v.Space)
 		}
 
 		if inherit && !fault.Planted("lease below reserved too early") {

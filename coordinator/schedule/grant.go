@@ -29,6 +29,7 @@ func (s *Schedule) Join(w loop.Worker, now time.Time) {
 		supportsTilts: w.Tilts,
 		drawsShapes:   w.Shapes,
 		fetchesAssets: w.Assets,
+		hasCamera:     w.Camera,
 		reportsUsage:  w.Usage,
 		slowdown:      1,
 		joinedIndex:   len(s.joined),

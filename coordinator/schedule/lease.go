@@ -25,6 +25,7 @@ type worker struct {
 	supportsTilts bool // it supports rounds that draw some levels more often
 	drawsShapes   bool // it supports tilts within numeric bins
 	fetchesAssets bool
+	hasCamera     bool
 	reportsUsage  bool
 
 	// leaseSet holds its leases.
@@ -122,6 +123,7 @@ func (w *worker) supports(t *track) bool {
 	lacksFeature := (t.shaped && !w.drawsShapes) ||
 		(t.tilted && !w.supportsTilts) ||
 		(t.needsAssets && !w.fetchesAssets) ||
+		(t.needsCamera && !w.hasCamera) ||
 		(t.needsUsage && !w.reportsUsage)
 	if lacksFeature {
 		return false

@@ -63,6 +63,8 @@ type Run struct {
 	Shaped bool
 	// Assets means that the samples contain assets: only workers that fetch them are leased the run.
 	Assets bool
+	// Camera means that the space has camera factors: only workers that apply the camera are leased the run.
+	Camera bool
 	// Usage means that the campaign prices usage: only workers that report it are leased the run.
 	Usage bool
 	// UnitSize is the campaign's, 1..loop.MaxUnit.
@@ -179,6 +181,7 @@ func (s *Schedule) Offer(r Run, now time.Time) {
 		old.rateKey = key
 		old.tilted = r.Tilted
 		old.needsAssets = r.Assets
+		old.needsCamera = r.Camera
 		old.unitSize = uint64(min(max(r.UnitSize, 1), loop.MaxUnit))
 		old.version = r.Version
 		old.needsUsage = r.Usage
@@ -365,6 +368,7 @@ func (s *Schedule) track(p Place, attempt int) *track {
 		t.tilted = other.tilted
 		t.shaped = other.shaped
 		t.needsAssets = other.needsAssets
+		t.needsCamera = other.needsCamera
 		t.needsUsage = other.needsUsage
 	}
 	s.tracks[p] = slices.Insert(tracks, i, t)

@@ -42,6 +42,7 @@ type track struct {
 	tilted      bool // requires a worker that supports tilts, which reweight the distributions of factors
 	shaped      bool // requires a worker that draws the shapes of tilts
 	needsAssets bool // requires a worker that fetches assets
+	needsCamera bool // requires a worker that applies the camera
 	needsUsage  bool // requires a worker that reports usage
 	unitSize    uint64
 	// pending, paused (waiting out a retry delay) and inFlight are disjoint. Every pending index lies in a span of some

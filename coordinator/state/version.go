@@ -98,9 +98,11 @@ const (
 	TracingSpaces = 7
 	// StoringLabels adds label requests, labels and their erasure.
 	StoringLabels = 7
+	// Camera adds the key camera of factors.
+	Camera = 8
 
 	// LatestVersion is the latest version that this build supports.
-	LatestVersion = 7
+	LatestVersion = 8
 )
 
 // VersionError reports an encoding version that this node does not support. The node must stop (C25).
@@ -389,6 +391,8 @@ func (c *Append) requiredVersion() int {
 func (c *PutSpace) requiredVersion() int {
 	s := &c.Space
 	switch {
+	case space.HasCamera(s):
+		return Camera
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
 		return Accumulating
 	case space.VerdictTask(s) != nil:

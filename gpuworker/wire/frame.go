@@ -109,6 +109,8 @@ type Hello struct {
 	Shapes bool `cbor:"14,keyasint,omitempty"`
 	// Assets: it fetches assets (it would run the generator without them).
 	Assets bool `cbor:"70,keyasint,omitempty"`
+	// Camera: it applies the camera (it would pass the camera's factors to the generator, and deliver raw images).
+	Camera bool `cbor:"15,keyasint,omitempty"`
 	// Usage: it reports its generators' usage (they would seem to cost nothing).
 	Usage bool `cbor:"75,keyasint,omitempty"`
 	// Metered: it keeps meters if the hub asks for them.

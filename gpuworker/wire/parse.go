@@ -37,6 +37,7 @@ func (h *Hello) Parse() (loop.Worker, error) {
 		Tilts:       h.Tilts,
 		Shapes:      h.Shapes,
 		Assets:      h.Assets,
+		Camera:      h.Camera,
 		Usage:       h.Usage,
 	}
 

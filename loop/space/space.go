@@ -92,6 +92,9 @@ type Factor struct {
 	// Assets makes the factor draw an asset for each sample. Its levels are then names of assets, [OtherAssets] or
 	// [AnyAsset].
 	Assets *AssetQuery `json:"assets,omitempty"`
+	// Camera names the parameter of the camera that the factor sets, such as "blur". The camera transforms each image
+	// after the generator, which does not get the factor. It is empty for a factor of the generator.
+	Camera string `json:"camera,omitempty"`
 
 	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
 	dottedEdges bool

@@ -208,6 +208,9 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	if err := s.validateAssets(i, field); err != nil {
 		return err
 	}
+	if err := s.validateCamera(i, field); err != nil {
+		return err
+	}
 	return s.validateGiven(i, field)
 }
 

@@ -102,7 +102,7 @@ if TYPE_CHECKING:
 
 _compat.register_old_names(globals())
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 __all__ = [
     "Asset",
