@@ -60,9 +60,8 @@ type inspection struct {
 //	stored scores  nothing              labels
 func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery, e *loop.Evidence) error {
 	needsLikeness := q.TiltBy == loop.LikenessGate
-	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores
-	// other than an objective's measured values.
-	hasTiltScores := len(e.Scores) > 0 && e.Scores[0].View != evidence.Measured
+	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores.
+	hasTiltScores := evidence.SignalsOf(e).HasScores()
 	canRead := q.LastRound > 0 && c.options.Comparer != nil
 	needsLabels := canRead && q.Accumulate && (needsLikeness || hasTiltScores)
 	if !needsLikeness && !needsLabels {

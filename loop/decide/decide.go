@@ -116,11 +116,11 @@ func decideTraining(
 		policy:      p,
 		previous:    previous,
 		evidence:    evidence.Reachable(e, s),
+		signals:     evidence.SignalsOf(e),
 		budget:      b,
 		round:       &r,
 		feasibility: space.NewFeasibility(s),
 	}
-	d.splitMeasured()
 	return d, d.decideMixture()
 }
 
@@ -162,8 +162,8 @@ type decision struct {
 	budget   space.Budget
 	round    *space.Round
 
-	// measured holds the rewards or losses that Policy.Objective steers by: see [evidence.Measured].
-	measured []evidence.SampleScores
+	// signals holds the evidence's per-sample data. The decision does not read evidence.Scores or evidence.Labels.
+	signals *evidence.Signals
 	// unheld is the space before Budget.Hold has fixed the levels of some factors.
 	unheld *space.Space
 

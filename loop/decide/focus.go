@@ -3,10 +3,8 @@ package decide
 import (
 	"math"
 	"math/rand/v2"
-	"slices"
 
 	"hone/internal/lists"
-	"hone/loop/evidence"
 	"hone/loop/focusing"
 	"hone/loop/space"
 )
@@ -87,34 +85,28 @@ func (d *decision) proposeFocus() (proposal, error) {
 	return proposal{curriculum: d.scheduleFraction(), tilt: neutralTilt(d.space), reason: reason}, nil
 }
 
-// measuredRows returns the evidence for the policy's objective. The evidence stores it as four lists of sample scores
-// with the same rows: the value, its spread, the importance weight, and the model version's age. The first list also
-// holds the scenarios, and names the objective in its field Model.
+// measuredRows returns the evidence for the policy's objective.
 func (d *decision) measuredRows() (rows []focusing.Row) {
-	columns := d.measured
-	if len(columns) != evidence.MeasuredColumns || columns[0].Model != d.policy.Objective {
+	measured := d.signals.Measured
+	if measured == nil || measured.Objective != d.policy.Objective {
 		return nil
 	}
 
-	values := &columns[0]
-	spreads := columns[1].Values
-	weights := columns[2].Values
-	ages := columns[3].Values
-	for i, value := range values.Values {
+	for i, value := range measured.Values {
 		scenario := space.Scenario{
-			Codes: lists.Map(values.Codes, func(codes []space.Code) space.Code { return codes[i] }),
+			Codes: lists.Map(measured.Codes, func(codes []space.Code) space.Code { return codes[i] }),
 		}
 		// The evidence has only the top 8 bits of each position in a bin.
-		for _, positions := range values.Positions {
+		for _, positions := range measured.Positions {
 			scenario.Fractions = append(scenario.Fractions, uint32(positions[i])<<24)
 		}
 
 		row := focusing.Row{
 			Features: space.Features(d.space, scenario),
 			Value:    value,
-			Spread:   spreads[i],
-			Weight:   weights[i],
-			Age:      float64(uint8(ages[i])),
+			Spread:   measured.Spreads[i],
+			Weight:   measured.Weights[i],
+			Age:      float64(uint8(measured.Ages[i])),
 		}
 		row.Discount = math.Pow(d.policy.Memory, row.Age)
 		if row.Discount > 0 {
@@ -122,16 +114,4 @@ func (d *decision) measuredRows() (rows []focusing.Row) {
 		}
 	}
 	return rows
-}
-
-// splitMeasured moves the lists that measuredRows reads from the evidence's scores to d.measured, so that they are not
-// taken for ordinary sample scores. It leaves the caller's evidence unchanged.
-func (d *decision) splitMeasured() {
-	isMeasured := func(s evidence.SampleScores) bool { return s.View == evidence.Measured }
-	d.measured = lists.Filter(d.evidence.Scores, isMeasured)
-	if d.measured != nil {
-		rest := *d.evidence
-		rest.Scores = slices.DeleteFunc(slices.Clone(rest.Scores), isMeasured)
-		d.evidence = &rest
-	}
 }

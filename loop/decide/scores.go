@@ -28,7 +28,7 @@ type rankedScores struct {
 
 // rankScores ranks the scores within each model version and each level of factor by, or within each version if by is
 // -1.
-func rankScores(s *space.Space, versions []evidence.SampleScores, by int) *rankedScores {
+func rankScores(s *space.Space, versions []evidence.Scores, by int) *rankedScores {
 	// Without a stratifying factor, all rows are in stratum 0.
 	r := &rankedScores{by: by, codes: make([][]space.Code, len(s.Factors)), informative: make([]bool, 1)}
 	if by >= 0 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"hone/internal/lists"
 	"hone/loop/evidence"
@@ -47,14 +46,14 @@ const (
 // none. needed are the slices that must stay drawable. The tilt does not raise the levels that bans name.
 func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if d.policy.Objective != "" {
-		if len(d.evidence.Scores) > 0 {
+		if d.signals.HasScores() {
 			d.note("Nothing is tilted: objective %s ignores sample scores.", d.policy.Objective)
 		}
 		return nil
 	}
 
 	if d.policy.Strategy != StrategyHone {
-		if len(d.evidence.Scores) > 0 {
+		if d.signals.HasScores() {
 			d.note("Nothing is tilted: strategy %s ignores sample scores; strategy %s uses them.",
 				d.policy.Strategy, StrategyHone)
 		}
@@ -64,7 +63,7 @@ func (d *decision) setTilt(bans, needed []space.Slice) error {
 	if d.budget.Accumulate {
 		return d.accumulateTilt(bans, needed)
 	}
-	if len(d.evidence.Scores) == 0 {
+	if !d.signals.HasScores() {
 		return nil
 	}
 
@@ -117,17 +116,16 @@ func (d *decision) tryTilt(t *space.Tilt, needed []space.Slice) (obstacle string
 
 // noteScores adds notes about missing and ignored scores, and about stale ones if the decision uses those.
 func (d *decision) noteScores(usesStale bool) {
-	for i := range d.evidence.Scores {
-		s := &d.evidence.Scores[i]
+	for _, s := range d.signals.AllScores() {
 		if s.Age > 0 && usesStale {
-			d.note("The newest model version posted no sample scores: those of %s are used.", s.Model)
+			d.note("The newest model version posted no sample scores: those of %s are used.", s.Source)
 		}
 		if s.Unscored > 0 {
 			d.note("%s scored %d samples, but not %d of the campaign's training samples. The tilt assumes that the scored samples are representative.",
-				s.Model, s.Scored, s.Unscored)
+				s.Source, s.Scored, s.Unscored)
 		}
 		if s.Withdrawn > 0 {
-			d.note("%d scores of %s are ignored: their samples were withdrawn.", s.Withdrawn, s.Model)
+			d.note("%d scores of %s are ignored: their samples were withdrawn.", s.Withdrawn, s.Source)
 		}
 	}
 }
@@ -173,9 +171,8 @@ func (d *decision) scoresAreHarmful(consequence string) bool {
 	}
 
 	// A gate's scores come without a training job, which could post outcomes or test the scores.
-	// Only a model's scores are named LINE@VERSION.
-	fromModel := func(s evidence.SampleScores) bool { return strings.Contains(s.Model, "@") }
-	if !verified && slices.ContainsFunc(d.evidence.Scores, fromModel) {
+	fromModel := func(s evidence.Scores) bool { return s.FromModel }
+	if !verified && slices.ContainsFunc(d.signals.Scores, fromModel) {
 		d.note("No outcomes on real examples verify that the scores help, and scores with the wrong sign would harm the model: " +
 			"post such outcomes, or test the scores with hone.check_scores.")
 	}
@@ -190,10 +187,11 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 	// Rank the scores within strata: the levels of the quota_by factor or, without one, of a factor chosen from the
 	// data. ranked.by is that factor, or -1 if there is none.
 	tiltable := d.tiltable()
-	ranked := rankScores(s, d.evidence.Scores, s.Factor(d.budget.QuotaBy))
+	scores := d.signals.AllScores()
+	ranked := rankScores(s, scores, s.Factor(d.budget.QuotaBy))
 	if ranked.by < 0 {
 		if by := ranked.chooseStratifier(s, tiltable); by >= 0 {
-			ranked = rankScores(s, d.evidence.Scores, by)
+			ranked = rankScores(s, scores, by)
 		}
 	}
 
@@ -223,7 +221,7 @@ func (d *decision) fitTilt(bans []space.Slice) *space.Tilt {
 		tilt.By = &ranked.by
 	}
 
-	tilt.Models = lists.Map(d.evidence.Scores, func(s evidence.SampleScores) string { return s.Model })
+	tilt.Models = lists.Map(scores, func(s evidence.Scores) string { return s.Source })
 
 	// terms[i] and effects[i] are the main effect of tiltable[i]. Odds holds effects until exponentiate converts them.
 	for i, f := range tiltable {

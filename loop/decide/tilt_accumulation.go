@@ -18,7 +18,7 @@ import (
 // slices that must stay drawable.
 func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 	if d.policy.Floor == 1 {
-		if len(d.evidence.Scores) > 0 {
+		if d.signals.HasScores() {
 			d.note("Nothing is tilted: the policy's floor is 1, which holds every level at its uniform share.")
 		}
 		return nil
@@ -26,7 +26,7 @@ func (d *decision) accumulateTilt(bans, needed []space.Slice) error {
 
 	previous := d.previousTilt()
 	var next *space.Tilt
-	if len(d.evidence.Scores) > 0 {
+	if d.signals.HasScores() {
 		usesStaleScores := previous == nil
 		d.noteScores(usesStaleScores)
 
@@ -113,7 +113,7 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 		Feasibility: d.feasibility,
 		Base:        d.round.Base,
 		Budget:      &d.budget,
-		Evidence:    d.evidence,
+		Signals:     d.signals,
 		Previous:    previous,
 		Floor:       d.policy.Floor,
 		GuessClass:  d.guessClass,
@@ -127,11 +127,10 @@ func (d *decision) stepTilt(previous *space.Tilt) *space.Tilt {
 
 // guessClass returns the categorical factor within which the first scores appear to be ranked, or -1.
 func (d *decision) guessClass() int {
-	scores := d.evidence.Scores[:1]
-	if scores[0].View != "" { // these scores compare samples with real images in one aspect, such as colour
+	if len(d.signals.Scores) == 0 { // views are not ranked within classes
 		return -1
 	}
-	by := rankScores(d.space, scores, -1).chooseStratifier(d.space, d.tiltable())
+	by := rankScores(d.space, d.signals.Scores[:1], -1).chooseStratifier(d.space, d.tiltable())
 	if by >= 0 && d.space.Factors[by].Kind == space.Numeric {
 		return -1
 	}

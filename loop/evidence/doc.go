@@ -9,6 +9,7 @@
 //   - search*.go: counting and testing slices, and greedy covering
 //   - survey*.go: slice discovery on a standalone table, and drafting a space from it
 //   - gap.go: the failing slices of a campaign, and the cost of their failures
+//   - signals.go: the sample scores and other per-sample data, with a type for each kind
 //   - rate.go: failure rates and confidence intervals
 //   - all other files: Evidence and Rows, their canonical order and their encoding
 //

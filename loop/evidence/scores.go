@@ -22,7 +22,8 @@ import (
 //	labels    Evidence.Labels  a property, as LabelSize   empty       that property of the sample's label
 //	measured  Evidence.Scores  the objective              Measured    one of the MeasuredColumns columns
 //
-// Rows are in canonical order (see Sort), except that measured rows are ordered by age.
+// Rows are in canonical order (see Sort), except that measured rows are ordered by age. This is the stored form;
+// a decision reads each kind as a type of its own (see [Signals]).
 type SampleScores struct {
 	// Model is, for scores, the model version, LINE@VERSION, or the value of the campaign's setting tilt_by, which has
 	// no @. Age counts the versions of the line that were sealed after it.

@@ -50,7 +50,7 @@ func newGrid(s *space.Space, factor int, shares []float64) *grid {
 func (g *grid) cells() int { return len(g.base) }
 
 // cellOf returns the cell of a scored sample, or -1 if the factor is absent or unknown.
-func (g *grid) cellOf(scores *evidence.SampleScores, row int) int {
+func (g *grid) cellOf(scores *evidence.SampleValues, row int) int {
 	code := scores.Codes[g.index][row]
 	if !code.IsLevel() {
 		return -1

@@ -43,15 +43,15 @@ type labelEffect struct {
 }
 
 // labelEffects finds the factors that determine properties of the labels.
-func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid) map[*grid][]labelEffect {
+func labelEffects(s *space.Space, labels []evidence.LabelProperty, grids []*grid) map[*grid][]labelEffect {
 	effects := map[*grid][]labelEffect{}
 	for i := range labels {
-		// Each entry's Model names its property. Ignore the presence of objects if nearly all samples have some.
-		if labels[i].Model == evidence.LabelPresence && mean(labels, evidence.LabelPresence, 1) > 1-minEmpty {
+		// Ignore the presence of objects if nearly all samples have some.
+		if labels[i].Name == evidence.LabelPresence && mean(labels, evidence.LabelPresence, 1) > 1-minEmpty {
 			continue
 		}
 
-		r := regress(s, &labels[i], -1, grids, nil) // without strata, so each effect has a single row
+		r := regress(s, &labels[i].SampleValues, rankWithinStrata, -1, grids, nil) // no strata: an effect has one row
 		if !r.significant() {
 			continue
 		}
@@ -62,7 +62,7 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 
 			// By chance, one coefficient explains 1/n of the variance of n samples.
 			if share > max(minLabelShare, minLabelChiSquare/float64(len(r.ranks))) {
-				effects[g] = append(effects[g], labelEffect{property: labels[i].Model, ranks: ranks, share: share})
+				effects[g] = append(effects[g], labelEffect{property: labels[i].Name, ranks: ranks, share: share})
 			}
 		}
 	}
@@ -86,8 +86,8 @@ func labelEffects(s *space.Space, labels []evidence.SampleScores, grids []*grid)
 }
 
 // mean returns the mean of a property, or fallback if the labels lack the property.
-func mean(labels []evidence.SampleScores, property string, fallback float64) float64 {
-	found := lists.Find(labels, func(s *evidence.SampleScores) bool { return s.Model == property })
+func mean(labels []evidence.LabelProperty, property string, fallback float64) float64 {
+	found := lists.Find(labels, func(p *evidence.LabelProperty) bool { return p.Name == property })
 	if found == nil || len(found.Values) == 0 {
 		return fallback
 	}
@@ -95,7 +95,7 @@ func mean(labels []evidence.SampleScores, property string, fallback float64) flo
 }
 
 // objectsAreSparse reports whether the objects are too rare or too small for whole images to say much about them.
-func objectsAreSparse(labels []evidence.SampleScores) bool {
+func objectsAreSparse(labels []evidence.LabelProperty) bool {
 	// The objects' size times their number estimates the share of an image that they cover.
 	coverage := mean(labels, evidence.LabelSize, 1) * mean(labels, evidence.LabelNumber, 1)
 	return coverage < minCoverage || mean(labels, evidence.LabelPresence, 1) <= 1-minEmpty
@@ -105,7 +105,7 @@ func objectsAreSparse(labels []evidence.SampleScores) bool {
 func (x *stepper) fixedBecause(g *grid) string {
 	// A view is a set of scores that compare samples with real images in one aspect, such as colour. The real images
 	// are of any class, so views would make a rare class resemble the common ones.
-	hasViews := slices.ContainsFunc(x.Evidence.Scores, func(s evidence.SampleScores) bool { return s.View != "" })
+	hasViews := len(x.Signals.Views) > 0
 
 	// x.by is the stratifying factor, so such a factor is present in only some classes.
 	if hasViews && g.When != nil && g.When.Factor == x.by {
@@ -119,7 +119,7 @@ func (x *stepper) fixedBecause(g *grid) string {
 		case evidence.LabelPresence:
 			return "it determines whether a sample has a labelled object"
 		}
-		if hasViews && effect.share > minObjectShare && objectsAreSparse(x.Evidence.Labels) {
+		if hasViews && effect.share > minObjectShare && objectsAreSparse(x.Signals.Labels) {
 			return "it determines the " + effect.property + " of labelled objects, which real images may lack"
 		}
 	}

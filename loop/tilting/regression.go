@@ -82,11 +82,24 @@ type term struct {
 	lastSums sums
 }
 
+// ranking says among which samples a score is ranked.
+type ranking int
+
+const (
+	// rankWithinStrata suits scores whose scale may differ between strata.
+	rankWithinStrata ranking = iota
+	// rankTogether ranks all scores together and then centres each stratum. That keeps much more information if the
+	// strata have only a few samples each, but needs scores that are comparable between strata, as those of a view are.
+	rankTogether
+)
+
 // regress fits the effects of the factors. stratifier is the stratifying factor, or -1. Only the factors in
 // stratified may have effects that differ between strata.
-func regress(s *space.Space, scores *evidence.SampleScores, stratifier int, grids, stratified []*grid) *regression {
+func regress(
+	s *space.Space, scores *evidence.SampleValues, how ranking, stratifier int, grids, stratified []*grid,
+) *regression {
 	r := &regression{cellOf: map[*grid][]int32{}}
-	rows := r.rank(s, scores, stratifier)
+	rows := r.rank(s, scores, how, stratifier)
 	if len(rows) == 0 {
 		return r
 	}
@@ -108,7 +121,7 @@ func regress(s *space.Space, scores *evidence.SampleScores, stratifier int, grid
 }
 
 // rank ranks the scores within strata, and returns the row of each rank.
-func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, stratifier int) (rows []int) {
+func (r *regression) rank(s *space.Space, scores *evidence.SampleValues, how ranking, stratifier int) (rows []int) {
 	strata := make([][]int, numStrata(s, stratifier))
 	for row := range scores.Values {
 		if stratifier < 0 {
@@ -118,12 +131,10 @@ func (r *regression) rank(s *space.Space, scores *evidence.SampleScores, stratif
 		}
 	}
 
-	// The scores of a view, which compares samples with real images, are comparable between strata. Ranking them
-	// together and centring each stratum keeps much more information if the strata have only a few samples each.
 	values := scores.Values
 	// standardise rewrites one stratum's values in place, and reports whether they differ.
 	standardise := statistics.Ranks
-	if isView(scores) {
+	if how == rankTogether {
 		values = slices.Clone(values)
 		statistics.Ranks(values)
 		standardise = centre

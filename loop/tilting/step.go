@@ -76,7 +76,7 @@ type Input struct {
 	Feasibility *space.Feasibility
 	Base        []space.Marginal
 	Budget      *space.Budget
-	Evidence    *evidence.Evidence
+	Signals     *evidence.Signals
 	// Previous is the previous round's tilt, which must fit the space, or nil.
 	Previous *space.Tilt
 	// Floor is the policy's floor: the share that is spread evenly over the levels, so that none dies out.
@@ -173,7 +173,7 @@ func (x *stepper) chooseFactors() {
 			x.grids = append(x.grids, g)
 		}
 	}
-	x.labels = labelEffects(s, x.Evidence.Labels, x.grids)
+	x.labels = labelEffects(s, x.Signals.Labels, x.grids)
 	x.by = x.stratifier()
 	x.grids = slices.DeleteFunc(x.grids, func(g *grid) bool { return g.index == x.by })
 
@@ -226,44 +226,62 @@ func (x *stepper) stratifier() int {
 // fitScores regresses the scores that call for a step. If there are none, it notes why.
 func (x *stepper) fitScores() (fits []fit) {
 	x.Informative = make([]bool, numStrata(x.Space, x.by))
-	modelScores := lists.Filter(x.Evidence.Scores, func(s evidence.SampleScores) bool { return !isView(&s) })
 
 	var reasons []string
-	for i := range x.Evidence.Scores {
-		scores := &x.Evidence.Scores[i]
-		r, reason := x.regress(scores)
-		if r == nil {
+	add := func(f fit, reason string) {
+		if reason != "" {
 			reasons = append(reasons, reason)
-			continue
-		}
-
-		f := fit{regression: r, model: scores.Model}
-		if isView(scores) {
-			f.stepSize = stepSize{gain: viewStepSize.gain * scores.Gap * scores.Gap, limit: viewStepSize.limit}
-		} else {
-			decay := math.Sqrt(float64(x.steps))
-			f.stepSize = stepSize{
-				gain:  scoreStepSize.gain / decay / float64(len(modelScores)),
-				limit: scoreStepSize.limit / decay,
-			}
+			return
 		}
 		fits = append(fits, f)
-		for stratum, informative := range r.informative {
+		for stratum, informative := range f.informative {
 			x.Informative[stratum] = x.Informative[stratum] || informative
 		}
 	}
+	for i := range x.Signals.Scores {
+		add(x.fitUsefulness(&x.Signals.Scores[i]))
+	}
+	for i := range x.Signals.Views {
+		add(x.fitView(&x.Signals.Views[i]))
+	}
+
 	if len(fits) == 0 {
 		x.noteNoStep(reasons)
 	}
 	return fits
 }
 
-// isView reports whether the scores compare samples with real images, and so are not a model's.
-func isView(scores *evidence.SampleScores) bool { return scores.View != "" }
+// fitUsefulness fits the scores of a model or a gate, or says why they call for no step.
+func (x *stepper) fitUsefulness(scores *evidence.Scores) (_ fit, reason string) {
+	r, reason := x.regress(scores, rankWithinStrata)
+	if reason != "" {
+		return fit{}, reason
+	}
+	if !r.significant() {
+		return fit{}, fmt.Sprintf("the factors predict the %d sample scores no better than chance", len(r.ranks))
+	}
+
+	decay := math.Sqrt(float64(x.steps))
+	size := stepSize{
+		gain:  scoreStepSize.gain / decay / float64(len(x.Signals.Scores)),
+		limit: scoreStepSize.limit / decay,
+	}
+	return fit{regression: r, stepSize: size, model: scores.Source}, ""
+}
+
+// fitView fits a view, or says why it calls for no step. A view with a gap has passed a two-sample test, so its
+// regression needs no test of significance.
+func (x *stepper) fitView(view *evidence.View) (_ fit, reason string) {
+	if view.Gap == 0 {
+		return fit{}, "the recent samples do not differ significantly from the real images"
+	}
+	r, reason := x.regress(&view.Scores, rankTogether)
+	size := stepSize{gain: viewStepSize.gain * view.Gap * view.Gap, limit: viewStepSize.limit}
+	return fit{regression: r, stepSize: size, model: view.Source}, reason
+}
 
 // noteNoStep notes each distinct reason for which no step is taken.
 func (x *stepper) noteNoStep(reasons []string) {
-
 	outcome := "The tilt stays as it is"
 	if x.Previous == nil {
 		outcome = "Nothing is tilted"
@@ -275,23 +293,18 @@ func (x *stepper) noteNoStep(reasons []string) {
 }
 
 // regress fits one set of scores, or says why they call for no step.
-func (x *stepper) regress(scores *evidence.SampleScores) (_ *regression, reason string) {
-	if isView(scores) && scores.Gap == 0 {
-		return nil, "the recent samples do not differ significantly from the real images"
-	}
+func (x *stepper) regress(scores *evidence.Scores, how ranking) (_ *regression, reason string) {
 	if x.Previous != nil && scores.Age > 0 {
 		return nil, fmt.Sprintf("the newest model version posted no sample scores, and those of %s are stale",
-			scores.Model)
+			scores.Source)
 	}
 
-	r := regress(x.Space, scores, x.by, x.grids, x.stratified)
+	r := regress(x.Space, &scores.SampleValues, how, x.by, x.grids, x.stratified)
 	switch {
 	case len(r.ranks) == 0 && x.by >= 0:
 		return nil, fmt.Sprintf("within each level of %s, all sample scores are equal", x.Space.Factors[x.by].Name)
 	case len(r.ranks) == 0:
 		return nil, "all sample scores are equal"
-	case !isView(scores) && !r.significant(): // a view has passed a two-sample test instead
-		return nil, fmt.Sprintf("the factors predict the %d sample scores no better than chance", len(r.ranks))
 	}
 	return r, ""
 }
