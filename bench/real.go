@@ -32,7 +32,7 @@ skipped: delete the lines that a change of code outdates. Run it in the reposito
 		Flags: []cli.Flag{
 			&cli.StringFlag{
 				Name:  "data",
-				Usage: "the `DIR` with gtsrb/, mnist/, banking77/ and bccd/; digits needs none",
+				Usage: "the `DIR` with gtsrb/, mnist/, banking77/, bccd/ and chars74k-digits.npz; digits needs none",
 			},
 			&cli.StringFlag{
 				Name:  "python",
@@ -42,10 +42,10 @@ skipped: delete the lines that a change of code outdates. Run it in the reposito
 			&cli.StringSliceFlag{Name: "task", Usage: "a `TASK`, repeatable: " + strings.Join(realTaskNames(), ", ")},
 			&cli.StringSliceFlag{Name: "arm", Usage: "run only this `ARM`, repeatable; also tilted, untilted or none"},
 			&cli.IntSliceFlag{Name: "labels", Usage: "run only the cells with this `NUMBER` of labels, repeatable"},
-			&cli.StringFlag{Name: "to", Usage: "replace the tables in this Markdown `FILE`"},
+			&cli.StringFlag{Name: "to", Usage: "replace the measured tables in this Markdown `FILE`"},
 			&cli.StringFlag{Name: "plot", Usage: "draw accuracy against labels into this SVG `FILE`"},
-			&cli.StringFlag{Name: "steering-plot", Usage: "draw the gains from wide ranges into this SVG `FILE`"},
-			&cli.IntFlag{Name: "first", Usage: "the first `SEED`"},
+			&cli.StringFlag{Name: "steering-plot", Usage: "draw the gains from steering into this SVG `FILE`"},
+			&cli.IntFlag{Name: "first", Usage: "the first `SEED`; from 100, a development split measures", Value: 10},
 			&cli.IntFlag{Name: "seeds", Usage: "how many seeds", Value: 5},
 			&cli.IntFlag{Name: "jobs", Usage: "how many servers run at once", Value: 2},
 			&cli.StringFlag{
@@ -112,12 +112,13 @@ func reportReal(c *cli.Context, results []realResult) error {
 
 	var errs []error
 	if to := c.String("to"); to != "" {
-		errs = append(errs, measure.ReplaceResults(to, "real", "\n"+measure.MachineAndDate()+"\n\n"+tables))
+		errs = append(errs, updateRealPage(to, tables))
 	}
-	if to := c.String("plot"); to != "" {
+	// A figure without results keeps its file.
+	if to := c.String("plot"); to != "" && len(measuredTasks(results, labelChoice)) > 0 {
 		errs = append(errs, os.WriteFile(to, []byte(plotLabels(results)), 0o644))
 	}
-	if to := c.String("steering-plot"); to != "" {
+	if to := c.String("steering-plot"); to != "" && len(measuredTasks(results, cleanGenerator, wideRanges)) > 0 {
 		errs = append(errs, os.WriteFile(to, []byte(plotSteering(results)), 0o644))
 	}
 	return errors.Join(errs...)
@@ -138,6 +139,10 @@ type realResult struct {
 	Labels   int     `json:"labels"`
 	Arm      string  `json:"arm"`
 	Accuracy float64 `json:"accuracy"`
+	// Unadapted is the accuracy before AdaBN and self-training, if the learner has them.
+	Unadapted float64 `json:"unadapted"`
+	// Commit is the checkout that measured.
+	Commit string `json:"commit"`
 }
 
 // repeats reports whether two results are of the same task, seed and cell.
@@ -171,8 +176,8 @@ func (b *realBench) plan() (jobs []realJob, err error) {
 				continue
 			}
 
-			if _, err := os.Stat(filepath.Join(b.data, task.folder)); err != nil && task.folder != "" {
-				return nil, fmt.Errorf("task %s needs its folder in --data: %w", name, err)
+			if _, err := os.Stat(filepath.Join(b.data, task.data)); err != nil && task.data != "" {
+				return nil, fmt.Errorf("task %s needs its data in --data: %w", name, err)
 			}
 			jobs = append(jobs, realJob{task: name, seed: seed, cells: cells})
 		}

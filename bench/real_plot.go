@@ -64,12 +64,12 @@ func writeText(b *strings.Builder, x, y float64, class, text string) {
 
 // plotLabels draws accuracy against real labels as an SVG, with a panel for each task that has a baseline.
 func plotLabels(results []realResult) string {
-	tasks := slices.DeleteFunc(measuredTasks(results), realTask.wide)
+	tasks := measuredTasks(results, labelChoice)
 
 	var b strings.Builder
 	beginFigure(&b, "Accuracy on real test data, by number of real labels", 2*curveMargin+5*curvePanel, curveTotal)
 	writeText(&b, 20, 49, "soft", "Every label is trained on, and all arms have equally many generated samples. "+
-		seedsSentence(results))
+		seedsSentence(resultsOf(results, tasks)))
 
 	// The legend, with Hone first. Its spacing allows 6.2 pixels per character.
 	x := 20.0

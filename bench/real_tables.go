@@ -21,10 +21,18 @@ func curvesOf(results []realResult, task string) realCurves {
 	return slices.DeleteFunc(slices.Clone(results), func(r realResult) bool { return r.Task != task })
 }
 
-func measuredTasks(results []realResult) []realTask {
+// measuredTasks returns the tasks of these kinds that have results.
+func measuredTasks(results []realResult, kinds ...realKind) []realTask {
 	return slices.DeleteFunc(slices.Clone(realTasks), func(t realTask) bool {
-		return len(curvesOf(results, t.name)) == 0
+		return !slices.Contains(kinds, t.kind) || len(curvesOf(results, t.name)) == 0
 	})
+}
+
+func resultsOf(results []realResult, tasks []realTask) (selected []realResult) {
+	for _, task := range tasks {
+		selected = append(selected, curvesOf(results, task.name)...)
+	}
+	return selected
 }
 
 // seedsSentence says how many seeds the tables' cells have. In an unfinished run, their numbers differ. A cell with
@@ -152,21 +160,24 @@ func labellingTitle(baseline string) string {
 	return realArmNamed(baseline).title
 }
 
-// realTables returns Markdown: for each task the arms by number of labels, then the gains from sample weights.
+// realTables returns Markdown: the steering tasks, each other task by number of labels, and the gains from sample
+// weights.
 func realTables(results []realResult) string {
 	var b strings.Builder
-	b.WriteString(seedsSentence(results) + "\n\n")
+	b.WriteString(steeringSection("Clean generators", cleanGenerator, results))
+	b.WriteString(steeringSection("Wide ranges", wideRanges, results))
 
 	var weights [][]string
-	for _, task := range measuredTasks(results) {
+	for _, task := range measuredTasks(results, labelChoice) {
 		c := curvesOf(results, task.name)
-		fmt.Fprintf(&b, "### %s\n\n", task.title)
+		b.WriteString(sectionHeading(task.title, c))
 		c.writeTable(&b, task)
 		weights = append(weights, c.weightRows(task)...)
 	}
 
 	if len(weights) > 0 {
-		b.WriteString("### Real examples that are not trained on\n\n")
+		weighted := slices.DeleteFunc(slices.Clone(results), func(r realResult) bool { return r.Arm != "weights" })
+		b.WriteString(sectionHeading("Real examples that are not trained on", weighted))
 		measure.WriteMarkdown(&b, []string{"task", "real labels", "tilt, %", realArmNamed("weights").title}, weights)
 	}
 	return b.String()
@@ -195,18 +206,14 @@ func (c realCurves) writeTable(b *strings.Builder, task realTask) {
 		case "uniform":
 			add("uniform samples, random labels, %",
 				func(n int) string { return accuracyCell(c.accuracies(arm.name, n)) })
-		case "eye-noise", "eye-like": // they differ from eye-rounds only in the tilt
-			compare(arm.title+", over untilted rounds", arm.name, "eye-rounds")
 		case "weights": // has its own table
 		default:
 			compare(arm.title, arm.name, "uniform")
 		}
 	}
-	compare("`--like --search`, over narrowing by eye", "like-search", "eye")
-	compare("`--like --encoder`, over `--like`", "like-encoder", "like")
 	compare("Hone, over `hone.to_label` alone", "hone", "to-label")
 
-	if !task.wide() && task.baseline != "uniform" {
+	if task.baseline != "uniform" {
 		strategy := labellingTitle(task.baseline)
 		compare("**Hone, over "+strategy+"**", "hone", task.baseline)
 		add(strategy+"'s labels that match Hone", func(n int) string { return c.equivalentLabels(task.baseline, n) })

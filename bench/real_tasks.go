@@ -16,28 +16,22 @@ type realArm struct {
 
 // realArms are in the order of the tables' rows, and run in that order. Terms in their titles:
 //
-//	3× generated  the arm generates three times as many samples as uniform
-//	filtered      keeps the third of each class that is nearest to the real examples
-//	by eye        a person narrowed the ranges, from a contact sheet of real images beside samples
-//	likeness      the score of the gate of --like
-//	appended      real examples are added to the samples, each as frequent in a batch as any sample
-//
-// eye-rounds, eye-noise and eye-like start from the ranges of eye, and check that the tilt does no harm.
+//	by eye    a language model chose the ranges once, from a contact sheet of real images beside samples
+//	appended  real examples are added to the samples, each as frequent in a batch as any sample
 var realArms = []realArm{
 	{name: "uniform", title: "uniform samples"},
 	{name: "clue", title: "CLUE"},
 	{name: "dropquery", title: "DropQuery"},
 	{name: "hone", title: "**Hone**", tilted: true},
+	{name: "camera", title: "`hone make --like --camera`", tilted: true},
 	{name: "like", title: "`hone make --like`", tilted: true},
 	{name: "usefulness", title: "`hone.usefulness`", tilted: true},
-	{name: "like-search", title: "`--like --search`, 3× generated", tilted: true},
-	{name: "like-encoder", title: "`--like --encoder`", tilted: true},
-	{name: "optuna", title: "Optuna, 3× generated"},
-	{name: "filtered", title: "filtered, 3× generated"},
 	{name: "eye", title: "narrowed by eye"},
-	{name: "eye-rounds", title: "by eye, in ten untilted rounds"},
-	{name: "eye-noise", title: "ten rounds of random scores", tilted: true},
-	{name: "eye-like", title: "ten rounds of likeness", tilted: true},
+	{name: "trivial", title: "TrivialAugment"},
+	{name: "histogram", title: "histogram matching"},
+	{name: "fourier", title: "Fourier domain adaptation"},
+	{name: "augment", title: "augmentation by eye"},
+	{name: "augment-histogram", title: "by eye, and histogram matching"},
 	{name: "to-label", title: "`hone.to_label` alone"},
 	{name: "real-alone", title: "real examples alone"},
 	{name: "appended", title: "real examples appended"},
@@ -71,49 +65,66 @@ func selectRealArms(values []string) (selected []string, err error) {
 	return selected, nil
 }
 
-// realTask is a task of bench/real/arms.py. There are two kinds. One measures the choice of real examples to label. The
-// other has wide ranges of its factors, and measures how well steering narrows them to those of the real data.
+// realKind says what a task measures.
+type realKind int
+
+const (
+	// labelChoice measures the choice of real examples to label.
+	labelChoice realKind = iota
+	// cleanGenerator measures what the camera adds to a generator that varies neither framing nor appearance.
+	cleanGenerator
+	// wideRanges measures how well steering narrows wide ranges to those of the real data.
+	wideRanges
+)
+
+// The arms that all tasks of a kind have.
+var (
+	cleanArms = []string{"uniform", "camera", "trivial", "histogram", "fourier", "augment", "augment-histogram"}
+	wideArms  = []string{"uniform", "camera", "like", "eye"}
+)
+
+// realTask is a task of bench/real/arms.py.
 type realTask struct {
 	name, title string
-	// folder holds its data, within --data. It is empty if a Python package ships them.
-	folder string
-	// baseline is the arm that Hone's choice of labels is compared with. Tasks with wide ranges have none.
+	kind        realKind
+	// data is its folder or file within --data. It is empty if a Python package ships the data.
+	data string
+	// baseline is the arm that Hone's choice of labels is compared with.
 	baseline string
-	// conditions describes a task with wide ranges in the steering figure.
-	conditions string
 	// labels has, for each arm that runs, the numbers of real labels at which it is measured.
 	labels map[string][]int
 }
 
-// wide reports whether the task's factors have wide ranges, which steering has to narrow.
-func (t realTask) wide() bool { return t.baseline == "" }
+func (t realTask) fewestLabels() int { return t.labels["uniform"][0] }
+
+// steeringTask returns a task whose arms all have the same number of labels: those of its kind, and further ones.
+func steeringTask(kind realKind, name, title, data string, labels int, further ...string) realTask {
+	arms := cleanArms
+	if kind == wideRanges {
+		arms = wideArms
+	}
+
+	task := realTask{name: name, title: title, kind: kind, data: data, labels: map[string][]int{}}
+	for _, arm := range slices.Concat(arms, further) {
+		task.labels[arm] = []int{labels}
+	}
+	return task
+}
 
 var realTasks = []realTask{
-	{
-		name:       "signs",
-		title:      "Traffic signs (GTSRB)",
-		folder:     "gtsrb",
-		conditions: "2,150 samples, 22 ranges, no labels",
-		labels:     steeringLabelCounts([]int{0, 100}, "like-encoder", "eye-rounds", "eye-noise", "eye-like"),
-	},
-	{
-		name:       "mnist-wide",
-		title:      "Handwriting (MNIST)",
-		folder:     "mnist",
-		conditions: "2,000 samples, 12 ranges, no labels",
-		labels:     steeringLabelCounts([]int{0, 100}),
-	},
-	{
-		name:       "bccd-wide",
-		title:      "Blood cells (BCCD, mAP)",
-		folder:     "bccd",
-		conditions: "320 samples, 10 ranges, 4 labelled images",
-		labels:     steeringLabelCounts([]int{4}),
-	},
+	steeringTask(cleanGenerator, "trdg", "digits, pretrained", "chars74k-digits.npz", 0),
+	steeringTask(cleanGenerator, "signs-clean-resnet", "signs, pretrained", "gtsrb", 0),
+	steeringTask(cleanGenerator, "signs-clean", "signs, small CNN", "gtsrb", 0),
+	steeringTask(cleanGenerator, "bccd-clean", "blood cells, mAP", "bccd", 4),
+	steeringTask(wideRanges, "trdg-wide", "digits, pretrained", "chars74k-digits.npz", 0),
+	steeringTask(wideRanges, "signs-resnet", "signs, pretrained", "gtsrb", 0),
+	steeringTask(wideRanges, "signs", "signs, small CNN", "gtsrb", 0, "usefulness"),
+	steeringTask(wideRanges, "mnist-wide", "handwriting, small CNN", "mnist", 0, "usefulness"),
+	steeringTask(wideRanges, "bccd-wide", "blood cells, mAP", "bccd", 4, "usefulness"),
 	{
 		name:     "mnist",
 		title:    "MNIST, perceptron",
-		folder:   "mnist",
+		data:     "mnist",
 		baseline: "clue",
 		labels: map[string][]int{
 			"uniform":    {0, 30, 100, 200, 400, 1000},
@@ -129,7 +140,7 @@ var realTasks = []realTask{
 	{
 		name:     "mnist-cnn",
 		title:    "MNIST, small CNN",
-		folder:   "mnist",
+		data:     "mnist",
 		baseline: "clue",
 		labels: map[string][]int{
 			"uniform": {0, 30, 100, 200, 400},
@@ -150,7 +161,7 @@ var realTasks = []realTask{
 	{
 		name:     "banking77",
 		title:    "Banking77 (text)",
-		folder:   "banking77",
+		data:     "banking77",
 		baseline: "dropquery",
 		labels: map[string][]int{
 			"uniform":   {0, 30, 100, 200, 400, 1000},
@@ -163,7 +174,7 @@ var realTasks = []realTask{
 	{
 		name:     "bccd",
 		title:    "BCCD (detection, mAP)",
-		folder:   "bccd",
+		data:     "bccd",
 		baseline: "uniform", // scikit-activeml has no strategy for detection
 		labels: map[string][]int{
 			"uniform":  {4, 10, 30},
@@ -178,17 +189,4 @@ func realTaskNames() (names []string) {
 		names = append(names, task.name)
 	}
 	return names
-}
-
-// steeringLabelCounts returns the label counts of the arms that every task with wide ranges has, and of further
-// arms that run only without labels.
-func steeringLabelCounts(labels []int, unlabelledOnly ...string) map[string][]int {
-	arms := map[string][]int{}
-	for _, arm := range []string{"uniform", "like", "usefulness", "like-search", "optuna", "filtered", "eye"} {
-		arms[arm] = labels
-	}
-	for _, arm := range unlabelledOnly {
-		arms[arm] = []int{0}
-	}
-	return arms
 }

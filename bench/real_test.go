@@ -26,10 +26,14 @@ func twoSeeds() (results []realResult) {
 	add("digits", "weights", map[int]float64{100: 62})
 	add("signs", "uniform", map[int]float64{0: 10})
 	add("signs", "like", map[int]float64{0: 30})
-	add("signs", "optuna", map[int]float64{0: 5})
-	add("signs", "eye", map[int]float64{0: 40})
-	add("signs", "eye-rounds", map[int]float64{0: 40})
-	add("signs", "eye-noise", map[int]float64{0: 39})
+	add("signs", "eye", map[int]float64{0: 5})
+	add("trdg", "uniform", map[int]float64{0: 80})
+	add("trdg", "camera", map[int]float64{0: 86})
+	add("trdg", "fourier", map[int]float64{0: 81})
+	add("trdg", "trivial", map[int]float64{0: 83})
+	add("bccd-clean", "uniform", map[int]float64{4: 60})
+	add("bccd-clean", "camera", map[int]float64{4: 62})
+	add("bccd-clean", "fourier", map[int]float64{4: 57})
 	return results
 }
 
@@ -45,11 +49,59 @@ func TestRealTablesArePairedBySeed(t *testing.T) {
 		"| CLUE's labels that match Hone |  | 58 (58 to 58) | 200 (200 to 200) |",
 		"| random labels that match Hone |  | 100 (100 to 100) | > 400 |",
 		"| scikit-learn's digits | 100 | 59.0 ± 12.7 | +4.0 ± 0.0 |",
-		"random scores, over untilted rounds | -1.0 ± 0.0 |",
 	} {
 		if !strings.Contains(tables, want) {
 			t.Errorf("no row %s in\n%s", want, tables)
 		}
+	}
+}
+
+func TestRealMeanGainNeedsEveryCleanTask(t *testing.T) {
+	tables := realTables(twoSeeds())
+	for _, want := range []string{
+		"| arm | digits, pretrained | blood cells, mAP | mean | the camera's mean lead |",
+		"| `hone make --like --camera` | +6.0 ± 0.0 | +2.0 ± 0.0 | +4.0 ± 0.0 |  |",
+		"| Fourier domain adaptation | +1.0 ± 0.0 | -3.0 ± 0.0 | -1.0 ± 0.0 | +5.0 ± 0.0 |",
+		"| TrivialAugment | +3.0 ± 0.0 |  |  |  |",
+	} {
+		if !strings.Contains(tables, want) {
+			t.Errorf("no row %s in\n%s", want, tables)
+		}
+	}
+}
+
+func TestRealTablesGiveSeedsCommitsAndAccuracyBeforeAdaptation(t *testing.T) {
+	tables := realTables([]realResult{
+		{Task: "trdg", Arm: "uniform", Seed: 11, Accuracy: 80, Unadapted: 40, Commit: "aaaa"},
+		{Task: "trdg", Arm: "uniform", Seed: 10, Accuracy: 80, Unadapted: 40, Commit: "bbbb"},
+	})
+	for _, want := range []string{
+		"Seeds 10, 11; measured at aaaa, bbbb.",
+		"| before adaptation: uniform samples, % | 40.0 ± 0.0 |",
+	} {
+		if !strings.Contains(tables, want) {
+			t.Errorf("no %q in\n%s", want, tables)
+		}
+	}
+}
+
+func TestRealPageKeepsTablesThatWereNotMeasured(t *testing.T) {
+	page := func(sections string) string {
+		return "### Method\n\n<!-- results: written by bench real -->\n\n" + sections + "<!-- end of results -->\n"
+	}
+	path := filepath.Join(t.TempDir(), "REAL.md")
+	if err := os.WriteFile(path, []byte(page("### A, large\n\nkept\n\n### A\n\nold\n\n")), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := updateRealPage(path, "### A\n\nnew\n\n### B\n\nadded\n\n"); err != nil {
+		t.Fatal(err)
+	}
+
+	got, err := os.ReadFile(path)
+	want := page("### A, large\n\nkept\n\n### A\n\nnew\n\n### B\n\nadded\n\n")
+	if err != nil || string(got) != want {
+		t.Errorf("got %q and %v, want %q", got, err, want)
 	}
 }
 
@@ -76,7 +128,7 @@ func TestRealRunsOnlySelectedCellsThatAreNotStored(t *testing.T) {
 }
 
 func TestRealSteeringPlotShowsLossesAndMissingArms(t *testing.T) {
-	oneSeed := realResult{Task: "signs", Arm: "filtered", Accuracy: 20}
+	oneSeed := realResult{Task: "signs", Arm: "camera", Accuracy: 20}
 	svg := plotSteering(append(twoSeeds(), oneSeed))
 	var parsed struct {
 		Texts []string `xml:"g>text"`
@@ -85,7 +137,7 @@ func TestRealSteeringPlotShowsLossesAndMissingArms(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const want = "uniform samples: 11.0 %, +20.0, not run, not run, -5.0, not run, +30.0"
+	const want = "uniform: 11.0 %, not run, +20.0, -5.0"
 	if got := strings.Join(parsed.Texts, ", "); !strings.HasSuffix(got, want) {
 		t.Errorf("the panel says %q, want it to end in %q", got, want)
 	}

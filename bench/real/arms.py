@@ -8,12 +8,15 @@ from __future__ import annotations
 import argparse
 import json
 import logging
+import subprocess
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
 
+import augmentations
+import direct
 import numpy as np
 from PIL import Image
 from service import Service, service
@@ -26,8 +29,6 @@ import hone
 # of samples. task.given lists the rows that are labelled from the start.
 
 ROUNDS = 4  # of a campaign with a training job
-CHECK_ROUNDS = 10  # of the checks that a tilt does no harm
-ENCODER = "timm/resnet18.a1_in1k"
 QUICK_SAMPLES = 215  # --like needs 200
 
 Choose = Callable[[Any, int, list[int]], list[int]]
@@ -39,7 +40,8 @@ Round = tuple[Data, Callable[[Any], object] | None]
 class Bench:
     """The arms of one task and seed. They share work, but no result depends on which other arms run."""
 
-    def __init__(self, task: Task, server: Service, folder: Path, seed: int) -> None:
+    def __init__(self, name: str, task: Task, server: Service, folder: Path, seed: int) -> None:
+        self.name = name
         self.task = task
         self.server = server
         self.folder = folder
@@ -62,6 +64,8 @@ class Bench:
     def model(self, arm: str, labels: int) -> Any:
         """The model of an arm with this many real labels."""
         random = self.random[:labels]
+        if arm in augmentations.ARMS:
+            return self.fit(self.augmented(arm), random, effort=1)
         match arm:
             case "hone" | "usefulness":
                 return self.fit(*self.steer(arm, labels))
@@ -82,29 +86,32 @@ class Bench:
 
     def _generate(self, arm: str) -> Data:
         """The samples of an arm that generates without real labels."""
+        steering = self.task.steering
         match arm:
-            case "uniform" if self.task.wide is None:
+            case "uniform" if steering:
+                made = steering.encode(self.renders[0]), self.renders[1]
+            case "uniform":
                 made = self.uniform_rounds[-1][0]
-            case "uniform" | "eye" | "optuna" | "filtered":
-                import competitors
-
-                return competitors.generate(arm, self.task, self.seed)
+            case "eye" if steering and steering.by_eye:
+                images, labels = direct.draw(self.task, steering.by_eye, self.seed)
+                made = steering.encode(images), labels
             case "like":
                 made = self.make_like()
-            case "like-search":
-                made = self.make_like(f"--search={2 * self.samples}")
-            case "like-encoder":
-                made = self.make_like(f"--encoder={ENCODER}")
-            case "eye-rounds":
-                made = self.tilt_by_scores(arm, np.ones)
-            case "eye-noise":
-                made = self.tilt_by_scores(arm, np.random.default_rng([self.seed, 3]).random)
-            case "eye-like":
-                made = self.tilt_by_likeness()
+            case "camera" if steering:
+                made = self.make_like("--camera", *steering.camera_flags)
             case _:
-                raise ValueError(f"there is no arm {arm}")
+                raise ValueError(f"the task has no arm {arm}")
         assert len(made[1]) == self.samples, f"{arm} has {len(made[1])} samples instead of {self.samples}"
         return made
+
+    def augmented(self, arm: str) -> Data:
+        """The samples of a competitor of the camera: a differently augmented copy of the renders for each epoch."""
+        steering = self.task.steering
+        assert steering is not None
+        assert self.task.images is not None
+        augmenter = augmentations.Augmenter(self.name.partition("-")[0], self.task.images, self.seed)
+        images, labels = augmenter.copies(arm, self.renders, steering.epochs)
+        return steering.encode(images), labels
 
     def _steer(self, arm: str, labels: int) -> tuple[Data, list[int]]:
         """Runs a campaign that the model's scores tilt. Only the arm hone also chooses which rows to label."""
@@ -169,22 +176,6 @@ class Bench:
         result = json.loads(self.server.run("--output", "json", "make", *arguments, *further))
         return self.task.read(hone.dataset(result["dataset"], client=self.server.client))
 
-    def tilt_by_scores(self, arm: str, scores: Callable[[int], Any]) -> Data:
-        """The samples of a campaign that gets scores(n) for its n samples after each round, instead of a model's."""
-        for made, post_scores in self.rounds(arm, self.space_by_eye, rounds=CHECK_ROUNDS):
-            assert post_scores is not None
-            post_scores(scores(len(made[1])))
-        return made
-
-    def tilt_by_likeness(self) -> Data:
-        """The gate and the tilt of `hone make --like`, which has no flag for the number of rounds."""
-        source = [str(self.photographs), "--as", "png=image.png"]
-        self.server.run("import", *source, "--space", self.space_by_eye, "--name", "pool")
-        gates = [{"likeness": {"reference": "pool"}}]
-        self.create("eye-like", self.space_by_eye, rounds=CHECK_ROUNDS, gates=gates, tilt_by="likeness")
-        *_, last = self.server.client.rounds("eye-like")
-        return self.task.read(hone.dataset(last.dataset, client=self.server.client))
-
     def rounds(self, name: str, space: str, **keys: Any) -> Iterator[Round]:
         """Creates a campaign that waits for a model after each round."""
         self.create(name, space, learn_from=[{"model_line": name}], **keys)
@@ -214,10 +205,9 @@ class Bench:
         return [(made, None) for made, _ in self.rounds("uniform", self.space, policy="uniform")]
 
     @cached_property
-    def space_by_eye(self) -> str:
-        """The name of the space whose ranges were set by eye, which only a task with a wide space has."""
-        assert self.task.wide is not None
-        return self.put_space(self.task.wide.by_eye)
+    def renders(self) -> Data:
+        """Uniform images and their labels, from the generator alone."""
+        return direct.draw(self.task, self.task.space, self.seed)
 
     @cached_property
     def photographs(self) -> Path:
@@ -235,11 +225,21 @@ def load(args: argparse.Namespace, folder: Path) -> Task:
     if args.task.startswith("bccd"):
         from blood_cells import BloodCells
 
-        return BloodCells(args.data / "bccd", args.cache, folder, args.seed, wide=args.task == "bccd-wide")
+        return BloodCells(args.task, args.data / "bccd", args.cache, folder, args.seed)
 
     import classification
 
     return classification.load(args.task, args.data, args.cache, args.seed, quick=args.quick)
+
+
+@cache
+def commit() -> str:
+    """The checkout's commit, or "" without Git."""
+    command = ["git", "-C", str(Path(__file__).parent), "rev-parse", "--short=8", "HEAD"]
+    try:
+        return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
+    except FileNotFoundError:
+        return ""
 
 
 def main() -> None:
@@ -262,11 +262,14 @@ def main() -> None:
             task.campaign = {**task.campaign, "samples": QUICK_SAMPLES}
 
         with service(args.hone, folder, "generator", task.generator) as server:
-            bench = Bench(task, server, folder, args.seed)
+            bench = Bench(args.task, task, server, folder, args.seed)
             for cell in args.cells:
                 arm, labels = cell.split(":")
-                accuracy = task.measure(bench.model(arm, int(labels)))
-                line = {"task": args.task, "seed": args.seed, "labels": int(labels), "arm": arm, "accuracy": accuracy}
+                model = bench.model(arm, int(labels))
+                line = {"task": args.task, "seed": args.seed, "labels": int(labels), "arm": arm, "commit": commit()}
+                line["accuracy"] = task.measure(model)
+                if hasattr(model, "unadapted"):
+                    line["unadapted"] = task.measure(model.unadapted)
                 print(json.dumps(line) + "\n", end="", flush=True)  # one write: other jobs append to the same file
 
 

@@ -8,14 +8,14 @@ import json
 import os
 import pickle
 from collections.abc import Iterable, Mapping
-from functools import partial
 from pathlib import Path
 from typing import Any
 
+import clean_cells
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
-from task import SPACES, Data, Wide
+from task import FIRST_DEVELOPMENT_SEED, SPACES, Data, Steering
 
 import detector
 import hone
@@ -24,21 +24,26 @@ import paste
 import reader
 
 EXAMPLE = Path(detector.__file__).parent
+SPACE_FILES = {
+    "bccd": EXAMPLE / "space.yaml",
+    "bccd-wide": SPACES / "detection.yaml",
+    "bccd-clean": SPACES / "detection-clean.yaml",
+}
 
 
 class BloodCells:
     """Implements task.Task, which documents the attributes and methods.
 
     The pool, the real images that may be labelled, is the split train. The generator cuts cells from four of its
-    images, the library. Data is a pair of feature maps and boxes, and `made` is that of the synthetic samples. With
-    `wide`, the space has wide ranges, which steering has to narrow.
+    images, the library. Data is a pair of feature maps and boxes, and `made` is that of the synthetic samples. The
+    task bccd has the example's space, bccd-wide has wider ranges, and bccd-clean varies neither framing nor appearance.
     """
 
     scores_need_model = False
 
-    def __init__(self, data: Path, cache: Path, folder: Path, seed: int, *, wide: bool) -> None:
-        self.space = (SPACES / "detection.yaml" if wide else EXAMPLE / "space.yaml").read_text()
-        self.generator = EXAMPLE / "generator.py"
+    def __init__(self, name: str, data: Path, cache: Path, folder: Path, seed: int) -> None:
+        self.space = SPACE_FILES[name].read_text()
+        self.generator = Path(clean_cells.__file__) if name == "bccd-clean" else EXAMPLE / "generator.py"
         self.campaign: Mapping[str, Any] = {"samples": 320}
         self.shares: Mapping[int, float] = {10: 0.75, 30: 0.75}  # the real share of a batch, by number of labels
         annotations = reader.read(data, reader.Notes())[1]
@@ -48,7 +53,7 @@ class BloodCells:
             return images.load({path: a for path, a in annotations.items() if path.stem in stems}, reader.Notes())
 
         pool = split("train")
-        test = split("test")
+        test = split("val" if seed >= FIRST_DEVELOPMENT_SEED else "test")
 
         # The generator reads its library from the file that DETECTION_LIBRARY names.
         self.given = paste.choose_library(pool.boxes, seed)
@@ -63,10 +68,10 @@ class BloodCells:
         self._seed = seed
         self._maps: dict[bytes, detector.Maps] = {}  # by PNG file: campaigns share their first round
 
-        self.wide: Wide | None = None
-        if wide:
-            render = partial(paste.render, library=paste.Library(pool.take(self.given)))
-            self.wide = Wide((SPACES / "detection-by-eye.yaml").read_text(), render, detector.encode)
+        self.steering: Steering | None = None
+        if name != "bccd":
+            by_eye = (SPACES / "detection-by-eye.yaml").read_text() if name == "bccd-wide" else None
+            self.steering = Steering(clean_cells.render, detector.encode, by_eye)
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
         files = [sample.members for sample in samples]

@@ -1,4 +1,4 @@
-"""The classification tasks: handwriting, traffic signs, and bank customers' questions."""
+"""The classification tasks: handwriting, printed digits, traffic signs, and bank customers' questions."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ import numpy as np
 import questions
 from learners import Predict
 from PIL import Image
-from task import SPACES, Data, Wide, taken
+from task import FIRST_DEVELOPMENT_SEED, SPACES, Data, Steering, taken
 
 import digits
 import hone
@@ -28,16 +28,22 @@ HANDWRITING = Path(digits.__file__).parent
 # The numbers of generated samples.
 SAMPLES = 2000
 SIGN_SAMPLES = 2150  # 50 of each class
+PRINTED_SAMPLES = 1500
 # The numbers of real examples from which the arms choose those to label. WIDE_POOL is for the tasks whose factors have
 # wide ranges, which steering has to narrow.
 POOL = 3000
 WIDE_POOL = 1000
+PRINTED_POOL = 400
+# How often a learner sees each sample, rounded up.
+SIGN_EPOCHS = 9
+BACKBONE_EPOCHS = 3
 # By task and number of labels: the real examples' share of a training batch that was best for the baseline in tuning.
 SHARES = {
     "mnist": {30: 0.9, 100: 0.9, 300: 0.9, 1000: 0.9},
     "mnist-cnn": {30: 0.6, 100: 0.6, 300: 0.8, 1000: 0.8},
     "mnist-wide": {100: 0.6},
     "signs": {100: 0.35},
+    "trdg": {100: 0.35},  # not tuned: no arm has labels,
     "digits": {30: 0.8, 100: 0.9, 300: 0.9},
     "banking77": {30: 0.015, 100: 0.05, 300: 0.35, 1000: 0.65},
 }
@@ -61,7 +67,7 @@ class Classification:
     test: Data
     images: digits.Images | None = None
     given: list[int] = field(default_factory=list)
-    wide: Wide | None = None
+    steering: Steering | None = None
     scores_need_model: bool = True
 
     def read(self, samples: Iterable[hone.Sample]) -> Data:
@@ -86,8 +92,10 @@ def load(name: str, data: Path, cache: Path, seed: int, quick: bool) -> Classifi
     """The task of that name. The seed draws the pool from the training split."""
     if name == "banking77":
         return _banking(data / name, cache, seed)
-    if name == "signs":
-        return _signs(data / "gtsrb", seed)
+    if name.startswith("signs"):
+        return _signs(name, data / "gtsrb", seed)
+    if name.startswith("trdg"):
+        return _printed_digits(name, data / "chars74k-digits.npz", seed)
 
     task = _handwriting(name, data, seed)
     if name == "mnist-wide":
@@ -95,7 +103,8 @@ def load(name: str, data: Path, cache: Path, seed: int, quick: bool) -> Classifi
 
         task.space = (SPACES / "handwriting.yaml").read_text()
         task.generator = Path(wide_digits.__file__)
-        task.wide = Wide((SPACES / "handwriting-by-eye.yaml").read_text(), wide_digits.render, digits.features)
+        by_eye = (SPACES / "handwriting-by-eye.yaml").read_text()
+        task.steering = Steering(wide_digits.render, digits.features, by_eye)
         task.learner = learners.perceptron if quick else learners.cnn  # CI has no PyTorch
     return task
 
@@ -109,7 +118,7 @@ def _handwriting(name: str, data: Path, seed: int) -> Classification:
         train = _mnist(data / "mnist", "train")
         test = _mnist(data / "mnist", "t10k")
 
-    images, labels = _drawn(train, WIDE_POOL if name == "mnist-wide" else POOL, seed)
+    (images, labels), test = _pool_and_test(train, test, WIDE_POOL if name == "mnist-wide" else POOL, seed)
     return Classification(
         space=(SPACES / "fonts.yaml").read_text(),
         generator=HANDWRITING / "generator.py",
@@ -124,26 +133,59 @@ def _handwriting(name: str, data: Path, seed: int) -> Classification:
     )
 
 
-def _signs(folder: Path, seed: int) -> Classification:
+def _signs(name: str, folder: Path, seed: int) -> Classification:
+    """The name has "-clean" for the clean generator, and "-resnet" for the pretrained backbone."""
     import signs
 
     os.environ["SIGN_TEMPLATES"] = str((folder / "Meta").resolve())
-    train = np.load(folder / "pool.npz")
-    test = np.load(folder / "test.npz")
-    images, labels = _drawn((train["images"], train["labels"]), WIDE_POOL, seed)
+    is_clean = "-clean" in name
+    is_pretrained = "-resnet" in name
+    by_eye = None if is_clean else (SPACES / "signs-by-eye.yaml").read_text()
+    pool = _drawn(_arrays(folder / "pool.npz"), WIDE_POOL, seed)
     return Classification(
-        space=(SPACES / "signs.yaml").read_text(),
+        space=(SPACES / ("signs-clean.yaml" if is_clean else "signs.yaml")).read_text(),
         generator=Path(signs.__file__),
         campaign={"samples": SIGN_SAMPLES, "quota_by": "sign"},
         shares=SHARES["signs"],
-        reader=partial(_read_images, _standardised),
-        learner=learners.sign_cnn,
+        reader=partial(_read_images, np.asarray),
+        learner=_backbone(pool[0], invert=False) if is_pretrained else learners.sign_cnn,
         seed=seed,
-        pool=(_standardised(images), labels),
-        test=(_standardised(test["images"]), test["labels"]),
-        images=images,
-        wide=Wide((SPACES / "signs-by-eye.yaml").read_text(), signs.render, _standardised),
+        pool=pool,
+        test=_arrays(folder / ("dev.npz" if seed >= FIRST_DEVELOPMENT_SEED else "test.npz")),
+        images=pool[0],
+        steering=Steering(signs.render, by_eye=by_eye, epochs=BACKBONE_EPOCHS if is_pretrained else SIGN_EPOCHS),
     )
+
+
+def _printed_digits(name: str, path: Path, seed: int) -> Classification:
+    """All seeds share one split. No photograph is left for a development split, so tuning measures on the pool."""
+    import printed_digits
+
+    photographs = _arrays(path)
+    shuffled = _drawn(photographs, len(photographs[1]), seed=0)
+    pool = taken(shuffled, slice(PRINTED_POOL))
+    by_eye = printed_digits.with_fonts((SPACES / "trdg-by-eye.yaml").read_text()) if name == "trdg-wide" else None
+    return Classification(
+        space=printed_digits.with_fonts((SPACES / f"{name}.yaml").read_text()),
+        generator=Path(printed_digits.__file__),
+        campaign={"samples": PRINTED_SAMPLES, "quota_by": "digit"},
+        shares=SHARES["trdg"],
+        reader=partial(_read_images, np.asarray),
+        learner=_backbone(pool[0], invert=True),  # every arm may assume both polarities, as the camera does
+        seed=seed,
+        pool=pool,
+        test=pool if seed >= FIRST_DEVELOPMENT_SEED else taken(shuffled, slice(PRINTED_POOL, None)),
+        images=pool[0],
+        steering=Steering(
+            printed_digits.render, by_eye=by_eye, camera_flags=("--camera-set=invert=on",), epochs=BACKBONE_EPOCHS
+        ),
+    )
+
+
+def _backbone(photographs: digits.Images, *, invert: bool) -> learners.Learner:
+    import backbone
+
+    return partial(backbone.Classifier, photographs=photographs, invert=invert)
 
 
 def _banking(folder: Path, cache: Path, seed: int) -> Classification:
@@ -156,7 +198,7 @@ def _banking(folder: Path, cache: Path, seed: int) -> Classification:
         texts, classes = _contents(samples, "text.txt")
         return encode([text.decode() for text in texts]), np.array(classes)
 
-    texts, labels = _drawn(train, POOL, seed)
+    (texts, labels), test = _pool_and_test(train, test, POOL, seed)
     factors = [{"name": factor, "levels": list(levels)} for factor, levels in questions.FACTORS.items()]
     return Classification(
         space=json.dumps({"name": "questions", "factors": factors}),
@@ -169,6 +211,18 @@ def _banking(folder: Path, cache: Path, seed: int) -> Classification:
         pool=(encode(texts.tolist()), labels),
         test=(encode(test[0].tolist()), test[1]),
     )
+
+
+def _pool_and_test(train: Data, test: Data, count: int, seed: int) -> tuple[Data, Data]:
+    """A pool of up to count training examples, and the examples to measure on.
+
+    For a development seed, those are other training examples, and the pool leaves at least a third for them.
+    """
+    if seed < FIRST_DEVELOPMENT_SEED:
+        return _drawn(train, count, seed), test
+    count = min(count, 2 * len(train[1]) // 3)
+    both = _drawn(train, count + len(test[1]), seed)
+    return taken(both, slice(count)), taken(both, slice(count, None))
 
 
 def _drawn(data: Data, count: int, seed: int) -> Data:
@@ -188,12 +242,9 @@ def _read_images(encode: Callable[[digits.Images], Floats], samples: Iterable[ho
     return encode(np.array(images)), np.array(classes)
 
 
-def _standardised(images: digits.Images) -> Floats:
-    """Scales each image to mean 0 and a deviation of about 1. The 0.01 keeps a flat image from dividing by zero."""
-    pixels: Floats = images.astype(np.float32) / 255
-    pixels -= pixels.mean(axis=(1, 2, 3), keepdims=True)
-    pixels /= pixels.std(axis=(1, 2, 3), ddof=1, keepdims=True) + 0.01
-    return pixels
+def _arrays(path: Path) -> Data:
+    with np.load(path) as file:
+        return file["images"], file["labels"].astype(np.int64)
 
 
 def _mnist(folder: Path, split: str) -> Data:

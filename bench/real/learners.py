@@ -113,7 +113,7 @@ def sign_cnn(made: Data, real: Data, how: Training) -> Predict:
     head = nn.Linear(96, 43)
 
     def embed(inputs: Floats) -> Any:
-        return body(torch.from_numpy(inputs).permute(0, 3, 1, 2))
+        return body(torch.from_numpy(_standardised(inputs)).permute(0, 3, 1, 2))
 
     rng = np.random.default_rng(how.seed)
     optimiser = torch.optim.AdamW([*body.parameters(), *head.parameters()], weight_decay=0.05, fused=True)
@@ -149,6 +149,14 @@ def logistic(made: Data, real: Data, how: Training) -> Predict:
         momentum += inputs.T @ (errors * weights[:, None]) * (scale / len(labels)) + 1e-4 * coefficients
         coefficients -= 2 * rate * momentum
     return lambda inputs: (inputs, _softmax(scale * (inputs @ coefficients)))
+
+
+def _standardised(images: Floats) -> Floats:
+    """Scales each image to mean 0 and a deviation of about 1. The 0.01 keeps a flat image from dividing by zero."""
+    pixels: Floats = images.astype(np.float32) / 255
+    pixels -= pixels.mean(axis=(1, 2, 3), keepdims=True)
+    pixels /= pixels.std(axis=(1, 2, 3), ddof=1, keepdims=True) + 0.01
+    return pixels
 
 
 def _softmax(logits: Floats) -> Floats:

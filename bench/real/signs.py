@@ -1,4 +1,4 @@
-"""The generator of the signs task: renders one of 43 German traffic signs from its template.
+"""The generator of the signs tasks: renders one of 43 German traffic signs from its template.
 
 The environment variable SIGN_TEMPLATES names the folder with 0.png to 42.png.
 """
@@ -22,12 +22,22 @@ Pixels = NDArray[Any]
 
 CANVAS = 48  # the scene is composed at this size
 SIDE = 32  # the size of the finished image
+# The values of a clean rendering, for the factors that a space lacks.
+CLEAN = {
+    **dict.fromkeys(("rotation", "shear", "dx", "dy", "haze", "hue", "warmth"), 0),
+    **dict.fromkeys(("motion", "noise", "occlusion", "shadow"), 0),
+    **dict.fromkeys(("aspect", "exposure", "gamma", "saturation"), 1),
+    "size": 0.9,
+    "blur": 0.2,
+    "resolution": 64,
+}
 
 cv2.setNumThreads(0)
 
 
 def render(scenario: Scenario, seed: int) -> tuple[Pixels, int]:
-    """An image for a scenario of spaces/signs.yaml, and its class."""
+    """An image for a scenario of spaces/signs.yaml or signs-clean.yaml, and its class."""
+    scenario = {**CLEAN, **scenario}
     rng = np.random.default_rng(seed)
     label = int(scenario["sign"].removeprefix("c"))
 

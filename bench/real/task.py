@@ -16,6 +16,8 @@ Data = tuple[NDArray[Any], NDArray[Any]]
 """Inputs and labels."""
 
 SPACES = Path(__file__).with_name("spaces")
+FIRST_DEVELOPMENT_SEED = 100
+"""Seeds from this one are for tuning. They measure on a development split, and never on the test split."""
 
 
 def joined(*parts: Data) -> Data:
@@ -27,15 +29,19 @@ def taken(data: Data, rows: Any) -> Data:
 
 
 @dataclass(frozen=True)
-class Wide:
-    """What the competitors need of a task with wide ranges."""
+class Steering:
+    """What the arms need of a task that measures steering by photographs."""
 
-    by_eye: str
-    """The document of the space that was narrowed by eye."""
     render: Callable[[Mapping[str, Any], int], tuple[NDArray[Any], Any]]
     """The image and the label of a scenario and a seed, as the generator makes them."""
-    encode: Callable[[NDArray[Any]], NDArray[Any]]
+    encode: Callable[[NDArray[Any]], NDArray[Any]] = np.asarray
     """Turns images into the model's inputs."""
+    by_eye: str | None = None
+    """If the ranges are wide, the document of the space that was narrowed by eye."""
+    camera_flags: tuple[str, ...] = ()
+    """Further flags of `hone make --camera`."""
+    epochs: int = 1
+    """How many augmented copies of each sample the camera's competitors train on."""
 
 
 class Task(Protocol):
@@ -53,7 +59,7 @@ class Task(Protocol):
     """Rows of the pool that every arm has labelled from the start."""
     shares: Mapping[int, float]
     """For each number of labels, the real examples' share of a batch that was best for the baseline in tuning."""
-    wide: Wide | None
+    steering: Steering | None
     scores_need_model: bool
     """False if scores come from a frozen encoder."""
 
