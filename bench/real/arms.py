@@ -268,7 +268,7 @@ def main() -> None:
                 model = bench.model(arm, int(labels))
                 line = {"task": args.task, "seed": args.seed, "labels": int(labels), "arm": arm, "commit": commit()}
                 line["accuracy"] = task.measure(model)
-                if hasattr(model, "unadapted"):
+                if arm in ("uniform", "camera") and hasattr(model, "unadapted"):
                     line["unadapted"] = task.measure(model.unadapted)
                 print(json.dumps(line) + "\n", end="", flush=True)  # one write: other jobs append to the same file
 

@@ -25,7 +25,7 @@ ARMS = {
     "augment-histogram": ("by_eye", "match_histogram"),
 }
 LEAST_BLEND = 0.5  # the least weight of the matched image, against the original
-FOURIER_BAND = 0.1  # the largest half-width of the swapped frequencies, as a share of the image's side
+FOURIER_BAND = 3.2  # the limit of the swapped frequencies, in cycles per image: at 32 pixels, a beta of up to 0.1
 VISIBLE = 0.4  # an object keeps its box if this share of it stays in the frame
 GEOMETRIC = ("ShearX", "ShearY", "TranslateX", "TranslateY", "Rotate")  # among TrivialAugment's operations
 
@@ -151,7 +151,7 @@ class Augmenter:
 
     def swap_amplitudes(self, image: Pixels, label: Any) -> Example:
         """Fourier domain adaptation (Yang and Soatto 2020): low frequencies get a random photograph's amplitudes."""
-        band = int(self._rng.uniform(0, FOURIER_BAND) * min(image.shape[:2]))
+        band = int(self._rng.uniform(0, FOURIER_BAND))
         low = np.arange(-band, band + 1), slice(band + 1)
         spectrum = np.fft.rfft2(image, axes=(0, 1))
         amplitudes = np.abs(np.fft.rfft2(self._photograph(), axes=(0, 1))[low])
