@@ -27,6 +27,8 @@ const (
 	minBadResults = 4
 	// maxUncompared bounds the units that wait for a peer to be compared with.
 	maxUncompared = 64
+	// maxUnsharedClasses bounds chart.unsharedClasses.
+	maxUnsharedClasses = 32
 )
 
 // observation counts the rejected samples of a unit in one [Class], a group of samples that share a rejection rate.
@@ -51,9 +53,6 @@ type chart struct {
 	scores       [len(faultRates)]float64
 	// lastClean is when all scores were last 0.
 	lastClean time.Time
-	// ownCounts is the worker's contribution to the counts of the [pool], which has those of all the generator's
-	// workers. The difference gives the peers' rates.
-	ownCounts map[Class]counts
 	// unsharedClasses are classes of sticky levels (factor levels that many consecutive samples share) that were
 	// charted although no other worker had made any.
 	unsharedClasses map[Class]bool
@@ -124,7 +123,7 @@ func (c *chart) admitSticky(p *pool, class Class) bool {
 	}
 
 	// Create the set at its first use, and start it afresh when it is full.
-	if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxOwnClasses {
+	if len(c.unsharedClasses) == 0 || len(c.unsharedClasses) >= maxUnsharedClasses {
 		c.unsharedClasses = make(map[Class]bool)
 	}
 	c.unsharedClasses[class] = true
@@ -164,6 +163,16 @@ func (c *chart) allRejected() bool {
 		rejected += u.rejected
 	}
 	return rejected >= minBadResults
+}
+
+// acceptedWithoutPeers counts the accepted samples of the units that have no peer to be compared with.
+func (c *chart) acceptedWithoutPeers() (accepted int) {
+	for _, u := range c.uncompared {
+		if !u.isWholeUnit() {
+			accepted += u.samples - u.rejected
+		}
+	}
+	return accepted
 }
 
 // hold cordons the worker, with exponential backoff.

@@ -9,8 +9,10 @@
 //
 // Each worker has a CUSUM control chart (Page 1954) per generator: a sum of log-likelihood ratios, floored at 0, with
 // one step per unit. It compares two hypotheses for the unit's number of rejections: the worker is like its peers, or
-// it corrupts a fraction of its samples. The peers' rejection rate excludes the worker itself and is estimated per
-// component, since a slice may be hard for all workers. The samples of a unit share a slice and a batch, so their
+// it corrupts a fraction of its samples. The peers' rejection rate excludes the worker's own past. It is estimated
+// per campaign and component, since a gate or a slice may be hard for all workers.
+//
+// The samples of a unit share a slice and a batch, so their
 // rejections are correlated, and the counts are modelled as beta-binomial. Assuming independence would cause frequent
 // false alarms. With a sticky factor a whole unit may have one hard level, so each level is counted separately, and a
 // level that no peer has generated counts only once.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -10,14 +11,14 @@ const (
 	// unitPrecision is the precision of the beta distribution of per-unit rejection rates. The correlation within a
 	// unit is 1/(1+unitPrecision) = .05.
 	unitPrecision = 19.
-	// priorSamples is the weight, in samples, of the generator's overall rate as the prior for a class.
+	// priorSamples is the weight, in samples, of the campaign's overall rate as the prior for a class.
 	priorSamples = 5.
-	// halveAt is the sample count at which a class halves its counts, so that estimates follow a changing generator.
+	// halveAt is the sample count at which a tally halves its counts, so that estimates follow a changing generator.
 	halveAt = 1 << 14
 	// minTiming is the time per sample, in seconds, below which timings are noise.
 	minTiming = .01
-	// maxOwnClasses bounds the number of classes for which a chart tracks its own contribution.
-	maxOwnClasses = 32
+	// A class is dropped once maxClasses others have appeared since its latest unit.
+	maxClasses = 1 << 12
 )
 
 // counts holds the numbers of samples, rejected samples and units.
@@ -31,30 +32,65 @@ func (r *counts) add(u observation) {
 
 func (r *counts) halved() counts { return counts{r.samples / 2, r.rejected / 2, r.units / 2} }
 
+// tally holds counts together with each worker's part of them, so that a worker is never compared with its own past.
+// Workers are known by name, so their parts outlast a reconnection.
+type tally struct {
+	total    counts
+	byWorker map[string]counts
+	// lastUsed is the value of pool.classesSeen at the latest unit.
+	lastUsed int
+}
+
+func newTally() *tally { return &tally{byWorker: make(map[string]counts)} }
+
+func (t *tally) add(worker string, u observation) {
+	own := t.byWorker[worker]
+	own.add(u)
+	t.byWorker[worker] = own
+	t.total.add(u)
+	if t.total.samples <= halveAt {
+		return
+	}
+
+	const negligible = 1e-6 // samples; it bounds the entries of departed workers
+	t.total = t.total.halved()
+	for name, part := range t.byWorker {
+		t.byWorker[name] = part.halved()
+		if part.samples < negligible {
+			delete(t.byWorker, name)
+		}
+	}
+}
+
+// without returns the counts of all other workers. t may be nil.
+func (t *tally) without(worker string) counts {
+	if t == nil {
+		return counts{}
+	}
+	own := t.byWorker[worker]
+	return counts{
+		samples:  max(0, t.total.samples-own.samples),
+		rejected: max(0, t.total.rejected-own.rejected),
+		units:    max(0, t.total.units-own.units),
+	}
+}
+
 // pool holds the statistics of all workers of one generator. Each worker has a chart, its running score of being worse
 // than its peers. The pool is the baseline for that comparison: the counts of a class (a group of samples with its own
 // rejection rate), less the worker's own, give the rejection rate of its peers.
-//
-// That difference is approximate. Halving keeps it for a class, but overall is never halved, and a chart forgets its
-// own counts beyond maxOwnClasses. In both cases some of the worker's own past then counts as its peers'.
 type pool struct {
-	overall [2]counts // summed over the classes, by observationKind
-	classes map[Class]*counts
-	charts  map[string]*chart // by worker
+	// overall sums the classes of each campaign. Campaigns differ in their gates and scenarios, so their rates are not
+	// comparable. The zero Class, which counts whether whole units fail, has the campaign "".
+	overall map[string]*tally
+	classes map[Class]*tally
+	// classesSeen counts the classes that were ever added.
+	classesSeen int
+	charts      map[string]*chart // by worker
 	// uncompared are the charts with units that wait for a peer to be compared with.
 	uncompared map[*chart]bool
 	// holdTimes lists the times of recent holds.
 	holdTimes     []time.Time
 	timingsByType map[string]*timingTotals // by hardware type
-}
-
-// observationKind returns a class's index in pool.overall. The zero Class counts whether whole units fail, and has
-// index 0. All others count samples that the gates reject, and have index 1. The two rates are not comparable.
-func observationKind(class Class) int {
-	if class == (Class{}) {
-		return 0
-	}
-	return 1
 }
 
 // add counts a worker's unit. Units of held workers are excluded from the baseline.
@@ -63,51 +99,31 @@ func (p *pool) add(c *chart, u observation) {
 		return
 	}
 
-	total := p.classes[u.class]
-	if total == nil {
-		total = new(counts)
-		p.classes[u.class] = total
+	if p.overall[u.class.Campaign] == nil {
+		p.overall[u.class.Campaign] = newTally()
 	}
+	p.overall[u.class.Campaign].add(c.worker, u)
 
-	total.add(u)
-	p.overall[observationKind(u.class)].add(u)
-	own, known := c.ownCounts[u.class]
-	if !known && len(c.ownCounts) >= maxOwnClasses {
-		clear(c.ownCounts) // the peers' rates now include a little of the worker's own
-	}
-
-	own.add(u)
-	c.ownCounts[u.class] = own
-
-	// The workers' contributions are halved along with the total, so that they can still be subtracted from it.
-	if total.samples > halveAt {
-		*total = total.halved()
-		for _, c := range p.charts {
-			if own, known := c.ownCounts[u.class]; known {
-				c.ownCounts[u.class] = own.halved()
-			}
+	if p.classes[u.class] == nil {
+		p.classesSeen++
+		if p.classesSeen%maxClasses == 0 {
+			maps.DeleteFunc(p.classes, func(_ Class, t *tally) bool { return t.lastUsed < p.classesSeen-maxClasses })
 		}
+		p.classes[u.class] = newTally()
 	}
+	class := p.classes[u.class]
+	class.add(c.worker, u)
+	class.lastUsed = p.classesSeen
 }
 
 // peerRate returns the peers' rejection rate for a class, as the mean and precision (α+β) of a beta distribution.
 // known is false without peers.
 func (p *pool) peerRate(c *chart, class Class) (mean, precision float64, known bool) {
-	// Subtract the worker's own counts, from those of the generator as a whole and from those of the class.
-	peers := counts{}
-	overall := p.overall[observationKind(class)]
-	for other, own := range c.ownCounts {
-		if observationKind(other) == observationKind(class) {
-			overall = subtract(overall, own)
-		}
-	}
-
+	overall := p.overall[class.Campaign].without(c.worker)
 	if overall.samples < 1 {
 		return 0, 0, false
 	}
-	if total := p.classes[class]; total != nil {
-		peers = subtract(*total, c.ownCounts[class])
-	}
+	peers := p.classes[class].without(c.worker)
 
 	// Shrink the class's rate towards the overall rate. Half a rejection in one extra sample keeps both rates above 0.
 	overallRate := (overall.rejected + .5) / (overall.samples + 1)
@@ -133,13 +149,7 @@ func predictivePrecision(peers counts) float64 {
 // seenByOthers reports whether other workers have made enough samples of a class to know its rate: enough to outweigh
 // the prior four times.
 func (p *pool) seenByOthers(c *chart, class Class) bool {
-	total := p.classes[class]
-	return total != nil && subtract(*total, c.ownCounts[class]).samples >= 4*priorSamples
-}
-
-// subtract returns a - b, with no count below 0.
-func subtract(a, b counts) counts {
-	return counts{max(0, a.samples-b.samples), max(0, a.rejected-b.rejected), max(0, a.units-b.units)}
+	return p.classes[class].without(c.worker).samples >= 4*priorSamples
 }
 
 // reset discards the pool's statistics after a fleet-wide change in the generator, a gate or the scenarios. Suspect
@@ -151,13 +161,12 @@ func (p *pool) reset(generator string, now time.Time, window time.Duration) []Ch
 		Since:     now,
 	}}
 
-	p.overall = [2]counts{}
 	p.holdTimes = nil
+	clear(p.overall)
 	clear(p.classes)
 	clear(p.uncompared)
 
 	for _, c := range p.charts {
-		clear(c.ownCounts)
 		c.scores = [len(faultRates)]float64{}
 		c.uncompared = nil
 		c.lastClean = now

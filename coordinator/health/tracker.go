@@ -191,7 +191,8 @@ func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 	p := t.pools[generator]
 	if p == nil {
 		p = &pool{
-			classes:       make(map[Class]*counts),
+			overall:       make(map[string]*tally),
+			classes:       make(map[Class]*tally),
 			charts:        make(map[string]*chart),
 			uncompared:    make(map[*chart]bool),
 			timingsByType: make(map[string]*timingTotals),
@@ -201,7 +202,7 @@ func (t *Tracker) chartOf(worker, generator string, now time.Time) (*pool, *char
 
 	c := p.charts[worker]
 	if c == nil {
-		c = &chart{worker: worker, ownCounts: make(map[Class]counts), lastClean: now}
+		c = &chart{worker: worker, lastClean: now}
 		p.charts[worker] = c
 	}
 	return p, c
@@ -222,7 +223,8 @@ func (t *Tracker) updateStatus(p *pool, c *chart, generator string, now time.Tim
 		c.hold(now, &t.options)
 	case c.status == Probation:
 		c.probationProgress += samples
-		if c.probationProgress >= probationSamples && score == 0 {
+		// A worker without peers can pass too, as after a restart of the leader.
+		if c.probationProgress+c.acceptedWithoutPeers() >= probationSamples && score == 0 {
 			c.setHealthy()
 			c.backoff = 0 // the next hold lasts MinHold again
 		}
@@ -366,6 +368,7 @@ func (t *Tracker) Tick(now time.Time) (changes []Change) {
 			c.statusAt = now
 			c.scores = [len(faultRates)]float64{}
 			c.probationProgress = 0
+			c.uncompared = nil
 			changes = append(changes, c.change(generator))
 		}
 	}
@@ -400,10 +403,14 @@ func (t *Tracker) Release(worker string) (changes []Change) {
 // Forget drops the statistics of a campaign's components.
 func (t *Tracker) Forget(campaign string) {
 	for _, p := range t.pools {
-		for class := range p.classes {
-			if class.Campaign == campaign {
-				delete(p.classes, class)
-			}
+		delete(p.overall, campaign)
+		maps.DeleteFunc(p.classes, func(class Class, _ *tally) bool { return class.Campaign == campaign })
+
+		// No peer will deliver units of this campaign any more.
+		for c := range p.uncompared {
+			c.uncompared = slices.DeleteFunc(c.uncompared, func(u observation) bool {
+				return u.class.Campaign == campaign
+			})
 		}
 	}
 }

@@ -357,6 +357,77 @@ func TestLoneWorkersAreNotHeld(t *testing.T) {
 	}
 }
 
+// A worker's own past is not the baseline for its present, however the tracker has aged its counts.
+func TestWorkersAreNotComparedWithTheirOwnPast(t *testing.T) {
+	deliver := func(tracker *Tracker, worker string, class Class, samples, rejected int) {
+		tracker.Observe(Work{Worker: worker, Generator: "g", Class: class, Samples: samples, Rejected: rejected}, start)
+	}
+	class := Class{Campaign: "c"}
+
+	for name, past := range map[string]func(*Tracker){
+		"after halving": func(tracker *Tracker) {
+			for range 100 {
+				deliver(tracker, "only", class, 512, 0)
+			}
+		},
+		"after more classes than it keeps": func(tracker *Tracker) {
+			for component := range 3 * maxClasses {
+				deliver(tracker, "only", Class{Campaign: "c", Component: component}, 8, 0)
+			}
+		},
+		"after a reconnection": func(tracker *Tracker) {
+			deliver(tracker, "only", class, 512, 0)
+			tracker.Leave("only")
+		},
+		"after a release": func(tracker *Tracker) {
+			deliver(tracker, "only", class, 512, 0)
+			tracker.Release("only")
+		},
+		"after another worker's campaign without gates": func(tracker *Tracker) {
+			deliver(tracker, "other", Class{Campaign: "ungated"}, 512, 0)
+		},
+	} {
+		tracker := New(Options{})
+		past(tracker)
+		for range 50 {
+			deliver(tracker, "only", class, 64, 32)
+		}
+		if status, reason := tracker.Status("only", "g"); status != Healthy {
+			t.Errorf("%s: %v, because %s", name, status, reason)
+		}
+	}
+}
+
+func TestFaultyWorkerIsHeldAfterALongCampaign(t *testing.T) {
+	tracker := New(Options{})
+	for component := range 3 * maxClasses {
+		made(tracker, "good", component, 0, 0)
+		made(tracker, "bad", component, 0, 0)
+	}
+	tracker.Leave("bad")
+
+	for range 10 {
+		made(tracker, "good", 0, 0, time.Second)
+		made(tracker, "bad", 0, 7, time.Second)
+	}
+	if status, _ := tracker.Status("bad", "g"); status != Held {
+		t.Errorf("the faulty worker is %v", status)
+	}
+}
+
+func TestLoneWorkerPassesProbationAfterARestart(t *testing.T) {
+	tracker := New(Options{})
+	tracker.RestoreHold(Hold{Worker: "only", Generator: "g", At: start, Until: start.Add(time.Minute)})
+	tracker.Tick(start.Add(time.Minute))
+
+	for range 4 {
+		made(tracker, "only", 0, 2, time.Minute)
+	}
+	if status, _ := tracker.Status("only", "g"); status != Healthy {
+		t.Errorf("the worker is %v", status)
+	}
+}
+
 // Where the generator breaks for all it is not the workers: those that were held for it at
 // first are sound again, and it is said.
 func TestWhatBreaksForAllIsNoMachine(t *testing.T) {
