@@ -39,6 +39,13 @@ func Decide(s *state.State, campaign *state.Campaign, previous *state.Round, mod
 	d.Budget.Day = Day(now)
 	d.Budget.Revision = s.Revision()
 	d.Budget.Accumulate = s.Accumulates(c.Name)
+	if s.Version() >= state.BalancedQuotas {
+		balanceQuotas(&d.Budget, c, d.Space, func(number int) *loop.DecidedRound {
+			round, _ := s.Round(c.Name, number)
+			return round.Decided
+		})
+	}
+
 	d.signOffs = signOffs(s, campaign)
 	d.Query = EvidenceQuery(s, campaign, CoveringPolicy(d.Arms.Stable, d.Arms.Canary), models)
 	d.Query.Scores = true

@@ -100,6 +100,8 @@ const (
 	StoringLabels = 7
 	// Camera adds the key camera of factors.
 	Camera = 8
+	// BalancedQuotas adds Budget.Deficits and Budget.TargetQuotas.
+	BalancedQuotas = 8
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 8
@@ -439,6 +441,8 @@ func (c *OpenRound) requiredVersion() int {
 	}
 
 	switch {
+	case len(budget.Deficits) > 0, budget.TargetQuotas:
+		return BalancedQuotas
 	case budget.Accumulate, budget.WholeBins, hasAccumulatedTilt(&c.Round):
 		return Accumulating
 	case budget.AfterSearch:

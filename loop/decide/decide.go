@@ -104,6 +104,9 @@ func decideTraining(
 		Step:          1, // the whole way to the desired mixture, unless the trust region shortens it
 	}
 
+	if factor := s.Factor(b.QuotaBy); factor >= 0 && b.TargetQuotas && p.Strategy == StrategyHone {
+		r.Base[factor] = r.Target[factor]
+	}
 	if previous != nil {
 		r.Memory = cloneMemory(&previous.Memory)
 		dropInvalidSlices(&r.Memory, s)
@@ -234,7 +237,8 @@ func (d *decision) decideMixture() error {
 	return nil
 }
 
-// complete adds the evaluation components, and checks that every component can be drawn.
+// complete balances the quotas of both arms, adds the evaluation components, and checks that every component can be
+// drawn.
 func (d *decision) complete() (space.Round, error) {
 	if hold := d.budget.Hold; len(hold) > 0 {
 		// Evaluation samples and importance weights refer to the whole target.
@@ -243,6 +247,7 @@ func (d *decision) complete() (space.Round, error) {
 		d.note("The campaign holds %s in all training samples.", d.space.Describe(hold))
 	}
 
+	d.balanceQuotas()
 	d.addEvaluationComponents()
 	sampler, err := space.NewSampler(d.space, d.round) // rejects components that cannot be drawn
 	if err != nil {

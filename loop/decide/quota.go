@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"math"
 	"slices"
 
 	"hone/internal/invalid"
@@ -195,6 +196,121 @@ func (d *decision) levelMasses(c *space.Component, factor int) ([]float64, error
 	}
 
 	return weights, nil
+}
+
+// balanceQuotas redistributes the quota of each training component among its parts, one for each level, so that the
+// counts are exact over a whole campaign (C6). It changes no share, and no component's total. The round must have no
+// evaluation components yet.
+//
+// A level is due its share of every round, which is rarely a whole number. Its deficit is what it was due so far, less
+// what it got. Budget.Deficits carries the deficits into a round, and the round from one component to the next.
+func (d *decision) balanceQuotas() {
+	if len(d.budget.Deficits) == 0 {
+		return
+	}
+
+	parts := d.round.Components
+	b := balancer{
+		deficits: slices.Clone(d.budget.Deficits),
+		rates:    make([]float64, len(d.budget.Deficits)),
+		margin:   1 / float64(2*max(1, len(d.budget.Deficits)-1)),
+		samples:  lists.SumOf(parts, quotaOf),
+	}
+	for _, part := range parts {
+		b.rates[part.By.Level] += float64(part.Share)
+	}
+	if len(d.budget.Make) > 0 { // no round follows, so the largest deficits are the most urgent
+		b.rates = space.Ones(len(b.rates))
+	}
+
+	// Components with few levels come first, so that those with more choice can compensate for them.
+	components := groupParts(parts)
+	lists.SortBy(components, func(parts []space.Component) int { return len(parts) })
+	for _, parts := range components {
+		b.allocate(parts)
+	}
+}
+
+func quotaOf(c space.Component) uint64 { return c.Quota }
+
+// groupParts groups the parts that quota_by has made of each component. A part with a Cover stays alone, because its
+// rows determine its quota. The groups share the memory of parts.
+func groupParts(parts []space.Component) (groups [][]space.Component) {
+	continues := func(a, b *space.Component) bool {
+		hasRows := len(a.Cover)+len(b.Cover) > 0
+		return !hasRows && a.Over == b.Over && a.Canary == b.Canary && a.Slice.Equal(b.Slice) && a.By.Level < b.By.Level
+	}
+
+	start := 0
+	for end := 1; end <= len(parts); end++ {
+		if end == len(parts) || !continues(&parts[end-1], &parts[end]) {
+			groups = append(groups, parts[start:end])
+			start = end
+		}
+	}
+	return groups
+}
+
+// balancer assigns samples to levels by earliest deadline. While the levels' shares are constant, that keeps every
+// deficit between -1 and 1 (Tijdeman 1980, the chairman assignment problem), which largest remainders do not.
+type balancer struct {
+	// deficits and rates are indexed by level. A rate is proportional to the level's share of the round.
+	deficits, rates []float64
+	// margin is the deficit from which a level is eligible for a sample. Its deadline is the deficit 1-margin.
+	margin float64
+	// samples is the round's number of training samples.
+	samples uint64
+}
+
+// allocate divides the total quota of one component's parts among them, and updates the deficits.
+func (b *balancer) allocate(parts []space.Component) {
+	total := lists.SumOf(parts, quotaOf)
+
+	// Give each level the whole samples that it is due.
+	assigned := uint64(0)
+	for i := range parts {
+		part := &parts[i]
+		deficit := &b.deficits[part.By.Level]
+		*deficit += space.DueSamples(part, b.samples)
+		part.Quota = min(total, uint64(max(0, math.Floor(*deficit))))
+		*deficit -= float64(part.Quota)
+		assigned += part.Quota
+	}
+
+	// That is too much if other levels have a surplus from earlier rounds. Spread the shortfall evenly.
+	for ; assigned > total; assigned-- {
+		var donor *space.Component
+		for i := range parts {
+			part := &parts[i]
+			if part.Quota > 0 && (donor == nil || b.deficits[part.By.Level] < b.deficits[donor.By.Level]) {
+				donor = part
+			}
+		}
+		donor.Quota--
+		b.deficits[donor.By.Level]++
+	}
+
+	for ; assigned < total; assigned++ {
+		next := &parts[0]
+		for i := range parts {
+			if b.isMoreUrgent(parts[i].By.Level, next.By.Level) {
+				next = &parts[i]
+			}
+		}
+		next.Quota++
+		b.deficits[next.By.Level]--
+	}
+}
+
+// isMoreUrgent reports whether a level should get a sample before another one.
+func (b *balancer) isMoreUrgent(level, other int) bool {
+	isEligible := func(l int) bool { return b.deficits[l] >= b.margin }
+	if isEligible(level) != isEligible(other) {
+		return isEligible(level)
+	}
+
+	deadline := func(l int) float64 { return (1 - b.margin - b.deficits[l]) / b.rates[l] }
+	return deadline(level) < deadline(other)
 }
 
 // addEvaluationComponents appends the evaluation components: samples of the target, then a component

@@ -53,6 +53,7 @@ func (d *decision) addRequestedComponents() error {
 	if err := d.splitByQuotaFactor(); err != nil {
 		return err
 	}
+	d.balanceQuotas()
 	d.addEvaluationComponents()
 	_, err := space.NewSampler(d.space, d.round)
 	return err

@@ -2,6 +2,7 @@ package space
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"hone/internal/invalid"
@@ -50,6 +51,11 @@ type Budget struct {
 	WholeBins bool `json:"whole_bins,omitempty"`
 	// AfterSearch marks the first round after a search. The training set starts anew, and so does its coverage.
 	AfterSearch bool `json:"after_search,omitempty"`
+	// Deficits has, for each level of QuotaBy, the samples that earlier rounds were due to give it but did not; a
+	// surplus is negative. The round compensates for them. If it is empty, each component is rounded by itself.
+	Deficits []float64 `json:"deficits,omitempty"`
+	// TargetQuotas exempts QuotaBy from the floor of strategy hone, so that its levels have their target shares.
+	TargetQuotas bool `json:"target_quotas,omitempty"`
 }
 
 // The revisions of the decision procedure after 0.
@@ -215,11 +221,29 @@ func ValidateBudget(b *Budget, s *Space) error {
 	// Return the first error.
 	return cmp.Or(
 		ValidateQuotaBy(s, b.QuotaBy),
+		validateDeficits(b, s),
 		ValidateHold(s, b.Hold),
 		ValidateRequests(s, b.Make),
 		ValidateEvaluationPlan(&b.Evaluation, s),
 	)
 }
+
+// validateDeficits rejects deficits that are not one number of samples for each level of the quota_by factor.
+func validateDeficits(b *Budget, s *Space) error {
+	if len(b.Deficits) == 0 {
+		return nil
+	}
+
+	factor := s.Factor(b.QuotaBy)
+	isInvalid := func(deficit float64) bool { return !(math.Abs(deficit) < float64(sample.MaxQuota)) } // also NaN
+	if factor < 0 || len(b.Deficits) != len(s.Factors[factor].Levels) || slices.ContainsFunc(b.Deficits, isInvalid) {
+		return invalid.Errorf("budget.deficits", "one number of samples for each level of quota_by is expected")
+	}
+	return nil
+}
+
+// DueSamples returns a training component's exact share of a round of n training samples. Its Quota is a whole number.
+func DueSamples(c *Component, n uint64) float64 { return float64(c.Share) * float64(n) / Whole }
 
 // MaxQuotaLevels limits the levels of the quota_by factor, because every component is split once per level.
 const MaxQuotaLevels = 1_000
