@@ -16,7 +16,7 @@ import (
 )
 
 // fleets is how many fleets TestForecast plays.
-var fleets = flag.Uint64("fleets", 60, "play so many fleets")
+var fleets = flag.Uint64("fleets", 200, "play so many fleets")
 
 // In 9 of 10 cases a campaign ends within its prediction interval, for any fleet: large or small, with one GPU type or
 // three, with preemptions, and with other campaigns of any size, priority and deadline. The intervals are also narrow
