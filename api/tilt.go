@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"hone/internal/humanize"
 	"hone/internal/lists"
@@ -36,11 +37,30 @@ type TiltedLevel struct {
 	Rank    float64 `json:"rank,omitempty" doc:"The mean percentile of the scores of the level's samples, 0 to 1; only in the whole base"`
 }
 
-// Advice lists changes to the space that the sample scores suggest.
+// Advice lists changes to the space that the sample scores suggest. A factor is in at most one of its lists.
 type Advice struct {
-	Narrow []loop.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow"`
+	Narrow []loop.NarrowRange `json:"narrow" doc:"The numeric factors whose range looks too narrow, or misplaced"`
 	Wide   []WideRange        `json:"wide,omitempty" doc:"The numeric factors whose range looks too wide"`
+	Camera []CameraRange      `json:"camera,omitempty" doc:"The camera factors whose range should change, in either direction"`
 	Apply  string             `json:"apply" doc:"How to apply the edits"`
+}
+
+// CameraRange is the suggested range of a camera factor.
+type CameraRange struct {
+	Factor string  `json:"factor"`
+	Low    float64 `json:"low"`
+	High   float64 `json:"high"`
+}
+
+// CameraSentence lists the suggested ranges of the camera factors, or is empty if there are none.
+func (a *Advice) CameraSentence() string {
+	if len(a.Camera) == 0 {
+		return ""
+	}
+	spans := lists.Map(a.Camera, func(r CameraRange) string {
+		return fmt.Sprintf("%s %g to %g", r.Factor, r.Low, r.High)
+	})
+	return "Suggested ranges for the camera: " + strings.Join(spans, ", ") + "."
 }
 
 // WideRange is the advice to narrow a numeric factor, because the accumulated tilt has all but emptied an end of it.
@@ -157,46 +177,41 @@ func newAdvice(space *loop.Space, round *loop.Round) *Advice {
 	if round.Tilt == nil && round.Canary != nil {
 		round = round.Arm(true) // the canary's part, as a round of its own
 	}
-	advice := &Advice{
-		Narrow: append([]loop.NarrowRange{}, loop.NarrowRanges(space, round)...),
-		Wide:   wideRanges(space, round),
-	}
-	if len(advice.Narrow)+len(advice.Wide) == 0 {
-		return nil
+
+	// A space may have many camera factors, so they get only a range each.
+	advice := &Advice{Narrow: []loop.NarrowRange{}}
+	isCamera := func(factor string) bool { return space.Factors[space.Factor(factor)].Camera != "" }
+	extended := map[string]bool{}
+	for _, r := range loop.NarrowRanges(space, round) {
+		extended[r.Factor] = true
+		if isCamera(r.Factor) {
+			advice.Camera = append(advice.Camera, CameraRange{Factor: r.Factor, Low: r.Low, High: r.High})
+		} else {
+			advice.Narrow = append(advice.Narrow, r)
+		}
 	}
 
-	// A range that is too wide at one end and too narrow at the other needs to move.
-	for i := range advice.Narrow {
-		narrow := &advice.Narrow[i]
-		for _, wide := range advice.Wide {
-			if wide.Factor == narrow.Factor {
-				narrow.Sentence += shiftAdvice(narrow, wide)
-			}
+	wide := wideRanges(space, round)
+	for _, r := range wide {
+		switch {
+		case extended[r.Factor]: // that advice covers both ends
+		case isCamera(r.Factor):
+			advice.Camera = append(advice.Camera, CameraRange{Factor: r.Factor, Low: r.Low, High: r.High})
+		default:
+			advice.Wide = append(advice.Wide, r)
 		}
+	}
+	if len(extended)+len(wide) == 0 {
+		return nil
 	}
 
 	advice.Apply = fmt.Sprintf("Edit the document of space %s@%d, store it with hone space put FILE, and create a new "+
 		"campaign: a campaign keeps the levels that it started with.", space.Name, round.SpaceVersion)
-	if len(advice.Wide) > 0 {
+	if len(wide) > 0 {
 		advice.Apply += " For a document with the latest tilt's ranges and shares: hone space show --fitted " +
 			round.Campaign
 	}
 	return advice
-}
-
-// shiftAdvice returns a sentence that reconciles two pieces of advice on one factor, or "" unless they concern
-// different ends. If the range is 0 to 10, tooNarrow suggests 0 to 15 and tooWide 4 to 10, the sentence gives 4 to 15.
-func shiftAdvice(tooNarrow *loop.NarrowRange, tooWide WideRange) string {
-	const sentence = " Only its %s end is too wide: narrowing that afterwards gives %g to %g."
-	switch {
-	case tooNarrow.High > tooWide.PresentHigh && tooWide.High == tooWide.PresentHigh:
-		// The upper end is extended, and not cut.
-		return fmt.Sprintf(sentence, "lower", tooWide.Low, tooNarrow.High)
-	case tooNarrow.Low < tooWide.PresentLow && tooWide.Low == tooWide.PresentLow:
-		// The lower end is extended, and not cut.
-		return fmt.Sprintf(sentence, "upper", tooNarrow.Low, tooWide.High)
-	}
-	return ""
 }
 
 // wideRanges returns the advice for each numeric factor of which the tilt has all but emptied an end. The shares are

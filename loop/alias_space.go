@@ -79,6 +79,9 @@ type LevelDrift = space.LevelDrift
 // LevelSet is an alias of [space.LevelSet].
 type LevelSet = space.LevelSet
 
+// Limits is an alias of [space.Limits].
+type Limits = space.Limits
+
 // Loss is an alias of [space.Loss].
 type Loss = space.Loss
 

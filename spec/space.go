@@ -87,7 +87,7 @@ func (d *document) readWeightedSlice(
 func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor {
 	f := loop.Factor{Kind: loop.Categorical}
 	o := d.object(n, field, "name", "kind", "levels", "edges", "range", "target", "when", "given", "scale", "pin",
-		"sticky", "tilt", "was", "retired", "assets", "camera")
+		"sticky", "tilt", "was", "retired", "assets", "camera", "limits")
 	if !o.present() {
 		return f
 	}
@@ -110,6 +110,9 @@ func (d *document) readFactor(s *loop.Space, n *node, field string) loop.Factor 
 	}
 
 	d.readFactorLevels(o, &f)
+	if limits := o.get("limits"); limits != nil {
+		f.Limits = d.readLimits(limits, o.path("limits"))
+	}
 	if assets := o.get("assets"); assets != nil {
 		f.Assets = d.readAssets(s, assets, o.path("assets"))
 	}

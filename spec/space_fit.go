@@ -48,7 +48,7 @@ func FitSpace(doc []byte, round *loop.Round) ([]byte, error) {
 	doc = withoutFitComments(doc)
 
 	// Edit one factor after another, and keep any of the user's comments that an edit removes.
-	x := &fitting{original: &original, tilt: round.Tilt}
+	x := &fitting{original: &original, tilt: round.Tilt, extensions: loop.NarrowRanges(&original, round)}
 	comments := make([][]string, len(original.Factors))
 	for _, f := range factors {
 		edited, notes := x.fit(doc, f)
@@ -71,6 +71,8 @@ const (
 type fitting struct {
 	original *loop.Space
 	tilt     *loop.Tilt
+	// extensions is the advice to extend ranges. The document only mentions it, because no sample has tried such values.
+	extensions []loop.NarrowRange
 }
 
 // fit edits one factor, and returns the whole document. The notes describe the edit, as sentences that lack the factor
@@ -82,7 +84,7 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	if rebinned {
 		positions = lists.Map(f.Edges(), func(e ranges.Edge) float64 { return e.Position })
 	}
-	notes = rangeNotes(f, rebinned)
+	notes = x.rangeNotes(f, rebinned)
 
 	// Try the most faithful form first: shares per stratum, then averaged, then no change, which discards the new bins.
 	if f.Stratified() {
@@ -95,13 +97,13 @@ func (x *fitting) fit(doc []byte, f *ranges.Factor) (_ []byte, notes []string) {
 	if edited, ok := x.setShares(binned, f, positions, averaged); ok {
 		return edited, append(notes, "has the tilt's shares"+formerShares(f.Factor)+".")
 	}
-	return doc, append(rangeNotes(f, false), "is unchanged: this document cannot express its tilt.")
+	return doc, append(x.rangeNotes(f, false), "is unchanged: this document cannot express its tilt.")
 }
 
 // rebin replaces the bins of a numeric factor by the fitted ones, without shares, if nothing depends on them.
 func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 	e, err := newEditor(doc)
-	if err != nil || f.Given != nil || refersToLevels(x.original, f.Index) {
+	if err != nil || !ranges.CanRebin(x.original, f.Index) {
 		return doc, false
 	}
 	factor := items(e.root, "factors")[f.Index]
@@ -113,30 +115,6 @@ func (x *fitting) rebin(doc []byte, f *ranges.Factor) (_ []byte, ok bool) {
 	edges := lists.Map(f.Edges(), func(e ranges.Edge) string { return humanize.Edge(e.Value) })
 	change := e.rewriteEntry(factor, factor.keys[i].text, "edges", flowList(edges))
 	return applyEdits(doc, append(e.removeEntry(factor, "target"), change)), true
-}
-
-// refersToLevels reports whether any other part of a space refers to the levels of a factor.
-func refersToLevels(s *loop.Space, factor int) bool {
-	named := ranges.Constrained(s, factor)
-	isOnFactor := func(set loop.LevelSet) bool { return set.Factor == factor }
-	for _, other := range s.Factors {
-		named = named || (other.When != nil && other.When.Factor == factor)
-		named = named || (other.Given != nil && other.Given.Factor == factor)
-	}
-
-	for _, label := range s.Derived {
-		for _, rule := range label.Rules {
-			named = named || slices.ContainsFunc(rule.When, isOnFactor)
-		}
-	}
-
-	for _, risk := range s.Risks {
-		named = named || risk.Slice.Of(factor) != nil
-	}
-	for _, protected := range s.Protected {
-		named = named || protected.Slice.Of(factor) != nil
-	}
-	return named
 }
 
 // setShares writes the tilted shares of the levels between the positions, for each stratum or for all together. ok is

@@ -45,24 +45,21 @@ func fitHeader(s *loop.Space, r *loop.Round) []string {
 
 // rangeNotes describes what the tilt says about a factor's range. rebinned says whether the fitted document has new
 // bins for the factor.
-func rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
+func (x *fitting) rangeNotes(f *ranges.Factor, rebinned bool) (notes []string) {
 	if low, high, narrowed := f.Range(); narrowed {
 		former := humanize.Edge(f.Levels[0].Low) + " to " + humanize.Edge(f.Levels[len(f.Levels)-1].High)
 		reason := fmt.Sprintf("the tilt puts %.0f%% of its values between %s and %s.",
 			100*f.Tilted.Mass(low.Position, high.Position), humanize.Edge(low.Value), humanize.Edge(high.Value))
 		if rebinned {
-			notes = append(notes, "was "+former+", which is too wide: "+reason)
+			notes = append(notes, "was "+former+", but "+reason)
 		} else {
 			notes = append(notes, "keeps the bins that this document refers to, but "+reason)
 		}
 	}
 
-	low, high := f.PilesUp()
-	if low {
-		notes = append(notes, "piles up at its lower end.")
-	}
-	if high {
-		notes = append(notes, "piles up at its upper end.")
+	if advice := lists.Find(x.extensions, func(n *loop.NarrowRange) bool { return n.Factor == f.Name }); advice != nil {
+		notes = append(notes, fmt.Sprintf("piles up at an end: use %s to %s, if the generator supports such values.",
+			humanize.Edge(advice.Low), humanize.Edge(advice.High)))
 	}
 	return notes
 }

@@ -56,6 +56,23 @@ func (d *document) readRange(o object, n *node, scale loop.Scale) []loop.Level {
 	return levels
 }
 
+// readLimits reads the value of a factor's key limits, in which null is an open end.
+func (d *document) readLimits(n *node, field string) *loop.Limits {
+	if n.kind != sequence || len(n.items) != 2 {
+		d.reject(n, field, "for example [0, 255], or [0, null] for no upper limit", "a list of two limits is expected")
+		return nil
+	}
+
+	readEnd := func(i int) *float64 {
+		var limit float64
+		if n.items[i].kind == null || !d.readNumber(n.items[i], indexPath(field, i), &limit) {
+			return nil
+		}
+		return &limit
+	}
+	return &loop.Limits{Low: readEnd(0), High: readEnd(1)}
+}
+
 // rangeEdges divides a range into bins of about equal width on the scale. Each inner edge is rounded to the second
 // significant digit of its bin's width.
 func rangeEdges(low, high float64, scale loop.Scale) []float64 {

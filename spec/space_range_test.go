@@ -100,3 +100,22 @@ func TestTiltKeyHasThreeStates(t *testing.T) {
 		t.Error("tilt does not have the key's value")
 	}
 }
+
+func TestLimitsMustHoldTheRange(t *testing.T) {
+	for keys, problem := range map[string]string{
+		"range: [0, 255], limits: [0, 255]":     "",
+		"edges: [1, 2, 9], limits: [0, null]":   "",
+		"range: [-5, 0], limits: [null, 0]":     "",
+		"range: [0, 300], limits: [0, 255]":     "above its upper limit 255",
+		"edges: [-1, 2, 9], limits: [0, null]":  "below its lower limit 0",
+		"range: [1, 2], limits: [3, 0]":         "below its lower limit 3",
+		"range: [1, 2], limits: [0]":            "two limits",
+		"range: [1, 2], limits: [0, plenty]":    "a number is expected",
+		"levels: [dark, light], limits: [0, 1]": "only a numeric factor",
+	} {
+		_, err := ParseSpace([]byte("{name: s, factors: [{name: x, " + keys + "}]}"))
+		if (err == nil) != (problem == "") || (err != nil && !strings.Contains(err.Error(), problem)) {
+			t.Errorf("%s: %v, want %q", keys, err, problem)
+		}
+	}
+}

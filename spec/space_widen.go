@@ -6,6 +6,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/ranges"
 )
 
 // Limits of the edits that a user can be asked to make.
@@ -17,7 +18,8 @@ const (
 // Widen returns the edits of a space document that extend a numeric factor's range to low and high, by one level at
 // each end that moves. A new level is treated as the end level beside it: every constraint, condition and rule that
 // names the end level names it too. Where the document gives shares, it gets half of the end level's share. A
-// factor with the key range only gets new bounds, unless the document refers to its bins.
+// factor with the key range only gets new bounds, unless the document refers to its bins. An end that moves inwards is
+// cut, unless the document refers to the bins; the remaining levels keep the proportions of their shares.
 //
 // The edited document is valid. Widen returns nil if it would not be, or if the edits are too many or too long to make
 // by hand.
@@ -47,6 +49,12 @@ func widen(doc []byte, factor string, low, high float64) ([]loop.SpaceEdit, []by
 
 	w := &widening{editor: e, space: &s, factor: &s.Factors[f]}
 	w.addLevels(low, high)
+	if ranges.CanRebin(&s, f) {
+		w.cutLevels(low, high)
+	}
+	if len(w.levels) == 0 {
+		return nil, nil
+	}
 
 	// The smallest edit changes only the key range.
 	if edits, edited := w.extendRange(items(e.root, "factors")[f]); edits != nil {
@@ -95,6 +103,26 @@ func (w *widening) addLevels(low, high float64) {
 		w.origin = append(w.origin, l)
 	}
 	add(len(existing)-1, existing[len(existing)-1].High, high)
+}
+
+// cutLevels drops the levels outside the range from low to high, and shortens those that cross its ends.
+func (w *widening) cutLevels(low, high float64) {
+	var levels []loop.Level
+	var origin []int
+	for i, level := range w.levels {
+		hasDefaultName := level.Name == binName(level.Low, level.High)
+		level.Low = max(level.Low, low)
+		level.High = min(level.High, high)
+		if hasDefaultName {
+			level.Name = binName(level.Low, level.High)
+		}
+		if level.Low < level.High {
+			levels = append(levels, level)
+			origin = append(origin, w.origin[i])
+		}
+	}
+	w.levels = levels
+	w.origin = origin
 }
 
 // extendRange edits only the key range, which moves all bins. It returns nil if the factor lacks that key, or if the
@@ -171,6 +199,10 @@ func (w *widening) splitShares(shares []float64) []float64 {
 // rewriteBins rewrites the factor's edges and target, or its list of levels.
 func (w *widening) rewriteBins(factor *node) {
 	shares := w.splitShares(targetShares(w.factor.Levels))
+	if isPartial := lists.Sum(shares) < 1-1e-9; isPartial && slices.Max(shares) > 0 { // levels were cut
+		shares = roundedShares(shares)
+	}
+
 	key := "edges"
 	if child(factor, "range") != nil {
 		key = "range"

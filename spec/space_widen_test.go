@@ -48,3 +48,21 @@ func TestWiden(t *testing.T) {
 		}
 	}
 }
+
+// The edits move x from [1, 4] to [2.5, 6].
+func TestWidenCutsTheOtherEnd(t *testing.T) {
+	for keys, want := range map[string][]string{
+		"range: [1, 4]":       {"range: [2.5, 6]"},
+		"edges: [1, 2, 3, 4]": {"edges: [2.5, 3, 4, 6]"},
+		"edges: [1, 2, 3, 4], target: [0.5, 0.1, 0.4]": {"edges: [2.5, 3, 4, 6]", "target: [0.2, 0.4, 0.4]"},
+		"range: [1, 4], limits: [0, 5]":                nil,
+	} {
+		var got []string
+		for _, e := range Widen([]byte("{name: s, factors: [{name: x, "+keys+"}]}"), "x", 2.5, 6) {
+			got = append(got, e.Text)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %q, want %q", keys, got, want)
+		}
+	}
+}

@@ -28,9 +28,14 @@ func WriteAdvice(w io.Writer, advice *api.Advice) {
 		})
 	}
 
+	if sentence := advice.CameraSentence(); sentence != "" {
+		fmt.Fprintln(w)
+		Paragraph(w, "  ", humanize.Printable(sentence))
+	}
+
 	if len(advice.Narrow) > maxExplainedRanges {
 		fmt.Fprintln(w)
-		WriteList(w, []string{"MAY BE TOO NARROW", "EXTEND IT TO"}, advice.Narrow, func(r loop.NarrowRange) []string {
+		WriteList(w, []string{"PILES UP AT AN END", "CHANGE IT TO"}, advice.Narrow, func(r loop.NarrowRange) []string {
 			return []string{r.Factor, span(r.Low, r.High)}
 		})
 		fmt.Fprintln(w, "Extend a range only if the generator supports such values. The report lists the edits.")

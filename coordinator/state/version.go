@@ -102,6 +102,8 @@ const (
 	Camera = 8
 	// BalancedQuotas adds Budget.Deficits and Budget.TargetQuotas.
 	BalancedQuotas = 8
+	// FactorLimits adds the key limits of factors.
+	FactorLimits = 8
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 8
@@ -395,6 +397,8 @@ func (c *PutSpace) requiredVersion() int {
 	switch {
 	case space.HasCamera(s):
 		return Camera
+	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Limits != nil }):
+		return FactorLimits
 	case slices.ContainsFunc(s.Factors, func(f loop.Factor) bool { return f.Tilt != nil }):
 		return Accumulating
 	case space.VerdictTask(s) != nil:

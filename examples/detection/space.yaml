@@ -15,8 +15,10 @@ factors:
     scale: log
   - name: aspect # an object's width over its height is multiplied by up to this, or divided
     edges: [1, 1.2, 1.5, 2]
+    limits: [1, null] # advice on the range stays within these; null is an open end
   - name: overlap # the largest share of an object that another may cover
     edges: [0, 0.1, 0.3, 0.6]
+    limits: [0, 1]
   - name: class_mix # classes are drawn by their frequency to this power: 0 is balanced, 1 is as labelled
     edges: [-0.5, 0.15, 0.8, 1.5]
   - name: orientation # as labelled, also mirrored, or also turned by right angles
@@ -25,6 +27,7 @@ factors:
     levels: [box, ellipse]
   - name: feather # the share of an object's radius that fades into the background
     edges: [0, 0.1, 0.25, 0.5]
+    limits: [0, 1]
   - name: blur # standard deviation, in pixels
     edges: [0, 0.3, 0.9, 2]
   - name: brightness

@@ -21,6 +21,7 @@ factors:
     range: [0, 0.4]
   - name: rotation # degrees
     range: [-90, 90]
+    limits: [-180, 180] # advice on the range stays within these
 
 constraints:
   # A very narrow 8 looks like a 1, and a wide 1 like nothing.

@@ -34,10 +34,12 @@ factors:
         tray: {day: 0.4, glare: 0.6}
 
   # A numeric factor, in metres, with named bins. The value is drawn inside its bin and recorded. On
-  # a log scale it is log-uniform: half of the near values are below 0.32 m.
+  # a log scale it is log-uniform: half of the near values are below 0.32 m. Advice on its range stays
+  # within its limits; null leaves an end open.
   - name: distance
     kind: numeric
     scale: log
+    limits: [0.05, null]
     levels:
       - {name: near, low: 0.1, high: 1, target: 0.5}
       - {name: middle, low: 1, high: 3, target: 0.4}

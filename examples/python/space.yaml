@@ -24,6 +24,7 @@ factors:
     kind: numeric
     edges: [0.9, 1.1, 1.3]
     target: [0.6, 0.4]
+    limits: [0.5, null] # advice on the range stays within these; null is an open end
 
   - name: hand # one image in six shows a hand
     kind: categorical

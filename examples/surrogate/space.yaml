@@ -9,6 +9,7 @@ factors: # the arguments of burn in flame.py
     range: [1, 40]
   - name: hydrogen # its fraction of the fuel
     range: [0, 1]
+    limits: [0, 1]
   - name: oxygen # its fraction of the air
     range: [0.1, 0.4]
 

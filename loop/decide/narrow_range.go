@@ -20,6 +20,7 @@ import (
 // accumulates, adding a step to the previous round's odds (tilt_accumulation.go): see piledRanges.
 
 // NarrowRange is the advice to extend a numeric factor, because the sample scores rise towards an end of its range.
+// If the tilt has all but emptied the other end, the suggested range omits that.
 type NarrowRange struct {
 	Factor   string      `json:"factor"`
 	Low      float64     `json:"low" doc:"The suggested lower edge of the range; the present one if that end needs no change"`
@@ -110,29 +111,35 @@ const maxEdgeRatio = 4
 // piledRanges is NarrowRanges for a tilt that accumulates. It advises on one end of a factor only, the lower if both
 // qualify.
 func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
-	const sentence = "The range of %s may be too narrow: the tilted values pile up at its %s end, %g. " +
-		"Extend it to %g, if the generator supports such values."
-
 	factors, _ := ranges.Fit(s, r) // an invalid round gets no advice
 	for _, f := range factors {
-		advice := NarrowRange{Factor: f.Name, Low: f.Levels[0].Low, High: f.Levels[len(f.Levels)-1].High}
 		atLow, atHigh := f.PilesUp()
 		if !atLow && !atHigh {
 			continue
 		}
 
+		from := f.Levels[0].Low
+		to := f.Levels[len(f.Levels)-1].High
 		low, high := widerRange(f.Factor)
 		if f.Scale == space.Log { // a wide range would otherwise grow by orders of magnitude
-			low = max(low, advice.Low/maxEdgeRatio)
-			high = min(high, advice.High*maxEdgeRatio)
+			low = max(low, from/maxEdgeRatio)
+			high = min(high, to*maxEdgeRatio)
 		}
+
+		// The other end is cut as in the fitted space.
+		advice := NarrowRange{Factor: f.Name, Low: from, High: to}
+		if cutLow, cutHigh, _ := f.Range(); ranges.CanRebin(s, f.Index) {
+			advice.Low = cutLow.Value
+			advice.High = cutHigh.Value
+		}
+
 		switch {
-		case atLow && low < advice.Low:
-			advice.Sentence = fmt.Sprintf(sentence, f.Name, "lower", advice.Low, low)
+		case atLow && low < from:
 			advice.Low = low
-		case atHigh && high > advice.High:
-			advice.Sentence = fmt.Sprintf(sentence, f.Name, "upper", advice.High, high)
+			advice.Sentence = piledSentence(&advice, "lower", from, low, advice.High < to)
+		case atHigh && high > to:
 			advice.High = high
+			advice.Sentence = piledSentence(&advice, "upper", to, high, advice.Low > from)
 		default:
 			continue
 		}
@@ -140,6 +147,17 @@ func piledRanges(s *space.Space, r *space.Round) (out []NarrowRange) {
 	}
 
 	return out
+}
+
+// piledSentence words the advice to extend an end from one edge to another. moves is set if the other end is cut.
+func piledSentence(advice *NarrowRange, end string, from, to float64, moves bool) string {
+	const condition = ", if the generator supports such values."
+	if moves {
+		return fmt.Sprintf("The range of %s may be misplaced: the tilted values pile up at its %s end, %g, "+
+			"and avoid the other. Use %g to %g"+condition, advice.Factor, end, from, advice.Low, advice.High)
+	}
+	return fmt.Sprintf("The range of %s may be too narrow: the tilted values pile up at its %s end, %g. "+
+		"Extend it to %g"+condition, advice.Factor, end, from, to)
 }
 
 // maybeCapped reports whether a ban may have lowered one of the odds: capBannedOdds limits a banned level's odds to the
@@ -312,15 +330,8 @@ func (e *levelEffects) scoredSamples(level int) []float64 {
 }
 
 // widerRange returns the range of a numeric factor with one more level at each end, as wide on the factor's scale as
-// the present range. It keeps natural bounds:
-//
-//	Present         Wider          Rule
-//	[-1, 2]         [-4, 5]        the general case
-//	[10, 100] log   [1, 1000]      the same on a log scale
-//	[0, 5]          [0, 10]        an edge at 0 stays, at either end
-//	[2.4, 6]        [0.6, 9.6]     a positive range stays positive
-//	[0.4, 0.8]      [0.1, 1]       a range within [0, 1] stays within it
-//	[2, 6]          [1, 10]        if all edges are integers, so are the new ones
+// the present range. It stays within the factor's hard limits or, if it declares none, within likelyLimits. If all
+// edges are integers, so are the new ones.
 func widerRange(f *space.Factor) (low, high float64) {
 	from := f.Levels[0].Low
 	to := f.Levels[len(f.Levels)-1].High
@@ -329,19 +340,17 @@ func widerRange(f *space.Factor) (low, high float64) {
 	unit := math.Pow(10, 11-math.Floor(math.Log10(to-from)))
 	low = math.Round((2*from-to)*unit) / unit
 	high = math.Round((2*to-from)*unit) / unit
-	switch {
-	case f.Scale == space.Log:
+	if f.Scale == space.Log {
 		low = roundSignificant(from * from / to)
 		high = roundSignificant(to * to / from)
-	case from >= 0: // stop short of 0
-		low = max(low, roundSignificant(from/maxEdgeRatio))
-	case to == 0:
-		high = 0
 	}
 
-	if from >= 0 && to <= 1 {
-		high = min(high, 1)
+	lowest, highest, declared := space.HardLimits(f)
+	if !declared {
+		lowest, highest = likelyLimits(from, to, f.Scale)
 	}
+	low = max(low, lowest)
+	high = min(high, highest)
 
 	hasFractionalEdge := func(l space.Level) bool { return l.Low != math.Trunc(l.Low) || l.High != math.Trunc(l.High) }
 	if !slices.ContainsFunc(f.Levels, hasFractionalEdge) {
@@ -357,6 +366,35 @@ func widerRange(f *space.Factor) (low, high float64) {
 		high = to
 	}
 	return low, high
+}
+
+// likelyLimits guesses the limits of a factor from its range. Each end stops at the next value at which common
+// quantities end: fractions, percentages, 8-bit levels and degrees.
+//
+//	Range         Limits        Rule
+//	[0, 220]      [0, 255]      an end at such a value stays, and another one stops there
+//	[-0.5, 0.8]   [-1, 1]       the same in both directions
+//	[1, 6]        [1, 100]      a count or ratio that starts at 1 stays there
+//	[2.4, 6]      [0.6, 100]    a positive range stays positive
+func likelyLimits(from, to float64, scale space.Scale) (low, high float64) {
+	stops := []float64{1, 100, 255, 256, 360, math.Inf(1)}
+	if from < 0 {
+		stops = []float64{0, 1, 100, 180, 255, 360, math.Inf(1)}
+	}
+	nextStop := func(value float64) float64 {
+		i, _ := slices.BinarySearch(stops, value)
+		return stops[i]
+	}
+
+	switch {
+	case from < 0:
+		low = -nextStop(-from)
+	case from == 1:
+		low = 1
+	case scale != space.Log: // a log scale cannot reach 0
+		low = roundSignificant(from / maxEdgeRatio)
+	}
+	return low, nextStop(to)
 }
 
 // roundSignificant rounds to three significant digits.

@@ -176,3 +176,28 @@ func Constrained(s *space.Space, factor int) bool {
 		return slices.ContainsFunc(c.When, names) || slices.ContainsFunc(c.Then, names)
 	})
 }
+
+// CanRebin reports whether the bins of a factor can be replaced: it has no conditional shares, and no other part of the
+// space refers to its levels.
+func CanRebin(s *space.Space, factor int) bool {
+	named := s.Factors[factor].Given != nil || Constrained(s, factor)
+	isOnFactor := func(set space.LevelSet) bool { return set.Factor == factor }
+	for _, other := range s.Factors {
+		named = named || (other.When != nil && other.When.Factor == factor)
+		named = named || (other.Given != nil && other.Given.Factor == factor)
+	}
+
+	for _, label := range s.Derived {
+		for _, rule := range label.Rules {
+			named = named || slices.ContainsFunc(rule.When, isOnFactor)
+		}
+	}
+
+	for _, risk := range s.Risks {
+		named = named || risk.Slice.Of(factor) != nil
+	}
+	for _, protected := range s.Protected {
+		named = named || protected.Slice.Of(factor) != nil
+	}
+	return !named
+}

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"math"
 	"slices"
 
 	"hone/internal/lists"
@@ -77,6 +78,8 @@ type Factor struct {
 	// Scale determines how a numeric value is drawn inside its bin, and whether the range wraps around. Empty
 	// means Linear.
 	Scale Scale `json:"scale,omitempty"`
+	// Limits bound the range of a numeric factor, and advice on it. Nil means that none are declared.
+	Limits *Limits `json:"limits,omitempty"`
 	// Pin is the index of the level at which the factor is fixed in all generated samples. The other levels
 	// remain defined, because outcomes may refer to them.
 	Pin *int `json:"pin,omitempty"`
@@ -98,6 +101,33 @@ type Factor struct {
 
 	// dottedEdges selects the earlier spelling of runs of bins: see SpelledAs.
 	dottedEdges bool
+}
+
+// Limits are the lowest and highest value that a numeric factor can ever take, such as 0 and 255 for a grey level.
+// A nil end is open. They affect no decision: the factor's range, and advice on that range, stay within them.
+type Limits struct {
+	Low  *float64 `json:"low"`
+	High *float64 `json:"high"`
+}
+
+// HardLimits returns a factor's limits, within those of its camera parameter. An open end is infinite. declared is
+// false if the factor has neither kind.
+func HardLimits(f *Factor) (low, high float64, declared bool) {
+	low = math.Inf(-1)
+	high = math.Inf(1)
+	parameter := FindCameraParameter(f.Camera)
+	if parameter != nil {
+		low = parameter.Min
+		high = parameter.Max
+	}
+
+	if f.Limits != nil && f.Limits.Low != nil {
+		low = max(low, *f.Limits.Low)
+	}
+	if f.Limits != nil && f.Limits.High != nil {
+		high = min(high, *f.Limits.High)
+	}
+	return low, high, parameter != nil || f.Limits != nil
 }
 
 // Level is one value or bin of a factor.

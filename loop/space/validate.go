@@ -182,6 +182,9 @@ func (s *Space) validateFactor(i int, columns columnNames) error {
 	if err := f.validateScale(field); err != nil {
 		return err
 	}
+	if err := f.validateLimits(field); err != nil {
+		return err
+	}
 
 	// A pin fixes the factor at one level.
 	if f.Pin != nil && (*f.Pin < 0 || *f.Pin >= len(f.Levels)) {
@@ -281,6 +284,30 @@ func (f *Factor) validateScale(field string) error {
 	// A circular factor wraps around after its whole range, which must therefore be finite.
 	if width := f.Levels[len(f.Levels)-1].High - f.Levels[0].Low; f.Scale == Circular && math.IsInf(width, 0) {
 		return invalid.Errorf(field+".levels", "the range of factor %q is too wide for a circular scale", f.Name)
+	}
+	return nil
+}
+
+// validateLimits checks that the limits hold the factor's range. Its edges must already be validated.
+func (f *Factor) validateLimits(field string) error {
+	if f.Limits == nil {
+		return nil
+	}
+	field += ".limits"
+	if f.Kind != Numeric {
+		return invalid.Errorf(field, "factor %q is %s; only a numeric factor has limits", f.Name, f.Kind).
+			WithRemedy("give it a range, or remove the limits")
+	}
+
+	// The negated comparisons also reject NaN.
+	const remedy = "narrow the range, or change the limit; null leaves an end open"
+	if limit, start := f.Limits.Low, f.Levels[0].Low; limit != nil && !(*limit <= start) {
+		return invalid.Errorf(field, "factor %q starts at %v, below its lower limit %v", f.Name, start, *limit).
+			WithRemedy(remedy)
+	}
+	if limit, end := f.Limits.High, f.Levels[len(f.Levels)-1].High; limit != nil && !(*limit >= end) {
+		return invalid.Errorf(field, "factor %q ends at %v, above its upper limit %v", f.Name, end, *limit).
+			WithRemedy(remedy)
 	}
 	return nil
 }
