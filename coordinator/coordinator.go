@@ -15,6 +15,7 @@ import (
 	"hone/coordinator/replica"
 	"hone/coordinator/schedule"
 	"hone/coordinator/state"
+	"hone/internal/description"
 	"hone/loop"
 )
 
@@ -99,10 +100,10 @@ type Options struct {
 	GateRows GateRows
 	// Auditor may be nil: then no version is audited. Packs is required with it.
 	Auditor Auditor
-	// Comparer may be nil: then a campaign that is tilted by the likeness gate stops after its first round. Packs is
+	// Inspector may be nil: then a campaign that is tilted by the likeness gate stops after its first round. Packs is
 	// required with it.
-	Comparer Comparer
-	Packs    Packs
+	Inspector *description.Inspector
+	Packs     Packs
 	// Outcomes may be nil: then rows count as they were posted.
 	Outcomes Outcomes
 	// Assets is needed only for spaces that draw assets.

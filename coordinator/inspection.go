@@ -3,12 +3,12 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"iter"
 	"math"
 	"slices"
 
 	"hone/coordinator/state"
 	"hone/internal/annotation"
+	"hone/internal/description"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -17,18 +17,9 @@ import (
 )
 
 // A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score
-// is how much a sample resembles real images, which no gate has stored. This file reads a bounded number of committed
+// is how much a sample resembles real images, which no gate has stored. This file inspects a bounded number of committed
 // samples before each decision, and adds their scores to the evidence. A tilt that accumulates builds on the previous
 // round's; it also gets a summary of the samples' labels, so that it does not shift their distribution.
-
-// Comparer looks into samples on behalf of the tilt. Package gate's Stage implements it, and documents the methods.
-type Comparer interface {
-	Likeness(ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error]) ([]float64, error)
-	CompareViews(
-		ctx context.Context, space *loop.Space, gating *loop.Gating, first, samples iter.Seq2[[]byte, error],
-	) ([]neighbours.Comparison, []bool, error)
-	SummariseLabels(ctx context.Context, samples iter.Seq2[[]byte, error]) ([]annotation.Summary, error)
-}
 
 // Bounds on the samples that one decision reads.
 const (
@@ -62,7 +53,7 @@ func (c *Coordinator) inspectSamples(ctx context.Context, q *loop.EvidenceQuery,
 	needsLikeness := q.TiltBy == loop.LikenessGate
 	// Labels constrain a tilt, so they are needed only if there are scores to tilt by: the likeness, or stored scores.
 	hasTiltScores := evidence.SignalsOf(e).HasScores()
-	canRead := q.LastRound > 0 && c.options.Comparer != nil
+	canRead := q.LastRound > 0 && c.options.Inspector != nil
 	needsLabels := canRead && q.Accumulate && (needsLikeness || hasTiltScores)
 	if !needsLikeness && !needsLabels {
 		return nil
@@ -102,7 +93,7 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 		x.space = version.Space
 		x.gating = s.Gating(q.Campaign)
 	})
-	if x.space == nil || c.options.Comparer == nil {
+	if x.space == nil || c.options.Inspector == nil {
 		return nil, errors.New("this server cannot compare the samples with real images")
 	}
 	return x, nil
@@ -110,13 +101,16 @@ func (c *Coordinator) newInspection(q *loop.EvidenceQuery) (*inspection, error) 
 
 // likeness gives each of up to maxCompared samples of all rounds one score of its likeness to the real images.
 func (x *inspection) likeness(ctx context.Context) ([]loop.SampleScores, error) {
-	reader := x.newReader(ctx, 1, x.query.LastRound, maxCompared)
-	values, err := x.c.options.Comparer.Likeness(ctx, x.space, x.gating, reader.samples)
+	samples, err := x.choose(ctx, 1, x.query.LastRound, maxCompared)
+	if err != nil {
+		return nil, err
+	}
+	values, err := x.c.options.Inspector.Likeness(ctx, x.space, x.gating, samples.set)
 	if err != nil {
 		return nil, err
 	}
 
-	scenarios, err := x.scenarios(reader.namesRead)
+	scenarios, err := x.scenarios(samples.names)
 	if err != nil {
 		return nil, err
 	}
@@ -134,17 +128,22 @@ func (x *inspection) likenessByComparison(ctx context.Context) ([]loop.SampleSco
 	}
 
 	// Samples of the first round, which has no tilt, decide whether the real images are compared whole or in tiles.
-	untilted := x.newReader(ctx, 1, 1, neighbours.FramingImages)
-	recent := x.newReader(ctx, first, last, maxRecent)
-	comparisons, usable, err := x.c.options.Comparer.CompareViews(
-		ctx, x.space, x.gating, untilted.samples, recent.samples)
+	untilted, err := x.choose(ctx, 1, 1, neighbours.FramingImages)
+	if err != nil {
+		return nil, err
+	}
+	recent, err := x.choose(ctx, first, last, maxRecent)
+	if err != nil {
+		return nil, err
+	}
+	comparisons, usable, err := x.c.options.Inspector.Compare(ctx, x.space, x.gating, untilted.set, recent.set)
 	if err != nil {
 		return nil, err
 	}
 
 	// The comparisons have scores only for the usable samples.
-	scored := lists.Filter(lists.Indices(len(recent.namesRead)), func(i int) bool { return usable[i] })
-	scenarios, err := x.scenarios(evidence.Gather(recent.namesRead, scored))
+	scored := lists.Filter(lists.Indices(len(recent.names)), func(i int) bool { return usable[i] })
+	scenarios, err := x.scenarios(evidence.Gather(recent.names, scored))
 	if err != nil {
 		return nil, err
 	}
@@ -164,12 +163,15 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 		last++
 	}
 
-	reader := x.newReader(ctx, 1, last, maxSummarised)
-	summaries, err := x.c.options.Comparer.SummariseLabels(ctx, reader.samples)
+	samples, err := x.choose(ctx, 1, last, maxSummarised)
 	if err != nil {
 		return nil, err
 	}
-	scenarios, err := x.scenarios(reader.namesRead)
+	summaries, err := x.c.options.Inspector.Summaries(ctx, samples.set)
+	if err != nil {
+		return nil, err
+	}
+	scenarios, err := x.scenarios(samples.names)
 	if err != nil {
 		return nil, err
 	}
@@ -194,14 +196,14 @@ func (x *inspection) labels(ctx context.Context) ([]loop.SampleScores, error) {
 	return labels, nil
 }
 
-// sampleReader yields the bytes of some samples. Once samples has been consumed, namesRead has their names, in order.
-type sampleReader struct {
-	samples   iter.Seq2[[]byte, error]
-	namesRead []loop.Name
+// chosenSamples are some committed samples, and their names in the same order.
+type chosenSamples struct {
+	set   description.Set
+	names []loop.Name
 }
 
-// newReader returns a reader of about limit samples of a range of rounds, or of all if they are fewer.
-func (x *inspection) newReader(ctx context.Context, first, last int, limit uint64) *sampleReader {
+// choose lists about limit samples of a range of rounds, or all if they are fewer. It reads none of them.
+func (x *inspection) choose(ctx context.Context, first, last int, limit uint64) (chosen chosenSamples, _ error) {
 	selection := loop.Selection{
 		Space:      x.query.Space,
 		Campaign:   x.query.Campaign,
@@ -212,29 +214,40 @@ func (x *inspection) newReader(ctx context.Context, first, last int, limit uint6
 	}
 
 	total := x.count(first, last)
-	r := new(sampleReader)
-	r.samples = func(yield func([]byte, error) bool) {
-		r.namesRead = nil // the samples may be read repeatedly
-		take := evenlySpaced(total, limit)
-		if x.query.Accumulate {
-			// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's
-			// range. So choose by a hash instead, with probability limit/total.
-			take = func(name loop.Name) bool {
-				hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
-				return hash%max(1, total) < limit
-			}
+	take := evenlySpaced(total, limit)
+	if x.query.Accumulate {
+		// Scenarios follow a low-discrepancy sequence, of which every second point may cover only half of a factor's
+		// range. So choose by a hash instead, with probability limit/total.
+		take = func(name loop.Name) bool {
+			hash := sample.HashInts("hone/inspect/1", uint64(name.Round), uint64(name.Component), name.Index)
+			return hash%max(1, total) < limit
 		}
-
-		samples := x.c.readSamples(ctx, selection, func(name loop.Name) bool {
-			if !take(name) {
-				return false
-			}
-			r.namesRead = append(r.namesRead, name)
-			return true
-		})
-		samples(yield)
 	}
-	return r
+
+	var samples []description.Sample
+	for committed, err := range x.c.options.View.Committed(ctx, selection) {
+		if err != nil {
+			return chosenSamples{}, err
+		}
+		if take(committed.Row.Name) {
+			chosen.names = append(chosen.names, committed.Row.Name)
+			samples = append(samples, x.storedSample(ctx, committed.Row.Digest, committed.Address))
+		}
+	}
+	chosen.set = description.Listed(samples)
+	return chosen, nil
+}
+
+// storedSample returns a sample that is read from its pack on demand.
+func (x *inspection) storedSample(ctx context.Context, digest loop.Digest, at loop.Address) description.Sample {
+	return description.Sample{Digest: digest, Read: func() ([]loop.Member, error) {
+		stored, err := x.c.options.Packs.ReadRange(ctx, at.Key, at.Offset, at.Length)
+		if err != nil {
+			return nil, err
+		}
+		_, members, _, err := loop.ReadSample(stored, loop.MaxSampleBytes)
+		return members, err
+	}}
 }
 
 // evenlySpaced returns a filter that passes limit of total names: one each time that an accumulator overflows.

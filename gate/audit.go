@@ -192,7 +192,11 @@ func (a *audit) Add(ctx context.Context, samples iter.Seq2[[]byte, error]) error
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.SetLimit(max(1, cap(a.stage.cpuSlots)/2)) // the other half is left to the gates
 
-	for sample, err := range parsedSamples(samples) {
+	for stored, err := range samples {
+		sample := new(Sample)
+		if err == nil {
+			_, sample.Members, _, err = loop.ReadSample(stored, loop.MaxSampleBytes)
+		}
 		if err != nil || groupCtx.Err() != nil {
 			group.Go(func() error { return err }) // reports a read error through Wait
 			break

@@ -5,7 +5,7 @@
 // A [Gate] decides whether one sample may count. The [Stage] processes deliveries: it reads a worker's staged bytes,
 // trusts none of the worker's claims about them, derives each sample's scenario, seed and importance weight from its
 // name, runs the campaign's gates, and writes the accepted samples into packs. Indices and attempts are Apply's
-// concern (C10). The stage is stateless apart from a sampler cache and the gates' latencies, so it may run on any node
+// concern (C10). The stage is stateless apart from caches and the gates' latencies, so it may run on any node
 // and more than once. A [Slotted] gate has its own concurrency, shared by priority. [Stage.Repack] rewrites packs
 // without running the gates. For gate machines (C29), [Stage.Recheck] gives a second opinion on single samples, and
 // [Stage.Verify] checks another stage's result. Imported samples are hashed and packed in the same way, but not judged.
@@ -13,7 +13,8 @@
 // A [Configurable] gate has parameters. [Stage.Pin] validates them and pins the datasets that they name. The stage
 // loads each setup once, in the background, from [References], and caches it; [Stage.Close] stops that. A calibrated
 // gate only scores, and [Calibrated] turns its scores into verdicts (C30). [Stage.Likeness] scores a whole set
-// of samples against the reference of the gate likeness, for the tilt; so does [Stage.CompareViews].
+// of samples against the reference of the gate likeness, for the tilt; so does [Stage.CompareViews]. Both use
+// package description, whose cache the gate likeness fills from the images that it decodes.
 //
 // A sample's members are its files, and a bundle is the staged archive of a delivery's samples. A reference is a
 // dataset of real or known valid samples. A calibrated gate has checks, each a score with a threshold per stratum (a

@@ -1,20 +1,15 @@
 package gate
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
-	"image"
 	"iter"
-	"math"
-
-	"golang.org/x/sync/errgroup"
 
 	"hone/internal/annotation"
+	"hone/internal/description"
 	"hone/internal/imagefile"
 	"hone/internal/invalid"
-	"hone/internal/lists"
 	"hone/internal/quality/fastpng"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -28,10 +23,8 @@ import (
 // reference is held out, and never steers.
 type likeness struct {
 	Unconfigured
-	// real has the real images for [Stage.Likeness], and views for [Stage.CompareViews]. Both are nil until the gate is
-	// loaded.
-	real  *neighbours.Real
-	views *realViews
+	// real is nil until the gate is loaded.
+	real *description.Reference
 }
 
 func (likeness) Name() string { return loop.LikenessGate }
@@ -69,64 +62,82 @@ func (likeness) Configure(*loop.Space, json.RawMessage) (Plan, error) {
 	}, nil
 }
 
-func (likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _ []loop.Score, _ error) {
-	if _, err := s.mainImage(); err != nil {
+// Judge also describes the image while it is decoded, if the tilt is likely to need that.
+func (g likeness) Judge(_ context.Context, s *Sample) (ok bool, reason string, _ []loop.Score, _ error) {
+	img, err := s.mainImage()
+	if err != nil {
 		return false, err.Error(), nil, nil //nolint:nilerr // a missing or broken image is a verdict
+	}
+
+	if !isLikelyCompared(s) {
+		return true, "", nil, nil
+	}
+
+	// The framing is known once this process has decided a tilt by the reference. A gate machine never does.
+	if framing := g.real.LatestFraming(); framing != nil {
+		if m, _ := annotation.MainImage(s.Members); fastpng.HasSignature(m.Bytes) {
+			img = imagefile.Upright(img, m.Bytes) // mainImage has turned the other formats
+		}
+		s.judge.stage.inspector.Remember(s.Digest, img, *framing)
 	}
 	return true, "", nil, nil
 }
 
-// uprightImage is [Sample.mainImage], but applies the EXIF orientation of a PNG, too.
-func uprightImage(s *Sample) (image.Image, error) {
-	img, err := s.mainImage()
-	if m, _ := annotation.MainImage(s.Members); err == nil && fastpng.HasSignature(m.Bytes) {
-		img = imagefile.Upright(img, m.Bytes)
+// maxDescribedRound is the size of the largest round whose samples the gate describes. The tilt compares about 1,500
+// samples, so for a larger round it costs less to decode those again.
+const maxDescribedRound = 4000
+
+// isLikelyCompared reports whether a sample is a training sample of a small round.
+func isLikelyCompared(s *Sample) bool {
+	if s.judge == nil || s.Name.Domain != loop.Train {
+		return false
 	}
-	return img, err
+
+	samples := uint64(0)
+	for _, component := range s.judge.definition.Round.Components {
+		if component.Domain == loop.Train {
+			samples += component.Quota
+		}
+	}
+	return samples <= maxDescribedRound
 }
 
 // steeringSamples thins the reference to about limit images, by digest, and yields those that are not held out.
-func steeringSamples(ctx context.Context, data *Data, limit float64) iter.Seq2[*Sample, error] {
+func steeringSamples(ctx context.Context, data *Data, limit int) iter.Seq2[*Sample, error] {
 	total := float64(data.Setup.References["reference"].Samples)
 	return data.samples(ctx, "reference", func(d loop.Digest) bool {
 		// uniformOf maps the digest to [0, 1), so an image is kept with the probability limit/total.
-		return !neighbours.HeldOut(d) && uniformOf(d, 0)*total < limit
+		return !neighbours.HeldOut(d) && uniformOf(d, 0)*total < float64(limit)
 	})
 }
 
-// loadLikeness returns the gate with the appearance (a feature vector) of each real image that steers. It reads the
-// images twice: first to find the white level to which 16-bit images are stretched, since they may use only the low
-// bits, and then to describe them.
+// loadLikeness returns the gate, if enough real images are readable. They are described when they are first compared.
 func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
-	real := steeringSamples(ctx, data, neighbours.MaxReal)
-	white, err := whiteLevel(real)
-	if err != nil {
-		return nil, err
+	steering := func(ctx context.Context, limit int) description.Set {
+		return description.SetOf(steeringSamples(ctx, data, limit), func(s *Sample) (description.Sample, error) {
+			return description.InMemory(s.Digest, s.Members), nil
+		})
 	}
 
-	var appearances [][]float32
+	r := data.Setup.References["reference"]
+	readable := 0
 	problem := errors.New("the others are held out or erased") // explains a shortage, unless an image is unreadable
-	for s, err := range real {
+	for s, err := range steeringSamples(ctx, data, neighbours.MaxReal) {
 		if err != nil {
 			return nil, err
 		}
-
-		img, err := uprightImage(s)
-		if err != nil {
+		if _, err := s.mainImage(); err != nil {
 			problem = err
 			continue
 		}
-		imagefile.Stretch(img, 0, white)
-		appearances = append(appearances, neighbours.Appearance(img))
-	}
 
-	if len(appearances) < neighbours.K { // a score needs the K nearest images
-		r := data.Setup.References["reference"]
-		return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, len(appearances), problem).
-			WithRemedy("give the gate likeness another reference")
+		readable++
+		if readable == neighbours.K {
+			return likeness{real: description.NewReference(int(r.Samples), steering)}, nil
+		}
 	}
-	views := &realViews{data: data, byFraming: map[neighbours.Framing][]*neighbours.Views{}}
-	return likeness{real: neighbours.NewReal(appearances), views: views}, nil
+	return nil, invalid.Errorf("tilt_by", "%s has only %d usable images: %v", r, readable, problem).
+		WithRemedy("give the gate likeness another reference")
 }
 
 // Likeness scores a set of samples, given as packs store them, against the reference of the gate likeness. A sample
@@ -136,96 +147,49 @@ func loadLikeness(ctx context.Context, data *Data) (Gate, error) {
 func (s *Stage) Likeness(
 	ctx context.Context, space *loop.Space, gating *loop.Gating, samples iter.Seq2[[]byte, error],
 ) ([]float64, error) {
-	gate, err := s.loadedLikeness(ctx, space, gating)
-	if err != nil {
-		return nil, err
-	}
-
-	appearances, err := mapSamples(ctx, s, samples, func(_ *Sample, img image.Image) []float32 {
-		if img == nil {
-			return nil
-		}
-		return neighbours.Appearance(img)
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	// Score the readable samples as one set, and put each score at its sample's position.
-	var usable [][]float32
-	var positions []int
-	scores := make([]float64, len(appearances))
-	for i, appearance := range appearances {
-		scores[i] = math.NaN()
-		if appearance != nil {
-			usable = append(usable, appearance)
-			positions = append(positions, i)
-		}
-	}
-	if len(usable) > 1 {
-		for i, score := range gate.real.Likeness(usable) {
-			scores[positions[i]] = score
-		}
-	}
-	return scores, nil
+	return s.inspector.Likeness(ctx, space, gating, description.Stored(samples))
 }
 
-// loadedLikeness returns the built-in gate likeness, once its reference is loaded.
-func (s *Stage) loadedLikeness(ctx context.Context, space *loop.Space, gating *loop.Gating) (likeness, error) {
+// CompareViews is [Stage.Likeness] in several views of the images, such as their layout and their colour. first yields
+// some samples of the first round, and is iterated more than once; they decide whether real images are compared whole
+// or in tiles. usable marks the samples that have a readable image, and so a score. With fewer than two of those, or of
+// real images, there is no comparison.
+func (s *Stage) CompareViews(
+	ctx context.Context, space *loop.Space, gating *loop.Gating, first, samples iter.Seq2[[]byte, error],
+) (_ []neighbours.Comparison, usable []bool, _ error) {
+	return s.inspector.Compare(ctx, space, gating, description.Stored(first), description.Stored(samples))
+}
+
+// SummariseLabels describes the labels of stored samples, so that a tilt can protect them.
+func (s *Stage) SummariseLabels(ctx context.Context, samples iter.Seq2[[]byte, error]) ([]annotation.Summary, error) {
+	return s.inspector.Summaries(ctx, description.Stored(samples))
+}
+
+// Inspector serves Hone's own coordinator. It does the work of [Stage.Likeness], [Stage.CompareViews] and
+// [Stage.SummariseLabels], but reads only the samples that it has not yet described.
+func (s *Stage) Inspector() *description.Inspector { return &s.inspector }
+
+// likenessReference returns the real images of the built-in gate likeness, once it is loaded.
+func (s *Stage) likenessReference(
+	ctx context.Context, space *loop.Space, gating *loop.Gating,
+) (*description.Reference, error) {
 	if _, builtIn := s.gates[loop.LikenessGate].(likeness); !builtIn {
-		return likeness{}, invalid.Errorf("tilt_by", "a program replaces the built-in gate likeness").
+		return nil, invalid.Errorf("tilt_by", "a program replaces the built-in gate likeness").
 			WithRemedy("name one of its scores, as likeness.SCORE")
 	}
 	loaded, err := s.Load(ctx, space, []string{loop.LikenessGate}, gating)
 	if err != nil {
-		return likeness{}, err
+		return nil, err
 	}
-	return loaded.Gates[0].(likeness), nil
+	return loaded.Gates[0].(likeness).real, nil
 }
 
-// mapSamples decodes stored samples within the stage's limits, and describes them concurrently. The image is nil if a
-// sample has no readable one. A first pass over samples finds the white level to which 16-bit images are stretched.
-func mapSamples[T any](
-	ctx context.Context, s *Stage, samples iter.Seq2[[]byte, error], describe func(*Sample, image.Image) T,
-) ([]T, error) {
-	white, err := whiteLevel(parsedSamples(samples))
-	if err != nil {
+// reserve waits for a CPU slot, and for the memory to decode a sample's images.
+func (s *Stage) reserve(ctx context.Context, members []loop.Member) (release func(), _ error) {
+	res := &resources{stage: s}
+	if err := res.acquire(ctx, &Sample{Members: members}); err != nil {
+		res.release()
 		return nil, err
 	}
-
-	var results []*T // pointers, because the slice grows while the goroutines write their results
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(max(1, cap(s.cpuSlots)/2)) // the other half is left to the gates
-	for sample, err := range parsedSamples(samples) {
-		if err != nil || groupCtx.Err() != nil {
-			group.Go(func() error { return err }) // reports a read error through Wait
-			break
-		}
-
-		result := new(T)
-		results = append(results, result)
-		group.Go(func() (err error) {
-			defer recoverAs(&err)
-
-			res := &resources{stage: s}
-			defer res.release()
-
-			if err := res.acquire(groupCtx, sample); err != nil {
-				return err
-			}
-			img, unreadable := uprightImage(sample)
-			if unreadable != nil {
-				img = nil
-			}
-
-			imagefile.Stretch(img, 0, white)
-			*result = describe(sample, img)
-			return nil
-		})
-	}
-
-	if err := cmp.Or(group.Wait(), ctx.Err()); err != nil {
-		return nil, err
-	}
-	return lists.Map(results, func(result *T) T { return *result }), nil
+	return res.release, nil
 }

@@ -6,8 +6,10 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"hone/internal/description"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
@@ -79,5 +81,53 @@ func TestLikenessIgnoresHeldOutImages(t *testing.T) {
 	}
 	if a, b := scores("others"), scores("altered"); !slices.Equal(a, b) || slices.Min(a) == slices.Max(a) {
 		t.Errorf("%v\n%v", a, b)
+	}
+}
+
+func TestLikenessDescribesTheSamplesThatItJudges(t *testing.T) {
+	c := newClinic(t)
+	stage, gating, _ := c.load("likeness", `{"reference":"others"}`)
+	lake := newMemoryLake()
+	stage.lake = lake
+	definition := world(t)
+	definition.Gating = gating
+
+	// judgeAndCompare judges two new samples, and reports whether comparing them then reads them.
+	samples := c.data["patients"]
+	judgeAndCompare := func() (isRead bool) {
+		judged := samples[:2]
+		samples = samples[2:]
+		unit := loop.Unit{Campaign: "loop", Domain: loop.Train, Round: 3, Count: 2}
+		delivery := deliver(t, lake, unit, func(index uint64) []loop.Member { return judged[index].Members })
+		results, err := stage.Judge(t.Context(), lookupOf(definition, "likeness"), 1, []loop.Delivery{delivery})
+		if err != nil || results[0].Err != nil {
+			t.Fatal(err, results)
+		}
+
+		var reads atomic.Int64
+		var stored []description.Sample
+		for i, row := range results[0].Samples {
+			stored = append(stored, description.Sample{Digest: row.Digest, Read: func() ([]loop.Member, error) {
+				reads.Add(1)
+				return judged[i].Members, nil
+			}})
+		}
+		untilted := description.Listed([]description.Sample{description.InMemory(loop.Digest{}, judged[0].Members)})
+		_, _, err = stage.Inspector().Compare(t.Context(), c.space, gating, untilted, description.Listed(stored))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return reads.Load() > 0
+	}
+
+	if !judgeAndCompare() {
+		t.Error("samples were described before any comparison, as on a gate machine")
+	}
+	if judgeAndCompare() {
+		t.Error("samples were read again after the gate had decoded them")
+	}
+	definition.Round.Components[0].Quota = maxDescribedRound
+	if !judgeAndCompare() {
+		t.Error("the samples of a large round were described, although few of them are compared")
 	}
 }

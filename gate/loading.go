@@ -138,7 +138,14 @@ func (c *configuredGate) needsReference() bool { return len(c.explicit) < len(c.
 
 // Forget drops what the gates have loaded from a dataset version, NAME@VERSION, that was deleted or lost samples (C35).
 // A gate that is used again loads the remaining samples. A gate that keeps copies itself has such a method too.
+//
+// Forget also drops the cached descriptions of all generated samples. If dataset is "", it drops only those.
 func (s *Stage) Forget(dataset string) (err error) {
+	s.inspector.Forget()
+	if dataset == "" {
+		return nil
+	}
+
 	for _, g := range s.gates {
 		if forgetter, ok := g.(interface{ Forget(dataset string) error }); ok {
 			err = errors.Join(err, forgetter.Forget(dataset))

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"hone/internal/description"
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -75,6 +76,7 @@ type Stage struct {
 	references   References
 	loads        loadCache // the configured gates that are loaded or loading
 	loadWait     time.Duration
+	inspector    description.Inspector
 }
 
 // New returns a stage. It starts no goroutines.
@@ -96,6 +98,9 @@ func New(o Options) *Stage {
 		references:   o.References,
 		loadWait:     o.LoadWait,
 	}
+	s.inspector.Workers = o.Workers / 2 // the other half is left to the gates
+	s.inspector.Reserve = s.reserve
+	s.inspector.Reference = s.likenessReference
 	s.latencies.byGate = map[latencyKey]*latency{}
 	s.loads.byKey = map[string]*gateLoad{}
 	s.loads.ctx, s.loads.cancel = context.WithCancel(context.Background())

@@ -48,7 +48,8 @@ func localDeletions(node *replica.Node) func(context.Context) ([]api.Deletion, e
 // followDeletions polls the list of deletions, and removes this process's copies of deleted data (C35). A deletion first
 // hides the data; later, the garbage collector on one node purges it, which removes the bytes from the lake.
 //
-//   - After a deletion, the gates forget the datasets that they had loaded as references.
+//   - After a deletion, the gates forget the datasets that they had loaded as references, and the stage its
+//     descriptions of samples.
 //   - After a purge, the whole local cache of the bucket is emptied, because only the node that purged knows which
 //     objects it removed. That includes a purge that happened while this process was down.
 func followDeletions(
@@ -61,6 +62,7 @@ func followDeletions(
 ) error {
 	// handled counts the deletions whose datasets the gates have been told to forget.
 	handled := 0
+	lastGeneration := 0
 	failing := false
 	for {
 		// If the list fails, it is empty: generation stays 0, for which PurgeCache does nothing.
@@ -80,8 +82,14 @@ func followDeletions(
 			}
 		}
 
+		// An erased sample need not be in any dataset. A decision that was reading it may describe it until the purge.
+		if len(all) > handled || generation > lastGeneration {
+			err = errors.Join(err, stage.Forget(""))
+		}
+
 		if err == nil { // otherwise the next poll repeats them
 			handled = max(handled, len(all))
+			lastGeneration = max(lastGeneration, generation)
 		}
 
 		err = errors.Join(err, store.PurgeCache(uint64(generation)))

@@ -11,7 +11,9 @@ import (
 
 	"hone/api"
 	"hone/gate"
+	"hone/internal/description"
 	"hone/lake"
+	"hone/loop"
 )
 
 // copyingGate keeps copies of datasets, and fails to delete them the first time.
@@ -53,6 +55,50 @@ func TestForgettingIsRetriedC35(t *testing.T) {
 	_ = followDeletions(ctx, time.Millisecond, list, stage, store, slog.New(slog.DiscardHandler))
 	if !slices.Equal(calls, []string{"photos@1", "photos@1"}) {
 		t.Errorf("the gate was told to forget %q; want one failure and one retry", calls)
+	}
+}
+
+// An erased sample need not belong to a dataset version, so the deletion may name none.
+func TestDescriptionsAreForgottenAfterAnErasureAndItsPurgeC35(t *testing.T) {
+	store, err := lake.Open(lake.Options{Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stage := gate.New(gate.Options{Lake: store})
+	defer stage.Close()
+
+	// isCached summarises a sample, and reports whether that needed no read.
+	isCached := func() bool {
+		cached := true
+		sample := description.Sample{Read: func() ([]loop.Member, error) {
+			cached = false
+			return nil, nil
+		}}
+		if _, err := stage.Inspector().Summaries(t.Context(), description.Listed([]description.Sample{sample})); err != nil {
+			t.Error(err)
+		}
+		return cached
+	}
+
+	erased := []api.Deletion{{Number: 1}}
+	purged := []api.Deletion{{Number: 1, Purged: true}}
+	polls := [][]api.Deletion{nil, erased, erased, purged, purged, purged}
+	var cachedBeforePoll []bool
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	list := func(context.Context) ([]api.Deletion, error) {
+		poll := len(cachedBeforePoll)
+		if poll == len(polls) {
+			cancel()
+			return purged, nil
+		}
+		cachedBeforePoll = append(cachedBeforePoll, isCached())
+		return polls[poll], nil
+	}
+	_ = followDeletions(ctx, time.Millisecond, list, stage, store, slog.New(slog.DiscardHandler))
+
+	if want := []bool{false, true, false, true, false, true}; !slices.Equal(cachedBeforePoll, want) {
+		t.Errorf("cached before each poll: %v, want %v", cachedBeforePoll, want)
 	}
 }
 

@@ -307,7 +307,7 @@ func (p *process) serve(
 		Logger:        o.Logger,
 		Build:         buildinfo.Version(),
 		Auditor:       stage,
-		Comparer:      stage,
+		Inspector:     stage.Inspector(),
 		Packs:         store,
 		Marks:         store,
 		Snapshots:     store,

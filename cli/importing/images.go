@@ -6,21 +6,21 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"image"
-	"image/png"
 	"io/fs"
-	"math/bits"
+	"iter"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 
-	"golang.org/x/image/draw"
 	"golang.org/x/sync/errgroup"
 
 	"hone/api"
 	"hone/cli/importing/folder"
+	"hone/internal/description"
 	"hone/internal/humanize"
 	"hone/internal/imagefile"
 	"hone/internal/quality/neighbours"
@@ -34,21 +34,26 @@ import (
 type Images struct {
 	dir   string
 	paths []string
+	// converted has the temporary files that Open has written.
+	converted []convertedFile
 	// Digest identifies the paths and contents.
 	Digest loop.Digest
 	// Skipped has an error for each image file that cannot be read.
 	Skipped []string
-	// Ignored lists the other files that are not hidden, and links to folders.
+	// Ignored lists the other files that [folder.Walk] visits, links to folders, and folders of thumbnails.
 	Ignored []string
 	// UsedBits is the number of bits that the brightest value of any 16-bit image needs, or 0 if there is none. Open
 	// sets it.
 	UsedBits int
 }
 
+// convertedFile is an image as it is stored. heldOut is [neighbours.HeldOut] of its sample's digest.
+type convertedFile struct {
+	name, ext string
+	heldOut   bool
+}
+
 const (
-	// storedSide limits the width and height of an uploaded image, in pixels. Smaller images keep every pixel, so that
-	// tiles of them can be compared with samples.
-	storedSide = 1024
 	// maxStoredPixels limits all uploaded images together. It admits 250 photographs of 1024 x 768.
 	maxStoredPixels = neighbours.MaxReal * 256 * 256
 	// maxSourcePixels admits the photographs of any phone, and bounds the memory for a file with a false header.
@@ -57,29 +62,31 @@ const (
 
 var imageExtensions = []string{".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".webp", ".tif", ".tiff", ".bmp"}
 
+// thumbnailFolder matches the start of a path up to a folder in which a gallery keeps small copies. Unlike a system
+// folder, such a folder is reported, and hone import reads it: its name may be that of a class.
+var thumbnailFolder = regexp.MustCompile(`(?i)^(.*?/)??_?thumb(nail)?s/`)
+
 // FindImages lists the images of a folder without decoding their pixels. It returns a *loop.Error if there are too few.
 func FindImages(ctx context.Context, dir string) (*Images, error) {
 	var found []string
 	images := &Images{dir: dir}
 	seen := map[loop.Digest]bool{}
 	hasher := sha256.New()
-	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return fmt.Errorf("read %s: %w", dir, err)
-		case path != "." && strings.HasPrefix(entry.Name(), "."):
-			if entry.IsDir() {
-				return fs.SkipDir
+	err := folder.Walk(os.DirFS(dir), func(path string) error {
+		switch thumbnails := thumbnailFolder.FindString(path); {
+		case thumbnails != "":
+			if entry := thumbnails + " (thumbnails)"; !slices.Contains(images.Ignored, entry) {
+				images.Ignored = append(images.Ignored, entry)
 			}
-		case !entry.IsDir() && slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
+		case slices.Contains(imageExtensions, strings.ToLower(filepath.Ext(path))):
 			found = append(found, path)
-		case !entry.IsDir():
+		default:
 			images.Ignored = append(images.Ignored, path)
 		}
 		return ctx.Err()
 	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read %s: %w", dir, err)
 	}
 
 	// Sorting by a hash of the path is a repeatable shuffle, so the first MaxReal images are the fixed random subset.
@@ -159,54 +166,6 @@ func (m *Images) read(path string) (content []byte, file *imagefile.File, err er
 	return content, file, err
 }
 
-// storedSize scales a size down to at most storedSide pixels per side.
-func storedSize(size image.Point) image.Point {
-	longer := max(size.X, size.Y, storedSide)
-	return image.Pt(max(1, size.X*storedSide/longer), max(1, size.Y*storedSide/longer))
-}
-
-// convert returns an image as an upright PNG of its storedSize. usedBits is 0 unless the image has 16 bits.
-func (m *Images) convert(path string) (_ []byte, usedBits int, _ error) {
-	content, file, err := m.read(path)
-	if err != nil {
-		return nil, 0, err
-	}
-	img, err := imagefile.Decode(content, maxSourcePixels)
-	if err != nil {
-		return nil, 0, err
-	}
-
-	// Copy the image even if its size stays the same. Package png would encode a decoded JPEG with 16 bits per value,
-	// and previews stretch the contrast of such images.
-	bounds := image.Rectangle{Max: storedSize(img.Bounds().Size())}
-	var stored draw.Image
-	switch img.(type) {
-	case *image.Gray16, *image.RGBA64, *image.NRGBA64: // sensors often use only the low bits
-		stored = image.NewRGBA64(bounds)
-	default:
-		stored = image.NewRGBA(bounds)
-	}
-
-	sameSize := bounds.Size() == img.Bounds().Size()
-	if sameSize {
-		draw.Draw(stored, bounds, img, img.Bounds().Min, draw.Src)
-	} else {
-		draw.BiLinear.Scale(stored, bounds, img, img.Bounds(), draw.Src, nil)
-	}
-	_, brightest, _ := imagefile.ValueRange(stored) // 0 for an 8-bit image
-	usedBits = bits.Len(uint(brightest))
-
-	// A PNG below 1 MiB that is upright (EXIF orientation 1) is stored as it is.
-	if file.Format == "png" && sameSize && file.Orientation == 1 && len(content) < 1<<20 {
-		return content, usedBits, nil
-	}
-
-	var out bytes.Buffer
-	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
-	err = encoder.Encode(&out, imagefile.Upright(stored, content))
-	return out.Bytes(), usedBits, err
-}
-
 // Open converts the images into temporary files, and calls progress, concurrently, after each. Those that fail to
 // decode are added to Skipped. The caller closes the source.
 func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err error) {
@@ -228,7 +187,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 
 	// An image that fails to decode is only recorded in problems. A failure to write ends the conversion.
 	problems := make([]error, len(m.paths))
-	tempName := func(i int) string { return strconv.Itoa(i) + ".png" }
+	converted := make([]convertedFile, len(m.paths))
 	usedBits := make([]int, len(m.paths))
 
 	var group errgroup.Group
@@ -240,12 +199,26 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 				return ctx.Err()
 			}
 
-			var content []byte
-			content, usedBits[i], problems[i] = m.convert(path)
-			if problems[i] != nil {
-				return nil
+			var stored loop.Member
+			content, file, problem := m.read(path)
+			if problem == nil {
+				stored, usedBits[i], problem = convert(content, file)
 			}
-			return source.root.WriteFile(tempName(i), content, 0o600)
+			problems[i] = problem
+			if problem != nil {
+				return nil //nolint:nilerr // the image is skipped
+			}
+
+			digest, err := loop.SampleDigest([]loop.Member{stored})
+			if err != nil {
+				return err
+			}
+			converted[i] = convertedFile{
+				name:    filepath.Join(source.tempDir, strconv.Itoa(i)+filepath.Ext(stored.Ext)),
+				ext:     stored.Ext,
+				heldOut: neighbours.HeldOut(digest),
+			}
+			return os.WriteFile(converted[i].name, stored.Bytes, 0o600)
 		})
 	}
 
@@ -256,6 +229,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 
 	// Each converted image is an example, which is named by its original path.
 	var examples []*labelledExample
+	m.converted = nil
 	for i, path := range m.paths {
 		if problems[i] != nil {
 			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, problems[i]))
@@ -265,10 +239,11 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			path = strconv.QuoteToASCII(path)
 		}
 
+		m.converted = append(m.converted, converted[i])
 		examples = append(examples, &labelledExample{
 			id:       path,
 			location: path,
-			files:    []folder.File{{Path: tempName(i), Ext: "image.png"}},
+			files:    []folder.File{{Path: filepath.Base(converted[i].name), Ext: converted[i].ext}},
 		})
 	}
 
@@ -280,4 +255,21 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		}
 	}
 	return source, m.checkCount(len(examples))
+}
+
+// Decoded yields the images as the gate likeness sees them: upright, at their stored size, and with 16-bit ones
+// stretched to the full range. With steeringOnly, it leaves out those that are held out. The order is random but
+// fixed. Each iteration decodes the temporary files of [Images.Open], so it yields nothing unless that source is open.
+func (m *Images) Decoded(steeringOnly bool) iter.Seq[image.Image] {
+	return imagefile.FullRange(func(yield func(image.Image) bool) {
+		for _, file := range m.converted {
+			if steeringOnly && file.heldOut {
+				continue
+			}
+			content, _ := os.ReadFile(file.name) // the import reports a missing file
+			if img := description.Image([]loop.Member{{Ext: file.ext, Bytes: content}}); img != nil && !yield(img) {
+				return
+			}
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
 
@@ -55,7 +56,7 @@ func imageFolder(t *testing.T, n int, files map[string][]byte) string {
 	return dir
 }
 
-func TestImagesOfAnyKindBecomeUprightPNGs(t *testing.T) {
+func TestImagesOfAnyKindAreStoredUprightAndSmall(t *testing.T) {
 	large, small := image.Rect(0, 0, 2048, 64), image.Rect(0, 0, 400, 20)
 	photo := halfLit(t, image.NewRGBA(large), true)
 	const turnRight = "\xff\xe1\x00\x22Exif\x00\x00MM\x00*\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01\x00\x06\x00\x00\x00\x00\x00\x00"
@@ -89,9 +90,13 @@ func TestImagesOfAnyKindBecomeUprightPNGs(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		img, err := png.Decode(bytes.NewReader(x.Members[0].Bytes))
+		img, format, err := image.Decode(bytes.NewReader(x.Members[0].Bytes))
 		if err != nil || img.Bounds().Size() != want[x.Name] {
-			t.Fatalf("%s is not a PNG of size %v: %v", x.Name, want[x.Name], err)
+			t.Fatalf("%s is not an image of size %v: %v", x.Name, want[x.Name], err)
+		}
+		wantJPEG := !strings.HasSuffix(strings.ToLower(x.Name), ".png")
+		if (format == "jpeg") != wantJPEG || (x.Members[0].Ext == "image.jpg") != wantJPEG {
+			t.Errorf("%s is stored as %s, in the format %s", x.Name, x.Members[0].Ext, format)
 		}
 		if _, deep := img.(*image.RGBA64); deep != (x.Name == "deep.png") {
 			t.Errorf("%s has changed its bit depth: %T", x.Name, img)
@@ -162,5 +167,85 @@ func TestImagesReportTheBitsThatASensorUses(t *testing.T) {
 	defer source.Close()
 	if images.UsedBits != 12 {
 		t.Errorf("%d bits, want 12", images.UsedBits)
+	}
+}
+
+// openImages finds and converts the images of a folder.
+func openImages(t *testing.T, dir string) (*Images, *Source) {
+	t.Helper()
+	images, err := FindImages(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source, err := images.Open(t.Context(), func() {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(source.Close)
+	return images, source
+}
+
+func TestImagesLeaveOutThumbnailsAndDeletedFiles(t *testing.T) {
+	files := map[string][]byte{}
+	for i, path := range []string{
+		"@eaDir/a.jpg/SYNOPHOTO_THUMB_M.jpg", "day 1/@eaDir/b.jpg", "__MACOSX/a.jpg", "$RECYCLE.BIN/S-1/$R1.jpg",
+		"$Recycle.Bin/a.jpg", "#recycle/a.jpg", "@Recycle/a.jpg", ".thumbnails/a.jpg", "Thumbs.db",
+		"day 1/Thumbnails/a.jpg", "day 1/Thumbnails/b.jpg", "thumbs/small/a.jpg",
+		"green thumbs/kept.jpg",
+	} {
+		files[path] = halfLit(t, image.NewGray(image.Rect(0, 0, 9+i, 8)), true)
+	}
+
+	images, _ := openImages(t, imageFolder(t, 20, files))
+	if images.Len() != 21 || !slices.Contains(images.paths, "green thumbs/kept.jpg") {
+		t.Errorf("found %q", images.paths)
+	}
+	if want := []string{"day 1/Thumbnails/ (thumbnails)", "thumbs/ (thumbnails)"}; !slices.Equal(images.Ignored, want) {
+		t.Errorf("ignored %q, want %q", images.Ignored, want)
+	}
+}
+
+func TestSmallJPEGIsStoredUnchangedButForItsMetadata(t *testing.T) {
+	plain := halfLit(t, image.NewRGBA(image.Rect(0, 0, 64, 48)), true)
+	tagged := slices.Concat(plain[:2], []byte("\xff\xfe\x00\x06home"), plain[2:])
+	_, source := openImages(t, imageFolder(t, 20, map[string][]byte{"a.jpg": tagged}))
+
+	var stored []byte
+	for example, err := range source.Examples(&loop.Space{}, func(name string) bool { return name == "a.jpg" }) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored = example.Members[0].Bytes
+	}
+	if !bytes.Equal(stored, plain) {
+		t.Errorf("%d bytes are stored, want the %d of the plain file", len(stored), len(plain))
+	}
+}
+
+// Each image has another height, which identifies it.
+func TestDecodedImagesAreThoseThatSteer(t *testing.T) {
+	images, source := openImages(t, imageFolder(t, 30, map[string][]byte{}))
+
+	var want []int
+	for example, err := range source.Examples(&loop.Space{}, func(string) bool { return true }) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		digest, _ := loop.SampleDigest(example.Members)
+		config, _ := png.DecodeConfig(bytes.NewReader(example.Members[0].Bytes))
+		if !neighbours.HeldOut(digest) {
+			want = append(want, config.Height)
+		}
+	}
+
+	var got []int
+	for img := range images.Decoded(true /* steeringOnly */) {
+		got = append(got, img.Bounds().Dy())
+	}
+	if !slices.Equal(got, want) || len(got) == 30 {
+		t.Errorf("the steering images have the heights %v, want %v", got, want)
+	}
+	if all := slices.Collect(images.Decoded(false /* steeringOnly */)); len(all) != 30 {
+		t.Errorf("%d images in all, want 30", len(all))
 	}
 }

@@ -3,6 +3,7 @@ package imagefile
 import (
 	"encoding/binary"
 	"image"
+	"image/color"
 	"iter"
 	"math"
 	"math/bits"
@@ -17,12 +18,29 @@ const (
 // WhiteLevel returns the value that stands for white in a set's 16-bit images, such as 4095 if they use the low 12
 // bits, as sensors often do, or 0 if it finds no 16-bit image. A single image is not enough, since it may be dark.
 func WhiteLevel(images iter.Seq[image.Image]) int {
+	return CommonWhite(func(yield func(int) bool) {
+		for img := range images {
+			if !yield(WhiteOf(img)) {
+				return
+			}
+		}
+	})
+}
+
+// WhiteOf returns the white level of the smallest bit depth that can hold an image's values, or 0 unless it has 16 bits.
+func WhiteOf(img image.Image) int {
+	if _, high, is16Bit := ValueRange(img); is16Bit {
+		return WhiteFor(high)
+	}
+	return 0
+}
+
+// CommonWhite is [WhiteLevel] for a set of which [WhiteOf] each image is known.
+func CommonWhite(levels iter.Seq[int]) int {
 	white := 0
 	count := 0
-	for img := range images {
-		if _, high, is16Bit := ValueRange(img); is16Bit {
-			white = max(white, WhiteFor(high))
-		}
+	for level := range levels {
+		white = max(white, level)
 		count++
 
 		allShallow := white == 0 && count == maxShallow
@@ -31,6 +49,11 @@ func WhiteLevel(images iter.Seq[image.Image]) int {
 		}
 	}
 	return white
+}
+
+// MayHave16Bits reports whether a file may decode to a 16-bit image.
+func (f *File) MayHave16Bits() bool {
+	return f.Model == nil || f.Model == color.Gray16Model || f.Model == color.RGBA64Model || f.Model == color.NRGBA64Model
 }
 
 // WhiteFor returns the white level of the smallest bit depth (8, 10, 12, 14 or 16) that can hold a value. For example,

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"hone/api"
-	"hone/internal/annotation"
+	"hone/internal/description"
 	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
@@ -163,7 +163,7 @@ func weightedImages(
 		}
 		weight := weights[0]
 		weights = weights[1:]
-		if img := imageOf(sample.Members); img != nil && weight > 0 {
+		if img := description.Image(sample.Members); img != nil && weight > 0 {
 			imagefile.Stretch(img, 0, white)
 			images = append(images, neighbours.Weighted{Vector: neighbours.Pixels(img), Weight: weight})
 		}
@@ -187,18 +187,9 @@ func imagesOf(samples iter.Seq2[api.Sample, error], failure *error) iter.Seq[ima
 				*failure = err
 				return
 			}
-			if img := imageOf(sample.Members); img != nil && !yield(img) {
+			if img := description.Image(sample.Members); img != nil && !yield(img) {
 				return
 			}
 		}
 	}
-}
-
-// imageOf decodes a sample's image, or returns nil.
-func imageOf(members []loop.Member) image.Image {
-	m, _ := annotation.MainImage(members)
-	if img, err := imagefile.Decode(m.Bytes, loop.MaxPixels); err == nil {
-		return imagefile.Upright(img, m.Bytes)
-	}
-	return nil
 }

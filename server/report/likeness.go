@@ -12,8 +12,8 @@ import (
 
 	"hone/api"
 	"hone/internal/annotation"
+	"hone/internal/description"
 	"hone/internal/humanize"
-	"hone/internal/imagefile"
 	"hone/internal/lists"
 	"hone/internal/quality/neighbours"
 	"hone/loop"
@@ -79,11 +79,16 @@ type Gap struct {
 
 // Limits on the comparison and on its description.
 const (
-	likenessSamples = 2000      // compared of the whole dataset; of the first round, half as many
-	likenessBytes   = 512 << 20 // of each set of images
-	minHeldOut      = 4         // real images, to measure a Gap
-	namedLevels     = 4         // moved levels that the text names
-	namedImages     = 5         // far images that the text names
+	// Each compared sample must be decoded. Distances are measured to sets no larger than that of the real images, so
+	// the number of samples follows theirs. Of the first round, half as many are compared as of the whole dataset.
+	samplesPerReal     = 2
+	minLikenessSamples = 400
+	maxLikenessSamples = 2000
+
+	likenessBytes = 512 << 20 // of each set of images
+	minHeldOut    = 4         // real images, to measure a Gap
+	namedLevels   = 4         // moved levels that the text names
+	namedImages   = 5         // far images that the text names
 )
 
 // gateTilt builds the section for the querier's campaign, q.arm. It returns nil for a campaign without tilt_by, or
@@ -144,53 +149,67 @@ func (q *querier) movedLevels(ctx context.Context) ([]MovedLevel, error) {
 	return levels, err
 }
 
-// imageSet is a list of images in random order. An appearance is an image's feature vector.
+// imageSet is a list of readable images in random order, and their views.
 type imageSet struct {
-	images      []imageRequest
-	appearances [][]float32
+	images []imageRequest
+	views  []*neighbours.Views
 }
 
-// readSet computes the appearances of samples' images until likenessBytes are used up. It skips samples without a
-// readable image. names has one entry per sample. If the framing has tiles, one tile stands for each image.
-func readSet(
-	samples iter.Seq2[api.Sample, error], names []imageRequest, framing neighbours.Framing,
-) (set imageSet, err error) {
-	// A first pass finds the value that stands for white in 16-bit images. imagesOf stores a read error in err.
-	white := imagefile.WhiteLevel(imagesOf(samples, &err))
+// newImageSet pairs images with their views, and skips those whose views are nil or missing.
+func newImageSet(images []imageRequest, views []*neighbours.Views) (set imageSet) {
+	for i, v := range views {
+		if v != nil {
+			set.images = append(set.images, images[i])
+			set.views = append(set.views, v)
+		}
+	}
+	return set
+}
+
+// withinBudget returns a set of samples that ends when their images have used up likenessBytes.
+func withinBudget(samples iter.Seq2[api.Sample, error]) description.Set {
+	return func(yield func(description.Sample, error) bool) {
+		budget := likenessBytes
+		for sample, err := range samples {
+			m, _ := annotation.MainImage(sample.Members)
+			budget -= len(m.Bytes)
+			if !yield(description.InMemory(sample.Digest, sample.Members), err) || budget <= 0 {
+				return
+			}
+		}
+	}
+}
+
+// realSet describes the images of a reference. If the framing has tiles, one tile stands for each image.
+func (q *querier) realSet(
+	ctx context.Context, d *description.Describer, r loop.Reference, framing neighbours.Framing,
+) (imageSet, error) {
+	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
 	if err != nil {
-		return set, err
+		return imageSet{}, err
 	}
+	parts, err := d.Parts(ctx, withinBudget(samples), framing, 1)
 
-	budget := likenessBytes
-	for sample, err := range samples {
-		if err != nil {
-			return set, err
-		}
-
-		m, _ := annotation.MainImage(sample.Members) // only for its size
-		if img := imageOf(sample.Members); img != nil {
-			imagefile.Stretch(img, 0, white)
-			set.images = append(set.images, names[0])
-			tileNumber := len(set.images) // consecutive images contribute tiles from different places
-			set.appearances = append(set.appearances, neighbours.Appearance(framing.Part(img, tileNumber)))
-		}
-
-		names = names[1:]
-		budget -= len(m.Bytes)
-		if budget <= 0 {
-			break
-		}
+	images := lists.Map(rows, func(row *api.Row) imageRequest {
+		return imageRequest{row.Digest.String(), cmp.Or(row.Example, row.Key)}
+	})
+	views := make([]*neighbours.Views, len(parts))
+	for i := range parts {
+		copy(views[i:], parts[i]) // none or one
 	}
-	return set, nil
+	return newImageSet(images, views), err
 }
 
-// sampleSet reads a random subset of the training samples that meet a condition.
-func (q *querier) sampleSet(ctx context.Context, condition string, limit int) (imageSet, error) {
+// sampleSet describes a random subset of the training samples that meet a condition.
+func (q *querier) sampleSet(
+	ctx context.Context, d *description.Describer, framing neighbours.Framing, condition string, limit int,
+) (imageSet, error) {
 	digests, names, err := q.chooseSamples(ctx, condition, limit)
 	if err != nil {
 		return imageSet{}, err
 	}
-	return readSet(q.client.Samples(ctx, digests), names, neighbours.Framing{})
+	views, err := d.Views(ctx, withinBudget(q.client.Samples(ctx, digests)), framing)
+	return newImageSet(names, views), err
 }
 
 // chooseSamples lists a random subset of the training samples that meet a condition.
@@ -210,7 +229,7 @@ func (q *querier) chooseSamples(
 }
 
 // framing decides whether samples correspond to whole real images or to tiles, by the rule of the gate likeness.
-func (q *querier) framing(ctx context.Context, r loop.Reference) (neighbours.Framing, error) {
+func (q *querier) framing(ctx context.Context, d *description.Describer, r loop.Reference) (neighbours.Framing, error) {
 	_, realImages, err := q.referenceRows(ctx, r, neighbours.FramingImages)
 	if err != nil {
 		return neighbours.Framing{}, err
@@ -220,32 +239,17 @@ func (q *querier) framing(ctx context.Context, r loop.Reference) (neighbours.Fra
 		return neighbours.Framing{}, err
 	}
 
-	framing := neighbours.ChooseFraming(
-		imagefile.FullRange(imagesOf(q.client.Samples(ctx, firstRound), &err)),
-		imagefile.FullRange(imagesOf(realImages, &err)),
-	)
-	return framing, err
+	return d.Framing(ctx, withinBudget(q.client.Samples(ctx, firstRound)), withinBudget(realImages))
 }
 
 // likeness compares the campaign's samples with the real images of a reference.
 func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Likeness, error) {
-	rows, samples, err := q.referenceRows(ctx, reference, neighbours.MaxReal)
+	describer := &description.Describer{Workers: 2}
+	framing, err := q.framing(ctx, describer, reference)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
-
-	requests := make([]imageRequest, len(rows))
-	isHeldOut := map[string]bool{}
-	for i := range rows {
-		requests[i] = imageRequest{rows[i].Digest.String(), cmp.Or(rows[i].Example, rows[i].Key)}
-		isHeldOut[requests[i].digest] = neighbours.HeldOut(rows[i].Digest)
-	}
-
-	framing, err := q.framing(ctx, reference)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", reference, err)
-	}
-	realSet, err := readSet(samples, requests, framing)
+	realSet, err := q.realSet(ctx, describer, reference, framing)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", reference, err)
 	}
@@ -256,26 +260,27 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 		inDataset = fmt.Sprintf("round > %d", search)
 	}
 
-	datasetSet, err := q.sampleSet(ctx, inDataset, likenessSamples)
+	compared := min(max(samplesPerReal*len(realSet.images), minLikenessSamples), maxLikenessSamples)
+	datasetSet, err := q.sampleSet(ctx, describer, framing, inDataset, compared)
 	if err != nil {
 		return nil, err
 	}
-	firstRound, err := q.sampleSet(ctx, "round = 1", likenessSamples/2)
+	firstRound, err := q.sampleSet(ctx, describer, framing, "round = 1", compared/2)
 	if err != nil {
 		return nil, err
 	}
-	latestRound, err := q.sampleSet(ctx, fmt.Sprintf("round = %d", q.arm.Round), imagesPerSlice)
+	_, latestRound, err := q.chooseSamples(ctx, fmt.Sprintf("round = %d", q.arm.Round), imagesPerSlice)
 	if err != nil {
 		return nil, err
 	}
 
 	// Split the real images into those that steered the tilt, and those that were held out.
-	var steeringImages, heldOut [][]float32
-	for i, a := range realSet.appearances {
-		if isHeldOut[realSet.images[i].digest] {
-			heldOut = append(heldOut, a)
+	var steeringImages, heldOut []*neighbours.Views
+	for i, views := range realSet.views {
+		if digest, _ := loop.ParseDigest(realSet.images[i].digest); neighbours.HeldOut(digest) {
+			heldOut = append(heldOut, views)
 		} else {
-			steeringImages = append(steeringImages, a)
+			steeringImages = append(steeringImages, views)
 		}
 	}
 
@@ -292,12 +297,12 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 	}
 	if len(heldOut) >= minHeldOut {
 		out.Gap = measureGap(neighbours.NewReal(steeringImages),
-			heldOut, firstRound.appearances, datasetSet.appearances, steeringImages)
+			heldOut, firstRound.views, datasetSet.views, steeringImages)
 	}
 
 	// Find the real images that no sample is near.
 	var far []imageRequest
-	for _, i := range farImages(neighbours.NewReal(realSet.appearances), realSet.appearances, datasetSet.appearances) {
+	for _, i := range farImages(neighbours.NewReal(realSet.views), realSet.views, datasetSet.views) {
 		far = append(far, realSet.images[i])
 		out.Far = append(out.Far, realSet.images[i].title)
 	}
@@ -311,7 +316,7 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 		"The real images farthest from the samples",
 	}
 
-	for i, shown := range [][]imageRequest{realSet.images, firstRound.images, latestRound.images, far} {
+	for i, shown := range [][]imageRequest{realSet.images, firstRound.images, latestRound, far} {
 		strip := sliceGallery{Name: titles[i], noLabels: true}
 		if err := q.fetchThumbnails(ctx, &strip, lists.Head(shown, imagesPerSlice), &budget); err != nil {
 			return nil, err
@@ -326,13 +331,13 @@ func (q *querier) likeness(ctx context.Context, reference loop.Reference) (*Like
 // measureGap compares three sets by their distance from the held-out images. A larger set has nearer images, so each is
 // cut into parts as large as the smallest, whose distances are averaged. The sets are the first round's samples
 // (untilted), all samples (dataset), and the real images that are not held out. metric measures distances.
-func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, steering [][]float32) *Gap {
+func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, steering []*neighbours.Views) *Gap {
 	size := min(len(untilted), len(dataset), len(steering))
 	n := float64(len(heldOut))
 	gap := new(Gap)
 
 	// distances returns each held-out image's distance to a set, and adds their mean to *mean.
-	distances := func(set [][]float32, mean *float64) []float64 {
+	distances := func(set []*neighbours.Views, mean *float64) []float64 {
 		meanDistances := make([]float64, len(heldOut))
 		parts := len(set) / size
 		for part := range slices.Chunk(set[:parts*size], size) {
@@ -373,7 +378,7 @@ func measureGap(metric *neighbours.Real, heldOut, untilted, dataset, steering []
 
 // farImages returns the positions of the real images whose distance to the nearest sample would be an outlier, by
 // Tukey's rule, among the real images' distances to each other. The farthest comes first.
-func farImages(metric *neighbours.Real, realImages, samples [][]float32) (far []int) {
+func farImages(metric *neighbours.Real, realImages, samples []*neighbours.Views) (far []int) {
 	spacings := slices.Sorted(slices.Values(metric.Spacings()))
 	distances := metric.Distances(realImages, samples)
 	lowerQuartile := spacings[len(spacings)/4]

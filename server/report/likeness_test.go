@@ -11,7 +11,7 @@ import (
 )
 
 // striped describes n noisy images with a bright stripe in a column.
-func striped(random *rand.Rand, n, column int) (out [][]float32) {
+func striped(random *rand.Rand, n, column int) (out []*neighbours.Views) {
 	for range n {
 		img := image.NewGray(image.Rect(0, 0, 16, 16))
 		for i := range img.Pix {
@@ -19,7 +19,7 @@ func striped(random *rand.Rand, n, column int) (out [][]float32) {
 				img.Pix[i] += 190
 			}
 		}
-		out = append(out, neighbours.Appearance(img))
+		out = append(out, neighbours.WholeFraming(img.Rect.Size(), img.Rect.Size()).Describe(img))
 	}
 	return out
 }
@@ -29,7 +29,7 @@ func TestGapClosesOnlyIfSamplesComeNearer(t *testing.T) {
 	heldOut, real, unlike := striped(random, 30, 2), striped(random, 40, 2), striped(random, 40, 9)
 	units := neighbours.NewReal(real)
 	for name, c := range map[string]struct {
-		dataset [][]float32
+		dataset []*neighbours.Views
 		want    float64
 	}{
 		"like the real images":     {striped(random, 200, 2), 1},

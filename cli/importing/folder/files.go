@@ -27,7 +27,7 @@ func fold(name string) string { return strings.ToLower(norm.NFC.String(name)) }
 // Index lists the files of a folder.
 func Index(files fs.FS) (Files, error) {
 	x := Files{byBase: map[string][]string{}, folders: map[string]bool{}}
-	return x, walk(files, func(file string) error {
+	return x, Walk(files, func(file string) error {
 		base := fold(path.Base(file))
 		x.folders[fold(path.Base(path.Dir(file)))] = true
 		x.byBase[base] = append(x.byBase[base], file)

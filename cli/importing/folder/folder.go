@@ -72,7 +72,7 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 
 	f := &Folder{}
 	var names []parsedName
-	err := walk(files, func(file string) error {
+	err := Walk(files, func(file string) error {
 		if slices.Contains(Metadata, path.Base(file)) && path.Dir(file) != "." {
 			return invalid.Errorf(file, "it describes only the files in its own folder").
 				WithRemedy("import the folder %s separately", path.Dir(file))
@@ -97,15 +97,15 @@ func Read(files fs.FS, words []string) (*Folder, error) {
 	return f, nil
 }
 
-// walk calls visit for every file except hidden, system and temporary files.
-func walk(files fs.FS, visit func(file string) error) error {
+// Walk calls visit for every file except hidden, system and temporary files.
+func Walk(files fs.FS, visit func(file string) error) error {
 	return fs.WalkDir(files, ".", func(file string, entry fs.DirEntry, err error) error {
 		base := path.Base(file)
 		switch {
 		case err != nil:
 			return err
 		case file == ".": // the root is not hidden
-		case strings.HasPrefix(base, "."), base == "__MACOSX", base == "@eaDir": // the last is Synology's thumbnails
+		case strings.HasPrefix(base, "."), slices.Contains(systemFolders, strings.ToLower(base)):
 			if entry.IsDir() {
 				return fs.SkipDir
 			}
@@ -116,6 +116,16 @@ func walk(files fs.FS, visit func(file string) error) error {
 		}
 		return nil
 	})
+}
+
+// systemFolders hold the thumbnails, snapshots and deleted files of operating systems and network drives.
+var systemFolders = []string{
+	"__macosx", "network trash folder", "temporary items", // macOS
+	"$recycle.bin", "recycler", "system volume information", // Windows
+	"lost+found",                      // Linux
+	"@eadir", "#recycle", "#snapshot", // Synology
+	"@__thumb", "@recycle", "@recently-snapshot", // QNAP
+	"~snapshot", // NetApp
 }
 
 // systemFiles are files that Windows and macOS create automatically.

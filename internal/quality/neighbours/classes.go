@@ -74,13 +74,18 @@ type entry struct {
 
 func newShortlist(size int) shortlist { return shortlist{make([]entry, 0, size)} }
 
+// admits reports whether offer would insert an entry of that cost.
+func (s *shortlist) admits(cost float32) bool {
+	n := len(s.entries)
+	return n < cap(s.entries) || cost < s.entries[n-1].cost
+}
+
 // offer inserts an entry in order, and drops the costliest if the list is full.
 func (s *shortlist) offer(id int, cost float32) {
-	if n := len(s.entries); n < cap(s.entries) {
-		s.entries = s.entries[:n+1]
-	} else if cost >= s.entries[n-1].cost {
+	if !s.admits(cost) {
 		return
 	}
+	s.entries = s.entries[:min(len(s.entries)+1, cap(s.entries))]
 	i := len(s.entries) - 1
 	for ; i > 0 && s.entries[i-1].cost > cost; i-- {
 		s.entries[i] = s.entries[i-1]

@@ -41,9 +41,26 @@ type Framing struct {
 // half or a quarter of it. Wide ranges often cover several of these, so it departs from the expected framing only on
 // clear evidence. It may iterate over each set twice.
 func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
-	sampleSize := medianSize(samples)
-	realSize := medianSize(real)
-	whole := Framing{side: max(minSide, min(maxSide, sampleSize.X, sampleSize.Y, realSize.X, realSize.Y))}
+	describeSamples := func(whole Framing) (views []*Views) {
+		for img := range samples {
+			views = append(views, whole.Describe(img))
+		}
+		return views
+	}
+	return ChooseFramingBySize(medianSize(samples), medianSize(real), describeSamples, real)
+}
+
+// WholeFraming returns the framing that compares whole images, for samples and real images of those median sizes.
+func WholeFraming(sampleSize, realSize image.Point) Framing {
+	return Framing{side: max(minSide, min(maxSide, sampleSize.X, sampleSize.Y, realSize.X, realSize.Y))}
+}
+
+// ChooseFramingBySize is [ChooseFraming] for a caller that knows the [MedianSize] of each set. Only if those leave a
+// choice does it call describeSamples, and iterate over the real images, once each.
+func ChooseFramingBySize(
+	sampleSize, realSize image.Point, describeSamples func(whole Framing) []*Views, real iter.Seq[image.Image],
+) Framing {
+	whole := WholeFraming(sampleSize, realSize)
 
 	// The candidates are the whole image, and tiles of 1, 2 and 4 times the sample's size, where they fit.
 	candidates := []Framing{whole}
@@ -59,11 +76,7 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 	}
 
 	// Describe the samples, and one part of each real image for each candidate.
-	var sampleViews []*Views
-	for img := range samples {
-		sampleViews = append(sampleViews, whole.Describe(img))
-	}
-
+	sampleViews := describeSamples(whole)
 	realViews := make([][]*Views, len(candidates))
 	surfaces := 0 // real images that show an even surface
 	for img := range real {
@@ -98,9 +111,8 @@ func ChooseFraming(samples, real iter.Seq[image.Image]) Framing {
 // high for an object or a scene.
 func unevenness(img image.Image) float64 {
 	const side = 64
-	across, down := plane{side, NewThumbnail(img, side).luma}.gradient()
-	edgeStrength := across.combine(down, gradientMagnitude).shrink(4)
-	mean, variance := moments(edgeStrength.values)
+	edgeStrength, _, _ := plane{side, NewThumbnail(img, side).luma}.edges()
+	mean, variance := moments(edgeStrength.shrink(4).values)
 	return math.Sqrt(variance) / mean
 }
 
@@ -109,6 +121,11 @@ func medianSize(images iter.Seq[image.Image]) image.Point {
 	for img := range images {
 		sizes = append(sizes, img.Bounds().Size())
 	}
+	return MedianSize(sizes)
+}
+
+// MedianSize sorts sizes by area, and returns the median, or zero if there are none.
+func MedianSize(sizes []image.Point) image.Point {
 	if len(sizes) == 0 {
 		return image.Point{}
 	}
@@ -136,6 +153,9 @@ func mismatch(samples, real []*Views) float64 {
 	}
 	return math.Exp(logMean)
 }
+
+// Whole returns the framing without its tiles. Both give the same results from [Framing.Describe].
+func (f Framing) Whole() Framing { return Framing{side: f.side} }
 
 // Parts returns the number of disjoint parts that an image has room for.
 func (f Framing) Parts(img image.Image) int {

@@ -9,7 +9,7 @@ import (
 )
 
 // bars describes n noisy images of a side, with a bright vertical bar that starts at x, from 0 to 1.
-func bars(random *rand.Rand, n, side int, x float64, tint color.RGBA) (out [][]float32) {
+func bars(random *rand.Rand, n, side int, x float64, tint color.RGBA) (out []*Views) {
 	for range n {
 		img := image.NewRGBA(image.Rect(0, 0, side, side))
 		for i := range side * side {
@@ -19,7 +19,7 @@ func bars(random *rand.Rand, n, side int, x float64, tint color.RGBA) (out [][]f
 			}
 			img.Set(i%side, i/side, color.RGBA{uint8(level * int(tint.R) / 255), uint8(level * int(tint.G) / 255), uint8(level * int(tint.B) / 255), 255})
 		}
-		out = append(out, Appearance(img))
+		out = append(out, Framing{side: 32}.Describe(img))
 	}
 	return out
 }
@@ -49,19 +49,19 @@ func TestLikenessSeesColourAcrossSizes(t *testing.T) {
 // Otherwise a generator of blank images would seem to close the gap to varied scenes.
 func TestBlankImageIsNotNearerThanRealOnes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	var scenes [][]float32
+	var scenes []*Views
 	for range 30 {
 		img := image.NewGray(image.Rect(0, 0, 16, 16))
 		for i := range img.Pix {
 			img.Pix[i] = uint8(127 + random.IntN(3))
 		}
-		scenes = append(scenes, Appearance(img))
+		scenes = append(scenes, Framing{side: 16}.Describe(img))
 	}
 
 	blank := image.NewGray(image.Rect(0, 0, 1, 1))
 	blank.Pix[0] = 128
 	real := NewReal(scenes)
-	if toBlank, spacings := real.Distances(scenes, [][]float32{Appearance(blank)}), real.Spacings(); slices.Min(toBlank) < slices.Max(spacings) {
+	if toBlank, spacings := real.Distances(scenes, []*Views{Framing{side: 16}.Describe(blank)}), real.Spacings(); slices.Min(toBlank) < slices.Max(spacings) {
 		t.Errorf("to a blank image %v, to each other %v", toBlank, spacings)
 	}
 }

@@ -1,0 +1,20 @@
+// Package description is the one way from a sample to what the gate likeness, the tilt and the report know about it:
+// the views of its image (package neighbours), and a summary of its labels (package annotation).
+//
+// # What it owns
+//
+// A [Set] lists samples by digest, and reads one only on demand. A [Describer] describes sets, and caches the results
+// by digest, within a bound on memory. The gate likeness fills that cache from the image that it has decoded anyway,
+// so the tilt usually neither reads nor decodes a sample. On a miss, as after a failover, an eviction or a gate
+// machine's verdict, the describer reads the sample and gets the same result.
+//
+// A [Reference] holds the real images that samples are compared with, and an [Inspector] does that for the tilt.
+//
+// # Failures
+//
+// A read error fails the call, and is not cached. A sample without a readable image is no error: it has no views.
+//
+// # Rules guarded here
+//
+// C35: [Describer.Forget] drops everything that was derived from samples. The gate drops a Reference with its dataset.
+package description

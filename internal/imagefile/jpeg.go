@@ -1,0 +1,62 @@
+package imagefile
+
+import (
+	"bytes"
+	"encoding/binary"
+)
+
+// The second bytes of JPEG markers.
+const (
+	markerFirstRestart = 0xd0
+	markerLastRestart  = 0xd7
+	markerEnd          = 0xd9
+	markerScan         = 0xda
+	markerJFIF         = 0xe0 // the first application segment
+	markerAdobe        = 0xee
+	markerLastApp      = 0xef
+	markerComment      = 0xfe
+)
+
+// StripJPEG returns a JPEG with the same pixels, but without metadata, such as a location or an orientation, and
+// without what follows the image. It returns nil if the file does not have the usual structure.
+func StripJPEG(file []byte) []byte {
+	rest, ok := bytes.CutPrefix(file, []byte("\xff\xd8"))
+	out := []byte("\xff\xd8")
+
+	// A segment is FF, a marker, and a 16-bit length that includes itself.
+	for ok && len(rest) >= 2 && rest[0] == 0xff {
+		marker := rest[1]
+		if marker == markerEnd {
+			return append(out, rest[:2]...)
+		}
+		if len(rest) < 4 || marker == 0xff || marker == 0 {
+			return nil
+		}
+
+		end := 2 + int(binary.BigEndian.Uint16(rest[2:]))
+		if end > len(rest) {
+			return nil
+		}
+		if marker == markerScan {
+			end += scanLength(rest[end:])
+		}
+
+		// The segments of JFIF and Adobe say how colours are encoded.
+		isMetadata := marker == markerComment || (marker > markerJFIF && marker <= markerLastApp && marker != markerAdobe)
+		if !isMetadata {
+			out = append(out, rest[:end]...)
+		}
+		rest = rest[end:]
+	}
+	return nil
+}
+
+// scanLength returns the length of the entropy-coded data at the start of b. In it, FF precedes only 00 or a restart.
+func scanLength(b []byte) int {
+	for i := 0; i+1 < len(b); i++ {
+		if next := b[i+1]; b[i] == 0xff && next != 0 && (next < markerFirstRestart || next > markerLastRestart) {
+			return i
+		}
+	}
+	return len(b)
+}

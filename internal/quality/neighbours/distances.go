@@ -1,0 +1,68 @@
+package neighbours
+
+import "slices"
+
+// This file finds nearest neighbours by brute force, a block of candidates at a time.
+
+// blockSize is the number of vectors in a block. A block is transposed: it has an entry for each dimension.
+const blockSize = 32
+
+// nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
+// images, and an image is not its own neighbour.
+func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
+	queries := make([][]float32, len(images))
+	best := make([]shortlist, len(images))
+	for i := range images {
+		queries[i] = r.scaled(images[i])
+		best[i] = newShortlist(k)
+	}
+
+	// One block stays in the CPU's cache while all images are compared with it.
+	block := make([][blockSize]float32, len(r.scale))
+	var squares [blockSize]float32
+	for first := 0; first < len(others); first += blockSize {
+		members := others[first:min(len(others), first+blockSize)]
+		for j, other := range members {
+			for dimension, v := range r.scaled(other) {
+				block[dimension][j] = v
+			}
+		}
+
+		for i, query := range queries {
+			squaredDistances(query, block, &squares)
+			for j, square := range squares[:len(members)] {
+				if best[i].admits(square) && (!skipSelf || i != first+j) {
+					best[i].offer(first+j, square)
+				}
+			}
+		}
+	}
+
+	meanSquared := make([]float64, len(images))
+	for i := range best {
+		for _, neighbour := range best[i].entries {
+			meanSquared[i] += float64(neighbour.cost) / float64(k)
+		}
+	}
+	return meanSquared
+}
+
+// scaled returns a copy of a vector in the units in which distances are measured.
+func (r *Real) scaled(vector []float32) []float32 {
+	v := slices.Clone(vector)
+	for i := range v {
+		v[i] = (v[i] - r.means[i]) * r.scale[i]
+	}
+	return v
+}
+
+// squaredDistancesGeneric sets squares to the squared distances from a vector to those of a block.
+func squaredDistancesGeneric(vector []float32, block [][blockSize]float32, squares *[blockSize]float32) {
+	clear(squares[:])
+	for dimension, v := range vector {
+		for j, other := range &block[dimension] {
+			// The conversion prevents a fused multiply-add, so that every CPU gives the same result.
+			squares[j] += float32((v - other) * (v - other))
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package neighbours
+
+import (
+	"image"
+	"slices"
+)
+
+// This file averages images and planes by area. Pixel values are whole numbers, and so are their weighted sums, which
+// a float64 holds exactly: a flat image stays flat, whatever its size.
+
+// fullScale is the greatest value that readRow returns.
+const fullScale = 0xffff
+
+// backdrop is the 16-bit grey behind transparent pixels, as in package fingerprint. Black and white drawings both show
+// on it, and no 8-bit grey equals it.
+const backdrop = 0x7000
+
+// widen converts an 8-bit value to 16 bits.
+func widen(v uint8) float64 { return widened[v] }
+
+var widened = func() (table [256]float64) {
+	for v := range table {
+		table[v] = float64(v * 0x101)
+	}
+	return table
+}()
+
+// readRow fills row with the 16-bit values of an image's row y: its greys if it is an image.Gray or image.Gray16, and
+// otherwise its reds, then its greens, then its blues.
+func readRow(img image.Image, y int, row []float64) {
+	left := img.Bounds().Min.X
+	width := img.Bounds().Dx()
+	// flatten stores a pixel as it looks over the backdrop. Its 16-bit channels are premultiplied by alpha.
+	flatten := func(x int, r, g, b, alpha uint32) {
+		behind := (fullScale - alpha) * backdrop >> 16
+		row[x] = float64(r + behind)
+		row[width+x] = float64(g + behind)
+		row[2*width+x] = float64(b + behind)
+	}
+
+	switch img := img.(type) {
+	case *image.Gray:
+		for x, v := range img.Pix[img.PixOffset(left, y):][:width] {
+			row[x] = widen(v)
+		}
+	case *image.Gray16:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range width {
+			row[x] = float64(uint16(pix[2*x])<<8 | uint16(pix[2*x+1]))
+		}
+	case *image.RGBA:
+		pix := img.Pix[img.PixOffset(left, y):]
+		for x := range width {
+			p := pix[4*x : 4*x+4]
+			row[x] = widen(p[0])
+			row[width+x] = widen(p[1])
+			row[2*width+x] = widen(p[2])
+			if p[3] != 0xff { // not opaque
+				flatten(x, 0x101*uint32(p[0]), 0x101*uint32(p[1]), 0x101*uint32(p[2]), 0x101*uint32(p[3]))
+			}
+		}
+	case *image.YCbCr:
+		readYCbCrRow(img, y, row[:width], row[width:2*width], row[2*width:])
+	case image.RGBA64Image:
+		for x := range width {
+			c := img.RGBA64At(left+x, y)
+			flatten(x, uint32(c.R), uint32(c.G), uint32(c.B), uint32(c.A))
+		}
+	default:
+		for x := range width {
+			r, g, b, alpha := img.At(left+x, y).RGBA()
+			flatten(x, r, g, b, alpha)
+		}
+	}
+}
+
+// readYCbCrRow converts a row of a decoded JPEG with the coefficients of JFIF, as 16-bit fixed-point numbers. Averaging
+// before the conversion would be faster, but would differ where a colour is clipped, as in dark and noisy images.
+func readYCbCrRow(img *image.YCbCr, y int, reds, greens, blues []float64) {
+	shift := 0 // a chroma value serves 2^shift pixels of the row
+	switch img.SubsampleRatio {
+	case image.YCbCrSubsampleRatio422, image.YCbCrSubsampleRatio420:
+		shift = 1
+	case image.YCbCrSubsampleRatio411, image.YCbCrSubsampleRatio410:
+		shift = 2
+	default:
+	}
+
+	left := img.Rect.Min.X
+	phase := left % (1 << shift) // a tile may begin within such a run of pixels
+	cbs := img.Cb[img.COffset(left, y):]
+	crs := img.Cr[img.COffset(left, y):][:len(cbs)]
+	greens = greens[:len(reds)] // equal lengths save the loop its bounds checks
+	blues = blues[:len(reds)]
+	for x, v := range img.Y[img.YOffset(left, y):][:len(reds)] {
+		at := (phase + x) >> (shift & 3)
+		luma := int64(v) * 0x10101
+		cb := int64(cbs[at]) - 128
+		cr := int64(crs[at]) - 128
+		r := (luma + 91881*cr) >> 8
+		g := (luma - 22554*cb - 46802*cr) >> 8
+		b := (luma + 116130*cb) >> 8
+		if uint64(r|g|b) > fullScale { // some value is negative or too large
+			r = min(max(r, 0), fullScale)
+			g = min(max(g, 0), fullScale)
+			b = min(max(b, 0), fullScale)
+		}
+		reds[x] = float64(r)
+		greens[x] = float64(g)
+		blues[x] = float64(b)
+	}
+}
+
+// resample averages an image by area to one plane of side x side cells per channel: each source pixel counts towards a
+// cell by how much of the cell it covers. read supplies row y, one channel after the other; only one row is held at a
+// time. The result is in units of unit.
+func resample(size image.Point, channels, side int, unit float64, read func(y int, row []float64)) [][]float32 {
+	planes := make([][]float32, channels)
+	for c := range planes {
+		planes[c] = make([]float32, side*side)
+	}
+
+	// In units of 1/side of a pixel, source column x spans [x·side, (x+1)·side) and output column i ends at (i+1)·width.
+	// That is after ends[i].whole source columns, and ends[i].part units of the next one.
+	type end struct {
+		whole int
+		part  float64
+	}
+	ends := make([]end, side)
+	for i := range ends {
+		whole := ((i+1)*size.X - 1) / side
+		ends[i] = end{whole, float64((i+1)*size.X - whole*side)}
+	}
+
+	row := make([]float64, channels*size.X)
+	sums := make([]float64, len(row))
+	before := make([]float64, size.X) // the total of the columns before each
+	scale := 1 / (unit * float64(size.X) * float64(size.Y))
+	lastRead := -1
+	for j := range side {
+		// Add the source rows that output row j overlaps. That comes first, because it is vectorised.
+		clear(sums)
+		for y := j * size.Y / side; y*side < (j+1)*size.Y; y++ {
+			if y != lastRead {
+				read(y, row)
+				lastRead = y
+			}
+			overlap := min((j+1)*size.Y, (y+1)*side) - max(j*size.Y, y*side)
+			blas.Daxpy(len(row), float64(overlap), row, 1, sums, 1)
+		}
+
+		// A cell is the difference between the running totals at its two ends.
+		for c, plane := range planes {
+			columns := sums[c*size.X:][:size.X]
+			total := 0.0
+			for x, v := range columns {
+				before[x] = total
+				total += v
+			}
+
+			previous := 0.0
+			for i, end := range ends {
+				upToEnd := before[end.whole]*float64(side) + columns[end.whole]*end.part
+				plane[j*side+i] = float32((upToEnd - previous) * scale)
+				previous = upToEnd
+			}
+		}
+	}
+	return planes
+}
+
+// shrink averages a square plane to another side.
+func shrink(plane []float32, from, to int) []float32 {
+	switch {
+	case from == to:
+		return slices.Clone(plane)
+	case from == 2*to:
+		return halve(plane, to)
+	case from == 4*to, from == 8*to:
+		return shrink(halve(plane, from/2), from/2, to)
+	}
+
+	return resample(image.Pt(from, from), 1, to, 1, func(y int, row []float64) {
+		for x, v := range plane[y*from:][:from] {
+			row[x] = float64(v)
+		}
+	})[0]
+}
+
+// halve averages blocks of 2 x 2 values, which gives a plane of that side.
+func halve(plane []float32, side int) []float32 {
+	out := make([]float32, side*side)
+	for y := range side {
+		upper := plane[4*y*side:][:2*side]
+		lower := plane[(4*y+2)*side:][:2*side]
+		for x := range side {
+			out[y*side+x] = ((upper[2*x] + upper[2*x+1]) + (lower[2*x] + lower[2*x+1])) / 4
+		}
+	}
+	return out
+}
