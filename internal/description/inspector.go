@@ -54,7 +54,8 @@ func (in *Inspector) Likeness(
 		return nil, err
 	}
 
-	generated, real, usable, err := in.describeBoth(ctx, reference, samples, neighbours.WholeFraming(sampleSize, realSize))
+	framing := neighbours.WholeFraming(sampleSize, realSize)
+	generated, real, usable, err := in.describeBoth(ctx, reference, samples, framing)
 	if err != nil {
 		return nil, err
 	}

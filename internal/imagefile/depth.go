@@ -27,7 +27,7 @@ func WhiteLevel(images iter.Seq[image.Image]) int {
 	})
 }
 
-// WhiteOf returns the white level of the smallest bit depth that can hold an image's values, or 0 unless it has 16 bits.
+// WhiteOf returns the white level of the least bit depth that holds an image's values, or 0 unless it has 16 bits.
 func WhiteOf(img image.Image) int {
 	if _, high, is16Bit := ValueRange(img); is16Bit {
 		return WhiteFor(high)
@@ -53,7 +53,11 @@ func CommonWhite(levels iter.Seq[int]) int {
 
 // MayHave16Bits reports whether a file may decode to a 16-bit image.
 func (f *File) MayHave16Bits() bool {
-	return f.Model == nil || f.Model == color.Gray16Model || f.Model == color.RGBA64Model || f.Model == color.NRGBA64Model
+	switch f.Model {
+	case nil, color.Gray16Model, color.RGBA64Model, color.NRGBA64Model:
+		return true
+	}
+	return false
 }
 
 // WhiteFor returns the white level of the smallest bit depth (8, 10, 12, 14 or 16) that can hold a value. For example,

@@ -42,8 +42,8 @@ func StripJPEG(file []byte) []byte {
 		}
 
 		// The segments of JFIF and Adobe say how colours are encoded.
-		isMetadata := marker == markerComment || (marker > markerJFIF && marker <= markerLastApp && marker != markerAdobe)
-		if !isMetadata {
+		isMetadata := marker > markerJFIF && marker <= markerLastApp && marker != markerAdobe
+		if !isMetadata && marker != markerComment {
 			out = append(out, rest[:end]...)
 		}
 		rest = rest[end:]

@@ -61,7 +61,8 @@ func TestBlankImageIsNotNearerThanRealOnes(t *testing.T) {
 	blank := image.NewGray(image.Rect(0, 0, 1, 1))
 	blank.Pix[0] = 128
 	real := NewReal(scenes)
-	if toBlank, spacings := real.Distances(scenes, []*Views{Framing{side: 16}.Describe(blank)}), real.Spacings(); slices.Min(toBlank) < slices.Max(spacings) {
+	toBlank := real.Distances(scenes, []*Views{Framing{side: 16}.Describe(blank)})
+	if spacings := real.Spacings(); slices.Min(toBlank) < slices.Max(spacings) {
 		t.Errorf("to a blank image %v, to each other %v", toBlank, spacings)
 	}
 }

@@ -89,25 +89,21 @@ func readYCbCrRow(img *image.YCbCr, y int, reds, greens, blues []float64) {
 	left := img.Rect.Min.X
 	phase := left % (1 << shift) // a tile may begin within such a run of pixels
 	cbs := img.Cb[img.COffset(left, y):]
-	crs := img.Cr[img.COffset(left, y):][:len(cbs)]
-	greens = greens[:len(reds)] // equal lengths save the loop its bounds checks
-	blues = blues[:len(reds)]
-	for x, v := range img.Y[img.YOffset(left, y):][:len(reds)] {
-		at := (phase + x) >> (shift & 3)
-		luma := int64(v) * 0x10101
-		cb := int64(cbs[at]) - 128
-		cr := int64(crs[at]) - 128
-		r := (luma + 91881*cr) >> 8
-		g := (luma - 22554*cb - 46802*cr) >> 8
-		b := (luma + 116130*cb) >> 8
-		if uint64(r|g|b) > fullScale { // some value is negative or too large
-			r = min(max(r, 0), fullScale)
-			g = min(max(g, 0), fullScale)
-			b = min(max(b, 0), fullScale)
-		}
-		reds[x] = float64(r)
-		greens[x] = float64(g)
-		blues[x] = float64(b)
+	crs := img.Cr[img.COffset(left, y):]
+	lumas := img.Y[img.YOffset(left, y):][:len(reds)]
+	converted := 0
+	if shift == 1 && phase == 0 {
+		converted = convertPairs(lumas, cbs, crs, reds, greens, blues)
+	}
+
+	clip := func(v int64) float64 { return float64(min(max(v>>8, 0), fullScale)) }
+	for x := converted; x < len(lumas); x++ {
+		luma := int64(lumas[x]) * 0x10101
+		cb := int64(cbs[(phase+x)>>shift]) - 128
+		cr := int64(crs[(phase+x)>>shift]) - 128
+		reds[x] = clip(luma + 91881*cr)
+		greens[x] = clip(luma - 22554*cb - 46802*cr)
+		blues[x] = clip(luma + 116130*cb)
 	}
 }
 
@@ -120,8 +116,8 @@ func resample(size image.Point, channels, side int, unit float64, read func(y in
 		planes[c] = make([]float32, side*side)
 	}
 
-	// In units of 1/side of a pixel, source column x spans [x·side, (x+1)·side) and output column i ends at (i+1)·width.
-	// That is after ends[i].whole source columns, and ends[i].part units of the next one.
+	// In units of 1/side of a pixel, source column x spans [x·side, (x+1)·side) and output column i ends at
+	// (i+1)·width. That is after ends[i].whole source columns, and ends[i].part units of the next one.
 	type end struct {
 		whole int
 		part  float64
