@@ -17,9 +17,9 @@ import (
 )
 
 // A tilt shifts a campaign's mixture towards the scenarios whose samples score well. With tilt_by: likeness, the score
-// is how much a sample resembles real images, which no gate has stored. This file inspects a bounded number of committed
-// samples before each decision, and adds their scores to the evidence. A tilt that accumulates builds on the previous
-// round's; it also gets a summary of the samples' labels, so that it does not shift their distribution.
+// is how much a sample resembles real images, which no gate has stored. This file inspects a bounded number of
+// committed samples before each decision, and adds their scores to the evidence. A tilt that accumulates builds on the
+// previous round's; it also gets a summary of the samples' labels, so that it does not shift their distribution.
 
 // Bounds on the samples that one decision reads.
 const (

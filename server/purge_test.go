@@ -74,7 +74,8 @@ func TestDescriptionsAreForgottenAfterAnErasureAndItsPurgeC35(t *testing.T) {
 			cached = false
 			return nil, nil
 		}}
-		if _, err := stage.Inspector().Summaries(t.Context(), description.Listed([]description.Sample{sample})); err != nil {
+		set := description.Listed([]description.Sample{sample})
+		if _, err := stage.Inspector().Summaries(t.Context(), set); err != nil {
 			t.Error(err)
 		}
 		return cached

@@ -5,7 +5,8 @@
 // A [Source] yields the examples, each with its files and metadata. An [Import] makes two passes over them: it first
 // validates everything except the file contents, and then uploads the examples in units of a few hundred. The server
 // creates the dataset atomically from all units, so an interrupted import leaves nothing behind, and repeating an
-// import is idempotent. [Images] prepares a folder of unlabelled images as a source, for hone make --like.
+// import is idempotent. [Images] prepares a folder of unlabelled images as a source, for hone make --like;
+// it skips the same system files and folders as an import of a folder.
 //
 // # Failures
 //
