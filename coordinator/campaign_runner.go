@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,6 +18,7 @@ import (
 	"hone/internal/lists"
 	"hone/internal/wait"
 	"hone/loop"
+	"hone/loop/evidence"
 )
 
 // runCampaigns runs one goroutine per campaign, so that a campaign that waits for its evidence does not block others.
@@ -328,7 +330,35 @@ func (t *term) readEvidence(ctx context.Context, d *leader.Decision) (*loop.Evid
 	if err := t.coordinator.inspectSamples(ctx, &d.Query, &evidence); err != nil || evidence.Empty() {
 		return nil, err
 	}
+	if err := t.coordinator.addAttempts(d, &evidence); err != nil {
+		return nil, err
+	}
 	return &evidence, nil
+}
+
+// addAttempts adds to the evidence which samples failed, so that a tilt that accumulates can avoid their scenarios.
+func (c *Coordinator) addAttempts(d *leader.Decision, e *loop.Evidence) error {
+	if !d.Query.Accumulate || !evidence.SignalsOf(e).HasScores() {
+		return nil
+	}
+
+	const maxRounds = 6
+	const samplesPerRound = 1000
+	var names []loop.Name
+	var failed []bool
+	c.node.View(func(s *state.State) { names, failed = s.FirstAttempts(d.Query.Campaign, maxRounds, samplesPerRound) })
+	if !slices.Contains(failed, true) {
+		return nil
+	}
+
+	x := &inspection{c: c, query: &d.Query, space: d.Space}
+	scenarios, err := x.scenarios(names)
+	if err != nil {
+		return err
+	}
+	values := lists.Tabulate(len(names), func(i int) float64 { return evidence.AttemptValue(names[i].Round, failed[i]) })
+	e.Labels = append(e.Labels, x.scoreTable(evidence.FirstAttempts, scenarios, values))
+	return nil
 }
 
 // mustDrawBinsUniformly reports whether some worker of a campaign cannot draw shapes. The answer is provisional

@@ -326,6 +326,37 @@ func (s *State) Uncommitted(campaign string, limit uint64) (all []Uncommitted) {
 	return all
 }
 
+// FirstAttempts returns training samples of the latest maxRounds rounds of a campaign in which attempts were rejected,
+// and whether the first attempt of each failed. Refunded attempts, such as a faulty worker's, do not count. Each round
+// contributes about perRound samples: the first indices of its components, in proportion.
+func (s *State) FirstAttempts(campaign string, maxRounds int, perRound uint64) (names []loop.Name, failed []bool) {
+	c := s.campaigns[campaign]
+	if c == nil {
+		return nil, nil
+	}
+
+	for number := len(c.rounds); number > 0 && maxRounds > 0; number-- {
+		training := lists.Filter(c.round(number).components, func(k *component) bool { return k.domain == loop.Train })
+		if !slices.ContainsFunc(training, func(k *component) bool { return k.rejected > 0 }) {
+			continue
+		}
+		maxRounds--
+
+		total := lists.SumOf(training, func(k *component) uint64 { return k.quota })
+		for _, k := range training {
+			taken := (k.quota*min(perRound, total) + total - 1) / max(1, total) // rounded up
+			for index := range taken {
+				hasFailed := k.abandoned.contains(index) || k.attempt(index) > k.refunded.get(index)
+				if hasFailed || k.committed.contains(index) {
+					names = append(names, loop.Name{Domain: loop.Train, Round: number, Component: k.number, Index: index})
+					failed = append(failed, hasFailed)
+				}
+			}
+		}
+	}
+	return names, failed
+}
+
 // claimLearningInputs assigns to a new campaign's owner the model lines and evaluation sets that it learns from, unless
 // they are in use. Otherwise another owner could create them, and decide the campaign's rounds.
 func (s *State) claimLearningInputs(c *loop.Campaign) {

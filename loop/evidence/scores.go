@@ -14,12 +14,13 @@ import (
 // This file defines, validates and encodes the sample scores in Evidence. A score says how useful a training sample is
 // to a model. A policy can tilt the mixture by scores: it then generates more samples like the high-scoring ones.
 
-// SampleScores give a value to each of a set of samples. The type serves four kinds of data:
+// SampleScores give a value to each of a set of samples. The type serves five kinds of data:
 //
 //	kind      held in          Model                      View        Values
 //	scores    Evidence.Scores  version, or tilt_by        empty       usefulness to the model; higher is more
 //	view      Evidence.Scores  version, or tilt_by        the aspect  comparison with real images in that aspect
 //	labels    Evidence.Labels  a property, as LabelSize   empty       that property of the sample's label
+//	attempts  Evidence.Labels  FirstAttempts              empty       see Attempts
 //	measured  Evidence.Scores  the objective              Measured    one of the MeasuredColumns columns
 //
 // Rows are in canonical order (see Sort), except that measured rows are ordered by age. This is the stored form;

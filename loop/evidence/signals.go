@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -17,6 +18,8 @@ type Signals struct {
 	Labels []LabelProperty
 	// Measured is nil unless the evidence has the outcomes of a policy's objective.
 	Measured *Measurements
+	// Attempts is nil unless samples have failed.
+	Attempts *Attempts
 }
 
 // SampleValues is a table with a row for each sample: its scenario and one number. See [SampleScores] for the columns.
@@ -62,6 +65,26 @@ type Measurements struct {
 	Weights, Ages []float64
 }
 
+// FirstAttempts is the Model of the entry of Evidence.Labels that holds [Attempts].
+const FirstAttempts = "first attempts"
+
+// Attempts says which training samples failed at their first attempt, in the generator or at a gate.
+type Attempts struct{ SampleValues }
+
+// AttemptValue returns the value of a row of [Attempts]: the number of its round, negated if the sample failed.
+func AttemptValue(round int, failed bool) float64 {
+	if failed {
+		return -float64(round)
+	}
+	return float64(round)
+}
+
+// Failed reports whether a row's first attempt failed.
+func (a *Attempts) Failed(row int) bool { return a.Values[row] < 0 }
+
+// Round returns the number of a row's round.
+func (a *Attempts) Round(row int) int { return int(math.Abs(a.Values[row])) }
+
 // SignalsOf sorts the per-sample data of the evidence by kind, and keeps the order within each kind.
 func SignalsOf(e *Evidence) *Signals {
 	signals := new(Signals)
@@ -78,6 +101,10 @@ func SignalsOf(e *Evidence) *Signals {
 	}
 
 	for _, stored := range e.Labels {
+		if stored.Model == FirstAttempts {
+			signals.Attempts = &Attempts{stored.values()}
+			continue
+		}
 		signals.Labels = append(signals.Labels, LabelProperty{SampleValues: stored.values(), Name: stored.Model})
 	}
 

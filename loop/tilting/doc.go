@@ -7,6 +7,7 @@
 //   - grid.go: the cells on which log odds are kept, and their conversion from and to a tilt
 //   - regression.go: the effects of the factors on one set of scores
 //   - labels.go: the protection of factors that determine labels
+//   - failures.go: the regions in which samples fail, which a step avoids
 //
 // A stratum is a level of the factor within which scores are ranked, typically the class. A cell is a level or, for a
 // numeric factor, a part of a bin. The package is pure, and its only state is the previous round's tilt.

@@ -20,7 +20,8 @@ import (
 //     strata within which scores are compared.
 //  2. fitScores regresses each set of scores on the factors (regression.go). A set comes from a model, or is a view: a
 //     comparison of the samples with real images in one aspect, such as colour.
-//  3. move adds each factor's effect to its log odds, unless that would distort the labels (labels.go).
+//  3. move adds each factor's effect to its log odds, unless that would distort the labels (labels.go). It also lowers
+//     the regions in which samples fail (failures.go).
 //
 // A grid is a factor, divided into cells (grid.go). A table holds a number for each of those cells, in a row for each
 // stratum or in one row for all. g.newTable() is all zeros, which as log odds means no tilt, and t.plus(k, u) returns
@@ -105,6 +106,8 @@ type stepper struct {
 	grids, stratified []*grid
 	// labels holds each factor's effects on properties of the samples' labels, such as their class.
 	labels map[*grid][]labelEffect
+	// penalties holds the log odds that lower the regions in which samples fail.
+	penalties map[*grid]table
 	// steps counts the steps, including this one.
 	steps int
 }
@@ -124,8 +127,9 @@ func Step(in Input) Result {
 	}
 	x.chooseFactors()
 
+	x.penalties = x.avoidFailures()
 	fits := x.fitScores()
-	if len(fits) == 0 {
+	if len(fits) == 0 && len(x.penalties) == 0 {
 		return x.Result
 	}
 
@@ -143,7 +147,14 @@ func Step(in Input) Result {
 			tilt.Scores += len(f.ranks)
 		}
 	}
-	tilt.Explained = rounded(lists.SumOf(fits, func(f fit) float64 { return f.explained }) / float64(len(fits)))
+	explained := lists.SumOf(fits, func(f fit) float64 { return f.explained })
+	tilt.Explained = rounded(explained / float64(max(1, len(fits))))
+	if len(fits) == 0 { // only failures move the tilt
+		scores := x.Signals.AllScores()[0]
+		tilt.Models = []string{scores.Source}
+		tilt.Scores = len(scores.Values)
+		x.Informative = nil
+	}
 
 	// Move each factor, and store those whose odds are not nearly constant.
 	for _, g := range x.grids {
@@ -245,7 +256,7 @@ func (x *stepper) fitScores() (fits []fit) {
 		add(x.fitView(&x.Signals.Views[i]))
 	}
 
-	if len(fits) == 0 {
+	if len(fits) == 0 && len(x.penalties) == 0 {
 		x.noteNoStep(reasons)
 	}
 	return fits
@@ -321,7 +332,13 @@ func (x *stepper) move(g *grid, fits []fit) table {
 		return g.newTable()
 	}
 	before := g.logOdds(x.Previous)
-	after := stepFrom(g, before, fits)
+	after := before
+	if len(fits) > 0 {
+		after = stepFrom(g, before, fits)
+	}
+	if penalty := x.penalties[g]; penalty != nil {
+		after = after.plus(1, penalty)
+	}
 	if g.Tilt != nil {
 		return after
 	}
