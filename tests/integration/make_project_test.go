@@ -160,3 +160,22 @@ func TestMakeLikeKeepsDefects(t *testing.T) {
 		t.Errorf("moved %v, with the notes %q", moved, notes)
 	}
 }
+
+// The generator cannot draw the tones of the photographs. Later rounds stay below those, instead of chasing them.
+func TestMakeLikeAvoidsFailures(t *testing.T) {
+	dir := greyProject(t)
+	failing := strings.Replace(greyGenerator, `draft.scenario["side"] == "left"`, `draft.scenario["tone"] < 135`, 1)
+	writeProjectFile(t, dir, "generator.py", failing)
+
+	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "HONE_SERVER=")
+	out, _ := cmd.Output() // abandoned samples make the exit code nonzero
+	var made datacmd.MakeResult
+	noError(t, json.Unmarshal(out, &made))
+
+	// Without any tilt, 270 of the 400 samples would succeed.
+	if made.Committed < 330 {
+		t.Errorf("%d of 400 samples were made", made.Committed)
+	}
+}
