@@ -161,10 +161,10 @@ func TestMakeLikeKeepsDefects(t *testing.T) {
 	}
 }
 
-// The generator cannot draw the tones of the photographs. Later rounds stay below those, instead of chasing them.
+// At most tones of the photographs the generator draws blank images, which a gate rejects. Later rounds avoid those.
 func TestMakeLikeAvoidsFailures(t *testing.T) {
 	dir := greyProject(t)
-	failing := strings.Replace(greyGenerator, `draft.scenario["side"] == "left"`, `draft.scenario["tone"] < 135`, 1)
+	failing := strings.Replace(greyGenerator, `noise.randrange(40)`, `noise.randrange(40) * (tone < 135)`, 1)
 	writeProjectFile(t, dir, "generator.py", failing)
 
 	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")

@@ -140,7 +140,7 @@ func TestScoresTiltTheNextRound(t *testing.T) {
 	s.published(2)
 	s.holds("count(*) = 600 AND min(score) >= 0 FROM shapes.scores")
 	s.holds("%s < .2 AND %s > .4", metal(1), metal(2))
-	s.holds("max(n) - min(n) <= 1 FROM (SELECT shape, count(*) FILTER (round = 2) - count(*) FILTER (round = 1) n FROM shapes.samples WHERE split = 'train' GROUP BY ALL)")
+	s.holds("max(abs(n)) <= 1 FROM (SELECT shape, count(*) FILTER (round = 2) - count(*) FILTER (round = 1) n FROM shapes.samples WHERE split = 'train' GROUP BY ALL)")
 	s.holds("avg((background = 'metal')::INT) < .4 FROM shapes.samples WHERE split <> 'train' AND round = 2")
 	s.holds("avg(importance_weight) BETWEEN .85 AND 1.15 FROM shapes.samples WHERE split = 'train' AND round = 2")
 	s.holds("models = ['net@1'] AND tilted > 2 * untilted FROM tilts WHERE round = 2 AND stratum = 'everything' AND level = 'metal'")
@@ -256,7 +256,8 @@ func TestAdviceOnANarrowRange(t *testing.T) {
 	}
 
 	s.expect("space put "+edited, 0, "shapes@2")
-	s.expect("round explain c 2", 0, "The range of depth may be too narrow", "edges: [-0.1, 0.1, 0.35, 0.8]", "target: [0.6, 0.2, 0.2]", "hone space put")
+	s.expect("round explain c 2", 0, "The range of depth may be misplaced", "Use -0.03 to 0.8",
+		"edges: [-0.03, 0.1, 0.35, 0.8]", "target: [0.6, 0.2, 0.2]", "hone space put")
 	s.expect("report c --to "+report, 0)
 	if page, err := os.ReadFile(report); err != nil || !strings.Contains(string(page), narrow.Edits[0].Text) {
 		t.Errorf("the report lacks the edit: %v", err)
