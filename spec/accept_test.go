@@ -231,7 +231,8 @@ func TestShowcase(t *testing.T) {
 				{Name: "gear", Target: .15}, {Name: "spring", Target: .05}}},
 			{Name: "light", Kind: loop.Ordinal, Levels: []loop.Level{{Name: "low"}, {Name: "day"}, {Name: "glare"}},
 				Given: &loop.Given{Rows: [][]float64{{.1, .7, .2}, {.4, .5, .1}, {0, .4, .6}}, Of: []int{0, 1, 2}}},
-			{Name: "distance", Kind: loop.Numeric, Scale: loop.Log, Levels: []loop.Level{{Name: "near", Target: .5, Low: .1, High: 1},
+			{Name: "distance", Kind: loop.Numeric, Scale: loop.Log, Limits: &loop.Limits{Low: new(.05)}, Levels: []loop.Level{
+				{Name: "near", Target: .5, Low: .1, High: 1},
 				{Name: "middle", Target: .4, Low: 1, High: 3}, {Name: "far", Target: .1, Low: 3, High: 10}}},
 			{Name: "heading", Kind: loop.Numeric, Scale: loop.Circular, Levels: []loop.Level{{Name: "[-45,45)", Target: .4, Low: -45, High: 45},
 				{Name: "[45,135)", Target: .2, Low: 45, High: 135}, {Name: "[135,225)", Target: .2, Low: 135, High: 225}, {Name: "[225,315)", Target: .2, Low: 225, High: 315}}},

@@ -99,12 +99,16 @@ func TestQuotasAreExactOverACampaign(t *testing.T) {
 		"rounds smaller than the classes": {quotaCampaign{weights: equal, samples: 400, rounds: 7}, nil},
 		"unequal shares":                  {quotaCampaign{weights: skewed, samples: 300, rounds: 8}, nil},
 		"rounds of one sample":            {quotaCampaign{weights: skewed, samples: 50, rounds: 50}, nil},
-		"a search":                        {quotaCampaign{weights: equal, samples: 200, rounds: 3, searchRounds: 4}, nil},
-		"a pinned slice":                  {quotaCampaign{weights: skewed, samples: 300, rounds: 8, pins: night}, nil},
+		"a search": {
+			quotaCampaign{weights: equal, samples: 200, rounds: 3, searchRounds: 4}, nil,
+		},
+		"a pinned slice": {quotaCampaign{weights: skewed, samples: 300, rounds: 8, pins: night}, nil},
 		"a canary and a pinned slice": {
 			quotaCampaign{weights: equal, samples: 400, rounds: 7, pins: night, canary: true}, nil,
 		},
-		"begun by an earlier release": {quotaCampaign{weights: equal, samples: 400, rounds: 7, unbalancedRounds: 3}, nil},
+		"begun by an earlier release": {
+			quotaCampaign{weights: equal, samples: 400, rounds: 7, unbalancedRounds: 3}, nil,
+		},
 		"a constraint halves a class": {
 			quotaCampaign{weights: equal[:11], samples: 42, rounds: 9, constraints: firstOnlyByDay},
 			append([]float64{.5}, equal[:10]...),

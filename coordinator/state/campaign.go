@@ -348,7 +348,8 @@ func (s *State) FirstAttempts(campaign string, maxRounds int, perRound uint64) (
 			for index := range taken {
 				hasFailed := k.abandoned.contains(index) || k.attempt(index) > k.refunded.get(index)
 				if hasFailed || k.committed.contains(index) {
-					names = append(names, loop.Name{Domain: loop.Train, Round: number, Component: k.number, Index: index})
+					name := loop.Name{Domain: loop.Train, Round: number, Component: k.number, Index: index}
+					names = append(names, name)
 					failed = append(failed, hasFailed)
 				}
 			}
