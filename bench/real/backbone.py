@@ -39,7 +39,7 @@ class Classifier:
     def __init__(self, made: Data, real: Data, how: Training, *, photographs: Images, invert: bool) -> None:
         self._invert = invert
         torch.manual_seed(how.seed)
-        body = timm.create_model(NAME, pretrained=True)
+        body: Any = timm.create_model(NAME, pretrained=True)
         head = nn.Linear(FEATURES, int(made[1].max()) + 1)
         nn.init.zeros_(head.weight)
         stages = (body.conv1, body.bn1, body.act1, body.maxpool, body.layer1, body.layer2)

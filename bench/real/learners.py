@@ -89,12 +89,13 @@ def cnn(made: Data, real: Data, how: Training) -> Predict:
         optimiser.param_groups[0]["lr"] = 0.01 * rate
         optimiser.zero_grad()
         losses = nn.functional.cross_entropy(head(body(torch.tensor(inputs))), torch.tensor(labels), reduction="none")
-        (losses * torch.tensor(weights)).mean().backward()
+        loss: Any = (losses * torch.tensor(weights)).mean()
+        loss.backward()
         optimiser.step()
 
     def predict(inputs: Floats) -> tuple[Floats, Floats]:
         with torch.no_grad():
-            embeddings = torch.cat([body(part) for part in torch.tensor(inputs).split(256)])
+            embeddings = torch.cat([body(part) for part in torch.split(torch.tensor(inputs), 256)])
             return embeddings.numpy(), head(embeddings).softmax(dim=1).numpy()
 
     return predict
