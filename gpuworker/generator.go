@@ -63,6 +63,8 @@ type Work struct {
 	onFail        func(index uint64, cause error) error
 	onUsage       func(loop.Usage)
 	onRateLimited func(reason string)
+	// onUnframed is told why the camera could not change a sample's geometry.
+	onUnframed func(obstacle string)
 }
 
 // Use adds to the unit's usage of an outside service, such as tokens. It counts even if the unit fails. The usage must

@@ -64,6 +64,8 @@ type expander struct {
 	err        error
 	// health tracks the round's recent sample failures on this worker.
 	health generatorHealth
+	// warnUnframed limits the camera's warnings to one per round.
+	warnUnframed sync.Once
 }
 
 // work expands a unit into its samples. The first call builds the round's sampler.

@@ -287,6 +287,13 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 		a.reportRateLimited(t.unit, reason)
 	}
 
+	work.onUnframed = func(obstacle string) {
+		t.expander.warnUnframed.Do(func() {
+			a.o.Logger.Warn("the camera keeps the geometry of samples, and ignores their framing factors",
+				"campaign", t.unit.Campaign, "round", t.unit.Round, "reason", obstacle)
+		})
+	}
+
 	health := &t.expander.health
 	work.onFail = func(index uint64, err error) error {
 		isRetry := t.unit.Attempt > 0
@@ -306,5 +313,5 @@ func (a *Agent) callGenerator(ctx context.Context, t task, d *draft, timer *unit
 	if len(rules) > 0 {
 		return makeParts(ctx, t.generator, bySettings(&work, rules), nil, timer, emit)
 	}
-	return t.generator.Make(ctx, work, emit)
+	return makeWork(ctx, t.generator, work, emit)
 }

@@ -74,7 +74,7 @@ func makeParts(
 					part.Begin(time.Since(*began.Load()))
 				}
 			}
-			return g.Make(ctx, part, emit)
+			return makeWork(ctx, g, part, emit)
 		}()
 		if err != nil {
 			return err

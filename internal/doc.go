@@ -4,6 +4,7 @@
 //
 //   - [hone/internal/annotation]: image annotations in a sample's files: boxes, keypoints, masks and classes
 //   - [hone/internal/buildinfo]: the binary's release and commit
+//   - [hone/internal/camera]: the image transform that follows a generator
 //   - [hone/internal/chat]: conversations in a sample's files
 //   - [hone/internal/child]: child processes and their credentials
 //   - [hone/internal/duck]: DuckDB helpers, which need cgo

@@ -1,10 +1,10 @@
 package export
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"hone/internal/annotation"
 	"hone/internal/lists"
 	"hone/loop"
 )
@@ -30,17 +30,6 @@ func skeleton(c *loop.ObjectClass) [][2]int {
 	})
 }
 
-// side matches left and right in a name, including a single-letter prefix or suffix. otherSide swaps the two sides.
-var (
-	side      = regexp.MustCompile(`(?i:left|right)|^[lrLR][_ .-]|[_ .-][lrLR]$`)
-	otherSide = strings.NewReplacer(
-		"left", "right", "right", "left",
-		"Left", "Right", "Right", "Left",
-		"LEFT", "RIGHT", "RIGHT", "LEFT",
-		"l", "r", "r", "l",
-		"L", "R", "R", "L")
-)
-
 // flipIndex maps each keypoint to its counterpart in a horizontally flipped image. It uses the mirror pairs that the
 // classes declare, or else left and right in the names. It returns nil if no keypoints swap, since their symmetry is
 // then unknown.
@@ -58,7 +47,7 @@ func flipIndex(points []string, classes []loop.ObjectClass) []int {
 	for i, name := range points {
 		other, ok := partner[name]
 		if !ok {
-			other = side.ReplaceAllStringFunc(name, otherSide.Replace)
+			other = annotation.OtherSide(name)
 		}
 		flip[i] = slices.Index(points, other)
 		if flip[i] < 0 {

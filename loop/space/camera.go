@@ -21,6 +21,8 @@ type CameraParameter struct {
 	Min, Max float64
 	// Switch marks a parameter whose factor has the levels CameraOff and CameraOn, which stand for 0 and 1.
 	Switch bool
+	// Framing marks a parameter that moves pixels, and so labels.
+	Framing bool
 }
 
 // The levels of a camera parameter that is a switch.
@@ -31,7 +33,25 @@ const (
 
 // CameraParameters lists the parameters in the order in which they apply. docs/camera.md has their units.
 var CameraParameters = []CameraParameter{
-	{Name: "blur", Min: 0, Max: 8},
+	{Name: "shift_x", Min: -0.5, Max: 0.5, Framing: true},
+	{Name: "shift_y", Min: -0.5, Max: 0.5, Framing: true},
+	{Name: "mirror", Max: 1, Switch: true, Framing: true},
+	{Name: "zoom", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
+	{Name: "aspect", Neutral: 1, Min: 0.25, Max: 4, Framing: true},
+	{Name: "rotation", Min: -180, Max: 180, Framing: true},
+	{Name: "bloom", Min: -1, Max: 1},
+	{Name: "blur", Max: 32},
+	{Name: "invert", Max: 1, Switch: true},
+	{Name: "saturation", Neutral: 1, Max: 4},
+	{Name: "contrast", Neutral: 1, Min: 0.02, Max: 8},
+	{Name: "midtones", Neutral: 1, Min: 0.1, Max: 10},
+	{Name: "exposure", Neutral: 1, Min: 0.01, Max: 16},
+	{Name: "warmth", Min: -1, Max: 1},
+	{Name: "tint", Min: -1, Max: 1},
+	{Name: "shadow_cast", Max: 1},
+	{Name: "shading", Max: 2},
+	{Name: "noise", Max: 0.5},
+	{Name: "compression", Max: 99},
 }
 
 // FindCameraParameter returns the named parameter, or nil.
@@ -39,21 +59,86 @@ func FindCameraParameter(name string) *CameraParameter {
 	return lists.Find(CameraParameters, func(p *CameraParameter) bool { return p.Name == name })
 }
 
+// NoCameraParameter returns the error for a field that names an unknown parameter.
+func NoCameraParameter(field, name string) error {
+	names := lists.Map(CameraParameters, func(p CameraParameter) string { return p.Name })
+	return invalid.Errorf(field, "the camera has no parameter %q", name).
+		WithRemedy("one of %s", strings.Join(names, ", "))
+}
+
 // HasCamera reports whether some factor sets a parameter of the camera.
 func HasCamera(s *Space) bool { return slices.ContainsFunc(s.Factors, isCamera) }
 
 func isCamera(f Factor) bool { return f.Camera != "" }
 
+// WithoutCamera returns the space that a generator gets: s without the camera's factors, and without the constraints,
+// risks and protected slices that refer to those.
+func WithoutCamera(s *Space) *Space {
+	first := slices.IndexFunc(s.Factors, isCamera)
+	if first < 0 {
+		return s
+	}
+
+	out := *s
+	out.Factors = s.Factors[:first:first]
+	isKept := func(slice Slice) bool {
+		return !slices.ContainsFunc(slice, func(p Predicate) bool { return p.Factor >= first })
+	}
+	out.Constraints = lists.Filter(s.Constraints, func(c Constraint) bool { return !s.anyOnCamera(c.sets()) })
+	out.Risks = lists.Filter(s.Risks, func(r Risk) bool { return isKept(r.Slice) })
+	out.Protected = lists.Filter(s.Protected, func(p Protected) bool { return isKept(p.Slice) })
+	return &out
+}
+
+// Within returns the part of a scenario that a space with fewer factors has, such as the result of [WithoutCamera].
+func Within(s *Space, scenario Scenario) Scenario {
+	return Scenario{Codes: scenario.Codes[:len(s.Factors)], Fractions: scenario.Fractions[:len(s.Factors)]}
+}
+
+func (s *Space) anyOnCamera(sets []LevelSet) bool {
+	return slices.ContainsFunc(sets, func(set LevelSet) bool { return isCamera(s.Factors[set.Factor]) })
+}
+
 // validateCamera checks the camera parameter of factor i. The factor's levels must already be validated.
 func (s *Space) validateCamera(i int, field string) error {
 	f := &s.Factors[i]
-	if f.Camera == "" {
+	if !isCamera(*f) {
+		if i > 0 && isCamera(s.Factors[i-1]) {
+			return invalid.Errorf(field, "factor %q of the generator follows a factor of the camera", f.Name).
+				WithRemedy("move the camera's factors to the end of the list")
+		}
 		return nil
 	}
-	if FindCameraParameter(f.Camera) == nil {
-		names := lists.Map(CameraParameters, func(p CameraParameter) string { return p.Name })
-		return invalid.Errorf(field+".camera", "the camera has no parameter %q", f.Camera).
-			WithRemedy("one of %s", strings.Join(names, ", "))
+
+	field += ".camera"
+	p := FindCameraParameter(f.Camera)
+	isSame := func(other Factor) bool { return other.Camera == f.Camera }
+	isOtherLevel := func(l Level) bool { return l.Name != CameraOff && l.Name != CameraOn }
+	switch {
+	case p == nil:
+		return NoCameraParameter(field, f.Camera)
+	case slices.ContainsFunc(s.Factors[:i], isSame):
+		return invalid.Errorf(field, "an earlier factor sets the camera's %s too", p.Name).WithRemedy("keep one of them")
+	case f.Assets != nil:
+		return invalid.Errorf(field, "a factor of the camera cannot draw assets")
+	case p.Switch && slices.ContainsFunc(f.Levels, isOtherLevel):
+		return invalid.Errorf(field, "the camera's %s is a switch", p.Name).
+			WithRemedy("write levels: [%s, %s]", CameraOff, CameraOn)
+	case p.Switch:
+		return nil
+	case f.Kind != Numeric || f.Levels[0].Low < p.Min || f.Levels[len(f.Levels)-1].High > p.Max:
+		return invalid.Errorf(field, "the camera's %s is a number from %g to %g", p.Name, p.Min, p.Max).
+			WithRemedy("give the factor a range within those limits")
+	}
+	return nil
+}
+
+// validateDerivedWithoutCamera rejects a derived label that depends on the camera, since generators get these labels.
+func (s *Space) validateDerivedWithoutCamera(i int) error {
+	if slices.ContainsFunc(s.Derived[i].Rules, func(r DerivedRule) bool { return s.anyOnCamera(r.When) }) {
+		return invalid.Errorf(invalid.Index("derived", i), "label %q depends on a factor of the camera",
+			s.Derived[i].Name).
+			WithRemedy("the generator gets derived labels, so derive them from its own factors")
 	}
 	return nil
 }

@@ -95,6 +95,9 @@ func (s *Space) Validate() error {
 		if err := s.validateDerived(i, columns); err != nil {
 			return err
 		}
+		if err := s.validateDerivedWithoutCamera(i); err != nil {
+			return err
+		}
 	}
 
 	if err := s.validateTasks(columns); err != nil {
