@@ -15,6 +15,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	spaces "hone/loop/space"
 )
 
 // This file is the conformance checker for generators. It runs a program on one small test unit, several times, and
@@ -502,6 +503,7 @@ func (x *checker) checkShutdown(p *pool) {
 // drawTestUnit draws the test unit. absent reports that a conditional factor is absent in one of its scenarios and
 // present in another. It draws far more scenarios than the unit needs, in order to find such a pair.
 func drawTestUnit(space *loop.Space) (u Unit, absent bool, err error) {
+	space = spaces.WithoutCamera(space)
 	drawn, err := space.Draw(nil, 256, testSeed)
 	if err != nil {
 		return u, false, err

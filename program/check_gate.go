@@ -200,6 +200,6 @@ func Specimens(ctx context.Context, m Maker, space *loop.Space) ([]TestSample, e
 	}
 
 	return lists.Map(u.Samples, func(s Sample) TestSample {
-		return TestSample{Space: space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]}
+		return TestSample{Space: u.Space, Index: s.Index, Scenario: s.Scenario, Members: members[s.Index]}
 	}), nil
 }

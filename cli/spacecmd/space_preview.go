@@ -18,10 +18,12 @@ import (
 	"hone/cli/worker"
 	"hone/examples/shapes"
 	"hone/gpuworker"
+	"hone/internal/camera"
 	"hone/internal/humanize"
 	"hone/internal/lists"
 	"hone/internal/usage"
 	"hone/loop"
+	spaces "hone/loop/space"
 	"hone/program"
 	"hone/server/report"
 )
@@ -151,7 +153,7 @@ func makePreview(
 	ctx context.Context, g gpuworker.Generator, space *loop.Space, scenarios []loop.Scenario, seed uint64,
 ) ([][]loop.Member, error) {
 	work := gpuworker.Work{
-		Space: space,
+		Space: spaces.WithoutCamera(space),
 		Seed:  seed,
 		Unit:  loop.Unit{Campaign: "preview", Domain: loop.Evaluation, Round: 1, Count: len(scenarios)},
 	}
@@ -160,7 +162,7 @@ func makePreview(
 		name := work.Unit.Name(i)
 		work.Samples = append(work.Samples, gpuworker.Sample{
 			Name:     name,
-			Scenario: scenario,
+			Scenario: spaces.Within(work.Space, scenario),
 			Seed:     loop.SampleSeed(seed, name),
 		})
 	}
@@ -184,6 +186,12 @@ func makePreview(
 	for i := range samples {
 		if samples[i] == nil {
 			return nil, fmt.Errorf("generator %s did not return sample %d of %d", g.Describe().Name, i, len(samples))
+		}
+		if spaces.HasCamera(space) {
+			samples[i], _, err = camera.Apply(samples[i], camera.SettingsOf(space, scenarios[i]), work.Samples[i].Seed)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("sample %d: %w", i, err)
 		}
 	}
 	return samples, nil

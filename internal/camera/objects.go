@@ -187,4 +187,3 @@ func renumber(mask *raster, moved []*annotation.Object) {
 
 // geometryKeys has the field that holds the positions in each kind of objectFile.
 var geometryKeys = map[annotation.Kind]string{annotation.Boxes: "box", annotation.Keypoints: "points"}
-

@@ -197,13 +197,13 @@ func (x *sampleFiles) moveLabels(f *framing) *framing {
 	for i, r := range x.aligned {
 		moved[i] = new(*r)
 		moved[i].values = nearest(f, r.values)
+		if slices.Max(r.values) > 0 && slices.Max(moved[i].values) == 0 { // a mask would become empty
+			return nil
+		}
 	}
 
-	mask := x.index(annotation.Mask)
-	if x.aligned[mask] != nil && slices.Max(x.aligned[mask].values) > 0 && slices.Max(moved[mask].values) == 0 {
-		return nil
-	}
 	if len(x.objects) > 0 {
+		mask := x.index(annotation.Mask)
 		objects := moveObjects(f, x.objects, x.aligned[mask], moved[mask])
 		if lists.Count(objects, func(o *annotation.Object) bool { return o != nil }) == 0 {
 			return nil
