@@ -1,6 +1,7 @@
 package cmdutil
 
 import (
+	"fmt"
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
@@ -19,8 +20,16 @@ func OnlyCampaign(c *cli.Context) (string, error) {
 // onlySpace is like OnlyCampaign for spaces. argument is how the command line would name one.
 func onlySpace(c *cli.Context, argument string) (string, error) {
 	spaces, err := NewClient(c).ListSpaces(c.Context)
-	return onlyName(c, "space", argument, lists.Map(spaces, func(d api.Defined) string { return d.Name }), err)
+	names := lists.Map(spaces, func(d api.Defined) string { return d.Name })
+
+	// The space that --camera adds does not count, so that a command that worked before it still works.
+	derived := lists.Set(lists.Map(names, CameraSpace))
+	names = lists.Filter(names, func(name string) bool { return !derived[name] })
+	return onlyName(c, "space", argument, names, err)
 }
+
+// CameraSpace returns the name of the space in which `hone make --camera` adds the camera's factors to a space.
+func CameraSpace(base string) string { return fmt.Sprintf("%.56s_camera", base) }
 
 // SpaceArgument returns a command's one argument, NAME[@VERSION], which defaults to the only space.
 func SpaceArgument(c *cli.Context) (name string, version int, err error) {

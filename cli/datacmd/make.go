@@ -42,6 +42,10 @@ type MakeResult struct {
 	Bytes     int64             `json:"bytes,omitempty"`
 	// Searched counts the samples of --search. Requested, Committed and Abandoned exclude them.
 	Searched uint64 `json:"searched,omitempty"`
+	// Space is the space with the camera's factors, as NAME@VERSION, and Renders counts the further images on which the
+	// camera was fitted. Both are set with --camera.
+	Space   string `json:"space,omitempty"`
+	Renders uint64 `json:"renders,omitempty"`
 	// Tilt and the paths of Report and FittedSpace are set with --like or --tilt-by.
 	Report      string           `json:"report,omitempty"`
 	FittedSpace string           `json:"fitted_space,omitempty"`
@@ -65,6 +69,10 @@ At the end it says which ranges are too wide or too narrow, and how similar the 
 writes a report and the fitted space into hone-results/CAMPAIGN. --tilt-by does the same with the
 score of any gate in --gates.
 
+--camera adds what the generator lacks to resemble the real images: framing, tone, colour, uneven
+light, blur, noise and compression. It renders up to 200 more images, fits the camera's ranges on them,
+and generates in the space SPACE_camera, which has those ranges as factors. See docs/camera.md.
+
 In a project folder, --like and --tilt-by need no server and no other flag: the command starts the
 project's server and worker, takes its defaults from campaign.yaml, and exports the samples into
 hone-results/CAMPAIGN/samples. See docs/projects.md.
@@ -80,7 +88,7 @@ The campaign's name is derived from the request, so repeating the command resume
 and its export. To generate another batch, pass a different --seed or --name.
 
 Examples:
-   hone make --like ./photos
+   hone make --like ./photos --camera
    hone make --space shapes --where 'light=low & background=metal' -n 5000 --generator shapes --to ./metal
    hone make --space shapes --like ./real-photos --quota-by shape -n 10000 --generator shapes --to ./data
    hone make --space shapes --scenarios wanted.csv --generator shapes --gates blank,format --to ./wanted --format parquet`,
@@ -96,6 +104,9 @@ Examples:
 			},
 			flags.String("scenarios", "generate the scenarios listed in `FILE`, or - for stdin"),
 			flags.String("like", "tilt towards the real images in `FOLDER`, or in a dataset"),
+			&cli.BoolFlag{Name: "camera", Usage: "with --like, apply a camera to each image, and fit it to the real images"},
+			flags.Strings("camera-set",
+				"drop, add or bound a parameter of the camera as `NAME=VALUE`: blur=off, invert=on or zoom=0.9..1.2; repeatable"),
 			flags.String("encoder", "with --like, also compare the embeddings of a pretrained "+
 				"`MODEL`: a Hugging Face name, such as timm/resnet18.a1_in1k, or a folder; needs Python and PyTorch"),
 			flags.String("tilt-by", "tilt towards high values of `GATE.SCORE`, or low values of -GATE.SCORE"),
@@ -146,8 +157,10 @@ Examples:
 type makeRun struct {
 	client   *api.Client
 	request  *request.Request
-	real     realImages // those of --like; zero without that flag
-	resuming bool       // whether the campaign was created by an earlier run
+	space    string      // that of --space; with a camera, the request has another
+	real     realImages  // those of --like; zero without that flag
+	camera   *cameraPlan // nil unless a camera is fitted
+	resuming bool        // whether the campaign was created by an earlier run
 	stderr   io.Writer
 	start    time.Time
 	out      MakeResult // filled in as the run proceeds
@@ -180,7 +193,11 @@ func (m *makeRun) execute(c *cli.Context) error {
 		m.real, err = findRealImages(c, space)
 	}
 	if err == nil {
-		m.request, err = makeRequest(c, space, m.real)
+		m.space = space.Name
+		m.camera, err = planCamera(c, space)
+	}
+	if err == nil {
+		m.request, err = makeRequest(c, space, m.real, m.camera)
 	}
 	if err == nil && m.inProject && !c.IsSet("to") {
 		options, err = defaultExport(c, m.request.Campaign.Name)
@@ -217,6 +234,14 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 	if m.resuming && existing.State == api.CampaignClosed {
 		return false, closedError(&existing)
 	}
+	if m.camera != nil {
+		m.out.Renders = m.renderCount()
+	}
+	if m.camera != nil && m.resuming {
+		if err := m.camera.checkExisting(c, m.client, &existing); err != nil {
+			return false, err
+		}
+	}
 
 	m.notef("%s.", m.request.Describe())
 	if m.resuming {
@@ -233,6 +258,8 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 			}
 		}
 		remaining -= min(remaining, existing.Committed)
+	} else {
+		remaining += m.out.Renders
 	}
 
 	if remaining == 0 {
@@ -241,7 +268,7 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 
 	generator := m.request.Campaign.Generator
 	price := c.Float64("price-per-hour")
-	estimate, err := request.Measure(c.Context, m.client, m.request.Space.Name, generator,
+	estimate, err := request.Measure(c.Context, m.client, m.space, generator,
 		m.request.Campaign.Settings, remaining, price)
 	if err != nil {
 		return false, err
@@ -293,7 +320,7 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 	return yes, err
 }
 
-// create creates the campaign, after importing the images of --like.
+// create creates the campaign, after importing the images of --like and fitting the camera.
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	// A resumed campaign with --like exists already. Its real images may have been erased or deleted since, and must
 	// not be imported again. Any other campaign is submitted again, which has no effect if it exists.
@@ -302,6 +329,11 @@ func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	}
 	if err := m.importReal(c, exportDir); err != nil {
 		return err
+	}
+	if m.camera != nil {
+		if err := m.fitCamera(c); err != nil {
+			return err
+		}
 	}
 
 	create := m.client.CreateCampaign
@@ -418,6 +450,9 @@ func (m *makeRun) follow(ctx context.Context) error {
 
 	m.out.Campaign = campaign.Name
 	m.out.State = campaign.State
+	if m.camera != nil {
+		m.out.Space = campaign.Space
+	}
 	m.out.Requested = campaign.Requested
 	m.out.Committed = campaign.Committed
 	m.out.Rejected = campaign.Rejected
@@ -450,6 +485,7 @@ func writeMakeResult(w io.Writer, m *MakeResult) {
 		"dataset", m.Dataset,
 		"samples", humanize.Thousands(m.Committed)+" of "+humanize.Thousands(m.Requested),
 		"search", m.describeSearch(),
+		"camera", m.describeCamera(),
 		"rejected", humanize.Thousands(m.Rejected),
 		"abandoned", humanize.Thousands(m.Abandoned),
 		"reasons", strings.Join(m.Reasons, "; "),

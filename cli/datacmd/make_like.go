@@ -126,7 +126,7 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 
 	client, progress := cmdutil.OperationClient(c)
 	job, err := importing.Begin(c.Context, client, m.real.dataset, api.Import{
-		Space:  m.request.Space.Name,
+		Space:  m.space,
 		Split:  loop.Evaluation.String(),
 		Origin: string(loop.Real),
 	})

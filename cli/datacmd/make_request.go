@@ -26,7 +26,7 @@ import (
 // A search (--search) is a number of extra samples that come first, only to find the tilt, and are not in the dataset.
 
 // makeRequest builds the campaign request from the flags.
-func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.Request, error) {
+func makeRequest(c *cli.Context, space *loop.Space, real realImages, camera *cameraPlan) (*request.Request, error) {
 	wanted, err := requestedSamples(c, space)
 	if err != nil {
 		return nil, err
@@ -83,6 +83,10 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages) (*request.R
 
 	if c.IsSet("seed") {
 		options.Seed = new(c.Uint64("seed"))
+	}
+	if camera != nil {
+		space = camera.provisionalSpace()
+		options.Variant = camera.description
 	}
 	return request.New(space, wanted, options)
 }

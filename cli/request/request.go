@@ -54,6 +54,8 @@ type Options struct {
 	Encoder string
 	// Search is the number of samples that only find the tilt, before the requested ones. It needs TiltBy.
 	Search uint64
+	// Variant goes only into the derived name. It tells apart requests that have the same document.
+	Variant string
 	// Priority and Deadline are as in a campaign document. They do not affect the derived name.
 	Priority, Deadline string
 }
@@ -158,14 +160,14 @@ func New(space *loop.Space, samples []loop.Request, o Options) (*Request, error)
 	}
 
 	if o.Encoder != "" {
-		if err := doc.learnFromEncoder(o.Encoder, space); err != nil {
+		if err := doc.learnFromEncoder(o.Encoder, space, o.Variant); err != nil {
 			return nil, err
 		}
 	}
 
 	var err error
 	if doc.Name == "" {
-		doc.Name, err = deriveName(&doc, space)
+		doc.Name, err = deriveName(&doc, space, o.Variant)
 		if err != nil {
 			return nil, err
 		}
@@ -216,13 +218,13 @@ func (r *Request) Is(text string) bool {
 	return maps.EqualFunc(requested, existing, func(a, b json.RawMessage) bool { return string(a) == string(b) })
 }
 
-// deriveName derives a campaign name from a hash of the document and the space's version.
-func deriveName(d *document, space *loop.Space) (string, error) {
+// deriveName derives a campaign name from a hash of the document, the space's version and [Options.Variant].
+func deriveName(d *document, space *loop.Space, variant string) (string, error) {
 	content, err := json.Marshal(d)
 	if err != nil {
 		return "", err
 	}
-	sum := sha256.Sum256(fmt.Appendf(content, "%d", space.Version))
+	sum := sha256.Sum256(fmt.Appendf(content, "%d%s", space.Version, variant))
 	return fmt.Sprintf("make-%.40s-%s", space.Name, hex.EncodeToString(sum[:5])), nil
 }
 
@@ -231,8 +233,8 @@ const encoderLinePrefix = "encoder-"
 
 // learnFromEncoder makes the campaign learn from an encoder's scores. They are posted under a model line, whose name
 // is a hash of the campaign's name and the encoder, so that no other campaign or encoder shares it.
-func (d *document) learnFromEncoder(encoder string, space *loop.Space) error {
-	name, err := deriveName(d, space)
+func (d *document) learnFromEncoder(encoder string, space *loop.Space, variant string) error {
+	name, err := deriveName(d, space, variant)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,235 @@
+package camerafit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"image"
+	"math"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+
+	"gonum.org/v1/gonum/stat"
+
+	"hone/internal/camera"
+	"hone/internal/description"
+	"hone/internal/lists"
+	"hone/internal/quality/neighbours"
+	"hone/loop/space"
+)
+
+// MaxPhotographs is the number of photographs, or of tiles of them, that suffices for a fit.
+const MaxPhotographs = 400
+
+const (
+	// Each of the steps simulates stepImages images.
+	steps      = 10
+	stepImages = 500
+	// rate is the part of the estimated error that one step corrects.
+	rate = 0.7
+	// damping shortens the steps of a parameter whose estimate explains less than about this share of its variance.
+	damping = 0.3
+	// minShare keeps both levels of a switch in use.
+	minShare = 0.1
+)
+
+// Result is a fitted camera.
+type Result struct {
+	// Factors is empty if the renders already resemble the photographs.
+	Factors []Factor
+	// Notes are sentences for the user.
+	Notes []string
+}
+
+// fitter holds the state of one call of Fit.
+type fitter struct {
+	stages     []*stage
+	labels     camera.Labels
+	grey       bool
+	parameters []*parameter
+	random     *rand.Rand
+}
+
+// Fit returns the camera's factors for some renders, and count photographs.
+func Fit(
+	ctx context.Context, renders, photographs description.Set, count int, options map[string]Option,
+) (*Result, error) {
+	f := &fitter{grey: true, random: rand.New(rand.NewPCG(1, 1))}
+	if err := f.read(ctx, renders, photographs, count); err != nil {
+		return nil, err
+	}
+
+	// The user's limits apply in any case. Otherwise a generator that is right gets no camera, and so loses nothing.
+	hasLimits := false
+	for _, option := range options {
+		hasLimits = hasLimits || option.Limits != nil
+	}
+	if !hasLimits && !slices.ContainsFunc(f.stages, (*stage).differs) {
+		return &Result{Notes: []string{"The renders do not differ significantly from the photographs, so no camera is applied."}}, nil
+	}
+
+	result := &Result{Notes: f.chooseParameters(options)}
+	for _, s := range f.stages {
+		for range steps {
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			f.step(s)
+		}
+	}
+	result.Factors = lists.Map(f.parameters, (*parameter).factor)
+	return result, nil
+}
+
+// read fills the stages, and inspects the renders' labels.
+func (f *fitter) read(ctx context.Context, renders, photographs description.Set, count int) error {
+	var sizes []image.Point
+	for sample, err := range renders {
+		if err != nil {
+			return err
+		}
+		members, err := sample.Read()
+		if err != nil {
+			return err
+		}
+		img, labels, err := camera.Inspect(members)
+		if err != nil {
+			return err
+		}
+
+		_, isGrey := img.(*image.Gray)
+		f.grey = f.grey && isGrey
+		f.labels.Obstacle = cmp.Or(f.labels.Obstacle, labels.Obstacle)
+		f.labels.Positions = f.labels.Positions || labels.Positions
+		f.labels.LooseBoxes = f.labels.LooseBoxes || labels.LooseBoxes
+		sizes = append(sizes, img.Bounds().Size())
+	}
+	if len(sizes) == 0 {
+		return errors.New("the generator made no image to fit the camera on")
+	}
+
+	framing, err := new(description.Describer).Framing(ctx, renders, photographs)
+	if err != nil {
+		return err
+	}
+	renderSize := neighbours.MedianSize(sizes)
+	f.stages = newStages(renderSize)
+
+	var renderErr, photographErr error
+	for img := range renders.Images(&renderErr) {
+		for _, s := range f.stages {
+			s.addRender(img)
+		}
+	}
+
+	// A few large photographs give several tiles each.
+	for img := range photographs.Images(&photographErr) {
+		for range min(framing.Parts(img), max(1, MaxPhotographs/count)) {
+			part := framing.Part(img, len(f.stages[0].photographs))
+			for _, s := range f.stages {
+				s.addPhotograph(part, renderSize)
+			}
+		}
+	}
+	if err := cmp.Or(renderErr, photographErr); err != nil {
+		return err
+	}
+	if len(f.stages[0].photographs) < nearestImages {
+		return errors.New("too few of the real images are readable to fit the camera")
+	}
+	return nil
+}
+
+// differs reports whether some view tells the renders from the photographs.
+func (s *stage) differs() bool {
+	hasGap := func(c neighbours.Comparison) bool { return c.Gap > 0 }
+	return len(s.renders) < 2 || slices.ContainsFunc(neighbours.Compare(lists.Map(s.renders, s.describe), s.photographs), hasGap)
+}
+
+// chooseParameters sets the parameters to fit, and returns notes on those that the samples' labels rule out.
+func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
+	if f.labels.Obstacle != "" {
+		notes = append(notes, "Warning: the camera keeps the geometry, because "+f.labels.Obstacle+".")
+	}
+
+	for i := range space.CameraParameters {
+		p := &space.CameraParameters[i]
+		option, chosen := options[p.Name]
+		growsBoxes := p.Name == "rotation" && f.labels.LooseBoxes
+		if !chosen {
+			option.On = !p.Switch && !growsBoxes
+		}
+
+		isBlocked := p.Framing && f.labels.Obstacle != ""
+		hasNoEffect := starts[p.Name].colour && f.grey
+		if option.On && !isBlocked && !hasNoEffect {
+			f.parameters = append(f.parameters, newParameter(p, option.Limits))
+		}
+	}
+	return notes
+}
+
+// fits reports whether a stage shows the effect of a parameter. The only stage of small images shows all.
+func (f *fitter) fits(s *stage, p *parameter) bool { return len(f.stages) == 1 || s.cropped == p.fine }
+
+// step simulates images with the current ranges, and corrects those that a stage fits.
+func (f *fitter) step(s *stage) {
+	// positions holds the drawn values on each parameter's scale, by parameter and image.
+	positions := lists.Map(f.parameters, func(p *parameter) []float64 {
+		return lists.Tabulate(stepImages, func(int) float64 { return p.draw(f.random) })
+	})
+	seed := f.random.Uint64()
+
+	simulated := make([]*neighbours.Views, stepImages)
+	lists.ParallelFor(runtime.GOMAXPROCS(0))(stepImages, func(i int) {
+		settings := camera.Settings{}
+		for j, p := range f.parameters {
+			// A crop shows the fitted zoom and tone too, but no effect that is relative to the whole image.
+			inCrop := s.cropped && !slices.Contains([]string{"shift_x", "shift_y", "shading"}, p.Name)
+			if f.fits(s, p) || inCrop {
+				settings[p.Name] = p.value(positions[j][i])
+			}
+		}
+		simulated[i] = s.describe(camera.Transform(s.renders[i%len(s.renders)], settings, f.labels.Positions, seed+uint64(i)))
+	})
+
+	predictors := newPredictors(simulated, s.photographs, len(s.renders))
+	for j, p := range f.parameters {
+		if f.fits(s, p) {
+			p.correct(positions[j], predictors)
+		}
+	}
+}
+
+// correct moves and scales a parameter's range towards the photographs. positions has its values in the simulated
+// images.
+func (p *parameter) correct(positions []float64, predictors *predictors) {
+	mean, deviation := stat.MeanStdDev(positions, nil)
+	values := lists.Map(positions, func(v float64) float64 { return (v - mean) / deviation })
+	simulated, photographs := predictors.estimate(values, p.Framing)
+
+	// An estimate follows its parameter with this slope. So a change of the parameter's mean changes the estimates'
+	// mean by the slope times as much, and likewise their variance with the square of the slope. The damped inverses
+	// below stay small where the slope is.
+	slope := stat.Covariance(simulated, values, nil)
+	realMean, realVariance := stat.MeanVariance(photographs, nil)
+	shift := realMean * dampedInverse(slope)
+	growth := (realVariance - stat.Variance(simulated, nil)) * dampedInverse(slope*slope)
+
+	// Far outside the range, all estimates are alike, which says nothing about the photographs' variety.
+	const maxShift = 1.5 // standard deviations
+	if math.Abs(shift) > maxShift {
+		growth = max(growth, 0)
+	}
+	shift = rate * deviation * min(max(shift, -maxShift), maxShift)
+	growth = rate * min(max(growth, -0.5), 1)
+
+	if p.Switch {
+		p.share = min(max(p.share+shift, minShare), 1-minShare)
+		return
+	}
+	p.place((p.current.low+p.current.high)/2+shift, (p.current.high-p.current.low)*math.Sqrt(1+growth))
+}
+
+func dampedInverse(x float64) float64 { return x / (x*x + damping*damping) }
