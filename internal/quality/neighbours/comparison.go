@@ -25,6 +25,9 @@ const (
 	// outlierPenalty discounts the distance to other samples while there is a gap. Without it, a sample that resembles
 	// nothing, such as a noisy one, would rank above typical samples.
 	outlierPenalty = 0.15
+	// minLevelsDistance is the real images' squared distance from the samples, relative to that from each other, below
+	// which the view of levels has no gap.
+	minLevelsDistance = 8
 	// minVariance is added to a statistic's variance, so that a constant one does not outweigh all others.
 	minVariance = 0.01
 )
@@ -36,6 +39,9 @@ type Comparison struct {
 	Scores []float64
 	// Gap is how well such scores tell real images from samples, as 2 AUC - 1. It is 0 unless it is significant.
 	Gap float64
+	// Spread is how much more the samples vary than the real images, and Remoteness how much farther the real images
+	// are from the samples than those are from each other. Both are ratios of median squared distances, or NaN.
+	Spread, Remoteness float64
 }
 
 // Compare compares at least two samples with at least two real images, in each view.
@@ -46,7 +52,18 @@ func Compare(samples, real []*Views) []Comparison {
 
 	return lists.Tabulate(numViews, func(view int) Comparison {
 		d := measure(view, samples, real, false) // without the discount
-		c := Comparison{View: viewNames[view], Gap: d.gap()}
+		c := Comparison{
+			View:       viewNames[view],
+			Gap:        d.gap(),
+			Spread:     median(d.amongSamples) / median(d.amongReal),
+			Remoteness: median(d.toSamples) / median(d.amongSamples),
+		}
+
+		// The levels add to the other views only while the real images fill a small part of the samples' range, or lie
+		// far outside it. Otherwise they would count the brightness twice, at the expense of everything else.
+		if view == viewLevels && median(d.toSamples) < minLevelsDistance*median(d.amongReal) {
+			c.Gap = 0
+		}
 
 		// A statistic that no sample comes near counts towards the gap, but must not decide the ranking: the darkest
 		// percentile of bright images with a black border would favour dark samples.
@@ -77,21 +94,9 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 	sampleVectors := lists.Map(samples, func(v *Views) []float32 { return v[view] })
 	realVectors := lists.Map(real, func(v *Views) []float32 { return v[view] })
 
-	// The views from viewTone on are lists of statistics, which count in units of their spread among the real images.
-	// The earlier ones are maps of the image, and stay unscaled. A Real serves here only to scale and compare vectors.
-	dimensions := len(realVectors[0])
-	metric := &Real{means: make([]float32, dimensions), scale: slices.Repeat([]float32{1}, dimensions)}
-	if view >= viewTone {
-		for i := range dimensions {
-			mean, variance := moments(lists.Map(realVectors, func(vector []float32) float32 { return vector[i] }))
-			if discount {
-				values := lists.Map(sampleVectors, func(vector []float32) float64 { return float64(vector[i]) })
-				outside := max(0, slices.Min(values)-mean, mean-slices.Max(values))
-				variance += outside * outside
-			}
-			metric.means[i] = float32(mean)
-			metric.scale[i] = float32(1 / math.Sqrt(variance+minVariance))
-		}
+	metric := viewMetric(view, realVectors, nil)
+	if discount {
+		metric = viewMetric(view, realVectors, sampleVectors)
 	}
 
 	probes := lists.Head(realVectors, maxProbes)
@@ -106,6 +111,31 @@ func measure(view int, samples, real []*Views, discount bool) *distances {
 		toSamples:    metric.nearest(probes, sampleVectors, sampleNeighbours, false),
 	}
 }
+
+// viewMetric returns a Real that serves only to scale and compare a view's vectors. Maps stay unscaled, and statistics
+// count in units of their spread in the reference. If there are samples, a statistic counts less the further its mean
+// lies outside their range.
+func viewMetric(view int, reference, samples [][]float32) *Real {
+	dimensions := len(reference[0])
+	metric := &Real{means: make([]float32, dimensions), scale: slices.Repeat([]float32{1}, dimensions)}
+	if view < MapViews {
+		return metric
+	}
+
+	for i := range dimensions {
+		mean, variance := moments(lists.Map(reference, func(vector []float32) float32 { return vector[i] }))
+		if len(samples) > 0 {
+			values := lists.Map(samples, func(vector []float32) float64 { return float64(vector[i]) })
+			outside := max(0, slices.Min(values)-mean, mean-slices.Max(values))
+			variance += outside * outside
+		}
+		metric.means[i] = float32(mean)
+		metric.scale[i] = float32(1 / math.Sqrt(variance+minVariance))
+	}
+	return metric
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // gap returns [Comparison.Gap], from a Mann-Whitney test of the real images' scores against the samples'.
 func (d *distances) gap() float64 {

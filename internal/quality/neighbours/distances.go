@@ -1,6 +1,10 @@
 package neighbours
 
-import "slices"
+import (
+	"slices"
+
+	"hone/internal/lists"
+)
 
 // This file finds nearest neighbours by brute force, a block of candidates at a time.
 
@@ -10,6 +14,25 @@ const blockSize = 32
 // nearest returns each image's mean squared distance to the k nearest of others. If skipSelf is set, others starts with
 // images, and an image is not its own neighbour.
 func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float64 {
+	best := r.search(images, others, k, func(image, other int) bool { return skipSelf && image == other })
+	return lists.Map(best, func(s shortlist) float64 {
+		return lists.SumOf(s.entries, func(neighbour entry) float64 { return float64(neighbour.cost) / float64(k) })
+	})
+}
+
+// Nearest returns the positions of the k nearest of others, by view and by image. It leaves out the pairs of positions
+// for which skip is true. Statistics count in units of their spread among others.
+func Nearest(images, others []*Views, k int, skip func(image, other int) bool) [][][]int {
+	return lists.Tabulate(numViews, func(view int) [][]int {
+		vectors := func(v *Views) []float32 { return v[view] }
+		candidates := lists.Map(others, vectors)
+		best := viewMetric(view, candidates, nil).search(lists.Map(images, vectors), candidates, k, skip)
+		return lists.Map(best, func(s shortlist) []int { return lists.Map(s.entries, func(e entry) int { return e.id }) })
+	})
+}
+
+// search returns the k nearest of others for each image, with their squared distances.
+func (r *Real) search(images, others [][]float32, k int, skip func(image, other int) bool) []shortlist {
 	queries := make([][]float32, len(images))
 	best := make([]shortlist, len(images))
 	for i := range images {
@@ -31,20 +54,13 @@ func (r *Real) nearest(images, others [][]float32, k int, skipSelf bool) []float
 		for i, query := range queries {
 			squaredDistances(query, block, &squares)
 			for j, square := range squares[:len(members)] {
-				if best[i].admits(square) && (!skipSelf || i != first+j) {
+				if best[i].admits(square) && !skip(i, first+j) {
 					best[i].offer(first+j, square)
 				}
 			}
 		}
 	}
-
-	meanSquared := make([]float64, len(images))
-	for i := range best {
-		for _, neighbour := range best[i].entries {
-			meanSquared[i] += float64(neighbour.cost) / float64(k)
-		}
-	}
-	return meanSquared
+	return best
 }
 
 // scaled returns a copy of a vector in the units in which distances are measured.

@@ -136,14 +136,14 @@ func MedianSize(sizes []image.Point) image.Point {
 // mismatch is how far real images are from the nearest samples, as a geometric mean over the views. It is small if the
 // samples cover the real images, however much else they cover.
 //
-// A view is a vector that describes one aspect of an image. The first numMapViews are maps, such as where the edges
+// A view is a vector that describes one aspect of an image. The first MapViews are maps, such as where the edges
 // are, and the others are statistics, such as percentiles of colour. Each of the two kinds has half of the weight.
 func mismatch(samples, real []*Views) float64 {
 	logMean := 0.0
 	for view := range numViews {
-		weight := 0.5 / numMapViews
-		if view >= numMapViews {
-			weight = 0.5 / (numViews - numMapViews)
+		weight := 0.5 / MapViews
+		if view >= MapViews {
+			weight = 0.5 / (numViews - MapViews)
 		}
 
 		// measure takes its units from its second set. With the samples there, all candidates are measured in the same

@@ -36,7 +36,7 @@ func joined(images []*Views) [][]float32 {
 		if dot(layout, layout) == 0 { // a flat image; the zero vector would be nearer to every image than others are
 			layout = slices.Repeat([]float32{1.0 / lumaSide}, layoutLength)
 		}
-		return slices.Concat(layout, slices.Concat(v[numMapViews:]...))
+		return slices.Concat(layout, slices.Concat(v[MapViews:]...))
 	})
 }
 

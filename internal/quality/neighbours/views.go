@@ -20,17 +20,22 @@ const (
 	viewTone                // percentiles of the luma, and the contrast
 	viewColour              // percentiles of the colour differences
 	viewTexture             // the strength of detail, by direction and by scale
+	viewLevels              // the brightness, the contrast and the noise, not relative to each other
 	numViews
 
-	numMapViews = viewTone
+	// MapViews is the number of views that are maps.
+	MapViews = viewTone
 )
 
 var viewNames = [numViews]string{
-	"layout", "detail", "colour layout", "edges", "orientation", "tone", "colour", "texture",
+	"layout", "detail", "colour layout", "edges", "orientation", "tone", "colour", "texture", "levels",
 }
 
 // Views holds a feature vector for each view of an image.
 type Views [numViews][]float32
+
+// Statistics returns the values of the views that are not maps.
+func (v *Views) Statistics() []float32 { return slices.Concat(v[MapViews:]...) }
 
 // Describe computes the views of an image that is not empty, at the framing's resolution of f.side pixels square. It
 // works on three planes: the luma (brightness), and the red and blue colour differences, which are 0 for grey.
@@ -103,6 +108,12 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 	add(viewTexture, math.Log(red.roughness()/contrast+roughnessFloor))
 	add(viewTexture, math.Log(blue.roughness()/contrast+roughnessFloor))
 
+	// The other views hold mostly ratios, such as that of noise to brightness. Those alone would let a tilt settle on
+	// samples that are both too bright and too noisy.
+	add(viewLevels, math.Log(brightness))
+	add(viewLevels, math.Log(contrast))
+	finest := luma.side
+
 	// Build a Laplacian pyramid: each band is the image minus its blurred copy, at half the previous resolution. Record
 	// each band's typical detail (the interquartile range), its darkest and its brightest. The first measures noise.
 	for luma.side >= 3 {
@@ -113,6 +124,9 @@ func (v *Views) setStatistics(luma, red, blue plane) {
 		brightest := q[p99] - q[p50]
 		for _, detail := range []float64{typical, darkest, brightest} {
 			add(viewTexture, math.Log((detail+detailFloor)/contrast))
+		}
+		if luma.side == finest {
+			add(viewLevels, math.Log(typical+detailFloor))
 		}
 		luma = smooth.shrink(luma.side / 2)
 	}
