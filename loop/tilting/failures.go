@@ -23,7 +23,7 @@ const (
 	minLogLikelihood = 3.5
 	// A region's yield is its success rate relative to that of the other samples. One above maxYield is not avoided,
 	// since retries make up for it. A step multiplies a region's odds by the square of its yield, or of minYield.
-	maxYield = 0.8
+	maxYield = 0.6
 	minYield = 0.02
 	// maxRegions bounds the regions of a step. maxRunCells bounds the cells of a factor whose runs are scanned.
 	maxRegions  = 32
