@@ -2,6 +2,7 @@ package camerafit
 
 import (
 	"math"
+	"slices"
 
 	"gonum.org/v1/gonum/floats"
 	"gonum.org/v1/gonum/mat"
@@ -35,7 +36,7 @@ type predictors struct {
 
 // newPredictors describes images. Simulated image i was made of render i % renders.
 func newPredictors(simulated, photographs []*neighbours.Views, renders int) *predictors {
-	rows := append(simulated[:len(simulated):len(simulated)], photographs...)
+	rows := slices.Concat(simulated, photographs)
 
 	// A photograph has no neighbour that shows the same render, so a simulated image must have none either.
 	sameRender := func(row, candidate int) bool {
@@ -54,16 +55,9 @@ func newPredictors(simulated, photographs []*neighbours.Views, renders int) *pre
 
 // estimate returns a parameter's estimates for the simulated images and for the photographs. values holds its true
 // values in the simulated images, with mean 0 and variance 1.
-func (p *predictors) estimate(values []float64, framing bool) (simulated, photographs []float64) {
-	// Only maps of the image show its framing. Statistics would mistake another brightness for another zoom.
-	views := p.nearest
-	var columns [][]float64
-	if framing {
-		views = views[:neighbours.MapViews]
-	} else {
-		columns = append(columns, p.statistics...)
-	}
-	for _, nearest := range views {
+func (p *predictors) estimate(values []float64) (simulated, photographs []float64) {
+	columns := slices.Clone(p.statistics)
+	for _, nearest := range p.nearest {
 		columns = append(columns, lists.Map(nearest, func(positions []int) float64 {
 			// The mean of several values varies less than one, so it is doubled to a variance of about 1.
 			return 2 * lists.SumOf(positions, func(i int) float64 { return values[i] }) / float64(len(positions))

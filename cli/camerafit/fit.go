@@ -24,12 +24,15 @@ const MaxPhotographs = 400
 
 const (
 	// Each of the steps simulates stepImages images.
-	steps      = 10
-	stepImages = 500
+	steps      = 8
+	stepImages = 450
 	// rate is the part of the estimated error that one step corrects.
 	rate = 0.7
 	// damping shortens the steps of a parameter whose estimate explains less than about this share of its variance.
 	damping = 0.3
+	// Renders cover the photographs in a view if their [neighbours.Comparison] is within these two limits.
+	minSpread     = 1.1
+	maxRemoteness = 2.5
 	// minShare keeps both levels of a switch in use.
 	minShare = 0.1
 )
@@ -44,9 +47,12 @@ type Result struct {
 
 // fitter holds the state of one call of Fit.
 type fitter struct {
-	stages     []*stage
-	labels     camera.Labels
-	grey       bool
+	stages []*stage
+	labels camera.Labels
+	// grey is set if all renders are. generatorSuffices says that the generator can match the photographs without a
+	// camera, and generatorFrames that it can match their framing.
+	grey, generatorSuffices, generatorFrames bool
+
 	parameters []*parameter
 	random     *rand.Rand
 }
@@ -60,16 +66,11 @@ func Fit(
 		return nil, err
 	}
 
-	// The user's limits apply in any case. Otherwise a generator that is right gets no camera, and so loses nothing.
-	hasLimits := false
-	for _, option := range options {
-		hasLimits = hasLimits || option.Limits != nil
-	}
-	if !hasLimits && !slices.ContainsFunc(f.stages, (*stage).differs) {
-		return &Result{Notes: []string{"The renders do not differ significantly from the photographs, so no camera is applied."}}, nil
-	}
-
+	f.assessGenerator()
 	result := &Result{Notes: f.chooseParameters(options)}
+	if len(f.parameters) == 0 {
+		return result, nil
+	}
 	for _, s := range f.stages {
 		for range steps {
 			if ctx.Err() != nil {
@@ -78,7 +79,11 @@ func Fit(
 			f.step(s)
 		}
 	}
-	result.Factors = lists.Map(f.parameters, (*parameter).factor)
+
+	for _, p := range f.parameters {
+		p.widen()
+		result.Factors = append(result.Factors, p.factor())
+	}
 	return result, nil
 }
 
@@ -141,14 +146,35 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 	return nil
 }
 
-// differs reports whether some view tells the renders from the photographs.
-func (s *stage) differs() bool {
-	hasGap := func(c neighbours.Comparison) bool { return c.Gap > 0 }
-	return len(s.renders) < 2 || slices.ContainsFunc(neighbours.Compare(lists.Map(s.renders, s.describe), s.photographs), hasGap)
+// assessGenerator finds out what the generator can match alone, once a tilt has narrowed its ranges. There a camera
+// would only add variety that the photographs do not have, and its fit would compensate for renders that the tilt drops.
+func (f *fitter) assessGenerator() {
+	if len(f.stages[0].renders) < 2 {
+		return
+	}
+	var comparisons []neighbours.Comparison
+	for _, s := range f.stages {
+		comparisons = append(comparisons, neighbours.Compare(lists.Map(s.renders, s.describe), s.photographs)...)
+	}
+
+	isTooWide := func(c neighbours.Comparison) bool { return c.Gap > 0 && c.Spread > minSpread }
+	covers := func(c neighbours.Comparison) bool { return isTooWide(c) && c.Remoteness < maxRemoteness }
+	f.generatorFrames = 2*lists.Count(comparisons[:neighbours.MapViews], covers) > neighbours.MapViews
+
+	// A generator that is too wide in every respect rarely renders a typical photograph, even if it can.
+	f.generatorSuffices = !slices.ContainsFunc(comparisons, func(c neighbours.Comparison) bool {
+		isReachable := covers(c) || (f.generatorFrames && isTooWide(c))
+		return c.Gap > 0 && !isReachable
+	})
 }
 
-// chooseParameters sets the parameters to fit, and returns notes on those that the samples' labels rule out.
+// chooseParameters sets the parameters to fit, and returns notes on those that it leaves out.
 func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
+	if f.generatorSuffices {
+		notes = append(notes, "The generator's own ranges cover the real images, so the camera adds nothing by default.")
+	} else if f.generatorFrames {
+		notes = append(notes, "The generator's own framing covers the real images, so the camera adds none by default.")
+	}
 	if f.labels.Obstacle != "" {
 		notes = append(notes, "Warning: the camera keeps the geometry, because "+f.labels.Obstacle+".")
 	}
@@ -156,9 +182,10 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 	for i := range space.CameraParameters {
 		p := &space.CameraParameters[i]
 		option, chosen := options[p.Name]
-		growsBoxes := p.Name == "rotation" && f.labels.LooseBoxes
 		if !chosen {
-			option.On = !p.Switch && !growsBoxes
+			growsBoxes := p.Name == "rotation" && f.labels.LooseBoxes
+			isRedundant := f.generatorSuffices || (p.Framing && f.generatorFrames)
+			option.On = !p.Switch && !growsBoxes && !isRedundant
 		}
 
 		isBlocked := p.Framing && f.labels.Obstacle != ""
@@ -207,7 +234,7 @@ func (f *fitter) step(s *stage) {
 func (p *parameter) correct(positions []float64, predictors *predictors) {
 	mean, deviation := stat.MeanStdDev(positions, nil)
 	values := lists.Map(positions, func(v float64) float64 { return (v - mean) / deviation })
-	simulated, photographs := predictors.estimate(values, p.Framing)
+	simulated, photographs := predictors.estimate(values)
 
 	// An estimate follows its parameter with this slope. So a change of the parameter's mean changes the estimates'
 	// mean by the slope times as much, and likewise their variance with the square of the slope. The damped inverses
@@ -229,7 +256,7 @@ func (p *parameter) correct(positions []float64, predictors *predictors) {
 		p.share = min(max(p.share+shift, minShare), 1-minShare)
 		return
 	}
-	p.place((p.current.low+p.current.high)/2+shift, (p.current.high-p.current.low)*math.Sqrt(1+growth))
+	p.place(p.current.centre()+shift, p.current.width()*math.Sqrt(1+growth))
 }
 
 func dampedInverse(x float64) float64 { return x / (x*x + damping*damping) }

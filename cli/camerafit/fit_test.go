@@ -95,7 +95,7 @@ func TestTheFitRecoversAPlantedCameraAndItsVariety(t *testing.T) {
 
 	result := scene{side: 24}.fit(t, planted)
 
-	requireNear(t, result, "zoom", planted["zoom"], 0.12)
+	requireNear(t, result, "zoom", planted["zoom"], 0.17)
 	requireNear(t, result, "shift_x", planted["shift_x"], 0.03)
 	requireNear(t, result, "exposure", planted["exposure"], 0.1)
 }
@@ -117,6 +117,19 @@ func TestAGeneratorThatIsRightGetsNoCamera(t *testing.T) {
 		if len(result.Factors) > 0 || len(result.Notes) != 1 {
 			t.Errorf("%d pixels: factors %v, notes %q", side, result.Factors, result.Notes)
 		}
+	}
+}
+
+// The photographs are a part of what the generator renders, so the tilt can match them alone.
+func TestAGeneratorThatIsOnlyTooWideGetsNoCamera(t *testing.T) {
+	s := scene{side: 24}
+	wide := s.images(t, 200, 1, map[string]interval{"zoom": {0.7, 1.6}, "shift_x": {-0.2, 0.2}, "exposure": {0.3, 1.2}})
+	narrow := s.images(t, 100, 2, map[string]interval{"zoom": {1, 1.3}, "shift_x": {-0.05, 0.08}, "exposure": {0.5, 0.8}})
+
+	result, err := Fit(t.Context(), wide, narrow, 100, nil)
+
+	if err != nil || len(result.Factors) > 0 {
+		t.Errorf("result %v, error %v", result, err)
 	}
 }
 

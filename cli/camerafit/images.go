@@ -12,8 +12,7 @@ import (
 const (
 	// side is the side, in pixels, of a square with the area of a thumbnail or a crop.
 	side = 64
-	// renderSide is the same for the crop of a render, which the camera may zoom out of, and for the largest image that
-	// is fitted whole.
+	// renderSide is the same for a crop with its margin, and for the largest image that is fitted whole.
 	renderSide = 96
 )
 
@@ -21,7 +20,7 @@ const (
 type stage struct {
 	renders     []image.Image
 	photographs []*neighbours.Views
-	// size is the size of the photographs' images, and framing describes images at that size.
+	// size is the size at which framing describes the images.
 	size    image.Point
 	framing neighbours.Framing
 	// cropped is set if the images are crops at the renders' resolution, and not whole images.
@@ -61,14 +60,16 @@ func (s *stage) addRender(img image.Image) {
 // addPhotograph adds the thumbnail or crop of a photograph, as if that had the size of the renders.
 func (s *stage) addPhotograph(img image.Image, renderSize image.Point) {
 	region := img.Bounds()
+	size := s.size
 	if s.cropped {
-		tile := image.Pt(max(1, region.Dx()*s.size.X/renderSize.X), max(1, region.Dy()*s.size.Y/renderSize.Y))
+		size = atMost(renderSize, renderSide)
+		tile := image.Pt(max(1, region.Dx()*size.X/renderSize.X), max(1, region.Dy()*size.Y/renderSize.Y))
 		region = neighbours.Framing{Tile: tile}.Part(img, len(s.photographs)).Bounds()
 	}
-	s.photographs = append(s.photographs, s.framing.Describe(scaled(img, region, s.size)))
+	s.photographs = append(s.photographs, s.describe(scaled(img, region, size)))
 }
 
-// describe returns the views of an image that the camera has made of a render.
+// describe returns the views of a thumbnail, or of the centre of a crop, where zooming out shows no border.
 func (s *stage) describe(img image.Image) *neighbours.Views {
 	margin := img.Bounds().Size().Sub(s.size).Div(2)
 	centre := image.Rectangle{Min: margin, Max: margin.Add(s.size)}.Intersect(img.Bounds())

@@ -16,6 +16,9 @@ import (
 // interval is a range of numbers.
 type interval struct{ low, high float64 }
 
+func (r interval) centre() float64 { return (r.low + r.high) / 2 }
+func (r interval) width() float64  { return r.high - r.low }
+
 // start describes where the fit of a parameter starts, and how far it may go.
 type start struct {
 	// first is the starting range, and bounds contains every later one.
@@ -34,7 +37,7 @@ var starts = map[string]start{
 	"zoom":        {first: interval{0.67, 1.5}, bounds: interval{0.25, 4}, minWidth: 0.12, log: true},
 	"aspect":      {first: interval{0.75, 1.33}, bounds: interval{0.25, 4}, minWidth: 0.1, log: true},
 	"rotation":    {first: interval{-10, 10}, bounds: interval{-45, 45}, minWidth: 6},
-	"bloom":       {first: interval{-0.6, 0.6}, bounds: interval{-1, 1}, minWidth: 0.3, fine: true},
+	"bloom":       {first: interval{-0.4, 0.4}, bounds: interval{-1, 1}, minWidth: 0.3, fine: true},
 	"blur":        {first: interval{0.2, 1.4}, bounds: interval{0.1, 12}, minWidth: 0.6, log: true, fine: true},
 	"saturation":  {first: interval{0.5, 1.6}, bounds: interval{0.02, 4}, minWidth: 0.2, log: true, colour: true},
 	"contrast":    {first: interval{0.45, 1.5}, bounds: interval{0.05, 8}, minWidth: 0.2, log: true},
@@ -43,7 +46,7 @@ var starts = map[string]start{
 	"warmth":      {first: interval{-0.2, 0.2}, bounds: interval{-1, 1}, minWidth: 0.04, colour: true},
 	"tint":        {first: interval{-0.12, 0.12}, bounds: interval{-1, 1}, minWidth: 0.02, colour: true},
 	"shadow_cast": {first: interval{0.005, 0.1}, bounds: interval{0.001, 0.5}, minWidth: 1, log: true, colour: true},
-	"shading":     {first: interval{0.02, 0.3}, bounds: interval{0.002, 1}, minWidth: 1, log: true},
+	"shading":     {first: interval{0.04, 0.4}, bounds: interval{0.002, 1}, minWidth: 1, log: true},
 	"noise":       {first: interval{0.002, 0.04}, bounds: interval{0.0005, 0.4}, minWidth: 0.6, log: true, fine: true},
 	"compression": {first: interval{0, 40}, bounds: interval{0, 90}, minWidth: 10, fine: true},
 }
@@ -115,16 +118,35 @@ func newParameter(p *space.CameraParameter, limits []float64) *parameter {
 	if limits != nil && !out.log && (limits[0] < usual.low || limits[1] > usual.high) {
 		out.first = out.bounds
 	}
-	out.place((out.first.low+out.first.high)/2, out.first.high-out.first.low)
+	out.place(out.first.centre(), out.first.width())
 	return out
 }
 
 // place sets the range, and cuts it at the bounds. It keeps minWidth, if the bounds have room for that.
 func (p *parameter) place(centre, width float64) {
-	minWidth := min(p.minWidth, p.bounds.high-p.bounds.low)
+	minWidth := min(p.minWidth, p.bounds.width())
 	width = max(width, minWidth)
 	p.current.low = min(max(centre-width/2, p.bounds.low), p.bounds.high-minWidth)
 	p.current.high = max(min(centre+width/2, p.bounds.high), p.bounds.low+minWidth)
+}
+
+// widen adds variety to the fitted range: a range that is too narrow harms a model more than one that is too wide, and
+// the campaign's tilt can only narrow it. Around the neutral value, a small offset is more likely an error of the fit
+// than a property of the photographs, so a narrow range there is extended to both sides.
+func (p *parameter) widen() {
+	const margin = 1.15
+	isNarrow := p.current.width() < 1.5*p.minWidth
+	p.place(p.current.centre(), margin*p.current.width())
+
+	neutral := p.Neutral
+	if p.log {
+		neutral = math.Log(neutral) // -Inf for an amount that starts at 0
+	}
+	isNear := math.Abs(p.current.centre()-neutral) < p.current.width()/2+p.minWidth/4
+	if isNarrow && isNear && p.Neutral > p.Min {
+		both := interval{min(p.current.low, neutral-p.minWidth), max(p.current.high, neutral+p.minWidth)}
+		p.place(both.centre(), both.width())
+	}
 }
 
 // draw returns a random position on the parameter's scale.
@@ -132,7 +154,7 @@ func (p *parameter) draw(random *rand.Rand) float64 {
 	u := random.Float64()
 	switch {
 	case !p.Switch:
-		return p.current.low + u*(p.current.high-p.current.low)
+		return p.current.low + u*p.current.width()
 	case u < p.share:
 		return 1
 	}

@@ -1,12 +1,12 @@
 package cmdutil
 
 import (
-	"fmt"
 	"github.com/urfave/cli/v2"
 
 	"hone/api"
 	"hone/internal/lists"
 	"hone/internal/usage"
+	"hone/loop/space"
 )
 
 // OnlyCampaign returns the name of the only campaign that the caller can see, for a command line that names none.
@@ -23,13 +23,10 @@ func onlySpace(c *cli.Context, argument string) (string, error) {
 	names := lists.Map(spaces, func(d api.Defined) string { return d.Name })
 
 	// The space that --camera adds does not count, so that a command that worked before it still works.
-	derived := lists.Set(lists.Map(names, CameraSpace))
+	derived := lists.Set(lists.Map(names, space.CameraSpace))
 	names = lists.Filter(names, func(name string) bool { return !derived[name] })
 	return onlyName(c, "space", argument, names, err)
 }
-
-// CameraSpace returns the name of the space in which `hone make --camera` adds the camera's factors to a space.
-func CameraSpace(base string) string { return fmt.Sprintf("%.56s_camera", base) }
 
 // SpaceArgument returns a command's one argument, NAME[@VERSION], which defaults to the only space.
 func SpaceArgument(c *cli.Context) (name string, version int, err error) {

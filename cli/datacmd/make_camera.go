@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -34,6 +35,13 @@ import (
 const (
 	minRenders = 50
 	maxRenders = 200
+)
+
+// The camera is suggested if more than this share of the real images is far from all samples, or if the samples are
+// farther from them than other real images are, by more than this factor.
+const (
+	maxFarShare      = 0.1
+	maxDistanceRatio = 1.15
 )
 
 // cameraPlan is what --camera and --camera-set ask for.
@@ -74,7 +82,7 @@ func planCamera(c *cli.Context, base *loop.Space) (*cameraPlan, error) {
 // provisionalSpace returns the camera's space as far as it is known before the fit, which suffices for the request.
 func (p *cameraPlan) provisionalSpace() *loop.Space {
 	s := *p.base
-	s.Name = cmdutil.CameraSpace(p.base.Name)
+	s.Name = space.CameraSpace(p.base.Name)
 	return &s
 }
 
@@ -108,10 +116,7 @@ func (m *makeRun) fitCamera(c *cli.Context) error {
 		return err
 	}
 
-	// The held-out photographs measure the result, so the fit must not see them.
-	name, realVersion, _ := gate.SplitDataset(m.real.dataset) // findRealImages has made or checked the name
-	reference := loop.Reference{Dataset: name, Version: realVersion}
-	photographs, count, err := report.Images(c.Context, m.client, reference, camerafit.MaxPhotographs, neighbours.HeldOut)
+	photographs, count, err := m.steeringPhotographs(c.Context)
 	if err != nil {
 		return err
 	}
@@ -194,6 +199,33 @@ func (m *makeRun) render(c *cli.Context) (description.Set, error) {
 
 	renders, _, err := report.Images(ctx, m.client, loop.Reference{Dataset: name, Version: 1}, maxRenders, nil)
 	return renders, err
+}
+
+// steeringPhotographs returns real images for the fit, and their number. It leaves out those that are held out to
+// measure the result.
+func (m *makeRun) steeringPhotographs(ctx context.Context) (description.Set, int, error) {
+	name, version, _ := gate.SplitDataset(m.real.dataset) // findRealImages has made or checked the name
+	dataset, err := m.client.Dataset(ctx, name, version)
+	if err != nil {
+		return nil, 0, err
+	}
+	reference := loop.Reference{Dataset: dataset.Name, Version: dataset.Version}
+	return report.Images(ctx, m.client, reference, camerafit.MaxPhotographs, neighbours.HeldOut)
+}
+
+// suggestCamera recommends --camera if the samples of a campaign without one do not reproduce the real images.
+func (m *makeRun) suggestCamera() {
+	if m.camera != nil || space.HasCamera(m.request.Space) || m.out.Tilt == nil || m.out.Tilt.Likeness == nil {
+		return
+	}
+
+	likeness := m.out.Tilt.Likeness
+	manyAreFar := float64(len(likeness.Far)) > maxFarShare*float64(likeness.Real)
+	staysDistant := likeness.Gap != nil && likeness.Gap.Dataset > maxDistanceRatio*likeness.Gap.Floor
+	if manyAreFar || staysDistant {
+		m.notef("\nThe generator's factors do not reproduce the real images. Try --camera, which also fits framing, " +
+			"tone, colour, light, blur, noise and compression.")
+	}
 }
 
 func (m *MakeResult) describeCamera() string {

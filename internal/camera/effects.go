@@ -12,7 +12,7 @@ import (
 )
 
 // photograph applies all parameters to a picture. f is nil if the geometry stays.
-func (p *picture) photograph(s Settings, f *framing, flatBorder bool, seed uint64) {
+func (p *picture) photograph(s Settings, f *framing, b border, seed uint64) {
 	// Each effect has its own random numbers, so that dropping one does not change the others.
 	random := func(effect string) *rand.PCG { return rand.NewPCG(sample.HashInts("hone/camera/1/"+effect, seed), 0) }
 	value := func(name string) float32 { return float32(s.get(name)) }
@@ -22,7 +22,7 @@ func (p *picture) photograph(s Settings, f *framing, flatBorder bool, seed uint6
 		p.mapColours(func(v float32, _, i int) float32 { return v * p.opacity(i) })
 	}
 	if f != nil {
-		p.reframe(f, flatBorder)
+		p.reframe(f, b)
 	}
 	p.bloom(value("bloom"))
 	p.blur(s.get("blur"))

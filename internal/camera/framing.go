@@ -90,28 +90,44 @@ func nearest[T any](f *framing, values []T) []T {
 	return out
 }
 
-// reframe interpolates a picture bilinearly. Pixels from outside the image repeat its nearest edge or, with flatBorder,
-// get the mean colour of its edges: repeating would draw out an object at the edge beyond its label.
-func (p *picture) reframe(f *framing, flatBorder bool) {
+// border says what a picture shows beyond the edges of the generator's image.
+type border int
+
+const (
+	// repeated continues the nearest edge.
+	repeated border = iota
+	// flat is the mean colour of the edges. Repeating would draw out an object at the edge beyond its label.
+	flat
+	// reflected is the image in a mirror, which looks like more of the scene, but has objects without labels.
+	reflected
+)
+
+// reframe interpolates a picture bilinearly.
+func (p *picture) reframe(f *framing, b border) {
 	width := p.size.X
 	out := make([][]float32, len(p.planes))
-	border := make([]float32, len(p.planes))
+	fill := make([]float32, len(p.planes))
 	for c, plane := range p.planes {
 		out[c] = make([]float32, len(plane))
-		border[c] = p.edgeMean(plane)
+		fill[c] = p.edgeMean(plane)
 	}
 
 	for y := range p.size.Y {
 		for x := range width {
 			sourceX, sourceY, inside := f.source(x, y)
+			if b == reflected && !inside {
+				sourceX = math.Abs(math.Remainder(sourceX, float64(2*width)))
+				sourceY = math.Abs(math.Remainder(sourceY, float64(2*p.size.Y)))
+			}
+
 			left, right, across := neighbouringPixels(sourceX, width)
 			top, bottom, down := neighbouringPixels(sourceY, p.size.Y)
 			for c, plane := range p.planes {
 				upper := mix(plane[top*width+left], plane[top*width+right], across)
 				lower := mix(plane[bottom*width+left], plane[bottom*width+right], across)
 				out[c][y*width+x] = mix(upper, lower, down)
-				if flatBorder && !inside {
-					out[c][y*width+x] = border[c]
+				if b == flat && !inside {
+					out[c][y*width+x] = fill[c]
 				}
 			}
 		}

@@ -36,8 +36,13 @@ func Apply(members []loop.Member, s Settings, seed uint64) (_ []loop.Member, obs
 		}
 	}
 
+	b := repeated
+	if x.hasPositions() {
+		b = flat
+	}
 	p := newPicture(x.image)
-	p.photograph(s, f, x.hasPositions(), seed)
+	p.photograph(s, f, b, seed)
+
 	main := &x.members[x.main]
 	if x.format == "jpeg" {
 		main.Bytes = p.raster().jpeg(jpegQuality)
@@ -76,12 +81,18 @@ func Inspect(members []loop.Member) (image.Image, Labels, error) {
 	return p.raster().image(), labels, nil
 }
 
-// Transform applies the camera to an image of 8 bits per value. hasPositions is [Labels.Positions].
+// Transform applies the camera to an image of 8 bits per value, for a fit. If hasPositions, as in [Labels], it reflects
+// the image at its edges: no photograph has the flat border of such samples, so a fit would zoom in only to hide that.
 func Transform(img image.Image, s Settings, hasPositions bool, seed uint64) image.Image {
+	b := repeated
+	if hasPositions {
+		b = reflected
+	}
+
 	r := typeOf(img)
 	r.read(img)
 	p := newPicture(r)
-	p.photograph(s, newFraming(r.size, s), hasPositions, seed)
+	p.photograph(s, newFraming(r.size, s), b, seed)
 	return p.raster().image()
 }
 

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -65,6 +66,9 @@ func NoCameraParameter(field, name string) error {
 	return invalid.Errorf(field, "the camera has no parameter %q", name).
 		WithRemedy("one of %s", strings.Join(names, ", "))
 }
+
+// CameraSpace returns the name of the space in which `hone make --camera` adds the camera's factors to a space.
+func CameraSpace(base string) string { return fmt.Sprintf("%.56s_camera", base) }
 
 // HasCamera reports whether some factor sets a parameter of the camera.
 func HasCamera(s *Space) bool { return slices.ContainsFunc(s.Factors, isCamera) }

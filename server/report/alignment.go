@@ -103,7 +103,7 @@ func (q *querier) alignment(ctx context.Context) (*Alignment, error) {
 
 // referenceImages returns a random subset of the images of a reference.
 func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neighbours.Weighted, error) {
-	rows, samples, err := q.referenceRows(ctx, r, comparedReference)
+	rows, samples, err := referenceRows(ctx, q.client, r, comparedReference, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -111,11 +111,11 @@ func (q *querier) referenceImages(ctx context.Context, r loop.Reference) ([]neig
 }
 
 // referenceRows returns the rows of a reference that have the lowest digests, and their samples. Digests are hashes, so
-// this is a random subset that is the same in every report.
-func (q *querier) referenceRows(
-	ctx context.Context, r loop.Reference, limit int,
+// this is a random subset that is the same in every report. skip, unless nil, leaves out rows by their digests.
+func referenceRows(
+	ctx context.Context, client *api.Client, r loop.Reference, limit int, skip func([32]byte) bool,
 ) ([]*api.Row, iter.Seq2[api.Sample, error], error) {
-	_, allRows, err := q.client.Rows(ctx, r.Dataset, r.Version, 0)
+	_, allRows, err := client.Rows(ctx, r.Dataset, r.Version, 0)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -134,7 +134,8 @@ func (q *querier) referenceRows(
 		at, _ := slices.BinarySearchFunc(digests, row.Digest, func(a, b loop.Digest) int {
 			return bytes.Compare(a[:], b[:])
 		})
-		if n := min(len(digests)+1, limit); at < n && !row.Erased {
+		isWanted := !row.Erased && (skip == nil || !skip(row.Digest))
+		if n := min(len(digests)+1, limit); at < n && isWanted {
 			digests = slices.Insert(digests, at, row.Digest)[:n]
 			positions = slices.Insert(positions, at, position)[:n]
 			rows = slices.Insert(rows, at, &row)[:n]
@@ -142,7 +143,7 @@ func (q *querier) referenceRows(
 		position++
 	}
 
-	return rows, q.client.DatasetRows(ctx, r.String(), positions, digests), nil
+	return rows, client.DatasetRows(ctx, r.String(), positions, digests), nil
 }
 
 // weightedImages reads samples until budget bytes are used up. It skips those without a readable image. weights has one

@@ -166,6 +166,15 @@ func newImageSet(images []imageRequest, views []*neighbours.Views) (set imageSet
 	return set
 }
 
+// Images returns a random subset of up to limit samples of a dataset, and their number. skip, unless nil, leaves out
+// samples by their digests. Each iteration downloads the samples again.
+func Images(
+	ctx context.Context, client *api.Client, r loop.Reference, limit int, skip func([32]byte) bool,
+) (description.Set, int, error) {
+	rows, samples, err := referenceRows(ctx, client, r, limit, skip)
+	return withinBudget(samples), len(rows), err
+}
+
 // withinBudget returns a set of samples that ends when their images have used up likenessBytes.
 func withinBudget(samples iter.Seq2[api.Sample, error]) description.Set {
 	return func(yield func(description.Sample, error) bool) {
@@ -184,7 +193,7 @@ func withinBudget(samples iter.Seq2[api.Sample, error]) description.Set {
 func (q *querier) realSet(
 	ctx context.Context, d *description.Describer, r loop.Reference, framing neighbours.Framing,
 ) (imageSet, error) {
-	rows, samples, err := q.referenceRows(ctx, r, neighbours.MaxReal)
+	rows, samples, err := referenceRows(ctx, q.client, r, neighbours.MaxReal, nil)
 	if err != nil {
 		return imageSet{}, err
 	}
@@ -230,7 +239,7 @@ func (q *querier) chooseSamples(
 
 // framing decides whether samples correspond to whole real images or to tiles, by the rule of the gate likeness.
 func (q *querier) framing(ctx context.Context, d *description.Describer, r loop.Reference) (neighbours.Framing, error) {
-	_, realImages, err := q.referenceRows(ctx, r, neighbours.FramingImages)
+	realImages, _, err := Images(ctx, q.client, r, neighbours.FramingImages, nil)
 	if err != nil {
 		return neighbours.Framing{}, err
 	}
@@ -239,7 +248,7 @@ func (q *querier) framing(ctx context.Context, d *description.Describer, r loop.
 		return neighbours.Framing{}, err
 	}
 
-	return d.Framing(ctx, withinBudget(q.client.Samples(ctx, firstRound)), withinBudget(realImages))
+	return d.Framing(ctx, withinBudget(q.client.Samples(ctx, firstRound)), realImages)
 }
 
 // likeness compares the campaign's samples with the real images of a reference.

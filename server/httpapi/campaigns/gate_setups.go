@@ -12,6 +12,7 @@ import (
 	"hone/internal/invalid"
 	"hone/internal/lists"
 	"hone/loop"
+	"hone/loop/space"
 	"hone/server/httpapi/route"
 	"hone/spec"
 )
@@ -84,8 +85,13 @@ func findReference(s *state.State, campaign *loop.Campaign, name string, version
 	if d.Retired != nil && !slices.Contains(referencesOf(s.Gating(campaign.Name)), r) {
 		return r, &loop.Error{Problem: retiredMessage(&d), Remedy: "name another dataset or version"}
 	}
-	if space := s.SpaceOf(&d); space != campaign.Space {
-		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, space, campaign.Space).
+
+	// A space with a fitted camera shares the data of the space that it extends, if the same callers see both (C39).
+	home := s.SpaceOf(&d)
+	isExtension := campaign.Space == space.CameraSpace(home) &&
+		s.PrivateTo(state.SpaceKind, home) == s.PrivateTo(state.SpaceKind, campaign.Space)
+	if home != campaign.Space && !isExtension {
+		return r, invalid.Errorf("", "%s belongs to space %q, but the campaign to %q", r, home, campaign.Space).
 			WithRemedy("import the data with --space %s", campaign.Space)
 	}
 	return r, nil
