@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"image"
 	"io/fs"
-	"iter"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,7 +19,6 @@ import (
 
 	"hone/api"
 	"hone/cli/importing/folder"
-	"hone/internal/description"
 	"hone/internal/humanize"
 	"hone/internal/imagefile"
 	"hone/internal/quality/neighbours"
@@ -34,8 +32,6 @@ import (
 type Images struct {
 	dir   string
 	paths []string
-	// converted has the temporary files that Open has written.
-	converted []convertedFile
 	// Digest identifies the paths and contents.
 	Digest loop.Digest
 	// Skipped has an error for each image file that cannot be read.
@@ -45,12 +41,6 @@ type Images struct {
 	// UsedBits is the number of bits that the brightest value of any 16-bit image needs, or 0 if there is none. Open
 	// sets it.
 	UsedBits int
-}
-
-// convertedFile is an image as it is stored. heldOut is [neighbours.HeldOut] of its sample's digest.
-type convertedFile struct {
-	name, ext string
-	heldOut   bool
 }
 
 const (
@@ -187,7 +177,7 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 
 	// An image that fails to decode is only recorded in problems. A failure to write ends the conversion.
 	problems := make([]error, len(m.paths))
-	converted := make([]convertedFile, len(m.paths))
+	converted := make([]folder.File, len(m.paths))
 	usedBits := make([]int, len(m.paths))
 
 	var group errgroup.Group
@@ -209,16 +199,8 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 				return nil //nolint:nilerr // the image is skipped
 			}
 
-			digest, err := loop.SampleDigest([]loop.Member{stored})
-			if err != nil {
-				return err
-			}
-			converted[i] = convertedFile{
-				name:    filepath.Join(source.tempDir, strconv.Itoa(i)+filepath.Ext(stored.Ext)),
-				ext:     stored.Ext,
-				heldOut: neighbours.HeldOut(digest),
-			}
-			return os.WriteFile(converted[i].name, stored.Bytes, 0o600)
+			converted[i] = folder.File{Path: strconv.Itoa(i) + filepath.Ext(stored.Ext), Ext: stored.Ext}
+			return source.root.WriteFile(converted[i].Path, stored.Bytes, 0o600)
 		})
 	}
 
@@ -229,7 +211,6 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 
 	// Each converted image is an example, which is named by its original path.
 	var examples []*labelledExample
-	m.converted = nil
 	for i, path := range m.paths {
 		if problems[i] != nil {
 			m.Skipped = append(m.Skipped, fmt.Sprintf("%s: %v", path, problems[i]))
@@ -239,11 +220,10 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 			path = strconv.QuoteToASCII(path)
 		}
 
-		m.converted = append(m.converted, converted[i])
 		examples = append(examples, &labelledExample{
 			id:       path,
 			location: path,
-			files:    []folder.File{{Path: filepath.Base(converted[i].name), Ext: converted[i].ext}},
+			files:    []folder.File{converted[i]},
 		})
 	}
 
@@ -255,21 +235,4 @@ func (m *Images) Open(ctx context.Context, progress func()) (_ *Source, err erro
 		}
 	}
 	return source, m.checkCount(len(examples))
-}
-
-// Decoded yields the images as the gate likeness sees them: upright, at their stored size, and with 16-bit ones
-// stretched to the full range. With steeringOnly, it leaves out those that are held out. The order is random but
-// fixed. Each iteration decodes the temporary files of [Images.Open], so it yields nothing unless that source is open.
-func (m *Images) Decoded(steeringOnly bool) iter.Seq[image.Image] {
-	return imagefile.FullRange(func(yield func(image.Image) bool) {
-		for _, file := range m.converted {
-			if steeringOnly && file.heldOut {
-				continue
-			}
-			content, _ := os.ReadFile(file.name) // the import reports a missing file
-			if img := description.Image([]loop.Member{{Ext: file.ext, Bytes: content}}); img != nil && !yield(img) {
-				return
-			}
-		}
-	})
 }

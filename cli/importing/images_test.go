@@ -15,7 +15,6 @@ import (
 	"strings"
 	"testing"
 
-	"hone/internal/quality/neighbours"
 	"hone/loop"
 )
 
@@ -219,33 +218,5 @@ func TestSmallJPEGIsStoredUnchangedButForItsMetadata(t *testing.T) {
 	}
 	if !bytes.Equal(stored, plain) {
 		t.Errorf("%d bytes are stored, want the %d of the plain file", len(stored), len(plain))
-	}
-}
-
-// Each image has another height, which identifies it.
-func TestDecodedImagesAreThoseThatSteer(t *testing.T) {
-	images, source := openImages(t, imageFolder(t, 30, map[string][]byte{}))
-
-	var want []int
-	for example, err := range source.Examples(&loop.Space{}, func(string) bool { return true }) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		digest, _ := loop.SampleDigest(example.Members)
-		config, _ := png.DecodeConfig(bytes.NewReader(example.Members[0].Bytes))
-		if !neighbours.HeldOut(digest) {
-			want = append(want, config.Height)
-		}
-	}
-
-	var got []int
-	for img := range images.Decoded(true /* steeringOnly */) {
-		got = append(got, img.Bounds().Dy())
-	}
-	if !slices.Equal(got, want) || len(got) == 30 {
-		t.Errorf("the steering images have the heights %v, want %v", got, want)
-	}
-	if all := slices.Collect(images.Decoded(false /* steeringOnly */)); len(all) != 30 {
-		t.Errorf("%d images in all, want 30", len(all))
 	}
 }
