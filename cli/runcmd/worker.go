@@ -125,7 +125,7 @@ func (r *run) startWorker(ctx context.Context) (stop func(), err error) {
 }
 
 // strictGenerator ends the run where a fleet would retry or go on without a sample: if the program fails a whole unit,
-// or the last attempt of a sample.
+// or the last attempt of a sample. hone make goes on after the latter, since its tilt learns to avoid such scenarios.
 type strictGenerator struct {
 	worker.Program
 	run *run
@@ -148,7 +148,7 @@ func (g strictGenerator) Make(ctx context.Context, work gpuworker.Work, emit fun
 	case ctx.Err() != nil: // the agent has given up the unit
 	case err != nil:
 		g.run.fail(g.run.generatorFailed(err))
-	case isIncomplete && isLastAttempt:
+	case isIncomplete && isLastAttempt && !g.run.hosting:
 		g.run.fail(g.run.generatorFailed(fmt.Errorf("the generator failed the last of %d attempts at a sample of %s",
 			g.run.baseCampaign.MaxAttempts, work.Unit.Campaign)))
 	}

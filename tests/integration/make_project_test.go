@@ -163,19 +163,25 @@ func TestMakeLikeKeepsDefects(t *testing.T) {
 
 // At most tones of the photographs the generator draws blank images, which a gate rejects. Later rounds avoid those.
 func TestMakeLikeAvoidsFailures(t *testing.T) {
-	dir := greyProject(t)
-	failing := strings.Replace(greyGenerator, `noise.randrange(40)`, `noise.randrange(40) * (tone < 135)`, 1)
-	writeProjectFile(t, dir, "generator.py", failing)
+	for cause, generator := range map[string]string{
+		"a gate":       strings.Replace(greyGenerator, `noise.randrange(40)`, `noise.randrange(40) * (tone < 135)`, 1),
+		"an exception": strings.Replace(greyGenerator, `["side"] == "left"`, `["tone"] < 135`, 1),
+	} {
+		t.Run(cause, func(t *testing.T) {
+			dir := greyProject(t)
+			writeProjectFile(t, dir, "generator.py", generator)
 
-	cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "HONE_SERVER=")
-	out, _ := cmd.Output() // abandoned samples make the exit code nonzero
-	var made datacmd.MakeResult
-	noError(t, json.Unmarshal(out, &made))
+			cmd := exec.CommandContext(patient(t), honeBinary(t), "make", "--like", "./photos", "--output", "json")
+			cmd.Dir = dir
+			cmd.Env = append(os.Environ(), "HONE_SERVER=")
+			out, _ := cmd.Output() // abandoned samples make the exit code nonzero
+			var made datacmd.MakeResult
+			noError(t, json.Unmarshal(out, &made))
 
-	// Without any tilt, 270 of the 400 samples would succeed.
-	if made.Committed < 330 {
-		t.Errorf("%d of 400 samples were made", made.Committed)
+			// Without any tilt, 270 of the 400 samples would succeed.
+			if made.Committed < 330 {
+				t.Errorf("%d of 400 samples were made", made.Committed)
+			}
+		})
 	}
 }
