@@ -85,7 +85,8 @@ def main() -> None:
                     found = np.array([run[factor] for run in runs])
                     overlaps = np.sum((found[:, 0] <= high) & (found[:, 2] >= low))
                     first, _, last = found.mean(axis=0)
-                    print(f"| {case} | {factor} | {low} to {high} | {first:.3g} to {last:.3g} | {overlaps} of {len(runs)} |")
+                    middle = f"{first:.3g} to {last:.3g}"
+                    print(f"| {case} | {factor} | {low} to {high} | {middle} | {overlaps} of {len(runs)} |")
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ func findRealImages(c *cli.Context, space *loop.Space) (realImages, error) {
 		}
 		if n := len(images.Ignored); n > 0 {
 			cmdutil.Notef(c,
-				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, and links to folders are not followed; ignoring %s: %s.",
+				"Warning: only JPEG, PNG, WebP, TIFF and BMP files are used, without thumbnails and links to folders; ignoring %s: %s.",
 				cmdutil.CountNoun(n, "file"), firstFew(images.Ignored))
 		}
 		return realImages{fmt.Sprintf("like-%.40s-%x", space.Name, images.Digest[:5]), images}, nil

@@ -726,3 +726,19 @@ func deadlineOf(s *Schedule, u loop.Unit) time.Time {
 	}
 	return time.Time{}
 }
+
+// C25: a worker of an earlier release would deliver the generator's images without the camera.
+func TestCameraRoundsGoToWorkersWithTheCamera(t *testing.T) {
+	s := New(Options{})
+	withCamera := run("camera", 1, 0, 50)
+	withCamera.Camera = true
+	s.Join(maker("old", "H100", "g"), at(0))
+	s.Offer(withCamera, at(0))
+	s.Offer(run("plain", 1, 0, 50), at(0))
+	wantIDs(t, s.Next("old", 9, at(0)), "plain.1-t0-0-0-50")
+
+	current := maker("current", "H100", "g")
+	current.Camera = true
+	s.Join(current, at(0))
+	wantIDs(t, s.Next("current", 9, at(0)), "camera.1-t0-0-0-25")
+}

@@ -43,7 +43,9 @@ func (s Settings) movesPixels() bool {
 }
 
 // mulAdd returns a·b + c, and rounds the product first on every CPU.
-func mulAdd[T float32 | float64](a, b, c T) T { return T(a*b) + c }
+func mulAdd[T float32 | float64](a, b, c T) T {
+	return T(a*b) + c //nolint:unconvert // the conversion forbids a fused multiply-add
+}
 
 // mix interpolates linearly from a, at t = 0, to b.
 func mix(a, b, t float32) float32 { return mulAdd(b-a, t, a) }

@@ -17,6 +17,7 @@ func init() {
 		"GateWithReference", "Honeworker", "HostileTables", "ImportKilled", "KilledAtAnyMoment", "LabelsRoundTrip",
 		"LabelsOutliveARestartUntilErasedC40",
 		"MachinesDropDeletedDataC35", "MakeKilled", "MakeLike", "MakeLikeInAProject", "MakeLikeKeepsDefects",
+		"MakeWithACameraInAProject", "CameraFactorsAreOrdinaryFactors",
 		"MakeTiltedByAStoredScore", "NewGateVersionKeepsCalibrationC30",
 		"ModelsShareAGPU", "NetworkCuts", "NextRoundFollowsDeployment", "OneVerdictEverywhere", "Operations",
 		"OrdinalLevelsInSQL", "OutcomesOfTables", "Pages", "PlantedSliceInEveryNotation", "PrivacyC31",
