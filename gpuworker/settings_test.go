@@ -37,7 +37,7 @@ func (r *renderer) Make(_ context.Context, w Work, _ func(uint64, []loop.Member)
 
 func TestUnitWithMixedSettingsIsMadeInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := Work{Settings: loop.Settings{"fidelity": "draft", "size": "96"}}
+		w := Work{Space: &loop.Space{}, Settings: loop.Settings{"fidelity": "draft", "size": "96"}}
 		for i := range 5 {
 			w.Samples = append(w.Samples, Sample{Name: loop.Name{Domain: loop.Train, Index: uint64(i)}, Scenario: loop.Scenario{Codes: []loop.Code{loop.Code(i % 2)}}})
 		}
