@@ -16,6 +16,7 @@
 //
 //   - parameters.go: the starting ranges, the user's options, and the factors of the result
 //   - fit.go: [Fit] and its steps
+//   - checks.go: when the camera, or its framing, is left out
 //   - images.go: thumbnails and crops
 //   - estimates.go: the estimate of one parameter
 //

@@ -30,9 +30,6 @@ const (
 	rate = 0.7
 	// damping shortens the steps of a parameter whose estimate explains less than about this share of its variance.
 	damping = 0.3
-	// Renders cover the photographs in a view if their [neighbours.Comparison] is within these two limits.
-	minSpread     = 1.1
-	maxRemoteness = 2.5
 	// minShare keeps both levels of a switch in use.
 	minShare = 0.1
 )
@@ -71,10 +68,14 @@ func Fit(
 	if len(f.parameters) == 0 {
 		return result, nil
 	}
-	for _, s := range f.stages {
-		for range steps {
+	for i, s := range f.stages {
+		for step := range steps {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
+			}
+			if i == 0 && step == framingCheckStep && f.dropUnsupportedFraming() {
+				result.Notes = append(result.Notes, "The real images do not show how the renders should be framed, "+
+					"so the camera varies the framing only mildly. To change it, pass --camera-set zoom=LOW..HIGH.")
 			}
 			f.step(s)
 		}
@@ -146,28 +147,6 @@ func (f *fitter) read(ctx context.Context, renders, photographs description.Set,
 	return nil
 }
 
-// assessGenerator finds out what the generator can match alone, once a tilt has narrowed its ranges. There a camera
-// would only add variety that the photographs do not have, and its fit would compensate for renders that the tilt drops.
-func (f *fitter) assessGenerator() {
-	if len(f.stages[0].renders) < 2 {
-		return
-	}
-	var comparisons []neighbours.Comparison
-	for _, s := range f.stages {
-		comparisons = append(comparisons, neighbours.Compare(lists.Map(s.renders, s.describe), s.photographs)...)
-	}
-
-	isTooWide := func(c neighbours.Comparison) bool { return c.Gap > 0 && c.Spread > minSpread }
-	covers := func(c neighbours.Comparison) bool { return isTooWide(c) && c.Remoteness < maxRemoteness }
-	f.generatorFrames = 2*lists.Count(comparisons[:neighbours.MapViews], covers) > neighbours.MapViews
-
-	// A generator that is too wide in every respect rarely renders a typical photograph, even if it can.
-	f.generatorSuffices = !slices.ContainsFunc(comparisons, func(c neighbours.Comparison) bool {
-		isReachable := covers(c) || (f.generatorFrames && isTooWide(c))
-		return c.Gap > 0 && !isReachable
-	})
-}
-
 // chooseParameters sets the parameters to fit, and returns notes on those that it leaves out.
 func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 	if f.generatorSuffices {
@@ -176,7 +155,8 @@ func (f *fitter) chooseParameters(options map[string]Option) (notes []string) {
 		notes = append(notes, "The generator's own framing covers the real images, so the camera adds none by default.")
 	}
 	if f.labels.Obstacle != "" {
-		notes = append(notes, "Warning: the camera keeps the geometry, because "+f.labels.Obstacle+".")
+		notes = append(notes, "Warning: the camera does not zoom, shift, rotate or mirror, whatever --camera-set says, "+
+			"because "+f.labels.Obstacle+". It can move labels that are in boxes.json, keypoints.json or mask.png.")
 	}
 
 	for i := range space.CameraParameters {
@@ -202,14 +182,25 @@ func (f *fitter) fits(s *stage, p *parameter) bool { return len(f.stages) == 1 |
 
 // step simulates images with the current ranges, and corrects those that a stage fits.
 func (f *fitter) step(s *stage) {
-	// positions holds the drawn values on each parameter's scale, by parameter and image.
-	positions := lists.Map(f.parameters, func(p *parameter) []float64 {
-		return lists.Tabulate(stepImages, func(int) float64 { return p.draw(f.random) })
-	})
-	seed := f.random.Uint64()
+	positions, simulated := f.simulate(s, stepImages, f.random)
+	predictors := newPredictors(simulated, s.photographs, len(s.renders))
+	for j, p := range f.parameters {
+		if f.fits(s, p) && !p.fixed {
+			p.correct(positions[j], predictors)
+		}
+	}
+}
 
-	simulated := make([]*neighbours.Views, stepImages)
-	lists.ParallelFor(runtime.GOMAXPROCS(0))(stepImages, func(i int) {
+// simulate applies settings from the current ranges to a stage's renders, and describes the results. positions holds
+// the drawn values on each parameter's scale, by parameter and image.
+func (f *fitter) simulate(s *stage, count int, random *rand.Rand) (positions [][]float64, simulated []*neighbours.Views) {
+	positions = lists.Map(f.parameters, func(p *parameter) []float64 {
+		return lists.Tabulate(count, func(int) float64 { return p.draw(random) })
+	})
+	seed := random.Uint64()
+
+	simulated = make([]*neighbours.Views, count)
+	lists.ParallelFor(runtime.GOMAXPROCS(0))(count, func(i int) {
 		settings := camera.Settings{}
 		for j, p := range f.parameters {
 			// A crop shows the fitted zoom and tone too, but no effect that is relative to the whole image.
@@ -218,15 +209,10 @@ func (f *fitter) step(s *stage) {
 				settings[p.Name] = p.value(positions[j][i])
 			}
 		}
-		simulated[i] = s.describe(camera.Transform(s.renders[i%len(s.renders)], settings, f.labels.Positions, seed+uint64(i)))
+		render := s.renders[i%len(s.renders)]
+		simulated[i] = s.describe(camera.Transform(render, settings, f.labels.Positions, seed+uint64(i)))
 	})
-
-	predictors := newPredictors(simulated, s.photographs, len(s.renders))
-	for j, p := range f.parameters {
-		if f.fits(s, p) {
-			p.correct(positions[j], predictors)
-		}
-	}
+	return positions, simulated
 }
 
 // correct moves and scales a parameter's range towards the photographs. positions has its values in the simulated

@@ -19,11 +19,7 @@ import (
 )
 
 // scene is a generator of grey images: a dark disc and a bar on a light ground.
-type scene struct {
-	side int
-	// labels are further files of each sample.
-	labels []loop.Member
-}
+type scene struct{ side int }
 
 func (s scene) render(random *rand.Rand) image.Image {
 	img := image.NewGray(image.Rect(0, 0, s.side, s.side))
@@ -53,13 +49,18 @@ func (s scene) images(t *testing.T, count int, seed uint64, planted map[string]i
 			settings[name] = planted[name].low + random.Float64()*(planted[name].high-planted[name].low)
 		}
 
-		var content bytes.Buffer
-		if err := png.Encode(&content, camera.Transform(s.render(random), settings, false, random.Uint64())); err != nil {
-			t.Fatal(err)
-		}
-		members := append([]loop.Member{{Ext: "image.png", Bytes: content.Bytes()}}, s.labels...)
-		return description.InMemory(sha256.Sum256(content.Bytes()), members)
+		return sampleOf(t, camera.Transform(s.render(random), settings, false, random.Uint64()))
 	}))
+}
+
+func sampleOf(t *testing.T, img image.Image, labels ...loop.Member) description.Sample {
+	t.Helper()
+	var content bytes.Buffer
+	if err := png.Encode(&content, img); err != nil {
+		t.Fatal(err)
+	}
+	members := append([]loop.Member{{Ext: "image.png", Bytes: content.Bytes()}}, labels...)
+	return description.InMemory(sha256.Sum256(content.Bytes()), members)
 }
 
 // fit fits a camera on 50 renders of the scene, to 100 photographs that a planted camera has made of other renders.
@@ -131,6 +132,33 @@ func TestAGeneratorThatIsOnlyTooWideGetsNoCamera(t *testing.T) {
 	if err != nil || len(result.Factors) > 0 {
 		t.Errorf("result %v, error %v", result, err)
 	}
+}
+
+// Objects lie anywhere in a scene, and the photographed ones have a texture that the generator lacks.
+func TestOtherContentIsNotMistakenForAnotherFraming(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(3, 0))
+	scenes := func(count, texture int) description.Set {
+		return description.Listed(lists.Tabulate(count, func(int) description.Sample {
+			img := image.NewGray(image.Rect(0, 0, 32, 32))
+			for range 8 {
+				x := random.IntN(26)
+				y := random.IntN(26)
+				for i := range 6 * 6 {
+					img.SetGray(x+i%6, y+i/6, color.Gray{Y: uint8(200 - texture*((i%6/2+i/12)%2))})
+				}
+			}
+			return sampleOf(t, img, loop.Member{Ext: "boxes.json", Bytes: []byte("[]")})
+		}))
+	}
+
+	result, err := Fit(t.Context(), scenes(50, 0), scenes(100, 150), 100, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	requireNear(t, result, "zoom", interval{0.87, 1.15}, 0.03)
+	requireNear(t, result, "shift_x", interval{-0.07, 0.07}, 0.01)
 }
 
 func TestOptionsDropBoundAndAddParameters(t *testing.T) {

@@ -13,6 +13,9 @@ import (
 	"hone/loop/space"
 )
 
+// factorPrefix precedes a parameter's name in that of its factor.
+const factorPrefix = "camera_"
+
 // interval is a range of numbers.
 type interval struct{ low, high float64 }
 
@@ -64,6 +67,7 @@ func ParseOptions(flag string, values []string) (map[string]Option, error) {
 	options := map[string]Option{}
 	for _, text := range values {
 		name, value, _ := strings.Cut(text, "=")
+		name = strings.TrimPrefix(name, factorPrefix) // advice names the factor
 		p := space.FindCameraParameter(name)
 		if p == nil {
 			return nil, space.NoCameraParameter(flag, name)
@@ -96,6 +100,8 @@ type parameter struct {
 	// current is the range from which values are drawn. For a switch, share is the share of images with it on.
 	current interval
 	share   float64
+	// fixed is set if the range no longer follows the photographs.
+	fixed bool
 }
 
 func newParameter(p *space.CameraParameter, limits []float64) *parameter {
@@ -130,6 +136,16 @@ func (p *parameter) place(centre, width float64) {
 	p.current.high = max(min(centre+width/2, p.bounds.high), p.bounds.low+minWidth)
 }
 
+// fixMildly ends the fit of a framing parameter, with the user's limits or else a small range around the neutral value.
+func (p *parameter) fixMildly() {
+	p.fixed = true
+	p.share = 0.5
+	p.place(p.position(p.Neutral), 2*p.minWidth)
+	if p.limits != nil {
+		p.current = p.bounds
+	}
+}
+
 // widen adds variety to the fitted range: a range that is too narrow harms a model more than one that is too wide, and
 // the campaign's tilt can only narrow it. Around the neutral value, a small offset is more likely an error of the fit
 // than a property of the photographs, so a narrow range there is extended to both sides.
@@ -138,10 +154,7 @@ func (p *parameter) widen() {
 	isNarrow := p.current.width() < 1.5*p.minWidth
 	p.place(p.current.centre(), margin*p.current.width())
 
-	neutral := p.Neutral
-	if p.log {
-		neutral = math.Log(neutral) // -Inf for an amount that starts at 0
-	}
+	neutral := p.position(p.Neutral) // -Inf for an amount that starts at 0
 	isNear := math.Abs(p.current.centre()-neutral) < p.current.width()/2+p.minWidth/4
 	if isNarrow && isNear && p.Neutral > p.Min {
 		both := interval{min(p.current.low, neutral-p.minWidth), max(p.current.high, neutral+p.minWidth)}
@@ -159,6 +172,14 @@ func (p *parameter) draw(random *rand.Rand) float64 {
 		return 1
 	}
 	return 0
+}
+
+// position converts a value to the parameter's scale.
+func (p *parameter) position(value float64) float64 {
+	if p.log {
+		return math.Log(value)
+	}
+	return value
 }
 
 // value converts a position on the parameter's scale.
@@ -212,7 +233,7 @@ func (f Factor) String() string {
 // Entry returns the factor as an entry of a space's document, in YAML's flow style or in JSON. Its name is not among
 // those that are taken.
 func (f Factor) Entry(taken []string, asJSON bool) string {
-	name := "camera_" + f.Parameter
+	name := factorPrefix + f.Parameter
 	for slices.ContainsFunc(taken, func(other string) bool { return strings.EqualFold(other, name) }) {
 		name += "_2"
 	}

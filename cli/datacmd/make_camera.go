@@ -71,12 +71,16 @@ func planCamera(c *cli.Context, base *loop.Space) (*cameraPlan, error) {
 	}
 
 	options, err := camerafit.ParseOptions("--camera-set", values)
+	if err != nil {
+		return nil, usage.Errorf("%v", err)
+	}
+
 	plan := &cameraPlan{base: base, options: options}
 	plan.description = fmt.Sprintf("%s, with a fitted camera", humanize.Versioned(base.Name, base.Version))
 	if len(values) > 0 {
 		plan.description += ": " + strings.Join(slices.Sorted(slices.Values(values)), ", ")
 	}
-	return plan, err
+	return plan, nil
 }
 
 // provisionalSpace returns the camera's space as far as it is known before the fit, which suffices for the request.

@@ -85,7 +85,7 @@ func (m *makeRun) importReal(c *cli.Context, exportDir string) error {
 
 	if exportDir != "" && export.Exists(exportDir) {
 		return loop.Conflict("--to",
-			"%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory",
+			"%s holds another campaign's samples; other options, or any change to the images, make a new campaign, so choose another directory, or remove both it and %[1]s.about",
 			exportDir)
 	}
 
