@@ -64,9 +64,10 @@ def render(scenario: Mapping[str, Any], seed: int) -> tuple[NDArray[Any], int]:
     cv2.setRNGSeed(seed % 2**31)
     options = {**DEFAULTS, **scenario}
 
-    # trdg returns no image if the ink is too like the background. It accepts every ink on white.
+    # trdg returns no image if the ink is too like the background. On white, only the faintest strokes fail.
     with contextlib.redirect_stdout(io.StringIO()):
-        image = _generate(options) or _generate(options | {"background": "white"})
+        on_white = options | {"background": "white"}
+        image = _generate(options) or _generate(on_white) or _generate(options | DEFAULTS)
     return np.asarray(image.resize((SIDE, SIDE), Image.Resampling.BILINEAR)), int(scenario["digit"])
 
 
