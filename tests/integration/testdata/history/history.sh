@@ -103,3 +103,7 @@ printf 'gates: [{likeness: {reference: tilted}}]\ntilt_by: likeness\n' >>like.ya
 await '"manifest_sha256"' hone dataset show tilted@2
 hone campaign create like.yaml
 await '"manifest_sha256"' hone dataset show like@2
+
+# A space has a factor with hard limits, and one of the camera.
+echo '{name: lens, factors: [{name: grey, range: [0, 200], limits: [0, 255]}, {name: soft, camera: blur, range: [0, 2]}]}' >lens.yaml
+hone space put lens.yaml
