@@ -193,9 +193,10 @@ func (a *Agent) transfer(ctx context.Context, t *wire.Target, u loop.Unit, body 
 // errorCode finds the code in an S3 error document, whose other fields may repeat the signature.
 var errorCode = regexp.MustCompile(`<Code>(\w{1,64})</Code>`)
 
-// transientStatuses are the responses that object stores ask their clients to retry.
-var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError,
-	http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+// transientStatuses are the responses that object stores ask their clients to retry. A conflict is among them: a store
+// on a file system reports one if a sweep removes the staging area's empty folder during the upload.
+var transientStatuses = []int{http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests,
+	http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 // put uploads to a presigned URL. It sends no token and follows no redirect, and its errors omit the URL's query, which
 // is a credential. transient reports whether it failed in a way that a retry may fix.

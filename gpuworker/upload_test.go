@@ -177,6 +177,7 @@ func TestTransientUploadErrorsAreRetried(t *testing.T) {
 	}{
 		"an internal error":   {http.StatusInternalServerError, 1, "InternalError", 2, true},
 		"throttling":          {http.StatusServiceUnavailable, 2, "SlowDown", 3, true},
+		"a concurrent sweep":  {http.StatusConflict, 1, "ExistingObjectIsDirectory", 2, true},
 		"an idle connection":  {http.StatusBadRequest, 1, "RequestTimeout", 2, true},
 		"a closed connection": {disconnect, 1, "", 2, true},
 		"an outage":           {http.StatusBadGateway, 9, "", putAttempts, false},
