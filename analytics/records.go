@@ -45,6 +45,7 @@ var (
 			doubleColumn("seconds", "Generator time, summed over all slots."),
 			varcharColumn("document", "The campaign's document, as written."),
 			timestampColumn("began_at", "When the campaign was submitted."),
+			varcharColumn("like_dataset", "The dataset of real images that it is tilted towards, if any.").nullIfEmpty(),
 		},
 	}
 	datasetsTable = sqlTable{
@@ -96,6 +97,13 @@ var (
 				sqlType:    "VARCHAR[]",
 				selectExpr: "coalesce(p.trained_on, [])",
 				comment:    "The dataset versions that it was trained on, as reported by its training job: list_contains(trained_on, 'loop@3').",
+			},
+			integerColumn("planned_seeds", "The number of seeds that its experiment was to have when it was trained; 0 if unknown."),
+			{
+				name:       "overlapping",
+				sqlType:    "VARCHAR[]",
+				selectExpr: "coalesce(p.overlapping, [])",
+				comment:    "The evaluation sets that are known to share examples with data that trained or steered it.",
 			},
 		},
 	}

@@ -22,6 +22,9 @@ type Seal struct {
 // so far.
 type Training struct {
 	Datasets []string `json:"datasets" minItems:"1" maxItems:"1024" example:"[\"loop@3\"]" doc:"The datasets that the model version was trained on, as NAME@VERSION, or NAME for the latest version. They are added to those already recorded"`
+	// PlannedSeeds and Overlapping are the conditions that a verdict depends on.
+	PlannedSeeds int      `json:"planned_seeds,omitempty" minimum:"0" maximum:"100" doc:"The number of seeds that the model's experiment was to have when the model was trained. A verdict counts its looks at the results by these numbers. The first that is recorded stays"`
+	Overlapping  []string `json:"overlapping,omitempty" maxItems:"1024" doc:"The evaluation sets, by name, that share examples with data that trained or steered the model, and so are not held out. They are added to those already recorded"`
 }
 
 // Model is one model version.
@@ -99,7 +102,12 @@ func (c *Client) SealModel(ctx context.Context, line, version string, rows int64
 // NoteTraining records the dataset versions (NAME@VERSION) that a model version was trained on, and returns all
 // that are recorded for it.
 func (c *Client) NoteTraining(ctx context.Context, line, version string, datasets ...string) (Training, error) {
-	return postJSON[Training](ctx, c, v1Path("models", line, version, "trained-on"), Training{Datasets: datasets})
+	return c.DescribeTraining(ctx, line, version, Training{Datasets: datasets})
+}
+
+// DescribeTraining is like NoteTraining, but also records the conditions that a verdict depends on.
+func (c *Client) DescribeTraining(ctx context.Context, line, version string, t Training) (Training, error) {
+	return postJSON[Training](ctx, c, v1Path("models", line, version, "trained-on"), t)
 }
 
 // Models lists the model versions that have outcomes.

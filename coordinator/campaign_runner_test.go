@@ -99,6 +99,20 @@ func TestThreeRounds(t *testing.T) {
 	})
 }
 
+// With advance: published, a campaign that names a model line goes on without its models (C8).
+func TestAdvanceWithoutModels(t *testing.T) {
+	inWorld(t, coordinator.Options{}, func(t *testing.T, w *world) {
+		w.Campaign(coordinatortest.ThreeRounds + "\nadvance: published")
+		s := w.Join("ann")
+		for range 3 {
+			w.Work(s, "ann")
+		}
+		if c := w.Show("c"); c.State != api.CampaignDone || c.Round != 3 {
+			t.Errorf("the campaign is %s in round %d, and waits for %q", c.State, c.Round, c.Waiting)
+		}
+	})
+}
+
 // A version that was sealed before the round was published does not advance it,
 // neither do another line's, nor the one that the round was decided from (C8);
 // that holds after a restart too.

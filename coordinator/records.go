@@ -51,6 +51,8 @@ func RecordsOf(s *state.State) (r loop.Records) {
 	for _, line := range s.ModelLines() {
 		for _, v := range slices.Concat(line.Sealed, line.Open) {
 			m := loop.ModelRecord{Line: line.Line, Version: v.Version, Outcomes: v.Rows, Sealed: v.Sealed}
+			m.PlannedSeeds = v.PlannedSeeds
+			m.Overlapping = v.Overlapping
 			if v.Sealed {
 				m.At = new(timeFromMicros(v.At))
 				m.Sequence = new(v.Sequence)
@@ -130,6 +132,9 @@ func campaignRecord(s *state.State, c *state.Campaign) loop.CampaignRecord {
 		r.Policy = humanize.Versioned(spec.Policy, c.PolicyVersion)
 	}
 
+	if spec.TiltBy == loop.LikenessGate {
+		r.Like = spec.GateSetups[loop.LikenessGate].References["reference"].Dataset
+	}
 	if spec.Money > 0 {
 		r.Budget = new(spec.Money)
 	}

@@ -105,6 +105,7 @@ quota_by: shape
 
 # sealed: a round is decided when the one before it is complete and the model
 # version trained on it has been sealed, which makes the campaign reproducible.
+# published: it waits for no model, as when only tilt_by steers and one model is trained at the end.
 advance: sealed
 # auto: a round opens as soon as it is decided. propose: it waits until a user reviews it (hone
 # round preview) and approves it, with or without amendments.

@@ -72,8 +72,9 @@ type Campaign struct {
 	// QuotaBy names a factor by whose levels every training component is split, so that
 	// the counts of each level are exact too (C6). Empty: no split.
 	QuotaBy string `json:"quota_by,omitempty"`
-	// Advance has a single valid value, "sealed": a round is decided when the one before it is finished and the model
-	// version trained on it is sealed, which declares that all its outcomes have been posted (C8).
+	// Advance says when a round is decided (C8). With "sealed", the round before it must be published, and the model
+	// version trained on that must be sealed, which declares that all its outcomes have been posted. With "published",
+	// the campaign waits for no model.
 	Advance string `json:"advance"`
 
 	// Until lists early stopping conditions. They are checked before each round is decided, and the first
@@ -130,6 +131,7 @@ const (
 	DefaultUnitSize    = 50
 	DefaultMaxAttempts = 3
 	AdvanceSealed      = "sealed"
+	AdvancePublished   = "published"
 	DecideAuto         = "auto"
 	DecidePropose      = "propose"
 	CanariesTry        = "try" // for documents; a campaign has "" instead
@@ -222,8 +224,8 @@ func (c *Campaign) validateScalars(s *Space) error {
 		return invalid.Errorf("unit_size", "%d samples per unit; 1 to %d are allowed", c.UnitSize, MaxUnit)
 	case c.MaxAttempts < 1 || c.MaxAttempts > 100:
 		return invalid.Errorf("max_attempts", "%d attempts; 1 to 100 are allowed", c.MaxAttempts)
-	case c.Advance != AdvanceSealed:
-		return invalid.Errorf("advance", "%q is not an advance mode", c.Advance).WithRemedy("sealed")
+	case c.Advance != AdvanceSealed && c.Advance != AdvancePublished:
+		return invalid.Errorf("advance", "%q is not an advance mode", c.Advance).WithRemedy("sealed or published")
 	case c.Decide != DecideAuto && c.Decide != DecidePropose:
 		return invalid.Errorf("decide", "%q is not a decision mode", c.Decide).WithRemedy("auto or propose")
 	case c.Canaries != "" && c.Canaries != CanariesNone:

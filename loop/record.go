@@ -39,6 +39,8 @@ type CampaignRecord struct {
 	Seconds  float64   `json:"seconds"`
 	Document string    `json:"document"`
 	At       time.Time `json:"began_at"`
+	// Like is the dataset of real images that the campaign is tilted towards, if any.
+	Like string `json:"like_dataset"`
 }
 
 // DatasetRecord is a version of a dataset. Origin is set only for an import, and Manifest is the manifest's digest.
@@ -77,6 +79,10 @@ type ModelRecord struct {
 	Sequence *uint64    `json:"sequence"`
 	// TrainedOn are dataset versions, NAME@VERSION.
 	TrainedOn []string `json:"trained_on"`
+	// PlannedSeeds is the number of seeds that the model's experiment was to have, or 0. Overlapping names the evaluation
+	// sets that share examples with data that trained or steered the model.
+	PlannedSeeds int      `json:"planned_seeds"`
+	Overlapping  []string `json:"overlapping"`
 }
 
 // PolicyRecord is a version of a policy, with its source document. Canary is its share as a canary, from 0 to 1.

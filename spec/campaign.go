@@ -19,6 +19,8 @@ const defaultPolicy = "hone"
 // unknown space, lookup returns a *loop.Error, or nil and no error. Any other error is the caller's failure, and is
 // returned wrapped.
 //
+// lookup gets the key space as it is written: NAME, or NAME@VERSION.
+//
 // A campaign has either a policy or an explicit list of requests under make.
 //
 // A campaign with money but no samples requests as many samples as the money pays for. A document with money
@@ -123,6 +125,7 @@ func ParseCampaign(doc []byte, lookup func(space string) (*loop.Space, error)) (
 	if err != nil {
 		return loop.Campaign{}, err
 	}
+	c.Space, _, _ = strings.Cut(c.Space, "@") // only lookup needs the version
 
 	if makeList != nil {
 		c.Make = d.readMake(space, root)

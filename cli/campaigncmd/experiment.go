@@ -136,8 +136,12 @@ func createExperiment(c *cli.Context, path string) error {
 	}
 
 	client := cmdutil.NewClient(c)
-	lookup := func(name string) (*loop.Space, error) {
-		return cmdutil.FetchSpace(c, client, name, 0)
+	lookup := func(space string) (*loop.Space, error) {
+		name, version, err := usage.ParseVersioned(space)
+		if err != nil {
+			return nil, err
+		}
+		return cmdutil.FetchSpace(c, client, name, version)
 	}
 	base, err := spec.ParseCampaign(text, lookup)
 	if err != nil {

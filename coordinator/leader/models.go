@@ -74,6 +74,10 @@ func (m *Models) OtherCampaignHint(s *state.State, lines []string) string {
 // posted after the publication, the version has a later sequence; otherwise only its time is later. In either case it
 // must differ from the newest version from which the latest round was decided.
 func Unsealed(s *state.State, campaign *state.Campaign, round *state.Round, models *Models) (lines []string) {
+	if campaign.Campaign.Advance == loop.AdvancePublished {
+		return nil
+	}
+
 	publishedSequence := uint64(0)
 	publishedAt := int64(0)
 	for _, set := range DatasetsOf(campaign.Campaign.Name) {

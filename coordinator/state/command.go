@@ -447,6 +447,9 @@ type NoteTraining struct {
 	Line     string        `cbor:"1,keyasint"`
 	Version  string        `cbor:"2,keyasint"`
 	Datasets []DatasetName `cbor:"3,keyasint"`
+	// PlannedSeeds and Overlapping are as in [ModelVersion]. The first number that is noted stays, and the sets add up.
+	PlannedSeeds int      `cbor:"4,keyasint,omitempty"`
+	Overlapping  []string `cbor:"5,keyasint,omitempty"`
 }
 
 // Publish creates a dataset version from committed samples of one campaign (C26). Repeating the same manifest for the

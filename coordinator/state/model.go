@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -121,6 +122,7 @@ func (s *State) trimVersion(v *ModelVersion) bool {
 	for _, p := range v.Posted {
 		if hiddenRows(p) {
 			*v.count(p.Scores) -= uint64(p.Rows)
+			v.Overlapping = nil // the sets may be those of the hidden space
 		}
 	}
 	v.Posted = slices.DeleteFunc(slices.Clone(v.Posted), hiddenRows)
@@ -202,15 +204,22 @@ func (s *State) noteTraining(c *NoteTraining) Event {
 	all := slices.Concat(v.TrainedOn, c.Datasets)
 	slices.SortFunc(all, compareDatasets)
 	all = slices.Compact(all)
-	if len(all) == len(v.TrainedOn) { // the union has nothing new
+	overlapping := slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Overlapping, c.Overlapping))))
+	plannedSeeds := cmp.Or(v.PlannedSeeds, c.PlannedSeeds)
+
+	addsNames := len(all) > len(v.TrainedOn) || len(overlapping) > len(v.Overlapping)
+	if !addsNames && plannedSeeds == v.PlannedSeeds {
 		return TrainingNoted{Duplicate: true}
 	}
-	if len(all) > maxTrainedOn {
+	if max(len(all), len(overlapping)) > maxTrainedOn {
 		return *refused(Invalid, "datasets", "%d of %s@%s; at most %d are allowed",
-			len(all), c.Line, c.Version, maxTrainedOn)
+			max(len(all), len(overlapping)), c.Line, c.Version, maxTrainedOn)
 	}
 
-	s.mutableVersion(c.Line, c.Version).TrainedOn = all
+	mutable := s.mutableVersion(c.Line, c.Version)
+	mutable.TrainedOn = all
+	mutable.PlannedSeeds = plannedSeeds
+	mutable.Overlapping = overlapping
 	return TrainingNoted{}
 }
 

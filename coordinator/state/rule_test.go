@@ -478,6 +478,31 @@ func TestNoteTraining(t *testing.T) {
 	}
 }
 
+func TestTheFirstPlannedSeedsStayAndOverlappingSetsAddUp(t *testing.T) {
+	s := prepared(t, 1, 1, 3)
+	answer[Published](t, s, importOf("photos", 0, "a", 5))
+	note := func(seeds int, sets ...string) TrainingNoted {
+		return answer[TrainingNoted](t, s, Command{NoteTraining: &NoteTraining{
+			Line:         "net",
+			Version:      "1",
+			Datasets:     []DatasetName{{"photos", 1}},
+			PlannedSeeds: seeds,
+			Overlapping:  sets,
+		}})
+	}
+
+	note(5, "test")
+	note(9, "field")
+	if !note(7, "test").Duplicate {
+		t.Error("a note that adds nothing is no duplicate")
+	}
+
+	v, _ := restored(t, s).Model("net", "1")
+	if v.PlannedSeeds != 5 || !slices.Equal(v.Overlapping, []string{"field", "test"}) {
+		t.Errorf("%+v", v)
+	}
+}
+
 // C22: one entry, several posts, each its own answer.
 func TestPostsOfOneEntry(t *testing.T) {
 	s := prepared(t, 1, 1, 3)

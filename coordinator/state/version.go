@@ -104,6 +104,10 @@ const (
 	BalancedQuotas = 8
 	// FactorLimits adds the key limits of factors.
 	FactorLimits = 8
+	// AdvancingWithoutModels adds the value published of Campaign.Advance. An older leader would wait for a model.
+	AdvancingWithoutModels = 8
+	// TrainingConditions adds the planned seeds and the overlapping evaluation sets of a model version.
+	TrainingConditions = 8
 
 	// LatestVersion is the latest version that this build supports.
 	LatestVersion = 8
@@ -257,6 +261,8 @@ func (c *Command) requestVersion() int {
 func (c *Command) operationVersion() int {
 	switch {
 	// Operations that gained fields in several versions have a method of their own.
+	case c.NoteTraining != nil:
+		return c.NoteTraining.requiredVersion()
 	case c.Commit != nil:
 		return c.Commit.requiredVersion()
 	case c.Append != nil:
@@ -334,7 +340,7 @@ func (c *Command) operationVersion() int {
 		return RepeatedOutcomes
 	case c.AdoptSpace != nil:
 		return Observing
-	case c.RetireDataset != nil, c.NoteTraining != nil:
+	case c.RetireDataset != nil:
 		return Mixing
 	case c.ChangeGates != nil, c.SteerWorker != nil, c.HoldWorker != nil, c.ChangeTerms != nil:
 		return Halting
@@ -415,9 +421,18 @@ func (c *PutSpace) requiredVersion() int {
 	return FirstVersion
 }
 
+func (c *NoteTraining) requiredVersion() int {
+	if c.PlannedSeeds != 0 || len(c.Overlapping) > 0 {
+		return TrainingConditions
+	}
+	return Mixing
+}
+
 // campaignSpecVersion returns the encoding version that a campaign's definition requires.
 func campaignSpecVersion(c *loop.Campaign) int {
 	switch {
+	case c.Advance == loop.AdvancePublished:
+		return AdvancingWithoutModels
 	case c.SearchRounds != 0, c.SearchSamples != 0:
 		return Searching
 	case c.TiltBy != "":

@@ -147,13 +147,18 @@ func (c *routes) createCampaign(ctx context.Context, in *campaignDocument) (api.
 	}, nil
 }
 
-// parseCampaign parses a campaign's document against the latest version of its space, and returns both.
+// parseCampaign parses a campaign's document against its space, and returns both. That is the latest version, unless
+// the document names one.
 func (c *routes) parseCampaign(ctx context.Context, document []byte) (_ loop.Campaign, space *loop.Space, _ error) {
-	campaign, err := spec.ParseCampaign(document, func(name string) (_ *loop.Space, err error) {
+	campaign, err := spec.ParseCampaign(document, func(text string) (*loop.Space, error) {
+		name, version, err := route.SplitVersion("space", text)
+		if err != nil {
+			return nil, err
+		}
 		c.View(ctx, func(s *state.State) {
-			v, ok := s.Space(name, 0) // 0 is the latest version
+			v, ok := s.Space(name, version)
 			if !ok {
-				err = route.MissingName("space", name, s.Spaces(), func(v state.SpaceVersion) string {
+				err = route.MissingName("space", text, s.Spaces(), func(v state.SpaceVersion) string {
 					return v.Space.Name
 				})
 				return

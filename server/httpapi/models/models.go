@@ -14,6 +14,7 @@ import (
 	"hone/internal/humanize"
 	"hone/internal/invalid"
 	"hone/internal/lists"
+	"hone/loop"
 	"hone/server/httpapi/route"
 )
 
@@ -54,7 +55,15 @@ func (c *routes) sealModel(ctx context.Context, in *versionRequest[api.Seal]) (a
 }
 
 func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Training]) (out api.Training, err error) {
-	command := state.NoteTraining{Line: in.Line, Version: in.Version}
+	command := state.NoteTraining{Line: in.Line, Version: in.Version, PlannedSeeds: in.Body.PlannedSeeds}
+	for i, set := range in.Body.Overlapping {
+		name, _, _ := strings.Cut(set, "@") // the versions of a set share their examples
+		if name != loop.NoEvalSet && !loop.ValidName(name) {
+			return out, invalid.NotAName(invalid.Index("overlapping", i), set)
+		}
+		command.Overlapping = append(command.Overlapping, name)
+	}
+
 	for i, text := range in.Body.Datasets {
 		name, version, err := route.SplitVersion(invalid.Index("datasets", i), text)
 		if err != nil {
@@ -74,6 +83,8 @@ func (c *routes) noteTraining(ctx context.Context, in *versionRequest[api.Traini
 	c.View(ctx, func(s *state.State) {
 		v, _ := s.Model(in.Line, in.Version)
 		out.Datasets = lists.Map(v.TrainedOn, state.DatasetName.String)
+		out.PlannedSeeds = v.PlannedSeeds
+		out.Overlapping = v.Overlapping
 	})
 	return out, nil
 }
