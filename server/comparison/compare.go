@@ -75,6 +75,9 @@ type Result struct {
 	// examples alone would give it.
 	hasInterval   bool
 	exampleMargin float64
+	// looks are the planned looks at the result. wholeSet is set for a metric of the whole set: see [Result.summariseWholeSet].
+	looks    looks
+	wholeSet bool
 	// unpaired counts the examples that one side lacks. offTarget says that some counted examples were not drawn from
 	// the target.
 	unpaired  int64
@@ -239,7 +242,7 @@ func (r *Request) warn(out *Result) {
 	}
 }
 
-const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Post outcomes on a second set, and name only the first as eval_set in learn_from."
+const notHeldOut = "The evaluation set is not held out: %s, so results on it may be too good. Post outcomes on a second set, whose examples neither train nor steer; name only the first as eval_set in learn_from."
 
 // Caveats names a set on which accuracy is shown without a comparison, and warns if it is not held out.
 func (s *Set) Caveats() []string {

@@ -68,9 +68,10 @@ func (r *Result) summariseRuns(exampleMargin float64) {
 	}
 
 	deviation := stat.StdDev(lists.Map(r.Runs, func(run api.PairedRun) float64 { return run.Gain }), nil)
-	r.conclude(margin(seeds, deviation, exampleMargin))
+	r.looks = plannedLooks(r.Sides[1])
+	r.conclude(r.margin(r.looks.level(seeds), seeds, deviation))
 	if r.Conclusion == Undecided {
-		r.MoreSeeds = moreSeeds(seeds, r.Gain, deviation, exampleMargin)
+		r.MoreSeeds = r.moreSeeds(deviation)
 	}
 }
 
@@ -98,43 +99,48 @@ func (r *Result) conclude(halfWidth float64) {
 	}
 }
 
-// margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation. The
-// two errors are independent, so their squares add up.
-func margin(seeds int, deviation, exampleMargin float64) float64 {
-	return math.Hypot(exampleMargin, sequentialCriticalValues()[seeds]*deviation/math.Sqrt(float64(seeds)))
-}
-
-// sequentialCriticalValues has the critical value for each number of seeds.
-//
-// Users add seeds until a comparison is decided, and each look is another chance of a false conclusion. As in a group
-// sequential trial, each look therefore uses a stricter level; all looks up to 20 seeds together stay below 10 %. The
-// examples are not drawn again, so their margin needs no such correction.
-var sequentialCriticalValues = sync.OnceValue(func() []float64 {
-	values := make([]float64, MaxSeeds+1)
-	for seeds := minSeeds; seeds <= MaxSeeds; seeds++ {
-		level := min(alpha/2, 2*alpha/float64(seeds)) // 2.5 % up to four seeds, then 10 % divided by their number
-		values[seeds] = criticalValue(level, seeds)
+// margin returns the half-width of the interval for the mean of the seeds' gains, given their standard deviation and
+// the significance level of this look. The two errors are independent, so their squares add up. The examples are not
+// drawn again when seeds are added, so their margin is the same at every look.
+func (r *Result) margin(level float64, seeds int, deviation float64) float64 {
+	standardError := deviation / math.Sqrt(float64(seeds))
+	if r.wholeSet {
+		standardError = math.Hypot(standardError, wholeSetError*deviation)
 	}
-	return values
-})
+	return math.Hypot(r.exampleMargin, criticalValue(level, seeds)*standardError)
+}
 
 // criticalValue returns the two-sided critical value of Student's t for the mean of n values.
 func criticalValue(level float64, n int) float64 {
-	return distuv.StudentsT{Sigma: 1, Nu: float64(n - 1)}.Quantile(1 - level/2)
+	key := [2]float64{level, float64(n)}
+	value, known := criticalValues.Load(key)
+	if !known {
+		value = distuv.StudentsT{Sigma: 1, Nu: float64(n - 1)}.Quantile(1 - level/2)
+		criticalValues.Store(key, value)
+	}
+	return value.(float64)
 }
+
+// criticalValues caches the results of criticalValue, which iterates to find each.
+var criticalValues sync.Map
 
 // moreSeeds returns how many further seeds give a conclusion with a probability of 80 %, if the gain and its deviation
 // are as observed. It returns 0 if MaxSeeds are too few.
-func moreSeeds(seeds int, gain, deviation, exampleMargin float64) int {
+func (r *Result) moreSeeds(deviation float64) int {
 	const z80 = 0.84 // the 80th percentile of the standard normal distribution
-	if math.Abs(gain) <= exampleMargin {
+	seeds := len(r.Runs)
+	if r.looks.isInterim(seeds) {
+		return r.looks.last() - seeds
+	}
+	if math.Abs(r.Gain) <= r.exampleMargin {
 		return 0
 	}
 
 	for total := seeds + 1; total <= MaxSeeds; total++ {
 		// drift is the standard deviation of the final mean. Only the further seeds can move it.
 		drift := deviation * math.Sqrt(float64(total-seeds)) / float64(total)
-		if math.Abs(gain)-z80*drift > margin(total, deviation, exampleMargin) {
+		level := r.looks.with(total).level(total)
+		if math.Abs(r.Gain)-z80*drift > r.margin(level, total, deviation) {
 			return total - seeds
 		}
 	}

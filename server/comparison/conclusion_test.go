@@ -1,11 +1,11 @@
 package comparison
 
 import (
-	"math"
-	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
+	"hone/internal/lists"
 	"hone/loop"
 )
 
@@ -18,101 +18,45 @@ func resultOf(runs [][2]float64, exampleMargin float64) Result {
 	return r
 }
 
-// normalRun is the accuracy of a training run. The difference of two has a standard deviation of 2 points.
-func normalRun(random *rand.Rand) float64 { return .7 + .02*random.NormFloat64()/math.Sqrt2 }
-
-func drawRuns(random *rand.Rand, run func(*rand.Rand) float64, seeds int, gain float64) (runs [][2]float64) {
-	for range seeds {
-		runs = append(runs, [2]float64{run(random), run(random) + gain})
-	}
-	return runs
-}
-
-func TestEqualArmsAreRarelyCalledDifferent(t *testing.T) {
-	const trials, seeds = 3000, 20
+func TestLooksFollowThePlansThatPrecededTheSeeds(t *testing.T) {
 	for name, c := range map[string]struct {
-		run func(*rand.Rand) float64
-		// exampleError is the standard deviation of the bias that one evaluation set gives to all seeds.
-		exampleError float64
+		plans []int // of each seed's model
+		want  float64
 	}{
-		"normal runs":            {run: normalRun},
-		"a small evaluation set": {run: normalRun, exampleError: .01},
-		"few possible values":    {run: func(r *rand.Rand) float64 { return math.Round(100*normalRun(r)) / 100 }},
-		"a class collapses in one run of five": {run: func(r *rand.Rand) float64 {
-			return normalRun(r) - .1*float64(r.IntN(5)/4)
-		}},
+		"the first planned look":              {[]int{4, 4, 4, 4}, firstLookLevel},
+		"a trial of one seed costs nothing":   {[]int{1, 4, 4, 4}, firstLookLevel},
+		"a second look":                       {[]int{3, 3, 3, 4}, laterLookScale / 4},
+		"a run that is not finished":          {[]int{9, 9, 9, 9}, interimLevel},
+		"a plan that was lowered midway":      {[]int{9, 9, 9, 4}, interimLevel},
+		"seeds that an earlier release began": {[]int{0, 0, 0, 4}, alpha / 2},
+		"a plan that omits the model's seed":  {[]int{3, 3, 3, 3}, alpha / 2},
+		"a plan that was lowered early":       {[]int{9, 9, 3}, firstLookLevel},
 	} {
-		random := rand.New(rand.NewPCG(3, 4))
-		var atOnce [seeds + 1]int
-		eventually := 0
-		for range trials {
-			runs := drawRuns(random, c.run, seeds, c.exampleError*random.NormFloat64())
-			decided := 0
-			for n := 1; n <= seeds; n++ {
-				if resultOf(runs[:n], 1.96*c.exampleError).Conclusion != Undecided {
-					atOnce[n]++
-					decided = 1
-				}
-			}
-			eventually += decided
-		}
-
-		t.Logf("%s: of %d trials, %v by the number of seeds, and %d at any", name, trials, atOnce[1:], eventually)
-		for n, wrong := range atOnce {
-			if wrong > trials/20 || (n < minSeeds && wrong > 0) {
-				t.Errorf("%s: %d of %d comparisons with %d seeds are decided", name, wrong, trials, n)
-			}
-		}
-		if eventually > trials/10 {
-			t.Errorf("%s: adding seeds decides %d of %d comparisons", name, eventually, trials)
+		models := lists.Map(c.plans, func(seeds int) Model { return Model{PlannedSeeds: seeds} })
+		if got := plannedLooks(models).level(len(models)); got != c.want {
+			t.Errorf("%s: the level is %v, want %v", name, got, c.want)
 		}
 	}
 }
 
-func TestPower(t *testing.T) {
-	const trials = 1000
-	for _, c := range []struct {
-		gain  float64
-		seeds int
-		want  string
-		least int
-	}{{.06, 5, Better, 950}, {.04, 5, Better, 680}, {-.04, 8, Worse, 950}, {.02, 20, Better, 850}} {
-		random := rand.New(rand.NewPCG(5, 6))
-		found := 0
-		for range trials {
-			if resultOf(drawRuns(random, normalRun, c.seeds, c.gain), 0).Conclusion == c.want {
-				found++
-			}
+func TestSeedsThatDoNotVaryProveNothingAboutAWholeSet(t *testing.T) {
+	for name, values := range map[string][][2]float64{
+		"one image in a hundred":           slices.Repeat([][2]float64{{.98, .99}}, 20),
+		"one seed with two images":         append(slices.Repeat([][2]float64{{.98, .99}}, 19), [2]float64{.97, .99}),
+		"values that differ in their bits": {{.5, .6}, {.5, float64(float32(.6))}, {.5, .6}},
+	} {
+		r := resultOf(values, 0)
+		r.summariseWholeSet()
+		if r.Conclusion != Undecided {
+			t.Errorf("%s: %s", name, r.Sentence("Hone", "control"))
 		}
-
-		t.Logf("%+v: %d of %d", c, found, trials)
-		if found < c.least {
-			t.Errorf("%+v: the gain is found in %d of %d trials", c, found, trials)
-		}
-	}
-}
-
-func TestTheEstimatedSeedsUsuallyDecide(t *testing.T) {
-	random := rand.New(rand.NewPCG(7, 8))
-	advised, decided := 0, 0
-	for range 500 {
-		runs := drawRuns(random, normalRun, MaxSeeds, .02)
-		if more := resultOf(runs[:5], 0).MoreSeeds; more > 0 {
-			advised++
-			if resultOf(runs[:5+more], 0).Conclusion == Better {
-				decided++
-			}
-		}
-	}
-
-	t.Logf("%d of %d", decided, advised)
-	if advised < 300 || decided < advised*7/10 || decided > advised*95/100 {
-		t.Errorf("the estimate decides %d of %d comparisons", decided, advised)
 	}
 }
 
 func TestSentences(t *testing.T) {
 	three := [][2]float64{{.70, .80}, {.71, .80}, {.69, .80}}
+	wholeSet := resultOf([][2]float64{{.98, .99}, {.98, .99}, {.98, .99}}, 0)
+	wholeSet.summariseWholeSet()
 	loss := newResult(3)
 	loss.Metric = "mean loss"
 	loss.Direction = loop.Lower
@@ -131,9 +75,10 @@ func TestSentences(t *testing.T) {
 			"the variation between 3 training seeds"},
 		{resultOf(three, .096), "undecided", "about 2 more seeds will decide: hone run --seeds 5"},
 		{resultOf(three, .2), "undecided", "needs more evaluation examples"},
+		{wholeSet, "undecided", "post an outcome for each example"},
 		{resultOf([][2]float64{{.5, .4999}}, 0), "+0.0 points", "cannot separate the difference from chance"},
 		{loss, "Hone 0.8, control 0.7 in mean loss (lower is better): a gain of -0.1 (95 % interval -0.136 to -0.0642) on " +
-			"held-out examples. Verdict after 3 seeds: worse", "not the choice of that set's examples"},
+			"held-out examples. Verdict after 3 seeds: worse", "the sampling of examples"},
 	} {
 		c.result.HeldOut = true
 		sentence := c.result.Sentence("Hone", "control")

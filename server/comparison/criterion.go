@@ -3,11 +3,8 @@ package comparison
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
-
-	"gonum.org/v1/gonum/stat"
 
 	"hone/internal/invalid"
 	"hone/internal/lists"
@@ -96,14 +93,18 @@ func (r *Request) describeFigure() (name string, direction loop.Direction) {
 //	weather=fog  noFold   the worst of the levels is the seed's value
 //	weather=fog  0 to 19  the worst of the levels without that fold goes into its replicate
 func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable bool, _ error) {
-	c := r.Criterion
-	replicates := make([]float64, folds) // the mean gain without each fold
-	usedFolds := 0                       // fewer than folds if there are fewer groups
-
-	bySeed, err := r.measure(ctx, &out.Set, c.WorstOf, folds)
+	bySeed, err := r.measure(ctx, &out.Set, r.Criterion.WorstOf, folds)
 	if err != nil {
 		return false, err
 	}
+	return r.summariseCells(out, bySeed)
+}
+
+// summariseCells fills in out from each seed's cells.
+func (r *Request) summariseCells(out *Result, bySeed [][]cell) (usable bool, _ error) {
+	c := r.Criterion
+	replicates := make([]float64, folds) // the mean gain without each fold
+	usedFolds := 0                       // fewer than folds if there are fewer groups
 
 	// Each seed adds a run, and its share of each replicate.
 	for _, cells := range bySeed {
@@ -129,12 +130,16 @@ func (r *Request) compareCriterion(ctx context.Context, out *Result) (usable boo
 		}
 	}
 
-	out.summariseRuns(jackknifeMargin(replicates[:usedFolds]))
+	if c.WholeSet {
+		out.summariseWholeSet()
+	} else {
+		out.summariseRuns(jackknifeMargin(replicates[:usedFolds]))
+	}
 	return true, nil
 }
 
 // criterionValues returns both sides' values of the criterion for one seed, keyed by the omitted fold or noFold. A
-// side's value is its worst among the candidate slices. whole is the cell of all examples.
+// side's value is that of its worst candidate slice. whole is the cell of all examples.
 func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[int][2]float64, error) {
 	c := r.Criterion
 	if c.WholeSet && whole.Examples > 1 {
@@ -155,22 +160,7 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 		}
 	}
 
-	worse := math.Min
-	if out.Direction == loop.Lower {
-		worse = math.Max
-	}
-	values := map[int][2]float64{}
-	for _, cell := range cells {
-		if !isCandidate[cell.Slice] {
-			continue
-		}
-		worst, found := values[cell.Omitted]
-		if !found {
-			worst = cell.values()
-		}
-		values[cell.Omitted] = [2]float64{worse(worst[0], cell.Control), worse(worst[1], cell.Model)}
-	}
-
+	values := worstValues(lists.Filter(cells, func(c cell) bool { return isCandidate[c.Slice] }), out.Direction)
 	if len(values) == 0 {
 		return nil, invalid.Errorf("verdict", "no level of %s has %d independent examples",
 			strings.Join(c.WorstOf, " or "), minSliceGroups).WithRemedy("post each outcome with its scenario or label")
@@ -180,13 +170,3 @@ func (r *Request) criterionValues(out *Result, cells []cell, whole *cell) (map[i
 
 var smallSlices = fmt.Sprintf("Some levels have fewer than %d independent examples, and cannot count as the worst.",
 	minSliceGroups)
-
-// jackknifeMargin returns the half-width of a confidence interval, given the estimates without each fold.
-func jackknifeMargin(replicates []float64) float64 {
-	n := len(replicates)
-	if n < 2 {
-		return 0
-	}
-	// The jackknife's standard error is the replicates' sample standard deviation times (n-1)/√n.
-	return criticalValue(alpha, n) * stat.StdDev(replicates, nil) * float64(n-1) / math.Sqrt(float64(n))
-}

@@ -50,7 +50,8 @@ func (s *Source) Seeds(ctx context.Context, pair Pair) ([]Pair, error) {
 	if experiment == "" {
 		return []Pair{pair}, nil
 	}
-	rows, err := Rows[repetition](ctx, s, queries.Text("repetitions", SeedPair(experiment, 0).Campaign, experiment))
+	first := SeedPair(experiment, 0)
+	rows, err := Rows[repetition](ctx, s, queries.Text("repetitions", first.Campaign, first.Control, experiment))
 	if err != nil {
 		return nil, err
 	}

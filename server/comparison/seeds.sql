@@ -1,6 +1,6 @@
--- name: repetitions(campaign, prefix)
--- The campaigns that repeat a campaign as far as that has come, with the differences of their seeds. A similar name
--- alone does not make a repetition.
+-- name: repetitions(campaign, control, prefix)
+-- The campaigns that repeat a campaign or its control as far as that has come, with the differences of their seeds. A
+-- similar name alone does not make a repetition. The arms may have different numbers of models.
 WITH trained AS (
 	SELECT campaign, count(DISTINCT model_version) AS versions
 	FROM main.campaign_models
@@ -8,7 +8,8 @@ WITH trained AS (
 	WHERE sealed AND entry = 0
 	GROUP BY campaign
 ), described AS (
-	SELECT campaign, rounds.space, rounds.seed, coalesce(owner, '') AS owner, generator, samples, versions
+	SELECT campaign, rounds.space, rounds.seed, coalesce(owner, '') AS owner, generator, samples, versions,
+		split_part(campaign, '.', -1) AS arm
 	FROM main.rounds
 	JOIN main.campaigns USING (campaign)
 	JOIN trained USING (campaign)
@@ -16,5 +17,5 @@ WITH trained AS (
 )
 SELECT other.campaign, (other.seed::HUGEINT - original.seed)::DOUBLE AS seed_offset
 FROM described original
-JOIN described other USING (space, owner, generator, samples, versions)
-WHERE original.campaign = $campaign
+JOIN described other USING (space, owner, generator, samples, versions, arm)
+WHERE original.campaign IN ($campaign, $control)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"hone/api"
 	"hone/internal/humanize"
@@ -91,9 +92,12 @@ func (r *Result) Scope() string {
 	}
 	text := "Paired by example on " + set + ". "
 	examples := "and the sampling of examples"
-	if r.Examples == 0 { // a metric of the whole set has no examples to pair
+	if r.wholeSet { // there are no examples to pair
 		text = "Measured on " + set + ". "
-		examples = "but not the choice of that set's examples"
+		examples = "and an assumed error from the choice of that set's examples, which only their outcomes could measure"
+	}
+	if strings.Contains(r.Metric, ofTheWorst) {
+		text += "The lowest of many measured values is too low by chance, so each model's worst value is corrected for that. "
 	}
 
 	if r.hasInterval {
@@ -114,8 +118,12 @@ func (r *Result) Outlook() string {
 	switch {
 	case !r.hasInterval:
 		return fmt.Sprintf("In a project, %s trains %s, and reuses the finished runs.", command, more)
+	case r.looks.isInterim(r.Seeds):
+		return fmt.Sprintf("The interval is wide, because the planned seeds are not all finished: %s.", command)
 	case r.MoreSeeds > 0:
 		return fmt.Sprintf("If the gain and its variation stay as they are, about %s will decide: %s.", more, command)
+	case r.wholeSet:
+		return "More seeds are unlikely to decide: for a difference this small, post an outcome for each example."
 	case math.Abs(r.Gain) < r.exampleMargin: // the sampling of examples alone makes the interval include 0
 		return "More seeds are unlikely to decide: a difference this small needs more evaluation examples."
 	}

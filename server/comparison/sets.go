@@ -78,7 +78,8 @@ type setRow struct {
 // those drawn from the target, then real ones, then the largest. If there is none, it returns a [*loop.Error].
 //
 // A set is held out unless it may have influenced a model. It may have if:
-//   - it is training data of the model, or
+//   - it is training data of the model, or is recorded to share examples with data that trained or steered it,
+//   - an involved campaign is tilted towards it, or
 //   - an involved campaign names it in learn_from, or used it as evidence in a round. A campaign is involved if it has
 //     one of the models, or generated their data.
 //

@@ -16,10 +16,12 @@ FROM ({outcomes})
 -- example: models = ['m@1']
 -- example: campaigns = ['c']
 -- example: on_requested = true
-WITH training_data AS (
-	SELECT unnest(trained_on) AS data
-	FROM main.models
+WITH compared AS (
+	-- Here and below, the empty branch of a union supplies a column that an older server lacks.
+	FROM (FROM main.models UNION ALL BY NAME SELECT []::VARCHAR[] AS overlapping WHERE false)
 	WHERE model_line || '@' || model_version IN $models
+), training_data AS (
+	SELECT unnest(trained_on) AS data FROM compared
 ), involved AS (
 	-- The given campaigns, and those that made the models' training data.
 	SELECT unnest($campaigns) AS campaign
@@ -45,6 +47,9 @@ WITH training_data AS (
 		JOIN main.rounds USING (campaign, round)
 		WHERE counts
 	)
+	SEMI JOIN involved USING (campaign)
+), tilted AS (
+	FROM (FROM main.campaigns UNION ALL BY NAME SELECT '' AS like_dataset WHERE false)
 	SEMI JOIN involved USING (campaign)
 ), by_model AS (
 	-- One row for each model and set.
@@ -74,6 +79,9 @@ WITH training_data AS (
 			WHERE split_part(data, '@', 1) = set_name
 				AND (NOT is_generated OR list_has_any(versions, [data, set_name]))
 		) THEN 'it contains training data'
+		WHEN set_name IN (SELECT like_dataset FROM tilted) THEN 'its images steered the samples'
+		WHEN set_name IN (SELECT unnest(overlapping) FROM compared)
+			THEN 'it shares examples with data that trained or steered a model'
 		ELSE (
 			SELECT 'campaign ' || min(campaign) || ' learns from it'
 			FROM steering
