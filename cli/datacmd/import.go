@@ -133,7 +133,7 @@ func importPathAsDataset(c *cli.Context, path string) error {
 	defer source.Close()
 
 	cmdutil.WriteLines(c.App.ErrWriter, source.Notes)
-	result, err := runImport(c, job, source, serverProgress)
+	result, err := cmdutil.RunImport(c, job, source, serverProgress)
 	if err != nil {
 		return err
 	}
@@ -150,52 +150,6 @@ func importPathAsDataset(c *cli.Context, path string) error {
 		writeImported(w, result)
 		cmdutil.WarnOfLeakage(w, &result.Dataset, result.Shared)
 	})
-}
-
-// runImport runs an import and shows its two phases, one at a time: uploadBar while samples are read and sent, and then
-// serverProgress while the server packs them. A retry returns to the first phase, with a new uploadBar.
-func runImport(
-	c *cli.Context, job *importing.Import, source *importing.Source, serverProgress *cmdutil.OperationProgress,
-) (*importing.Result, error) {
-	var uploadBar *cmdutil.ProgressBar
-	closeBar := func() {
-		if uploadBar != nil {
-			uploadBar.Close()
-			uploadBar = nil
-		}
-	}
-
-	// packing is true while the server works on the samples, which it continues after an interrupt. Before that, an
-	// interrupt abandons the import.
-	packing := false
-	out, err := job.Run(c.Context, source, importing.Progress{
-		Read: func(samples, total int64) {
-			if uploadBar == nil {
-				serverProgress.Stop()
-				uploadBar = cmdutil.NewProgressBar(c.App.ErrWriter, "samples read", total)
-				packing = false
-			}
-			uploadBar.Set(samples)
-		},
-		Packing: func(samples int64) {
-			closeBar()
-			packing = true
-			cmdutil.Notef(c, "Hashing and packing %s samples.", humanize.Thousands(samples))
-		},
-		Retrying: func(cause error) {
-			cmdutil.Notef(c,
-				"The server is missing some samples, possibly after a leader change (%v): sending them again.", cause)
-		},
-	})
-
-	closeBar()
-	if packing {
-		serverProgress.Close()
-	} else if c.Context.Err() != nil {
-		cmdutil.Notef(c,
-			"Interrupted; nothing was imported. The same command sends only what the server does not have yet.")
-	}
-	return out, err
 }
 
 // ExampleTable returns a function that reads a table of labelled examples from the file name, or from standard input

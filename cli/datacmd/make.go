@@ -16,6 +16,7 @@ import (
 	"hone/cli/cmdutil"
 	"hone/cli/export"
 	"hone/cli/flags"
+	"hone/cli/like"
 	"hone/cli/request"
 	"hone/cli/results"
 	"hone/cli/runcmd"
@@ -157,10 +158,10 @@ Examples:
 type makeRun struct {
 	client   *api.Client
 	request  *request.Request
-	space    string      // that of --space; with a camera, the request has another
-	real     realImages  // those of --like; zero without that flag
-	camera   *cameraPlan // nil unless a camera is fitted
-	resuming bool        // whether the campaign was created by an earlier run
+	space    string       // that of --space; with a camera, the request has another
+	real     like.Images  // those of --like; zero without that flag
+	camera   *like.Camera // nil unless a camera is fitted
+	resuming bool         // whether the campaign was created by an earlier run
 	stderr   io.Writer
 	start    time.Time
 	out      MakeResult // filled in as the run proceeds
@@ -190,7 +191,7 @@ func (m *makeRun) execute(c *cli.Context) error {
 	// Each step runs only if the earlier ones succeeded.
 	space, err := cmdutil.FetchSpace(c, m.client, c.String("space"), 0) // 0 is the latest version
 	if err == nil && c.IsSet("like") {
-		m.real, err = findRealImages(c, space)
+		m.real, err = like.Find(c, "--like", c.String("like"), space.Name)
 	}
 	if err == nil {
 		m.space = space.Name
@@ -235,10 +236,10 @@ func (m *makeRun) confirm(c *cli.Context) (start bool, err error) {
 		return false, closedError(&existing)
 	}
 	if m.camera != nil {
-		m.out.Renders = m.renderCount()
+		m.out.Renders = like.RenderCount(&m.request.Campaign)
 	}
 	if m.camera != nil && m.resuming {
-		if err := m.camera.checkExisting(c, m.client, &existing); err != nil {
+		if err := m.checkExistingCamera(c, &existing); err != nil {
 			return false, err
 		}
 	}
@@ -324,10 +325,14 @@ func Confirmed(in io.Reader, out io.Writer) (bool, error) {
 func (m *makeRun) create(c *cli.Context, exportDir string) error {
 	// A resumed campaign with --like exists already. Its real images may have been erased or deleted since, and must
 	// not be imported again. Any other campaign is submitted again, which has no effect if it exists.
-	if m.resuming && m.real.dataset != "" { // only --like sets m.real
+	if m.resuming && m.real.Dataset != "" { // only --like sets m.real
 		return nil
 	}
-	if err := m.importReal(c, exportDir); err != nil {
+	if m.real.Folder != nil && exportDir != "" && export.Exists(exportDir) {
+		return loop.Conflict("--to", "%s holds another campaign's samples; other options, or any change to the images, "+
+			"make a new campaign, so choose another directory, or remove both it and %[1]s.about", exportDir)
+	}
+	if err := m.real.Import(c, m.space); err != nil {
 		return err
 	}
 	if m.camera != nil {

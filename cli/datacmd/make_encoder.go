@@ -103,7 +103,7 @@ func (m *makeRun) followWithEncoder(ctx context.Context, e *encoder) error {
 	// The encoder waits for one line of JSON that says what to score.
 	err := json.NewEncoder(e.stdin).Encode(map[string]string{
 		"campaign":   m.request.Campaign.Name,
-		"reference":  m.real.dataset,
+		"reference":  m.real.Dataset,
 		"model_line": m.request.Campaign.LearnFrom[0].ModelLine,
 	})
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hone/cli/cmdutil"
+	"hone/cli/like"
 	"hone/cli/request"
 	"hone/cli/tablefile"
 	"hone/cli/tableinput"
@@ -26,7 +27,7 @@ import (
 // A search (--search) is a number of extra samples that come first, only to find the tilt, and are not in the dataset.
 
 // makeRequest builds the campaign request from the flags.
-func makeRequest(c *cli.Context, space *loop.Space, real realImages, camera *cameraPlan) (*request.Request, error) {
+func makeRequest(c *cli.Context, space *loop.Space, real like.Images, camera *like.Camera) (*request.Request, error) {
 	wanted, err := requestedSamples(c, space)
 	if err != nil {
 		return nil, err
@@ -49,17 +50,17 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages, camera *cam
 	}
 
 	options.Encoder = encoderName(c)
-	if options.Encoder != "" && real.dataset == "" {
+	if options.Encoder != "" && real.Dataset == "" {
 		return nil, usage.Errorf("--encoder compares the samples with real images; name those with --like")
 	}
 
 	// --like is shorthand for the gate likeness with the real images as its reference, and a tilt by that gate's score.
-	if real.dataset != "" {
+	if real.Dataset != "" {
 		if c.IsSet("tilt-by") || slices.Contains(options.Gates, loop.LikenessGate) {
 			return nil, usage.Errorf(
 				"--like adds the gate likeness, and tilts by it; omit --tilt-by and that gate, or --like")
 		}
-		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.dataset)}}
+		setups := loop.GateSetups{loop.LikenessGate: {Parameters: fmt.Appendf(nil, `{"reference":%q}`, real.Dataset)}}
 		maps.Copy(setups, options.GateSetups)
 		options.Gates = append(options.Gates, loop.LikenessGate)
 		options.GateSetups = setups
@@ -85,8 +86,8 @@ func makeRequest(c *cli.Context, space *loop.Space, real realImages, camera *cam
 		options.Seed = new(c.Uint64("seed"))
 	}
 	if camera != nil {
-		space = camera.provisionalSpace()
-		options.Variant = camera.description
+		space = provisionalSpace(camera)
+		options.Variant = camera.Description
 	}
 	return request.New(space, wanted, options)
 }
