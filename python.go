@@ -8,7 +8,7 @@ import "embed"
 //go:embed python/src/hone/*.py python/src/hone/_[a-z]*/*.py python/src/hone/py.typed
 var Python embed.FS
 
-// Examples are the projects that hone init writes, at examples/NAME. The starter is examples/python.
+// Examples are the projects that hone init writes, at examples/NAME. The default is examples/starter.
 //
 //go:embed examples/*/*.py examples/*/*.md examples/*/requirements.txt examples/*/*.yaml examples/python/*.csv examples/text/seeds
 var Examples embed.FS

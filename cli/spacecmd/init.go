@@ -37,12 +37,12 @@ func InitCommand() *cli.Command {
 		Name:      "init",
 		Usage:     "create a project for hone run: the starter, or an example",
 		ArgsUsage: "DIR",
-		Description: `The starter has a space, a campaign, and a Python generator and training job. It runs as is with
-Python 3.10 or newer, and includes a copy of the hone package, so nothing needs to be installed.
-Replace its parts with your own, one at a time. Existing files are never overwritten.
+		Description: `The starter has a generator, a training script and simulated photographs to steer by. It runs as is
+with Python 3.10 or newer. Replace its parts with your own, one at a time. Existing files are never
+overwritten.
 
-The examples need the packages in their requirements.txt. With --example, DIR defaults to the
-current folder.
+The example python uses the package hone, and includes a copy of it. The other examples need the
+packages in their requirements.txt. With --example, DIR defaults to the current folder.
 
 Examples:
    hone init my-task
@@ -98,19 +98,19 @@ type starterFile struct {
 }
 
 // examples are the projects of --example, and starter is the default one. Each is a folder of [root.Examples].
-var examples = []string{"handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"}
+var examples = []string{packageExample, "handwriting", "detection", "blender", "diffusion", "text", "reasoning", "surrogate"}
 
-const starter = "python"
+const starter = "starter"
 
-// ExamplePath is the starter's folder in the repository. It is stripped from the starter's files.
-const ExamplePath = "examples/" + starter + "/"
+// packageExample is the example that needs only the package hone.
+const packageExample = "python"
 
 // outsideLink matches a Markdown link to a file that a new project lacks: a line with an image, or a link to another
 // part of the repository. Its group is the link's text, which replaces the match, and is empty for an image.
 var outsideLink = regexp.MustCompile(`(?m)^!\[.*\n\n|\[([^]]*)\]\(\.\./[^)]*\)`)
 
-// projectFiles returns the files of an example, with the schemas of its documents. The starter also gets the hone
-// package.
+// projectFiles returns the files of an example, with the schemas of its documents. packageExample also gets the
+// package hone.
 func projectFiles(example string) ([]starterFile, error) {
 	var files []starterFile
 
@@ -147,7 +147,7 @@ func projectFiles(example string) ([]starterFile, error) {
 	}
 
 	err := add(root.Examples, "examples/"+example, "")
-	if example == starter {
+	if example == packageExample {
 		err = errors.Join(err, add(root.Python, "python/src/hone", "hone"))
 	}
 

@@ -15,7 +15,7 @@ import (
 
 func TestInit(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "task")
-	code, stdout, stderr := hone(t, "", "init", dir)
+	code, stdout, stderr := hone(t, "", "init", "--example", "python", dir)
 	if code != cmdutil.ExitOK || !strings.Contains(stdout, "hone space check space.yaml") {
 		t.Fatalf("exit code %d, %s%s", code, stdout, stderr)
 	}
@@ -31,8 +31,8 @@ func TestInit(t *testing.T) {
 		if kept, err := os.ReadFile(filepath.Join(dir, schema)); err != nil || !bytes.Equal(kept, spacecmd.Schemas[what]()) {
 			t.Errorf("%s.yaml names its schema by %q: %v", what, line, err)
 		}
-		if strings.Contains(rest, spacecmd.ExamplePath) {
-			t.Errorf("%s.yaml speaks of %s", what, spacecmd.ExamplePath)
+		if strings.Contains(rest, "examples/python/") {
+			t.Errorf("%s.yaml speaks of %s", what, "examples/python/")
 		}
 	}
 
@@ -48,7 +48,7 @@ func TestInit(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "space.yaml"), []byte("mine"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	code, _, stderr = hone(t, "", "init", dir)
+	code, _, stderr = hone(t, "", "init", "--example", "python", dir)
 	if text, _ := os.ReadFile(filepath.Join(dir, "space.yaml")); code != cmdutil.ExitConflict || string(text) != "mine" || !strings.Contains(stderr, "already exists") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}

@@ -121,7 +121,7 @@ func (r *reader) types(path, line string) string {
 	}
 
 	r.answers[key] = echoed{path, out.String()}
-	if line == "hone init task" {
+	if line == "hone init --example python task" {
 		r.shorten(filepath.Join(r.dir, "task", "campaign.yaml"))
 	}
 	return out.String()
@@ -195,7 +195,7 @@ func (r *reader) leader(voters int) string {
 	return ""
 }
 
-// shorten has fewer of the starter's samples made: each takes a program in Python twice.
+// shorten has fewer of the Python example's samples made: each takes a program in Python twice.
 func (r *reader) shorten(campaign string) {
 	r.t.Helper()
 	text, err := os.ReadFile(campaign)
@@ -261,7 +261,7 @@ func TestPages(t *testing.T) {
 				}
 			}
 
-			// The starter's README contains the setup's commands, which are not run again. It comes last, so
+			// The Python example's README contains the setup's commands, which are not run again. It comes last, so
 			// that no guide can depend on it.
 			r.dir = project
 			r.reads(readPage(t, "examples/python/README.md"))

@@ -43,7 +43,7 @@ const scenes = {
   },
   starter: {
     start: starter,
-    views: { starter: "/campaigns/parts-first.hone" },
+    views: { starter: "/campaigns/parts.hone" },
     pictures: { "docs/web-starter.png": ["starter", "light"] },
   },
   belt: {

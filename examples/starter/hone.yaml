@@ -1,0 +1,9 @@
+generator: python3 render.py --out {dir} --seed {seed} --part {part} --radius {radius} --shift {shift} --light {light}
+train: python3 train.py --data {data} --out {results} --seed {seed}
+format: imagefolder # {data}/train/CLASS/NAME.png
+validation: test    # {data}/val leads to these labelled images, which only measure the result
+like: photos        # the unlabelled images that steer Hone's samples
+camera: true        # adds the blur, noise and framing that the generator lacks
+slots: 2            # generator processes
+
+setup: python3 simulate.py # writes photos and test; remove this line when you have real images

@@ -1,0 +1,22 @@
+"""Simulates photographs, which stand in for real ones: the parts are small, dim and off centre, and the sensor is noisy."""
+
+from __future__ import annotations
+
+import os
+import random
+
+import greyscale
+from render import render
+
+
+def photograph(path: str, part: str, rng: random.Random) -> None:
+    rows = render(part, rng.uniform(4, 5), rng.uniform(1.5, 2.5), rng.uniform(0.25, 0.4), rng)
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    greyscale.write(path, [[value + rng.gauss(0, 0.08) for value in row] for row in rows])
+
+
+if __name__ == "__main__":
+    generator = random.Random(0)
+    for number, name in enumerate(["nut", "washer", "bolt"] * 250):
+        folder = "photos" if number < 150 else f"test/{name}"
+        photograph(f"{folder}/{number}.png", name, generator)
